@@ -97,8 +97,8 @@ void planner__take_row_noun(struct query_planner *p, size_t term)
                            p->question->roles[term] != ROLE_WHAT;
     if ((noun == terms_last(p->question->phrases[term]) + 1 || is_plural) &&
         p->question->roles[noun] == ROLE_CONTENT &&
-        (term_bit(noun) & (p->linked | p->out->used)) == 0 &&
-        !p->question->tokens[noun].is_number &&
+        (term_bit(noun) & (p->linked | p->out->used)) == 0 && !word->is_number &&
+        !lexicon_is_participle(p->question->language, word) &&
         !token_is_in(&p->question->tokens[noun], p->in->caption)) {
         const bool is_restricted = p->out->query.first.conditions_len > 0 ||
                                    p->out->query.order != ORDER_AS_WRITTEN;

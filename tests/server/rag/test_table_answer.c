@@ -425,6 +425,7 @@ static void test_other_unknown_words_may_be_conditions(void **state)
     (void)state;
     static const struct table_case cases[] = {
         { "Total amount of cancelled orders from Birch Cafe", NULL },
+        { "How many cancelled orders are from Birch Cafe?", NULL },
         { "Total amount of orders sent to Rose Garden", NULL },
         { "How many orders were sent late to Birch Cafe?", NULL },
         { "How many orders are delayed and open?", NULL },
