@@ -292,6 +292,19 @@ static enum shoal_err put_computation(struct table_search *s, const struct table
     return put != SHOAL_OK ? put : text != SHOAL_OK ? text : quote != SHOAL_OK ? quote : query;
 }
 
+/* The doubts come first, because a trace cuts a long query short. */
+static enum shoal_err put_dropped(const struct table_search *s, const struct table_candidate *best,
+                                  struct computation *out)
+{
+    struct buf text;
+    buf_init(&text, TEXT_BYTES_MAX);
+    (void)buf_printf(&text, "no answer, with confidence %.2f (", (double)best->confidence);
+    doubts_put(&best->answer.doubts, &text);
+    (void)buf_append_str(&text, "): ");
+    table_wording_put_query(&best->table, &best->answer.query, &text);
+    return buf_keep(&text, s->arena, &out->dropped);
+}
+
 static struct table_candidate *find_best(const struct table_search *s)
 {
     struct table_candidate *best = NULL;
@@ -331,5 +344,9 @@ enum shoal_err compute_answer(const struct compute_request *r, struct passages *
         rc = model_query_answer(r, &best->table, &s->terms, &best->answer, why);
         best->confidence = best->answer.confidence;
     }
-    return rc != SHOAL_OK || best->confidence < CONFIDENCE_MIN ? rc : put_computation(s, best, out);
+    if (rc != SHOAL_OK || best->confidence == 0) {
+        return rc;
+    }
+    return best->confidence < CONFIDENCE_MIN ? put_dropped(s, best, out)
+                                             : put_computation(s, best, out);
 }

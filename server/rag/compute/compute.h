@@ -26,11 +26,12 @@ struct compute_request {
 };
 
 struct computation {
-    struct slice text;  /* the answer with its calculation, and [n] for the cited passages */
-    size_t cited_len;   /* The first so many of found->list are cited. */
-    struct slice quote; /* the rows or cells that were used */
-    struct slice query; /* for the trace */
-    float confidence;   /* 0..1 */
+    struct slice text;    /* the answer with its calculation, and [n] for the cited passages */
+    size_t cited_len;     /* The first so many of found->list are cited. */
+    struct slice quote;   /* the rows or cells that were used */
+    struct slice query;   /* for the trace */
+    struct slice dropped; /* for the trace: the best query and its doubts, if it gives no answer */
+    float confidence;     /* 0..1 */
 };
 
 /* Answers from the tables among `found`, and moves the passages that it cites to the front of that

@@ -46,3 +46,14 @@ const char *doubt_name(enum doubt doubt)
 {
     return weights[doubt].name;
 }
+
+void doubts_put(const struct doubts *d, struct buf *out)
+{
+    const char *comma = "";
+    for (size_t i = 0; i < DOUBTS; i++) {
+        if (d->of[i] > 0) {
+            (void)buf_printf(out, "%s%s", comma, weights[i].name);
+            comma = ", ";
+        }
+    }
+}

@@ -4,6 +4,8 @@
 #ifndef SHOAL_SERVER_RAG_COMPUTE_DOUBTS_H
 #define SHOAL_SERVER_RAG_COMPUTE_DOUBTS_H
 
+#include "base/buf.h"
+
 enum doubt {
     /* Words of the question that the query does not use. They are counted. */
     DOUBT_UNKNOWN_WORD,   /* Neither the table nor the text around it has the word. */
@@ -42,5 +44,7 @@ struct doubts {
 /* Returns the probability that the answer is right. */
 float doubts_confidence(const struct doubts *d);
 const char *doubt_name(enum doubt doubt);
+/* Appends the names of the doubts that there are, with commas between them. */
+void doubts_put(const struct doubts *d, struct buf *out);
 
 #endif

@@ -441,6 +441,17 @@ static void test_other_unknown_words_may_be_conditions(void **state)
           in_notes);
 }
 
+static void test_doubts_are_named(void **state)
+{
+    (void)state;
+    const struct table_answer a = answer_of(orders, "How many orders were cancelled?");
+    struct buf text;
+    buf_init(&text, 1024);
+    doubts_put(&a.doubts, &text);
+    assert_string_equal(buf_cstr(&text), "unknown_word, lost_filter");
+    buf_release(&text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -460,6 +471,7 @@ int main(void)
         cmocka_unit_test(test_a_whole_cell_goes_before_a_part_of_free_text),
         cmocka_unit_test(test_a_participle_before_a_value_is_left_out),
         cmocka_unit_test(test_other_unknown_words_may_be_conditions),
+        cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
 }
