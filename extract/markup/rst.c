@@ -247,7 +247,7 @@ static void put_explicit(struct rst *r, size_t indent, unsigned lists)
                line_indent(next_text(r->lines)) > indent) {
         put_description(r, argument, number, indent, lists);
         return;
-    } else if (!slice_is(name, "figure")) {
+    } else if (!line_is_one_of(name, "figure grid")) {
         paragraph__add(&r->paragraph, argument, number);
     }
     put_region(r, indent + 1, lists);

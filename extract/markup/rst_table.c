@@ -8,6 +8,8 @@
 
 #include <assert.h>
 
+#define BORDER_BYTES_MIN 3
+
 struct rst_table {
     size_t begins[RST_COLUMNS_MAX]; /* of the columns, in characters */
     size_t ends[RST_COLUMNS_MAX];
@@ -78,7 +80,8 @@ static void add_line(struct rst_table *t, struct slice line, uint32_t number)
             first--;
         }
         assert(first <= i && i < t->len);
-        if (!line_has_only(line_trim(text), "+-")) { /* else a border within the row */
+        /* A border may lie within the row, but a lone "-" or "+" is a value. */
+        if (line_trim(text).len < BORDER_BYTES_MIN || !line_has_only(line_trim(text), "+-")) {
             rst_rows__add(&t->rows, first, 0, text, number);
         }
     }

@@ -82,6 +82,10 @@ static void test_tables(void **state)
 {
     (void)state;
     static const struct row rows[] = {
+        { "+---+---+\n| a | b |\n+===+===+\n| - | + |\n+---+---+\n",
+          "<table data-line=\"2\"><thead><tr><th>a<th>b</thead>\n"
+          "<tr data-line=\"4\"><td>-<td>+\n</table>\n" },
+        { ".. grid:: 4\n\n   text\n", "<p data-line=\"3\">text</p>\n" },
         { "+------+-------+\n| Größe| b     |\n+======+=======+\n| 1    | two   |\n|      | lines "
           "|\n"
           "+------+-------+\n| over both    |\n+------+-------+\n\nend\n",
