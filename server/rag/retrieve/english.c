@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #define WORD_BYTES_MAX 32
 #define LETTERS_FOR_A_WORD 50
@@ -26,6 +27,9 @@ static const char also_english[] =
     "era eta etc eu face fan gain ham hat hay hotel ii ill ini inn io lap man men met min mine "
     "mint mit mod mode moral multi name non num one op os pa par per pet pic pod pot res sale sea "
     "sense sig sin sit son sub sue take tale tile till ton tons us van var want war";
+
+/* The list of German small words lacks these, which begin most of its questions. */
+static const char german_questions[] = "wann wer wen wem warum wieso weshalb wieviel";
 
 struct counts {
     size_t english;
@@ -50,7 +54,8 @@ static void count_word(struct slice word, bool is_elided, struct counts *c)
     const bool is_letter = word.len == 1 && !is_elided && word.data[0] != 'y';
     c->english += is_small;
     for (size_t i = 0; i < OTHERS_LEN; i++) {
-        if (stop_languages_have(language(others[i]), false, word)) {
+        if (stop_languages_have(language(others[i]), false, word) ||
+            (strcmp(others[i], "german") == 0 && line_is_one_of(word, german_questions))) {
             c->others[i]++;
             c->is_certain[i] = c->is_certain[i] ||
                                !(is_small || is_letter || line_is_one_of(word, also_english));

@@ -1,11 +1,17 @@
 #include "server/rag/retrieve/keywords.h"
 
+#include "base/scan.h"
 #include "server/rag/retrieve/english.h"
 
 #include <ctype.h>
 #include <string.h>
 
 #define STOP_WORD_BYTES_MAX 16
+
+/* The list of English stop words lacks these. They are rare in documents, so they would weigh more
+ * than the subject of "How many directors?" */
+static const char asking_words[] = "many much also could would shall must might please ever else "
+                                   "actually really still even already usually exactly whether";
 
 /* Capitals behind the first letter make a name of it, as in "IT" and "WHO". So does the capital of
  * "plan A", but not that of "I". */
@@ -21,7 +27,8 @@ static bool is_stop_word(stop_languages language, struct slice question, const s
     if (!is_letter_name) {
         word[0] = (char)tolower((unsigned char)word[0]);
     }
-    return stop_languages_have(language, false, slice_make(word, len));
+    const struct slice lowered = slice_make(word, len);
+    return stop_languages_have(language, false, lowered) || line_is_one_of(lowered, asking_words);
 }
 
 /* *out is the question with blanks in place of its stop words. */

@@ -87,13 +87,15 @@ static size_t lower_letters(struct slice text, const struct word *w, char out[LE
     return len;
 }
 
-static size_t slips_of(const struct suspect *s, struct slice meant)
+/* Outside English every long word is suspect, and a changed letter mostly makes another word:
+ * "austreten" is not "auftreten". */
+static size_t slips_of(const struct suspect *s, struct slice meant, bool is_english)
 {
     const struct slice typed = slice_make(s->letters, s->len);
     if (s->is_known) {
         return regional_spelling_differs(typed, meant) ? 1 : SIZE_MAX;
     }
-    return spelling_slips(typed, meant, s->word->name);
+    return spelling_slips(typed, meant, s->word->name || !is_english);
 }
 
 static void compare_with(struct suspects *s, struct slice text, const struct words *words)
@@ -114,7 +116,7 @@ static void compare_with(struct suspects *s, struct slice text, const struct wor
                                  (!s->is_english && meant.len >= root &&
                                   meant.len <= typed.len + ENDING_LETTERS &&
                                   memcmp(typed.data, meant.data, root) == 0);
-            const size_t slips = is_same ? 0 : slips_of(one, meant);
+            const size_t slips = is_same ? 0 : slips_of(one, meant, s->is_english);
             if (slips < one->slips) {
                 one->slips = slips;
                 one->nearest = slice_make(text.data + w->begin, w->end - w->begin);

@@ -43,6 +43,7 @@ static void test_other_languages_are_told_by_theirs(void **state)
     static const char *const questions[] = { "Wann macht der Hafen auf?",
                                              "Was ist das f\xC3\xBCr ein Turm?",
                                              "Was war die Ursache?",
+                                             "Wann war die Versammlung?",
                                              "die Kündigungsfrist",
                                              "l'adresse",
                                              "Quand ouvre le port de la ville ?",

@@ -28,6 +28,8 @@ static void test_the_words_that_ask_do_not_count(void **state)
     (void)state;
     check_prefers("How do I set a timeout?", "Set the timeout.", "How a timeout works, I do know.");
     check_prefers("Wie kann ich den Hafen finden?", "Hafen", "Wie ich den Turm sehen kann.");
+    check_prefers("How many directors?", "There are five directors.", "Many members vote.");
+    check_prefers("Is she also a director?", "She is a director.", "She also votes.");
 }
 
 static void test_a_name_counts_though_it_is_spelled_like_a_stop_word(void **state)
