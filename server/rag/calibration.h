@@ -152,7 +152,7 @@ struct calibration {
     } reranking;
 
     /* With so much confidence, another document's answer is shown if it disagrees
-     * (answer/editions.c). */
+     * (answer/rival.c). */
     struct {
         float confidence_min;
     } rival;

@@ -145,7 +145,7 @@ def ask_of(running, request):
     """Asks a collection that has only these documents."""
 
     def call(files, question):
-        path = f"/v1/collections/{request.node.originalname[:60]}"
+        path = "/v1/collections/" + re.sub(r"\W", "_", request.node.name)[-60:]
         documents = [
             {"id": name, "text": text, "type": "text/markdown"} for name, text in files.items()
         ]
@@ -227,6 +227,14 @@ def test_an_answer_that_only_repeats_the_last_one_says_so(ask, follow_up, is_rep
     answer = ask(first, ask(first)["answer"], follow_up)
     assert "Solberg" in answer["answer"] and ("said before" in answer["answer"]) == is_repeat
     assert not is_repeat or answer["verdict"] == "unverified"
+
+
+def test_a_follow_up_that_would_repeat_the_last_answer_is_asked_by_itself(ask):
+    first = "How do I find the password of the printer?"
+    answer = ask(first, ask(first)["answer"], "How do I change it?")
+    assert "tried as a question of its own" in [step["detail"] for step in answer["trace"]]
+    assert answer["understood"] == "How do I change password?"
+    assert answer["verdict"] != "verified"
 
 
 def test_a_follow_up_without_an_answer_is_tried_with_the_subject(ask):
@@ -341,6 +349,61 @@ def test_editions_that_agree_have_no_note(ask_of):
     }
     answer = ask_of(editions, "How many members can the committee have at most?")
     assert "8 members" in answer["answer"] and not answer.get("notes")
+
+
+def test_the_newer_edition_answers_though_it_has_the_same_number(ask_of):
+    editions = {
+        "bylaws-2019.md": "The quorum for a vote of the members is 50% of all members.",
+        "bylaws-2025.md": "For a vote, the quorum is 50% of those who came in the last year.",
+    }
+    answer = ask_of(editions, "What is the quorum for a vote of the members?")
+    assert answer["citations"][0]["document"] == "bylaws-2025.md"
+
+
+def test_the_newer_edition_is_read_though_other_passages_fit_better(ask_of):
+    filler = "The secretary keeps the minutes, and sends them to everybody by mail. " * 9
+    older = [
+        "The board has five directors.",
+        "The directors on the board are elected in May.",
+        "The directors on the board meet every month.",
+    ]
+    editions = {
+        "bylaws-2019.md": "".join(f"# {i}\n\n{text} {filler}\n\n" for i, text in enumerate(older)),
+        "bylaws-2025.md": "There shall be seven directors.",
+    }
+    answer = ask_of(editions, "How many directors are on the board?")
+    assert "seven" in answer["answer"] and "bylaws-2019.md" in answer["notes"][0]
+
+
+@pytest.mark.parametrize("newer, is_edition", [("2025", True), ("2025-03-04", False)])
+def test_an_answer_that_the_newer_edition_lacks_is_not_verified(ask_of, newer, is_edition):
+    files = {
+        f"club-{newer.replace('2025', '2019')}.md": "The sauna opens at five on Fridays.",
+        f"club-{newer}.md": "Members may bring one guest.",
+    }
+    answer = ask_of(files, "When does the sauna open?")
+    assert "five" in answer["answer"] and (answer["verdict"] == "verified") != is_edition
+    assert (f"club-{newer}.md" in answer["answer"]) == is_edition
+
+
+def test_the_year_of_a_title_counts_for_more_than_the_day_of_filing(ask_of):
+    reports = {
+        "2024-12-13-accounts.md": "# Accounts 2023\n\nThe insurance cost 327 euros.",
+        "2025-11-11-appendix.md": "# Finances 2024\n\nWe paid 344 euros for the insurance.",
+    }
+    answer = ask_of(reports, "What did the insurance cost in 2024?")
+    assert "344" in answer["answer"] and "327" not in answer["answer"]
+
+
+def test_the_number_of_a_clause_is_set_apart_from_a_no(ask_of):
+    answer = ask_of({"pets.md": "3. Dogs are not allowed in the hall."}, "Are dogs allowed?")
+    assert answer["answer"].startswith('No. The documents say: "3. Dogs')
+
+
+def test_a_german_word_is_not_changed_into_another_one(ask_of):
+    files = {"chor.md": "Der Chor darf im Rathaus auftreten. Der Beitrag ist im Januar fällig."}
+    assert "understood" not in ask_of(files, "Wie kann ich aus dem Chor austreten?")
+    assert "auftreten" in ask_of(files, "Wo darf der Chor autfreten?")["understood"]
 
 
 def test_the_date_in_the_name_of_a_file_is_said(ask_of):

@@ -5,7 +5,7 @@
  *     retrieve     server/rag/retrieve/passages.h
  *     compute      a cell of a table, or a calculation (server/rag/compute/compute.h)
  *     points       a summary, a comparison or a list (answer_points.h)
- *     read         the passages' own sentences (read.h, hop.h, yes_no.h, combine.h, editions.h)
+ *     read         the passages' own sentences (read.h, hop.h, yes_no.h, combine.h, rival.h)
  *     write        a language model's sentences, as far as the passages bear them out (verify.h)
  *
  * A follow-up may be retrieved and read again in another reading, or with its subject, and a

@@ -6,9 +6,10 @@
 #include "server/rag/answer/answer_procedure.h"
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/combine.h"
-#include "server/rag/answer/editions.h"
+#include "server/rag/answer/edition.h"
 #include "server/rag/answer/hop.h"
 #include "server/rag/answer/read.h"
+#include "server/rag/answer/rival.h"
 #include "server/rag/answer/translate.h"
 #include "server/rag/answer/understand.h"
 #include "server/rag/answer/yes_no.h"
@@ -182,6 +183,9 @@ static enum shoal_err compute(const struct steps *s, enum answer_step step, comp
     struct computation result = { .cited_len = 0 };
     enum shoal_err rc = answer_draft_init(d, step, s->found, request.ctx->arena);
     rc = rc == SHOAL_OK ? run(&request, d->passages, &result, why) : rc;
+    if (rc == SHOAL_OK && result.dropped.len > 0) {
+        (void)answer__trace(s->run, step, "%.*s", TEXT(result.dropped));
+    }
     if (rc != SHOAL_OK || result.text.len == 0) {
         return rc;
     }
@@ -216,14 +220,42 @@ static enum shoal_err choose_file(struct steps *s, struct errbuf *why)
     return rc;
 }
 
+/* A newer edition is read too, even if the older one has more of the question's words. */
+static enum shoal_err bring_successor(const struct steps *s, struct errbuf *why)
+{
+    struct answer_run *a = s->run;
+    struct arena *arena = a->ctx->arena;
+    const struct passage *successor = NULL;
+    struct passages_query q = { .text = a->question, .limit = 1, .rerank = PASSAGES_RERANK };
+    enum shoal_err rc = s->found->len == 0
+                            ? SHOAL_OK
+                            : edition_find_successor(a->question, s->found, s->found->list, arena,
+                                                     &successor);
+    if (rc != SHOAL_OK || successor == NULL || successor == &s->found->list[1]) {
+        return rc;
+    }
+    const struct slice document = successor->document;
+    /* The sentence that it has in place of the older one's is much like that. */
+    q.words = q.topic = s->found->list[0].snippets[0].text;
+    struct passages *own = arena_array(arena, 1, sizeof(*own));
+    rc = own == NULL ? SHOAL_ENOMEM : documents_only(document, s->filter, arena, &q.filter);
+    rc = rc == SHOAL_OK ? passages_find(a->gateway, a->collection, a->ctx, &q, own, why) : rc;
+    if (rc == SHOAL_OK && own->len > 0) {
+        (void)passages_bring_forward(s->found, 1, own->list);
+        (void)answer__trace(a, ANSWER_STEP_RETRIEVE, "the edition %.*s is read too",
+                            TEXT(document));
+    }
+    return rc;
+}
+
 /* "The old policy" is one document too, and it is searched anew. */
 static enum shoal_err choose_edition(struct steps *s, struct errbuf *why)
 {
     struct answer_run *a = s->run;
     struct earlier_edition meant;
-    enum shoal_err rc = editions_find_earlier(a->question, s->found, a->ctx->arena, &meant);
+    enum shoal_err rc = edition_find_earlier(a->question, s->found, a->ctx->arena, &meant);
     if (rc != SHOAL_OK || meant.document.len == 0) {
-        return rc;
+        return rc == SHOAL_OK ? bring_successor(s, why) : rc;
     }
     a->question = meant.question;
     (void)answer__trace(a, ANSWER_STEP_FILES, "%.*s is meant", TEXT(meant.document));
@@ -326,7 +358,7 @@ static enum shoal_err read_found(const struct steps *s, struct errbuf *why)
     if (rc != SHOAL_OK || all->len == 0) {
         return rc;
     }
-    rc = editions_draft(all, s->offer);
+    rc = rival_draft(all, s->offer);
     if (rc == SHOAL_OK) {
         take_if_better(s);
     }
@@ -476,13 +508,32 @@ static enum shoal_err try_other_reading(struct steps *s, bool *is_settled, struc
     return rc;
 }
 
+/* The last answer draws its own passage to the front, so the follow-up is asked without it. */
+static enum shoal_err read_without_topic(struct steps *s, bool *is_repeat, struct errbuf *why)
+{
+    struct answer_run *a = s->run;
+    const struct answer_draft first = a->draft;
+    s->topic.len = a->draft.text.len = 0;
+    (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "tried as a question of its own");
+    enum shoal_err rc = find_and_read_again(s, why);
+    rc = rc == SHOAL_OK ? understand_is_repeat(&s->whole, &a->draft, a->ctx->arena, is_repeat) : rc;
+    if (*is_repeat || !answer_draft_answers(&a->draft)) {
+        *is_repeat = true;
+        a->draft = first;
+    }
+    return rc;
+}
+
 /* The sentence that has answered the last question looks like an answer to most follow-ups. It is
  * one less than half of the time, unless it has their words. */
-static enum shoal_err check_repeat(const struct steps *s)
+static enum shoal_err check_repeat(struct steps *s, struct errbuf *why)
 {
     struct answer_run *a = s->run;
     bool is_repeat = false;
-    const enum shoal_err rc = understand_is_repeat(&s->whole, &a->draft, a->ctx->arena, &is_repeat);
+    enum shoal_err rc = understand_is_repeat(&s->whole, &a->draft, a->ctx->arena, &is_repeat);
+    if (rc == SHOAL_OK && is_repeat && !s->whole.is_prompting) {
+        rc = read_without_topic(s, &is_repeat, why);
+    }
     if (rc != SHOAL_OK || !is_repeat) {
         return rc;
     }
@@ -506,10 +557,11 @@ static enum shoal_err run_steps(struct steps *s, struct errbuf *why)
         rc = read_with_subject(s, why);
     }
     rc = rc == SHOAL_OK && !is_settled && wants_translation(s) ? read_translated(s, why) : rc;
+    rc = rc == SHOAL_OK ? check_repeat(s, why) : rc;
     if (s->has_guessed) {
         s->run->draft.confidence = fminf(a->draft.confidence, calibration_unverified_max());
     }
-    return rc == SHOAL_OK ? check_repeat(s) : rc;
+    return rc;
 }
 
 enum shoal_err answer__draft(struct answer_run *a, struct slice question,

@@ -12,6 +12,7 @@
 #include "text/overlap.h"
 #include "text/parts.h"
 
+#include <ctype.h>
 #include <math.h>
 
 #define TEXT_BYTES_MAX (1u << 20)
@@ -276,7 +277,9 @@ static enum shoal_err put_quote(const struct answer_candidate *c, const struct c
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const bool is_sentence = !has_lines && (is_prose || c->quotes_len > 1);
+    /* The number of a clause would read like the answer in "No. 3. Members pay nothing." */
+    const bool is_numbered = c->opening != NULL && isdigit((unsigned char)q->text.data[0]);
+    const bool is_sentence = !has_lines && ((is_prose && !is_numbered) || c->quotes_len > 1);
     const bool says_words = !is_sentence && !has_lines && parts_is_row(q->text) &&
                             c->opening == NULL && c->words.len > 0 && c->words.len < q->text.len &&
                             c->score > 0 && c->confidence >= calibration.fitted.verified_min;

@@ -1,7 +1,7 @@
 /* Candidate: a possible answer that is made of the passages' own sentences, with what is known of
  * it and the confidence that follows from that (server/rag/calibration.h).
  *
- * read.h, hop.h and yes_no.h propose candidates, combine.h joins the likeliest ones, and editions.h
+ * read.h, hop.h and yes_no.h propose candidates, combine.h joins the likeliest ones, and rival.h
  * compares the best with its rivals.
  *
  * Private to the directory. Threads: that of the answer. Everything lies in ctx->arena. */

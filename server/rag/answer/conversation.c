@@ -85,9 +85,9 @@ static struct slice find_subject(const struct phrase_words *words, size_t most)
             worth += telling_is_name(words, i) ? 3 : 1;
         }
         /* In "How do I install fd on Arch Linux?" the object is the subject of the talk. */
-        worth += run.begin > at && run.begin < run.end && phrase__has_at("i|we|you", words, at - 1)
-                     ? OBJECT_WORTH
-                     : 0;
+        const size_t verb = run.begin - 1 - phrase__has_at("the|a|an|my|our", words, run.begin - 1);
+        worth += run.begin < run.end && phrase__has_at("i|we|you", words, verb - 1) ? OBJECT_WORTH
+                                                                                    : 0;
         if (worth >= most) {
             most = worth;
             subject = phrase__text(words, run);

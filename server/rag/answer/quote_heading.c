@@ -15,20 +15,35 @@ static bool has_year(struct slice text, unsigned year)
     return false;
 }
 
-/* Returns the heading with a year above the snippet, if its passage has no year of the question.
- * A title does not count, for "Rules of 2023" may hold in later years too. */
-static struct slice find_other_year(struct slice question, const struct passage *p,
+/* "Rules of 2023" may hold in later years too, unless another document has such a year in its
+ * title. A path does not count then, for it may have the day on which the file was made. */
+static bool has_other_title(const struct passages *found, const struct passage *p, unsigned year)
+{
+    struct date own;
+    bool has = false;
+    for (size_t i = 0; i < found->len; i++) {
+        has = has || has_year(found->list[i].title, year);
+    }
+    return has && date_find(p->title, &own) && !has_year(p->title, year);
+}
+
+/* Returns the heading or title with a year above the snippet, if its passage has no year of the
+ * question. */
+static struct slice find_other_year(const struct candidates *all, const struct passage *p,
                                     const struct snippet *s)
 {
     const struct slice above[] = { s->heading, s->outer };
     const struct slice none = { NULL, 0 };
+    struct slice other = none;
     struct date date = { .end = 0 };
     bool names_year = false;
-    while (date_next(question, date.end, &date)) {
+    while (date_next(all->question, date.end, &date)) {
+        const bool is_titled = has_other_title(all->found, p, date.year);
         if (has_year(p->text, date.year) || has_year(p->section, date.year) ||
-            has_year(p->place, date.year)) {
+            (!is_titled && has_year(p->place, date.year))) {
             return none;
         }
+        other = is_titled ? p->title : other;
         names_year = true;
     }
     for (size_t i = 0; names_year && i < sizeof(above) / sizeof(above[0]); i++) {
@@ -36,7 +51,7 @@ static struct slice find_other_year(struct slice question, const struct passage 
             return above[i];
         }
     }
-    return none;
+    return other;
 }
 
 /* A line such as "Default: 5" looks like a heading of what follows, and may be what is asked. */
@@ -77,7 +92,7 @@ enum shoal_err quote_heading_set(const struct candidates *all, const struct snip
         return rc;
     }
     q->heading = q->heading.len == 0 && is_field ? s->heading : q->heading;
-    const struct slice dated = find_other_year(all->question, q->passage, s);
+    const struct slice dated = find_other_year(all, q->passage, s);
     q->is_of_other_year = dated.len > 0;
     q->heading = q->heading.len > 0 ? q->heading : dated;
     q->heading = q->heading.len > 0 ? q->heading : changelog_release_of(q->passage, s).heading;

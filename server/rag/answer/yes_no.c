@@ -1,7 +1,7 @@
 #include "server/rag/answer/yes_no.h"
 
-#include "server/rag/answer/editions.h"
 #include "server/rag/answer/read.h"
+#include "server/rag/answer/rival.h"
 #include "server/rag/answer/statement.h"
 #include "server/rag/answer/verify.h"
 
@@ -31,7 +31,7 @@ enum shoal_err yes_no_decide(struct candidates *all, struct slice *statement, st
         return SHOAL_OK;
     }
     const struct answer_candidate *chosen = NULL;
-    enum shoal_err rc = editions_choose(all, &chosen);
+    enum shoal_err rc = rival_choose_edition(all, &chosen);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -1,0 +1,20 @@
+/* Rival: makes the draft of the best candidate, and minds the documents that disagree with it.
+ *
+ * A rival is the best candidate of another document that is likely to answer too, and has other
+ * numbers or other words of the reader. Of two editions (edition.h) one answers, and a note names
+ * the older one. In any other case the answer shows both.
+ *
+ * Private to the directory. Pure. */
+#ifndef SHOAL_SERVER_RAG_ANSWER_RIVAL_H
+#define SHOAL_SERVER_RAG_ANSWER_RIVAL_H
+
+#include "server/rag/answer/candidate.h"
+
+/* There is a candidate. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err rival_draft(const struct candidates *all, struct answer_draft *out);
+/* Finds the best candidate or, in its place, that of the edition which answers, whether they
+ * disagree or not. There is a candidate. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err rival_choose_edition(const struct candidates *all,
+                                                     const struct answer_candidate **out);
+
+#endif
