@@ -182,6 +182,9 @@ bool text_lines_go_on(const struct lines *lines, struct slice line, struct slice
     if (is_lower && lines->opens_sentence) {
         return true;
     }
+    if (line.data[line.len - 1] == '?') {
+        return false; /* The next line may be the answer. */
+    }
     if (lines->is_rendered) {
         return columns >= WRAPPED_COLUMNS;
     }

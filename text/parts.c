@@ -48,6 +48,17 @@ static size_t count_sentences(struct slice text, size_t max)
     return len;
 }
 
+/* The answer in a FAQ may follow its question without an empty line. `gap` stands behind the last
+ * part. */
+static bool begins_block(const struct parts *p, struct slice gap)
+{
+    const struct part *last = &p->list[p->len - 1];
+    const bool is_first = p->len == 1 || last[-1].block != last->block;
+    const bool is_answer = parts_asks(parts_text(p, p->len - 1)) && !last->is_separate &&
+                           (is_first || memchr(gap.data, '\n', gap.len) != NULL);
+    return is_answer || memmem(gap.data, gap.len, "\n\n", 2) != NULL;
+}
+
 /* Adds the sentences of a piece that stands at `offset` of the text, and begins a block. */
 static void add_parts(struct parts *p, struct slice piece, size_t offset, size_t max)
 {
@@ -55,7 +66,7 @@ static void add_parts(struct parts *p, struct slice piece, size_t offset, size_t
     size_t before = 0;
     struct sentence s;
     for (struct sentence_iter it = sentence_iter(piece); p->len < max && sentence_next(&it, &s);) {
-        block += before > 0 && memmem(piece.data + before, s.begin - before, "\n\n", 2) != NULL;
+        block += before > 0 && begins_block(p, slice_make(piece.data + before, s.begin - before));
         p->list[p->len++] = (struct part){
             .begin = offset + s.begin,
             .end = offset + s.end,
@@ -102,11 +113,14 @@ bool parts_asks(struct slice text)
            (text.len >= 3 && memcmp(text.data + text.len - 3, "\xef\xbc\x9f", 3) == 0);
 }
 
-/* A question on its own, however long, heads its answer. */
+/* A question heads its answer, however long it is. So does a sentence that leads up to it, but not
+ * a whole paragraph. */
 static bool asks(const struct parts *p, size_t i)
 {
-    return !p->list[i].is_separate && !p->list[i].is_code &&
-           parts_asks(parts_text(p, parts_block_end(p, i) - 1));
+    const size_t last = parts_block_end(p, i) - 1;
+    const bool leads_up = i + 1 == last && (i == 0 || p->list[i - 1].block != p->list[i].block);
+    return !p->list[i].is_separate && !p->list[i].is_code && parts_asks(parts_text(p, last)) &&
+           (leads_up || parts_asks(parts_text(p, i)));
 }
 
 size_t parts_block_end(const struct parts *p, size_t i)

@@ -1,9 +1,9 @@
 /* Parts: what a passage is made of, and what belongs to what.
  *
  * A part is a sentence, an item, a row of a table or a line of code. Blocks are parts without an
- * empty line between them, but a listing of code is one block with all its empty lines. A short
- * line on its own is the heading of what follows. A part that ends with a colon introduces the
- * block behind it, and so does a sentence before a listing.
+ * empty line between them, but a listing of code is one block with all its empty lines. A question,
+ * or a short line on its own, is the heading of what follows. A part that ends with a colon
+ * introduces the block behind it, and so does a sentence before a listing.
  *
  * Private to the room. Pure. Threads: any. */
 #ifndef SHOAL_TEXT_PARTS_H

@@ -71,6 +71,7 @@ static const struct {
     { LIST, MAYBE, "what|which _ can|may i|we|you *" },
     { LIST, MAYBE, "what|which _ are ?" },
     { LIST, MAYBE, "what|which _ are *" },
+    { LIST, MAYBE, "which _ were *" },
     { LIST, MAYBE, "what are the _" },
     /* German */
     { COMPARISON, SURELY, "unterschied|unterschiede zwischen _" },

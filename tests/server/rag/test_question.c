@@ -128,6 +128,7 @@ static void test_a_list_is_asked_for_by_all_its_things(void **state)
         { "Name all planets", "planets", NULL },
         { "Which error codes are there?", "error codes", NULL },
         { "Which file types can I ingest?", "file types", NULL },
+        { "Which grants were approved in May?", "grants", "approved in May" },
         { "Which countries are in Oceania?", "countries", "in Oceania" },
         { "What are the opening hours?", "opening hours", NULL },
         { "Welche Dateitypen kann ich einlesen?", "Dateitypen", NULL },
