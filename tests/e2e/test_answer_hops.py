@@ -11,6 +11,8 @@ FILES = {
         "The bilge pump",
         "Changelog\n\nThe bilge pump moves 40 litres a minute. See the changelog for old models.",
     ),
+    "grants": ("Grants", "The meeting was led by Ida Lund. The rowing club gets a grant of 900 euros."),
+    "lund": ("Council", "For six years the chair has been Ida Lund. The council is large."),
     "changes": ("Changelog", "The first model of the pump moved 25 litres a minute."),
 }
 
@@ -41,3 +43,9 @@ def test_a_heading_with_the_answer_is_quoted_before_its_text(ask):
 def test_a_plain_word_leads_nowhere_though_a_heading_gives_it_a_capital(ask):
     answer = ask("How many litres a minute does the bilge pump move?")
     assert "40 litres" in answer["answer"] and hops_of(answer) == []
+
+
+def test_no_hop_is_added_to_an_answer_that_is_verified_without_it(ask):
+    answer = ask("How large is the grant that the rowing club gets?")
+    assert answer["answer"] == "The rowing club gets a grant of 900 euros."
+    assert "hop" in [step["step"] for step in answer["trace"]] and hops_of(answer) == []

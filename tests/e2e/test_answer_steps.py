@@ -395,6 +395,34 @@ def test_the_year_of_a_title_counts_for_more_than_the_day_of_filing(ask_of):
     assert "344" in answer["answer"] and "327" not in answer["answer"]
 
 
+def test_what_one_of_many_minutes_says_comes_with_its_day(ask_of):
+    names = {"2021-05-04": "Ada Berg", "2022-05-03": "Ben Ortiz", "2023-05-02": "Cleo Dahl"}
+    minutes = {f"{day}.md": f"The treasurer is {name}." for day, name in names.items()}
+    answer = ask_of(minutes, "Who is the treasurer?")
+    assert answer["answer"].startswith("2023-05-02.md: The treasurer is Cleo Dahl.")
+    assert answer["verdict"] == "unverified"
+
+
+FAQ = (
+    "**Does a guest need an account?**\nNo. Anybody can be a guest.\n\n"
+    "**Is the app available on Android?**\nNot yet. It needs an iPhone.\n\n"
+    "**The courier says that my parcel was delivered, but it is not here. What now?**\n"
+    "Ask your neighbours and the reception of your building first, and then write to the shop.\n"
+)
+
+
+def test_an_answer_on_the_line_below_its_question_is_found_and_said_with_it(ask_of):
+    answer = ask_of({"faq.md": FAQ}, "Does the app work on Android?")["answer"]
+    assert "Is the app available on Android? Not yet." in answer
+    answer = ask_of({"faq.md": FAQ}, "What do I do if my delivered parcel is not here?")["answer"]
+    assert "Ask your neighbours" in answer
+
+
+def test_a_paragraph_that_ends_with_a_question_still_answers(ask_of):
+    text = "The pool opens at nine. It closes at dusk. Any questions?\n\nWrite to the warden.\n"
+    assert "nine" in ask_of({"pool.md": text}, "When does the pool open?")["answer"]
+
+
 def test_the_number_of_a_clause_is_set_apart_from_a_no(ask_of):
     answer = ask_of({"pets.md": "3. Dogs are not allowed in the hall."}, "Are dogs allowed?")
     assert answer["answer"].startswith('No. The documents say: "3. Dogs')

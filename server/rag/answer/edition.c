@@ -147,6 +147,22 @@ enum shoal_err edition_find_earlier(struct slice question, const struct passages
     return buf_keep(&rest, arena, &out->question);
 }
 
+bool edition_is_of_series(const struct passages *found, const struct passage *of)
+{
+    const struct passage *second = of;
+    for (size_t i = 0; i < found->len && edition_of(of).has_day; i++) {
+        const struct passage *p = &found->list[i];
+        if (!slice_equal(p->document, of->document) &&
+            !slice_equal(p->document, second->document) && edition_is_other(of, p)) {
+            if (second != of) {
+                return true;
+            }
+            second = p;
+        }
+    }
+    return false;
+}
+
 enum shoal_err edition_is_named_apart(struct slice question, const struct passage *a,
                                       const struct passage *b, struct arena *arena, bool *out)
 {

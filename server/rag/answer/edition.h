@@ -18,6 +18,8 @@ unsigned edition_year(const struct passage *p);
  * plain. *is_asked tells whether the question names a year in which it held. */
 int edition_compare(struct slice question, const struct passage *a, const struct passage *b,
                     bool *is_asked);
+/* Tells whether the document is one of three or more that each are of a day, as minutes are. */
+bool edition_is_of_series(const struct passages *found, const struct passage *of);
 /* Tells whether the question names something of a's path or title that b's have not, such as a
  * customer. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err edition_is_named_apart(struct slice question,

@@ -289,6 +289,14 @@ static enum shoal_err read_both(const struct candidates *all, const struct hop_l
     return rc == SHOAL_OK ? add_quote(all, to, in_second, c) : rc;
 }
 
+/* A passage that merely shares a name would distract from words that are verified without it. */
+static bool is_needless(const struct candidates *all, const struct answer_candidate *hop)
+{
+    const struct answer_candidate *best = candidates_best(all);
+    return best->confidence >= calibration.fitted.verified_min &&
+           slice_equal(best->words, hop->words);
+}
+
 static enum shoal_err propose(struct candidates *all, const struct hop_link *link,
                               struct errbuf *why)
 {
@@ -297,7 +305,7 @@ static enum shoal_err propose(struct candidates *all, const struct hop_link *lin
     struct buf text;
     float logit = 0;
     enum shoal_err rc = read_both(all, link, &c, why);
-    if (rc != SHOAL_OK || c.quotes_len < 2) {
+    if (rc != SHOAL_OK || c.quotes_len < 2 || (!link->is_title && is_needless(all, &c))) {
         return rc;
     }
     buf_init(&text, TEXT_BYTES_MAX);

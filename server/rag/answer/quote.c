@@ -179,7 +179,7 @@ enum shoal_err quote_put(struct slice part, struct arena *arena, struct buf *out
         return quote_put_lines(part, arena, out);
     }
     (void)buf_append_str(out, "The documents say: \"");
-    clean_line(part, out);
+    quote_put_line(part, out);
     (void)buf_append_char(out, '"');
     return out->failed;
 }

@@ -1,8 +1,12 @@
 #include "server/rag/answer/quote_heading.h"
 
 #include "server/rag/answer/changelog.h"
+#include "server/rag/answer/phrase.h"
 #include "text/code.h"
 #include "text/date.h"
+#include "text/parts.h"
+
+#define OPENING_BYTES_MAX 24
 
 static bool has_year(struct slice text, unsigned year)
 {
@@ -67,6 +71,15 @@ static enum shoal_err is_asked_field(const struct candidates *all, struct slice 
     return rc;
 }
 
+/* "Yes, from 18 on." says nothing without the question of its FAQ. */
+static bool replies_to(struct slice heading, struct slice text)
+{
+    struct phrase_words words;
+    text.len = text.len < OPENING_BYTES_MAX ? text.len : OPENING_BYTES_MAX;
+    return parts_asks(heading) && phrase__split(text, &words) &&
+           phrase__has_at("yes|no|not|ja|nein|oui|non|si", &words, 0);
+}
+
 enum shoal_err quote_heading_set(const struct candidates *all, const struct snippet *s,
                                  struct candidate_quote *q)
 {
@@ -91,7 +104,9 @@ enum shoal_err quote_heading_set(const struct candidates *all, const struct snip
     if (rc != SHOAL_OK) {
         return rc;
     }
-    q->heading = q->heading.len == 0 && is_field ? s->heading : q->heading;
+    if (q->heading.len == 0 && (is_field || replies_to(s->heading, q->text))) {
+        q->heading = s->heading;
+    }
     const struct slice dated = find_other_year(all, q->passage, s);
     q->is_of_other_year = dated.len > 0;
     q->heading = q->heading.len > 0 ? q->heading : dated;

@@ -4,7 +4,7 @@
  * a file's name with a date. So is a heading with another year than the question's, the release of
  * an entry in a changelog, which may no longer hold, and the name of a function or an option, which
  * the text below it describes without naming it. So is a line such as "Default: 5", if the question
- * has its name.
+ * has its name, and the question of a FAQ that the quote says yes or no to.
  *
  * Private to the directory. Pure. Threads: that of the answer. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_QUOTE_HEADING_H

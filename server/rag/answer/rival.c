@@ -2,6 +2,8 @@
 
 #include "server/rag/answer/edition.h"
 #include "server/rag/answer/verify.h"
+#include "server/rag/ingest/documents_named.h"
+#include "text/date.h"
 
 #include <math.h>
 
@@ -128,6 +130,18 @@ static struct answer_candidate in_place_of(const struct answer_candidate *best,
     return said;
 }
 
+/* What one of many minutes says holds for its day, so that is said with it. */
+static enum shoal_err draft_dated(const struct candidates *all, struct answer_candidate c,
+                                  struct answer_draft *out)
+{
+    const struct passage *p = c.quotes[0].passage;
+    struct date date;
+    if (c.quotes[0].heading.len == 0 && edition_is_of_series(all->found, p)) {
+        c.quotes[0].heading = date_find(p->title, &date) ? p->title : document_file(p->document);
+    }
+    return candidate_draft(&c, all->found, all->ctx->arena, out);
+}
+
 /* A newer edition may change more than numbers and names, so it answers if it can. If it cannot,
  * what the older one says may no longer hold. */
 static enum shoal_err draft_undisputed(const struct candidates *all,
@@ -148,7 +162,7 @@ static enum shoal_err draft_undisputed(const struct candidates *all,
             successor = NULL;
         }
     }
-    rc = rc == SHOAL_OK ? candidate_draft(&said, all->found, arena, out) : rc;
+    rc = rc == SHOAL_OK ? draft_dated(all, said, out) : rc;
     if (rc != SHOAL_OK || successor == NULL) {
         return rc;
     }
@@ -184,7 +198,15 @@ enum shoal_err rival_draft(const struct candidates *all, struct answer_draft *ou
         said.quotes[0].heading = own->document;
         said.quotes[1].heading = other->document;
     }
-    rc = candidate_draft(&said, all->found, arena, out);
+    /* The models miss the question's year in the edition that held then. */
+    if (is_asked) {
+        said.confidence = fmaxf(said.confidence, calibration.fitted.answer_min);
+    }
+    /* A later one of the series may differ again, and the two may tell of different things. */
+    if (order != 0 && !is_asked && edition_is_of_series(all->found, own)) {
+        said.confidence = fminf(said.confidence, calibration_unverified_max());
+    }
+    rc = draft_dated(all, said, out);
     out->is_verbatim = order == 0 || !is_asked;
     if (order == 0) {
         out->is_conflict = true;

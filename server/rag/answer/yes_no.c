@@ -1,5 +1,6 @@
 #include "server/rag/answer/yes_no.h"
 
+#include "base/scan.h"
 #include "server/rag/answer/read.h"
 #include "server/rag/answer/rival.h"
 #include "server/rag/answer/statement.h"
@@ -14,6 +15,10 @@ static enum shoal_err propose(struct candidates *all, struct answer_candidate c,
     c.step = ANSWER_STEP_ENTAIL;
     c.regression = REGRESSION_YES_NO;
     c.opening = says_yes ? "Yes." : "No.";
+    /* The "Yes." of a FAQ is the answer's own, and so needs no question before it. */
+    if (line_begins(c.quotes[0].text, c.opening)) {
+        c.quotes[0].heading.len = 0;
+    }
     f[FEATURE_SAYS_YES] = sign;
     f[FEATURE_SENTENCE_ENTAILS] = sign * candidate_logit_feature(sentence->entailment);
     f[FEATURE_SENTENCE_DENIES] = sign * candidate_logit_feature(sentence->contradiction);
