@@ -11,7 +11,10 @@ FILES = {
         "The bilge pump",
         "Changelog\n\nThe bilge pump moves 40 litres a minute. See the changelog for old models.",
     ),
-    "grants": ("Grants", "The meeting was led by Ida Lund. The rowing club gets a grant of 900 euros."),
+    "grants": (
+        "Grants",
+        "The meeting was led by Ida Lund. The rowing club gets a grant of 900 euros.",
+    ),
     "lund": ("Council", "For six years the chair has been Ida Lund. The council is large."),
     "changes": ("Changelog", "The first model of the pump moved 25 litres a minute."),
 }

@@ -524,8 +524,8 @@ static enum shoal_err read_without_topic(struct steps *s, bool *is_repeat, struc
     return rc;
 }
 
-/* The sentence that has answered the last question looks like an answer to most follow-ups. It is
- * one less than half of the time, unless it has their words. */
+/* The sentence that has answered the last question looks like an answer to most follow-ups.
+ * Without their words it is right for fewer than half of them. */
 static enum shoal_err check_repeat(struct steps *s, struct errbuf *why)
 {
     struct answer_run *a = s->run;

@@ -11,7 +11,7 @@
 /* The list of English stop words lacks these. They are rare in documents, so they would weigh more
  * than the subject of "How many directors?" */
 static const char asking_words[] = "many much also could would shall must might please ever else "
-                                   "actually really still even already usually exactly whether";
+                                   "actually really still already usually exactly whether";
 
 /* Capitals behind the first letter make a name of it, as in "IT" and "WHO". So does the capital of
  * "plan A", but not that of "I". */
