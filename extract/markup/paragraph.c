@@ -47,14 +47,13 @@ void paragraph__break(struct paragraph *p)
 
 void paragraph__end(struct paragraph *p)
 {
-    p->shown.len = 0;
-    p->clean(buf_slice(&p->text), &p->shown, p->clean_arg);
-    if (!line_is_blank(buf_slice(&p->shown))) {
+    const struct slice shown = paragraph__shown(p, buf_slice(&p->text));
+    if (!line_is_blank(shown)) {
         markup_line(p->out, p->line);
         if (p->depth > 0) {
-            markup_item(p->out, p->depth, slice_from_str(p->marker), buf_slice(&p->shown));
+            markup_item(p->out, p->depth, slice_from_str(p->marker), shown);
         } else {
-            markup_paragraph(p->out, buf_slice(&p->shown));
+            markup_paragraph(p->out, shown);
         }
     }
     p->text.len = 0;

@@ -20,7 +20,8 @@ struct slice rst_substitution__name(struct slice text);
 
 /* Reads the definition that begins with the line just read, and leaves `lines` at its last line.
  * Sets *name, and appends what it stands for to `text`, still with inline markup. Warns `out` of
- * what is not read. Returns false, and changes nothing, if no definition begins there. */
+ * raw markup, which is not read. Returns false, and changes nothing, if no definition begins there.
+ */
 bool rst_substitution__read(struct text_lines *lines, struct slice *name, struct buf *text,
                             struct markup *out);
 

@@ -6,8 +6,8 @@
 #include "extract/markup/rst_rows.h"
 
 /* Writes the table of the directive `name`, which is "list-table" or "csv-table". `body` has the
- * options and the content, and the number of the directive's own line. What cannot be read becomes
- * a warning. */
+ * options and the content, and the number of the directive's own line. A table in another file, or
+ * CSV that cannot be parsed, gives a warning. */
 void rst_table_directive__put(struct slice name, struct slice caption, struct text_lines body,
                               struct rst_writer writer);
 

@@ -79,13 +79,13 @@ static struct slice find_subject(const struct phrase_words *words, size_t most)
             continue;
         }
         const struct phrase_range run = without_verb(words, (struct phrase_range){ at, end });
-        size_t worth = run.begin < run.end && run.begin > 0 &&
-                       phrase__has_at("the|a|an|my|our", words, run.begin - 1);
+        const size_t article = phrase__has_at("the|a|an|my|our", words, run.begin - 1);
+        size_t worth = run.begin < run.end ? article : 0;
         for (size_t i = run.begin; i < run.end; i++) {
             worth += telling_is_name(words, i) ? 3 : 1;
         }
         /* In "How do I install fd on Arch Linux?" the object is the subject of the talk. */
-        const size_t verb = run.begin - 1 - phrase__has_at("the|a|an|my|our", words, run.begin - 1);
+        const size_t verb = run.begin - 1 - article;
         worth += run.begin < run.end && phrase__has_at("i|we|you", words, verb - 1) ? OBJECT_WORTH
                                                                                     : 0;
         if (worth >= most) {

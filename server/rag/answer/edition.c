@@ -150,7 +150,10 @@ enum shoal_err edition_find_earlier(struct slice question, const struct passages
 bool edition_is_of_series(const struct passages *found, const struct passage *of)
 {
     const struct passage *second = of;
-    for (size_t i = 0; i < found->len && edition_of(of).has_day; i++) {
+    if (!edition_of(of).has_day) {
+        return false;
+    }
+    for (size_t i = 0; i < found->len; i++) {
         const struct passage *p = &found->list[i];
         if (!slice_equal(p->document, of->document) &&
             !slice_equal(p->document, second->document) && edition_is_other(of, p)) {
@@ -186,8 +189,9 @@ enum shoal_err edition_find_successor(struct slice question, const struct passag
                                       const struct passage **out)
 {
     const struct passage *newest = of;
+    const bool has_day = edition_of(of).has_day;
     enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; rc == SHOAL_OK && i < found->len && !edition_of(of).has_day; i++) {
+    for (size_t i = 0; rc == SHOAL_OK && i < found->len && !has_day; i++) {
         const struct passage *p = &found->list[i];
         bool is_asked = false;
         bool is_apart = false;

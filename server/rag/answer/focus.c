@@ -5,7 +5,6 @@
 #include "server/rag/calibration.h"
 
 #define PROSE_BYTES_MAX 560 /* A quote does not grow by further sentences beyond this. */
-#define OPENING_BYTES_MAX 24
 
 static const char leaning[] = "it|its|he|his|she|her|they|their|this|these|that|those|such|however|"
                               "but|then|there|er|sie|dies|diese|dieser|dieses|dort|il|elle|ils|"
@@ -16,15 +15,13 @@ static const char *const written_leaning[] = { "因此", "这", "该",   "此", 
 
 bool focus_leans_back(struct slice sentence)
 {
-    struct phrase_words words;
     for (size_t i = 0; i < sizeof(written_leaning) / sizeof(written_leaning[0]); i++) {
         const size_t len = strlen(written_leaning[i]);
         if (sentence.len > len && memcmp(sentence.data, written_leaning[i], len) == 0) {
             return true;
         }
     }
-    sentence.len = sentence.len < OPENING_BYTES_MAX ? sentence.len : OPENING_BYTES_MAX;
-    return phrase__split(sentence, &words) && words.len > 0 && phrase__has(leaning, &words.list[0]);
+    return phrase__opens(leaning, sentence);
 }
 
 /* Whether part i + 1 goes on with the paragraph or the item of part i. */

@@ -223,3 +223,11 @@ enum shoal_err phrase__replace(struct slice text, struct slice old, const char *
     (void)buf_append(&made, old.data + old.len, text.len - at - old.len);
     return buf_keep(&made, arena, out);
 }
+
+bool phrase__opens(const char *list, struct slice text)
+{
+    enum { OPENING_BYTES_MAX = 24 };
+    struct phrase_words words;
+    text.len = text.len < OPENING_BYTES_MAX ? text.len : OPENING_BYTES_MAX;
+    return phrase__split(text, &words) && phrase__has_at(list, &words, 0);
+}

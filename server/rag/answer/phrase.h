@@ -74,4 +74,7 @@ SHOAL_MUST_CHECK enum shoal_err phrase__replace(struct slice text, struct slice 
                                                 const char *behind, struct arena *arena,
                                                 struct slice *out);
 
+/* Tells whether the text's first word is one of the list. The text may have any length. */
+bool phrase__opens(const char *list, struct slice text);
+
 #endif

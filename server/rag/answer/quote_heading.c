@@ -6,8 +6,6 @@
 #include "text/date.h"
 #include "text/parts.h"
 
-#define OPENING_BYTES_MAX 24
-
 static bool has_year(struct slice text, unsigned year)
 {
     struct date date = { .end = 0 };
@@ -74,10 +72,7 @@ static enum shoal_err is_asked_field(const struct candidates *all, struct slice 
 /* "Yes, from 18 on." says nothing without the question of its FAQ. */
 static bool replies_to(struct slice heading, struct slice text)
 {
-    struct phrase_words words;
-    text.len = text.len < OPENING_BYTES_MAX ? text.len : OPENING_BYTES_MAX;
-    return parts_asks(heading) && phrase__split(text, &words) &&
-           phrase__has_at("yes|no|not|ja|nein|oui|non|si", &words, 0);
+    return parts_asks(heading) && phrase__opens("yes|no|not|ja|nein|oui|non|si", text);
 }
 
 enum shoal_err quote_heading_set(const struct candidates *all, const struct snippet *s,

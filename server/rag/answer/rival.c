@@ -130,7 +130,7 @@ static struct answer_candidate in_place_of(const struct answer_candidate *best,
     return said;
 }
 
-/* What one of many minutes says holds for its day, so that is said with it. */
+/* A quote from a series, such as minutes, may be outdated, so its date stands before it. */
 static enum shoal_err draft_dated(const struct candidates *all, struct answer_candidate c,
                                   struct answer_draft *out)
 {

@@ -1,8 +1,9 @@
 /* Rival: makes the draft of the best candidate, and minds the documents that disagree with it.
  *
  * A rival is the best candidate of another document that is likely to answer too, and has other
- * numbers or other words of the reader. Of two editions (edition.h) one answers, and a note names
- * the older one. In any other case the answer shows both.
+ * numbers or other words of the reader. If the two documents are editions (edition.h), the newer
+ * one answers and a note names the older one, unless the question names a year. In any other case
+ * the answer shows both.
  *
  * Private to the directory. Pure. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_RIVAL_H

@@ -328,7 +328,6 @@ static bool is_prefix(struct slice text)
            (text.len <= SETTINGS_EMBEDDER_TEXT_MAX && memchr(text.data, '\0', text.len) == NULL);
 }
 
-/* From the return on, every shard refuses documents that have only one vector. */
 /* A shard that has not heard of the new space would count the vectors of the last change as its
  * progress. */
 static enum shoal_err tell_shards_of_start(struct gateway *g, struct slice name,
@@ -392,6 +391,7 @@ static enum shoal_err check_filled(const struct collection *c, const struct quer
 {
     uint64_t lacking = 0;
     struct query_written written;
+    /* After this write, every shard refuses documents that have only one vector. */
     enum shoal_err rc = query_write_schema(c, ctx, NULL, SHARD_VISIBLE, &written, why);
     if (rc != SHOAL_OK) {
         return rc;

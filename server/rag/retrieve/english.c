@@ -52,10 +52,11 @@ static void count_word(struct slice word, bool is_elided, struct counts *c)
 {
     const bool is_small = stop_languages_have(language("english"), false, word);
     const bool is_letter = word.len == 1 && !is_elided && word.data[0] != 'y';
+    const bool asks_in_german = line_is_one_of(word, german_questions);
     c->english += is_small;
     for (size_t i = 0; i < OTHERS_LEN; i++) {
         if (stop_languages_have(language(others[i]), false, word) ||
-            (strcmp(others[i], "german") == 0 && line_is_one_of(word, german_questions))) {
+            (asks_in_german && strcmp(others[i], "german") == 0)) {
             c->others[i]++;
             c->is_certain[i] = c->is_certain[i] ||
                                !(is_small || is_letter || line_is_one_of(word, also_english));
