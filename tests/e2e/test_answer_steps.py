@@ -151,7 +151,8 @@ def ask_of(running, request):
         ]
         running[0].call("PUT", path, {})
         running[0].ok("PUT", f"{path}/documents", {"documents": documents}, timeout=120)
-        return running[0].ok("POST", f"{path}/ask", {"question": question, "effort": "quick"})
+        body = {"question": question, "effort": "quick"}
+        return running[0].ok("POST", f"{path}/ask?trace=true", body)
 
     return call
 
@@ -461,6 +462,13 @@ def test_the_yes_of_a_document_is_not_said_twice(ask_of):
     faq = "# FAQ\n\nIs the library thread-safe?\n\nYes. The library is thread-safe.\n"
     said = ask_of({"faq.md": faq}, "Is the library thread-safe?")["answer"]
     assert said.startswith("Yes.") and said.count("Yes") == 1
+
+
+def test_the_yes_of_another_year_keeps_its_heading(ask_of):
+    report = "# Crew\n\n## Report 2025\n\nYes. They hired deckhands for the ferry.\n"
+    answer = ask_of({"crew.md": report}, "Did they hire deckhands for the ferry in 2024?")
+    said = [c["text"] for step in answer["trace"] for c in step.get("candidates", [])]
+    assert said and all("Report 2025" in text for text in said)
 
 
 def test_a_name_leads_to_a_second_document(ask):

@@ -5,6 +5,7 @@
 #include "server/rag/answer/rival.h"
 #include "server/rag/answer/statement.h"
 #include "server/rag/answer/verify.h"
+#include "text/parts.h"
 
 static enum shoal_err propose(struct candidates *all, struct answer_candidate c, bool says_yes,
                               const struct entailment_verdict *sentence,
@@ -16,7 +17,7 @@ static enum shoal_err propose(struct candidates *all, struct answer_candidate c,
     c.regression = REGRESSION_YES_NO;
     c.opening = says_yes ? "Yes." : "No.";
     /* The "Yes." of a FAQ is the answer's own, and so needs no question before it. */
-    if (line_begins(c.quotes[0].text, c.opening)) {
+    if (parts_asks(c.quotes[0].heading) && line_begins(c.quotes[0].text, c.opening)) {
         c.quotes[0].heading.len = 0;
     }
     f[FEATURE_SAYS_YES] = sign;
