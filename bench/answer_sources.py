@@ -8,6 +8,7 @@ SOURCES is a folder with these files, which keep their own licences:
     WikiQA-dev.tsv       WikiQA (Yang, Yih and Meek, 2015): searches, many without an answer
     boolq.csv            BoolQ (Clark and others, 2019): question, title, answer, passage
     hotpot.json          HotpotQA (Yang and others, 2018), in its own form: two hops
+    hotpot_judge.json    other questions of it, which only judge
     mtrag.json           MTRAG (Katsis and others, 2025), its subset with human evaluations
     cmrc2018_trial.json  CMRC 2018 (Cui and others, 2019), in the form of SQuAD: Chinese
     xquad.LANGUAGE.json  XQuAD (Artetxe, Ruder and Yogatama, 2020), for de, en, es and ru
@@ -172,7 +173,6 @@ def squad(path: Path, asked_in: str = "") -> Iterator[Group]:
 SETS: list[tuple[str, Callable[[Path], Iterator[Group]], str, int]] = [
     ("wikiqa", wikiqa, "WikiQA-dev.tsv", 160),
     ("boolq", boolq, "boolq.csv", 240),
-    ("hotpot", hotpot, "hotpot.json", 100),
     ("mtrag", mtrag, "mtrag.json", 100),
     ("cmrc", squad, "cmrc2018_trial.json", 64),
     *(
@@ -203,6 +203,8 @@ def main(sources: Path, out: Path) -> None:
         judged = len(groups) // JUDGED_EVERY
         write(out / "judge" / name, groups[:judged])
         write(out / "fit" / name, groups[judged:])
+    for half, file in (("fit", "hotpot.json"), ("judge", "hotpot_judge.json")):
+        write(out / half / "hotpot", list(hotpot(sources / file)))
 
 
 if __name__ == "__main__":
