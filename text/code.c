@@ -16,6 +16,25 @@ static bool is_code(struct slice word)
     return digit && other && word.len >= 3;
 }
 
+static bool runs_on(unsigned char a, unsigned char b)
+{
+    return (isdigit(a) && isdigit(b)) || (isalpha(a) && isalpha(b));
+}
+
+/* "2.4" stands in "v2.4.1", but neither in "2.41" nor in "1.2.4". */
+static bool has_code(struct slice text, struct slice code)
+{
+    const unsigned char *s = (const unsigned char *)text.data;
+    for (size_t at = 0, end = code.len; end <= text.len; at++, end++) {
+        if (memcmp(s + at, code.data, code.len) == 0 && !(at > 0 && runs_on(s[at - 1], s[at])) &&
+            !(at > 1 && s[at - 1] == '.' && isdigit(s[at - 2]) && isdigit(s[at])) &&
+            !(end < text.len && runs_on(s[end - 1], s[end]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool code_is_in(struct slice question, struct slice text)
 {
     bool any = false;
@@ -30,7 +49,7 @@ bool code_is_in(struct slice question, struct slice text)
         }
         if (is_code(word)) {
             any = true;
-            if (memmem(text.data, text.len, word.data, word.len) == NULL) {
+            if (!has_code(text, word)) {
                 return false;
             }
         }

@@ -22,6 +22,15 @@ static void test_a_version_is_another_than_the_next(void **state)
     assert_false(is_in("Is X.25 older than RFC-2616?", "X.25 is a protocol."));
 }
 
+static void test_a_part_of_a_longer_code_is_another_one(void **state)
+{
+    (void)state;
+    assert_false(is_in("What does B12 weigh?", "B120 weighs 4 kg, and AB12 too."));
+    assert_true(is_in("What does B12 weigh?", "B120 weighs more than B12"));
+    assert_false(is_in("What is new in 2.4?", "12.4, 2.41 and 1.2.4"));
+    assert_true(is_in("What is new in 2.4?", "v2.4.1"));
+}
+
 static void test_words_and_numbers_are_no_codes(void **state)
 {
     (void)state;
@@ -48,6 +57,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_version_is_another_than_the_next),
+        cmocka_unit_test(test_a_part_of_a_longer_code_is_another_one),
         cmocka_unit_test(test_words_and_numbers_are_no_codes),
         cmocka_unit_test(test_identifiers_are_told_from_headings_in_words),
     };
