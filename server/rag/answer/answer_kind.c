@@ -62,12 +62,13 @@ static const char conditions[] = "when|quand i|you|we|a|an|the|my|it|that|je|j'|
 
 /* These are looked for as they are written. */
 static const struct question_cue written_cues[] = {
-    { DATE, "什么时候" },   { DATE, "何时" },          { DATE, "哪一年" },
-    { DATE, "哪年" },       { DATE, "いつ" },          { DATE, "огда" },
-    { DATE, "каком году" }, { NUMBER, "多少" },        { NUMBER, "几" },
-    { NUMBER, "多久" },     { NUMBER, "いくつ" },      { NUMBER, "いくら" },
-    { NUMBER, "колько" },   { EXPLANATION, "为什么" }, { STEPS, "如何" },
-    { STEPS, "怎么" },      { EXPLANATION, "なぜ" },   { EXPLANATION, "очему" },
+    { DATE, "什么时候" },      { DATE, "何时" },          { DATE, "哪一年" },
+    { DATE, "哪年" },          { DATE, "いつ" },          { DATE, "Когда" },
+    { DATE, "когда" },         { DATE, "каком году" },    { NUMBER, "多少" },
+    { NUMBER, "几" },          { NUMBER, "多久" },        { NUMBER, "いくつ" },
+    { NUMBER, "いくら" },      { NUMBER, "Сколько" },     { NUMBER, "сколько" },
+    { EXPLANATION, "为什么" }, { STEPS, "如何" },         { STEPS, "怎么" },
+    { EXPLANATION, "なぜ" },   { EXPLANATION, "Почему" }, { EXPLANATION, "почему" },
 };
 
 /* These are said before a question, and make none of yes or no out of it. */
@@ -218,11 +219,18 @@ static enum answer_kind kind_of_words(const struct phrase_words *words, size_t b
     return cue != NULL ? cue->kind : ANSWER_KIND_ANY;
 }
 
+/* The "когда" of "никогда" is no cue. These are the first bytes of Russian letters. */
+static bool follows_russian_letter(struct slice text, const char *at)
+{
+    return at - text.data >= 2 && (at[-2] == '\xd0' || at[-2] == '\xd1');
+}
+
 static const struct question_cue *find_written_cue(struct slice text)
 {
     for (size_t i = 0; i < LEN_OF(written_cues); i++) {
         const char *cue = written_cues[i].words;
-        if (memmem(text.data, text.len, cue, strlen(cue)) != NULL) {
+        const char *at = memmem(text.data, text.len, cue, strlen(cue));
+        if (at != NULL && !follows_russian_letter(text, at)) {
             return &written_cues[i];
         }
     }

@@ -244,6 +244,8 @@ static void test_the_kind_of_answer_is_told(void **state)
         { ANSWER_KIND_DATE, "Do you know when it opens?" },
         { ANSWER_KIND_DATE, "En quelle année le port a-t-il ouvert ?" },
         { ANSWER_KIND_DATE, "港口是什么时候开放的？" },
+        { ANSWER_KIND_DATE, "Когда открывается порт?" },
+        { ANSWER_KIND_EXPLANATION, "Почему сервер никогда не падает?" },
         { ANSWER_KIND_VERSION, "In which version was it added?" },
         { ANSWER_KIND_NUMBER, "Wie viele Boote passen hinein?" },
         { ANSWER_KIND_NAME, "Who built it when he was young?" },
