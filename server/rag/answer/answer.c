@@ -6,11 +6,6 @@ static const char *const step_words[] = { "understand", "files",  "retrieve", "c
                                           "write",      "verify", NULL };
 static const struct json_type step_type = { JSON_WORD_TYPE(step_words) };
 
-const char *answer_step_word(enum answer_step step)
-{
-    return step_words[step];
-}
-
 /* --- passages --------------------------------------------------------------------------------- */
 
 static const struct json_key passages_keys[] = {

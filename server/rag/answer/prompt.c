@@ -86,12 +86,6 @@ struct slice prompt_form(struct slice question)
     return slice_from_str(english_is(question) ? "" : "Answer in the same language.");
 }
 
-static uint32_t count(const struct prompt_config *config, struct slice text)
-{
-    return config->count_tokens != NULL ? config->count_tokens(config->count_arg, text)
-                                        : prompt_estimate_tokens(text);
-}
-
 /* --- passages ------------------------------------------------------------------------------- */
 
 /* The lines that say something, indented: code and tables keep their form. */
@@ -122,16 +116,15 @@ static enum shoal_err make_fit(struct arena *arena, struct slice text,
 
 /* The text, if it fits; else its longest beginning that ends with a sentence and fits; of the first
  * sentence, if that is too long already, what ends with a word and fits. */
-static struct slice cut_to_fit(const struct prompt_config *config, struct slice text,
-                               uint32_t tokens_max)
+static struct slice cut_to_fit(struct slice text, uint32_t tokens_max)
 {
     struct sentence s;
     size_t end = 0;
-    if (count(config, text) <= tokens_max) {
+    if (prompt_estimate_tokens(text) <= tokens_max) {
         return text;
     }
     for (struct sentence_iter it = sentence_iter(text); sentence_next(&it, &s);) {
-        if (count(config, slice_make(text.data, s.end)) > tokens_max) {
+        if (prompt_estimate_tokens(slice_make(text.data, s.end)) > tokens_max) {
             break;
         }
         end = s.end;
@@ -141,7 +134,7 @@ static struct slice cut_to_fit(const struct prompt_config *config, struct slice 
         for (size_t step = text.len; step > 0; step /= 2) {
             size_t tried = utf8_cut(text, fits + step);
             if (tried > fits && tried <= text.len &&
-                count(config, slice_make(text.data, tried)) <= tokens_max) {
+                prompt_estimate_tokens(slice_make(text.data, tried)) <= tokens_max) {
                 fits = tried;
             }
         }
@@ -200,14 +193,14 @@ static enum shoal_err take_passage(struct prompt_builder *b, size_t i, bool *tak
     if (rc != SHOAL_OK) {
         return rc;
     }
-    title = cut_to_fit(b->config, title, TITLE_TOKENS_MAX);
-    const uint32_t around = LABEL_TOKENS + count(b->config, title);
+    title = cut_to_fit(title, TITLE_TOKENS_MAX);
+    const uint32_t around = LABEL_TOKENS + prompt_estimate_tokens(title);
     if (b->tokens_left < around + PASSAGE_TOKENS_MIN) {
         return SHOAL_OK;
     }
     const uint32_t room = b->tokens_left - around;
-    const struct slice cut = cut_to_fit(b->config, text, room);
-    const uint32_t needed = count(b->config, cut);
+    const struct slice cut = cut_to_fit(text, room);
+    const uint32_t needed = prompt_estimate_tokens(cut);
     b->out->truncated = cut.len < text.len;
     assert(b->out->used_len < PROMPT_PASSAGES_MAX);
     put_passage(b, title, cut, ++b->out->used_len);
@@ -250,7 +243,7 @@ static enum shoal_err make_history(struct prompt_builder *b)
             rc = make_fit(b->arena, line, clean_line, &line);
             (void)buf_append_str(&text, text.len == 0 ? "Conversation:\n" : "");
             (void)buf_append_str(&text, is_user ? "User: " : "Assistant: ");
-            (void)buf_append_slice(&text, cut_to_fit(config, line, MESSAGE_TOKENS_MAX));
+            (void)buf_append_slice(&text, cut_to_fit(line, MESSAGE_TOKENS_MAX));
             (void)buf_append_char(&text, '\n');
         }
     }
@@ -273,9 +266,10 @@ static enum shoal_err plan_tokens(struct prompt_builder *b, struct errbuf *why)
     const struct prompt_config *config = b->config;
     uint32_t context = config->model.context_tokens == 0 ? CONTEXT_TOKENS_UNKNOWN
                                                          : config->model.context_tokens;
-    uint64_t taken = (uint64_t)count(config, config->question) + count(config, config->form) +
-                     count(config, b->history) + count(config, SLICE_LIT(instruction)) +
-                     TEMPLATE_TOKENS + b->out->max_tokens;
+    uint64_t taken = (uint64_t)prompt_estimate_tokens(config->question) +
+                     prompt_estimate_tokens(config->form) + prompt_estimate_tokens(b->history) +
+                     prompt_estimate_tokens(SLICE_LIT(instruction)) + TEMPLATE_TOKENS +
+                     b->out->max_tokens;
     const uint32_t bearable = bearable_tokens(config);
     if (taken + LABEL_TOKENS + TITLE_TOKENS_MAX + PASSAGE_TOKENS_MIN > context) {
         return err_set(why, SHOAL_ETOOBIG,

@@ -47,9 +47,6 @@ struct prompt_config {
     struct prompt_model model;
     uint32_t read_ms;           /* The passages are what the model reads in so long. */
     uint32_t answer_tokens_max; /* kept free for the answer; 0: the default */
-    /* Counts tokens as the model does; NULL: a careful estimate from the bytes. */
-    uint32_t (*count_tokens)(void *arg, struct slice text);
-    void *count_arg;
 };
 
 struct prompt {
@@ -57,7 +54,7 @@ struct prompt {
     size_t messages_len;
     size_t messages_constant; /* for generator_request: the instruction is the same each time */
     size_t used_len;          /* The model sees the first so many passages. */
-    uint32_t tokens;          /* of the whole, counted or estimated */
+    uint32_t tokens;          /* of the whole, as estimated */
     uint32_t max_tokens;      /* for generator_request */
     bool truncated;           /* the last passage used was cut, at a sentence or a word */
 };

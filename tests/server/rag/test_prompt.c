@@ -228,28 +228,7 @@ static void test_title_longer_than_the_budget_leaves_room_for_the_text(void **st
     assert_false(p.truncated);
 }
 
-static uint32_t count_bytes(void *arg, struct slice text)
-{
-    ++*(size_t *)arg;
-    return (uint32_t)text.len;
-}
-
-static void test_callers_count_is_used(void **state)
-{
-    (void)state;
-    size_t calls = 0;
-    const struct prompt_passage passage = { .text = repeat("The river runs. ", 100) };
-    struct prompt_config config = config_of(&passage, 1, SLOW);
-    struct prompt estimated = build(&config);
-    config.count_tokens = count_bytes;
-    config.count_arg = &calls;
-    struct prompt counted = build(&config);
-    assert_true(calls > 0);
-    assert_false(estimated.truncated);
-    assert_true(counted.truncated);
-}
-
-/* Prompt and answer together stay inside every context, by the caller's own count. */
+/* Prompt and answer together stay inside every context, by the estimate. */
 static void test_everything_fits_the_context(void **state)
 {
     (void)state;
@@ -371,7 +350,6 @@ int main(void)
         TEST(test_long_passage_is_cut_at_a_sentence),
         TEST(test_long_sentence_is_cut_at_a_word_or_a_character),
         TEST(test_title_longer_than_the_budget_leaves_room_for_the_text),
-        TEST(test_callers_count_is_used),
         TEST(test_everything_fits_the_context),
         TEST(test_what_cannot_be_a_prompt_is_refused),
         TEST(test_many_passages_stop_at_the_limit),
