@@ -30,6 +30,25 @@ static void test_links(void **state)
     CHECK(DOCUMENT_HTML, rows);
 }
 
+static void test_address_stands_once(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { "<https://x.org/a> [x.org/b](https://www.x.org/b/) <a@x.org>",
+          "[]https://x.org/a x.org/b a@x.org" },
+        { "<https://x.org/C_(language)>", "[]https://x.org/C_(language)" },
+        { "[see x.org/Inc.](https://x.org/Inc.)", "[]see x.org/Inc." },
+        { "<https://x.org/Köln>", "[]https://x.org/Köln" },
+        { "[x.org/a%20ö](https://x.org/a%20ö)", "[]x.org/a%20ö" },
+        { "<https://x.org/?a[]=1&b[]>", "[]https://x.org/?a[]=1&b[]" },
+        { "[GitHub.com](https://github.com/)", "[]GitHub.com" },
+        { "[Größe.zip](Größe.zip)", "[]Größe.zip" },
+        { "[x.org/A](https://x.org/a) [x.org/ö](https://x.org/ö/b) [here](..)",
+          "[]x.org/A (https://x.org/a) x.org/ö (https://x.org/%C3%B6/b) here (..)" },
+    };
+    CHECK(DOCUMENT_MARKDOWN, rows);
+}
+
 /* A page that links every word to one dictionary does not say so each time. */
 static void test_usual_targets(void **state)
 {
@@ -200,6 +219,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_links),
+        cmocka_unit_test(test_address_stands_once),
         cmocka_unit_test(test_usual_targets),
         cmocka_unit_test(test_pictures),
         cmocka_unit_test(test_formulas_stand_once),

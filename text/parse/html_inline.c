@@ -13,6 +13,7 @@
 #include "text/clean.h"
 #include "text/styled.h"
 
+#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
@@ -143,12 +144,41 @@ static bool is_file(struct slice text, struct slice target)
            memchr(name.data, ':', name.len) == NULL && !WORD_IS_AMONG(slice_make(dot, len), pages);
 }
 
-static bool is_kept(const struct html_walk *w, struct slice text, struct slice target)
+/* Takes the first byte off an address that is not empty. An escape such as "%C3" is one byte. */
+static int take_byte(struct slice *address)
+{
+    const char *at = address->data;
+    const bool is_escape = address->len > 2 && at[0] == '%' && hex_value(at[1]) >= 0 &&
+                           hex_value(at[2]) >= 0;
+    *address = line_from(*address, is_escape ? 3 : 1);
+    return is_escape ? 16 * hex_value(at[1]) + hex_value(at[2]) : (unsigned char)at[0];
+}
+
+/* Markdown escapes the target of a link but not its text, and the case of a host does not count. */
+static bool says_target(struct slice text, struct slice target)
 {
     struct slice said = spoken(target);
+    if (memmem(text.data, text.len, said.data, said.len) != NULL) {
+        return true;
+    }
+    const size_t host_len = html__host(target).len;
+    text = spoken(text);
+    for (size_t i = 0; said.len > 0 && text.len > 0; i++) {
+        const int shown = take_byte(&text);
+        const int meant = take_byte(&said);
+        if (i < host_len ? tolower(shown) != tolower(meant) : shown != meant) {
+            return false;
+        }
+    }
+    return said.len == 0;
+}
+
+static bool is_kept(const struct html_walk *w, struct slice shown, struct slice target)
+{
+    const struct slice text = trimmed(shown);
     if (target.len == 0 || target.len > TARGET_BYTES_MAX || target.data[0] == '#' ||
         begins_with(target, "javascript:") || begins_with(target, "data:") || text.len == 0 ||
-        memmem(text.data, text.len, said.data, said.len) != NULL) {
+        says_target(line_trim(shown), target)) {
         return false;
     }
     if (points_only(text) || begins_with(target, "mailto:") || begins_with(target, "tel:")) {
@@ -173,7 +203,7 @@ void html__link(struct html_walk *w, const GumboNode *node)
     html__walk_children(w, node);
     w->links -= target.len > 0;
     if (w->blocks != block || w->names > 0 || w->pre > 0 || w->links > 0 ||
-        !is_kept(w, trimmed(text_since(w, begin)), target)) {
+        !is_kept(w, text_since(w, begin), target)) {
         return;
     }
     bool is_address = begins_with(target, "mailto:") || begins_with(target, "tel:");
