@@ -438,7 +438,7 @@ static void put_line(struct asciidoc *a)
     a->attributes = slice_make("", 0);
 }
 
-static void clean_paragraph(struct slice text, struct buf *out, const void *arg)
+static void clean_paragraph(struct slice text, struct buf *out, void *arg)
 {
     (void)arg;
     clean(text, out);

@@ -284,7 +284,7 @@ static void put_next(struct latex *t)
     }
 }
 
-static void clean_paragraph(struct slice text, struct buf *out, const void *arg)
+static void clean_paragraph(struct slice text, struct buf *out, void *arg)
 {
     (void)arg;
     tex__clean(text, out);

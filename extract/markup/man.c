@@ -350,7 +350,7 @@ static void put_macro(struct man *m, struct slice line)
     }
 }
 
-static void clean_paragraph(struct slice text, struct buf *out, const void *arg)
+static void clean_paragraph(struct slice text, struct buf *out, void *arg)
 {
     (void)arg;
     clean(text, out);

@@ -4,8 +4,7 @@
 
 #include <stdio.h>
 
-void paragraph__init(struct paragraph *p, struct markup *out, paragraph_clean *clean,
-                     const void *arg)
+void paragraph__init(struct paragraph *p, struct markup *out, paragraph_clean *clean, void *arg)
 {
     *p = (struct paragraph){ .out = out, .clean = clean, .clean_arg = arg };
     buf_init(&p->text, PARAGRAPH_BYTES_MAX);

@@ -15,12 +15,12 @@
 #define PARAGRAPH_MARKER_BYTES 16
 
 /* Appends what a reader sees of a text with its signs for emphasis, links and the like. */
-typedef void paragraph_clean(struct slice text, struct buf *out, const void *arg);
+typedef void paragraph_clean(struct slice text, struct buf *out, void *arg);
 
 struct paragraph {
     struct markup *out;
     paragraph_clean *clean;
-    const void *clean_arg;
+    void *clean_arg;
     struct buf text;
     struct buf shown;
     uint32_t line;                       /* with which it began */
@@ -28,8 +28,7 @@ struct paragraph {
     char marker[PARAGRAPH_MARKER_BYTES]; /* of the item */
 };
 
-void paragraph__init(struct paragraph *p, struct markup *out, paragraph_clean *clean,
-                     const void *arg);
+void paragraph__init(struct paragraph *p, struct markup *out, paragraph_clean *clean, void *arg);
 void paragraph__release(struct paragraph *p);
 
 /* The next paragraph is an item. After paragraph__end(). */

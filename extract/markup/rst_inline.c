@@ -5,22 +5,29 @@
 #include "extract/markup/rst_substitution.h"
 #include "extract/markup/rst_targets.h"
 
+#include <assert.h>
 #include <ctype.h>
 
 #define MARKED_BYTES_MAX 2000 /* between two signs for emphasis */
 #define ROLE_BYTES_MAX 64
-#define ADDED_BYTES_MAX 500 /* for a name, which may stand any number of times */
+#define ALIASES_MAX 16 /* targets in a row that only name the next one */
 
 #define NESTING_BYTES 32 /* that a substitution counts for at least, which bounds their depth */
 
-static void clean(const struct rst_targets *targets, struct slice text, size_t *budget,
-                  struct buf *out);
+static void clean(struct rst_targets *targets, struct slice text, size_t *budget, struct buf *out);
 
 /* A name may add much more than it takes. That must not use up the room for the rest of the text,
  * for which half of `out` is enough. */
-static bool has_room(const struct buf *out, struct slice added)
+static bool take_room(struct rst_targets *targets, const struct buf *out, struct slice added)
 {
-    return added.len <= ADDED_BYTES_MAX && out->len + added.len < out->max / 2;
+    assert(targets != NULL);
+    if (added.len > targets->added_bytes_left || out->len + added.len >= out->max / 2) {
+        markup_warn(targets->out, "its links repeat too many addresses and titles, so some are "
+                                  "left out: split the file");
+        return false;
+    }
+    targets->added_bytes_left -= added.len;
+    return true;
 }
 
 /* A target is shown if it leads to another site. It may be wrapped, and have escapes. */
@@ -41,26 +48,34 @@ static void append_address(struct slice target, struct buf *out)
 /* Returns the target that "name_" or "`a name`_" refers to, or NULL. */
 static const struct rst_target *find_target(const struct rst_targets *targets, struct slice link)
 {
-    if (link.len > ADDED_BYTES_MAX || !line_ends_with_any(link, "_")) {
+    if (!line_ends_with_any(link, "_")) {
         return NULL;
     }
     return rst_targets__find(targets, line_strip(slice_make(link.data, link.len - 1), "`"));
 }
 
 /* The target may be NULL, or only name another one. */
-static void append_address_of(const struct rst_targets *targets, const struct rst_target *target,
+static void append_address_of(struct rst_targets *targets, const struct rst_target *target,
                               struct buf *out)
 {
-    const struct rst_target *other = target == NULL ? NULL : find_target(targets, target->address);
-    target = other == NULL ? target : other;
-    if (target != NULL && has_room(out, target->address)) {
-        append_address(target->address, out);
+    for (unsigned i = 0; target != NULL && take_room(targets, out, target->address); i++) {
+        const struct rst_target *other = find_target(targets, target->address);
+        if (other == NULL) {
+            append_address(target->address, out);
+            return;
+        }
+        if (i == ALIASES_MAX) {
+            markup_warn(targets->out, "a link through more than %d names has no address",
+                        ALIASES_MAX);
+            return;
+        }
+        target = other;
     }
 }
 
 /* `text <target>` shows its text, and the address of the target. With `is_named`, a text that has
  * no target behind it is the name of one. */
-static void append_link(const struct rst_targets *targets, struct slice text, bool is_named,
+static void append_link(struct rst_targets *targets, struct slice text, bool is_named,
                         struct buf *out)
 {
     const char *angle = text.len > 0 && text.data[text.len - 1] == '>'
@@ -82,10 +97,10 @@ static void append_link(const struct rst_targets *targets, struct slice text, bo
 
 /* A page shows ":ref:`label`" as the title of that section. Returns false if it is not in this
  * file. The title is cleaned without targets, since it may refer to itself. */
-static bool append_title(const struct rst_targets *targets, struct slice label, struct buf *out)
+static bool append_title(struct rst_targets *targets, struct slice label, struct buf *out)
 {
     const struct rst_target *target = rst_targets__find(targets, label);
-    if (target == NULL || target->title.len == 0 || !has_room(out, target->title)) {
+    if (target == NULL || target->title.len == 0 || !take_room(targets, out, target->title)) {
         return false;
     }
     rst_inline__clean(target->title, out, NULL);
@@ -100,7 +115,7 @@ static bool is_in_word(struct slice text, size_t at)
 
 /* Appends a link of one word, "Python_", that begins at `at`, and returns its bytes. Returns 0 if
  * the file has no such target, since names in programs also end so. */
-static size_t append_word_link(const struct rst_targets *targets, struct slice text, size_t at,
+static size_t append_word_link(struct rst_targets *targets, struct slice text, size_t at,
                                struct buf *out)
 {
     if (at > 0 && !line_has_blank(text, at - 1) && strchr("([\"'/", text.data[at - 1]) == NULL) {
@@ -124,7 +139,7 @@ static size_t append_word_link(const struct rst_targets *targets, struct slice t
 /* Appends what "|name|" or "|name|_" at `at` stands for, and returns its bytes. Returns 0 if the
  * file does not define it, since formulas also have bars. Substitutions may refer to each other,
  * so those within one share its budget of bytes. `budget` is NULL outside of them. */
-static size_t append_substitution(const struct rst_targets *targets, struct slice text, size_t at,
+static size_t append_substitution(struct rst_targets *targets, struct slice text, size_t at,
                                   size_t *budget, struct buf *out)
 {
     const struct slice name = rst_substitution__name(line_from(text, at));
@@ -136,10 +151,13 @@ static size_t append_substitution(const struct rst_targets *targets, struct slic
         buf_append_str(out, slice_is(name, "|br|") ? "\n" : "");
         return slice_is(name, "|br|") ? name.len : 0;
     }
+    assert(targets != NULL);
     size_t whole = RST_SUBSTITUTION_BYTES_MAX;
     budget = budget == NULL ? &whole : budget;
     const size_t cost = target->text_len > NESTING_BYTES ? target->text_len : NESTING_BYTES;
     if (cost > *budget || out->len + cost >= out->max / 2) {
+        markup_warn(targets->out, "%.*s is not replaced, since the text would grow too long",
+                    (int)name.len, name.data);
         return 0;
     }
     *budget -= cost;
@@ -183,13 +201,13 @@ static size_t marked_len(struct slice text, const char *mark)
     if (text.len <= 2 * len || memcmp(text.data, mark, len) != 0 || line_has_blank(text, len)) {
         return 0;
     }
-    size_t limit = text.len - len < MARKED_BYTES_MAX ? text.len - len : MARKED_BYTES_MAX;
+    const bool is_bounded = mark[0] == '*' && text.len - len > MARKED_BYTES_MAX;
+    const size_t limit = is_bounded ? MARKED_BYTES_MAX : text.len - len;
     const char *end = memmem(text.data + len, limit, mark, len);
     return end == NULL || end == text.data + len ? 0 : (size_t)(end - text.data) + len;
 }
 
-static void clean(const struct rst_targets *targets, struct slice text, size_t *budget,
-                  struct buf *out)
+static void clean(struct rst_targets *targets, struct slice text, size_t *budget, struct buf *out)
 {
     static const char *const marks[] = { "``", "**", "*" };
     for (size_t at = 0; at < text.len;) {
@@ -241,7 +259,7 @@ static void clean(const struct rst_targets *targets, struct slice text, size_t *
     }
 }
 
-void rst_inline__clean(struct slice text, struct buf *out, const void *arg)
+void rst_inline__clean(struct slice text, struct buf *out, void *arg)
 {
     clean(arg, text, NULL, out);
 }

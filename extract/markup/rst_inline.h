@@ -8,7 +8,7 @@
 #include <stdbool.h>
 
 /* Appends what a reader sees of the text. `arg` is the file's struct rst_targets, or NULL. */
-void rst_inline__clean(struct slice text, struct buf *out, const void *arg);
+void rst_inline__clean(struct slice text, struct buf *out, void *arg);
 
 /* A bar begins each line of a line block. Takes it off the trimmed line, if that has one. */
 bool rst_inline__take_bar(struct slice *line);

@@ -4,7 +4,6 @@
 
 #include <utf8proc.h>
 
-#define NAME_BYTES_MAX 100
 #define CODE_DIGITS_MAX 7
 
 struct slice rst_substitution__name(struct slice text)
@@ -12,8 +11,7 @@ struct slice rst_substitution__name(struct slice text)
     if (text.len < 3 || text.data[0] != '|' || line_has_blank(text, 1)) {
         return SLICE_LIT("");
     }
-    const size_t limit = text.len < NAME_BYTES_MAX ? text.len : NAME_BYTES_MAX;
-    const char *end = memchr(text.data + 1, '|', limit - 1);
+    const char *end = memchr(text.data + 1, '|', text.len - 1);
     return slice_make(text.data, end == NULL ? 0 : (size_t)(end - text.data) + 1);
 }
 

@@ -50,12 +50,14 @@ static void read_border(struct rst_table *t, struct slice line)
     char gap = t->is_grid ? '+' : ' ';
     size_t at = line_indent(line) + t->is_grid;
     t->len = 0;
-    while (at < line.len && t->len < RST_COLUMNS_MAX) {
+    while (at < line.len) {
         size_t end = at;
         while (end < line.len && line.data[end] != gap) {
             end++;
         }
-        if (end > at) {
+        if (end > at && t->len == RST_COLUMNS_MAX) {
+            t->ends[t->len - 1] = end; /* The last column takes those beyond the limit. */
+        } else if (end > at) {
             t->begins[t->len] = at;
             t->ends[t->len++] = end;
         }

@@ -8,15 +8,20 @@
 
 #include <ctype.h>
 
-#define NAME_BYTES_MAX 256 /* Longer names are told apart by their beginnings. */
+#define PIECE_BYTES 256 /* A name is hashed in pieces of this size. */
 
 static uint64_t hash_name(struct slice name)
 {
-    char folded[NAME_BYTES_MAX];
+    char folded[PIECE_BYTES];
+    uint64_t hash = 0;
     size_t len = 0;
     name = line_trim(name);
     const bool keeps_case = line_begins(name, "|");
-    for (size_t i = 0; i < name.len && len < sizeof(folded); i++) {
+    for (size_t i = 0; i < name.len; i++) {
+        if (len == sizeof(folded)) {
+            hash = hash64_seeded(folded, len, hash);
+            len = 0;
+        }
         if (!line_has_blank(name, i)) {
             folded[len++] = (char)(keeps_case ? name.data[i]
                                               : tolower((unsigned char)name.data[i]));
@@ -24,7 +29,7 @@ static uint64_t hash_name(struct slice name)
             folded[len++] = ' ';
         }
     }
-    return hash64(folded, len);
+    return hash64_seeded(folded, len, hash);
 }
 
 /* Reads the target that begins with the line just read, and leaves `lines` at its last line. */
@@ -116,6 +121,8 @@ static size_t find_slot(const struct rst_targets *t, uint64_t name_hash)
 
 enum shoal_err rst_targets__read(struct rst_targets *t, struct slice text, struct markup *out)
 {
+    t->added_bytes_left = RST_ADDED_BYTES + RST_ADDED_BYTES_PER_BYTE * text.len;
+    t->out = out;
     buf_init(&t->list, RST_TARGETS_MAX * sizeof(struct rst_target));
     buf_init(&t->texts, text.len); /* No substitution is longer than its definition. */
     gather(t, text, out);

@@ -19,6 +19,10 @@
 #include <stdint.h>
 
 #define RST_TARGETS_MAX 50000
+/* A name may stand any number of times. All names together may add this many bytes of addresses
+ * and titles, and RST_ADDED_BYTES_PER_BYTE more for each byte of the file. */
+#define RST_ADDED_BYTES (16u << 20)
+#define RST_ADDED_BYTES_PER_BYTE 4
 
 struct rst_target {
     uint64_t name_hash;
@@ -33,10 +37,12 @@ struct rst_targets {
     uint32_t *slots; /* a hash table of places in the list, from 1; 0: free */
     size_t slots_len;
     struct buf texts; /* that the substitutions stand for */
+    size_t added_bytes_left;
+    struct markup *out; /* for warnings */
 };
 
-/* Takes linear time, and warns `out` of targets beyond the limit. The text must outlive `t`. Ends
- * with rst_targets__release(), also after a failure. SHOAL_ENOMEM. */
+/* Takes linear time, and warns `out` of targets beyond the limit. The text and `out` must outlive
+ * `t`. Ends with rst_targets__release(), also after a failure. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err rst_targets__read(struct rst_targets *t, struct slice text,
                                                   struct markup *out);
 void rst_targets__release(struct rst_targets *t);

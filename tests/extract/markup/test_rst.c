@@ -398,6 +398,123 @@ static void test_headings_of_rows(void **state)
     check_rows(rows, sizeof(rows) / sizeof(rows[0]));
 }
 
+/* Converts the source with `len` zeros for each "@". The word must stand once, with no warning. */
+static void check_long(const char *source, int len, const char *word)
+{
+    struct converted c;
+    struct buf text;
+    buf_init(&text, 1u << 20);
+    for (; *source != '\0'; source++) {
+        for (int i = 0; i < (*source == '@' ? len : 1); i++) {
+            buf_append_char(&text, *source == '@' ? '0' : *source);
+        }
+    }
+    assert_int_equal(convert(&c, "a.rst", NULL, buf_slice(&text)), SHOAL_OK);
+    assert_int_equal(count_words(&c, word), 1);
+    assert_string_equal(c.warnings, "");
+    buf_release(&c.text);
+    buf_release(&text);
+}
+
+static void test_long_address(void **state)
+{
+    (void)state;
+    check_long("a_\n\n.. _a: https://a.b/@z\n", 5000, "0z)");
+}
+
+static void test_long_name_of_link(void **state)
+{
+    (void)state;
+    check_long("n@_\n\n.. _n@: https://a.b\n", 600, "(https://a.b)");
+}
+
+static void test_names_that_begin_alike(void **state)
+{
+    (void)state;
+    check_long("@b_\n\n.. _@a: https://a.b\n.. _@b: https://c.d\n", 300, "(https://c.d)");
+}
+
+static void test_long_title_of_reference(void **state)
+{
+    (void)state;
+    char rule[601] = "";
+    char source[700];
+    memset(rule, '=', sizeof(rule) - 1);
+    snprintf(source, sizeof(source), "See :ref:`a`.\n\n.. _a:\n\nT@\n%s\n", rule);
+    check_long(source, 600, "See T0");
+}
+
+static void test_long_name_of_substitution(void **state)
+{
+    (void)state;
+    check_long("|@|\n\n.. |@| replace:: fish\n", 200, "fish");
+}
+
+static void test_long_literal(void **state)
+{
+    (void)state;
+    check_long("``C:\\a@``\n", 3000, ">C:\\a0");
+}
+
+static void test_chain_of_targets(void **state)
+{
+    (void)state;
+    check_long("a_\n\n.. _a: b_\n.. _b: c_\n.. _c: https://a.b\n", 0, "a (https://a.b)");
+}
+
+static void test_wide_grid(void **state)
+{
+    (void)state;
+    struct buf text;
+    buf_init(&text, 1u << 20);
+    for (int i = 0; i < 70; i++) {
+        buf_append_str(&text, "+--");
+    }
+    buf_append_str(&text, "+\n");
+    for (int i = 0; i < 70; i++) {
+        buf_printf(&text, "|%02d", i);
+    }
+    buf_append_str(&text, "|\n");
+    check_long(buf_cstr(&text), 0, "<td>63|64|65|66|67|68|69\n");
+    buf_release(&text);
+}
+
+static void check_warning(struct slice source, const char *warning)
+{
+    struct converted c;
+    assert_int_equal(convert(&c, "a.rst", NULL, source), SHOAL_OK);
+    assert_non_null(strstr(c.warnings, warning));
+    assert_int_equal(count_words(&c, "end"), 1);
+    assert_true(c.text.len < 2 * RST_ADDED_BYTES);
+    buf_release(&c.text);
+}
+
+static void test_address_that_is_repeated_too_often(void **state)
+{
+    (void)state;
+    struct buf text;
+    buf_init(&text, 1u << 20);
+    buf_printf(&text, ".. _a: https://a.b/%0100000d\n\n", 1);
+    for (int i = 0; i < 1000; i++) {
+        buf_append_str(&text, "a_\n\n");
+    }
+    buf_append_str(&text, "end\n");
+    check_warning(buf_slice(&text), "some are left out");
+    buf_release(&text);
+}
+
+static void test_targets_in_a_circle(void **state)
+{
+    (void)state;
+    check_warning(SLICE_LIT("a_ end\n\n.. _a: b_\n.. _b: a_\n"), "has no address");
+}
+
+static void test_substitution_in_a_circle(void **state)
+{
+    (void)state;
+    check_warning(SLICE_LIT("|a| end\n\n.. |a| replace:: |a|\n"), "|a| is not replaced");
+}
+
 /* Neither depth nor unfinished forms do harm. */
 static void test_odd_input(void **state)
 {
@@ -442,6 +559,17 @@ int main(void)
         cmocka_unit_test(test_cells_with_blocks),
         cmocka_unit_test(test_many_cells_with_blocks),
         cmocka_unit_test(test_headings_of_rows),
+        cmocka_unit_test(test_long_address),
+        cmocka_unit_test(test_long_name_of_link),
+        cmocka_unit_test(test_names_that_begin_alike),
+        cmocka_unit_test(test_long_title_of_reference),
+        cmocka_unit_test(test_long_name_of_substitution),
+        cmocka_unit_test(test_long_literal),
+        cmocka_unit_test(test_chain_of_targets),
+        cmocka_unit_test(test_wide_grid),
+        cmocka_unit_test(test_address_that_is_repeated_too_often),
+        cmocka_unit_test(test_targets_in_a_circle),
+        cmocka_unit_test(test_substitution_in_a_circle),
         cmocka_unit_test(test_odd_input),
     };
     return cmocka_run_group_tests_name("kind_rst", tests, NULL, NULL);
