@@ -121,8 +121,9 @@ static void clean_marked(struct slice text, struct buf *out, unsigned depth)
     }
 }
 
-static void clean(struct slice text, struct buf *out)
+static void clean(struct slice text, struct buf *out, void *arg)
 {
+    (void)arg;
     clean_marked(text, out, 0);
 }
 
@@ -226,7 +227,7 @@ static void add_text(struct asciidoc_table *t, struct slice text)
 {
     if (t->len > 0 && !line_is_blank(text)) {
         buf_append_str(&t->cells, t->cells.len > 0 ? " " : "");
-        clean(line_trim(text), &t->cells);
+        clean(line_trim(text), &t->cells, NULL);
         t->ends[t->len - 1] = t->cells.len;
     }
 }
@@ -438,17 +439,11 @@ static void put_line(struct asciidoc *a)
     a->attributes = slice_make("", 0);
 }
 
-static void clean_paragraph(struct slice text, struct buf *out, void *arg)
-{
-    (void)arg;
-    clean(text, out);
-}
-
 enum shoal_err kind__asciidoc(struct slice bytes, struct markup *out, struct errbuf *why)
 {
     (void)why;
     struct asciidoc a = { .lines = lines_of(bytes), .attributes = slice_make("", 0) };
-    paragraph__init(&a.paragraph, out, clean_paragraph, NULL);
+    paragraph__init(&a.paragraph, out, clean, NULL);
     buf_init(&a.expanded, PARAGRAPH_BYTES_MAX);
     while (lines_next(&a.lines)) {
         put_line(&a);

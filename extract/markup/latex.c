@@ -108,7 +108,7 @@ static size_t read_cells(struct slice row, struct buf *room, struct slice *cells
     room->len = 0;
     for (size_t i = 0; i <= row.len && len < COLUMNS_MAX; i++) {
         if (i == row.len || (row.data[i] == '&' && (i == 0 || row.data[i - 1] != '\\'))) {
-            tex__clean(line_trim(slice_make(row.data + begin, i - begin)), room);
+            tex__clean(line_trim(slice_make(row.data + begin, i - begin)), room, NULL);
             ends[len++] = room->len;
             begin = i + 1;
         }
@@ -248,7 +248,7 @@ static void put_about(struct latex *t, struct slice text, const char *command)
     struct slice rest = line_from(text, at == NULL ? text.len
                                                    : (size_t)(at - text.data) + strlen(command));
     buf_init(&shown, MARKUP_HEADING_BYTES_MAX);
-    tex__clean(tex__group(rest), &shown);
+    tex__clean(tex__group(rest), &shown, NULL);
     if (strcmp(command, "\\title") == 0) {
         markup_title(t->paragraph.out, buf_slice(&shown));
     } else {
@@ -284,12 +284,6 @@ static void put_next(struct latex *t)
     }
 }
 
-static void clean_paragraph(struct slice text, struct buf *out, void *arg)
-{
-    (void)arg;
-    tex__clean(text, out);
-}
-
 enum shoal_err kind__latex(struct slice bytes, struct markup *out, struct errbuf *why)
 {
     static const char begin[] = "\\begin{document}";
@@ -298,7 +292,7 @@ enum shoal_err kind__latex(struct slice bytes, struct markup *out, struct errbuf
     struct latex t = { .rest = bytes, .line = 1 };
     const char *body = memmem(bytes.data, bytes.len, begin, strlen(begin));
     const char *last = memmem(bytes.data, bytes.len, end, strlen(end));
-    paragraph__init(&t.paragraph, out, clean_paragraph, NULL);
+    paragraph__init(&t.paragraph, out, tex__clean, NULL);
     put_about(&t, bytes, "\\title");
     put_about(&t, bytes, "\\author");
     put_about(&t, bytes, "\\date");

@@ -97,8 +97,9 @@ static size_t put_escape(struct slice text, struct buf *out)
     return 2;
 }
 
-static void clean(struct slice text, struct buf *out)
+static void clean(struct slice text, struct buf *out, void *arg)
 {
+    (void)arg;
     for (size_t at = 0; at < text.len;) {
         if (text.data[at] == '\\') {
             at += put_escape(line_from(text, at), out);
@@ -171,7 +172,7 @@ static void end_standing(struct man *m)
 static void put_text(struct man *m, struct slice text)
 {
     if (m->is_standing) {
-        clean(text, &m->standing);
+        clean(text, &m->standing, NULL);
         buf_append_char(&m->standing, '\n');
         return;
     }
@@ -188,7 +189,7 @@ static void put_title(struct man *m, struct slice arguments)
     struct slice section;
     if (next_argument(&arguments, &name) && next_argument(&arguments, &section)) {
         m->line.len = 0;
-        clean(name, &m->line);
+        clean(name, &m->line, NULL);
         buf_append_char(&m->line, '(');
         buf_append_slice(&m->line, section);
         buf_append_char(&m->line, ')');
@@ -209,7 +210,7 @@ static void read_cells(struct man *m, char tab, struct slice *cells, size_t *len
         rest = line_from(rest, cell.len + 1);
         if (slice_is(line_trim(cell), "T{")) {
             while (lines_next(&m->lines) && !line_begins(m->lines.line, "T}")) {
-                clean(m->lines.line, &m->line);
+                clean(m->lines.line, &m->line, NULL);
                 buf_append_char(&m->line, ' ');
             }
             rest = line_begins(m->lines.line, "T}") ? line_from(m->lines.line, 2)
@@ -217,7 +218,7 @@ static void read_cells(struct man *m, char tab, struct slice *cells, size_t *len
             end = rest.len > 0 && rest.data[0] == tab ? rest.data : NULL;
             rest = line_from(rest, 1);
         } else {
-            clean(cell, &m->line);
+            clean(cell, &m->line, NULL);
         }
         ends[(*len)++] = m->line.len;
         if (end == NULL) {
@@ -350,17 +351,11 @@ static void put_macro(struct man *m, struct slice line)
     }
 }
 
-static void clean_paragraph(struct slice text, struct buf *out, void *arg)
-{
-    (void)arg;
-    clean(text, out);
-}
-
 enum shoal_err kind__man(struct slice bytes, struct markup *out, struct errbuf *why)
 {
     (void)why;
     struct man m = { .lines = lines_of(bytes) };
-    paragraph__init(&m.paragraph, out, clean_paragraph, NULL);
+    paragraph__init(&m.paragraph, out, clean, NULL);
     buf_init(&m.line, LINE_BYTES_MAX);
     buf_init(&m.standing, LINES_BYTES_MAX);
     while (lines_next(&m.lines)) {

@@ -262,7 +262,8 @@ static void clean(struct slice text, struct buf *out, unsigned depth)
     }
 }
 
-void tex__clean(struct slice text, struct buf *out)
+void tex__clean(struct slice text, struct buf *out, void *arg)
 {
+    (void)arg;
     clean(text, out, 0);
 }

@@ -13,7 +13,8 @@ struct slice tex__group(struct slice text);
 /* Bytes of a command's name behind the backslash. */
 size_t tex__name_len(struct slice text);
 
-/* Appends the text. Formulas stay as they are written. */
-void tex__clean(struct slice text, struct buf *out);
+/* Appends the text. Formulas stay as they are written. It is a paragraph_clean that ignores `arg`.
+ */
+void tex__clean(struct slice text, struct buf *out, void *arg);
 
 #endif
