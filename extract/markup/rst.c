@@ -139,9 +139,7 @@ static void put_description(struct rst *r, struct slice name, uint32_t line, siz
     r->heading = (struct rst_heading){ name, RST_LEVELS };
     paragraph__heading(&r->paragraph, RST_LEVELS, name, line);
     put_region(r, indent + 1, lists);
-    r->heading = outer;
-    markup_heading_resume(r->paragraph.out, outer.level,
-                          paragraph__shown(&r->paragraph, outer.text));
+    rst_rows__resume_heading(writer_of(r), outer);
 }
 
 /* The address of a card stands behind its title, or else behind its first paragraph. */

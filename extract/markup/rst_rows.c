@@ -140,6 +140,13 @@ static struct slice without_address(struct slice text)
     return is_address ? slice_make(text.data, len) : text;
 }
 
+void rst_rows__resume_heading(struct rst_writer writer, struct rst_heading outer)
+{
+    struct paragraph *p = writer.paragraph;
+    *writer.heading = outer;
+    markup_heading_resume(p->out, outer.level, paragraph__shown(p, outer.text));
+}
+
 /* A heading ends only where the one above it is written again, so a row without such a one gets
  * none. */
 static void put_row_as_blocks(struct rst_rows *t)
@@ -159,8 +166,7 @@ static void put_row_as_blocks(struct rst_rows *t)
     markup_heading(p->out, RST_LEVELS,
                    without_address(paragraph__shown(p, join(t, &t->columns[0], " "))));
     put_cells_as_blocks(t);
-    *t->writer.heading = outer;
-    markup_heading_resume(p->out, outer.level, paragraph__shown(p, outer.text));
+    rst_rows__resume_heading(t->writer, outer);
 }
 
 void rst_rows__write(struct rst_rows *t, bool are_names)

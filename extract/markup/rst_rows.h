@@ -30,6 +30,9 @@ struct rst_writer {
     void *arg;
 };
 
+/* Ends the heading of a row or a description, and goes back under `outer`. */
+void rst_rows__resume_heading(struct rst_writer writer, struct rst_heading outer);
+
 struct rst_column {
     struct buf name;  /* with its inline markup; may be empty */
     struct buf cell;  /* of the row under way, as its lines */
