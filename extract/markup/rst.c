@@ -182,23 +182,6 @@ static void put_card(struct rst *r, struct slice title, struct rst_card card, si
     r->card = outer;
 }
 
-/* Reads past the options of a directive. Returns the value of ":link:", which may be empty. */
-static struct slice read_options(struct rst *r, size_t indent)
-{
-    struct slice link = SLICE_LIT("");
-    for (;;) {
-        const struct slice option = line_trim(lines_peek(&r->lines));
-        if (option.len < 2 || option.data[0] != ':' ||
-            line_indent(lines_peek(&r->lines)) <= indent) {
-            return link;
-        }
-        (void)lines_next(&r->lines);
-        if (line_begins(option, ":link:")) {
-            link = line_trim(line_from(option, strlen(":link:")));
-        }
-    }
-}
-
 /* ".. note:: text", ".. code-block:: c", ".. _label:", ".. [1] footnote", and comments. */
 static void put_explicit(struct rst *r, size_t indent, unsigned lists)
 {
@@ -229,7 +212,11 @@ static void put_explicit(struct rst *r, size_t indent, unsigned lists)
         rst_table_directive__put(name, argument, body, writer_of(r));
         return;
     }
-    const struct slice link = read_options(r, indent);
+    struct slice link = SLICE_LIT("");
+    for (struct slice option, value;
+         rst_inline__take_option(&r->lines, indent + 1, &option, &value);) {
+        link = slice_is(option, "link") ? value : link;
+    }
     if (line_is_one_of(name, "card grid-item-card")) {
         put_card(r, argument, (struct rst_card){ link, number }, indent, lists);
         return;

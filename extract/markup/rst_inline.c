@@ -272,3 +272,20 @@ bool rst_inline__take_bar(struct slice *line)
     *line = line_trim(line_from(*line, 1));
     return true;
 }
+
+bool rst_inline__take_option(struct text_lines *lines, size_t indent_min, struct slice *name,
+                             struct slice *value)
+{
+    const size_t indent = line_indent(lines_peek(lines));
+    const struct slice line = line_trim(lines_peek(lines));
+    const char *colon = line_begins(line, ":") ? memchr(line.data + 1, ':', line.len - 1) : NULL;
+    if (colon == NULL || indent < indent_min) {
+        return false;
+    }
+    do {
+        (void)lines_next(lines);
+    } while (!line_is_blank(lines_peek(lines)) && line_indent(lines_peek(lines)) > indent);
+    *name = slice_make(line.data + 1, (size_t)(colon - line.data) - 1);
+    *value = line_trim(line_from(lines_between(line, lines->line), name->len + 2));
+    return true;
+}

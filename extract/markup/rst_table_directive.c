@@ -12,6 +12,7 @@
 
 #include "extract/data/csv.h"
 #include "extract/markup/rst_cell.h"
+#include "extract/markup/rst_inline.h"
 #include "extract/markup/rst_rows.h"
 
 struct table_directive {
@@ -39,25 +40,6 @@ static void set_option(struct table_directive *t, struct slice name, struct slic
         markup_warn(t->rows.writer.paragraph->out,
                     "the table in %.*s is not read: add it as a document", (int)value.len,
                     value.data);
-    }
-}
-
-/* The value of an option goes on in lines with a deeper indent. */
-static void read_options(struct table_directive *t, struct text_lines *body)
-{
-    for (;;) {
-        const size_t indent = line_indent(lines_peek(body));
-        const struct slice line = line_trim(lines_peek(body));
-        const char *colon = line_begins(line, ":") ? memchr(line.data + 1, ':', line.len - 1)
-                                                   : NULL;
-        if (colon == NULL) {
-            return;
-        }
-        do {
-            (void)lines_next(body);
-        } while (!line_is_blank(lines_peek(body)) && line_indent(lines_peek(body)) > indent);
-        const struct slice name = slice_make(line.data + 1, (size_t)(colon - line.data) - 1);
-        set_option(t, name, line_trim(line_from(lines_between(line, body->line), name.len + 2)));
     }
 }
 
@@ -151,7 +133,9 @@ void rst_table_directive__put(struct slice name, struct slice caption, struct te
     rst_rows__init(&t.rows, writer, 0);
     t.rows.caption = caption;
     markup_line(writer.paragraph->out, line);
-    read_options(&t, &body);
+    for (struct slice option, value; rst_inline__take_option(&body, 0, &option, &value);) {
+        set_option(&t, option, value);
+    }
     if (slice_is(name, "list-table")) {
         t.rows.joint = " ";
         read_list(&t, body);

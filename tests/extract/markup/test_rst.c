@@ -72,6 +72,8 @@ static void test_lines_that_stand(void **state)
           "Really.\n",
           "<pre data-line=\"4\">\n   int x;</pre>\n<p data-line=\"6\">Note: Beware of it.</p>\n"
           "<p data-line=\"9\">Really.</p>\n" },
+        { ".. code-block:: c\n   :caption: A long\n      one\n   :linenos:\n\n   int x;\n",
+          "<pre data-line=\"6\">\n   int x;</pre>\n" },
         { ">>> 1 + 1\n2\n\n.. toctree::\n   :maxdepth: 2\n\n   a\n   b\n",
           "<pre data-line=\"1\">\n&gt;&gt;&gt; 1 + 1\n2</pre>\n" },
     };
