@@ -279,7 +279,7 @@ bool rst_inline__take_option(struct text_lines *lines, size_t indent_min, struct
     const size_t indent = line_indent(lines_peek(lines));
     const struct slice line = line_trim(lines_peek(lines));
     const char *colon = line_begins(line, ":") ? memchr(line.data + 1, ':', line.len - 1) : NULL;
-    if (colon == NULL || indent < indent_min) {
+    if (colon == NULL || indent < indent_min || role_len(line) > 0) {
         return false;
     }
     do {

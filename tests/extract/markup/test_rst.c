@@ -54,6 +54,7 @@ static void test_lists_and_definitions(void **state)
         { ".. py:data:: DEBUG\n\n   See :pep:`8` and :pr:`12`.\n\n.. setting:: x\n\nText.\n",
           "<h6 data-line=\"1\">DEBUG</h6>\n<p data-line=\"3\">See PEP 8 and #12.</p>\n"
           "<p data-line=\"5\">x</p>\n<p data-line=\"7\">Text.</p>\n" },
+        { ".. note::\n   :class:`A` is gone.\n", "<p data-line=\"1\">Note: A is gone.</p>\n" },
         { ":Author: Anna\n:param x: the\n  first\n",
           "<p data-line=\"1\">Author: Anna</p>\n<p data-line=\"2\">param x: the first</p>\n" },
     };
