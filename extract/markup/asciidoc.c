@@ -210,6 +210,7 @@ static void end_row(struct asciidoc_table *t, struct markup *out)
     if (t->len == 0) {
         return;
     }
+    paragraph__warn_if_cut(out, &t->cells);
     markup_line(out, t->line);
     if (!t->has_begun) {
         markup_table_begin(out, slice_make("", 0), cells, t->has_names ? t->len : 0);

@@ -37,12 +37,8 @@ static void append(struct latex *t, size_t len)
     struct slice piece = slice_make(t->rest.data, len);
     if (text->len == 0) { /* it begins with a word */
         piece = line_from(piece, line_indent(piece));
-        t->paragraph.line = t->line;
     }
-    if (text->len + piece.len >= PARAGRAPH_BYTES_MAX) {
-        paragraph__end(&t->paragraph);
-    }
-    buf_append_slice(text, piece);
+    paragraph__append(&t->paragraph, piece, t->line);
     advance(t, len);
 }
 
@@ -133,6 +129,7 @@ static void put_table(struct latex *t, struct slice text)
                                       end == NULL ? text.len : (size_t)(end - text.data));
         text = line_from(text, row.len + 2);
         size_t len = read_cells(skip_rules(row), &room, cells);
+        paragraph__warn_if_cut(t->paragraph.out, &room);
         if (len == 0) {
             continue;
         }

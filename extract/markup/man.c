@@ -156,6 +156,7 @@ static struct slice join_arguments(struct man *m, struct slice macro, struct sli
         buf_append_slice(&m->line, word);
         is_option = false;
     }
+    paragraph__warn_if_cut(m->paragraph.out, &m->line);
     return buf_slice(&m->line);
 }
 
@@ -164,6 +165,7 @@ static void end_standing(struct man *m)
     if (m->is_standing) {
         markup_line(m->paragraph.out, m->standing_line);
         markup_lines(m->paragraph.out, buf_slice(&m->standing));
+        paragraph__warn_if_cut(m->paragraph.out, &m->standing);
         m->standing.len = 0;
     }
     m->is_standing = false;
@@ -193,6 +195,7 @@ static void put_title(struct man *m, struct slice arguments)
         buf_append_char(&m->line, '(');
         buf_append_slice(&m->line, section);
         buf_append_char(&m->line, ')');
+        paragraph__warn_if_cut(m->paragraph.out, &m->line);
         markup_title(m->paragraph.out, buf_slice(&m->line));
     }
 }
@@ -225,6 +228,7 @@ static void read_cells(struct man *m, char tab, struct slice *cells, size_t *len
             break;
         }
     }
+    paragraph__warn_if_cut(m->paragraph.out, &m->line);
     for (size_t i = 0; i < *len; i++) {
         size_t begin = i == 0 ? 0 : ends[i - 1];
         cells[i] = slice_make(m->line.data + begin, ends[i] - begin);

@@ -1,8 +1,12 @@
 #include "extract/markup/paragraph.h"
 
 #include "base/scan.h"
+#include "extract/part_writer.h"
 
 #include <stdio.h>
+
+/* A longer paragraph is cut. The rest of the buffer is for the signs that readers add. */
+#define GATHERED_BYTES_MAX (PARAGRAPH_BYTES_MAX / 2)
 
 void paragraph__init(struct paragraph *p, struct markup *out, paragraph_clean *clean, void *arg)
 {
@@ -23,18 +27,25 @@ void paragraph__item(struct paragraph *p, unsigned depth, struct slice marker)
     snprintf(p->marker, sizeof(p->marker), "%.*s", (int)marker.len, marker.data);
 }
 
+void paragraph__append(struct paragraph *p, struct slice text, uint32_t number)
+{
+    do {
+        const struct slice piece = part_writer__piece(&text, GATHERED_BYTES_MAX);
+        if (p->text.len + piece.len > GATHERED_BYTES_MAX) {
+            paragraph__end(p);
+        }
+        if (p->text.len == 0) {
+            p->line = number;
+        }
+        buf_append_slice(&p->text, piece);
+    } while (text.len > 0);
+}
+
 void paragraph__add(struct paragraph *p, struct slice line, uint32_t number)
 {
-    line = line_trim(line);
-    if (p->text.len == 0) {
-        p->line = number;
-    }
-    if (p->text.len + line.len >= PARAGRAPH_BYTES_MAX) { /* no paragraph is that long */
-        paragraph__end(p);
-    }
     const bool goes_on = p->text.len > 0 && p->text.data[p->text.len - 1] != '\n';
     buf_append_str(&p->text, goes_on ? " " : "");
-    buf_append_slice(&p->text, line);
+    paragraph__append(p, line_trim(line), number);
 }
 
 void paragraph__break(struct paragraph *p)
@@ -46,6 +57,7 @@ void paragraph__break(struct paragraph *p)
 
 void paragraph__end(struct paragraph *p)
 {
+    paragraph__warn_if_cut(p->out, &p->text);
     const struct slice shown = paragraph__shown(p, buf_slice(&p->text));
     if (!line_is_blank(shown)) {
         markup_line(p->out, p->line);
@@ -63,6 +75,7 @@ struct slice paragraph__shown(struct paragraph *p, struct slice text)
 {
     p->shown.len = 0;
     p->clean(text, &p->shown, p->clean_arg);
+    paragraph__warn_if_cut(p->out, &p->shown);
     return buf_slice(&p->shown);
 }
 
@@ -71,4 +84,12 @@ void paragraph__heading(struct paragraph *p, unsigned level, struct slice text, 
     paragraph__end(p);
     markup_line(p->out, line);
     markup_heading(p->out, level, paragraph__shown(p, text));
+}
+
+void paragraph__warn_if_cut(struct markup *out, struct buf *text)
+{
+    if (text->failed != SHOAL_OK) {
+        markup_warn(out, "a very long line, cell or listing is cut");
+        text->failed = SHOAL_OK;
+    }
 }

@@ -34,6 +34,8 @@ void paragraph__release(struct paragraph *p);
 /* The next paragraph is an item. After paragraph__end(). */
 void paragraph__item(struct paragraph *p, unsigned depth, struct slice marker);
 void paragraph__add(struct paragraph *p, struct slice line, uint32_t number);
+/* Adds text as it is, with no blank before it. A very long one becomes several paragraphs. */
+void paragraph__append(struct paragraph *p, struct slice text, uint32_t number);
 /* The next line that is added stays a line of its own. */
 void paragraph__break(struct paragraph *p);
 /* Writes it, if it has text, and begins a paragraph. */
@@ -42,5 +44,8 @@ void paragraph__end(struct paragraph *p);
 struct slice paragraph__shown(struct paragraph *p, struct slice text);
 /* Writes a heading. Its text is cleaned as well. */
 void paragraph__heading(struct paragraph *p, unsigned level, struct slice text, uint32_t line);
+
+/* Warns if a reader's buffer had no room for all of its text, and lets it take text again. */
+void paragraph__warn_if_cut(struct markup *out, struct buf *text);
 
 #endif

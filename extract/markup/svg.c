@@ -2,6 +2,7 @@
 #include "base/buf.h"
 #include "base/scan.h"
 #include "extract/kind.h"
+#include "extract/markup/paragraph.h"
 
 #define LABEL_BYTES_MAX (1u << 20)
 
@@ -54,6 +55,7 @@ enum shoal_err kind__svg(struct slice bytes, struct markup *out, struct errbuf *
         const char *angle = memchr(text.data, '<', text.len);
         size_t len = angle == NULL ? text.len : (size_t)(angle - text.data);
         append_label(slice_make(text.data, len), &label);
+        paragraph__warn_if_cut(out, &label);
         text = line_from(text, len);
         const char *skip = line_begins(text, "<style")      ? "</style"
                            : line_begins(text, "<script")   ? "</script"
