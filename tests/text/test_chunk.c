@@ -411,6 +411,23 @@ static void test_halves_end_at_the_best_border_near_the_middle(void **state)
                   "Take:\n\n- a coat for the rain", "Take:\n- a map of the town");
 }
 
+static void test_heading_with_a_stop_stays_a_heading(void **state)
+{
+    (void)state;
+    struct cut c;
+    cut(SLICE_LIT("# Top\n## Be kind.\nOne.\n## B\nTwo.\n## C\nThree.\n## Go on!\nFour.\n"),
+        DOCUMENT_MARKDOWN, 60, &c);
+    assert_int_equal(c.len, 3);
+    assert_true(slice_is(c.chunks[0].heading, "Top > Be kind."));
+    assert_true(slice_is(c.chunks[1].text, "B\n\nTwo.\n\nC\n\nThree."));
+    assert_true(slice_is(c.chunks[2].heading, "Top > Go on!"));
+    release(&c);
+    /* The heading that they share is not part of their text. */
+    cut(SLICE_LIT("# Be kind.\nOne.\n## B\nTwo.\n"), DOCUMENT_MARKDOWN, 60, &c);
+    assert_int_equal(c.len, 1);
+    release(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -430,6 +447,7 @@ int main(void)
         cmocka_unit_test(test_rows_are_condensed_to_their_new_words),
         cmocka_unit_test(test_halves_end_at_the_best_border_near_the_middle),
         cmocka_unit_test(test_each_failed_allocation),
+        cmocka_unit_test(test_heading_with_a_stop_stays_a_heading),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

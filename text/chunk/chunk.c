@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/scan.h"
 #include "text/chunk/unit.h"
 #include "text/heading_path.h"
 
@@ -211,6 +212,18 @@ static bool is_small(const struct cutter *c, const struct section *section)
            measure_part(c, section->begin, section->end) <= SMALL(c->words_max);
 }
 
+/* Tells whether one of these heading lines ends as a sentence does. Within a chunk's text nothing
+ * would show that it is a heading. */
+static bool reads_as_sentence(struct slice headings)
+{
+    for (struct text_lines l = lines_of(headings); lines_next(&l);) {
+        if (line_ends_with_any(l.line, ".!")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Puts the sections from `first` on that share one chunk, if there are two or more, and returns how
  * many they are. */
 static size_t share_chunk(struct cutter *c, size_t first)
@@ -224,7 +237,9 @@ static size_t share_chunk(struct cutter *c, size_t first)
         struct slice shared = slice_make(heading.data, shared_path(heading, next->heading));
         size_t from = headings_begin(c, &sections[first], shared.len);
         if (shared.len == 0 || !is_small(c, next) ||
-            measure_part(c, from, next->end) > c->words_max) {
+            measure_part(c, from, next->end) > c->words_max ||
+            reads_as_sentence(part(c, from, sections[first].begin)) ||
+            reads_as_sentence(part(c, next->head, next->begin))) {
             break;
         }
         heading = shared;

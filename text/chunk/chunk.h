@@ -5,8 +5,8 @@
  * of the budget), so that what a pronoun stands for is in both. A chunk that begins within a list,
  * a table or code begins with the sentence that introduces it, said again. Neighbouring sections
  * under one parent that are too small to stand alone share a chunk, whose text then has their
- * heading lines. What is over the budget is cut between lines, cells or words, and a word over it
- * between characters.
+ * heading lines, unless such a line ends as a sentence does. What is over the budget is cut between
+ * lines, cells or words, and a word over it between characters.
  *
  * Ids depend on the document's key and the chunk's heading and text alone (and on which repetition
  * it is, when a document says the same twice): editing one paragraph leaves the ids of other
