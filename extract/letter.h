@@ -14,6 +14,7 @@
 #define LETTER_UNKNOWN 0xFFFDu
 #define LETTER_SOFT_HYPHEN 0xADu
 #define LETTER_BULLET 0x2022u
+#define LETTER_WORD_JOINER 0x2060u
 #define LETTER_BYTES_MAX 4
 
 /* Writes it as UTF-8 and returns its bytes; what is no character becomes U+FFFD. */

@@ -10,6 +10,7 @@
 #define SAME_SIZE 0.08f       /* of the size: fonts that differ less are one */
 #define NEXT_LINE 1.35f       /* usual distances between lines: a paragraph ends at more */
 #define INDENT 0.9f           /* sizes */
+#define PITCH_MAX 2.6f        /* sizes from one line to the next, with double spacing */
 #define LINE_BOXES_MAX 1000   /* further lines of a block share one box in each column */
 #define HEADING_BYTES_MAX 250 /* in a larger font */
 #define BOLD_HEADING_BYTES_MAX 120
@@ -301,6 +302,12 @@ bool pdf_flow__may_go_on(const struct pdf_flow *f)
 
 /* --- lines to blocks -------------------------------------------------------------------------- */
 
+/* Tells whether the block under way breaks off in the address of a link. */
+static bool is_within_address(const struct pdf_flow *f)
+{
+    return letter__last(buf_slice(&f->text)) == LETTER_WORD_JOINER;
+}
+
 /* How wide a letter of this line is if the line is code; else 0. */
 static float code_advance(const struct pdf_flow *f, const struct pdf_line *line)
 {
@@ -388,7 +395,9 @@ void pdf_flow__append_line(struct buf *text, size_t begin, struct slice line, ch
     uint32_t first = letter__take(&rest);
     const bool is_range = last == '-' && letter__is_digit(first) && text->len > begin + 1 &&
                           text->data[text->len - 2] != ' ';
-    if (last == LETTER_SOFT_HYPHEN) {
+    if (last == LETTER_WORD_JOINER) {
+        text->len -= 3;
+    } else if (last == LETTER_SOFT_HYPHEN) {
         text->len -= 2;
         if (!letter__is_lower(first) || /* "US-ASCII", "2019-2023" */
             pdf_vocabulary__keeps_hyphen(vocabulary, buf_part(text, begin, text->len - begin),
@@ -425,8 +434,10 @@ void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
     if (line.text.len == 0) {
         return;
     }
-    line.advance = code_advance(f, &line);
-    if (f->lines > 0 && !belongs_to_block(f, &line)) {
+    const bool ends_address = is_within_address(f) && line.y > f->last.y &&
+                              line.y - f->last.y < PITCH_MAX * line.size;
+    line.advance = ends_address ? f->last.advance : code_advance(f, &line);
+    if (f->lines > 0 && !ends_address && !belongs_to_block(f, &line)) {
         close_block(f);
     }
     if (f->lines == 0) {
@@ -435,7 +446,7 @@ void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
         f->marker_len = line.advance > 0 ? 0 : find_marker(line.text, &is_number);
         f->item_x = line.x0;
     }
-    if (line.advance > 0) {
+    if (line.advance > 0 && !is_within_address(f)) {
         append_code(f, &line);
     } else {
         const char between = f->lines > 0 && is_broken_by_hand(&f->last, &line) ? '\n' : ' ';

@@ -6,6 +6,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "extract/pdf/pdf_word.h"
 #include "extract/pdf/pdfium.h"
 
 #include <stddef.h>
@@ -13,8 +14,9 @@
 #define PDF_LINKS_MAX 2000 /* of a page; those beyond are left out */
 
 struct pdf_link {
-    FS_RECTF place; /* on the page: upwards */
-    const char *address;
+    FS_RECTF place;      /* on the page: upwards */
+    const char *address; /* Links in a row with one address share this pointer. */
+    bool is_last;        /* of such a row */
 };
 
 struct pdf_links {
@@ -22,10 +24,14 @@ struct pdf_links {
     size_t len;
 };
 
-/* Of a link over several lines only the last is given. *out lies in the arena. */
+/* A link over several lines has an entry for each. *out lies in the arena. */
 SHOAL_MUST_CHECK enum shoal_err pdf_links__read(FPDF_DOCUMENT document, FPDF_PAGE page,
                                                 struct arena *arena, struct pdf_links *out);
-/* The address of the link that covers this place; NULL: none does. */
-const char *pdf_links__at(const struct pdf_links *links, float x, float y);
+/* Gives the last word under each link its address, unless the link's words say that address. If
+ * they wrap within it, the word before each break gets LETTER_WORD_JOINER at its end, in the arena.
+ * SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err pdf_links__place(const struct pdf_links *links,
+                                                 struct pdf_word *words, size_t len,
+                                                 struct arena *arena);
 
 #endif

@@ -96,22 +96,6 @@ static unsigned find_main_turn(const struct buf *words, unsigned shown_turn)
     return main_turn;
 }
 
-/* Gives the last word under each link its address. */
-static void place_links(const struct pdf_links *links, struct pdf_word *words, size_t len)
-{
-    const char *last = NULL;
-    for (size_t i = len; i > 0 && links->len > 0; i--) {
-        struct pdf_word *w = &words[i - 1];
-        const char *link = w->turn == 0
-                               ? pdf_links__at(links, (w->x0 + w->x1) / 2, -w->y + w->size / 4)
-                               : NULL;
-        if (link != NULL && link != last) {
-            w->link = link;
-        }
-        last = link;
-    }
-}
-
 /* --- rows ------------------------------------------------------------------------------------- */
 
 /* The height of letters that are pictures differs from line to line with the letters that are in
@@ -173,9 +157,8 @@ static enum shoal_err arrange(struct page_reader *r, const struct pdf_links *lin
         return words == NULL ? SHOAL_ENOMEM : SHOAL_OK;
     }
     memcpy(words, r->words.data, r->words.len);
-    place_links(links, words, len);
     even_sizes(words, len);
-    enum shoal_err rc = SHOAL_OK;
+    enum shoal_err rc = pdf_links__place(links, words, len, &page->arena);
     for (unsigned turn = 0; turn < PDF_TURNS && rc == SHOAL_OK; turn++) {
         rc = make_rows(page, turn, words, len);
     }

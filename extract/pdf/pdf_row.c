@@ -26,14 +26,6 @@ static void put(struct piece_text *t, const char *bytes, size_t len)
     t->len += len;
 }
 
-static bool says_address(const struct pdf_word *w)
-{
-    const char *place = strstr(w->link, "://");
-    struct slice name = slice_from_str(place == NULL ? w->link : place + 3);
-    name.len -= name.len > 0 && name.data[name.len - 1] == '/';
-    return name.len > 0 && memmem(w->text.data, w->text.len, name.data, name.len) != NULL;
-}
-
 /* Leaves out the first `skipped` bytes. An address stands before the sign that ends the word. */
 static void put_word(struct piece_text *t, const struct pdf_word *w, size_t skipped)
 {
@@ -43,7 +35,7 @@ static void put_word(struct piece_text *t, const struct pdf_word *w, size_t skip
         put(t, " ", 1);
     }
     const struct slice text = slice_make(w->text.data + skipped, w->text.len - skipped);
-    const bool has_address = w->link != NULL && !says_address(w);
+    const bool has_address = w->link != NULL;
     const size_t sign = has_address && text.len > 1 &&
                         strchr(".,;:", text.data[text.len - 1]) != NULL;
     put(t, text.data, text.len - sign);

@@ -207,6 +207,44 @@ static void test_blocks_have_their_boxes_as_a_viewer_shows_them(void **state)
     buf_release(&c.text);
 }
 
+#define LINK(rect, address) "<</Subtype/Link/Rect[" rect "]/A<</S/URI/URI(" address ")>>>>"
+#define ONE_LINE(address) "/Annots[" LINK("50 698 400 710", address) "]"
+#define TWO_LINES(address) \
+    "/Annots[" LINK("50 698 400 710", address) LINK("50 686 400 698", address) "]"
+
+static void test_an_address_stands_once(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *content, *links, *expected;
+    } rows[] = {
+        { T(50, 700, "x.org/a and more"), ONE_LINE("https://x.org/a"),
+          "<p>x.org/a and more</p>\n" },
+        { T(50, 700, "GitHub.com/a"), ONE_LINE("https://www.github.com/a/"),
+          "<p>GitHub.com/a</p>\n" },
+        { T(50, 700, "x.org/a[1]"), ONE_LINE("https://x.org/a%5B1%5D"), "<p>x.org/a[1]</p>\n" },
+        { T(50, 700, "x.org/A"), ONE_LINE("https://x.org/a"),
+          "<p>x.org/A (https://x.org/a)</p>\n" },
+        { T(50, 700, "x.org"), ONE_LINE("https://x.org/a"), "<p>x.org (https://x.org/a)</p>\n" },
+        /* An address that wraps is made whole, with only its own hyphens. */
+        { T(50, 700, "See https://www.") T(50, 688, "x.org/a"), TWO_LINES("https://www.x.org/a"),
+          "<p>See https://www.x.org/a</p>\n" },
+        { T(50, 700, "See x.org/old-") T(50, 688, "trees"), TWO_LINES("https://x.org/old-trees"),
+          "<p>See x.org/old-trees</p>\n" },
+        { T(50, 700, "See x.org/Old-") T(50, 688, "Trees"), TWO_LINES("https://x.org/OldTrees"),
+          "<p>See x.org/OldTrees</p>\n" },
+        { T(50, 700, "See the old") T(50, 688, "trees"), TWO_LINES("https://x.org"),
+          "<p>See the old trees (https://x.org)</p>\n" },
+        { T(50, 700, "See the old") T(50, 688, "trees"),
+          "/Annots[" LINK("50 686 400 698", "a:b") LINK("50 698 400 710", "a:b") "]",
+          "<p>See the old trees (a:b)</p>\n" },
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        check_page((struct drawn_page){ .content = rows[i].content, .page = rows[i].links },
+                   rows[i].expected, "");
+    }
+}
+
 /* clang-format on */
 
 int main(void)
@@ -225,6 +263,7 @@ int main(void)
         cmocka_unit_test(test_chinese_of_a_missing_font_is_read_in_both_directions),
         cmocka_unit_test(test_askew_text_and_letters_drawn_late_stay),
         cmocka_unit_test(test_blocks_have_their_boxes_as_a_viewer_shows_them),
+        cmocka_unit_test(test_an_address_stands_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
