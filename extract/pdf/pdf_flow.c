@@ -404,7 +404,7 @@ void pdf_flow__append_line(struct buf *text, size_t begin, struct slice line, ch
                                          line)) {
             buf_append_char(text, '-');
         }
-    } else if (last != 0 && last != '/' && !is_range &&
+    } else if (last != 0 && (last != '/' || between == '\n') && !is_range &&
                !(letter__is_unspaced(last) && letter__is_unspaced(first))) {
         buf_append_char(text, between);
     }

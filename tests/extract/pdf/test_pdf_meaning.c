@@ -245,6 +245,15 @@ static void test_an_address_stands_once(void **state)
     }
 }
 
+static void test_a_slash_joins_only_a_line_that_wraps(void **state)
+{
+    (void)state;
+    check_content(T(50, 700, "All of our trees are listed at https://x.org/") T(50, 688, "trees/")
+                  T(50, 676, "You may add one."),
+                  "<p>All of our trees are listed at https://x.org/trees/<br>"
+                  "You may add one.</p>\n");
+}
+
 /* clang-format on */
 
 int main(void)
@@ -264,6 +273,7 @@ int main(void)
         cmocka_unit_test(test_askew_text_and_letters_drawn_late_stay),
         cmocka_unit_test(test_blocks_have_their_boxes_as_a_viewer_shows_them),
         cmocka_unit_test(test_an_address_stands_once),
+        cmocka_unit_test(test_a_slash_joins_only_a_line_that_wraps),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
