@@ -105,12 +105,13 @@ static unsigned numbered_level(struct slice text)
     return at < text.len && text.data[at] == ' ' && level > 1 ? level : 0;
 }
 
-static unsigned heading_level(const struct pdf_flow *f, struct slice text)
+static unsigned heading_level(struct pdf_flow *f, struct slice text)
 {
     if (text.len > HEADING_BYTES_MAX || f->lines > 4 || f->has_no_headings) {
         return 0;
     }
-    unsigned level = pdf_outline__level(&f->file->outline, f->text_page, text);
+    unsigned level = pdf_outline__next_level(&f->file->outline, f->text_page, text,
+                                             &f->outline_next);
     if (level > 0) {
         return level;
     }

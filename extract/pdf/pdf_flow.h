@@ -46,6 +46,7 @@ struct pdf_flow {
     const struct pdf_page *page; /* of the lines that come */
     unsigned turn;               /* and their frame */
     bool has_no_headings;
+    size_t outline_next; /* see pdf_outline__next_level() */
     /* The block under way. */
     struct buf text;
     struct buf boxes;   /* struct markup_box: one for each of its lines */

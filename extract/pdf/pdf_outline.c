@@ -55,9 +55,10 @@ static enum shoal_err add_entry(FPDF_DOCUMENT document, FPDF_BOOKMARK bookmark, 
         return SHOAL_ENOMEM;
     }
     assert(out->len < PDF_OUTLINE_MAX);
-    out->entries[out->len++] = (struct pdf_outline_entry){ .page = (uint32_t)page + 1,
-                                                           .level = level,
-                                                           .title = slice_make(copy, len) };
+    const uint32_t order = (uint32_t)out->len;
+    out->entries[out->len++] = (struct pdf_outline_entry){
+        .page = (uint32_t)page + 1, .order = order, .level = level, .title = slice_make(copy, len)
+    };
     return SHOAL_OK;
 }
 
@@ -65,7 +66,8 @@ static int compare_pages(const void *a, const void *b)
 {
     const struct pdf_outline_entry *p = a;
     const struct pdf_outline_entry *q = b;
-    return (p->page > q->page) - (p->page < q->page);
+    return p->page != q->page ? (p->page > q->page) - (p->page < q->page)
+                              : (p->order > q->order) - (p->order < q->order);
 }
 
 /* Walks without recursion, and for so many steps only: a damaged outline may run in circles. */
@@ -119,18 +121,35 @@ static size_t first_of_page(const struct pdf_outline *outline, uint32_t page)
 }
 
 /* The page may have a number before the title ("3.1 Scope"), or "Chapter 3." */
-unsigned pdf_outline__level(const struct pdf_outline *outline, uint32_t page, struct slice text)
+static bool is_title_of(struct slice title, struct slice squeezed)
 {
-    char squeezed[TITLE_BYTES_MAX];
-    size_t len = squeeze(text, squeezed, sizeof(squeezed));
+    const size_t before = squeezed.len - title.len;
+    return title.len <= squeezed.len && before <= 12 && (before == 0 || title.len > 2) &&
+           memcmp(squeezed.data + before, title.data, title.len) == 0;
+}
+
+unsigned pdf_outline__next_level(const struct pdf_outline *outline, uint32_t page,
+                                 struct slice text, size_t *next)
+{
+    char room[TITLE_BYTES_MAX];
+    const struct slice squeezed = slice_make(room, squeeze(text, room, sizeof(room)));
+    unsigned level = 0; /* of an entry that was passed, as the orders may differ */
     for (size_t i = first_of_page(outline, page);
          i < outline->len && outline->entries[i].page == page; i++) {
-        struct slice title = outline->entries[i].title;
-        size_t before = len - title.len;
-        if (title.len <= len && before <= 12 && (before == 0 || title.len > 2) &&
-            memcmp(squeezed + before, title.data, title.len) == 0) {
+        if (!is_title_of(outline->entries[i].title, squeezed)) {
+            continue;
+        }
+        if (i >= *next) {
+            *next = i + 1;
             return outline->entries[i].level;
         }
+        level = level == 0 ? outline->entries[i].level : level;
     }
-    return 0;
+    return level;
+}
+
+unsigned pdf_outline__level(const struct pdf_outline *outline, uint32_t page, struct slice text)
+{
+    size_t next = 0;
+    return pdf_outline__next_level(outline, page, text, &next);
 }

@@ -254,6 +254,24 @@ static void test_a_slash_joins_only_a_line_that_wraps(void **state)
                   "You may add one.</p>\n");
 }
 
+#define ENTRY(number, title, more) \
+    #number " 0 obj <</Title(" title ")/Dest[3 0 R/Fit]" more ">> endobj\n"
+#define OUTLINE "/Outlines<</First 6 0 R>>"
+
+static void test_equal_titles_on_a_page_have_their_own_levels(void **state)
+{
+    (void)state;
+    const struct drawn_page page = {
+        .content = T(50, 700, "Trees") T(50, 670, "Care") T(50, 640, "Water them.")
+                   T(50, 610, "Care") T(50, 580, "Be careful."),
+        .catalog = OUTLINE,
+        .objects = ENTRY(6, "Trees", "/First 7 0 R/Next 8 0 R") ENTRY(7, "Care", "")
+                   ENTRY(8, "Care", ""),
+    };
+    check_page(page, "<h1>Trees</h1>\n<h2>Care</h2>\n<p>Water them.</p>\n<h1>Care</h1>\n"
+                     "<p>Be careful.</p>\n", "");
+}
+
 /* clang-format on */
 
 int main(void)
@@ -274,6 +292,7 @@ int main(void)
         cmocka_unit_test(test_blocks_have_their_boxes_as_a_viewer_shows_them),
         cmocka_unit_test(test_an_address_stands_once),
         cmocka_unit_test(test_a_slash_joins_only_a_line_that_wraps),
+        cmocka_unit_test(test_equal_titles_on_a_page_have_their_own_levels),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
