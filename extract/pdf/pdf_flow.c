@@ -13,6 +13,7 @@
 #define PITCH_MAX 2.6f        /* sizes from one line to the next, with double spacing */
 #define LINE_BOXES_MAX 1000   /* further lines of a block share one box in each column */
 #define HEADING_BYTES_MAX 250 /* in a larger font */
+#define LABEL_WORDS_MAX 3
 #define BOLD_HEADING_BYTES_MAX 120
 #define LOWER_HEADING_BYTES_MAX 30 /* that begins with a small letter: "set terminal" */
 
@@ -211,6 +212,16 @@ static void write_heading(struct pdf_flow *f)
     }
 }
 
+/* A label such as "Chapter 3." is too short to be a sentence. */
+static bool is_sentence(struct slice text)
+{
+    size_t words = 1;
+    for (size_t i = 0; i < text.len; i++) {
+        words += text.data[i] == ' ';
+    }
+    return words > LABEL_WORDS_MAX && letter__last(text) == '.';
+}
+
 /* Keeps the heading until the next block: "Chapter 3" is one with the larger "Storage" below it. */
 static void keep_heading(struct pdf_flow *f, unsigned level, struct slice text)
 {
@@ -219,7 +230,8 @@ static void keep_heading(struct pdf_flow *f, unsigned level, struct slice text)
     for (size_t i = 0; i < f->boxes.len / sizeof(box) && lines[i].page == box.page; i++) {
         box = box_around(box, lines[i]);
     }
-    if (f->heading_level <= level || f->heading_page != f->text_page) {
+    if (f->heading_level <= level || f->heading_page != f->text_page ||
+        is_sentence(buf_slice(&f->heading))) {
         write_heading(f);
         f->heading_box = box;
     } else {

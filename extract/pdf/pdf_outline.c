@@ -1,6 +1,7 @@
 #include "extract/pdf/pdf_outline.h"
 
 #include "base/buf.h"
+#include "base/scan.h"
 #include "extract/letter.h"
 
 #include <assert.h>
@@ -70,6 +71,42 @@ static int compare_pages(const void *a, const void *b)
                               : (p->order > q->order) - (p->order < q->order);
 }
 
+/* Some programs nest an entry in the one before it by mistake. But a table of contents has no
+ * chapters of its own, and no letter of a glossary or an index lies in another. */
+static bool is_false_parent(const struct pdf_outline_entry *parent,
+                            const struct pdf_outline_entry *child)
+{
+    static const char contents[] = "contents tableofcontents inhalt inhaltsverzeichnis sommaire "
+                                   "tabledesmatières contenido tabladecontenidos";
+    const struct slice a = parent->title;
+    const struct slice b = child->title;
+    return (parent->order == 0 && line_is_one_of(a, contents)) ||
+           (a.len == 1 && b.len == 1 && a.data[0] >= 'a' && b.data[0] > a.data[0]);
+}
+
+/* Lifts the entries within a false parent to its level. They are still in the outline's order. */
+static void mend_levels(struct pdf_outline *outline)
+{
+    struct {
+        const struct pdf_outline_entry *entry;
+        unsigned level; /* that the file gives it */
+    } parents[PDF_OUTLINE_LEVELS];
+    size_t depth = 0;
+    for (struct pdf_outline_entry *e = outline->entries; e < outline->entries + outline->len; e++) {
+        while (depth > 0 && parents[depth - 1].level >= e->level) {
+            depth--;
+        }
+        assert(depth < PDF_OUTLINE_LEVELS);
+        parents[depth].entry = e;
+        parents[depth].level = e->level;
+        if (depth > 0) {
+            const struct pdf_outline_entry *parent = parents[depth - 1].entry;
+            e->level -= parents[depth - 1].level - parent->level + is_false_parent(parent, e);
+        }
+        depth++;
+    }
+}
+
 /* Walks without recursion, and for so many steps only: a damaged outline may run in circles. */
 enum shoal_err pdf_outline__read(FPDF_DOCUMENT document, struct arena *arena,
                                  struct pdf_outline *out)
@@ -101,6 +138,7 @@ enum shoal_err pdf_outline__read(FPDF_DOCUMENT document, struct arena *arena,
             at = FPDFBookmark_GetNextSibling(document, parents[--depth]);
         }
     }
+    mend_levels(out);
     qsort(out->entries, out->len, sizeof(*out->entries), compare_pages);
     return SHOAL_OK;
 }

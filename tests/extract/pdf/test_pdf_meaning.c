@@ -258,6 +258,22 @@ static void test_a_slash_joins_only_a_line_that_wraps(void **state)
     #number " 0 obj <</Title(" title ")/Dest[3 0 R/Fit]" more ">> endobj\n"
 #define OUTLINE "/Outlines<</First 6 0 R>>"
 
+static void test_contents_and_letters_of_an_outline_hold_nothing(void **state)
+{
+    (void)state;
+    const struct drawn_page page = {
+        .content = T(50, 700, "Table of Contents") T(50, 670, "Glossary") T(50, 640, "A")
+                   T(50, 610, "C") T(50, 580, "Cedar") T(50, 550, "A tree.") T(50, 520, "P"),
+        .catalog = OUTLINE,
+        .objects = ENTRY(6, "Table of Contents", "/First 7 0 R")
+                   ENTRY(7, "Glossary", "/First 8 0 R") ENTRY(8, "A", "/First 9 0 R")
+                   ENTRY(9, "C", "/First 10 0 R") ENTRY(10, "Cedar", "/Next 11 0 R")
+                   ENTRY(11, "P", ""),
+    };
+    check_page(page, "<h1>Table of Contents</h1>\n<h1>Glossary</h1>\n<h2>A</h2>\n<h2>C</h2>\n"
+                     "<h3>Cedar</h3>\n<p>A tree.</p>\n<h2>P</h2>\n", "");
+}
+
 static void test_equal_titles_on_a_page_have_their_own_levels(void **state)
 {
     (void)state;
@@ -270,6 +286,18 @@ static void test_equal_titles_on_a_page_have_their_own_levels(void **state)
     };
     check_page(page, "<h1>Trees</h1>\n<h2>Care</h2>\n<p>Water them.</p>\n<h1>Care</h1>\n"
                      "<p>Be careful.</p>\n", "");
+}
+
+static void test_a_sentence_is_no_first_line_of_a_heading(void **state)
+{
+    (void)state;
+#define CHAPTER TEXT_IN(B, 18, 50, 670, "(Trees)") \
+                T(50, 640, "They grow slowly, and most of them outlive those who plant them.")
+#define ITS_TEXT "<p>They grow slowly, and most of them outlive those who plant them.</p>\n"
+    check_content(TEXT_IN(B, 13, 50, 700, "(Chapter 3.)") CHAPTER,
+                  "<h1>Chapter 3. Trees</h1>\n" ITS_TEXT);
+    check_content(TEXT_IN(B, 13, 50, 700, "(Copyright 2016 The Forest Team.)") CHAPTER,
+                  "<h2>Copyright 2016 The Forest Team.</h2>\n<h1>Trees</h1>\n" ITS_TEXT);
 }
 
 /* clang-format on */
@@ -292,7 +320,9 @@ int main(void)
         cmocka_unit_test(test_blocks_have_their_boxes_as_a_viewer_shows_them),
         cmocka_unit_test(test_an_address_stands_once),
         cmocka_unit_test(test_a_slash_joins_only_a_line_that_wraps),
+        cmocka_unit_test(test_contents_and_letters_of_an_outline_hold_nothing),
         cmocka_unit_test(test_equal_titles_on_a_page_have_their_own_levels),
+        cmocka_unit_test(test_a_sentence_is_no_first_line_of_a_heading),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
