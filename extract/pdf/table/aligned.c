@@ -132,6 +132,21 @@ static bool is_text(const struct pdf_row *row, const struct pdf_row *model)
             row->pieces->x0 < model->pieces->x1);
 }
 
+/* Tells whether a row of one piece is two cells that nearly touch, in the columns of `model`. */
+static bool has_close_cells(const struct pdf_row *row, const struct pdf_row *model)
+{
+    const struct pdf_piece *p = row->pieces;
+    if (row->len > 1 || model->len != 2 || fabsf(p->x0 - model->pieces->x0) > 1) {
+        return false;
+    }
+    for (size_t i = 1; i < p->words_len; i++) {
+        if (table_phrase__has_cell_at(p, i, model->pieces[1].x0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool has_numbers(const struct pdf_row *row)
 {
     return row->len > 1 && table_phrase__kind(row->pieces[row->len - 1].text) == PHRASE_NUMBER;
@@ -179,6 +194,10 @@ static size_t grow_down(const struct pdf_row *rows, size_t len, const struct pdf
                 break;
             }
             model = row->len >= model->len || has_numbers(row) ? row : model;
+            end = i + 1;
+            titles = 0;
+            gap = 0;
+        } else if (has_close_cells(row, model)) {
             end = i + 1;
             titles = 0;
             gap = 0;
@@ -235,7 +254,7 @@ static size_t grow_up(const struct pdf_row *rows, size_t begin, size_t end,
             has_table(row) || table_row__is_caption(row)) {
             break;
         }
-        if (!has_names(row, model, table) && !is_typed_rule(row) &&
+        if (!has_names(row, model, table) && !is_typed_rule(row) && !has_close_cells(row, model) &&
             (row->len > 1 || !(is_wrapped || is_name(row, table, rules)))) {
             break;
         }

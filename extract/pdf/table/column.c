@@ -250,6 +250,12 @@ static bool is_cell_gap(const struct table_draft *d, const struct table_borders 
     const struct pdf_word *before = word - 1;
     const size_t left = column_at(b, (before->x0 + before->x1) / 2);
     const size_t right = column_at(b, (word->x0 + word->x1) / 2);
+    if (line->len == 1) { /* It is more often a title, so it needs better evidence. */
+        const struct table_phrase *p = line->phrases;
+        return right == p->first + 1 &&
+               table_phrase__has_cell_at(&p->piece, (size_t)(word - p->piece.words),
+                                         d->columns[right].x0);
+    }
     if (right != left + 1) {
         return false;
     }
@@ -272,7 +278,7 @@ static enum shoal_err split_line(struct table_draft *d, const struct table_borde
         more += line->phrases[i].first < line->phrases[i].last ? line->phrases[i].piece.words_len
                                                                : 0;
     }
-    if (more == 0 || line->len == 1 || d->evidence == PDF_BY_TAGS) {
+    if (more == 0 || d->evidence == PDF_BY_TAGS) {
         return SHOAL_OK;
     }
     struct table_phrase *out = arena_array(d->arena, line->len + more, sizeof(*out));
@@ -293,6 +299,10 @@ static enum shoal_err split_line(struct table_draft *d, const struct table_borde
             out[len].kind = table_phrase__kind(out[len].piece.text);
             place(b, &out[len++]);
         }
+    }
+    if (line->len == 1 && len > 1) {
+        out->last =
+            out->first; /* The border was drawn without this cell, which may reach over it. */
     }
     line->phrases = out;
     line->len = len;

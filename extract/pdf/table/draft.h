@@ -60,6 +60,15 @@ enum phrase_kind table_phrase__kind(struct slice text);
 /* Is it a bullet, or the number of an item in a list? */
 bool table_phrase__is_marker(struct slice text);
 bool table_phrase__begins_lower(struct slice text);
+/* Tells whether it is text whose letters are equally wide, as in code. */
+bool table_phrase__is_even(const struct table_phrase *p);
+/* Tells whether it is words whose letters differ in width, rather than code or a tag in brackets.
+ */
+bool table_phrase__is_prose(const struct table_phrase *p);
+/* Tells whether this word of a piece, not its first, begins a cell that the one before it nearly
+ * touches. It stands exactly at x, the left edge of a column, and behind the piece's widest blank.
+ */
+bool table_phrase__has_cell_at(const struct pdf_piece *piece, size_t word, float x);
 /* Makes the lines. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err table_draft__read(struct table_draft *d,
                                                   const struct pdf_piece *pieces, size_t len);

@@ -306,6 +306,13 @@ static bool has_labels(const struct table_draft *d, size_t end)
     return false;
 }
 
+/* The name of a column is not set as code, even if its cells are. */
+static bool explains_code(const struct table_line *line)
+{
+    return line->len == 2 && table_phrase__is_even(line->phrases) &&
+           table_phrase__is_prose(&line->phrases[1]);
+}
+
 static enum pdf_head judge(const struct table_draft *d, size_t end)
 {
     const struct table_line *first = d->lines;
@@ -343,7 +350,8 @@ static enum pdf_head judge(const struct table_draft *d, size_t end)
         rows += d->lines[i].begins_row;
     }
     /* Two columns of text are as likely a list of pairs, unless the first row is much shorter. */
-    const bool is_short = 2 * name * rows < count_bytes(d, end, d->lines_len, last);
+    const bool is_short = 2 * name * rows < count_bytes(d, end, d->lines_len, last) &&
+                          !explains_code(first);
     return name <= NAME_BYTES_MAX && (last > 1 || is_short) ? PDF_HEAD_LIKELY : PDF_HEAD_NONE;
 }
 

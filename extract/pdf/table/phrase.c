@@ -9,6 +9,9 @@
 /* Sizes between two cells, at least. Columns of numbers are often set very close. */
 #define TEXT_GAP 0.72f
 #define NUMBER_GAP 0.37f
+#define CELL_GAP 0.42f /* before a text that is aligned with its column */
+#define ALIGNED 0.03f  /* sizes between two edges that are one */
+#define WIDER 1.3f     /* than the blanks of a line, which are all alike */
 
 /* --- what a phrase is ------------------------------------------------------------------------- */
 
@@ -104,6 +107,40 @@ bool table_phrase__is_marker(struct slice text)
 bool table_phrase__begins_lower(struct slice text)
 {
     return letter__is_lower(letter__take(&text));
+}
+
+/* Returns by what share of the letters those of one width outnumber the others. */
+static float evenness(const struct pdf_piece *piece)
+{
+    struct pdf_vote advance = { 0, 0 };
+    size_t letters = 0;
+    for (size_t i = 0; i < piece->words_len; i++) {
+        pdf_word__vote(&advance, piece->words[i].advance);
+        letters += piece->words[i].letters;
+    }
+    return letters == 0 ? 0 : (float)advance.count / (float)letters;
+}
+
+bool table_phrase__is_even(const struct table_phrase *p)
+{
+    return p->kind == PHRASE_TEXT && evenness(&p->piece) > 0.75f;
+}
+
+bool table_phrase__is_prose(const struct table_phrase *p)
+{
+    return p->kind == PHRASE_TEXT && !ispunct((unsigned char)p->piece.text.data[0]) &&
+           evenness(&p->piece) < 0.5f;
+}
+
+bool table_phrase__has_cell_at(const struct pdf_piece *piece, size_t word, float x)
+{
+    const struct pdf_word *w = piece->words;
+    const float gap = w[word].x0 - w[word - 1].x1;
+    bool is_cell = fabsf(w[word].x0 - x) < ALIGNED * w[word].size && gap > CELL_GAP * w[word].size;
+    for (size_t i = 1; i < piece->words_len && is_cell; i++) {
+        is_cell = i == word || WIDER * (w[i].x0 - w[i - 1].x1) < gap;
+    }
+    return is_cell;
 }
 
 /* --- words to phrases ------------------------------------------------------------------------- */

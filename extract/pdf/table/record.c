@@ -3,6 +3,7 @@
 #include "extract/letter.h"
 #include "extract/pdf/table/draft.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -87,6 +88,17 @@ static bool introduces(struct slice text)
     return rest == 1 || (rest > 1 && rest < 7 && memchr(colon, '^', rest) != NULL);
 }
 
+/* Keys and names of one word may be in lower case. Such a stub begins a row if the next cell begins
+ * with a capital, and one of the two would have had room on the line above. */
+static bool begins_anew(const struct row_finder *f, const struct table_line *line)
+{
+    const struct table_phrase *stub = line->phrases;
+    const struct table_phrase *above = line->len > 1 ? f->open[stub[1].first] : NULL;
+    return above != NULL && stub->piece.words_len == 1 && f->open[0]->piece.words_len == 1 &&
+           stub[1].kind == PHRASE_TEXT && isupper((unsigned char)stub[1].piece.text.data[0]) &&
+           !(is_full(f->d, f->open[0], stub) && is_full(f->d, above, &stub[1]));
+}
+
 static bool continues_stub(const struct row_finder *f, const struct table_line *line,
                            const struct table_line *next, bool is_tight)
 {
@@ -96,7 +108,8 @@ static bool continues_stub(const struct row_finder *f, const struct table_line *
         above->piece.is_bold != stub->piece.is_bold) {
         return false;
     }
-    const bool is_lower = table_phrase__begins_lower(stub->piece.text) && !f->is_stub_lower;
+    const bool is_lower = table_phrase__begins_lower(stub->piece.text) && !f->is_stub_lower &&
+                          (is_tight || !begins_anew(f, line));
     const bool is_remark = stub->piece.text.data[0] == '(' && above->piece.text.data[0] != '(';
     if (is_lower || is_remark || (above->kind == PHRASE_TEXT && ends_open(above->piece.text))) {
         return true;

@@ -17,6 +17,7 @@ static bool has_table_lines(const struct table_draft *d)
     size_t stacked = 0; /* lines that overlap the one above, as the parts of a formula do */
     size_t markers = 0;
     size_t code = 0;
+    size_t explained = 0; /* lines whose last cell is prose, which a listing does not have */
     size_t numbers = 0;
     size_t phrases = 0;
     for (const struct table_line *l = d->lines; l < d->lines + d->lines_len; l++) {
@@ -32,6 +33,7 @@ static bool has_table_lines(const struct table_draft *d)
         for (size_t i = 0; i < l->len; i++) {
             code += l->phrases[i].piece.advance > 0;
         }
+        explained += last->first > l->phrases->first && table_phrase__is_prose(last);
         numbers += table_line__count(l, PHRASE_NUMBER);
         phrases += l->len;
     }
@@ -44,7 +46,7 @@ static bool has_table_lines(const struct table_draft *d)
     }
     const bool is_list = d->columns_len == 2 && 2 * markers > full;
     const bool is_code = d->evidence == PDF_BY_ALIGNMENT && 4 * code > phrases &&
-                         4 * numbers < phrases;
+                         4 * numbers < phrases && 2 * explained <= full;
     /* Two lines of text may have a wide blank at the same place by chance. */
     const bool is_chance = d->evidence == PDF_BY_ALIGNMENT && full == 2 && 4 * numbers < phrases &&
                            (crossing > 0 ||

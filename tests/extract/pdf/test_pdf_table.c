@@ -267,6 +267,39 @@ static void test_random_pages_lose_no_word(void **state)
     }
 }
 
+static void test_a_key_in_lower_case_begins_a_row(void **state)
+{
+    (void)state;
+    check_content(T(50, 700, "Ctrl+t") T(130, 700, "Show the threads") T(50, 685, "n")
+                      T(130, 685, "Go to the next mail in the list") T(50, 670, "Ctrl+Alt+u")
+                          T(130, 670, "Update") T(50, 655, "p") T(130, 655, "Go back"),
+                  "<table>\n<tr><td>Ctrl+t<td>Show the threads\n<tr><td>n<td>Go to the next mail "
+                  "in the list\n"
+                  "<tr><td>Ctrl+Alt+u<td>Update\n<tr><td>p<td>Go back\n</table>\n");
+}
+
+#define KEY(y, key, text) TEXT_IN(M, 10, 50, y, "(" key ")") T(128, y, text)
+
+static void test_a_cell_may_nearly_touch_the_next(void **state)
+{
+    (void)state;
+    check_content(KEY(700, "Shift+Ctrl+s", "Send it later") KEY(685, "F1", "Show the manual")
+                      KEY(670, "Shift+Ctrl+f", "Search the folder") KEY(655, "F2", "Save as")
+                          KEY(640, "F3", "Work offline") KEY(625, "Shift+Ctrl+o", "Copy"),
+                  "<table>\n<tr><td>Shift+Ctrl+s<td>Send it later\n<tr><td>F1<td>Show the manual\n"
+                  "<tr><td>Shift+Ctrl+f<td>Search the folder\n<tr><td>F2<td>Save as\n"
+                  "<tr><td>F3<td>Work offline\n<tr><td>Shift+Ctrl+o<td>Copy\n</table>\n");
+}
+
+static void test_code_beside_its_explanation_is_a_table(void **state)
+{
+    (void)state;
+    check_content(KEY(700, "Ctrl+p", "Print") KEY(685, "Ctrl+q", "Close the window")
+                      KEY(670, "Ctrl+a", "Select all"),
+                  "<table>\n<tr><td>Ctrl+p<td>Print\n<tr><td>Ctrl+q<td>Close the window\n"
+                  "<tr><td>Ctrl+a<td>Select all\n</table>\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -283,6 +316,9 @@ int main(void)
         cmocka_unit_test(test_framed_columns_are_no_table),
         cmocka_unit_test(test_short_columns_and_lists_are_no_table),
         cmocka_unit_test(test_random_pages_lose_no_word),
+        cmocka_unit_test(test_a_key_in_lower_case_begins_a_row),
+        cmocka_unit_test(test_a_cell_may_nearly_touch_the_next),
+        cmocka_unit_test(test_code_beside_its_explanation_is_a_table),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
