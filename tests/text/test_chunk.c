@@ -428,6 +428,32 @@ static void test_heading_with_a_stop_stays_a_heading(void **state)
     release(&c);
 }
 
+static void test_further_paragraphs_keep_their_term(void **state)
+{
+    (void)state;
+    static const char *const terms[] = {
+        "Berth", "log_error_color, log_in_color, log_message_color, log_out_color, log_warn_color, "
+                 "log_status_color"
+    };
+    for (size_t i = 0; i < sizeof(terms) / sizeof(terms[0]); i++) {
+        struct buf text;
+        struct cut c;
+        buf_init(&text, 1u << 20);
+        buf_printf(&text, "<dl><dt>%s<dd>A place.<ul><li>Size: any</ul><pre>- a: b</pre>",
+                   terms[i]);
+        for (int k = 0; k < 20; k++) {
+            buf_append_str(&text, "<p>It is a place for one boat. Note: it has a number.");
+        }
+        cut(buf_slice(&text), DOCUMENT_HTML, 64, &c);
+        assert_true(c.len > 2);
+        for (size_t k = 0; k < c.len; k++) {
+            assert_true(has(c.chunks[k].text, terms[i]));
+        }
+        release(&c);
+        buf_release(&text);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -448,6 +474,7 @@ int main(void)
         cmocka_unit_test(test_halves_end_at_the_best_border_near_the_middle),
         cmocka_unit_test(test_each_failed_allocation),
         cmocka_unit_test(test_heading_with_a_stop_stays_a_heading),
+        cmocka_unit_test(test_further_paragraphs_keep_their_term),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
 #include "text/chunk/unit.h"
 
+#include "base/scan.h"
 #include "text/chunk/chunk.h"
 #include "text/sentence.h"
 #include "text/utf8.h"
@@ -10,6 +11,7 @@
 #define NONE SIZE_MAX
 #define CONTEXT_WORDS_MAX(words_max) ((words_max) / 4)
 #define ITEM_BYTES_MAX 65536u /* of an item or row whose begin is looked for */
+#define TERMS_BYTES_MAX 160u  /* of several with commas between them, before the last */
 #define TERM_BYTES_MAX 80u    /* of an item, up to its colon */
 
 void unit__init(struct unit_cutter *c, const struct document *document, uint32_t words_max)
@@ -176,21 +178,55 @@ static void add_row(struct unit_cutter *c, const struct unit *unit, struct conte
     add_last(to, &row);
 }
 
-/* "- Berth:" when the unit lies further on in that item. */
-static void add_term(struct unit_cutter *c, const struct unit *unit, struct context *to)
+/* Returns where the first line of the unit's item begins, or NONE. Further lines of an item are
+ * indented, and may have lists and code between them. */
+static size_t find_item(const struct unit_cutter *c, const struct unit *unit, size_t group)
 {
-    const char *text = c->document->text.data;
-    size_t from = unit->begin > ITEM_BYTES_MAX ? unit->begin - ITEM_BYTES_MAX : 0;
-    const char *newline = memrchr(text + from, '\n', unit->begin - from);
-    if (newline == NULL && from > 0) {
-        return;
+    const struct slice text = c->document->text;
+    const size_t from = unit->begin > ITEM_BYTES_MAX ? unit->begin - ITEM_BYTES_MAX : 0;
+    for (size_t end = unit->begin; end >= from && end >= c->document->groups[group].begin;) {
+        const char *newline = memrchr(text.data + from, '\n', end - from);
+        if (newline == NULL && from > 0) {
+            break;
+        }
+        const size_t begin = newline == NULL ? 0 : (size_t)(newline - text.data) + 1;
+        const size_t first = begin + line_indent(part(c, begin, end));
+        if (first < text.len && sentence_block_begins(text, first) &&
+            group_at(c->document, first) == group) {
+            return first < unit->begin ? begin : NONE;
+        }
+        if (begin == 0) {
+            break;
+        }
+        end = begin - 1;
     }
-    size_t begin = newline == NULL ? 0 : (size_t)(newline - text) + 1;
-    size_t len = unit->begin - begin < TERM_BYTES_MAX ? unit->begin - begin : TERM_BYTES_MAX;
-    const char *colon = memmem(text + begin, len, ": ", 2);
+    return NONE;
+}
+
+/* Returns the beginning of a line up to its colon, if that is a term or several: "-a, --all:". */
+static struct slice term_of(struct slice line)
+{
+    size_t name = 0;
+    for (size_t i = 0; i + 1 < line.len && i + 1 - name < TERM_BYTES_MAX && line.data[i] != '\n';
+         i++) {
+        if (line.data[i] == ':' && line.data[i + 1] == ' ') {
+            return slice_make(line.data, i + 1);
+        }
+        if (line.data[i] == ',' && i < TERMS_BYTES_MAX) {
+            name = i;
+        }
+    }
+    return slice_make(NULL, 0);
+}
+
+/* "- Berth:" when the unit lies further on in that item. */
+static void add_term(struct unit_cutter *c, const struct unit *unit, size_t group,
+                     struct context *to)
+{
+    const size_t item = find_item(c, unit, group);
     struct context term = { .len = 0 };
-    if (colon != NULL) {
-        add_first(&term, part(c, begin, (size_t)(colon + 1 - text)), c->words_max);
+    if (item != NONE) {
+        add_first(&term, term_of(part(c, item, unit->begin)), c->words_max);
         add_last(to, &term);
     }
 }
@@ -205,8 +241,8 @@ struct context unit__context(struct unit_cutter *c, const struct section *sectio
     }
     if (unit->row != NONE && unit->row < unit->begin) {
         add_row(c, unit, &context);
-    } else if (group != NONE && unit->on_line && c->document->groups[group].kind == GROUP_LIST) {
-        add_term(c, unit, &context);
+    } else if (group != NONE && c->document->groups[group].kind == GROUP_LIST) {
+        add_term(c, unit, group, &context);
     }
     assert(context.words <= 2 * CONTEXT_WORDS_MAX(c->words_max)); /* half is left for what is new */
     return context;
@@ -314,7 +350,7 @@ static size_t put_sentence(struct unit_cutter *c, const struct section *section,
     struct unit u = { .begin = begin, .end = end, .row = NONE, .opens = opens };
     size_t at = group_at(c->document, begin);
     const struct group *group = at == NONE ? NULL : &c->document->groups[at];
-    uint32_t words_max = c->words_max - unit__context(c, section, &u).words;
+    uint32_t words_max = c->words_max - (group == NULL ? 0 : group_context(c, section, at)->words);
     u.is_grouped = group != NULL;
     if (group != NULL && group->begin == begin) {
         mark_leads(c, group);
