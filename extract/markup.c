@@ -45,6 +45,7 @@ struct markup {
 
     struct markup_list lists[LISTS_MAX]; /* that are open, outermost first */
     size_t lists_len;
+    bool is_within_item; /* the next paragraph or listing */
     bool is_in_table;
 
     uint32_t page;                 /* 0: not known */
@@ -401,9 +402,10 @@ void markup_paragraph(struct markup *m, struct slice text)
     while (!line_is_blank(text)) {
         struct slice piece = part_writer__piece(&text, PARTS_PIECE_BYTES);
         begin_block(m);
-        close_lists(m, 0);
+        close_lists(m, m->is_within_item ? 1 : 0);
         put_element(m, "p", piece, "</p>\n");
     }
+    m->is_within_item = false;
 }
 
 /* "12." or "12)" gives 12, all else 0. */
@@ -478,7 +480,7 @@ void markup_lines(struct markup *m, struct slice text)
     while (!line_is_blank(text)) {
         struct slice piece = part_writer__piece(&text, PARTS_PIECE_BYTES);
         begin_block(m);
-        close_lists(m, 0);
+        close_lists(m, m->is_within_item ? 1 : 0);
         open_block(m, "pre");
         buf_append_char(&m->parts.text, '\n'); /* the first one within <pre> does not count */
         put_escaped(&m->parts.text, piece, "\n");
@@ -491,6 +493,12 @@ void markup_lines(struct markup *m, struct slice text)
             markup_line(m, line);
         }
     }
+    m->is_within_item = false;
+}
+
+void markup_within_item(struct markup *m)
+{
+    m->is_within_item = true;
 }
 
 /* Says the place where there is no element of ours to say it. */

@@ -89,6 +89,8 @@ void markup_paragraphs(struct markup *m, struct buf *lines);
 void markup_item(struct markup *m, unsigned depth, struct slice marker, struct slice text);
 /* Lines that stand as they are: code, listings. */
 void markup_lines(struct markup *m, struct slice text);
+/* The next paragraph or listing continues the last item of depth 1, if its list is still open. */
+void markup_within_item(struct markup *m);
 /* A table is begun with its column names (len 0: it has none) and ended. Its name may be empty. */
 void markup_table_begin(struct markup *m, struct slice name, const struct slice *columns,
                         size_t len);

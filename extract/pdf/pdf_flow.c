@@ -1,5 +1,6 @@
 #include "extract/pdf/pdf_flow.h"
 
+#include "base/scan.h"
 #include "extract/letter.h"
 #include "text/styled.h"
 
@@ -13,13 +14,21 @@
 #define PITCH_MAX 2.6f        /* sizes from one line to the next, with double spacing */
 #define LINE_BOXES_MAX 1000   /* further lines of a block share one box in each column */
 #define HEADING_BYTES_MAX 250 /* in a larger font */
+#define TERM_BYTES_MAX 80
+#define TERM_WORDS_MAX 6
+#define TERMS_MAX 12                 /* that share a definition */
+#define TERM_WIDTH_MAX 0.8f          /* of its column */
+#define DEFINITION_INDENT_MAX 6.0f   /* sizes */
+#define DEFINITION_DISTANCE_MAX 2.2f /* usual distances between lines */
 #define LABEL_WORDS_MAX 3
 #define BOLD_HEADING_BYTES_MAX 120
 #define LOWER_HEADING_BYTES_MAX 30 /* that begins with a small letter: "set terminal" */
 
 void pdf_flow__init(struct pdf_flow *flow, struct markup *out, const struct pdf_file *file)
 {
-    *flow = (struct pdf_flow){ .out = out, .file = file };
+    *flow = (struct pdf_flow){ .out = out, .file = file, .definition_x = INFINITY };
+    buf_init(&flow->term.text, TEXT_BYTES_MAX);
+    buf_init(&flow->term.boxes, TEXT_BYTES_MAX);
     buf_init(&flow->text, TEXT_BYTES_MAX);
     buf_init(&flow->boxes, TEXT_BYTES_MAX);
     buf_init(&flow->heading, TEXT_BYTES_MAX);
@@ -27,6 +36,8 @@ void pdf_flow__init(struct pdf_flow *flow, struct markup *out, const struct pdf_
 
 void pdf_flow__release(struct pdf_flow *flow)
 {
+    buf_release(&flow->term.text);
+    buf_release(&flow->term.boxes);
     buf_release(&flow->text);
     buf_release(&flow->boxes);
     buf_release(&flow->heading);
@@ -87,6 +98,105 @@ static bool is_broken_by_hand(const struct pdf_line *last, const struct pdf_line
     float room = last->is_right_to_left ? last->x0 - last->column_left
                                         : last->column_right - last->x1;
     return room > width + line->size;
+}
+
+/* --- terms and definitions -------------------------------------------------------------------- */
+
+static size_t count_words(struct slice text)
+{
+    size_t words = 1;
+    for (size_t i = 0; i < text.len; i++) {
+        words += text.data[i] == ' ';
+    }
+    return words;
+}
+
+/* Code, formulas and the labels of a chart are indented too. But few of their words go on with a
+ * letter in lower case, and hardly any begin with one. */
+static bool is_prose(struct slice text)
+{
+    size_t words = 0;
+    size_t lower_words = 0;
+    uint32_t before[2] = { ' ', ' ' };
+    for (struct slice rest = text; rest.len > 0;) {
+        const uint32_t c = letter__take(&rest);
+        if (letter__is_unspaced(c)) {
+            return true;
+        }
+        if (before[0] == ' ' && before[1] >= 'A' && letter__is_lower(c)) {
+            words++;
+            lower_words += letter__is_lower(before[1]);
+        }
+        before[0] = before[1];
+        before[1] = c;
+    }
+    return lower_words >= (letter__last(text) == '.' ? 1 : 2) && 3 * words >= count_words(text) &&
+           !line_ends_with_any(text, "{\\");
+}
+
+static bool is_like_term(const struct pdf_line *line)
+{
+    bool is_number;
+    const float column = line->column_right - line->column_left;
+    return line->text.len <= TERM_BYTES_MAX && count_words(line->text) <= TERM_WORDS_MAX &&
+           line->x1 - line->column_left < TERM_WIDTH_MAX * column && !line->is_right_to_left &&
+           !ends_sentence(line->text) && !line_ends_with_any(line->text, ",{\\") &&
+           find_marker(line->text, &is_number) == 0;
+}
+
+/* Tells whether a line that begins at x is at the edge or indented from it, and in its column. */
+static bool is_under(float edge, float x, float size)
+{
+    return x > edge - INDENT * size && x < edge + DEFINITION_INDENT_MAX * size;
+}
+
+/* Tells whether the line may be the first of this term's definition. It may be on the next page. */
+static bool begins_definition(const struct pdf_flow *f, const struct pdf_line *term,
+                              const struct pdf_line *line)
+{
+    bool is_number;
+    const bool is_centered = fabsf(line->x0 + line->x1 - term->x0 - term->x1) < line->size;
+    return line->advance == 0 && line->x0 > term->x0 + INDENT * line->size &&
+           is_under(term->x0, line->x0, line->size) && !is_centered &&
+           line->y - term->y < DEFINITION_DISTANCE_MAX * f->file->fonts.pitch * line->size &&
+           fabsf(line->size - term->size) < 2 * SAME_SIZE * line->size && is_prose(line->text) &&
+           find_marker(line->text, &is_number) == 0;
+}
+
+/* Tells whether the line is one more term of a word below those of the block under way. Some of
+ * them may look like code and others not, and a page may end between them. */
+static bool is_next_term(const struct pdf_flow *f, const struct pdf_line *line)
+{
+    return f->lines > 0 && f->may_be_terms && is_like_term(line) &&
+           fabsf(line->x0 - f->item_x) < 1 && fabsf(line->size - f->last.size) < 0.1f &&
+           line->is_bold == f->last.is_bold &&
+           line->y - f->last.y < NEXT_LINE * f->file->fonts.pitch * line->size &&
+           count_words(line->text) == 1 && count_words(line_trim(buf_slice(&f->text))) == 1;
+}
+
+/* In a list without gaps only the indent shows where a definition begins and ends. */
+static bool parts_definition(const struct pdf_flow *f, const struct pdf_line *line)
+{
+    if (f->may_define && line->x0 < f->item_x - INDENT * line->size) {
+        return f->lines > 1 || is_broken_by_hand(&f->last, line);
+    }
+    return f->may_be_terms && is_broken_by_hand(&f->last, line) &&
+           begins_definition(f, &f->last, line);
+}
+
+/* Updates what the block under way may be, before the line is added to it. */
+static void note_terms(struct pdf_flow *f, const struct pdf_line *line)
+{
+    if (f->lines == 0) {
+        f->may_be_terms = is_like_term(line);
+        f->may_define = f->term.text.len > 0 && begins_definition(f, &f->term.last, line);
+        return;
+    }
+    f->may_be_terms = f->may_be_terms && f->lines < TERMS_MAX && is_like_term(line) &&
+                      fabsf(line->x0 - f->item_x) < 1 && is_broken_by_hand(&f->last, line);
+    /* A paragraph may have only its first line indented. */
+    f->may_define = f->may_define && (f->lines > 1 || line->y < f->last.y ||
+                                      line->x0 > f->item_x - INDENT * line->size);
 }
 
 /* --- writing a block -------------------------------------------------------------------------- */
@@ -154,23 +264,23 @@ static unsigned item_depth(struct pdf_flow *f)
     return (unsigned)f->depths_len;
 }
 
-static void write_item(struct pdf_flow *f, struct slice text)
+static void write_item(struct pdf_flow *f, struct slice text, unsigned outer_lists)
 {
     assert(f->marker_len > 0 && f->marker_len < text.len);
     struct slice marker = slice_make(text.data, f->marker_len - 1);
     struct slice rest = slice_make(text.data + f->marker_len, text.len - f->marker_len);
     bool is_bullet = marker.len == 1 || (unsigned char)marker.data[0] >= 0x80;
-    markup_item(f->out, item_depth(f), is_bullet ? SLICE_LIT("") : marker, rest);
+    markup_item(f->out, outer_lists + item_depth(f), is_bullet ? SLICE_LIT("") : marker, rest);
 }
 
 /* Takes away the blanks that all lines begin with. */
-static void write_code(struct pdf_flow *f)
+static void write_code(struct pdf_flow *f, struct slice text)
 {
     struct buf out;
     buf_init(&out, TEXT_BYTES_MAX);
     size_t common = SIZE_MAX;
     for (int pass = 0; pass < 2; pass++) {
-        struct slice rest = buf_slice(&f->text);
+        struct slice rest = text;
         while (rest.len > 0) {
             const char *end = memchr(rest.data, '\n', rest.len);
             size_t len = end == NULL ? rest.len : (size_t)(end - rest.data) + 1;
@@ -215,11 +325,7 @@ static void write_heading(struct pdf_flow *f)
 /* A label such as "Chapter 3." is too short to be a sentence. */
 static bool is_sentence(struct slice text)
 {
-    size_t words = 1;
-    for (size_t i = 0; i < text.len; i++) {
-        words += text.data[i] == ' ';
-    }
-    return words > LABEL_WORDS_MAX && letter__last(text) == '.';
+    return count_words(text) > LABEL_WORDS_MAX && letter__last(text) == '.';
 }
 
 /* Keeps the heading until the next block: "Chapter 3" is one with the larger "Storage" below it. */
@@ -255,6 +361,75 @@ void pdf_flow__end_text(struct buf *text, size_t begin)
     styled_resolve(text, begin);
 }
 
+static void write_place(struct pdf_flow *f, uint32_t page, const struct buf *boxes)
+{
+    const struct markup_box *list = (const void *)boxes->data;
+    markup_page(f->out, page);
+    for (size_t i = 0; i < boxes->len / sizeof(*list); i++) {
+        markup_box(f->out, list[i]);
+    }
+}
+
+/* Lets the block under way wait as the term, and gives its place the term's empty buffers. */
+static void keep_term(struct pdf_flow *f)
+{
+    const struct pdf_term empty = f->term;
+    assert(empty.text.len == 0);
+    f->term = (struct pdf_term){ f->text, f->boxes, f->text_page, f->last };
+    f->text = empty.text;
+    f->boxes = empty.boxes;
+}
+
+/* Writes the lines that waited, if any, as the paragraph or code that they turned out to be. */
+static void write_lone_term(struct pdf_flow *f)
+{
+    struct pdf_term *t = &f->term;
+    if (t->text.len == 0) {
+        return;
+    }
+    write_place(f, t->page, &t->boxes);
+    if (t->last.advance > 0) {
+        write_code(f, buf_slice(&t->text));
+    } else {
+        markup_paragraph(f->out, buf_slice(&t->text));
+    }
+    buf_reset(&t->text);
+    buf_reset(&t->boxes);
+}
+
+/* Writes the terms that waited and the block under way as one item. */
+static void write_definition(struct pdf_flow *f)
+{
+    struct buf item;
+    buf_init(&item, 2 * TEXT_BYTES_MAX);
+    struct markup_box *box = (void *)f->term.boxes.data;
+    const struct markup_box *end = box + f->term.boxes.len / sizeof(*box);
+    for (struct text_lines l = lines_of(buf_slice(&f->term.text)); lines_next(&l);) {
+        if (!line_is_blank(l.line)) {
+            buf_append_str(&item, item.len > 0 ? ", " : "");
+            buf_append_slice(&item, line_trim(l.line));
+        }
+    }
+    buf_append_str(&item, ": ");
+    const uint32_t shift = (uint32_t)item.len;
+    for (; box < end; box++) {
+        box->end = box + 1 < end && box->end < shift ? box->end : shift;
+    }
+    box = (void *)f->boxes.data;
+    for (end = box + f->boxes.len / sizeof(*box); box < end; box++) {
+        box->end = shift + (box->end > 0 ? box->end : (uint32_t)f->text.len);
+    }
+    buf_append_slice(&item, buf_slice(&f->text));
+    write_place(f, f->term.page, &f->term.boxes);
+    write_place(f, f->term.page, &f->boxes);
+    markup_item(f->out, 1, SLICE_LIT(""), buf_slice(&item));
+    buf_release(&item);
+    buf_reset(&f->term.text);
+    buf_reset(&f->term.boxes);
+    f->definition_x = f->item_x;
+    f->depths_len = 0;
+}
+
 static void write_block(struct pdf_flow *f)
 {
     struct markup_box *boxes = (void *)f->boxes.data;
@@ -265,19 +440,33 @@ static void write_block(struct pdf_flow *f)
     pdf_flow__end_text(&f->text, 0);
     struct slice text = buf_slice(&f->text);
     unsigned level = f->last.advance > 0 || boxes_len == 0 ? 0 : heading_level(f, text);
+    if (level == 0 && f->may_define) {
+        write_definition(f);
+        return;
+    }
+    write_lone_term(f);
+    const bool is_defining = level == 0 && is_under(f->definition_x, f->item_x, f->last.size) &&
+                             f->last.x0 > f->definition_x - INDENT * f->last.size;
+    f->definition_x = is_defining ? f->definition_x : INFINITY;
     if (level > 0) {
         keep_heading(f, level, text);
         return;
     }
     write_heading(f);
-    markup_page(f->out, f->text_page);
-    for (size_t i = 0; i < boxes_len; i++) {
-        markup_box(f->out, boxes[i]);
+    if (f->may_be_terms && !is_defining && text.len > 0) {
+        keep_term(f);
+        return;
+    }
+    write_place(f, f->text_page, &f->boxes);
+    if (f->marker_len > 0 && text.len > f->marker_len) {
+        write_item(f, text, is_defining ? 1 : 0);
+        return;
+    }
+    if (is_defining) {
+        markup_within_item(f->out);
     }
     if (f->last.advance > 0) {
-        write_code(f);
-    } else if (f->marker_len > 0 && text.len > f->marker_len) {
-        write_item(f, text);
+        write_code(f, text);
     } else {
         markup_paragraph(f->out, text);
     }
@@ -296,12 +485,14 @@ static void close_block(struct pdf_flow *f)
 void pdf_flow__end_block(struct pdf_flow *f)
 {
     close_block(f);
+    write_lone_term(f);
     write_heading(f);
 }
 
 void pdf_flow__begin_table(struct pdf_flow *f)
 {
     pdf_flow__end_block(f);
+    f->definition_x = INFINITY;
     markup_page(f->out, f->page->number);
 }
 
@@ -449,10 +640,12 @@ void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
     }
     const bool ends_address = is_within_address(f) && line.y > f->last.y &&
                               line.y - f->last.y < PITCH_MAX * line.size;
-    line.advance = ends_address ? f->last.advance : code_advance(f, &line);
-    if (f->lines > 0 && !ends_address && !belongs_to_block(f, &line)) {
+    const bool is_bound = ends_address || is_next_term(f, &line);
+    line.advance = is_bound ? f->last.advance : code_advance(f, &line);
+    if (f->lines > 0 && !is_bound && (!belongs_to_block(f, &line) || parts_definition(f, &line))) {
         close_block(f);
     }
+    note_terms(f, &line);
     if (f->lines == 0) {
         bool is_number;
         f->text_page = f->page->number;

@@ -4,6 +4,9 @@
  * A page only shows lines. Those of a paragraph stand at the usual distance, in one font, and break
  * where the next word had no room; all else is the author's break.
  *
+ * A term with an indented definition below it becomes one item, "term: definition", as in a web
+ * page. The further blocks with that indent belong to the item.
+ *
  * Private to kind_pdf*.c. */
 #ifndef SHOAL_EXTRACT_PDF_PDF_FLOW_H
 #define SHOAL_EXTRACT_PDF_PDF_FLOW_H
@@ -40,6 +43,14 @@ struct pdf_file {
     struct pdf_vocabulary vocabulary;
 };
 
+/* A block of short lines. It waits for the next block, which shows whether they are terms. */
+struct pdf_term {
+    struct buf text; /* empty: none waits */
+    struct buf boxes;
+    uint32_t page; /* on which it began */
+    struct pdf_line last;
+};
+
 struct pdf_flow {
     struct markup *out;
     const struct pdf_file *file;
@@ -53,11 +64,15 @@ struct pdf_flow {
     uint32_t text_page; /* on which it began */
     size_t lines;       /* 0: there is none */
     bool is_bold;       /* all of them */
+    bool may_be_terms;  /* Its lines are short, and begin below one another. */
+    bool may_define;    /* Its lines are indented below `term`. */
     struct pdf_line last;
     size_t marker_len; /* of an item: "1." and the blank behind it */
     float item_x;
     float depths[PDF_FLOW_DEPTH]; /* where the markers stand, of the lists that are open */
     size_t depths_len;
+    struct pdf_term term;
+    float definition_x; /* where the lines of the definition under way begin; INFINITY: none is */
     /* A heading that may be the first line of the next one: "Chapter 3". */
     struct buf heading;
     struct markup_box heading_box;

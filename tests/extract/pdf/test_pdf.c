@@ -294,6 +294,18 @@ static void test_a_text_may_speak_of_the_mark(void **state)
                     "Each begins with %PDF-1.4.\n");
 }
 
+static void test_terms_and_definitions_go_on_on_the_next_page(void **state)
+{
+    (void)state;
+    static const struct pdf_text texts[] = {
+        { 1, 72, 130, 10, LINE "." },          { 1, 72, 100, 10, "larch" },
+        { 2, 72, 700, 10, "tamarack" },        { 2, 92, 682, 10, LINE "." },
+        { 3, 92, 650, 10, "They grow fast." },
+    };
+    check(&PDF(texts), "<p data-page=\"1\">" LINE ".</p>\n<ul><li>larch, tamarack: " LINE ".</li>\n"
+                       "<p data-page=\"3\">They grow fast.</p>\n</ul>\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -310,6 +322,7 @@ int main(void)
         cmocka_unit_test(test_numbers_of_invoices_are_no_numbers_of_pages),
         cmocka_unit_test(test_a_list_of_prices_is_no_table_of_contents),
         cmocka_unit_test(test_a_text_may_speak_of_the_mark),
+        cmocka_unit_test(test_terms_and_definitions_go_on_on_the_next_page),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

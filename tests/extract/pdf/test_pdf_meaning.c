@@ -300,6 +300,39 @@ static void test_a_sentence_is_no_first_line_of_a_heading(void **state)
                   "<h2>Copyright 2016 The Forest Team.</h2>\n<h1>Trees</h1>\n" ITS_TEXT);
 }
 
+#define FULL "The time in milliseconds after which a folder opens under the mouse"
+#define TERM(y, text) TEXT_IN(M, 9, 50, y, "(" text ")")
+
+static void test_a_term_stays_with_its_indented_definition(void **state)
+{
+    (void)state;
+    check_content(
+        TERM(700, "hover_timeout") T(70, 682, FULL) T(70, 670, "cursor. The default is 500.")
+        T(70, 650, "It may be 0.") T(70, 630, "- Zero is never.")
+        TERM(605, "in_color") TERM(593, "out_color") T(70, 575, "The colours of the log.")
+        T(50, 550, "Address book") T(70, 538, FULL) T(70, 526, "too")
+        T(50, 514, "Face") T(70, 502, "A small picture.")
+        T(50, 480, "That is all."),
+        "<ul><li>hover_timeout: " FULL " cursor. The default is 500.</li>\n"
+        "<p>It may be 0.</p>\n<ul><li>Zero is never.</li>\n</ul>\n"
+        "<li>in_color, out_color: The colours of the log.</li>\n"
+        "<li>Address book: " FULL " too</li>\n<li>Face: A small picture.</li>\n</ul>\n"
+        "<p>That is all.</p>\n");
+}
+
+static void test_an_indent_alone_makes_no_definition(void **state)
+{
+    (void)state;
+    check_content(T(50, 700, "Dear Ada") T(70, 682, FULL) T(50, 670, "cursor is 500."),
+                  "<p>Dear Ada</p>\n<p>" FULL " cursor is 500.</p>\n");
+    check_content(T(50, 700, "She wrote this.") T(70, 682, FULL),
+                  "<p>She wrote this.</p>\n<p>" FULL "</p>\n");
+    check_content(T(50, 730, FULL ".") T(50, 700, "where") T(70, 682, "E = m c"),
+                  "<p>" FULL ".</p>\n<p>where</p>\n<p>E = m c</p>\n");
+    check_content(TERM(700, "make install") T(50, 682, FULL),
+                  "<pre>\nmake install</pre>\n<p>" FULL "</p>\n");
+}
+
 /* clang-format on */
 
 int main(void)
@@ -323,6 +356,8 @@ int main(void)
         cmocka_unit_test(test_contents_and_letters_of_an_outline_hold_nothing),
         cmocka_unit_test(test_equal_titles_on_a_page_have_their_own_levels),
         cmocka_unit_test(test_a_sentence_is_no_first_line_of_a_heading),
+        cmocka_unit_test(test_a_term_stays_with_its_indented_definition),
+        cmocka_unit_test(test_an_indent_alone_makes_no_definition),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
