@@ -5,18 +5,18 @@ static bool is_listed(const struct question_terms *q, size_t term, enum lexicon_
     return lexicon_place(q->language, list, token_slice(&q->tokens[term])) > 0;
 }
 
-/* Returns the term "files" of "which of my files", or TERM_NONE. */
-static size_t find_files(const struct question_terms *q, bool *counts)
+/* Returns the term "files" of "which of my files", or TERM_NONE. *opener is the last term before it
+ * that asks. */
+static size_t find_files(const struct question_terms *q, size_t *opener, bool *counts)
 {
-    bool is_asked = false;
-    *counts = false;
     for (size_t i = 0; i < q->len; i++) {
         const enum word_role role = q->roles[i];
         if (role == ROLE_FILE) {
-            return is_asked ? i : TERM_NONE;
+            return *opener != TERM_NONE ? i : TERM_NONE;
         }
-        *counts = *counts || role == ROLE_HOW_MANY || role == ROLE_NUMBER_OF;
-        is_asked = is_asked || *counts || role == ROLE_WHICH || role == ROLE_WHAT;
+        const bool is_count = role == ROLE_HOW_MANY || role == ROLE_NUMBER_OF;
+        *counts = *counts || is_count;
+        *opener = is_count || role == ROLE_WHICH || role == ROLE_WHAT ? i : *opener;
         if (!role_joins(role) && role != ROLE_NUMBER_OF && !is_listed(q, i, LIST_STORED)) {
             break;
         }
@@ -24,15 +24,35 @@ static size_t find_files(const struct question_terms *q, bool *counts)
     return TERM_NONE;
 }
 
+/* Small words alone make another question of "how many files can I have" and of "what is a
+ * document". So each word from the opener on must be known to be harmless. */
+static bool asks_for_all(const struct question_terms *q, size_t opener)
+{
+    for (size_t i = terms_first(q->phrases[opener]); i < q->len;) {
+        const size_t len = lexicon_match_list(q->language, LIST_ALL_FILES, &q->tokens[i],
+                                              q->len - i);
+        const enum word_role role = q->roles[i];
+        if (len == 0 && role != ROLE_FILE && role != ROLE_NUMBER_OF &&
+            (role != ROLE_WHICH || is_listed(q, i, LIST_WHO)) && !is_listed(q, i, LIST_STORED)) {
+            return false;
+        }
+        i += len > 0 ? len : 1;
+    }
+    return true;
+}
+
 bool file_question_read(const struct question_terms *q, struct file_question *out)
 {
-    *out = (struct file_question){ .subject = 0 };
-    const size_t files = find_files(q, &out->counts);
+    size_t opener = TERM_NONE;
     size_t verb = TERM_NONE;
+    bool has_modal = false;
+    *out = (struct file_question){ .subject = 0 };
+    const size_t files = find_files(q, &opener, &out->counts);
     if (files == TERM_NONE) {
         return false;
     }
     for (size_t i = files + 1; i < q->len; i++) {
+        has_modal = has_modal || (verb == TERM_NONE && is_listed(q, i, LIST_MODALS));
         /* The verb follows "files", or in German it may end the question. */
         const bool may_be_verb = verb == TERM_NONE && (out->subject == 0 || i + 1 == q->len);
         if (may_be_verb && (is_listed(q, i, LIST_MENTIONS) || is_listed(q, i, LIST_CONTAINS))) {
@@ -46,10 +66,10 @@ bool file_question_read(const struct question_terms *q, struct file_question *ou
         }
     }
     if (verb == TERM_NONE) {
-        return out->subject == 0;
+        return out->subject == 0 && asks_for_all(q, opener);
     }
     out->is_in_doubt = is_listed(q, verb, LIST_CONTAINS);
-    return out->subject != 0;
+    return out->subject != 0 && !has_modal;
 }
 
 /* --- the latest of a kind ------------------------------------------------------------------- */
@@ -136,7 +156,9 @@ bool file_phrase_asks_date(const struct question_terms *q, const struct file_phr
                                 is_listed(q, i, LIST_MEETINGS) ||
                                 token_is_in(&q->tokens[i], path) ||
                                 token_is_in(&q->tokens[i], title);
-        if (!is_date && !names_file && !role_joins(q->roles[i])) {
+        const bool asks_more = !role_joins(q->roles[i]) || q->roles[i] == ROLE_HOW_MANY ||
+                               is_listed(q, i, LIST_WHO) || is_listed(q, i, LIST_MODALS);
+        if (!is_date && !names_file && asks_more) {
             return false;
         }
         asks = asks || is_date;

@@ -265,6 +265,19 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
         "as,tu,avez,vous,collection,total,disponibles",
         "tienes,coleccion,total,disponibles",
     },
+    [LIST_ALL_FILES] = {
+        "how many,what file*,what doc*,what pdfs,what are the,what are my,what are your,are,were,"
+        "is there,been,do,does,did,have,has,there,i,me,we,us,you,my,our,your,the,this,that,"
+        "these,all,every,each,of,in,access to,can you see,can you access,so far,now,"
+        "please",
+        "wie viele*,wieviele,was fur,sind,wurden,hat,habe*,gibt,es,ich,mir,wir,uns,unser*,sie,die,"
+        "der,alle,aller,in,bitte",
+        "combien de,sont,ont,ete,y a,t,il,est ce que,avons,je,moi,nous,nos,le,la,les,ces,cette,"
+        "tous,de,des,dans,en,au",
+        "cuantos,que archivo*,que fichero*,que documento*,hay,son,estan,tiene,tenemos,me,sus,"
+        "nuestr*,la,los,esta,todos,de,en",
+    },
+    [LIST_MODALS] = { "can,could,would,will", "darf", "", "" },
     [LIST_MONEY_NAMES] = {
         "fee,fees,salary,wage*,revenue,sales,budget",
         "umsatz,gehalt,lohn,gebuhr*",
@@ -376,6 +389,12 @@ size_t lexicon_place(enum lexicon_language language, enum lexicon_list list, str
         }
     }
     return 0;
+}
+
+size_t lexicon_match_list(enum lexicon_language language, enum lexicon_list list,
+                          const struct word_token *tokens, size_t len)
+{
+    return match_list(lists[list][language], tokens, len);
 }
 
 bool lexicon_is_participle(enum lexicon_language language, const struct word_token *token)

@@ -107,6 +107,8 @@ enum lexicon_list {
     LIST_EDITIONS,
     LIST_MEETINGS,     /* words for a meeting and for its record */
     LIST_STORED,       /* what is said of files that are in the collection */
+    LIST_ALL_FILES,    /* the further phrases that a question for all files may have */
+    LIST_MODALS,       /* stop words that ask what may be, and not what is */
     LIST_MONEY_NAMES,  /* further words in the name of a column of money */
     LIST_ANY_AMOUNT,   /* words for money that fit every row of a report */
     LIST_NUMBERS,      /* from two on */
@@ -118,6 +120,9 @@ enum lexicon_list {
 };
 /* Returns the place of the word in the list, from 1, or 0 if it is not there. */
 size_t lexicon_place(enum lexicon_language language, enum lexicon_list list, struct slice word);
+/* Returns the number of tokens in the longest phrase of the list that they begin with. */
+size_t lexicon_match_list(enum lexicon_language language, enum lexicon_list list,
+                          const struct word_token *tokens, size_t len);
 /* Returns whether the token looks like a past participle. Only English ones are known. */
 bool lexicon_is_participle(enum lexicon_language language, const struct word_token *token);
 
