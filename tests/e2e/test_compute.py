@@ -24,6 +24,8 @@ FILES = {
                 "| Rent of premises | 418 | 395 | 371 |\n| Insurance | 64 | 58 | 53 |\n",
     "north/boats.md": "| Boat | Seats |\n|---|---|\n| Pike | 2 |\n| Heron | 6 |\n",
     "south/boats.md": "| Boat | Seats |\n|---|---|\n| Swan | 4 |\n| Otter | 8 |\n",
+    **{f"tolls/{name}.csv": f"Bridge,Toll\nOld,{toll}\nNew,{10 - toll % 10}\n"
+       for name, toll in (("a", 1), ("b", 12), ("c", 23), ("d", 34), ("e", 5))},
     "staff.csv": "Name,Salary\nAda,700\nBo,500\n",
     "gifts.csv": "Donor,Amount\nCy,70\nDi,50\n",
     "menu.txt": "Organics | Recycling | Garbage\nGlass | Paper | Contact\n\n"
@@ -89,7 +91,9 @@ def test_rows_that_are_longer_than_a_chunk_are_whole(ask):
 
 def test_a_table_over_a_limit_is_not_summed_in_part(ask):
     survey = {"must": [{"key": "document", "match": {"value": "survey.csv"}}]}
-    assert "too large to calculate with" in ask("What is the total score?", filter=survey)["answer"]
+    answer = ask("What is the total score?", filter=survey)
+    assert "too large to calculate with" in answer["answer"]
+    assert answer["verdict"] == "unverified"
 
 
 def test_a_value_keeps_its_year_and_unit(ask):
@@ -100,6 +104,16 @@ def test_a_value_keeps_its_year_and_unit(ask):
 def test_tables_that_disagree_are_both_shown(ask):
     answer = ask("Which boat has the most seats?")["answer"]
     assert all(word in answer for word in ("north/boats.md", "Heron", "south/boats.md", "Otter"))
+
+
+def total_toll(ask, names):
+    some = {"must": [{"key": "document", "match": {"any": [f"tolls/{n}.csv" for n in names]}}]}
+    return ask("What is the total toll?", filter=some)
+
+
+def test_a_fourth_table_that_disagrees_is_noted(ask):
+    assert "Further tables" not in total_toll(ask, "abc")["answer"]
+    assert total_toll(ask, "abcd")["answer"].endswith("\n\n(Further tables answer differently.)")
 
 
 def test_an_unlike_table_that_the_question_does_not_name_is_no_rival(ask):

@@ -204,7 +204,11 @@ static void put_candidate(struct table_search *s, const struct table_candidate *
 {
     (void)buf_append_str(&t->query, t->query.len > 0 ? "; " : "");
     table_wording_put_query(&c->table, &c->answer.query, &t->query);
-    if (c->source->state == SOURCE_TOO_LARGE && !c->answer.names_rows) {
+    const enum source_state state = c->answer.names_rows ? SOURCE_WHOLE : c->source->state;
+    if (state != SOURCE_WHOLE) {
+        out->confidence = fminf(out->confidence, calibration_unverified_max());
+    }
+    if (state == SOURCE_TOO_LARGE) {
         const struct passage *p = &c->source->passage;
         (void)buf_printf(&t->text,
                          "The table is too large to calculate with: it has more than %d MiB of "
@@ -215,7 +219,7 @@ static void put_candidate(struct table_search *s, const struct table_candidate *
     }
     put_cited(s, c, w, t, out);
     table_wording_put_left_out(&s->terms, c->answer.left_out, &t->text);
-    if (c->source->state == SOURCE_PARTIAL && !c->answer.names_rows) {
+    if (state == SOURCE_PARTIAL) {
         (void)buf_printf(&t->text,
                          "\n(Only %zu rows of the table could be read; it may have more.)",
                          c->table.rows_len);
@@ -233,15 +237,31 @@ static bool is_rival(const struct table_candidate *best, const struct table_cand
            (c->answer.is_linked || is_alike);
 }
 
-/* Tables that answer equally well, but differently, are all shown under their names. */
+/* Two tables may come to one number by other rows, or under other names. */
+static bool have_one_number(const struct table_answer *a, const struct table_answer *b)
+{
+    const struct table_answer *const both[] = { a, b };
+    for (size_t i = 0; i < 2; i++) {
+        const struct table_query *q = &both[i]->query;
+        const struct selected *first = &both[i]->result.first;
+        if (q->group_by != TABLE_NONE || q->order != ORDER_AS_WRITTEN ||
+            (q->aggregate == AGGREGATE_NONE && (first->cells != 1 || first->numbers != 1))) {
+            return false;
+        }
+    }
+    return a->result.first.value == b->result.first.value &&
+           a->result.second.value == b->result.second.value;
+}
+
+/* Tables that answer equally well, but differently, are shown under their names. */
 static enum shoal_err put_answers(struct table_search *s, const struct table_candidate *best,
                                   struct answer_texts *t, struct computation *out)
 {
-    struct table_wording *wordings = arena_array(s->arena, RIVALS_MAX, sizeof(*wordings));
-    const struct table_candidate *chosen[RIVALS_MAX];
+    struct table_wording *wordings = arena_array(s->arena, CANDIDATES_MAX, sizeof(*wordings));
+    const struct table_candidate *chosen[CANDIDATES_MAX];
     enum shoal_err rc = wordings == NULL ? SHOAL_ENOMEM : SHOAL_OK;
     size_t len = 0;
-    for (size_t i = 0; i < s->len && len < RIVALS_MAX && rc == SHOAL_OK; i++) {
+    for (size_t i = 0; i < s->len && rc == SHOAL_OK; i++) {
         const struct table_candidate *c = s->candidates[i];
         bool is_new = is_rival(best, c);
         if (!is_new) {
@@ -256,6 +276,7 @@ static enum shoal_err put_answers(struct table_search *s, const struct table_can
                      !slice_equal(buf_slice(&wordings[k].text), buf_slice(&wordings[len].text));
         }
         if (is_new) {
+            out->is_conflict |= len > 0 && !have_one_number(&chosen[0]->answer, &c->answer);
             chosen[len++] = c;
         } else {
             buf_release(&wordings[len].text);
@@ -263,16 +284,18 @@ static enum shoal_err put_answers(struct table_search *s, const struct table_can
     }
     for (size_t i = 0; i < len; i++) {
         const struct passage *p = &chosen[i]->source->passage;
-        if (len > 1) {
+        if (len > 1 && i < RIVALS_MAX) {
             (void)buf_printf(&t->text, "%s%.*s%s%.*s:\n", i == 0 ? "" : "\n\n",
                              (int)p->document.len, p->document.data, p->section.len > 0 ? ", " : "",
                              (int)p->section.len, p->section.data);
         }
-        if (rc == SHOAL_OK) {
+        if (rc == SHOAL_OK && i < RIVALS_MAX) {
             put_candidate(s, chosen[i], &wordings[i], t, out);
         }
         buf_release(&wordings[i].text);
     }
+    (void)buf_append_str(&t->text,
+                         len > RIVALS_MAX ? "\n\n(Further tables answer differently.)" : "");
     return rc;
 }
 
@@ -283,12 +306,11 @@ static enum shoal_err put_computation(struct table_search *s, const struct table
     buf_init(&t.text, TEXT_BYTES_MAX);
     buf_init(&t.quote, s->arena->max);
     buf_init(&t.query, TEXT_BYTES_MAX);
+    out->confidence = best->confidence;
     const enum shoal_err put = put_answers(s, best, &t, out);
     const enum shoal_err text = buf_keep(&t.text, s->arena, &out->text);
     const enum shoal_err quote = buf_keep(&t.quote, s->arena, &out->quote);
     const enum shoal_err query = buf_keep(&t.query, s->arena, &out->query);
-    const bool lacks_rows = best->source->state == SOURCE_PARTIAL && !best->answer.names_rows;
-    out->confidence = fminf(best->confidence, lacks_rows ? calibration_unverified_max() : 1);
     return put != SHOAL_OK ? put : text != SHOAL_OK ? text : quote != SHOAL_OK ? quote : query;
 }
 

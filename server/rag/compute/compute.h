@@ -32,6 +32,7 @@ struct computation {
     struct slice query;   /* for the trace */
     struct slice dropped; /* for the trace: the best query and its doubts, if it gives no answer */
     float confidence;     /* 0..1 */
+    bool is_conflict;     /* Tables answer equally well, and their results differ. */
 };
 
 /* Answers from the tables among `found`, and moves the passages that it cites to the front of that
