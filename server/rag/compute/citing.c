@@ -26,3 +26,12 @@ size_t compute__cite(struct passages *found, struct computation *c, const struct
     }
     return c->cited_len;
 }
+
+void compute__add_sentence(struct computation *c, const struct buf *text, size_t begin,
+                           size_t number, struct slice quote)
+{
+    if (number > 0 && c->sentences_len < COMPUTED_SENTENCES_MAX) {
+        c->sentences[c->sentences_len++] = (struct computed_sentence){ begin, text->len, number - 1,
+                                                                       quote };
+    }
+}

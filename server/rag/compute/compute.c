@@ -163,44 +163,73 @@ struct answer_texts {
     struct buf text, quote, query;
 };
 
-static void put_cited(struct table_search *s, const struct table_candidate *c,
-                      const struct table_wording *w, struct answer_texts *t,
-                      struct computation *out)
+/* Cites the passages of some rows, and returns how many different numbers it has put in `marks`. */
+static size_t cite_rows(struct table_search *s, const struct table_candidate *c,
+                        const struct worded_source *rows, size_t len, size_t marks[MARKS_MAX],
+                        struct computation *out)
 {
-    size_t said = 0;
-    size_t marks[MARKS_MAX] = { 0 };
     size_t marks_len = 0;
-    for (size_t i = 0; i < w->sources_len; i++) {
-        const struct slice line = c->table.lines[w->sources[i].row];
-        marks_len = w->sources[i].end == said ? marks_len : 0;
-        (void)buf_append_slice(&t->text, buf_part(&w->text, said, w->sources[i].end - said));
-        said = w->sources[i].end;
-        if (i == 0 || w->sources[i].row != w->sources[i - 1].row) {
-            (void)buf_append_str(&t->quote, t->quote.len > 0 ? "\n" : "");
-            (void)buf_append_slice(&t->quote, line);
-        }
-        if (marks_len == MARKS_MAX) {
-            continue;
-        }
+    for (size_t i = 0; i < len && marks_len < MARKS_MAX; i++) {
+        const struct slice line = c->table.lines[rows[i].row];
         const struct passage p = table_source_passage(c->source, line);
         const char *in_chunk = memmem(p.text.data, p.text.len, line.data, line.len);
-        const size_t number = compute__cite(
+        marks[marks_len] = compute__cite(
             s->found, out, &p, in_chunk == NULL ? p.text : slice_make(in_chunk, line.len));
-        bool is_new = number > 0;
-        for (size_t k = 0; k < marks_len; k++) {
-            is_new = is_new && marks[k] != number;
+        size_t first = 0;
+        while (marks[first] != marks[marks_len]) {
+            first++;
         }
-        if (is_new) {
-            (void)buf_printf(&t->text, marks_len == 0 ? " [%zu]" : "[%zu]", number);
-            marks[marks_len++] = number;
-        }
+        marks_len += first == marks_len && marks[first] > 0;
     }
-    (void)buf_append_slice(&t->text, buf_part(&w->text, said, w->text.len - said));
+    return marks_len;
 }
 
-static void put_candidate(struct table_search *s, const struct table_candidate *c,
-                          const struct table_wording *w, struct answer_texts *t,
-                          struct computation *out)
+static enum shoal_err quote_rows(const struct table_search *s, const struct table *t,
+                                 const struct worded_source *rows, size_t len, struct slice *out)
+{
+    struct buf quote;
+    buf_init(&quote, s->arena->max);
+    for (size_t i = 0; i < len; i++) {
+        if (i == 0 || rows[i].row != rows[i - 1].row) {
+            (void)buf_append_str(&quote, i > 0 ? "\n" : "");
+            (void)buf_append_slice(&quote, t->lines[rows[i].row]);
+        }
+    }
+    return buf_keep(&quote, s->arena, out);
+}
+
+static enum shoal_err put_cited(struct table_search *s, const struct table_candidate *c,
+                                const struct table_wording *w, struct answer_texts *t,
+                                struct computation *out)
+{
+    enum shoal_err rc = SHOAL_OK;
+    size_t said = 0;
+    for (size_t i = 0, len = 0; i < w->sources_len && rc == SHOAL_OK; i += len) {
+        const struct worded_source *rows = &w->sources[i];
+        size_t marks[MARKS_MAX] = { 0 };
+        struct slice quote = { NULL, 0 };
+        for (len = 1; i + len < w->sources_len && rows[len].end == rows->end;) {
+            len++;
+        }
+        const size_t begin = t->text.len + rows->begin - said;
+        const size_t marks_len = cite_rows(s, c, rows, len, marks, out);
+        rc = quote_rows(s, &c->table, rows, len, &quote);
+        (void)buf_append_slice(&t->text, buf_part(&w->text, said, rows->end - said));
+        compute__add_sentence(out, &t->text, begin, marks[0], quote);
+        for (size_t k = 0; k < marks_len; k++) {
+            (void)buf_printf(&t->text, k == 0 ? " [%zu]" : "[%zu]", marks[k]);
+        }
+        (void)buf_append_str(&t->quote, t->quote.len > 0 ? "\n" : "");
+        (void)buf_append_slice(&t->quote, quote);
+        said = rows->end;
+    }
+    (void)buf_append_slice(&t->text, buf_part(&w->text, said, w->text.len - said));
+    return rc;
+}
+
+static enum shoal_err put_candidate(struct table_search *s, const struct table_candidate *c,
+                                    const struct table_wording *w, struct answer_texts *t,
+                                    struct computation *out)
 {
     (void)buf_append_str(&t->query, t->query.len > 0 ? "; " : "");
     table_wording_put_query(&c->table, &c->answer.query, &t->query);
@@ -210,20 +239,24 @@ static void put_candidate(struct table_search *s, const struct table_candidate *
     }
     if (state == SOURCE_TOO_LARGE) {
         const struct passage *p = &c->source->passage;
+        const size_t begin = t->text.len;
+        const size_t number = compute__cite(s->found, out, p, p->text);
         (void)buf_printf(&t->text,
                          "The table is too large to calculate with: it has more than %d MiB of "
-                         "text, %d cells or %d columns. Split it into several files. [%zu]",
-                         TABLE_SOURCE_MIB_MAX, TABLE_CELLS_MAX, TABLE_COLUMNS_MAX - TABLE_LABEL - 1,
-                         compute__cite(s->found, out, p, p->text));
-        return;
+                         "text, %d cells or %d columns. Split it into several files.",
+                         TABLE_SOURCE_MIB_MAX, TABLE_CELLS_MAX,
+                         TABLE_COLUMNS_MAX - TABLE_LABEL - 1);
+        compute__add_sentence(out, &t->text, begin, number, p->text);
+        return buf_printf(&t->text, " [%zu]", number);
     }
-    put_cited(s, c, w, t, out);
+    const enum shoal_err rc = put_cited(s, c, w, t, out);
     table_wording_put_left_out(&s->terms, c->answer.left_out, &t->text);
     if (state == SOURCE_PARTIAL) {
         (void)buf_printf(&t->text,
                          "\n(Only %zu rows of the table could be read; it may have more.)",
                          c->table.rows_len);
     }
+    return rc;
 }
 
 /* A table of which the question names nothing answers as well only if it has the same columns. */
@@ -290,7 +323,7 @@ static enum shoal_err put_answers(struct table_search *s, const struct table_can
                              (int)p->section.len, p->section.data);
         }
         if (rc == SHOAL_OK && i < RIVALS_MAX) {
-            put_candidate(s, chosen[i], &wordings[i], t, out);
+            rc = put_candidate(s, chosen[i], &wordings[i], t, out);
         }
         buf_release(&wordings[i].text);
     }

@@ -25,6 +25,15 @@ struct compute_request {
     uint64_t *generated_tokens; /* Its generated tokens are added to this. */
 };
 
+#define COMPUTED_SENTENCES_MAX 64 /* Further ones are in the text alone. */
+
+/* A line of the answer that cites a passage, without its dash and its [n]. */
+struct computed_sentence {
+    size_t begin, end;  /* in the answer's text */
+    size_t citation;    /* the index in found->list of the first passage that it cites */
+    struct slice quote; /* the rows or the words that it rests on */
+};
+
 struct computation {
     struct slice text;    /* the answer with its calculation, and [n] for the cited passages */
     size_t cited_len;     /* The first so many of found->list are cited. */
@@ -33,6 +42,8 @@ struct computation {
     struct slice dropped; /* for the trace: the best query and its doubts, if it gives no answer */
     float confidence;     /* 0..1 */
     bool is_conflict;     /* Tables answer equally well, and their results differ. */
+    struct computed_sentence sentences[COMPUTED_SENTENCES_MAX];
+    size_t sentences_len;
 };
 
 /* Answers from the tables among `found`, and moves the passages that it cites to the front of that

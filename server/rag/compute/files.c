@@ -221,11 +221,14 @@ static void put_files(const struct question_terms *q, const struct file_question
     for (size_t i = 0; i < shown; i++) {
         const struct passage *p = &f->list[i];
         (void)buf_append_str(text, "\n- ");
+        const size_t begin = text->len;
         (void)buf_append_slice(text, p->document);
         if (asked->subject != 0) {
             const struct slice quote = find_mention(p->text,
                                                     &q->tokens[terms_first(asked->subject)]);
-            (void)buf_printf(text, " [%zu]", compute__cite(found, out, p, quote));
+            const size_t number = compute__cite(found, out, p, quote);
+            compute__add_sentence(out, text, begin, number, quote);
+            (void)buf_printf(text, " [%zu]", number);
         }
     }
     if (shown > 0 && shown < count) {

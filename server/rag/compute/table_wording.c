@@ -17,6 +17,7 @@ struct answer_writer {
     enum lexicon_language language;
     struct buf *text;
     struct table_wording *out; /* NULL for a trace */
+    size_t line_begin;         /* in the text, behind the dash of a list */
 };
 
 static void put(const struct answer_writer *w, const char *text)
@@ -35,11 +36,12 @@ static void put_part(const struct answer_writer *w, const char *separator, struc
     }
 }
 
+/* The last line rests on the rows of these items. */
 static void cite(const struct answer_writer *w, const struct selected_item *items, size_t len)
 {
     for (size_t i = 0; i < len && w->out->sources_len < WORDING_SOURCES_MAX; i++) {
-        w->out->sources[w->out->sources_len++] = (struct worded_source){ w->text->len,
-                                                                         items[i].row };
+        w->out->sources[w->out->sources_len++] =
+            (struct worded_source){ w->line_begin, w->text->len, items[i].row };
     }
 }
 
@@ -355,8 +357,10 @@ static void put_items(const struct answer_writer *w, const struct selected *s)
     }
     for (size_t i = 0; i < s->items_len; i++) {
         put(w, s->count == 1 ? "" : i == 0 ? "- " : "\n- ");
+        struct answer_writer line = *w;
+        line.line_begin = s->count == 1 ? 0 : w->text->len;
         put_item(w, s, &s->items[i]);
-        cite(w, &s->items[i], 1);
+        cite(&line, &s->items[i], 1);
     }
     if (s->count > s->items_len) {
         (void)buf_printf(w->text, "\n(%zu %s)", s->count - s->items_len,
@@ -497,7 +501,7 @@ void table_wording_put(const struct table *t, const struct table_query *q,
                        const struct table_result *r, enum lexicon_language language,
                        struct table_wording *out)
 {
-    const struct answer_writer w = { t, q, language, &out->text, out };
+    const struct answer_writer w = { t, q, language, &out->text, out, 0 };
     out->sources_len = 0;
     if (q->arithmetic != ARITHMETIC_NONE) {
         put_arithmetic(&w, r);

@@ -17,9 +17,9 @@
 
 #define WORDING_SOURCES_MAX (2 * SELECTED_ITEMS_MAX)
 
-/* The text up to byte `end` rests on this row. */
+/* The text from byte `begin` up to `end` rests on this row. */
 struct worded_source {
-    size_t end;
+    size_t begin, end;
     size_t row;
 };
 
