@@ -150,6 +150,14 @@ def test_a_model_chooses_the_query_and_shoal_calculates(running, ask):
     until(lambda: '"generated_tokens":4321' in log.read_text(), [running[0]])
 
 
+@pytest.mark.parametrize("effort", ["quick", "thorough"])
+def test_an_answer_that_leaves_out_a_word_is_not_verified(running, ask, effort):
+    running[1].requests.clear()
+    answer = ask("What is the total amount refunded by Birch Cafe?", effort=effort)
+    assert 'does not say "refunded"' in answer["answer"] and answer["verdict"] == "unverified"
+    assert not running[1].sent("chat/completions")
+
+
 def test_a_menu_is_no_table_for_a_model_to_query(running, ask):
     provider = running[1]
     provider.requests.clear()

@@ -19,7 +19,6 @@
 
 /* Below this an answer is wrong more often than right, and none is given. */
 #define CONFIDENCE_MIN 0.5f
-#define CONFIDENCE_SURE 0.8f
 /* Answers whose confidence differs by less are rivals. */
 #define CONFIDENCE_MARGIN 0.02f
 /* The search has found another document to fit the question better. */
@@ -394,7 +393,9 @@ enum shoal_err compute_answer(const struct compute_request *r, struct passages *
     if (rc != SHOAL_OK || best == NULL) {
         return rc;
     }
-    if (best->confidence < CONFIDENCE_SURE && r->may_generate && best->answer.is_linked &&
+    /* No model can add to an answer that only its cap keeps from being verified. */
+    if (best->confidence < calibration_unverified_max() && r->may_generate &&
+        best->answer.is_linked &&
         slice_equal(best->source->passage.document, found->list[0].document)) {
         rc = model_query_answer(r, &best->table, &s->terms, &best->answer, why);
         best->confidence = best->answer.confidence;

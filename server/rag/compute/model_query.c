@@ -292,7 +292,7 @@ static enum shoal_err take_query(const struct table *t, const struct question_te
         table_answer_is_sound(&chosen.query, &chosen.result)) {
         const bool is_agreed = answer->confidence > 0 &&
                                table_query_is_equal(&chosen.query, &answer->query);
-        const bool is_complete = answer->doubts.of[DOUBT_UNKNOWN_NAME] == 0 &&
+        const bool is_complete = !answer->is_guess && answer->doubts.of[DOUBT_UNKNOWN_WORD] == 0 &&
                                  answer->doubts.of[DOUBT_LOST_FILTER] == 0;
         chosen.confidence = is_agreed && is_complete ? CONFIDENCE_AGREED : CONFIDENCE_ALONE;
         chosen.left_out = is_agreed ? answer->left_out : 0;

@@ -513,7 +513,7 @@ static bool asks_for_prose(struct query_planner *p)
 }
 
 /* The name of a group or a column is often given in part, and so is a value of a record. A part of
- * free text is only a guess: its doubt keeps the answer from being verified. */
+ * free text is only a guess. */
 static void doubt_links(struct query_planner *p)
 {
     for (size_t i = 0; i < p->links_len; i++) {
@@ -531,6 +531,7 @@ static void doubt_links(struct query_planner *p)
         p->out->doubts.of[DOUBT_DISORDER] += best->disorder < 2 ? best->disorder : 2;
         planner__doubt(p, DOUBT_MISSING_WORDS, share * best->missing);
         planner__doubt(p, DOUBT_GUESSED_ROW, link_is_fragment(best) ? 0.85f : 0);
+        p->out->has_fragment |= link_is_fragment(best);
     }
 }
 

@@ -30,6 +30,7 @@ struct planned_query {
     size_t rows_named, columns_named; /* so many of each are asked for; 0: any number */
     size_t operand_rows[2];           /* that are named for each operand of arithmetic */
     bool names_row;                   /* A value that only one row has is named. */
+    bool has_fragment;                /* A value is named by a part of free text. */
     bool asks_total;
     bool wants_percent; /* The cells must be percentages. */
 };

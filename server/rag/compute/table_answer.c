@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/scan.h"
+#include "server/rag/calibration.h"
 #include "server/rag/compute/planner.h"
 #include "text/parts.h"
 #include "text/sentence.h"
@@ -11,8 +12,7 @@
 
 #define READINGS ((size_t)OPERATOR_READINGS * 4)
 #define CAPTION_BYTES_MAX (1u << 20)
-/* A verb that is left out counts as so much of an unknown word. Alone it leaves the answer
- * verified, and with a guess beside it does not. */
+/* A verb that is left out counts as so much of an unknown word. */
 #define VERB_WEIGHT 0.35f
 
 struct table_solver {
@@ -372,6 +372,7 @@ static enum shoal_err try_reading(struct table_solver *s, const struct planner_i
     }
     doubt_words(s, plan, &a);
     a.doubts.of[DOUBT_SENTENCE] = s->has_sentence && !is_calculated(&a.query) ? 1 : 0;
+    a.is_guess = a.left_out != 0 || plan->has_fragment;
     a.confidence = doubts_confidence(&a.doubts);
     if (a.confidence > best->confidence) {
         *best = a;
@@ -426,6 +427,7 @@ enum shoal_err table_answer_find(const struct table *t, const struct question_te
         read_prose(s);
         linking_find(t, question, &s->candidates);
         rc = try_readings(s, out, why);
+        out->confidence = fminf(out->confidence, out->is_guess ? calibration_unverified_max() : 1);
     }
     mem_free(s);
     buf_release(&caption);

@@ -22,8 +22,10 @@ struct table_answer {
     struct doubts doubts;
     term_set left_out; /* verbs that the table lacks, and that the answer must say it ignores */
     float confidence;  /* 0: the table has no answer */
-    bool names_rows;   /* The question names each row that the result rests on. */
-    bool is_linked;    /* The question names a column or a value of the table. */
+    bool
+        is_guess; /* It leaves out a verb or rests on a part of free text, and is never verified. */
+    bool names_rows; /* The question names each row that the result rests on. */
+    bool is_linked;  /* The question names a column or a value of the table. */
 };
 
 /* SHOAL_ENOMEM. */

@@ -7,10 +7,13 @@
 #include <cmocka.h>
 
 #include "base/json/json.h"
+#include "server/rag/calibration.h"
 #include "server/rag/compute/model_query.h"
 #include "server/rag/compute/table_wording.h"
 
-#define SURE 0.8f
+#include <math.h>
+
+#define SURE fminf(0.8f, calibration_unverified_max())
 #define ARENA_MAX (256u << 20)
 
 static const char orders[] =
@@ -75,8 +78,10 @@ static void check(struct slice text, const struct table_case *cases, size_t len)
             table_wording_put_left_out(&terms, a.left_out, &w.text);
             assert_true(w.sources_len > 0);
         }
+        const bool is_verified = a.confidence >= calibration.fitted.verified_min;
         if (c->answer == NULL ? a.confidence >= SURE
-                              : a.confidence < SURE || !slice_is(buf_slice(&w.text), c->answer)) {
+                              : a.confidence < SURE || is_verified != (a.left_out == 0) ||
+                                    !slice_is(buf_slice(&w.text), c->answer)) {
             print_error("%s\n  %.2f %s\n", c->question, (double)a.confidence, buf_cstr(&w.text));
             failed++;
         }
@@ -398,7 +403,7 @@ static void test_a_whole_cell_goes_before_a_part_of_free_text(void **state)
     assert_int_equal(a.result.first.items[0].row, 0);
 }
 
-static void test_a_participle_before_a_value_is_left_out(void **state)
+static void test_a_participle_before_a_value_is_left_out_unverified(void **state)
 {
     (void)state;
     static const struct table_case cases[] = {
@@ -469,7 +474,7 @@ int main(void)
         cmocka_unit_test(test_when_has_all_dates_unless_one_is_named),
         cmocka_unit_test(test_a_part_of_free_text_gives_only_a_draft),
         cmocka_unit_test(test_a_whole_cell_goes_before_a_part_of_free_text),
-        cmocka_unit_test(test_a_participle_before_a_value_is_left_out),
+        cmocka_unit_test(test_a_participle_before_a_value_is_left_out_unverified),
         cmocka_unit_test(test_other_unknown_words_may_be_conditions),
         cmocka_unit_test(test_doubts_are_named),
     };
