@@ -50,7 +50,7 @@ static const char *const phrases[WORD_ROLES][LEXICON_LANGUAGES] = {
         "name,names,named,called,annual,incurred,recognised,recognized,according,exist*,know,sell,"
         "sold,buy,bought,need,long,big,offer*,available,took,came,included,chronological order,"
         "expressed,make up,form,comprised,amounted,stand,stands,held,generated,derived,occur*,"
-        "considered,account for,accounts for,accounted for,previous year,prior year,nominal,"
+        "considered,account for,accounts for,accounted for,nominal,"
         "chronological,allow*,time,provide*,set,sets",
         "arbeite*,wohne*,betragt,betrug,betrugen,liegt,liegen,lag,tabelle,verschiedene*,gehor*,"
         "lautet,heist,heisst,gemacht,steht,stehen",
@@ -212,6 +212,7 @@ static const char *const phrases[WORD_ROLES][LEXICON_LANGUAGES] = {
     [ROLE_SINCE] = { "since", "seit,ab", "depuis", "desde" },
     [ROLE_UNTIL] = { "until,till", "bis", "jusqu*", "hasta" },
     [ROLE_NEGATIVE] = { "negative", "negativ*", "negati*", "negativ*" },
+    [ROLE_YEAR_BEFORE] = { "previous year,prior year", "", "", "" },
     [ROLE_UNSUPPORTED] = {
         "median,second,third,next,previous,same,today,yesterday,tomorrow,trend,forecast,deviation,"
         "twice,half,positive,best,worst",

@@ -61,6 +61,7 @@ enum word_role {
     ROLE_SINCE,
     ROLE_UNTIL,
     ROLE_NEGATIVE,
+    ROLE_YEAR_BEFORE, /* Only a change can use it. */
     ROLE_UNSUPPORTED, /* an operation that the planner does not have */
     WORD_ROLES
 };

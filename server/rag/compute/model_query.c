@@ -321,6 +321,7 @@ enum shoal_err model_query_answer(const struct compute_request *r, const struct 
     struct buf said;
     const term_set beyond = terms_with(question, ROLE_PROSE) |
                             terms_with(question, ROLE_UNSUPPORTED) |
+                            terms_with(question, ROLE_YEAR_BEFORE) |
                             terms_with(question, ROLE_CHANGE) |
                             terms_with(question, ROLE_DIFFERENCE) |
                             terms_with(question, ROLE_RATIO) | terms_with(question, ROLE_PERCENT) |

@@ -569,6 +569,7 @@ bool planner_make(const struct planner_input *in, struct planned_query *out)
     const size_t opener = find_opener(&p);
     const size_t subject = find_subject(&p, opener);
     if (!planner__read_negations(&p, subject) || !plan_operation(&p, opener, subject) ||
+        planner__has(&p, ROLE_YEAR_BEFORE) ||
         (has_cell_condition(&p) && out->query.first.columns_len == 0)) {
         return false;
     }

@@ -116,6 +116,7 @@ static bool imply_periods(struct query_planner *p)
             (struct asked_period){ .low = dates[i], .high = dates[i], .column = TABLE_NONE };
     }
     p->periods_len = 2;
+    (void)planner__take(p, ROLE_YEAR_BEFORE);
     planner__doubt(p, DOUBT_GUESSED_PERIOD, is_named || dates[2] == 0 ? 0.5f : 1.5f);
     return dates[1] != 0;
 }

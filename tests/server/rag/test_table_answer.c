@@ -196,6 +196,8 @@ static void test_reports_are_read_by_row_and_year(void **state)
           "Abroad, Insurance, 2025 → 2026: 12 - 0 = 12 (in thousands of euros)" },
         { "What was the percentage change in the rent of premises between 2026 and 2025?",
           "Home, Rent of premises, 2025 → 2026: (1,418 - 1,395) / 1,395 = 1.65%" },
+        { "What was the change in insurance abroad in 2026 from the previous year?",
+          "Abroad, Insurance, 2025 → 2026: 12 - 0 = 12 (in thousands of euros)" },
         { "What is the ratio of the rent of premises to the total in 2026?",
           "Home, Rent of premises, 2026 / Total, 2026: 1,418 / 1,400 = 1.01" },
         { "In which year was the rent of premises higher?",
@@ -239,6 +241,8 @@ static void test_what_a_table_does_not_say_is_not_answered(void **state)
         { "Is order 1004 paid?", NULL },
         { "What is the median amount?", NULL },
         { "Where is Harbour Inn?", NULL },
+        { "What was the total amount in the previous year?", NULL },
+        { "What was the total amount in the prior year?", NULL },
     };
     static const struct table_case of_reports[] = {
         { "What was the rent of premises in 2019?", NULL },
