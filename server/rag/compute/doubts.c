@@ -10,7 +10,6 @@ static const struct {
     float weight;
 } weights[DOUBTS] = {
     [DOUBT_UNKNOWN_WORD] = { "unknown_word", 3.58f },
-    [DOUBT_UNKNOWN_NAME] = { "unknown_name", 1.96f },
     [DOUBT_PROSE_WORD] = { "prose_word", 2.20f },
     [DOUBT_CAPTION_WORD] = { "caption_word", 0.16f },
     [DOUBT_OTHER_CELL] = { "other_cell", 0.82f },

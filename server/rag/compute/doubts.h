@@ -9,7 +9,6 @@
 enum doubt {
     /* Words of the question that the query does not use. They are counted. */
     DOUBT_UNKNOWN_WORD,   /* Neither the table nor the text around it has the word. */
-    DOUBT_UNKNOWN_NAME,   /* Such a word is a name or a number. */
     DOUBT_PROSE_WORD,     /* Only the prose beside the table has it. */
     DOUBT_CAPTION_WORD,   /* The caption, the title or the head has it. */
     DOUBT_OTHER_CELL,     /* Other rows or columns have it. */

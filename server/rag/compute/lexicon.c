@@ -48,10 +48,9 @@ static const char *const phrases[WORD_ROLES][LEXICON_LANGUAGES] = {
         "goes,belong*,located,recorded,reported,listed,given,provided,shown,table,sheet,"
         "spreadsheet,company,figure*,level,ended,ending,end,different,distinct,unique,currently,"
         "name,names,named,called,annual,incurred,recognised,recognized,according,exist*,know,sell,"
-        "sold,buy,bought,need,long,big,offer*,available,took,came,included,chronological order,"
-        "expressed,make up,form,comprised,amounted,stand,stands,held,generated,derived,occur*,"
-        "considered,account for,accounts for,accounted for,nominal,"
-        "chronological,allow*,time,provide*,set,sets",
+        "sold,buy,bought,need,long,big,offer*,available,took,came,included,expressed,make up,form,"
+        "amounted,stand,stands,held,generated,derived,occur*,account for,accounts for,"
+        "accounted for,nominal,allow*,time,provide*,set,sets",
         "arbeite*,wohne*,betragt,betrug,betrugen,liegt,liegen,lag,tabelle,verschiedene*,gehor*,"
         "lautet,heist,heisst,gemacht,steht,stehen",
         "travaill*,habit*,tableau,different*,eleve,fait,trouve*,passe,passees,nom",
@@ -178,7 +177,7 @@ static const char *const phrases[WORD_ROLES][LEXICON_LANGUAGES] = {
     },
     [ROLE_RATIO] = { "ratio,divided", "verhaltnis", "ratio,rapport entre", "ratio,relacion" },
     [ROLE_SHARE] = {
-        "proportion,share of,fraction,portion,constitution,contribution,constituent",
+        "proportion,share of,fraction,portion,constitution,constituent",
         "anteil",
         "part,proportion",
         "proporcion",

@@ -195,16 +195,16 @@ static void read_label(const struct linker *l, struct slice text, size_t column,
     }
 }
 
-float linking_name_weight(const struct table *t, const struct question_terms *q, size_t column)
+bool linking_name_differs(const struct table *t, const struct question_terms *q, size_t column)
 {
     const struct linker l = linker_of(t, q);
     struct label_words label;
-    float weight = 0;
+    bool differs = false;
     read_label(&l, t->columns[column].name, column, true, &label);
     for (size_t i = 0; i < label.len; i++) {
-        weight += label.weights[i] > ASIDE_WEIGHT ? label.weights[i] : 0;
+        differs = differs || label.weights[i] > ASIDE_WEIGHT;
     }
-    return weight;
+    return differs;
 }
 
 /* --- candidates ----------------------------------------------------------------------------- */
@@ -247,14 +247,12 @@ static struct link_candidate align(const struct linker *l, const struct label_wo
     return c;
 }
 
-/* Words that a better link has taken count little, so that "basic and diluted earnings" names two
- * rows. A part of free text counts little too, so that a cell which is named whole goes first. */
+/* Only words count that no better link has taken, so that "basic and diluted earnings" names two
+ * rows. A part of free text counts little, so that a cell which is named whole goes first. */
 static float gain(const struct link_candidate *c, term_set taken)
 {
-    const float words = (float)terms_count(c->terms & ~taken) +
-                        0.1f * (float)terms_count(c->terms & taken);
-    const float gained = words * (1 - 0.7f * c->missing) - 0.3f * fminf(c->disorder, 4) -
-                         (c->negated ? 0.1f : 0);
+    const float words = (float)terms_count(c->terms & ~taken);
+    const float gained = words * (1 - 0.7f * c->missing) - 0.3f * c->disorder;
     return link_is_fragment(c) ? FRAGMENT_WEIGHT * gained : gained;
 }
 
@@ -340,7 +338,7 @@ static void add_candidates(const struct linker *l, struct slice text, size_t col
         c.column = (uint32_t)column;
         c.value = (uint32_t)value;
         c.is_free_text = value != 0 && !l->table->is_report && is_free_text(text);
-        if (c.missing < (is_telling ? MISSING_MAX : 0.2f) && !label.lacks_percent &&
+        if (c.missing < (is_telling ? MISSING_MAX : ASIDE_WEIGHT) && !label.lacks_percent &&
             !(value == 0 && has_distant_operator(l, c.terms))) {
             keep(out, c);
         }
@@ -439,13 +437,14 @@ static bool gather(const struct link_candidate *list, size_t len, const struct l
     return alike_len <= LINK_MEMBERS_MAX || alike[LINK_MEMBERS_MAX].missing > best->missing;
 }
 
-/* Of two candidates with the same words, a name goes before a group, and that before a row. */
-static float preference(const struct table *t, const struct link_candidate *c)
+/* Of two candidates that gain alike, a name goes before a group, that before a row, and all of them
+ * before one that is named by its opposite. */
+static int preference(const struct table *t, const struct link_candidate *c)
 {
-    return c->value == 0              ? 0.02f
-           : c->column == t->key      ? 0.01f
-           : c->column == TABLE_GROUP ? 0.015f
-                                      : 0;
+    return c->negated != 0            ? -1
+           : c->value == 0            ? 3
+           : c->column == TABLE_GROUP ? 2
+                                      : c->column == t->key;
 }
 
 void linking_choose(const struct table *t, const struct question_terms *q,
@@ -468,8 +467,9 @@ void linking_choose(const struct table *t, const struct question_terms *q,
         const struct link_candidate *best = NULL;
         float most = 0;
         for (size_t i = 0; i < candidates->len; i++) {
-            const float gained = gain(&list[i], taken) + preference(t, &list[i]);
-            if ((list[i].terms & ~taken) != 0 && gained > most) {
+            const float gained = gain(&list[i], taken);
+            if (gained > most ||
+                (best != NULL && gained == most && preference(t, &list[i]) > preference(t, best))) {
                 best = &list[i];
                 most = gained;
             }

@@ -75,8 +75,8 @@ void linking_choose(const struct table *t, const struct question_terms *q,
                     const struct link_candidates *candidates, struct link_reading reading,
                     struct table_links *out);
 
-/* Returns the weight of the words by which a column's name differs from those of the other columns
- * of numbers, its date aside. It is 0 for "2019" and for "Year ended 2019" beside its like. */
-float linking_name_weight(const struct table *t, const struct question_terms *q, size_t column);
+/* Returns whether a column's name has a word that tells it from the other columns of numbers, its
+ * date aside. "2019" has none, and neither has "Year ended 2019" beside its like. */
+bool linking_name_differs(const struct table *t, const struct question_terms *q, size_t column);
 
 #endif

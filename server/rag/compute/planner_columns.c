@@ -161,13 +161,14 @@ static float misfit(const struct query_planner *p, size_t c, const struct table_
         return INFINITY;
     }
     if (link == NULL) {
-        const float weight = linking_name_weight(p->table, p->question, c);
-        const float rank = weight < 0.5f ? 0 : is_total(p, column) ? 1 : 2;
+        const float rank = !linking_name_differs(p->table, p->question, c) ? 0
+                           : is_total(p, column)                           ? 1
+                                                                           : 2;
         return column->date == 0 ? INFINITY : rank + (is_derived(p, column) ? MISFIT_DERIVED : 0);
     }
     for (size_t i = 0; i < link->members_len; i++) {
         if (link->members[i].column == c) {
-            return link->members[i].missing + (is_derived(p, column) ? 0.01f : 0);
+            return link->members[i].missing;
         }
     }
     return INFINITY;

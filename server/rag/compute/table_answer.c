@@ -188,7 +188,7 @@ static float weight_of_operator(const struct table_solver *s, size_t term)
     const struct question_terms *q = s->question;
     const bool is_topic = ((term_bit(term) | term_bit(term + 1)) & ~s->in_caption) == 0;
     const float weight = !s->table->is_report         ? 3
-                         : is_topic                   ? 0.2f
+                         : is_topic                   ? 0
                          : q->roles[term] == ROLE_NOT ? 3
                                                       : 1;
     return weight / (float)terms_count(q->phrases[term]);
@@ -225,10 +225,7 @@ static void doubt_words(const struct table_solver *s, const struct planned_query
         if ((bit & (in_table | s->in_prose)) != 0 && !t->is_number) {
             d->of[(bit & in_table) != 0 ? DOUBT_OTHER_CELL : DOUBT_PROSE_WORD] += weight;
         } else {
-            const bool is_name = t->is_number ||
-                                 (t->has_capital && i > 0 && q->language != IN_GERMAN);
             d->of[DOUBT_UNKNOWN_WORD] += weight;
-            d->of[DOUBT_UNKNOWN_NAME] += is_name ? weight : 0;
         }
     }
     const bool reads_all = plan->rows_named == 0 || d->of[DOUBT_GUESSED_COLUMN] > 0;
