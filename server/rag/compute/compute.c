@@ -1,7 +1,7 @@
 #include "server/rag/compute/compute.h"
 
 #include "base/scan.h"
-#include "server/rag/calibration.h"
+#include "server/rag/calibration_tables.h"
 #include "server/rag/compute/citing.h"
 #include "server/rag/compute/model_query.h"
 #include "server/rag/compute/table_source.h"
@@ -16,13 +16,6 @@
 #define TEXT_BYTES_MAX (1u << 20)
 #define PROSE_BYTES_MAX \
     (16u << 10) /* A longer source is a sheet, whose rows need not be scanned. */
-
-/* Below this an answer is wrong more often than right, and none is given. */
-#define CONFIDENCE_MIN 0.5f
-/* Answers whose confidence differs by less are rivals. */
-#define CONFIDENCE_MARGIN 0.02f
-/* The search has found another document to fit the question better. */
-#define OTHER_DOCUMENT_FACTOR 0.9f
 
 struct table_candidate {
     const struct table_source *source;
@@ -105,7 +98,8 @@ static enum shoal_err ask_tables(struct table_search *s, const struct table_sour
                             : table_answer_find(&c->table, &s->terms, &context, &c->answer, s->why);
         if (rc == SHOAL_OK) {
             c->source = source;
-            c->confidence = c->answer.confidence * (is_first ? 1 : OTHER_DOCUMENT_FACTOR);
+            c->confidence = c->answer.confidence *
+                            (is_first ? 1 : calibration_tables.choice.other_document_factor);
             s->candidates[s->len++] = c;
         }
     }
@@ -123,7 +117,7 @@ static enum shoal_err ask_passage(struct table_search *s, const struct passage *
     rc = rc != SHOAL_OK ? rc : ask_tables(s, source);
     for (size_t i = before; i < s->len; i++) {
         const struct table_answer *a = &s->candidates[i]->answer;
-        is_worth = is_worth || a->is_linked || a->confidence >= CONFIDENCE_MIN;
+        is_worth = is_worth || a->is_linked || a->confidence >= calibration.fitted.answer_min;
     }
     s->len = before;
     if (rc != SHOAL_OK || !is_worth) {
@@ -265,7 +259,8 @@ static bool is_rival(const struct table_candidate *best, const struct table_cand
     for (size_t i = 0; is_alike && i < c->table.columns_len; i++) {
         is_alike = slice_equal(c->table.columns[i].name, best->table.columns[i].name);
     }
-    return c->answer.confidence >= best->answer.confidence - CONFIDENCE_MARGIN &&
+    return c->answer.confidence >=
+               best->answer.confidence - calibration_tables.choice.rival_margin &&
            (c->answer.is_linked || is_alike);
 }
 
@@ -403,6 +398,6 @@ enum shoal_err compute_answer(const struct compute_request *r, struct passages *
     if (rc != SHOAL_OK || best->confidence == 0) {
         return rc;
     }
-    return best->confidence < CONFIDENCE_MIN ? put_dropped(s, best, out)
-                                             : put_computation(s, best, out);
+    return best->confidence < calibration.fitted.answer_min ? put_dropped(s, best, out)
+                                                            : put_computation(s, best, out);
 }

@@ -2,6 +2,7 @@
 
 #include "base/json/json.h"
 #include "base/scan.h"
+#include "server/rag/calibration_tables.h"
 #include "server/rag/compute/citing.h"
 #include "server/rag/compute/file_question.h"
 #include "server/rag/ingest/documents_named.h"
@@ -17,10 +18,6 @@
 #define PAGE_POINTS 128
 #define SCRATCH_BYTES_MAX (256u << 20)
 #define TEXT_BYTES_MAX (1u << 20)
-
-/* These are not fitted: the list is exact, and only the reading of the question may be wrong. */
-#define CONFIDENCE_PLAIN 0.95f
-#define CONFIDENCE_IN_DOUBT 0.6f
 
 /* --- reading documents ---------------------------------------------------------------------- */
 
@@ -263,7 +260,7 @@ enum shoal_err files_answer(const struct compute_request *r, struct passages *fo
     buf_init(&text, TEXT_BYTES_MAX);
     qsort(f.list, f.len, sizeof(*f.list), compare_names);
     put_files(&q, &asked, &f, count, found, out, &text);
-    out->confidence = asked.is_in_doubt ? CONFIDENCE_IN_DOUBT : CONFIDENCE_PLAIN;
+    out->confidence = asked.is_in_doubt ? calibration_unverified() : calibration_verified();
     out->quote = out->cited_len > 0 ? found->list[0].quote : SLICE_LIT("");
     out->query = asked.subject != 0 ? SLICE_LIT("documents with the words")
                                     : SLICE_LIT("all documents");
@@ -331,7 +328,7 @@ enum shoal_err files_choose(const struct compute_request *r, struct file_choice 
     const struct passage *p = &f.list[chosen];
     if (ranks[chosen].date != 0 && file_phrase_asks_date(&q, &phrase, p->document, p->title)) {
         out->document = p->document;
-        out->confidence = CONFIDENCE_PLAIN;
+        out->confidence = calibration_verified();
         return put_date(ranks[chosen].date, p->document, r->ctx->arena, &out->answer);
     }
     return put_choice(r, &q, phrase.rank, p, out);

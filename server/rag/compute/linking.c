@@ -1,18 +1,13 @@
 #include "server/rag/compute/linking.h"
 
 #include "base/scan.h"
+#include "server/rag/calibration_tables.h"
 
 #include <math.h>
 #include <stdlib.h>
 
 #define LABEL_WORDS_MAX 24
 #define LABEL_BYTES_MAX 200 /* A longer cell is prose, and names nothing. */
-#define ASIDE_WEIGHT 0.15f  /* of a word that people leave out when they name the label */
-#define MISSING_MAX 0.76f
-#define FREE_TEXT_WORDS_MIN 4 /* in lower case; a long name has capitals */
-#define FRAGMENT_WEIGHT 0.25f /* of a word that matches a part of free text */
-#define TOPIC_MISSING_MIN \
-    0.3f /* Words of the caption do name a label that they nearly spell out. */
 
 /* A name or a value, as the words that count. */
 struct label_words {
@@ -178,7 +173,7 @@ static void read_label(const struct linker *l, struct slice text, size_t column,
             continue;
         }
         const term_set matches = match_word(l, &word, out) & ~(is_name ? 0 : l->amounts);
-        weight = word.is_sign && out->len > 0 ? 0.5f : weight; /* as in "Receivables, net" */
+        weight = word.is_sign && out->len > 0 ? calibration_tables.linking.tail_weight : weight;
         if ((matches == 0 && joins(l, text, &word)) ||
             (is_measure && is_in_all_names(l->table, &word))) {
             continue;
@@ -188,7 +183,7 @@ static void read_label(const struct linker *l, struct slice text, size_t column,
         out->matches[out->len] = c->kind == COLUMN_TEXT && text.len == word.end - word.begin
                                      ? matches
                                      : matches & ~(l->table->is_report ? l->years : 0);
-        out->weights[out->len++] = is_aside ? ASIDE_WEIGHT : weight;
+        out->weights[out->len++] = is_aside ? calibration_tables.linking.aside_weight : weight;
         out->acronym |= word.is_aside && word.is_upper && word.len > 2 && !is_name ? matches : 0;
         out->lacks_percent |= is_measure && !word.is_aside && matches == 0 && it.at < text.len &&
                               lexicon_has(l->question->language, ROLE_PERCENT, &word);
@@ -202,7 +197,7 @@ bool linking_name_differs(const struct table *t, const struct question_terms *q,
     bool differs = false;
     read_label(&l, t->columns[column].name, column, true, &label);
     for (size_t i = 0; i < label.len; i++) {
-        differs = differs || label.weights[i] > ASIDE_WEIGHT;
+        differs = differs || label.weights[i] > calibration_tables.linking.aside_weight;
     }
     return differs;
 }
@@ -235,13 +230,14 @@ static struct link_candidate align(const struct linker *l, const struct label_wo
             continue;
         }
         const size_t term = nearest(open, at);
-        c.disorder += c.terms != 0 && term < at ? 0.25f : 0;
+        c.disorder += c.terms != 0 && term < at ? calibration_tables.doubt.slight : 0;
         c.terms |= term_bit(term);
         at = term;
     }
     const term_set inside = terms_between(terms_first(c.terms), terms_last(c.terms));
-    c.missing = (c.terms & label->acronym) != 0 ? fminf(c.missing / whole, ASIDE_WEIGHT)
-                                                : c.missing / whole;
+    c.missing = (c.terms & label->acronym) != 0
+                    ? fminf(c.missing / whole, calibration_tables.linking.aside_weight)
+                    : c.missing / whole;
     c.negated = label->negated & c.terms;
     c.disorder += (float)terms_count((inside & l->matchable & ~c.terms) | (label->typos & c.terms));
     return c;
@@ -252,8 +248,9 @@ static struct link_candidate align(const struct linker *l, const struct label_wo
 static float gain(const struct link_candidate *c, term_set taken)
 {
     const float words = (float)terms_count(c->terms & ~taken);
-    const float gained = words * (1 - 0.7f * c->missing) - 0.3f * c->disorder;
-    return link_is_fragment(c) ? FRAGMENT_WEIGHT * gained : gained;
+    const float gained = words * (1 - calibration_tables.linking.missing_penalty * c->missing) -
+                         calibration_tables.linking.disorder_penalty * c->disorder;
+    return link_is_fragment(c) ? calibration_tables.free_text.gain_share * gained : gained;
 }
 
 /* Many values may share a word. They give way to each other, and not to other labels. */
@@ -312,7 +309,7 @@ static bool is_free_text(struct slice text)
     for (struct tokenizer it = { .text = text }; token_next(&it, &word);) {
         words += !word.has_capital && !word.is_number && !word.is_sign && !word.is_aside;
     }
-    return words >= FREE_TEXT_WORDS_MIN;
+    return words >= calibration_tables.free_text.words_min;
 }
 
 static void add_candidates(const struct linker *l, struct slice text, size_t column, size_t value,
@@ -338,8 +335,9 @@ static void add_candidates(const struct linker *l, struct slice text, size_t col
         c.column = (uint32_t)column;
         c.value = (uint32_t)value;
         c.is_free_text = value != 0 && !l->table->is_report && is_free_text(text);
-        if (c.missing < (is_telling ? MISSING_MAX : ASIDE_WEIGHT) && !label.lacks_percent &&
-            !(value == 0 && has_distant_operator(l, c.terms))) {
+        if (c.missing < (is_telling ? calibration_tables.linking.missing_max
+                                    : calibration_tables.linking.aside_weight) &&
+            !label.lacks_percent && !(value == 0 && has_distant_operator(l, c.terms))) {
             keep(out, c);
         }
     }
@@ -390,7 +388,7 @@ static struct link_candidate as_read(const struct linker *l, struct link_candida
                                           : (float)terms_count(c.terms & ~l->operators) /
                                                 (float)terms_count(c.terms);
         c.missing = 1 - (1 - c.missing) * kept;
-        c.terms = c.missing < MISSING_MAX ? c.terms & ~l->operators : 0;
+        c.terms = c.missing < calibration_tables.linking.missing_max ? c.terms & ~l->operators : 0;
         c.disorder = terms_count(c.terms) > 1 ? c.disorder : 0;
     }
     return c;
@@ -456,7 +454,7 @@ void linking_choose(const struct table *t, const struct question_terms *q,
     term_set taken = 0;
     for (size_t i = 0; i < candidates->len; i++) {
         list[i] = as_read(&l, candidates->list[i], reading.operators);
-        const bool is_topic = list[i].missing > TOPIC_MISSING_MIN &&
+        const bool is_topic = list[i].missing > calibration_tables.linking.topic_missing_min &&
                               (list[i].terms & ~reading.topic) == 0;
         if (reading.ignores_topic &&
             (is_topic || (list[i].column == TABLE_GROUP && list[i].value != 0))) {

@@ -15,10 +15,6 @@
 #define TOKENS_MAX 120
 #define TEXT_BYTES_MAX (64u << 10)
 
-/* These are not fitted. An answer counts as sure only if the planner has chosen the same query. */
-#define CONFIDENCE_ALONE 0.6f
-#define CONFIDENCE_AGREED 0.85f
-
 enum model_operation {
     MODEL_NONE,
     MODEL_LIST,
@@ -294,7 +290,8 @@ static enum shoal_err take_query(const struct table *t, const struct question_te
                                table_query_is_equal(&chosen.query, &answer->query);
         const bool is_complete = !answer->is_guess && answer->doubts.of[DOUBT_UNKNOWN_WORD] == 0 &&
                                  answer->doubts.of[DOUBT_LOST_FILTER] == 0;
-        chosen.confidence = is_agreed && is_complete ? CONFIDENCE_AGREED : CONFIDENCE_ALONE;
+        chosen.confidence = is_agreed && is_complete ? calibration_verified()
+                                                     : calibration_unverified();
         chosen.left_out = is_agreed ? answer->left_out : 0;
         if (chosen.confidence > answer->confidence) {
             *answer = chosen;

@@ -2,6 +2,7 @@
  * arithmetic on two operands, a ranking, a count, a sum or an average, and else a look-up. */
 #include "server/rag/compute/planner_state.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 size_t planner__find(const struct query_planner *p, enum word_role role)
@@ -103,7 +104,7 @@ void planner__take_row_noun(struct query_planner *p, size_t term)
         const bool is_restricted = p->out->query.first.conditions_len > 0 ||
                                    p->out->query.order != ORDER_AS_WRITTEN;
         p->out->used |= is_restricted ? term_bit(noun) : 0;
-        p->out->doubts.of[DOUBT_UNKNOWN_WORD] += is_restricted ? 0.4f : 0;
+        p->out->doubts.of[DOUBT_UNKNOWN_WORD] += is_restricted ? SLIGHT_DOUBT : 0;
     }
 }
 
@@ -197,7 +198,7 @@ void planner__doubt_unlike_rows(struct query_planner *p, float amount)
     if (t->is_report) {
         planner__doubt(p, DOUBT_UNLIKE_ROWS,
                        amount * (is_named && is_plain             ? 0
-                                 : is_plain || t->ends_with_total ? 0.4f
+                                 : is_plain || t->ends_with_total ? SLIGHT_DOUBT
                                                                   : 1));
     }
 }
@@ -256,7 +257,7 @@ static void group_ranking(struct query_planner *p, size_t opener, size_t subject
         q->aggregate = adds ? AGGREGATE_SUM : AGGREGATE_COUNT;
     } else if (q->aggregate == AGGREGATE_NONE && (ranks_groups || q->period > 0)) {
         q->aggregate = AGGREGATE_SUM;
-        planner__doubt(p, DOUBT_GUESSED_OPERATION, 0.5f);
+        planner__doubt(p, DOUBT_GUESSED_OPERATION, SLIGHT_DOUBT);
     } else if (q->aggregate == AGGREGATE_NONE && planner__has_measure(p)) {
         q->aggregate = p->in->takes_stated ? AGGREGATE_NONE : AGGREGATE_SUM;
         planner__doubt(p, DOUBT_GUESSED_OPERATION, 1);
@@ -346,7 +347,7 @@ static bool plan_count(struct query_planner *p, size_t opener, size_t subject)
     /* "How many beans were sold" may ask for a quantity. */
     planner__doubt(p, DOUBT_GUESSED_OPERATION,
                    (counts_values && subject == LINK_NONE) || planner__has_measure(p) ? 1 : 0);
-    planner__doubt_unlike_rows(p, of_periods ? 0 : has_cell_condition(p) ? 1 : 2);
+    planner__doubt_unlike_rows(p, of_periods ? 0 : has_cell_condition(p) ? 1 : GRAVE_DOUBT);
     planner__take_row_noun(p, opener);
     planner__doubt_open_names(p);
     doubt_idle_measure(p);
@@ -390,7 +391,10 @@ static bool plan_list(struct query_planner *p, size_t opener, size_t subject)
                                subject != LINK_NONE ||
                                (opener != TERM_NONE &&
                                 (term_bit(opener + 1) & (p->out->used | p->linked)) != 0);
-    planner__doubt(p, DOUBT_GUESSED_OPERATION, asks_for_rows ? 0 : opener == TERM_NONE ? 0.5f : 3);
+    planner__doubt(p, DOUBT_GUESSED_OPERATION,
+                   asks_for_rows         ? 0
+                   : opener == TERM_NONE ? SLIGHT_DOUBT
+                                         : GRAVE_DOUBT);
     p->out->rows_named = 0;
     return q->first.totals != TOTALS_ONLY &&
            (!has_cell_condition(p) || planner__select_measures(p, NOTHING_LEFT_OUT, &q->first));
@@ -434,7 +438,8 @@ static bool plan_lookup(struct query_planner *p, size_t opener, size_t subject)
     }
     if (!wants_numbers) {
         /* The whole row is shown. */
-        planner__doubt(p, DOUBT_GUESSED_COLUMN, planner__has(p, ROLE_WHICH) ? 0.5f : 1.5f);
+        planner__doubt(p, DOUBT_GUESSED_COLUMN,
+                       SLIGHT_DOUBT + (planner__has(p, ROLE_WHICH) ? 0 : 1));
         return true;
     }
     const size_t others = s->columns_len;
@@ -450,7 +455,8 @@ static bool plan_lookup(struct query_planner *p, size_t opener, size_t subject)
     p->out->columns_named = of_periods ? 0 : p->out->columns_named + others;
     /* "Which" asks a report for a label, and not for the number beside it. */
     planner__doubt(p, DOUBT_GUESSED_OPERATION,
-                   planner__has(p, ROLE_WHICH) && !of_periods && p->table->is_report ? 2 : 0);
+                   planner__has(p, ROLE_WHICH) && !of_periods && p->table->is_report ? GRAVE_DOUBT
+                                                                                     : 0);
     return is_valid;
 }
 
@@ -512,8 +518,6 @@ static bool asks_for_prose(struct query_planner *p)
     return planner__has(p, ROLE_PROSE);
 }
 
-/* The name of a group or a column is often given in part, and so is a value of a record. A part of
- * free text is only a guess. */
 static void doubt_links(struct query_planner *p)
 {
     for (size_t i = 0; i < p->links_len; i++) {
@@ -523,14 +527,16 @@ static void doubt_links(struct query_planner *p)
             continue;
         }
         const bool only_qualifies = l->column == TABLE_GROUP && planner__names_row(p);
-        const float share = only_qualifies                             ? 0
-                            : p->table->is_report && !l->names_columns ? 1
-                                                                       : 0.5f;
+        const float share = only_qualifies ? 0
+                            : p->table->is_report && !l->names_columns
+                                ? 1
+                                : calibration_tables.doubt.name_share;
         p->out->used |= l->terms;
         p->out->labels |= only_qualifies ? 0 : l->terms;
-        p->out->doubts.of[DOUBT_DISORDER] += best->disorder < 2 ? best->disorder : 2;
+        p->out->doubts.of[DOUBT_DISORDER] += fminf(best->disorder, GRAVE_DOUBT);
         planner__doubt(p, DOUBT_MISSING_WORDS, share * best->missing);
-        planner__doubt(p, DOUBT_GUESSED_ROW, link_is_fragment(best) ? 0.85f : 0);
+        planner__doubt(p, DOUBT_GUESSED_ROW,
+                       link_is_fragment(best) ? calibration_tables.free_text.doubt : 0);
         p->out->has_fragment |= link_is_fragment(best);
     }
 }

@@ -117,7 +117,7 @@ static bool imply_periods(struct query_planner *p)
     }
     p->periods_len = 2;
     (void)planner__take(p, ROLE_YEAR_BEFORE);
-    planner__doubt(p, DOUBT_GUESSED_PERIOD, is_named || dates[2] == 0 ? 0.5f : 1.5f);
+    planner__doubt(p, DOUBT_GUESSED_PERIOD, is_named || dates[2] == 0 ? SLIGHT_DOUBT : GRAVE_DOUBT);
     return dates[1] != 0;
 }
 
@@ -149,7 +149,8 @@ static bool plan_share_of_all(struct query_planner *p)
     planner__doubt_unlike_rows(p, takes_total ? 0 : 1);
     q->second.totals = takes_total ? TOTALS_ONLY : TOTALS_LEFT_OUT;
     q->aggregate = counts ? AGGREGATE_COUNT : takes_total ? AGGREGATE_NONE : AGGREGATE_SUM;
-    planner__doubt(p, DOUBT_GUESSED_ROW, takes_total && !p->table->ends_with_total ? 0.5f : 0);
+    planner__doubt(p, DOUBT_GUESSED_ROW,
+                   takes_total && !p->table->ends_with_total ? SLIGHT_DOUBT : 0);
     if (counts) {
         planner__take_row_noun(p, terms_first(terms_with(p->question, ROLE_PERCENT) |
                                               terms_with(p->question, ROLE_SHARE)));

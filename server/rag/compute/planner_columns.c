@@ -66,11 +66,14 @@ size_t planner__implied_measure(struct query_planner *p)
         return money;
     }
     if (only != TABLE_NONE) {
-        planner__doubt(p, DOUBT_GUESSED_COLUMN, p->table->is_report ? 0 : asks_money ? 1 : 0.3f);
+        planner__doubt(p, DOUBT_GUESSED_COLUMN,
+                       p->table->is_report ? 0
+                       : asks_money        ? 1
+                                           : SLIGHT_DOUBT);
         return only;
     }
     const size_t total = only_measure(p, is_total);
-    planner__doubt(p, DOUBT_GUESSED_COLUMN, total != TABLE_NONE ? 0.5f : 1);
+    planner__doubt(p, DOUBT_GUESSED_COLUMN, total != TABLE_NONE ? SLIGHT_DOUBT : 1);
     return total != TABLE_NONE || p->table->is_report ? total : money;
 }
 
@@ -188,10 +191,11 @@ static bool add_best(struct query_planner *p, const struct table_link *link,
     if (isinf(least)) {
         return false;
     }
-    planner__doubt(p, link == NULL ? DOUBT_GUESSED_COLUMN : DOUBT_MISSING_WORDS,
-                   link != NULL   ? least / 2
-                   : fitting == 1 ? 0
-                                  : fminf(least, 1) / 2);
+    if (link != NULL) {
+        planner__doubt(p, DOUBT_MISSING_WORDS, calibration_tables.doubt.name_share * least);
+    } else if (fitting != 1 && least > 0) {
+        planner__doubt(p, DOUBT_GUESSED_COLUMN, SLIGHT_DOUBT);
+    }
     for (size_t c = 0; c < p->table->columns_len; c++) {
         if (misfits[c] <= least && !add_column(out, c)) {
             return false;
@@ -264,7 +268,7 @@ bool planner__select_measures(struct query_planner *p, struct left_out without,
     const size_t total = only_measure(p, is_total);
     if (total != TABLE_NONE && p->table->columns[total].date == 0 && p->periods_len == 0 &&
         compared == LINK_NONE && !p->spans_periods) {
-        planner__doubt(p, DOUBT_GUESSED_COLUMN, p->out->asks_total ? 0 : 0.3f);
+        planner__doubt(p, DOUBT_GUESSED_COLUMN, p->out->asks_total ? 0 : SLIGHT_DOUBT);
         p->out->columns_named = 1;
         return add_column(out, total);
     }

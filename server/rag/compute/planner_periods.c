@@ -100,7 +100,7 @@ static bool place_period(struct query_planner *p, struct asked_period *period, b
     const uint32_t year = period->low / 10000;
     const bool is_in_caption = has_year(p->in->caption, year);
     *is_needed = false;
-    planner__doubt(p, DOUBT_UNUSED_PERIOD, is_in_caption ? 0.3f : 1);
+    planner__doubt(p, DOUBT_UNUSED_PERIOD, is_in_caption ? SLIGHT_DOUBT : 1);
     return !has_dated_names && p->periods_len == 1 && !period->is_range &&
            (is_in_caption || has_year(p->in->prose, year));
 }

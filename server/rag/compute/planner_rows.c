@@ -104,7 +104,8 @@ void planner__drop_rivals(struct query_planner *p, bool keeps_pair)
             }
         }
         const bool is_weak = a != LINK_NONE &&
-                             fminf(strength(&p->links[a]), strength(&p->links[b])) < 0.51f;
+                             fminf(strength(&p->links[a]), strength(&p->links[b])) <=
+                                 calibration_tables.linking.weak_max;
         if (a == LINK_NONE ||
             (keeps_pair && (others == 1 || !is_weak) && !(is_weak && p->links[b].names_columns)) ||
             planner__are_joined(p, a, b)) {
@@ -302,7 +303,7 @@ static bool take_number(struct query_planner *p, size_t term, size_t column, dou
         /* A report that does not state its scale mostly has that of the question. */
         const bool is_guessed = stated == 1 && p->table->is_report;
         *out *= is_guessed ? 1 : scale / stated;
-        planner__doubt(p, DOUBT_GUESSED_OPERATION, is_guessed ? 0.5f : 0);
+        planner__doubt(p, DOUBT_GUESSED_OPERATION, is_guessed ? SLIGHT_DOUBT : 0);
     }
     if (scale > 1 || is_in_cells || q->roles[term + 1] == ROLE_PERCENT) {
         p->out->used |= q->phrases[term + 1];
@@ -469,7 +470,7 @@ bool planner__select_rows(struct query_planner *p, struct left_out without,
         (p->table->is_report || (p->table->ends_with_total && out->conditions_len == 0))) {
         const bool is_asked = has_group || terms_with(p->question, ROLE_SUM) != 0;
         out->totals = TOTALS_ONLY;
-        planner__doubt(p, DOUBT_GUESSED_ROW, is_asked ? 0.3f : 1);
+        planner__doubt(p, DOUBT_GUESSED_ROW, is_asked ? SLIGHT_DOUBT : 1);
     }
     p->out->rows_named = has_range ? 0 : (named > 0 ? named : 1) * (dated > 0 ? dated : 1);
     return true;

@@ -3,7 +3,6 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/scan.h"
-#include "server/rag/calibration.h"
 #include "server/rag/compute/planner.h"
 #include "text/parts.h"
 #include "text/sentence.h"
@@ -12,8 +11,7 @@
 
 #define READINGS ((size_t)OPERATOR_READINGS * 4)
 #define CAPTION_BYTES_MAX (1u << 20)
-/* A verb that is left out counts as so much of an unknown word. */
-#define VERB_WEIGHT 0.35f
+#define ITEMS_READ_MAX 4 /* of a result, whose words may be those of the question */
 
 struct table_solver {
     const struct table *table;
@@ -143,12 +141,12 @@ static term_set terms_in_result(const struct table_solver *s, const struct selec
         return 0;
     }
     found = ~found;
-    for (size_t i = 0; i < part->items_len && i < 4; i++) {
+    for (size_t i = 0; i < part->items_len && i < ITEMS_READ_MAX; i++) {
         const struct selected_item *item = &part->items[i];
         term_set own = item->column == TABLE_NONE
                            ? 0
                            : terms_in(s->question, s->table->columns[item->column].name);
-        for (size_t c = 0; c < s->table->columns_len && part->rows <= 4; c++) {
+        for (size_t c = 0; c < s->table->columns_len && part->rows <= ITEMS_READ_MAX; c++) {
             if (s->table->columns[c].kind == COLUMN_TEXT) {
                 own |= terms_in(s->question, table_cell(s->table, item->row, c)->text);
             }
@@ -167,7 +165,7 @@ static float weight_of(const struct table_solver *s, const struct planned_query 
     if (role == ROLE_MONEY && s->table->is_report) { /* "Cost" may name another row. */
         return lexicon_place(q->language, LIST_ANY_AMOUNT, token_slice(&q->tokens[term])) > 0
                    ? 0
-                   : 0.3f;
+                   : SLIGHT_DOUBT;
     }
     if (s->table->is_report || role == ROLE_CONTENT) {
         return role == ROLE_CONTENT ? 1 : 0;
@@ -187,10 +185,8 @@ static float weight_of_operator(const struct table_solver *s, size_t term)
 {
     const struct question_terms *q = s->question;
     const bool is_topic = ((term_bit(term) | term_bit(term + 1)) & ~s->in_caption) == 0;
-    const float weight = !s->table->is_report         ? 3
-                         : is_topic                   ? 0
-                         : q->roles[term] == ROLE_NOT ? 3
-                                                      : 1;
+    const bool is_grave = !s->table->is_report || (!is_topic && q->roles[term] == ROLE_NOT);
+    const float weight = is_grave ? GRAVE_DOUBT : is_topic ? 0 : 1;
     return weight / (float)terms_count(q->phrases[term]);
 }
 
@@ -216,7 +212,7 @@ static void doubt_words(const struct table_solver *s, const struct planned_query
             continue;
         }
         if ((bit & plan->verbs & ~in_table) != 0) {
-            d->of[DOUBT_UNKNOWN_WORD] += VERB_WEIGHT;
+            d->of[DOUBT_UNKNOWN_WORD] += SLIGHT_DOUBT;
             a->left_out |= bit;
             continue;
         }
@@ -254,13 +250,13 @@ static bool settle_operand(const struct table *t, const struct table_query *q, s
         return q->aggregate == AGGREGATE_COUNT || s->columns == 1;
     }
     if (t->is_report && s->columns == 1 && s->numbers == s->cells &&
-        (s->cells <= 3 || have_one_number(s))) {
+        (s->cells <= calibration_tables.doubt.alike_rows_max || have_one_number(s))) {
         d->of[DOUBT_MORE_ROWS] = have_one_number(s) ? d->of[DOUBT_MORE_ROWS] : 1;
         s->value = s->items[0].number;
         s->count = s->cells = s->numbers = s->rows = s->items_len = 1;
         return true;
     }
-    d->of[DOUBT_GUESSED_OPERATION] += 0.5f;
+    d->of[DOUBT_GUESSED_OPERATION] += SLIGHT_DOUBT;
     return !t->is_report && s->columns == 1;
 }
 
@@ -306,7 +302,7 @@ static bool judge_shape(const struct table *t, const struct planned_query *plan,
         q->order == ORDER_AS_WRITTEN && q->aggregate != AGGREGATE_COUNT &&
         q->first.columns_len > 0) {
         a->doubts.of[DOUBT_GUESSED_ROW] += q->first.totals == TOTALS_LEFT_OUT  ? 1
-                                           : plan->asks_total && s->cells == 1 ? 0.5f
+                                           : plan->asks_total && s->cells == 1 ? SLIGHT_DOUBT
                                                                                : 0;
     }
     if (q->arithmetic != ARITHMETIC_NONE) {
@@ -324,7 +320,7 @@ static bool judge_shape(const struct table *t, const struct planned_query *plan,
         a->doubts.of[DOUBT_GUESSED_OPERATION] += 1;
     }
     /* To show more cells than were asked for does less harm than to calculate with them. */
-    const float harm = is_calculated(q) ? 2 : 1;
+    const float harm = is_calculated(q) ? GRAVE_DOUBT : 1;
     const bool has_more_rows = plan->rows_named > 0 && s->rows > plan->rows_named;
     const bool has_fewer = t->is_report && q->first.conditions_len > 0 && s->cells > 0 &&
                            s->rows < plan->rows_named && q->aggregate != AGGREGATE_COUNT;
@@ -332,7 +328,9 @@ static bool judge_shape(const struct table *t, const struct planned_query *plan,
     a->doubts.of[DOUBT_MORE_COLUMNS] = plan->columns_named > 0 && s->columns > plan->columns_named
                                            ? harm
                                            : 0;
-    a->doubts.of[DOUBT_NO_ROWS] = s->cells > 0 ? 0 : t->is_report || plan->rows_named > 0 ? 3 : 1;
+    a->doubts.of[DOUBT_NO_ROWS] = s->cells > 0                           ? 0
+                                  : t->is_report || plan->rows_named > 0 ? GRAVE_DOUBT
+                                                                         : 1;
     return !(has_more_rows && is_calculated(q) && t->is_report);
 }
 
@@ -392,7 +390,8 @@ static enum shoal_err try_readings(struct table_solver *s, struct table_answer *
                                               .topic = s->in_caption };
         linking_choose(s->table, s->question, &s->candidates, reading, &s->links);
         for (size_t k = 0; k < s->links.len; k++) {
-            best->is_linked = best->is_linked || s->links.list[k].members[0].missing <= 0.5f;
+            best->is_linked = best->is_linked || s->links.list[k].members[0].missing <=
+                                                     calibration_tables.choice.linked_missing_max;
         }
         for (unsigned k = 0; k < 2 && rc == SHOAL_OK; k++) {
             in.takes_stated = (k == 0) == s->table->is_report;

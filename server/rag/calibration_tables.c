@@ -1,0 +1,43 @@
+/* The values for answers from tables. calibration_tables.h says what each decides. */
+#include "server/rag/calibration_tables.h"
+
+const struct calibration_tables calibration_tables = {
+    .fitted = {
+        .bias = 3.10f,
+        .weights = {
+            [DOUBT_UNKNOWN_WORD] = 3.58f,
+            [DOUBT_PROSE_WORD] = 2.20f,
+            [DOUBT_CAPTION_WORD] = 0.16f,
+            [DOUBT_OTHER_CELL] = 0.82f,
+            [DOUBT_MODIFIER] = 1.58f,
+            [DOUBT_STRAY_OPERATOR] = 1.18f,
+            [DOUBT_MISSING_WORDS] = 3.68f,
+            [DOUBT_DISORDER] = 0.89f,
+            [DOUBT_RIVAL_LABEL] = 1.55f,
+            [DOUBT_GUESSED_ROW] = 1.94f,
+            [DOUBT_GUESSED_COLUMN] = 1.61f,
+            [DOUBT_GUESSED_PERIOD] = 2.30f,
+            [DOUBT_GUESSED_OPERATION] = 1.24f,
+            [DOUBT_NO_AMOUNT_ASKED] = 3.06f,
+            [DOUBT_UNUSED_PERIOD] = 1.89f,
+            [DOUBT_LOST_FILTER] = 2.11f,
+            [DOUBT_UNLIKE_ROWS] = 1.90f,
+            [DOUBT_MORE_ROWS] = 1.59f,
+            [DOUBT_MORE_COLUMNS] = 0.89f,
+            [DOUBT_NO_ROWS] = 2.21f,
+            [DOUBT_SENTENCE] = 2.03f,
+        },
+    },
+    .linking = {
+        .aside_weight = 0.15f,
+        .tail_weight = 0.5f,
+        .missing_max = 0.76f,
+        .topic_missing_min = 0.3f,
+        .missing_penalty = 0.7f,
+        .disorder_penalty = 0.3f,
+        .weak_max = 0.5f,
+    },
+    .doubt = { .slight = 0.4f, .grave = 3.0f, .name_share = 0.5f, .alike_rows_max = 3 },
+    .free_text = { .words_min = 4, .gain_share = 0.25f, .doubt = 0.85f },
+    .choice = { .linked_missing_max = 0.5f, .other_document_factor = 0.9f, .rival_margin = 0.02f },
+};
