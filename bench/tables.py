@@ -4,7 +4,11 @@
     cmake --build --preset debug --target bench_tables
     bench/tables.py judge --reports FILE     on the questions that nothing was tuned with
     bench/tables.py tune --reports FILE      on the others; --show wrong or --show missed lists them
-    bench/tables.py fit --reports FILE       prints the weights for server/rag/compute/doubts.c
+    bench/tables.py search --reports FILE    tries other values for the constants of GRID
+    bench/tables.py fit --reports FILE       fits the weights of the doubts; run it after a search
+
+The last two write into server/rag/calibration_tables.c. A search varies one constant at a time, and
+keeps a value if it gains more than one answer, and more than its standard error.
 
 FILE is a set of TAT-QA with its answers (Zhu and others, 2021; CC BY 4.0), such as
 dataset_raw/tatqa_dataset_test_gold.json of github.com/NExTplusplus/TAT-QA. Every third report is
@@ -29,9 +33,24 @@ from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
-SURE = 0.8
+CALIBRATION = HERE.parent / "server/rag/calibration_tables.c"
+ANSWER_MIN, VERIFIED_MIN = map(float, re.findall(r"\.(?:answer|verified)_min = ([\d.]+)",
+                                                 CALIBRATION.with_name("calibration.c").read_text()))
 PRIOR_STRENGTH = 1.0  # pulls each weight towards PRIOR, so that a rare doubt keeps some weight
 PRIOR = 1.5
+GRID = {
+    "aside_weight": (0.05, 0.15, 0.3),
+    "tail_weight": (0.25, 0.5, 1.0),
+    "missing_max": (0.67, 0.76, 1.0),
+    "topic_missing_min": (0.15, 0.3, 0.5),
+    "missing_penalty": (0.4, 0.7, 1.0),
+    "disorder_penalty": (0.1, 0.3, 0.6),
+    "weak_max": (0.25, 0.5, 1.0),
+    "slight": (0.25, 0.4, 0.6),
+    "grave": (2.0, 3.0),
+    "name_share": (0.25, 0.5, 0.75),
+    "alike_rows_max": (2, 3, 5),
+}
 
 
 @dataclass
@@ -191,18 +210,18 @@ def ask(program: Path, documents: list[Document]) -> list[Question]:
 
 
 def print_table(questions: list[Question]) -> None:
-    print(f"| questions | asked | confidence {SURE} or more | of them right | 0.5 to {SURE} | "
-          "of them right |\n|---|---|---|---|---|---|")
+    print("| questions | asked | verified | of them right | unverified | of them right |\n"
+          "|---|---|---|---|---|---|")
     for kind in [*sorted({q.kind for q in questions}), "all"]:
         these = [q for q in questions if kind in (q.kind, "all")]
         cells = [len(these)]
-        for low, high in ((SURE, 2), (0.5, SURE)):
+        for low, high in ((VERIFIED_MIN, 2), (ANSWER_MIN, VERIFIED_MIN)):
             given = [q for q in these if low <= q.confidence < high]
             cells += [len(given), sum(q.is_right(q.answer) for q in given)]
         print(f"| {kind} | {' | '.join(map(str, cells))} |")
 
 
-def print_weights(questions: list[Question]) -> None:
+def fit_weights(questions: list[Question]) -> None:
     """Logistic regression by coordinate descent. No doubt may raise the confidence."""
     given = [q for q in questions if q.answer]
     labels = [float(q.is_right(q.answer)) for q in given]
@@ -220,29 +239,67 @@ def print_weights(questions: list[Question]) -> None:
             step = max(max(-1, min(1, slope / curve)), -weights[name])
             weights[name] += step
             logits = [z + step * x for x, z in zip(xs, logits, strict=True)]
-    print(f"static const float bias = {weights.pop('bias'):.2f}f;")
+    text = CALIBRATION.read_text()
     for name, weight in weights.items():
-        print(f'    [DOUBT_{name.upper()}] = {{ "{name}", {weight:.2f}f }},')
+        text = with_value(text, ".bias" if name == "bias" else f"[DOUBT_{name.upper()}]",
+                          f"{weight:.2f}")
+    CALIBRATION.write_text(text)
+
+
+def with_value(text: str, member: str, value: object) -> str:
+    (found,) = re.finditer(rf"{re.escape(member)} = ([\d.]+)", text)
+    return f"{text[:found.start(1)]}{value}{text[found.end(1):]}"
+
+
+def measure(program: Path, documents: list[Document]) -> list[float]:
+    """Builds the program anew, and returns each answer's worth by the Brier score: a sure one has 1
+    if it is right and -1 if it is wrong, and a refusal has 0."""
+    subprocess.run(["cmake", "--build", program.parents[1], "--target", program.name],
+                   stdout=subprocess.DEVNULL, check=True)
+    return [q.confidence * (2 * q.is_right(q.answer) - q.confidence)
+            for q in ask(program, documents)]
+
+
+def search(program: Path, documents: list[Document]) -> None:
+    kept, best = CALIBRATION.read_text(), measure(program, documents)
+    try:
+        for name, value in ((name, value) for name, values in GRID.items() for value in values):
+            if (text := with_value(kept, f".{name}", value)) != kept:
+                CALIBRATION.write_text(text)
+                tried = measure(program, documents)
+                changes = [new - old for new, old in zip(tried, best, strict=True)]
+                gain, error = sum(changes), math.hypot(*changes)
+                print(f"{name}: {value} gains {gain:.1f} ± {error:.1f}", flush=True)
+                if gain > max(error, 1):
+                    kept, best = text, tried
+    finally:
+        CALIBRATION.write_text(kept)
+    measure(program, documents)  # The program must have the values that were kept.
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("action", choices=["judge", "tune", "fit"])
+    parser.add_argument("action", choices=["judge", "tune", "search", "fit"])
     parser.add_argument("--reports", type=Path)
     parser.add_argument("--program", type=Path,
                         default=HERE.parent / "build/debug/bench/bench_tables")
     parser.add_argument("--show", choices=["wrong", "missed"])
     args = parser.parse_args()
     documents = [*read_sheets(), *(read_reports(args.reports) if args.reports else [])]
-    questions = ask(args.program,
-                    [d for d in documents if d.is_for_judging == (args.action == "judge")])
+    documents = [d for d in documents if d.is_for_judging == (args.action == "judge")]
+    if args.action in ("search", "fit") and not args.reports:
+        parser.error("the sheets alone are too few to tune with; give --reports")
+    if args.action == "search":
+        search(args.program, documents)
+        return
+    questions = ask(args.program, documents)
     if args.action == "fit":
-        print_weights(questions)
+        fit_weights(questions)
         return
     for q in questions if args.show else []:
-        is_wrong = q.confidence >= SURE and not q.is_right(q.answer)
-        is_missed = q.confidence < SURE and q.expected != "-" and "prose" not in q.kind
+        is_wrong = q.confidence >= VERIFIED_MIN and not q.is_right(q.answer)
+        is_missed = q.confidence < VERIFIED_MIN and q.expected != "-" and "prose" not in q.kind
         if is_wrong if args.show == "wrong" else is_missed:
             doubts = " ".join(f"{name}={n:.2g}" for name, n in q.doubts.items() if n)
             print(f"[{q.kind}] {q.text} => {q.expected[:80]}\n"
