@@ -14,29 +14,28 @@
 
 #include "server/rag/calibration.h"
 
-/* The reasons to distrust a query. The first six count words of the question that it does not use,
+/* The reasons to distrust a query. The first five count words of the question that it does not use,
  * the last four tell what came out, and the others how its rows and columns were chosen. */
-#define DOUBT_LIST(X)                                                                            \
-    X(UNKNOWN_WORD, unknown_word) /* Neither the table nor the text around it has the word. */   \
-    X(PROSE_WORD, prose_word)     /* Only the prose beside the table has it. */                  \
-    X(CAPTION_WORD, caption_word) /* The caption, the title or the head has it. */               \
-    X(OTHER_CELL, other_cell)     /* Other rows or columns have it. */                           \
-    X(MODIFIER, modifier) /* It stands right before a label, and may name another thing. */      \
-    X(STRAY_OPERATOR, stray_operator) /* It is an operator. */                                   \
-    X(MISSING_WORDS, missing_words)   /* the largest share of a label that the question lacks */ \
-    X(DISORDER, disorder)             /* The words of a label are apart or mistyped. */          \
-    X(RIVAL_LABEL, rival_label)       /* The query leaves out a further row that is named. */    \
-    X(GUESSED_ROW, guessed_row)                                                                  \
-    X(GUESSED_COLUMN, guessed_column)                                                            \
-    X(GUESSED_PERIOD, guessed_period)                                                            \
-    X(GUESSED_OPERATION, guessed_operation)                                                      \
-    X(NO_AMOUNT_ASKED, no_amount_asked) /* The question may ask what a row means. */             \
-    X(UNUSED_PERIOD, unused_period)     /* Only the text around the table has it. */             \
-    X(LOST_FILTER, lost_filter) /* An unused word may restrict what is summed or counted. */     \
-    X(UNLIKE_ROWS, unlike_rows) /* Rows of a report are summed, counted or ranked. */            \
-    X(MORE_ROWS, more_rows)     /* than the question names */                                    \
-    X(MORE_COLUMNS, more_columns)                                                                \
-    X(NO_ROWS, no_rows)                                                                          \
+#define DOUBT_LIST(X)                                                                          \
+    X(UNKNOWN_WORD, unknown_word) /* It is an operator, or nothing near the table has it. */   \
+    X(PROSE_WORD, prose_word)     /* Only the prose beside the table has it. */                \
+    X(CAPTION_WORD, caption_word) /* The caption, the title or the head has it. */             \
+    X(OTHER_CELL, other_cell)     /* Other rows or columns have it. */                         \
+    X(MODIFIER, modifier) /* It stands right before a label, and may name another thing. */    \
+    X(MISSING_WORDS, missing_words) /* the largest share of a label that the question lacks */ \
+    X(DISORDER, disorder)           /* The words of a label are apart or mistyped. */          \
+    X(RIVAL_LABEL, rival_label)     /* The query leaves out a further row that is named. */    \
+    X(GUESSED_ROW, guessed_row)                                                                \
+    X(GUESSED_COLUMN, guessed_column)                                                          \
+    X(GUESSED_PERIOD, guessed_period)                                                          \
+    X(GUESSED_OPERATION, guessed_operation)                                                    \
+    X(NO_AMOUNT_ASKED, no_amount_asked) /* The question may ask what a row means. */           \
+    X(UNUSED_PERIOD, unused_period)     /* Only the text around the table has it. */           \
+    X(LOST_FILTER, lost_filter) /* An unused word may restrict what is summed or counted. */   \
+    X(UNLIKE_ROWS, unlike_rows) /* Rows of a report are summed, counted or ranked. */          \
+    X(MORE_ROWS, more_rows)     /* than the question names */                                  \
+    X(MORE_COLUMNS, more_columns)                                                              \
+    X(NO_ROWS, no_rows)                                                                        \
     X(SENTENCE, sentence) /* A sentence beside the table has all words of the question. */
 
 #define DOUBT_CONSTANT(constant, name) DOUBT_##constant,

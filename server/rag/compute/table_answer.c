@@ -179,15 +179,13 @@ static float weight_of(const struct table_solver *s, const struct planned_query 
                : 0;
 }
 
-/* An operator that is left out of a query on records changes its result for certain, and so does a
- * "not". In a report it may be a word of the caption, as in "due but not impaired". */
+/* An operator that is left out changes the result, so its phrase counts as an unknown word. But in
+ * a report it may be a word of the caption, as in "due but not impaired". */
 static float weight_of_operator(const struct table_solver *s, size_t term)
 {
     const struct question_terms *q = s->question;
     const bool is_topic = ((term_bit(term) | term_bit(term + 1)) & ~s->in_caption) == 0;
-    const bool is_grave = !s->table->is_report || (!is_topic && q->roles[term] == ROLE_NOT);
-    const float weight = is_grave ? GRAVE_DOUBT : is_topic ? 0 : 1;
-    return weight / (float)terms_count(q->phrases[term]);
+    return s->table->is_report && is_topic ? 0 : 1 / (float)terms_count(q->phrases[term]);
 }
 
 static void doubt_words(const struct table_solver *s, const struct planned_query *plan,
@@ -205,7 +203,7 @@ static void doubt_words(const struct table_solver *s, const struct planned_query
         if ((bit & in_result) != 0 || (q->phrases[i] & plan->used) != 0) {
             continue;
         }
-        d->of[DOUBT_STRAY_OPERATOR] += role_operates(q->roles[i]) ? weight_of_operator(s, i) : 0;
+        d->of[DOUBT_UNKNOWN_WORD] += role_operates(q->roles[i]) ? weight_of_operator(s, i) : 0;
         const float weight = weight_of(s, plan, i);
         if ((bit & s->in_caption) != 0) {
             d->of[DOUBT_CAPTION_WORD] += weight;

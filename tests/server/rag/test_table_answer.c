@@ -450,6 +450,16 @@ static void test_other_unknown_words_may_be_conditions(void **state)
           in_notes);
 }
 
+static void test_a_query_that_ignores_an_operator_is_no_answer(void **state)
+{
+    (void)state;
+    const float answer_min = calibration.fitted.answer_min;
+    assert_true(answer_of(orders, "What is the total amount after Birch Cafe?").confidence <
+                answer_min);
+    assert_true(answer_of(report, "What were the refunds in 2025 and after?").confidence <
+                answer_min);
+}
+
 static void test_doubts_are_named(void **state)
 {
     (void)state;
@@ -480,6 +490,7 @@ int main(void)
         cmocka_unit_test(test_a_whole_cell_goes_before_a_part_of_free_text),
         cmocka_unit_test(test_a_participle_before_a_value_is_left_out_unverified),
         cmocka_unit_test(test_other_unknown_words_may_be_conditions),
+        cmocka_unit_test(test_a_query_that_ignores_an_operator_is_no_answer),
         cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
