@@ -34,8 +34,8 @@ from typing import Any
 
 HERE = Path(__file__).resolve().parent
 CALIBRATION = HERE.parent / "server/rag/calibration_tables.c"
-ANSWER_MIN, VERIFIED_MIN = map(float, re.findall(r"\.(?:answer|verified)_min = ([\d.]+)",
-                                                 CALIBRATION.with_name("calibration.c").read_text()))
+ANSWER_MIN, VERIFIED_MIN = map(float, re.findall(
+    r"\.(?:answer|verified)_min = ([\d.]+)", CALIBRATION.with_name("calibration.c").read_text()))
 PRIOR_STRENGTH = 1.0  # pulls each weight towards PRIOR, so that a rare doubt keeps some weight
 PRIOR = 1.5
 GRID = {
