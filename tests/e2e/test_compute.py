@@ -116,6 +116,27 @@ def test_a_fourth_table_that_disagrees_is_noted(ask):
     assert total_toll(ask, "abcd")["answer"].endswith("\n\n(Further tables answer differently.)")
 
 
+def test_tables_conflict_only_if_their_results_differ(ask):
+    assert total_toll(ask, "ae")["verdict"] == "verified"
+    assert total_toll(ask, "ab")["verdict"] == "conflicting"
+
+
+def test_a_sentence_of_a_calculation_ends_before_its_citations(ask):
+    answer = ask("What is the total amount for Birch Cafe?")
+    assert answer["answer"].endswith(" [1][2][3][4]")
+    assert [(s["text"], s["passage"]) for s in answer["sentences"]] == [
+        (answer["answer"].removesuffix(" [1][2][3][4]"), 1)]
+
+
+def test_each_sentence_of_a_computed_answer_has_its_own_quote(ask):
+    for answer in (ask("Which files mention a boiler?"), ask("Which sales are not paid?")):
+        assert [(s["passage"], s["quote"]) for s in answer["sentences"]] == [
+            (c["number"], c["quote"]) for c in answer["citations"]]
+    assert sorted(s["quote"] for s in total_toll(ask, "ab")["sentences"]) == [
+        "Bridge: Old | Toll: 1\nBridge: New | Toll: 9",
+        "Bridge: Old | Toll: 12\nBridge: New | Toll: 8"]
+
+
 def test_an_unlike_table_that_the_question_does_not_name_is_no_rival(ask):
     some = {"must": [{"key": "document", "match": {"any": ["staff.csv", "gifts.csv"]}}]}
     answer = ask("Who earns the most?", filter=some)
