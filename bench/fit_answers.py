@@ -55,7 +55,6 @@ WORDS = {
     "bias": 0,
     "sentence_overlap": 1,
     "passage_overlap": 1,
-    "overlap_gap": -1,
     "cosine": 1,
     "kind_missing": -1,
     "names_missing": -1,
@@ -80,7 +79,6 @@ RERANKER = {
     "quote_share": 1,
     "open_share": 0,
     "passage_logit": 1,
-    "passage_gap": -1,
 }
 READER = {
     "reader_score": 1,
@@ -94,7 +92,6 @@ PROBE = {"located": 1, "located_share": 1}
 HOP = {
     "bias": 0,
     "sentence_logit": 1,
-    "passage_gap": -1,
     "reader_score": 1,
     "passage_overlap": 1,
     "hop_by_title": 1,
@@ -132,11 +129,11 @@ FINAL = {
     "rest_overlap": 1,
     "wants_several": -1,
 }
-WRITE = {"bias": 0, "best_logit": 1, "has_words": 1, "entailed": 1}
-HEADINGS = {"bias": 0, "cosine": 1, "nearest_share": 1, "heading_asked": 1, "not_prose": 0}
+WRITE = {"bias": 0, "best_logit": 1, "entailed": 1}
+HEADINGS = {"bias": 0, "heading_asked": 1, "not_prose": 0}
 LIST = HEADINGS | {
     "headings_share": 1,
-    "sentence_overlap": 1,
+    "nearest_share": 1,
     "passage_logit": 1,
     "quote_logit": 1,
     "passage_gap": -1,
@@ -145,6 +142,7 @@ LIST = HEADINGS | {
     "of_paragraphs": 0,
 }
 SIDE = HEADINGS | {
+    "cosine": 1,
     "sentence_logit": 1,
     "is_first": 1,
     "begins": 1,

@@ -1,6 +1,6 @@
-/* Calibration: every tuned number that decides how passages are reranked, how much confidence an
- * answer has, and when Shoal abstains. The values are in calibration.c, and nowhere else. They are
- * of three kinds:
+/* Calibration: the weights and thresholds that decide how passages are reranked, how much
+ * confidence an answer has, and when Shoal abstains. The values are in calibration.c. They are of
+ * three kinds:
  *
  * - bench/fit_answers.py fits those of `fitted` to labelled questions, and writes them there.
  * - bench/fit_constants.py searches the others, by asking the questions anew for each value.
@@ -9,7 +9,8 @@
  * They belong to the models that they were fitted with, which are the default ones of
  * deps/models.txt. Other models score on other scales, and get the same values all the same.
  *
- * The confidence of a calculation has a regression of its own (compute/doubts.c).
+ * Those for tables depend on no model, and are in calibration_tables.h. Limits of a length or a
+ * count, such as the bytes of a quote, stand beside their code.
  *
  * Two inputs are scaled before they come here: the reader's score (slm/reader.c), and the overlap
  * of words (text/overlap.c).
@@ -29,7 +30,7 @@
     X(OPEN_SHARE, open_share)         /* that share, if the question is open */                    \
     X(IS_FIRST, is_first)             /* Its passage is the best one. */                           \
     X(PASSAGE_LOGIT, passage_logit)   /* of its passage */                                         \
-    X(PASSAGE_GAP, passage_gap)       /* how far that is below the best passage's */               \
+    X(PASSAGE_GAP, passage_gap)       /* how far a list's logit is below the best one's */         \
     X(LOCATED, located)               /* the logit that it has the answer, by the probe */         \
     X(LOCATED_SHARE, located_share)   /* its share of the odds of all that was read */             \
     X(READER_SCORE, reader_score)     /* of the best words in its passage */                       \
@@ -39,8 +40,7 @@
     X(IS_HEADED, is_headed) /* A heading above it has words of the question, or the answer. */     \
     X(SENTENCE_OVERLAP, sentence_overlap) /* how much of the question its sentence has */          \
     X(PASSAGE_OVERLAP, passage_overlap)   /* and how much its passage has */                       \
-    X(OVERLAP_GAP, overlap_gap)           /* how far that is below the best passage's */           \
-    X(TOPIC_GAP, topic_gap)               /* the same for the overlap with the turn before */      \
+    X(TOPIC_GAP, topic_gap)               /* how far it is behind in words of the turn before */   \
     X(REST_OVERLAP, rest_overlap)         /* its overlap with the words that its place lacks */    \
     X(ROW_OVERLAP, row_overlap)           /* that overlap, if it is a row, an item or a command */ \
     X(ENTAILED, entailed)           /* the logit that it entails the question with those words */  \

@@ -16,6 +16,14 @@ FILES = {
         "The meeting was led by Ida Lund. The rowing club gets a grant of 900 euros.",
     ),
     "lund": ("Council", "For six years the chair has been Ida Lund. The council is large."),
+    "offer": (
+        "Offer",
+        "Equity is complicated, so we have written a Guide to Your Equity.\n\n"
+        "You get three weeks of vacation, which is 15 days.",
+    ),
+    "equity": ("Guide to Your Equity", "You pay the price that was set, and get certificates."),
+    "tug": ("Odin", "The tug Odin is moored at Nordkai."),
+    "quay": ("Nordkai", "Boats pay by the night.\n\n[struck out: The fee is 250 crowns.]"),
     "changes": ("Changelog", "The first model of the pump moved 25 litres a minute."),
 }
 
@@ -52,3 +60,14 @@ def test_no_hop_is_added_to_an_answer_that_is_verified_without_it(ask):
     answer = ask("How large is the grant that the rowing club gets?")
     assert answer["answer"] == "The rowing club gets a grant of 900 euros."
     assert "hop" in [step["step"] for step in answer["trace"]] and hops_of(answer) == []
+
+
+def test_a_title_in_another_sentence_adds_nothing_to_a_verified_answer(ask):
+    answer = ask("How many vacation days do I get?")
+    assert "15 days" in answer["answer"] and hops_of(answer) == []
+
+
+def test_a_hop_ends_at_nothing_that_is_struck_out(ask):
+    answer = ask("How much is the fee at the quay where the tug Odin is moored?")
+    assert "hop" in [step["step"] for step in answer["trace"]]
+    assert not any("250" in text for text in hops_of(answer))

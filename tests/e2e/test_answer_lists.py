@@ -7,6 +7,7 @@ from shoald import ALL_ROLES, Shoald, scaled
 DETAIL = "It is checked by the warden every week, and the result is written into the log book. " * 9
 TRAILS = ["Fox Trail", "Lake Loop", "Ridge Path", "Old Mine Walk", "Birch Way"]
 CHAIRS = ["Ada Berg", "Bo Lind", "Cleo Dahl", "Dag Holm", "Eva Nord", "Finn Moe"]
+VALUES = ["Be better than yesterday", "Listen first", "Share what you know"]
 OPTIONS = ["timeout", "retries", "verbose", "colour", "output", "locale", "threads"]
 CARE = "Check that the lamp on the front panel is green, and write the time into the log book."
 ACTS = ["Unplug", "Drain", "Open", "Rinse", "Dry", "Grease", "Close", "Fill", "Bleed", "Start"]
@@ -34,6 +35,11 @@ FILES = {
     + "".join(f"- {name} is a setting. It can be left out. Default: none.\n" for name in OPTIONS),
     "menu.md": "# Menus\n\n## File menu\n\n| | |\n|---|---|\n| Open | Opens a file |\n"
     "| Save | Saves the file |\n| Print | Prints the file |\n| Quit | Ends the program |\n",
+    "plugins.md": "# Plugins\n\n- Fax (deprecated)\n- Mail\n- Telex (deprecated)\n- Chat\n",
+    "kit-2021.md": "# Kit\n\n## Tools on board\n\n- Axe\n- Saw\n- Sextant\n- Rope\n",
+    "kit-2024.md": "# Kit\n\n## Tools on board\n\n- Axe\n- Saw\n- Radio\n",
+    "creed.md": "# Orla core values\n\n"
+    + "".join(f"## {value}\n\nThat is how we work, and why people trust us.\n\n" for value in VALUES),
     "kayak.md": "# Kayak\n\nA kayak is a closed boat. You sit in it with a double paddle.\n",
     "canoe.md": "# Canoe\n\nA canoe is an open boat. You kneel in it with a single paddle.\n",
     "words.md": "# Words\n\nWe summarize each season in a letter.\n",
@@ -71,6 +77,9 @@ def ask(tmp_path_factory):
         ("List all chairs of the club", CHAIRS),
         ("List the options of sync", OPTIONS),
         ("What entries are in the File menu?", ["Open", "Save", "Print", "Quit"]),
+        ("List the plugins that are not deprecated", ["Mail", "Chat"]),
+        ("List the tools on board", ["Axe", "Saw", "Radio"]),
+        ("What are Orla's core values?", VALUES),
     ],
 )
 def test_a_list_is_whole_and_in_order(ask, question, items):
@@ -79,6 +88,12 @@ def test_a_list_is_whole_and_in_order(ask, question, items):
     for sentence, item in zip(answer["sentences"], items, strict=True):
         assert item in sentence["text"]
         assert sentence["quote"] in answer["passages"][sentence["passage"] - 1]["text"]
+
+
+def test_a_list_that_is_narrowed_says_so(ask):
+    answer = ask("List the deprecated plugins")
+    assert "Telex" in answer["answer"] and "Mail" not in answer["answer"]
+    assert "2 more" in answer["notes"][0]
 
 
 def test_the_trace_has_the_lists_that_were_weighed(ask):

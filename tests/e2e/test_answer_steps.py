@@ -144,14 +144,14 @@ def trusted(running):
 def ask_of(running, request):
     """Asks a collection that has only these documents."""
 
-    def call(files, question):
+    def call(files, question, **fields):
         path = "/v1/collections/" + re.sub(r"\W", "_", request.node.name)[-60:]
         documents = [
             {"id": name, "text": text, "type": "text/markdown"} for name, text in files.items()
         ]
         running[0].call("PUT", path, {})
         running[0].ok("PUT", f"{path}/documents", {"documents": documents}, timeout=120)
-        body = {"question": question, "effort": "quick"}
+        body = {"question": question, "effort": "quick", **fields}
         return running[0].ok("POST", f"{path}/ask?trace=true", body)
 
     return call
@@ -387,6 +387,17 @@ def test_an_answer_that_the_newer_edition_lacks_is_not_verified(ask_of, newer, i
     assert (f"club-{newer}.md" in answer["answer"]) == is_edition
 
 
+def test_two_old_editions_that_differ_do_not_hide_the_newest(ask_of):
+    files = {
+        "travel-2022.md": "The meal allowance is 24 euros.",
+        "travel-2023.md": "The meal allowance is 28 euros.",
+        "travel-2024.md": "Book your train in the app.",
+    }
+    answer = ask_of(files, "How much is the meal allowance?")
+    assert "28" in answer["answer"] and "travel-2024.md" in answer["notes"][0]
+    assert answer["verdict"] == "unverified"
+
+
 def test_the_year_of_a_title_counts_for_more_than_the_day_of_filing(ask_of):
     reports = {
         "2024-12-13-accounts.md": "# Accounts 2023\n\nThe insurance cost 327 euros.",
@@ -449,6 +460,20 @@ def test_documents_that_disagree_are_both_shown(ask):
     assert answer["verdict"] == "conflicting" and answer["supported"] == 0
     assert {c["document"] for c in answer["citations"]} == {"north/gate.md", "south/gate.md"}
     assert "4471" in answer["answer"] and "9020" in answer["answer"]
+
+
+@pytest.mark.parametrize(
+    "text, question, words",
+    [
+        ("The fire drill is on {}.", "When is the fire drill?", ("Monday", "Friday")),
+        ("{} is the fire warden.", "Who is the fire warden?", ("Alice", "Bob")),
+        ("The lease runs for {}.", "How long does the lease run?", ("one year", "two years")),
+        ("The archive is kept in {}.", "Where is the archive kept?", ("Bergen", "Oslo")),
+    ],
+)
+def test_documents_may_disagree_in_one_word(ask_of, text, question, words):
+    answer = ask_of({"a.md": text.format(words[0]), "b.md": text.format(words[1])}, question)
+    assert answer["verdict"] == "conflicting" and all(word in answer["answer"] for word in words)
 
 
 def test_yes_and_no_come_with_their_sentence(ask):
@@ -673,3 +698,56 @@ def test_a_model_that_refuses_one_of_two_questions_answers_the_other(ask, model_
     assert answer["notes"] == ["(This may not answer all of the questions.)"]
     assert answer["verdict"] == "unverified"
     assert provider.has_seen("Answer each question")
+
+
+def test_what_a_model_writes_from_an_old_edition_says_so(trusted, ask_of, model_says):
+    text = "The sauna opens at five on Fridays"
+    files = {"club-2019.md": f"{text}.", "club-2025.md": "Members may bring one guest."}
+    model_says(f"{text} [1].")
+    answer = ask_of(files, "When does the sauna open?", effort="auto")
+    assert answer["generated"] and answer["verdict"] == "unverified"
+    assert "club-2025.md" in answer["notes"][0]
+
+
+def test_a_model_that_writes_of_another_year_is_not_verified(trusted, ask_of, model_says):
+    report = "# Crew\n\n## Report 2025\n\nThe ferry hired four deckhands.\n"
+    model_says("The ferry hired four deckhands [1].")
+    answer = ask_of({"crew.md": report}, "How many deckhands did the ferry hire in 2024?", effort="auto")
+    assert answer["generated"] and answer["verdict"] == "unverified"
+
+
+def test_a_no_that_no_small_model_has_checked_is_not_verified(trusted, ask, model_says):
+    model_says("No, the harbour master is Ingrid Solberg [1].")
+    answer = ask("The harbour master is Ingrid Solberg, right?", effort="thorough")
+    assert answer["generated"] and answer["verdict"] == "unverified"
+
+
+def test_a_long_list_is_not_put_into_a_models_words(trusted, ask_of, model_says):
+    names = [f"Dinghy {i} lies at pier {i}" for i in range(1, 21)]
+    provider = model_says("Dinghy 1 lies at pier 1 [1].")
+    files = {"fleet.md": "# Boats\n\n- " + "\n- ".join(names)}
+    answer = ask_of(files, "List all boats", effort="thorough")
+    assert [s["text"] for s in answer["sentences"]] == names
+    assert not provider.sent("chat/completions")
+
+
+def test_a_sentence_that_is_left_out_or_cut_is_told_of(running, ask, model_says):
+    model_says("Westfjord Marine built Selma in 1998 [1]. It cost 77 million [1].")
+    answer = ask("Who built Selma?", effort="thorough")
+    assert "77" not in answer["answer"] and "left out" in answer["notes"][0]
+    said = [chunk(content="Westfjord Marine built Selma in"), chunk("length")]
+    running[1].plan("chat/completions", stream(*said, b"data: [DONE]\n\n"))
+    assert "limit of tokens" in ask("Who built Selma?", effort="thorough")["notes"][0]
+
+
+def test_what_a_document_does_not_contain_is_no_refusal(trusted, ask_of, model_says):
+    text = "The exported document does not contain passwords"
+    model_says(f"{text} [1].")
+    answer = ask_of({"export.md": f"{text}."}, "What is missing in an export?", effort="thorough")
+    assert answer["generated"] and text in answer["answer"]
+
+
+def test_a_refusal_in_the_language_of_the_question_is_no_answer(running, trusted, ask):
+    replies = reply("Who designed the kettle?"), reply("Die Dokumente sagen dazu nichts.")
+    running[1].plan("chat/completions", *replies)
+    assert ask("Wer hat den Brook Wasserkocher entworfen?", effort="auto")["abstained"]

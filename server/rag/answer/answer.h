@@ -13,7 +13,7 @@
 #include "server/rag/retrieve/passages.h"
 
 #define ANSWER_SENTENCES_MAX 256
-#define ANSWER_NOTES_MAX 7
+#define ANSWER_NOTES_MAX 9
 #define ANSWER_TRACE_MAX 64
 
 /* The steps of an answer, in their order. Those from "files" to "write" can give one. */
@@ -68,8 +68,6 @@ struct answer_sentence {
     float support;     /* 0..1 */
     struct slice quote;
 };
-
-const char *answer_step_word(enum answer_step step);
 
 struct answer {
     /* These are set before the first event. */

@@ -183,7 +183,6 @@ static enum shoal_err describe(const struct answer_search *s, const struct compa
         float is_name = 0;
         rc = listing_share(side->name, headings[i], s->ctx->arena, &has_name);
         rc = rc == SHOAL_OK ? listing_share(headings[i], side->name, s->ctx->arena, &is_name) : rc;
-        f[FEATURE_NEAREST_SHARE] = fmaxf(f[FEATURE_NEAREST_SHARE], has_name);
         f[FEATURE_HEADING_ASKED] = fmaxf(f[FEATURE_HEADING_ASKED], has_name * is_name);
     }
     return rc;

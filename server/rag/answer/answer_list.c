@@ -1,6 +1,7 @@
 #include "server/rag/answer/answer_list.h"
 
 #include "server/rag/answer/candidate.h"
+#include "server/rag/answer/edition.h"
 #include "server/rag/answer/lists.h"
 #include "server/rag/answer/mention.h"
 #include "server/rag/answer/neighbours.h"
@@ -13,7 +14,6 @@
 #include "text/words.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #define LISTS_READ 8     /* The reranker reads so many lists, */
@@ -26,6 +26,7 @@ struct list_candidate {
     struct slice text; /* its items, each in a line */
     float features[FEATURES_LEN];
     float confidence;
+    bool is_asked;  /* Its heading says just what is asked. */
     bool may_go_on; /* It reaches the end of the passages that were read. */
 };
 
@@ -33,21 +34,27 @@ struct list_search {
     const struct answer_search *search;
     struct slice wanted;          /* "countries in Oceania" */
     const struct passages *first; /* for the question, as the reranker has ordered them */
-    bool takes_rows;
+    bool takes_rows, is_negated;
 };
 
 /* --- lists ---------------------------------------------------------------------------------- */
 
 /* A condition on rows is for server/rag/compute/, which knows "not" and "more than". */
-static bool takes_rows(const struct answer_search *s)
+static void read_conditions(struct list_search *l)
 {
     struct question_terms terms;
-    return terms_read(s->text, &terms) && terms_where(&terms, role_operates) == 0;
+    const bool is_read = terms_read(l->search->text, &terms);
+    l->takes_rows = is_read && terms_where(&terms, role_operates) == 0;
+    l->is_negated = is_read && terms_with(&terms, ROLE_NOT) != 0;
 }
 
-/* Keeps the items that have what tells them apart from the others. */
+/* Keeps the items that have what tells them apart from the others. Headings and paragraphs say
+ * more than that, so they are only narrowed by what they must not have. */
 static enum shoal_err narrow(const struct list_search *l, struct found_list *list)
 {
+    if (list->kind == LISTING_ROWS || (list->kind != LISTING_ITEMS && !l->is_negated)) {
+        return SHOAL_OK;
+    }
     struct arena *arena = l->search->ctx->arena;
     struct slice *texts = arena_array(arena, list->len, sizeof(*texts));
     bool *is_wanted = arena_array(arena, list->len, sizeof(*is_wanted));
@@ -65,6 +72,7 @@ static enum shoal_err narrow(const struct list_search *l, struct found_list *lis
             list->items[kept++] = list->items[i];
         }
     }
+    list->unwanted_len = list->len - kept;
     list->len = kept;
     return rc;
 }
@@ -107,12 +115,14 @@ static enum shoal_err describe(const struct list_search *l, struct list_candidat
     struct slice whole;
     struct buf text;
     float *f = c->features;
-    enum shoal_err rc = list->kind == LISTING_ITEMS ? narrow(l, list) : SHOAL_OK;
+    enum shoal_err rc = narrow(l, list);
     *can_answer = list->len > 1 && (list->kind != LISTING_ROWS || l->takes_rows) &&
                   (list->kind != LISTING_PARAGRAPHS || !l->search->question.in_doubt);
     if (rc != SHOAL_OK || !*can_answer) {
         return rc;
     }
+    /* What the question excepts stands neither in the heading nor in the items that are left. */
+    const bool has_exception = l->is_negated && list->unwanted_len > 0;
     buf_init(&text, TEXT_BYTES_MAX);
     for (size_t i = 0; i < list->len && i < ANSWER_POINTS_MAX; i++) {
         (void)buf_append_slice(&text, list->items[i].text);
@@ -120,7 +130,7 @@ static enum shoal_err describe(const struct list_search *l, struct list_candidat
     }
     rc = buf_keep(&text, arena, &c->text);
     rc = rc == SHOAL_OK ? answer_join(list->headings, "", c->text, arena, &whole) : rc;
-    rc = rc == SHOAL_OK
+    rc = rc == SHOAL_OK && !has_exception
              ? has_names(l, list->kind == LISTING_ROWS ? list->headings : whole, can_answer)
              : rc;
     rc = rc == SHOAL_OK
@@ -130,13 +140,12 @@ static enum shoal_err describe(const struct list_search *l, struct list_candidat
                         : rc;
     rc = rc == SHOAL_OK ? listing_share(list->nearest, l->wanted, arena, &f[FEATURE_HEADING_ASKED])
                         : rc;
-    rc = rc == SHOAL_OK ? listing_share(l->wanted, whole, arena, &f[FEATURE_SENTENCE_OVERLAP]) : rc;
-    f[FEATURE_COSINE] = list->cosine;
     f[FEATURE_PASSAGE_LOGIT] = best_logit_of(l, list) / FEATURE_LOGIT_UNIT;
     f[FEATURE_ITEMS] = logf((float)list->len / 4);
     f[FEATURE_OF_HEADINGS] = (float)(list->kind == LISTING_HEADINGS);
     f[FEATURE_OF_PARAGRAPHS] = (float)(list->kind == LISTING_PARAGRAPHS);
     f[FEATURE_NOT_PROSE] = (float)(list->kind == LISTING_ROWS);
+    c->is_asked = f[FEATURE_HEADING_ASKED] == 1 && (f[FEATURE_NEAREST_SHARE] == 1 || has_exception);
     c->confidence = candidate_weigh(REGRESSION_LIST, f);
     return rc;
 }
@@ -178,7 +187,7 @@ static enum shoal_err read_lists(const struct list_search *l, struct list_candid
         c.features[FEATURE_PASSAGE_GAP] = fmaxf(0, best_other - logits[i]) / FEATURE_LOGIT_UNIT;
         all[i].confidence = answer_points_weigh(points, c, is_read);
         /* As for a sentence (candidate.c), a heading that says just what is asked is enough. */
-        if (c.features[FEATURE_HEADING_ASKED] == 1 && c.features[FEATURE_NEAREST_SHARE] == 1) {
+        if (all[i].is_asked) {
             all[i].confidence = fmaxf(all[i].confidence, calibration.fitted.answer_min);
         }
     }
@@ -239,7 +248,7 @@ static enum shoal_err complete(const struct list_search *l, struct list_candidat
         c->may_go_on = (around->has_earlier && list->items[0].passage == found->list) ||
                        (around->has_later &&
                         list->items[list->len - 1].passage == &found->list[found->len - 1]);
-        rc = list->kind == LISTING_ITEMS ? narrow(l, list) : SHOAL_OK;
+        rc = narrow(l, list);
         c->list = list->len > c->list.len ? *list : c->list;
         break;
     }
@@ -277,7 +286,7 @@ static enum shoal_err find_sentences(const struct list_search *l, const struct p
     }
     enum shoal_err rc = ranking_read(s->models, s->ctx, l->wanted, texts, len, likely, NULL, why);
     if (rc != SHOAL_OK) {
-        return rc == SHOAL_EUNAVAILABLE ? SHOAL_OK : rc;
+        return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
     }
     for (size_t i = 0; i < len; i++) {
         if (likely[i] >= calibration.list.likely_min) {
@@ -312,31 +321,64 @@ static size_t add_points(const struct found_list *list, struct passages *found,
     return list->len - i;
 }
 
-/* Adds the best list, and that of each other document which would be verified by itself. */
+/* `more` items of the lists have found no room. */
+static enum shoal_err put_note(const struct list_candidate *best, size_t more, struct arena *arena,
+                               struct slice *out)
+{
+    struct buf note;
+    buf_init(&note, TEXT_BYTES_MAX);
+    if (more > 0) {
+        (void)buf_printf(&note, "(The documents list %s%zu more.)",
+                         best->may_go_on ? "at least " : "", more);
+    } else if (best->may_go_on) {
+        (void)buf_append_str(&note, "(The documents may list more.)");
+    } else if (best->list.unwanted_len > 0) {
+        (void)buf_printf(&note, "(The list has %zu more that the question does not seem to mean.)",
+                         best->list.unwanted_len);
+    }
+    return buf_keep(&note, arena, out);
+}
+
+/* Adds the best list, and that of each other document which would be verified by itself, unless it
+ * is another edition. */
 static enum shoal_err add_lists(const struct list_candidate *all, size_t len, struct arena *arena,
                                 struct passages *found, struct answer_points *out)
 {
-    char note[64];
-    size_t left_out = 0;
+    size_t more = 0;
     for (size_t i = 0; i < len && (i == 0 || all[i].confidence >= calibration.fitted.verified_min);
          i++) {
-        const struct slice document = all[i].list.items[0].passage->document;
+        const struct passage *p = all[i].list.items[0].passage;
         bool is_new = true;
         for (size_t k = 0; k < i; k++) {
-            is_new = is_new && !slice_equal(all[k].list.items[0].passage->document, document);
+            const struct passage *earlier = all[k].list.items[0].passage;
+            bool is_asked = false;
+            is_new = is_new && !slice_equal(earlier->document, p->document) &&
+                     !(edition_is_other(earlier, p) &&
+                       edition_compare(SLICE_LIT(""), earlier, p, &is_asked) != 0);
         }
-        left_out += is_new ? add_points(&all[i].list, found, out) : 0;
+        more += is_new ? add_points(&all[i].list, found, out) : 0;
     }
     out->confidence = all[0].confidence;
+    out->is_asked = all[0].is_asked;
     found->len = out->cited_len; /* The others were only looked through. */
-    if (left_out == 0) {
-        out->note = all[0].may_go_on ? SLICE_LIT("(The documents may list more.)") : out->note;
-        return SHOAL_OK;
+    return put_note(&all[0], more, arena, &out->note);
+}
+
+/* The list of the edition that replaces the best one's takes its place, if it would do. */
+static enum shoal_err take_successor(const struct list_search *l, struct list_candidate *all,
+                                     size_t len)
+{
+    const struct passage *successor = NULL;
+    const enum shoal_err rc = edition_find_successor(
+        l->search->text, l->first, all[0].list.items[0].passage, l->search->ctx->arena, &successor);
+    for (size_t i = 1; successor != NULL && i < len; i++) {
+        if (all[i].confidence >= calibration.fitted.answer_min &&
+            slice_equal(all[i].list.items[0].passage->document, successor->document)) {
+            all[0] = all[i];
+            break;
+        }
     }
-    const int n = snprintf(note, sizeof(note), "(The documents list %s%zu more.)",
-                           all[0].may_go_on ? "at least " : "", left_out);
-    out->note = slice_make(arena_strndup(arena, note, (size_t)n), (size_t)n);
-    return out->note.data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    return rc;
 }
 
 enum shoal_err answer_list(const struct answer_search *s, struct passages *found,
@@ -344,7 +386,7 @@ enum shoal_err answer_list(const struct answer_search *s, struct passages *found
 {
     struct arena *arena = s->ctx->arena;
     struct passages *all = arena_array(arena, 2, sizeof(*all));
-    struct list_search l = { .search = s, .first = found, .takes_rows = takes_rows(s) };
+    struct list_search l = { .search = s, .first = found };
     struct list_candidate *lists = NULL;
     size_t len = 0;
     const struct passages_query q = {
@@ -362,15 +404,17 @@ enum shoal_err answer_list(const struct answer_search *s, struct passages *found
     }
     struct passages *by_place = &all[1];
     *by_place = *all;
+    read_conditions(&l);
     rc = find_lists(&l, by_place, &lists, &len, out, why);
     struct list_item items[SENTENCES_MAX];
     struct list_candidate sentences = { .list = { .items = items },
                                         .confidence = calibration.fitted.answer_min };
     const bool has_list = len > 0 && lists[0].confidence >= sentences.confidence;
+    rc = rc == SHOAL_OK && has_list ? take_successor(&l, lists, len) : rc;
     if (rc == SHOAL_OK && has_list && all->len == PASSAGES_MAX) {
         rc = complete(&l, &lists[0], why);
     }
-    if (rc == SHOAL_OK && !has_list && !s->question.in_doubt) {
+    if (rc == SHOAL_OK && !has_list && !s->question.in_doubt && !l.is_negated) {
         rc = find_sentences(&l, all, &sentences.list, why);
     }
     if (rc != SHOAL_OK || (!has_list && sentences.list.len < 2)) {

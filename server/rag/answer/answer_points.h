@@ -33,6 +33,7 @@ struct answer_points {
     size_t len;
     size_t cited_len;                /* passages */
     float confidence;                /* that they answer the question */
+    bool is_asked;                   /* They stand under a heading that says just what is asked. */
     struct slice note;               /* what makes them less than they seem; empty: nothing */
     struct trace_candidate *weighed; /* what they were chosen from, for the trace */
     size_t weighed_len;

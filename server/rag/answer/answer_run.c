@@ -1,7 +1,6 @@
 #include "server/rag/answer/answer_run.h"
 
 #include "text/utf8.h"
-#include "text/words.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -46,20 +45,6 @@ struct trace_step *answer__trace(struct answer_run *a, enum answer_step step, co
                                   .took_ns = now_ns - a->step_ns };
     a->step_ns = now_ns;
     return entry;
-}
-
-enum shoal_err answer__has_evidence(const struct answer_run *a, bool *out)
-{
-    struct words said;
-    struct words wanted;
-    enum shoal_err rc = words_of(buf_slice(&a->text), a->ctx->arena, &said);
-    rc = rc == SHOAL_OK ? words_of(a->draft.evidence.words, a->ctx->arena, &wanted) : rc;
-    *out = true;
-    for (size_t i = 0; rc == SHOAL_OK && i < wanted.len; i++) {
-        const struct word *w = &wanted.list[i];
-        *out = *out && (!(w->content || w->number) || words_has(&said, w->stem));
-    }
-    return rc;
 }
 
 const struct served_model *answer__list_models(const struct answer_run *a, size_t *len)

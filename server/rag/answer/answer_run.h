@@ -1,4 +1,4 @@
-/* Answer run: the state of one answer while it is made. ask_steps.c makes its drafts, ask_each.c
+/* Answer run: the state of one answer while it is made. ask_steps.c has its drafts made, ask_each.c
  * joins those of several questions, write.c asks a language model, and ask.c decides between them
  * and hands the answer out.
  *
@@ -35,6 +35,7 @@ struct answer_run {
     struct answer_draft draft; /* the best so far; its passages are set once ask_steps.c is done */
     bool has_several;          /* The message has more than one question. */
     bool lacks_some;           /* What a language model has written may not answer them all. */
+    bool has_left_out;         /* Some of its sentences have not been said. */
     bool has_writer;           /* The effort allows a language model, and there is one. */
     struct served_model writer;
     struct alias_plan *plan;     /* the models that may write; see escalate.c */
@@ -60,9 +61,6 @@ SHOAL_MUST_CHECK enum shoal_err answer__say(struct answer_run *a, struct slice t
 struct trace_step *answer__trace(struct answer_run *a, enum answer_step step, const char *format,
                                  ...) SHOAL_PRINTF(3, 4);
 
-/* Tells whether the answer so far has all telling words of the draft's evidence. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err answer__has_evidence(const struct answer_run *a, bool *out);
-
 /* Returns the models that the collection may use, in the arena, or NULL if there is no memory. */
 const struct served_model *answer__list_models(const struct answer_run *a, size_t *len);
 
@@ -84,8 +82,11 @@ SHOAL_MUST_CHECK enum shoal_err answer__write_in_turn(struct answer_run *a, stru
 /* Has that model answer from the draft's passages, and says what these bear out. If it says
  * anything, it sets the answer's sentences and confidence, and the draft's number of citations. */
 SHOAL_MUST_CHECK enum shoal_err answer__write(struct answer_run *a, struct errbuf *why);
-/* Sets the confidence of what the model has said. `entry` is the writing's step of the trace, or
- * NULL. *passes tells whether the checks alone would verify it. */
+/* Returns "Yes." or "No." if the sentence begins with that word and a stop, or else NULL. */
+const char *answer__opening_of(struct slice sentence);
+/* Sets the confidence of what the model has said, and puts its note in place of the draft's.
+ * `entry` is the writing's step of the trace, or NULL. *passes tells whether the checks alone would
+ * verify it. */
 SHOAL_MUST_CHECK enum shoal_err answer__weigh_written(struct answer_run *a,
                                                       struct trace_step *entry, bool *passes,
                                                       struct errbuf *why);

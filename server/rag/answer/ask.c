@@ -5,6 +5,7 @@
 #include "server/rag/calibration.h"
 #include "server/rag/ingest/documents.h"
 #include "server/rag/retrieve/spans.h"
+#include "text/words.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -57,6 +58,21 @@ static struct answer_sentence find_evidence(const struct answer_draft *d)
     return d->sentences[0];
 }
 
+/* Tells whether the answer so far has all telling words of the draft's evidence. */
+static enum shoal_err has_evidence(const struct answer_run *a, bool *out)
+{
+    struct words said;
+    struct words wanted;
+    enum shoal_err rc = words_of(buf_slice(&a->text), a->ctx->arena, &said);
+    rc = rc == SHOAL_OK ? words_of(a->draft.evidence.words, a->ctx->arena, &wanted) : rc;
+    *out = true;
+    for (size_t i = 0; rc == SHOAL_OK && i < wanted.len; i++) {
+        const struct word *w = &wanted.list[i];
+        *out = *out && (!(w->content || w->number) || words_has(&said, w->stem));
+    }
+    return rc;
+}
+
 /* A language model and the reader fail on different questions. So a draft that would do is quoted
  * behind a written answer that lacks its words. */
 static enum shoal_err say_evidence(struct answer_run *a)
@@ -69,7 +85,7 @@ static enum shoal_err say_evidence(struct answer_run *a)
         return SHOAL_OK;
     }
     bool is_said = false;
-    enum shoal_err rc = answer__has_evidence(a, &is_said);
+    enum shoal_err rc = has_evidence(a, &is_said);
     if (rc != SHOAL_OK || is_said) {
         return rc;
     }
@@ -167,17 +183,27 @@ static enum shoal_err note_download(struct answer_run *a)
     return SHOAL_OK;
 }
 
+/* Tells what is missing of a language model's text. */
+static enum shoal_err note_written(struct answer_run *a)
+{
+    const char *missing = a->lacks_some ? "(This may not answer all of the questions.)"
+                                        : "(Some of the language model's text was left out, since "
+                                          "the documents do not bear it out.)";
+    const enum shoal_err rc = a->lacks_some || a->has_left_out ? note(a, missing) : SHOAL_OK;
+    return rc == SHOAL_OK && strcmp(a->out->generation.finish, "length") == 0
+               ? note(a, "(The language model was stopped at its limit of tokens.)")
+               : rc;
+}
+
 static enum shoal_err add_notes(struct answer_run *a)
 {
     const struct query_coverage *coverage = &a->out->passages.coverage;
     uint64_t done = 0;
     uint64_t total = 0;
     char text[ERRBUF_TEXT_MAX + 64];
-    const bool has_note = a->draft.note.len > 0 && !a->out->abstained && !a->out->is_generated;
+    const bool has_note = a->draft.note.len > 0 && !a->out->abstained;
     enum shoal_err rc = has_note ? note(a, a->draft.note.data) : SHOAL_OK;
-    if (a->out->is_generated && a->lacks_some) {
-        rc = note(a, "(This may not answer all of the questions.)");
-    }
+    rc = rc == SHOAL_OK && a->out->is_generated ? note_written(a) : rc;
     if (rc == SHOAL_OK && a->out->passages.truncated) {
         rc = note(a, "(The question is too long for the embedder, which has read its beginning.)");
     }

@@ -327,6 +327,7 @@ enum shoal_err candidate_draft(const struct answer_candidate *c, const struct pa
     out->evidence = (struct evidence){ .words = c->words.len > 0 ? c->words : c->quotes[0].text,
                                        .score = c->score };
     out->confidence = c->confidence;
+    out->is_unverifiable = c->quotes[0].is_of_other_year;
     if (c->opening != NULL && c->confidence < calibration_unverified_max()) {
         out->note = SLICE_LIT("(That is a guess; judge by the sentence.)");
     }

@@ -3,6 +3,8 @@
 #include "base/buf.h"
 #include "server/rag/answer/quote.h"
 
+#include <math.h>
+
 enum shoal_err answer_draft_init(struct answer_draft *d, enum answer_step step,
                                  const struct passages *found, struct arena *arena)
 {
@@ -28,6 +30,12 @@ bool answer_draft_answers(const struct answer_draft *d)
     return d->text.len > 0 && d->confidence >= calibration.fitted.answer_min;
 }
 
+void answer_draft_doubt(struct answer_draft *d)
+{
+    d->confidence = fminf(d->confidence, calibration_unverified_max());
+    d->is_unverifiable = true;
+}
+
 /* Steps and commands are never put into a model's words, nor is what has been calculated. */
 enum shoal_err answer_draft_is_verbatim(const struct answer_draft *d, struct arena *arena,
                                         bool *out)
@@ -36,8 +44,8 @@ enum shoal_err answer_draft_is_verbatim(const struct answer_draft *d, struct are
     const enum shoal_err rc = d->sentences_len == 0
                                   ? SHOAL_OK
                                   : quote_has_code(d->sentences[0].quote, arena, &has_code);
-    const bool is_exact = has_code || d->step == ANSWER_STEP_COMPUTE;
-    *out = d->is_verbatim || d->step == ANSWER_STEP_FILES || (is_exact && answer_draft_answers(d));
+    const bool is_exact = d->is_verbatim || has_code || d->step == ANSWER_STEP_COMPUTE;
+    *out = d->step == ANSWER_STEP_FILES || (is_exact && answer_draft_answers(d));
     return rc;
 }
 

@@ -19,7 +19,8 @@ struct answer_draft {
     struct evidence evidence;
     struct slice note; /* what makes it less than it seems; may be empty */
     bool is_conflict;
-    bool is_verbatim; /* Its step knows that other words would spoil it. */
+    bool is_verbatim;     /* Its step knows that other words would spoil it. */
+    bool is_unverifiable; /* What a language model writes in its place is not verified either. */
 };
 
 /* Makes an empty draft with a copy of the passages. SHOAL_ENOMEM. */
@@ -30,6 +31,8 @@ SHOAL_MUST_CHECK enum shoal_err answer_draft_init(struct answer_draft *d, enum a
 size_t answer_draft_cite(struct answer_draft *d, const struct passage *p, struct slice quote);
 /* Tells whether it has the confidence that an answer needs. */
 bool answer_draft_answers(const struct answer_draft *d);
+/* Keeps it from being verified, and what a language model writes in its place. */
+void answer_draft_doubt(struct answer_draft *d);
 /* Tells whether no language model may put it into other words. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err answer_draft_is_verbatim(const struct answer_draft *d,
                                                          struct arena *arena, bool *out);

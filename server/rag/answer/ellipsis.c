@@ -127,7 +127,7 @@ static float bonus_of(const struct ellipsis *e, const struct phrase_words *words
     const bool has_preposition = with_preposition(e, words, slot) < slot.begin;
     const bool begins_noun = phrase__has_at(prepositions, words, slot.begin - 1) ||
                              phrase__has_at(articles, words, slot.begin - 1) ||
-                             phrase__has_at("do|does|did", words, slot.begin - 1);
+                             phrase__has_at("do|does|did|most|least", words, slot.begin - 1);
     return calibration.ellipsis.form_bonus * (float)has_form +
            calibration.ellipsis.preposition_bonus * (float)has_preposition +
            calibration.ellipsis.noun_bonus * (float)begins_noun -

@@ -67,7 +67,7 @@ static enum shoal_err search_again(struct hop *h, struct errbuf *why)
 {
     const struct candidates *all = h->all;
     const struct hop_passage *first = &h->pool[0];
-    const struct slice snippet = first->passage->snippets[0].text;
+    const struct slice snippet = first->passage->snippet;
     struct passages *more = arena_array(all->ctx->arena, 1, sizeof(*more));
     struct buf text;
     if (more == NULL) {
@@ -289,12 +289,20 @@ static enum shoal_err read_both(const struct candidates *all, const struct hop_l
     return rc == SHOAL_OK ? add_quote(all, to, in_second, c) : rc;
 }
 
-/* A passage that merely shares a name would distract from words that are verified without it. */
-static bool is_needless(const struct candidates *all, const struct answer_candidate *hop)
+/* A second passage would distract from words that are found without it. It is wanted all the same
+ * if their own sentence leads to it; from verified words only a title does. */
+static bool is_needless(const struct candidates *all, const struct hop_link *link,
+                        const struct answer_candidate *hop)
 {
     const struct answer_candidate *best = candidates_best(all);
-    return best->confidence >= calibration.fitted.verified_min &&
-           slice_equal(best->words, hop->words);
+    const struct slice said = best->quotes[0].text;
+    const bool leads_on = link->name.len == 0 ||
+                          memmem(said.data, said.len, link->name.data, link->name.len) != NULL;
+    if (best->confidence >= calibration.fitted.verified_min) {
+        return !(leads_on && link->is_title) && slice_equal(best->words, hop->words);
+    }
+    return !leads_on && best->quotes[0].passage == link->from->passage &&
+           memmem(said.data, said.len, hop->words.data, hop->words.len) != NULL;
 }
 
 static enum shoal_err propose(struct candidates *all, const struct hop_link *link,
@@ -305,7 +313,11 @@ static enum shoal_err propose(struct candidates *all, const struct hop_link *lin
     struct buf text;
     float logit = 0;
     enum shoal_err rc = read_both(all, link, &c, why);
-    if (rc != SHOAL_OK || c.quotes_len < 2 || (!link->is_title && is_needless(all, &c))) {
+    bool has_struck = false;
+    for (size_t i = 0; i < c.quotes_len; i++) {
+        has_struck = has_struck || read_is_struck(c.quotes[i].text);
+    }
+    if (rc != SHOAL_OK || c.quotes_len < 2 || has_struck || is_needless(all, link, &c)) {
         return rc;
     }
     buf_init(&text, TEXT_BYTES_MAX);
@@ -319,9 +331,7 @@ static enum shoal_err propose(struct candidates *all, const struct hop_link *lin
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const float alone = all->found->list[0].logit;
     c.features[FEATURE_SENTENCE_LOGIT] = logit / FEATURE_LOGIT_UNIT;
-    c.features[FEATURE_PASSAGE_GAP] = (alone - logit) / FEATURE_LOGIT_UNIT;
     c.features[FEATURE_READER_SCORE] = read_score_feature(c.score);
     c.features[FEATURE_PASSAGE_OVERLAP] = link->overlap;
     c.features[FEATURE_HOP_BY_TITLE] = (float)link->is_title;

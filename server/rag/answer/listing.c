@@ -2,6 +2,7 @@
 
 #include "server/rag/answer/procedure.h"
 #include "server/rag/answer/quote.h"
+#include "server/rag/compute/terms.h"
 #include "text/parts.h"
 #include "text/words.h"
 
@@ -10,6 +11,7 @@
 
 #define PARTS_MAX 256
 #define WORD_BYTES_MIN 3
+#define NEGATION_WORDS_MAX 3 /* In a document, "not" denies so many words behind it. */
 
 static bool is_of_kind(const struct parts *p, size_t i, enum listing_kind kind)
 {
@@ -109,42 +111,80 @@ enum shoal_err listing_share(struct slice subject, struct slice text, struct are
     return SHOAL_OK;
 }
 
+/* Tells whether "not", "without" or the like stands at most so many words before byte `at`. */
+static bool is_negated(struct slice text, size_t at, size_t reach)
+{
+    struct question_terms terms;
+    const term_set nots = terms_read(text, &terms) ? terms_with(&terms, ROLE_NOT) : 0;
+    size_t word = 0;
+    while (nots != 0 && word < terms.len && terms.tokens[word].end <= at) {
+        word++;
+    }
+    const term_set before = nots & (term_bit(word) - 1);
+    return before != 0 && word - terms_last(before) <= reach;
+}
+
+enum saying { SAYS_NOTHING, SAYS_IT, SAYS_NOT };
+
+static enum saying saying_of(struct slice text, const struct words *said, uint64_t stem)
+{
+    for (const struct word *w = said->list; w < said->list + said->len; w++) {
+        if (w->stem == stem) {
+            return is_negated(text, w->begin, NEGATION_WORDS_MAX) ? SAYS_NOT : SAYS_IT;
+        }
+    }
+    return SAYS_NOTHING;
+}
+
+struct narrowing {
+    const struct slice *items;
+    struct words *said;
+    size_t len;
+};
+
+/* Keeps the items that say the word. Returns false, and keeps all, if none of them has it. */
+static bool keep_saying(const struct narrowing *n, uint64_t stem, bool *is_kept)
+{
+    bool any = false;
+    for (size_t i = 0; i < n->len && !any; i++) {
+        any = is_kept[i] && words_has(&n->said[i], stem);
+    }
+    for (size_t i = 0; i < n->len && any; i++) {
+        is_kept[i] = is_kept[i] && saying_of(n->items[i], &n->said[i], stem) == SAYS_IT;
+    }
+    return any;
+}
+
 enum shoal_err listing_narrow(struct slice subject, struct slice heading, const struct slice *items,
                               size_t len, struct arena *arena, bool *is_wanted)
 {
+    const struct narrowing n = { items, arena_array(arena, len, sizeof(*n.said)), len };
+    bool *is_excepted = arena_array(arena, len, sizeof(*is_excepted));
+    bool has_exception = false;
     struct words asked;
     struct words headed;
-    struct words *said = arena_array(arena, len, sizeof(*said));
-    if (said == NULL) {
-        return SHOAL_ENOMEM;
+    enum shoal_err rc = n.said == NULL || is_excepted == NULL ? SHOAL_ENOMEM
+                                                              : words_of(subject, arena, &asked);
+    rc = rc == SHOAL_OK ? words_of(heading, arena, &headed) : rc;
+    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
+        is_wanted[i] = is_excepted[i] = true;
+        rc = words_of(items[i], arena, &n.said[i]);
     }
-    enum shoal_err rc = words_of(subject, arena, &asked);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = words_of(heading, arena, &headed);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    for (size_t i = 0; i < len; i++) {
-        is_wanted[i] = true;
-        rc = words_of(items[i], arena, &said[i]);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    for (size_t w = 0; w < asked.len; w++) {
-        const uint64_t stem = asked.list[w].stem;
-        bool any = false;
-        for (size_t i = 0; i < len && !any; i++) {
-            any = is_wanted[i] && words_has(&said[i], stem);
-        }
-        if (!any || !tells(subject, &asked.list[w]) || words_has(&headed, stem)) {
+    for (size_t k = 0; rc == SHOAL_OK && k < asked.len; k++) {
+        const struct word *w = &asked.list[k];
+        const enum saying above = saying_of(heading, &headed, w->stem);
+        if (!tells(subject, w)) {
             continue;
         }
-        for (size_t i = 0; i < len; i++) {
-            is_wanted[i] = is_wanted[i] && words_has(&said[i], stem);
+        if (is_negated(subject, w->begin, TERMS_MAX)) {
+            has_exception |= above == SAYS_IT ||
+                             (above == SAYS_NOTHING && keep_saying(&n, w->stem, is_excepted));
+        } else if (above == SAYS_NOTHING) {
+            (void)keep_saying(&n, w->stem, is_wanted);
         }
     }
-    return SHOAL_OK;
+    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
+        is_wanted[i] = is_wanted[i] && !(has_exception && is_excepted[i]);
+    }
+    return rc;
 }

@@ -42,7 +42,8 @@ SHOAL_MUST_CHECK enum shoal_err listing_share(struct slice subject, struct slice
                                               struct arena *arena, float *out);
 
 /* Which items of a list are wanted: of "countries in Oceania", under the heading "Countries", those
- * with "Oceania". A word that no item has tells none apart. SHOAL_ENOMEM. */
+ * with "Oceania". A word that no item has tells none apart. Of "plugins that are not
+ * deprecated" they are the others, and under the heading "Deprecated" none. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err listing_narrow(struct slice subject, struct slice heading,
                                                const struct slice *items, size_t len,
                                                struct arena *arena, bool *is_wanted);

@@ -3,8 +3,6 @@
 #include "base/buf.h"
 #include "text/heading_path.h"
 
-#include <math.h>
-
 #define LISTS_EACH 6 /* of one kind in one passage */
 #define PIECES_MAX ((size_t)PASSAGES_MAX * (LISTING_KINDS * LISTS_EACH + 1))
 
@@ -97,7 +95,6 @@ static void take_pieces(struct list_piece *pieces, size_t len, struct found_list
             continue;
         }
         piece->is_taken = true;
-        out->cosine = fmaxf(out->cosine, piece->passage->score);
         for (size_t i = 0; i < piece->listing.items_len; i++) {
             const struct slice text = piece->listing.items[i];
             /* A piece may begin with the end of the one before. */

@@ -20,7 +20,7 @@ struct found_list {
     struct slice nearest;    /* its introduction, or else the last heading above it */
     struct list_item *items; /* in the order of the document; at least one */
     size_t len;
-    float cosine; /* of its nearest passage */
+    size_t unwanted_len; /* So many further ones have been taken out. */
 };
 
 /* Sorts the passages by their places. The lists lie in the arena, and point into the passages.

@@ -168,9 +168,10 @@ static bool fits(const struct phrase_reading *r, const char *pattern, size_t at,
     if (sign == '?') {
         return at < r->end && fits(r, rest, at + 1, m);
     }
-    if (is_subject || sign == '*' || sign == '.' || sign == '+') {
-        const size_t most = sign == '.' || sign == '+' ? at + 1 : r->end;
-        if (at == r->end || (sign == '+' && !compares(&r->words->list[at]))) {
+    if (is_subject || sign == '*' || sign == '.' || sign == '+' || sign == '@') {
+        const size_t most = is_subject || sign == '*' ? r->end : at + 1;
+        if (at == r->end || (sign == '+' && !compares(&r->words->list[at])) ||
+            (sign == '@' && strstr(r->words->list[at].folded, "'s") == NULL)) {
             return false;
         }
         for (size_t end = at + 1; end <= most; end++) {

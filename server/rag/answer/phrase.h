@@ -7,6 +7,7 @@
  *     ,             a comma
  *     _             a subject: one word or more, as few as fit
  *     +             a word that compares: "faster"
+ *     @             a genitive: "Ben's"
  *     .             any word
  *     *             any words, one or more
  *     ?             any word, and it does not matter which
@@ -47,7 +48,7 @@ struct phrase_range {
 struct phrase_match {
     struct phrase_range subjects[PHRASE_SUBJECTS_MAX]; /* what "_" stands for */
     size_t subjects_len;
-    struct phrase_range rest; /* from the first to the last of "+", "." and "*"; empty: none */
+    struct phrase_range rest; /* from the first to the last of "+", "@", "." and "*"; empty: none */
 };
 
 /* False when the text has more than PHRASE_WORDS_MAX words. */

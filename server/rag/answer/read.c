@@ -135,8 +135,7 @@ static size_t words_at(const struct read_passage *p)
 
 /* --- sentences -------------------------------------------------------------------------------- */
 
-/* Words that a document has struck out stand behind their paragraph, and no longer hold. */
-static bool is_struck(struct slice sentence)
+bool read_is_struck(struct slice sentence)
 {
     const struct slice mark = SLICE_LIT(READ_STRUCK_MARK);
     return sentence.len > mark.len && memcmp(sentence.data, mark.data, mark.len) == 0;
@@ -153,8 +152,7 @@ static bool is_marked(const struct passage_reading *r, const struct read_passage
 {
     const struct part *part = &p->parts.list[i];
     const size_t at = r->has_reader && p->words.len > 0 ? words_at(p) : SIZE_MAX;
-    return (at >= part->begin && at < part->end) ||
-           has_part(p->passage->snippets[0].text, &p->parts, i) ||
+    return (at >= part->begin && at < part->end) || has_part(p->passage->snippet, &p->parts, i) ||
            (r->has_probe && r->located[p - r->passages].likeliest == i);
 }
 
@@ -188,7 +186,7 @@ static bool may_answer(const struct passage_reading *r, const struct read_passag
     const struct slice text = parts_text(&p->parts, i);
     const bool is_repeated = part->end <= p->passage->context.len && i + 1 < p->parts.len &&
                              part[1].is_code;
-    if (part->is_heading || parts_asks(text) || is_struck(text) || is_repeated) {
+    if (part->is_heading || parts_asks(text) || read_is_struck(text) || is_repeated) {
         return false;
     }
     const struct read_sentence s = { .of = p, .part = i };
@@ -302,29 +300,22 @@ static void set_features(const struct passage_reading *r, const struct read_sent
     const struct passages *found = r->all->found;
     float best_other = -2 * FEATURE_LOGIT_UNIT;
     float own_logit = passage->logit;
-    float best_logit = passage->logit;
-    float best_overlap = 0;
     float best_topic = 0;
     /* The search has had only a few sentences of each passage scored, and of some none. */
     for (const struct read_sentence *o = r->sentences; o < r->sentences + r->len; o++) {
         best_other = o == s ? best_other : fmaxf(best_other, o->logit);
         own_logit = o->of == s->of ? fmaxf(own_logit, o->logit) : own_logit;
-        best_logit = fmaxf(best_logit, o->logit);
     }
     for (size_t i = 0; i < found->len; i++) {
-        best_logit = fmaxf(best_logit, found->list[i].logit);
-        best_overlap = fmaxf(best_overlap, found->list[i].overlap);
         best_topic = fmaxf(best_topic, found->list[i].topic);
     }
     if (r->has_reranker && !isnan(passage->logit)) {
         f[FEATURE_SENTENCE_LOGIT] = s->logit / FEATURE_LOGIT_UNIT;
         f[FEATURE_SENTENCE_LEAD] = fminf(1, fmaxf(0, s->logit - best_other) / FEATURE_LOGIT_UNIT);
         f[FEATURE_PASSAGE_LOGIT] = own_logit / FEATURE_LOGIT_UNIT;
-        f[FEATURE_PASSAGE_GAP] = (best_logit - own_logit) / FEATURE_LOGIT_UNIT;
     }
     f[FEATURE_SENTENCE_OVERLAP] = s->overlap;
     f[FEATURE_PASSAGE_OVERLAP] = passage->overlap;
-    f[FEATURE_OVERLAP_GAP] = best_overlap - passage->overlap;
     f[FEATURE_TOPIC_GAP] = best_topic - passage->topic;
     f[FEATURE_HEADING_ASKED] = (float)is_under_asked_heading(s);
     f[FEATURE_IS_FIRST] = (float)(s->of == &r->passages[0]);

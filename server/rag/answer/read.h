@@ -23,6 +23,8 @@
 /* Errors as model_router_read's and metered_rank's. */
 SHOAL_MUST_CHECK enum shoal_err read_passages(struct candidates *all, struct errbuf *why);
 
+/* Tells whether the sentence is what a document has struck out, and so no longer holds. */
+bool read_is_struck(struct slice sentence);
 /* What the reader is asked: of a question that is too long for it, the sentence that asks. */
 struct slice read_question(const struct candidates *all);
 /* Scales a score of the reader to a feature. */

@@ -1,7 +1,6 @@
 #include "server/rag/answer/rival.h"
 
 #include "server/rag/answer/edition.h"
-#include "server/rag/answer/verify.h"
 #include "server/rag/ingest/documents_named.h"
 #include "text/date.h"
 
@@ -9,22 +8,39 @@
 
 #define NOTE_BYTES_MAX (1u << 16)
 
-/* The reader's words disagree if neither has the other. Without them only numbers are compared. */
+/* Tells whether the answer of `c` has a number that the other quote lacks. The reader's words may
+ * also differ in a name, or in a word of the kind that is wanted, such as a weekday. */
+static enum shoal_err has_other(const struct candidates *all, const struct answer_candidate *c,
+                                struct slice other, bool are_read, bool *out)
+{
+    struct arena *arena = all->ctx->arena;
+    const struct slice answer = are_read ? c->words : c->quotes[0].text;
+    /* Only its sentence tells whether a capital makes a name. */
+    const char *at = memmem(c->quotes[0].text.data, c->quotes[0].text.len, answer.data, answer.len);
+    const struct slice text = at == NULL ? answer : c->quotes[0].text;
+    const size_t begin = at == NULL ? 0 : (size_t)(at - text.data);
+    struct words own;
+    struct words others;
+    *out = false;
+    enum shoal_err rc = words_of(text, arena, &own);
+    rc = rc == SHOAL_OK ? words_of(other, arena, &others) : rc;
+    if (rc == SHOAL_OK && are_read && answer_kind_is_seen(all->kind)) {
+        rc = answer_kind_is_in(all->kind, &others, answer, arena, out);
+    }
+    for (size_t i = 0; rc == SHOAL_OK && i < own.len; i++) {
+        const struct word *w = &own.list[i];
+        *out = *out || (w->begin >= begin && w->end <= begin + answer.len &&
+                        (w->number || (w->name && are_read)) && !words_has(&others, w->stem));
+    }
+    return rc;
+}
+
 static enum shoal_err disagree(const struct candidates *all, const struct answer_candidate *a,
                                const struct answer_candidate *b, bool *out)
 {
     const bool are_read = a->words.len > 0 && b->words.len > 0;
-    const struct slice x = are_read ? a->words : a->quotes[0].text;
-    const struct slice y = are_read ? b->words : b->quotes[0].text;
-    bool x_in_y = false;
-    bool y_in_x = false;
-    enum shoal_err rc = verify_exactly(x, &b->quotes[0].text, 1, are_read, all->ctx->arena,
-                                       &x_in_y);
-    rc = rc == SHOAL_OK
-             ? verify_exactly(y, &a->quotes[0].text, 1, are_read, all->ctx->arena, &y_in_x)
-             : rc;
-    *out = !x_in_y && !y_in_x;
-    return rc;
+    const enum shoal_err rc = has_other(all, a, b->quotes[0].text, are_read, out);
+    return rc == SHOAL_OK && *out ? has_other(all, b, a->quotes[0].text, are_read, out) : rc;
 }
 
 /* Only a document's best candidate is compared, since its other sentences would always disagree. */
@@ -142,77 +158,96 @@ static enum shoal_err draft_dated(const struct candidates *all, struct answer_ca
     return candidate_draft(&c, all->found, all->ctx->arena, out);
 }
 
-/* A newer edition may change more than numbers and names, so it answers if it can. If it cannot,
- * what the older one says may no longer hold. */
-static enum shoal_err draft_undisputed(const struct candidates *all,
-                                       const struct answer_candidate *best,
-                                       struct answer_draft *out)
+/* A newer edition may change more than numbers and names, so it answers if it can. */
+static enum shoal_err take_successor(const struct candidates *all,
+                                     const struct answer_candidate *best,
+                                     struct answer_candidate *said)
 {
-    struct arena *arena = all->ctx->arena;
-    struct answer_candidate said = *best;
     const struct passage *successor = NULL;
-    enum shoal_err rc = edition_find_successor(all->question, all->found, best->quotes[0].passage,
-                                               arena, &successor);
+    enum shoal_err rc = edition_find_successor(all->question, all->found, said->quotes[0].passage,
+                                               all->ctx->arena, &successor);
     for (size_t i = 0; rc == SHOAL_OK && successor != NULL && i < all->len; i++) {
         const struct answer_candidate *c = &all->list[i];
         bool answers = false;
         rc = answers_too(all, best, c, &answers);
         if (answers && slice_equal(c->quotes[0].passage->document, successor->document)) {
-            said = in_place_of(best, c);
-            successor = NULL;
+            *said = in_place_of(best, c);
+            break;
         }
     }
-    rc = rc == SHOAL_OK ? draft_dated(all, said, out) : rc;
-    if (rc != SHOAL_OK || successor == NULL) {
-        return rc;
+    return rc;
+}
+
+/* If neither is likely enough to be given, a language model may still answer. */
+static enum shoal_err draft_conflict(const struct candidates *all, struct answer_candidate said,
+                                     const struct answer_candidate *rival, struct answer_draft *out)
+{
+    said.quotes[1] = rival->quotes[0];
+    said.quotes_len = 2;
+    for (size_t i = 0; i < said.quotes_len; i++) {
+        said.quotes[i].heading = said.quotes[i].passage->document;
     }
-    struct buf note;
-    struct slice text;
-    out->confidence = fminf(out->confidence, calibration_unverified_max());
-    buf_init(&note, NOTE_BYTES_MAX);
-    (void)buf_printf(&note, "(This may not hold in the edition %.*s, where no answer was found.)",
-                     (int)successor->document.len, successor->document.data);
-    rc = buf_keep(&note, arena, &text);
-    return rc == SHOAL_OK ? answer_draft_note(out, text, arena) : rc;
+    const enum shoal_err rc = candidate_draft(&said, all->found, all->ctx->arena, out);
+    out->is_conflict = out->is_verbatim = answer_draft_answers(out);
+    out->is_unverifiable = true;
+    out->note = SLICE_LIT("(The documents differ on this.)");
+    return rc;
 }
 
 enum shoal_err rival_draft(const struct candidates *all, struct answer_draft *out)
 {
-    struct arena *arena = all->ctx->arena;
     const struct answer_candidate *best = candidates_best(all);
-    const struct answer_candidate *rival = NULL;
-    enum shoal_err rc = find_rival(all, best, &rival);
-    if (rc != SHOAL_OK || rival == NULL) {
-        return rc == SHOAL_OK ? draft_undisputed(all, best, out) : rc;
-    }
     const struct passage *own = best->quotes[0].passage;
-    const struct passage *other = rival->quotes[0].passage;
+    const struct answer_candidate *rival = NULL;
     bool is_asked = false;
-    const int order = edition_is_other(own, other)
-                          ? edition_compare(all->question, own, other, &is_asked)
+    enum shoal_err rc = find_rival(all, best, &rival);
+    const int order = rival != NULL && edition_is_other(own, rival->quotes[0].passage)
+                          ? edition_compare(all->question, own, rival->quotes[0].passage, &is_asked)
                           : 0;
-    struct answer_candidate said = order >= 0 ? *best : in_place_of(best, rival);
-    if (order == 0) {
-        said.quotes[1] = rival->quotes[0];
-        said.quotes_len = 2;
-        said.quotes[0].heading = own->document;
-        said.quotes[1].heading = other->document;
+    if (rc != SHOAL_OK || (rival != NULL && order == 0)) {
+        return rc == SHOAL_OK ? draft_conflict(all, *best, rival, out) : rc;
     }
+    struct answer_candidate said = order >= 0 ? *best : in_place_of(best, rival);
+    rc = take_successor(all, best, &said);
     /* The models miss the question's year in the edition that held then. */
     if (is_asked) {
         said.confidence = fmaxf(said.confidence, calibration.fitted.answer_min);
     }
+    rc = rc == SHOAL_OK ? draft_dated(all, said, out) : rc;
+    if (rc != SHOAL_OK || rival == NULL || is_asked) {
+        return rc;
+    }
     /* A later one of the series may differ again, and the two may tell of different things. */
-    if (order != 0 && !is_asked && edition_is_of_series(all->found, own)) {
-        said.confidence = fminf(said.confidence, calibration_unverified_max());
+    if (edition_is_of_series(all->found, own)) {
+        answer_draft_doubt(out);
     }
-    rc = draft_dated(all, said, out);
-    out->is_verbatim = order == 0 || !is_asked;
-    if (order == 0) {
-        out->is_conflict = true;
-        out->note = SLICE_LIT("(The documents differ on this.)");
-    } else if (rc == SHOAL_OK && !is_asked) {
-        rc = tell_of_older(order > 0 ? &rival->quotes[0] : &best->quotes[0], arena, &out->note);
+    out->is_verbatim = true;
+    return tell_of_older(order > 0 ? &rival->quotes[0] : &best->quotes[0], all->ctx->arena,
+                         &out->note);
+}
+
+enum shoal_err rival_note_successor(struct slice question, const struct passages *found,
+                                    const struct passage *cited,
+                                    const struct answer_sentence *sentences, size_t len,
+                                    struct arena *arena, struct slice *out)
+{
+    const struct passage *successor = NULL;
+    const enum shoal_err rc = len == 0 ? SHOAL_OK
+                                       : edition_find_successor(question, found,
+                                                                &cited[sentences[0].citation],
+                                                                arena, &successor);
+    *out = (struct slice){ NULL, 0 };
+    for (size_t i = 0; successor != NULL && i < len; i++) {
+        if (slice_equal(cited[sentences[i].citation].document, successor->document)) {
+            return rc;
+        }
     }
-    return rc;
+    if (rc != SHOAL_OK || successor == NULL) {
+        return rc;
+    }
+    struct buf note;
+    buf_init(&note, NOTE_BYTES_MAX);
+    (void)buf_printf(&note, "(This may not hold in the edition %.*s, where no answer was found.)",
+                     (int)successor->document.len, successor->document.data);
+    return buf_keep(&note, arena, out);
 }

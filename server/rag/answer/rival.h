@@ -17,5 +17,10 @@ SHOAL_MUST_CHECK enum shoal_err rival_draft(const struct candidates *all, struct
  * disagree or not. There is a candidate. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err rival_choose_edition(const struct candidates *all,
                                                      const struct answer_candidate **out);
+/* Makes the note that an answer needs if it rests on an edition which one of `found` replaces, and
+ * does not cite that too. Otherwise *out is empty. The sentences cite `cited`. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err rival_note_successor(
+    struct slice question, const struct passages *found, const struct passage *cited,
+    const struct answer_sentence *sentences, size_t len, struct arena *arena, struct slice *out);
 
 #endif

@@ -183,7 +183,9 @@ enum shoal_err verify_sentence(const struct verify_request *r, struct verificati
     out->quote = grounds.parts[0];
     const bool is_english = english_is(claim);
     const bool is_as_passage = is_english == english_is(out->quote);
-    const bool is_translated = !is_as_passage && is_english == english_is(r->question);
+    /* A refusal in the question's language cites nothing. */
+    const bool is_translated = !is_as_passage && is_english == english_is(r->question) &&
+                               cited != SIZE_MAX;
     if (is_english && is_as_passage) {
         rc = judge(r, claim, &grounds, &verdict, why);
         out->is_judged = rc == SHOAL_OK;

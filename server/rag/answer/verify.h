@@ -3,9 +3,9 @@
  * Each number and each name of the sentence must stand in the passages or the question. Then the
  * entailment model judges it against the passage that has most of its words, and against the best
  * two together. That model knows only English. Without its word a sentence can be plausible at
- * best, which it is if the passages have most of its words, or if it translates them into the
- * language of the question. It finds contradictions in right sentences too, so a trusted sentence
- * counts as contradicted only if it is so by each of these premises.
+ * best, which it is if the passages have most of its words, or if it cites and translates them
+ * into the language of the question. It finds contradictions in right sentences too, so a trusted
+ * sentence counts as contradicted only if it is so by each of these premises.
  *
  * Threads: any; blocks. Everything lies in ctx->arena. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_VERIFY_H

@@ -3,18 +3,20 @@
 #include "server/models/alias_chat.h"
 #include "server/models/rollout_trial.h"
 #include "server/rag/answer/answer_run.h"
+#include "server/rag/answer/phrase.h"
 #include "server/rag/answer/prompt.h"
 #include "server/rag/answer/quote.h"
 #include "server/rag/answer/verify.h"
 #include "text/sentence.h"
+#include "text/utf8.h"
 
-#include <math.h>
 #include <string.h>
 
 /* The model gets what this machine reads in so long. */
 #define AUTO_READ_MS 5000u
 #define THOROUGH_READ_MS 20000u
 #define PASSAGES_MIN 2
+#define REFUSAL_BYTES_MAX 80 /* A refusal is told by its beginning. */
 #define CHECK_ARENA_MAX (16u << 20)
 
 struct model_writing {
@@ -69,8 +71,7 @@ static bool begins_with(struct slice text, const char *words)
            memcmp(text.data, words, strlen(words)) == 0;
 }
 
-/* Returns "Yes." or "No." if the sentence begins with that word and a stop, or else NULL. */
-static const char *opening_of(struct slice sentence)
+const char *answer__opening_of(struct slice sentence)
 {
     if (begins_with(sentence, "Yes.") || begins_with(sentence, "Yes,")) {
         return "Yes.";
@@ -81,26 +82,31 @@ static const char *opening_of(struct slice sentence)
 /* Returns the sentence without a "Yes" or "No" before it, which claims nothing by itself. */
 static struct slice claim_of(struct slice sentence)
 {
-    const char *opening = opening_of(sentence);
+    const char *opening = answer__opening_of(sentence);
     const size_t len = opening == NULL ? 0 : strlen(opening);
     return slice_make(sentence.data + len, sentence.len - len);
 }
 
-static bool has_phrase(struct slice text, const char *phrase)
-{
-    return text.data != NULL && memmem(text.data, text.len, phrase, strlen(phrase)) != NULL;
-}
-
-/* Models put the refusal that they are told to use into words of their own. */
+/* Models put the refusal that they are told to use into words of their own. Behind a clause, as in
+ * "It is old, though the passages do not say how old", these refuse nothing. */
 static bool is_refusal(struct slice sentence)
 {
-    static const char *const denials[] = { " not say",     " not mention", " not provide",
-                                           " not specify", " not contain", " not state" };
-    bool denies = false;
-    for (size_t i = 0; i < sizeof(denials) / sizeof(denials[0]); i++) {
-        denies = denies || has_phrase(sentence, denials[i]);
+    struct phrase_words words;
+    const bool is_split = phrase__split(
+        slice_make(sentence.data, utf8_cut(sentence, REFUSAL_BYTES_MAX)), &words);
+    for (size_t at = 0; is_split && at < words.len; at++) {
+        if (at > 1 && phrase__has_at(",", &words, at)) {
+            break;
+        }
+        if (phrase__has_at("the|these|provided|given", &words, at) &&
+            phrase__has_at("document|documents|passage|passages", &words, at + 1)) {
+            const size_t verb = at + 2 + phrase__has_at("provided|given", &words, at + 2);
+            return phrase__has_at("do|does", &words, verb) &&
+                   phrase__has_at("not", &words, verb + 1) &&
+                   phrase__has_at("say|mention|provide|specify|contain|state", &words, verb + 2);
+        }
     }
-    return denies && (has_phrase(sentence, "ocument") || has_phrase(sentence, "assage"));
+    return false;
 }
 
 static bool is_only_marks(struct slice text)
@@ -110,7 +116,7 @@ static bool is_only_marks(struct slice text)
             return false;
         }
     }
-    return text.len == 0 || has_phrase(text, "[");
+    return text.len == 0 || memchr(text.data, '[', text.len) != NULL;
 }
 
 /* A large model tells yes from no better than the small ones, even where its reasons do not hold.
@@ -161,10 +167,10 @@ static enum shoal_err judge_sentence(struct model_writing *w, struct slice sente
     }
     w->left_out++;
     w->is_over = is_first;
-    const bool decides = is_first && w->is_yes_no && opening_of(sentence) != NULL &&
+    const bool decides = is_first && w->is_yes_no && answer__opening_of(sentence) != NULL &&
                          a->draft.step == ANSWER_STEP_ENTAIL && writer != WRITER_SMALL &&
                          ground.finding != FINDING_CONTRADICTED;
-    return decides ? say_opening(w, opening_of(sentence)) : SHOAL_OK;
+    return decides ? say_opening(w, answer__opening_of(sentence)) : SHOAL_OK;
 }
 
 /* A draft must be likelier to stand against a model that has found no answer. But "No, the
@@ -176,7 +182,7 @@ static void take_refusal(struct model_writing *w, struct slice sentence)
     const float verified = calibration.fitted.verified_min;
     a->lacks_some = a->has_several;
     w->is_over = a->out->sentences_len == 0 && !a->has_several;
-    if (w->is_over && !(w->is_yes_no && opening_of(sentence) != NULL)) {
+    if (w->is_over && !(w->is_yes_no && answer__opening_of(sentence) != NULL)) {
         a->draft_min = answer__writer_class(a) == WRITER_TRUSTED
                            ? verified
                            : (calibration.fitted.answer_min + verified) / 2;
@@ -330,9 +336,8 @@ enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)
         a->out->is_generated = true;
         a->draft.cited_len = w.passages_len;
         a->lacks_some |= a->has_several && w.left_out > 0;
+        a->has_left_out = w.left_out > 0;
         rc = answer__weigh_written(a, entry, &passes, why);
-        a->out->confidence = fminf(a->out->confidence,
-                                   a->lacks_some ? calibration_unverified_max() : 1);
     }
     if (rc == SHOAL_OK && !a->stopped && a->model_trouble.code == SHOAL_OK) {
         rollout_trial_note_answer(a->models, &a->plan->targets[a->plan->at], passes);

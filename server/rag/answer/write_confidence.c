@@ -2,6 +2,7 @@
 #include "base/scan.h"
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/candidate.h"
+#include "server/rag/answer/rival.h"
 #include "server/rag/retrieve/ranking.h"
 
 #include <math.h>
@@ -39,9 +40,11 @@ static enum shoal_err check(const struct answer_run *a, struct written_checks *o
 /* A sentence is checked without its "Yes" or "No". So that word must be the small models' too. */
 static bool has_opening_of_draft(const struct answer_run *a)
 {
-    const struct slice draft = a->draft.text;
-    return a->draft.step != ANSWER_STEP_ENTAIL ||
-           line_begins(buf_slice(&a->text), line_begins(draft, "yes") ? "yes" : "no");
+    const struct slice written = buf_slice(&a->text);
+    if (a->draft.step != ANSWER_STEP_ENTAIL) {
+        return answer__opening_of(written) == NULL;
+    }
+    return line_begins(written, line_begins(a->draft.text, "yes") ? "yes" : "no");
 }
 
 /* Sets the confidence by the regression, and shows its features in the trace. */
@@ -50,8 +53,7 @@ static enum shoal_err weigh_trusted(struct answer_run *a, const struct passage *
 {
     struct trace_candidate *c = arena_array(a->ctx->arena, 1, sizeof(*c));
     const char *text = arena_strndup(a->ctx->arena, a->text.data, a->text.len);
-    bool has_evidence = false;
-    if (c == NULL || text == NULL || answer__has_evidence(a, &has_evidence) != SHOAL_OK) {
+    if (c == NULL || text == NULL) {
         return SHOAL_ENOMEM;
     }
     *c = (struct trace_candidate){ .text = slice_make(text, a->text.len),
@@ -60,7 +62,6 @@ static enum shoal_err weigh_trusted(struct answer_run *a, const struct passage *
     float *f = c->features;
     f[FEATURE_BIAS] = 1;
     f[FEATURE_BEST_LOGIT] = candidate_logit_feature(a->draft.confidence);
-    f[FEATURE_HAS_WORDS] = (float)(has_evidence && a->draft.text.len > 0);
     f[FEATURE_ENTAILED] = candidate_logit_feature(a->out->sentences[0].support);
     c->confidence = a->out->confidence = candidate_weigh(REGRESSION_WRITE, f);
     if (entry != NULL) {
@@ -84,14 +85,19 @@ enum shoal_err answer__weigh_written(struct answer_run *a, struct trace_step *en
     *passes = checks.is_supported && checked >= calibration.fitted.verified_min;
     if (is_read && answer__writer_class(a) == WRITER_TRUSTED) {
         rc = weigh_trusted(a, checks.cited, entry);
-        if (!*passes || !has_opening_of_draft(a)) {
-            a->out->confidence = fminf(a->out->confidence, calibration_unverified_max());
-        }
-        return rc;
+    } else {
+        /* A model repeats the question in its answer, which the reranker takes for answering it. So
+         * the checks can lower the confidence that the passages have earned, but not raise it. */
+        const float earned = fmaxf(a->draft.confidence, calibration.fitted.answer_min);
+        a->out->confidence = a->draft.passages->is_scored ? fminf(checked, earned) : checked;
     }
-    /* A model repeats the question in its answer, which the reranker takes for answering it. So the
-     * checks can lower the confidence that the passages have earned, but not raise it. */
-    const float earned = fmaxf(a->draft.confidence, calibration.fitted.answer_min);
-    a->out->confidence = a->draft.passages->is_scored ? fminf(checked, earned) : checked;
-    return SHOAL_OK;
+    rc = rc == SHOAL_OK ? rival_note_successor(a->question, a->draft.passages,
+                                               a->draft.passages->list, a->out->sentences,
+                                               a->out->sentences_len, a->ctx->arena, &a->draft.note)
+                        : rc;
+    if (!*passes || !is_read || !has_opening_of_draft(a) || a->lacks_some ||
+        a->draft.is_unverifiable || a->draft.note.len > 0) {
+        a->out->confidence = fminf(a->out->confidence, calibration_unverified_max());
+    }
+    return rc;
 }

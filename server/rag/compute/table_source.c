@@ -260,6 +260,6 @@ struct passage table_source_passage(const struct table_source *s, struct slice l
     p.end = c->end;
     p.page = c->page;
     p.line = c->line;
-    memset(p.snippets, 0, sizeof(p.snippets));
+    p.snippet = (struct slice){ NULL, 0 };
     return p;
 }

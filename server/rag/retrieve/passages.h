@@ -16,7 +16,6 @@
 
 #define PASSAGES_MAX 64
 #define PASSAGES_DEFAULT 5
-#define PASSAGE_SNIPPETS 2
 
 /* A rectangle on a page as a viewer shows it, in parts of its width and height from the upper left
  * corner. */
@@ -41,13 +40,12 @@ struct passage {
     bool is_ocr;          /* OCR has read it from a picture, so letters may be wrong. */
     const struct passage_box *boxes; /* that its text fills; in a citation, its quotes */
     size_t boxes_len;
-    struct slice spans; /* as its payload has them (spans.h); empty: none */
-    struct slice place; /* the words of its path, and its title, as the models are shown them */
-    float overlap;      /* 0..1: how much of the question its place and text have */
-    float topic;        /* 0..1: the same for the topic of the conversation */
-    float logit;        /* of its best snippet or its whole, by the reranker; NaN: not read */
-    /* The parts of the text that answer best, best first. They are empty if it was not read. */
-    struct snippet snippets[PASSAGE_SNIPPETS];
+    struct slice spans;   /* as its payload has them (spans.h); empty: none */
+    struct slice place;   /* the words of its path, and its title, as the models are shown them */
+    float overlap;        /* 0..1: how much of the question its place and text have */
+    float topic;          /* 0..1: the same for the topic of the conversation */
+    float logit;          /* of its best snippet or its whole, by the reranker; NaN: not read */
+    struct slice snippet; /* the part of the text that answers best; empty: it was not read */
     struct slice asked_heading; /* It says what was asked (heading_match.h); empty: none does. */
     struct slice quote;         /* of the text, what the question is about; empty: not looked for */
 };

@@ -30,11 +30,10 @@
 
 struct candidate {
     struct passage passage;
-    float second_logit; /* of its second snippet */
-    float order;        /* greatest first */
-    size_t first_rank;  /* its index before any was read */
-    bool is_copy;       /* An earlier one has the same text. */
-    bool defines;       /* It says what the question's keywords are (definition.h). */
+    float order;       /* greatest first */
+    size_t first_rank; /* its index before any was read */
+    bool is_copy;      /* An earlier one has the same text. */
+    bool defines;      /* It says what the question's keywords are (definition.h). */
 };
 
 /* Where the model has read the passage, its finding decides: it means the same in collections of
@@ -343,21 +342,6 @@ static void lower_other_codes(struct slice question, const struct slice *texts, 
     }
 }
 
-/* Keeps the two best snippets of a candidate. */
-static void offer_snippet(struct candidate *c, const struct snippet *snippet, float logit)
-{
-    struct passage *p = &c->passage;
-    if (isnan(p->logit) || logit > p->logit) {
-        p->snippets[1] = p->snippets[0];
-        c->second_logit = p->logit;
-        p->snippets[0] = *snippet;
-        p->logit = logit;
-    } else if (isnan(c->second_logit) || logit > c->second_logit) {
-        p->snippets[1] = *snippet;
-        c->second_logit = logit;
-    }
-}
-
 /* Has the likeliest pieces of candidates [from, to) read, and sorts all before `to`. A candidate is
  * as good as its best piece. */
 static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struct errbuf *why)
@@ -398,7 +382,11 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
     r->out->is_scored = !is_at_provider;
     lower_other_codes(r->query->text, texts, len, scores);
     for (size_t i = 0; i < len; i++) {
-        offer_snippet(pieces[i].of, &pieces[i].snippet, scores[i]);
+        struct passage *p = &pieces[i].of->passage;
+        if (isnan(p->logit) || scores[i] > p->logit) {
+            p->snippet = pieces[i].snippet.text;
+            p->logit = scores[i];
+        }
     }
     for (size_t i = from; i < to; i++) {
         struct passage *p = &r->list[i].passage;
@@ -509,7 +497,7 @@ enum shoal_err ranking_sort(struct model_router *models, const struct query_cont
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {
-        r.list[i] = (struct candidate){ .passage = list[i], .second_logit = NAN };
+        r.list[i] = (struct candidate){ .passage = list[i] };
     }
     enum shoal_err rc = q->names_subject ? find_precedences(&r) : SHOAL_OK;
     rc = rc == SHOAL_OK ? order_first(&r) : rc;

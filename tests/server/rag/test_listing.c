@@ -119,6 +119,35 @@ static void test_a_list_is_narrowed_by_words_that_tell_its_items_apart(void **st
     }
 }
 
+static void test_a_negation_wants_the_other_items(void **state)
+{
+    (void)state;
+    const struct slice items[] = { SLICE_LIT("- Fax sends faxes (deprecated)"),
+                                   SLICE_LIT("- Mail sends letters, and is not deprecated"),
+                                   SLICE_LIT("- Chat") };
+    static const struct {
+        const char *subject, *heading;
+        bool wanted[3];
+    } list[] = {
+        { "deprecated plugins", "Plugins", { true, false, false } },
+        { "plugins that are not deprecated", "Plugins", { false, true, true } },
+        { "plugins that don't send letters", "Plugins", { true, false, true } },
+        { "plugins except Chat", "Plugins", { true, true, false } },
+        { "plugins that are not tested", "Tested plugins", { false, false, false } },
+        { "plugins that are not tested", "Not tested", { true, true, true } },
+    };
+    for (size_t i = 0; i < sizeof(list) / sizeof(list[0]); i++) {
+        struct arena arena;
+        bool wanted[3] = { false };
+        arena_init(&arena, 1u << 20);
+        assert_int_equal(listing_narrow(slice_from_str(list[i].subject),
+                                        slice_from_str(list[i].heading), items, 3, &arena, wanted),
+                         SHOAL_OK);
+        assert_memory_equal(wanted, list[i].wanted, sizeof(wanted));
+        arena_release(&arena);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -127,6 +156,7 @@ int main(void)
         cmocka_unit_test(test_rows_headings_and_paragraphs_are_lists_too),
         cmocka_unit_test(test_general_words_say_nothing_of_the_subject),
         cmocka_unit_test(test_a_list_is_narrowed_by_words_that_tell_its_items_apart),
+        cmocka_unit_test(test_a_negation_wants_the_other_items),
     };
     return cmocka_run_group_tests_name("listing", tests, NULL, NULL);
 }

@@ -1,0 +1,68 @@
+/* Step: what the steps share that make drafts for one question. ask_steps.c runs them in their
+ * order. Each leaves its draft in run->draft if that has less confidence.
+ *
+ * It is private to the files step_*.c and ask_steps.c. Threads: that of the answer; blocks. */
+#ifndef SHOAL_SERVER_RAG_ANSWER_STEP_H
+#define SHOAL_SERVER_RAG_ANSWER_STEP_H
+
+#include "server/rag/answer/answer_points.h"
+#include "server/rag/answer/answer_run.h"
+#include "server/rag/answer/conversation.h"
+
+/* These are the arguments of a "%.*s". */
+#define STEP_TEXT(s) (int)(s).len, (s).len > 0 ? (s).data : ""
+
+struct step_state {
+    struct answer_run *run;
+    struct follow_up whole;
+    struct slice topic;       /* the turn before the question, with its answer */
+    struct slice translation; /* of the question, while that is searched for; or empty */
+    bool has_guessed; /* The question has its subject in brackets, so nothing is verified. */
+    const struct filter *filter;
+    struct passages *found;
+    struct answer_draft *offer; /* room for the draft of the step under way */
+};
+
+static inline bool step__is_verified(const struct step_state *s)
+{
+    const struct answer_draft *best = &s->run->draft;
+    return best->text.len > 0 && best->confidence >= calibration.fitted.verified_min;
+}
+
+static inline void step__take_if_better(const struct step_state *s)
+{
+    struct answer_draft *best = &s->run->draft;
+    if (s->offer->text.len > 0 &&
+        (best->text.len == 0 || s->offer->confidence > best->confidence)) {
+        *best = *s->offer;
+    }
+}
+
+static inline struct answer_search step__search(const struct step_state *s)
+{
+    const struct answer_run *a = s->run;
+    return (struct answer_search){ .gateway = a->gateway,
+                                   .models = a->models,
+                                   .collection = a->collection,
+                                   .ctx = a->ctx,
+                                   .text = a->question,
+                                   .filter = s->filter };
+}
+
+/* Finds passages for the question, whose spelling it mends, and sets s->found to them. A draft
+ * keeps the passages of an earlier call. */
+SHOAL_MUST_CHECK enum shoal_err step__retrieve(struct step_state *s, struct errbuf *why);
+/* Has the passages be of the edition that is meant, or else include the newest one. */
+SHOAL_MUST_CHECK enum shoal_err step__choose_edition(struct step_state *s, struct errbuf *why);
+
+/* Answers from the list of documents, or narrows s->filter to the one that is meant. */
+SHOAL_MUST_CHECK enum shoal_err step__files(struct step_state *s, struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err step__compute(const struct step_state *s, struct errbuf *why);
+
+/* *is_meant tells whether the question surely wants points, and has got them. */
+SHOAL_MUST_CHECK enum shoal_err step__points(const struct step_state *s, bool *is_meant,
+                                             struct errbuf *why);
+/* Runs "read", and then "hop" or "entail". */
+SHOAL_MUST_CHECK enum shoal_err step__read(const struct step_state *s, struct errbuf *why);
+
+#endif
