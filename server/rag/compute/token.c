@@ -137,6 +137,15 @@ static bool is_ending(const struct word_token *t, size_t stem)
                           "s e es n en x y ies ied d ed ing ings ly a as o os age f ves ion ions");
 }
 
+/* Three letters begin many words, as "car" does "care" and "card". So they take few endings. */
+static bool are_short_forms(const struct word_token *a, const struct word_token *b)
+{
+    const struct slice shorter = line_from(token_slice(a->len < b->len ? a : b), STEM_BYTES_MIN);
+    const struct slice longer = line_from(token_slice(a->len < b->len ? b : a), STEM_BYTES_MIN);
+    return shorter.len == 0 ? line_is_one_of(longer, "s es")
+                            : slice_is(shorter, "y") && line_is_one_of(longer, "ies ied");
+}
+
 bool token_is_alike(const struct word_token *a, const struct word_token *b)
 {
     const size_t shared = shared_len(a, b);
@@ -146,11 +155,8 @@ bool token_is_alike(const struct word_token *a, const struct word_token *b)
     if (shared < STEM_BYTES_MIN || a->is_number) {
         return false;
     }
-    if (shared == STEM_BYTES_MIN && a->len + b->len <= 2 * shared + 2) {
-        const struct slice rest = line_from(token_slice(a->len > b->len ? a : b), shared);
-        if ((a->len == shared || b->len == shared) && line_is_one_of(rest, "s es")) {
-            return true;
-        }
+    if (shared == STEM_BYTES_MIN && are_short_forms(a, b)) {
+        return true;
     }
     for (size_t stem = shared; stem > STEM_BYTES_MIN && stem + 1 >= shared; stem--) {
         if (is_ending(a, stem) && is_ending(b, stem)) {

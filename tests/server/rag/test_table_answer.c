@@ -460,6 +460,20 @@ static void test_a_query_that_ignores_an_operator_is_no_answer(void **state)
                 answer_min);
 }
 
+static void test_short_words_have_their_plurals(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "top 2 cities by size",
+          "- city: Oslo | size: 70 | copies: 2\n- city: Bern | size: 13 | copies: 5" },
+        { "Which city has the highest copy?", "city: Bern | size: 13 | copies: 5" },
+        { "top 2 cites by size", NULL },
+    };
+    CHECK("city: Bern | size: 13 | copies: 5\ncity: Oslo | size: 70 | copies: 2\n"
+          "city: Graz | size: 9 | copies: 1",
+          cases);
+}
+
 static void test_doubts_are_named(void **state)
 {
     (void)state;
@@ -491,6 +505,7 @@ int main(void)
         cmocka_unit_test(test_a_participle_before_a_value_is_left_out_unverified),
         cmocka_unit_test(test_other_unknown_words_may_be_conditions),
         cmocka_unit_test(test_a_query_that_ignores_an_operator_is_no_answer),
+        cmocka_unit_test(test_short_words_have_their_plurals),
         cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
