@@ -320,6 +320,8 @@ static const char *const answer_words[ANSWER_WORDS][LEXICON_LANGUAGES] = {
     [SAY_MORE] = { "more", "weitere", "de plus", "más" },
     [SAY_POINTS] = { "percentage points", "Prozentpunkte", "points", "puntos" },
     [SAY_DOCUMENTS] = { "Documents", "Dokumente", "Documents", "Documentos" },
+    [SAY_COVERS] = { "The table covers only", "Die Tabelle umfasst nur", "Le tableau ne couvre que",
+                     "La tabla solo abarca" },
 };
 
 /* Compares a word with the one at *at, and moves *at behind that if they agree. */

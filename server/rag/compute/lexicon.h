@@ -137,6 +137,7 @@ enum answer_word {
     SAY_MORE,
     SAY_POINTS,
     SAY_DOCUMENTS,
+    SAY_COVERS,
     ANSWER_WORDS
 };
 const char *lexicon_say(enum lexicon_language language, enum answer_word word);

@@ -363,6 +363,10 @@ static enum shoal_err try_reading(struct table_solver *s, const struct planner_i
     if (!judge_shape(s->table, plan, &a)) {
         return SHOAL_OK;
     }
+    struct date_span span;
+    if (table_query_misses_dates(s->table, &a.query, &span)) {
+        a.doubts.of[DOUBT_NO_ROWS] = fmaxf(a.doubts.of[DOUBT_NO_ROWS], 1);
+    }
     doubt_words(s, plan, &a);
     a.doubts.of[DOUBT_SENTENCE] = s->has_sentence && !is_calculated(&a.query) ? 1 : 0;
     a.is_guess = a.left_out != 0 || plan->has_fragment;

@@ -215,6 +215,44 @@ bool table_query_is_equal(const struct table_query *a, const struct table_query 
            is_same_selection(&a->first, &b->first) && is_same_selection(&a->second, &b->second);
 }
 
+static bool misses_dates(const struct table *t, const struct table_condition *c,
+                         struct date_span *out)
+{
+    if (c->test != TEST_DURING || c->is_negated || !t->columns[c->column].has_dates) {
+        return false;
+    }
+    const struct typed_column *column = &t->columns[c->column];
+    *out = (struct date_span){ .first = DATE_KEY_MAX, .last = 0 };
+    for (size_t v = 1; v < column->values_len; v++) {
+        const uint32_t date = column->values[v].date;
+        out->first = date != 0 && date < out->first ? date : out->first;
+        out->last = date > out->last ? date : out->last;
+    }
+    /* A cell that has only a year or a month covers all of it. */
+    const uint32_t end = out->last + (out->last % 10000 == 0 ? 9999
+                                      : out->last % 100 == 0 ? 99
+                                                             : 0);
+    for (size_t i = 0; i + 1 < c->values_len; i += 2) {
+        if (c->values[i] > end || c->values[i + 1] < out->first) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool table_query_misses_dates(const struct table *t, const struct table_query *q,
+                              struct date_span *out)
+{
+    bool misses = false;
+    for (size_t i = 0; i < q->first.conditions_len && !misses; i++) {
+        misses = misses_dates(t, &q->first.conditions[i], out);
+    }
+    for (size_t i = 0; i < q->second.conditions_len && !misses; i++) {
+        misses = misses_dates(t, &q->second.conditions[i], out);
+    }
+    return misses;
+}
+
 /* --- running -------------------------------------------------------------------------------- */
 
 /* Prepares the text that `sql` has, and empties that. */

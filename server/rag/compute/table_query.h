@@ -96,6 +96,16 @@ struct table_result {
 
 bool table_query_is_equal(const struct table_query *a, const struct table_query *b);
 
+/* The earliest and the latest date of a column, as date_key(). */
+struct date_span {
+    uint32_t first, last;
+};
+
+/* Returns whether the query names a period that lies wholly before or behind the dates of its
+ * column. Only then *out has those. */
+bool table_query_misses_dates(const struct table *t, const struct table_query *q,
+                              struct date_span *out);
+
 /* Empty cells are not selected. A dash counts as 0 in a report, and elsewhere as no number.
  * SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err table_query_run(const struct table *t, const struct table_query *q,

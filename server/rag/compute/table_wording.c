@@ -497,6 +497,22 @@ static void put_arithmetic(const struct answer_writer *w, const struct table_res
     cite(w, r->second.items, r->second.items_len);
 }
 
+/* A count of 0 for a year that the table lacks does not mean that nothing happened then. */
+static void put_span(const struct answer_writer *w)
+{
+    struct date_span span;
+    if (!table_query_misses_dates(w->table, w->query, &span)) {
+        return;
+    }
+    (void)buf_printf(w->text, "\n(%s ", lexicon_say(w->language, SAY_COVERS));
+    date_print_key(span.first, w->text);
+    if (span.last != span.first) {
+        put(w, " … ");
+        date_print_key(span.last, w->text);
+    }
+    put(w, ".)");
+}
+
 void table_wording_put(const struct table *t, const struct table_query *q,
                        const struct table_result *r, enum lexicon_language language,
                        struct table_wording *out)
@@ -512,6 +528,7 @@ void table_wording_put(const struct table *t, const struct table_query *q,
     } else {
         put_items(&w, &r->first);
     }
+    put_span(&w);
 }
 
 void table_wording_put_left_out(const struct question_terms *q, term_set terms, struct buf *out)

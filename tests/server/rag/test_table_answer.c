@@ -59,6 +59,26 @@ static struct table_answer answer_of(const char *text, const char *question)
     return a;
 }
 
+/* Checks an answer that is given, but not verified. */
+static void check_draft(const char *text, const char *question, const char *answer)
+{
+    const struct table_answer a = answer_of(text, question);
+    struct arena arena;
+    struct table table;
+    struct question_terms terms;
+    struct table_wording w = { .sources_len = 0 };
+    assert_true(a.confidence >= calibration.fitted.answer_min);
+    assert_true(a.confidence < calibration.fitted.verified_min);
+    read_table(slice_from_str(text), &arena, &table);
+    assert_true(terms_read(slice_from_str(question), &terms));
+    buf_init(&w.text, 1u << 20);
+    table_wording_put(&table, &a.query, &a.result, terms.language, &w);
+    table_wording_put_left_out(&terms, a.left_out, &w.text);
+    assert_string_equal(buf_cstr(&w.text), answer);
+    buf_release(&w.text);
+    arena_release(&arena);
+}
+
 static void check(struct slice text, const struct table_case *cases, size_t len)
 {
     const struct table_context context = { .prose = text.len < 4096 ? text : SLICE_LIT("") };
@@ -474,6 +494,20 @@ static void test_short_words_have_their_plurals(void **state)
           cases);
 }
 
+static void test_a_period_outside_the_table_is_told_its_range(void **state)
+{
+    (void)state;
+    static const char bans[] = "ban: 1 | year: 2014\nban: 2 | year: 2007\nban: 3 | year: 2014";
+    check_draft(bans, "how many bans in 2019",
+                "Count (year: 2019): 0\n(The table covers only 2007 … 2014.)");
+    check_draft(bans, "how many bans in 2010", "Count (year: 2010): 0");
+    check_draft(bans, "change in the number of bans from 2014 to 2015",
+                "Count (year: 2014) → Count (year: 2015): 0 - 2 = -2 (-100%)\n"
+                "(The table covers only 2007 … 2014.)");
+    check_draft(orders, "Which orders are from before 2020?",
+                "None (Day: ≤ 2019)\n(The table covers only 2024-11-03 … 2025-03-20.)");
+}
+
 static void test_doubts_are_named(void **state)
 {
     (void)state;
@@ -506,6 +540,7 @@ int main(void)
         cmocka_unit_test(test_other_unknown_words_may_be_conditions),
         cmocka_unit_test(test_a_query_that_ignores_an_operator_is_no_answer),
         cmocka_unit_test(test_short_words_have_their_plurals),
+        cmocka_unit_test(test_a_period_outside_the_table_is_told_its_range),
         cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
