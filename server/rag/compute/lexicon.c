@@ -277,7 +277,7 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
         "cuantos,que archivo*,que fichero*,que documento*,hay,son,estan,tiene,tenemos,me,sus,"
         "nuestr*,la,los,esta,todos,de,en",
     },
-    [LIST_MODALS] = { "can,could,would,will", "darf", "", "" },
+    [LIST_MODALS] = { "can,could,would,will,need,allow,allows,allowed", "darf", "", "" },
     [LIST_MONEY_NAMES] = {
         "fee,fees,salary,wage*,revenue,sales,budget",
         "umsatz,gehalt,lohn,gebuhr*",

@@ -109,7 +109,7 @@ enum lexicon_list {
     LIST_MEETINGS,     /* words for a meeting and for its record */
     LIST_STORED,       /* what is said of files that are in the collection */
     LIST_ALL_FILES,    /* the further phrases that a question for all files may have */
-    LIST_MODALS,       /* stop words that ask what may be, and not what is */
+    LIST_MODALS,       /* small words that ask what may or must be, and not what is */
     LIST_MONEY_NAMES,  /* further words in the name of a column of money */
     LIST_ANY_AMOUNT,   /* words for money that fit every row of a report */
     LIST_NUMBERS,      /* from two on */

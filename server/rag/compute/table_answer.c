@@ -188,6 +188,34 @@ static float weight_of_operator(const struct table_solver *s, size_t term)
     return s->table->is_report && is_topic ? 0 : 1 / (float)terms_count(q->phrases[term]);
 }
 
+/* Records tell what is, and "how many orders can I have" asks what may be. But a modal verb is only
+ * polite in "can you" and before the word that asks, and a record that is named may well state a
+ * rule. */
+static term_set find_modals(const struct table_solver *s, const struct planned_query *plan,
+                            const struct selected *result)
+{
+    const struct question_terms *q = s->question;
+    term_set modals = 0;
+    bool has_asked = false;
+    if (s->table->is_report ||
+        (plan->names_row && result->items_len > 0 && !s->table->is_total[result->items[0].row])) {
+        return 0;
+    }
+    for (size_t i = 0; i < q->len; i++) {
+        const enum word_role role = q->roles[i];
+        const bool asks = (role >= ROLE_WHICH && role <= ROLE_HOW_MUCH) || role == ROLE_NUMBER_OF ||
+                          role == ROLE_SUM || role == ROLE_AVERAGE;
+        modals = asks && !has_asked ? 0 : modals;
+        has_asked = has_asked || asks;
+        if (i == 1 && slice_is(token_slice(&q->tokens[i]), "you")) {
+            modals = 0;
+        } else if (lexicon_place(q->language, LIST_MODALS, token_slice(&q->tokens[i])) > 0) {
+            modals |= term_bit(i);
+        }
+    }
+    return modals;
+}
+
 static void doubt_words(const struct table_solver *s, const struct planned_query *plan,
                         struct table_answer *a)
 {
@@ -196,6 +224,11 @@ static void doubt_words(const struct table_solver *s, const struct planned_query
     struct doubts *d = &a->doubts;
     const term_set in_result = terms_in_result(s, &r->first) | terms_in_result(s, &r->second);
     const term_set in_table = s->candidates.in_names | s->candidates.in_values;
+    const term_set modals = find_modals(s, plan, &r->first);
+    /* Rows that are only shown may still be those that "which can I get" asks for. A question that
+     * begins with "can" wants yes or no. */
+    const term_set verbs = (plan->verbs & ~in_table) |
+                           (plan->query.aggregate == AGGREGATE_NONE ? modals & ~term_bit(0) : 0);
     bool has_lost_word = false;
     for (size_t i = 0; i < q->len; i++) {
         const term_set bit = term_bit(i);
@@ -204,19 +237,19 @@ static void doubt_words(const struct table_solver *s, const struct planned_query
             continue;
         }
         d->of[DOUBT_UNKNOWN_WORD] += role_operates(q->roles[i]) ? weight_of_operator(s, i) : 0;
-        const float weight = weight_of(s, plan, i);
+        const float weight = (bit & modals) != 0 ? 1 : weight_of(s, plan, i);
         if ((bit & s->in_caption) != 0) {
             d->of[DOUBT_CAPTION_WORD] += weight;
             continue;
         }
-        if ((bit & plan->verbs & ~in_table) != 0) {
+        if ((bit & verbs) != 0) {
             d->of[DOUBT_UNKNOWN_WORD] += SLIGHT_DOUBT;
             a->left_out |= bit;
             continue;
         }
         has_lost_word = has_lost_word || weight > 0;
         d->of[DOUBT_MODIFIER] += (term_bit(i + 1) & plan->labels) != 0 ? weight : 0;
-        if ((bit & (in_table | s->in_prose)) != 0 && !t->is_number) {
+        if ((bit & (in_table | s->in_prose) & ~modals) != 0 && !t->is_number) {
             d->of[(bit & in_table) != 0 ? DOUBT_OTHER_CELL : DOUBT_PROSE_WORD] += weight;
         } else {
             d->of[DOUBT_UNKNOWN_WORD] += weight;

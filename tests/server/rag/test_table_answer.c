@@ -508,6 +508,34 @@ static void test_a_period_outside_the_table_is_told_its_range(void **state)
                 "None (Day: ≤ 2019)\n(The table covers only 2024-11-03 … 2025-03-20.)");
 }
 
+static void test_records_do_not_tell_what_is_allowed(void **state)
+{
+    (void)state;
+    static const char *const refused[] = {
+        "How many orders can I have?",    "How many open orders can I have in total?",
+        "How many orders are allowed?",   "How many orders do I need?",
+        "How many orders will there be?", "How much can Birch Cafe spend?",
+        "Can I have more than 3 orders?",
+    };
+    static const struct table_case cases[] = {
+        { "Can you tell me how many orders are open?", "Count (Status: open): 2 (1002, 1005)" },
+        { "Can you get me the amount of Birch Cafe in total?",
+          "Sum (Amount; Customer: Birch Cafe): 120 + 30 + 65 = 215" },
+        { "I need the average amount", "Average (Amount): (120 + 45 + 30 + 260 + 65) / 5 = 104" },
+        { "What is the maximum amount I can order?",
+          "Order: 1004 | Day: 2025-03-15 | Customer: Mill Bakery | Amount: 260 | Status: overdue\n"
+          "(The table does not say \"can\", so that word was left out.)" },
+    };
+    static const struct table_case of_plans[] = {
+        { "How many users can I have on the Pro plan?", "Pro, Users: 20" },
+    };
+    for (size_t i = 0; i < sizeof(refused) / sizeof(*refused); i++) {
+        assert_true(answer_of(orders, refused[i]).confidence < calibration.fitted.answer_min);
+    }
+    CHECK(orders, cases);
+    CHECK("Plan: Basic | Users: 3\nPlan: Pro | Users: 20", of_plans);
+}
+
 static void test_doubts_are_named(void **state)
 {
     (void)state;
@@ -541,6 +569,7 @@ int main(void)
         cmocka_unit_test(test_a_query_that_ignores_an_operator_is_no_answer),
         cmocka_unit_test(test_short_words_have_their_plurals),
         cmocka_unit_test(test_a_period_outside_the_table_is_told_its_range),
+        cmocka_unit_test(test_records_do_not_tell_what_is_allowed),
         cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
