@@ -344,6 +344,10 @@ static bool plan_count(struct query_planner *p, size_t opener, size_t subject)
                                 : planner__select_rows(p, NOTHING_LEFT_OUT, &q->first))) {
         return false;
     }
+    /* "In total" may have been linked to the row "Total", which is no record. */
+    if (!p->table->is_report && q->first.totals == TOTALS_INCLUDED) {
+        q->first.totals = TOTALS_LEFT_OUT;
+    }
     /* "How many beans were sold" may ask for a quantity. */
     planner__doubt(p, DOUBT_GUESSED_OPERATION,
                    (counts_values && subject == LINK_NONE) || planner__has_measure(p) ? 1 : 0);

@@ -536,6 +536,15 @@ static void test_records_do_not_tell_what_is_allowed(void **state)
     CHECK("Plan: Basic | Users: 3\nPlan: Pro | Users: 20", of_plans);
 }
 
+static void test_the_total_is_not_counted_as_a_record(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "How many orders in total?", "Count (rows): 5 (1001, 1002, 1003, 1004, 1005)" },
+    };
+    CHECK(orders, cases);
+}
+
 static void test_doubts_are_named(void **state)
 {
     (void)state;
@@ -570,6 +579,7 @@ int main(void)
         cmocka_unit_test(test_short_words_have_their_plurals),
         cmocka_unit_test(test_a_period_outside_the_table_is_told_its_range),
         cmocka_unit_test(test_records_do_not_tell_what_is_allowed),
+        cmocka_unit_test(test_the_total_is_not_counted_as_a_record),
         cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
