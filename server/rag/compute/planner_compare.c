@@ -109,7 +109,7 @@ bool planner__compare_columns(struct query_planner *p)
     p->shared.conditions[p->shared.conditions_len++] = (struct table_condition){
         .column = column,
         .test = is_more ? TEST_MORE : TEST_LESS,
-        .is_negated = planner__take_negation(p, comparative),
+        .is_negated = planner__take_negation(p, comparative, column),
         .other_column = yardstick,
     };
     p->out->used |= p->question->phrases[comparative];

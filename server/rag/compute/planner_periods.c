@@ -127,7 +127,7 @@ static bool read_months(struct query_planner *p)
         const size_t before = term_before(p, term_bit(i));
         p->out->used |= term_bit(i);
         struct table_condition *c = planner__condition_for(&p->shared, column, TEST_MONTH,
-                                                           planner__take_negation(p, i));
+                                                           planner__take_negation(p, i, column));
         const bool ends_range = c != NULL && c->values_len > 0 && before != TERM_NONE &&
                                 (p->question->roles[before] == ROLE_TO ||
                                  planner__has(p, ROLE_BETWEEN));

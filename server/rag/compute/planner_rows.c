@@ -38,11 +38,25 @@ struct table_condition *planner__condition_for(struct table_selection *s, size_t
     return add_condition(s, column, test, is_negated);
 }
 
-bool planner__take_negation(struct query_planner *p, size_t term)
+/* "Not ordered by Nina" denies Nina, but "without a phone in Oslo" denies the phone. */
+static bool leads_to(const struct query_planner *p, const struct table_link *name, size_t column)
+{
+    const struct question_terms *q = p->question;
+    bool leads = p->table->is_report || name->column == p->table->key ||
+                 (p->table->columns[name->column].yes == 0 &&
+                  lexicon_is_participle(q->language, &q->tokens[terms_last(name->own)]));
+    for (size_t i = 0; i < name->members_len; i++) {
+        leads = leads || name->members[i].column == column;
+    }
+    return leads;
+}
+
+bool planner__take_negation(struct query_planner *p, size_t term, size_t column)
 {
     term_set passed = p->out->verbs;
     for (size_t i = 0; i < p->links_len; i++) {
-        passed |= p->links[i].names_columns ? p->links[i].terms : 0;
+        const struct table_link *l = &p->links[i];
+        passed |= l->names_columns && leads_to(p, l, column) ? l->terms : 0;
     }
     while (term-- > 0) {
         const enum word_role role = p->question->roles[term];
@@ -130,34 +144,6 @@ bool planner__names_row(const struct query_planner *p)
     return false;
 }
 
-static bool is_among(struct slice text, enum lexicon_list list)
-{
-    struct word_token word;
-    struct tokenizer it = { .text = text };
-    bool is_there = false;
-    if (!token_next(&it, &word) || word.end != text.len) {
-        return false;
-    }
-    for (enum lexicon_language l = IN_ENGLISH; l < LEXICON_LANGUAGES; l++) {
-        is_there = is_there || lexicon_place(l, list, token_slice(&word)) > 0;
-    }
-    return is_there;
-}
-
-/* Returns the value that says yes, if the column has only that and one that says no; else 0. */
-static uint32_t find_yes(const struct typed_column *column)
-{
-    uint32_t yes = 0;
-    for (uint32_t v = 1; v < column->values_len; v++) {
-        if (yes == 0 && is_among(column->values[v].text, LIST_YES)) {
-            yes = v;
-        } else if (!is_among(column->values[v].text, LIST_NO)) {
-            return 0;
-        }
-    }
-    return yes;
-}
-
 /* "Paid" may name a column of yes and no, and "without a phone" asks for an empty cell. */
 static bool read_named_condition(struct query_planner *p, size_t link, size_t subject)
 {
@@ -168,13 +154,11 @@ static bool read_named_condition(struct query_planner *p, size_t link, size_t su
             return true;
         }
     }
-    const uint32_t yes = planner__names(p, link, COLUMN_TEXT)
-                             ? find_yes(&p->table->columns[l->column])
-                             : 0;
+    const uint32_t yes = p->table->columns[l->column].yes;
     if ((link == subject && yes == 0) || planner__names_row(p)) {
         return true;
     }
-    const bool is_negated = planner__take_negation(p, terms_first(l->own)) !=
+    const bool is_negated = planner__take_negation(p, terms_first(l->own), l->column) !=
                             (l->members[0].negated != 0);
     if (yes == 0 && !is_negated) {
         return true;
@@ -240,8 +224,8 @@ bool planner__read_negations(struct query_planner *p, size_t subject)
         const bool inherits = before != LINK_NONE && p->is_negated[before] &&
                               p->links[before].members[0].negated == 0 &&
                               p->links[before].column == l->column;
-        p->is_negated[i] = (planner__take_negation(p, terms_first(l->own)) || inherits) !=
-                           (l->members[0].negated != 0);
+        p->is_negated[i] = (planner__take_negation(p, terms_first(l->own), l->column) ||
+                            inherits) != (l->members[0].negated != 0);
         before = i;
     }
     for (size_t i = 0; i < p->links_len; i++) {
@@ -345,7 +329,7 @@ static bool add_comparison(struct query_planner *p, size_t operator, size_t numb
         return false;
     }
     struct table_condition *c = add_condition(&p->shared, column, test,
-                                              planner__take_negation(p, operator));
+                                              planner__take_negation(p, operator, column));
     p->out->used |= p->question->phrases[operator];
     return c != NULL && (number == TERM_NONE || take_number(p, number, column, &c->number));
 }

@@ -109,9 +109,9 @@ struct table_condition *planner__condition_for(struct table_selection *s, size_t
                                                enum table_test test, bool is_negated);
 /* `c` may be NULL. */
 bool planner__add_value(struct table_condition *c, uint32_t value);
-/* Uses a "not" before the term, if only small words, names of columns and the query's `verbs`
- * stand between. */
-bool planner__take_negation(struct query_planner *p, size_t term);
+/* Uses a "not" before the term that begins a condition on the column, if only small words, the
+ * query's `verbs` and names that lead to the condition stand between. */
+bool planner__take_negation(struct query_planner *p, size_t term, size_t column);
 
 /* --- planner_compare.c ---------------------------------------------------------------------- */
 

@@ -2,7 +2,7 @@
 
 #include "base/hash.h"
 #include "base/scan.h"
-#include "server/rag/compute/token.h"
+#include "server/rag/compute/lexicon.h"
 #include "text/date.h"
 
 #include <math.h>
@@ -132,6 +132,34 @@ static uint32_t date_in_name(struct slice name)
     return 0;
 }
 
+static bool is_among(struct slice text, enum lexicon_list list)
+{
+    struct word_token word;
+    struct tokenizer it = { .text = text };
+    bool is_there = false;
+    if (!token_next(&it, &word) || word.end != text.len) {
+        return false;
+    }
+    for (enum lexicon_language l = IN_ENGLISH; l < LEXICON_LANGUAGES; l++) {
+        is_there = is_there || lexicon_place(l, list, token_slice(&word)) > 0;
+    }
+    return is_there;
+}
+
+/* Returns the value that says yes, if the column has only that and one that says no; else 0. */
+static uint32_t find_yes(const struct typed_column *column)
+{
+    uint32_t yes = 0;
+    for (uint32_t v = 1; v < column->values_len; v++) {
+        if (yes == 0 && is_among(column->values[v].text, LIST_YES)) {
+            yes = v;
+        } else if (!is_among(column->values[v].text, LIST_NO)) {
+            return 0;
+        }
+    }
+    return yes;
+}
+
 static void infer_column(struct table *t, size_t c, bool is_first)
 {
     struct typed_column *column = &t->columns[c];
@@ -150,6 +178,7 @@ static void infer_column(struct table *t, size_t c, bool is_first)
                !(are_codes && n.numbers > 0)) {
         column->kind = COLUMN_NUMBER;
     }
+    column->yes = column->kind == COLUMN_TEXT ? find_yes(column) : 0;
     const bool has_years = column->kind == COLUMN_DATE || c <= TABLE_LABEL;
     for (size_t i = 1; i < column->values_len; i++) {
         struct table_value *v = &column->values[i];

@@ -545,6 +545,22 @@ static void test_the_total_is_not_counted_as_a_record(void **state)
     CHECK(orders, cases);
 }
 
+static void test_a_negation_belongs_to_the_nearest_name(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "How many members without a phone are in Oslo?",
+          "Count (Phone: –; City: Oslo): 1 (Ben)" },
+        { "How many members are not insured in Oslo?",
+          "Count (Insured: not yes; City: Oslo): 2 (Ann, Ben)" },
+        { "How many members are not in the city Oslo?", "Count (City: not Oslo): 1 (Cem)" },
+    };
+    CHECK("Member: Ann | City: Oslo | Phone: 5501 | Insured: no\n"
+          "Member: Ben | City: Oslo | Insured: no\n"
+          "Member: Cem | City: Bern | Phone: 5502 | Insured: yes",
+          cases);
+}
+
 static void test_doubts_are_named(void **state)
 {
     (void)state;
@@ -580,6 +596,7 @@ int main(void)
         cmocka_unit_test(test_a_period_outside_the_table_is_told_its_range),
         cmocka_unit_test(test_records_do_not_tell_what_is_allowed),
         cmocka_unit_test(test_the_total_is_not_counted_as_a_record),
+        cmocka_unit_test(test_a_negation_belongs_to_the_nearest_name),
         cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
