@@ -50,11 +50,11 @@ static const char *const phrases[WORD_ROLES][LEXICON_LANGUAGES] = {
         "name,names,named,called,annual,incurred,recognised,recognized,according,exist*,know,sell,"
         "sold,buy,bought,need,long,big,offer*,available,took,came,included,expressed,make up,form,"
         "amounted,stand,stands,held,generated,derived,occur*,account for,accounts for,"
-        "accounted for,nominal,allow*,time,provide*,set,sets",
+        "accounted for,nominal,allow*,time,provide*,set,sets,contain,contains,containing",
         "arbeite*,wohne*,betragt,betrug,betrugen,liegt,liegen,lag,tabelle,verschiedene*,gehor*,"
-        "lautet,heist,heisst,gemacht,steht,stehen",
-        "travaill*,habit*,tableau,different*,eleve,fait,trouve*,passe,passees,nom",
-        "trabaja*,vive*,tabla,diferentes,distint*,asciende,hizo,nombre",
+        "lautet,heist,heisst,gemacht,steht,stehen,enthalt,enthalten",
+        "travaill*,habit*,tableau,different*,eleve,fait,trouve*,passe,passees,nom,contient,contiennent",
+        "trabaja*,vive*,tabla,diferentes,distint*,asciende,hizo,nombre,contiene,contienen",
     },
     [ROLE_MONEY] = {
         "amount,amounts,value,values,cost,costs,price,prices,spend,spent,pay,owe,owes,worth,earn,"
@@ -104,7 +104,8 @@ static const char *const phrases[WORD_ROLES][LEXICON_LANGUAGES] = {
     },
     [ROLE_NOT] = {
         "not,no,non,except,excluding,without,other than,apart from,outside,never,neither,nor,"
-        "isn t,aren t,wasn t,weren t,don t,doesn t,didn t,hasn t,haven t,not yet",
+        "isn t,aren t,wasn t,weren t,don t,doesn t,didn t,hasn t,haven t,not yet,but no,"
+        "but not,but without",
         "nicht,kein*,ohne,auser,ausser,ausgenommen,auserhalb",
         "pas,non,sauf,sans,hors,aucun*,excepte",
         "no,sin,excepto,salvo,fuera",
@@ -239,6 +240,7 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
     },
     [LIST_CONTAINS] = { "contain,include", "enthalten,steht", "contiennent", "contienen" },
     [LIST_OR] = { "or", "oder", "ou", "o" },
+    [LIST_WITH] = { "with", "mit", "avec", "con" },
     [LIST_AGAINST] = {
         "than,over,above,exceed*,under,below",
         "als,uber,ubersteig*,unter",

@@ -103,6 +103,7 @@ enum lexicon_list {
     LIST_MENTIONS, /* what files do with a subject */
     LIST_CONTAINS, /* the same, but manuals say it of other files too */
     LIST_OR,
+    LIST_WITH,
     LIST_AGAINST, /* words before what a number is compared with */
     LIST_WHO,
     LIST_EDITIONS,

@@ -159,7 +159,7 @@ static size_t take_grouping(struct query_planner *p)
             continue;
         }
         const size_t link = planner__link_after(p, i);
-        if (planner__names(p, link, COLUMN_TEXT) &&
+        if ((planner__names(p, link, COLUMN_TEXT) || planner__names_flag(p, link)) &&
             !table_is_unique(p->table, p->links[link].column)) {
             p->uses[link] = LINK_QUALIFIES;
             return p->links[link].column;
@@ -303,6 +303,10 @@ static bool plan_ranking(struct query_planner *p, enum word_role role, size_t op
         return true;
     }
     const bool is_valid = planner__select_measures(p, NOTHING_LEFT_OUT, &q->first);
+    /* "The largest chocolate bar" is not any row that has a 1 there. */
+    if (is_valid && q->group_by == TABLE_NONE && p->table->columns[q->first.columns[0]].yes != 0) {
+        planner__doubt(p, DOUBT_GUESSED_COLUMN, GRAVE_DOUBT);
+    }
     *(by_period && p->table->is_report ? &p->out->columns_named : &p->out->rows_named) = 0;
     return is_valid;
 }

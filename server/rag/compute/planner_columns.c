@@ -52,7 +52,7 @@ static size_t only_measure(const struct query_planner *p,
     return found;
 }
 
-size_t planner__implied_measure(struct query_planner *p)
+bool planner__asks_money(const struct query_planner *p)
 {
     const struct question_terms *q = p->question;
     bool asks_money = number_has_currency(q->text);
@@ -60,6 +60,12 @@ size_t planner__implied_measure(struct query_planner *p)
         asks_money = asks_money || q->roles[i] == ROLE_MONEY ||
                      lexicon_place(q->language, LIST_BY_PRICE, token_slice(&q->tokens[i])) > 0;
     }
+    return asks_money;
+}
+
+size_t planner__implied_measure(struct query_planner *p)
+{
+    const bool asks_money = planner__asks_money(p);
     const size_t money = only_measure(p, is_money);
     const size_t only = only_measure(p, NULL);
     if (money != TABLE_NONE && asks_money) {
@@ -255,7 +261,7 @@ bool planner__select_measures(struct query_planner *p, struct left_out without,
             continue;
         }
         if (p->uses[i] == LINK_QUALIFIES) {
-            compared = i;
+            compared = planner__names_flag(p, i) ? compared : i;
         } else if (add_periods(p, &p->links[i], without.periods, out)) {
             links++;
         } else {

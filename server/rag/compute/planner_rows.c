@@ -95,13 +95,14 @@ static void drop(struct query_planner *p, size_t link)
     p->linked &= ~p->links[link].own;
 }
 
-/* Returns whether two links name values of one column, or both name columns of numbers. */
+/* Returns whether two links name values of one column, or both name columns of numbers that are no
+ * flags. */
 static bool are_rivals(const struct query_planner *p, size_t a, size_t b)
 {
     if (a == b || p->uses[a] != LINK_OPEN || p->uses[b] != LINK_OPEN) {
         return false;
     }
-    return (planner__names(p, a, COLUMN_NUMBER) && planner__names(p, b, COLUMN_NUMBER)) ||
+    return (planner__names_amounts(p, a) && planner__names_amounts(p, b)) ||
            (planner__has_values(p, a) && planner__has_values(p, b) &&
             p->links[a].column == p->links[b].column);
 }
@@ -142,30 +143,6 @@ bool planner__names_row(const struct query_planner *p)
         }
     }
     return false;
-}
-
-/* "Paid" may name a column of yes and no, and "without a phone" asks for an empty cell. */
-static bool read_named_condition(struct query_planner *p, size_t link, size_t subject)
-{
-    const struct table_link *l = &p->links[link];
-    for (size_t i = 0; i < p->links_len; i++) {
-        if (planner__has_values(p, i) && p->links[i].column == l->column) {
-            p->uses[link] = LINK_QUALIFIES;
-            return true;
-        }
-    }
-    const uint32_t yes = p->table->columns[l->column].yes;
-    if ((link == subject && yes == 0) || planner__names_row(p)) {
-        return true;
-    }
-    const bool is_negated = planner__take_negation(p, terms_first(l->own), l->column) !=
-                            (l->members[0].negated != 0);
-    if (yes == 0 && !is_negated) {
-        return true;
-    }
-    p->uses[link] = LINK_QUALIFIES;
-    return planner__add_value(add_condition(&p->shared, l->column, TEST_IN, yes != 0 && is_negated),
-                              yes);
 }
 
 /* All conditions must hold, so an "or" may only stand between values of one column, or periods. */
@@ -231,7 +208,7 @@ bool planner__read_negations(struct query_planner *p, size_t subject)
     for (size_t i = 0; i < p->links_len; i++) {
         const bool is_name = planner__names(p, i, COLUMN_TEXT) ||
                              (p->links[i].names_columns && !p->table->is_report);
-        if (is_name && p->uses[i] == LINK_OPEN && !read_named_condition(p, i, subject)) {
+        if (is_name && p->uses[i] == LINK_OPEN && !planner__read_name(p, i, subject)) {
             return false;
         }
     }

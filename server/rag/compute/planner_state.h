@@ -82,6 +82,17 @@ static inline bool planner__names(const struct query_planner *p, size_t link, en
            p->table->columns[p->links[link].column].kind == kind;
 }
 
+static inline bool planner__names_flag(const struct query_planner *p, size_t link)
+{
+    return (planner__names(p, link, COLUMN_TEXT) || planner__names(p, link, COLUMN_NUMBER)) &&
+           p->table->columns[p->links[link].column].yes != 0;
+}
+
+static inline bool planner__names_amounts(const struct query_planner *p, size_t link)
+{
+    return planner__names(p, link, COLUMN_NUMBER) && !planner__names_flag(p, link);
+}
+
 static inline bool planner__has_values(const struct query_planner *p, size_t link)
 {
     return link != LINK_NONE && !p->links[link].names_columns && p->uses[link] == LINK_OPEN;
@@ -113,6 +124,12 @@ bool planner__add_value(struct table_condition *c, uint32_t value);
  * query's `verbs` and names that lead to the condition stand between. */
 bool planner__take_negation(struct query_planner *p, size_t term, size_t column);
 
+/* --- planner_names.c ------------------------------------------------------------------------ */
+
+/* Adds the condition that the name of a column states by itself, if it does. The values have taken
+ * their negations. Returns false if it is not plain what is meant. */
+bool planner__read_name(struct query_planner *p, size_t link, size_t subject);
+
 /* --- planner_compare.c ---------------------------------------------------------------------- */
 
 /* The periods have been read. Returns false if it is not plain which columns are compared. */
@@ -126,6 +143,7 @@ bool planner__read_periods(struct query_planner *p, bool joins_ranges);
 /* --- planner_columns.c ---------------------------------------------------------------------- */
 
 bool planner__is_in_period(const struct typed_column *column, const struct asked_period *period);
+bool planner__asks_money(const struct query_planner *p);
 /* Returns the column of numbers that a question means which names none, or TABLE_NONE. */
 size_t planner__implied_measure(struct query_planner *p);
 /* Returns the one column of numbers that the link and the periods name, or TABLE_NONE. */

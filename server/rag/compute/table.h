@@ -46,7 +46,7 @@ struct typed_column {
     size_t values_len;
     uint32_t *cells; /* for each row, the index of its value */
     size_t filled;   /* cells that are not empty */
-    uint32_t yes;    /* the value that says yes in a flag, a column of yes and no; else 0 */
+    uint32_t yes; /* the value that says yes in a flag, a column of yes and no or 1 and 0; else 0 */
     bool has_dates;
     bool has_mixed_units;
 };

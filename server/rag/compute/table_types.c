@@ -146,6 +146,20 @@ static bool is_among(struct slice text, enum lexicon_list list)
     return is_there;
 }
 
+/* A column whose every cell is 1 may as well hold quantities. */
+static uint32_t find_one(const struct table *t, const struct typed_column *column)
+{
+    uint32_t one = 0;
+    for (uint32_t v = 1; v < column->values_len; v++) {
+        const struct table_value *value = &column->values[v];
+        if (value->unit != 0 || (value->number != 0 && (value->number != 1 || one != 0))) {
+            return 0;
+        }
+        one = value->number == 1 ? v : one;
+    }
+    return column->values_len > 2 || column->filled < t->rows_len ? one : 0;
+}
+
 /* Returns the value that says yes, if the column has only that and one that says no; else 0. */
 static uint32_t find_yes(const struct typed_column *column)
 {
@@ -247,6 +261,10 @@ void table__infer_types(struct table *t)
     }
     t->is_report = periods > 1 || t->columns[TABLE_LABEL].filled > 0 ||
                    t->columns[TABLE_GROUP].filled > 0;
+    for (size_t c = 0; c < t->columns_len && !t->is_report; c++) {
+        struct typed_column *column = &t->columns[c];
+        column->yes = column->kind == COLUMN_NUMBER ? find_one(t, column) : column->yes;
+    }
     t->key = find_key(t);
     size_t totals = 0;
     for (size_t row = 0; row < t->rows_len; row++) {

@@ -24,6 +24,12 @@ static const char orders[] =
     "Order: 1005 | Day: 2025-03-20 | Customer: Birch Cafe | Amount: 65 | Status: open\n"
     "Order: Total | Amount: 520";
 
+static const char candies[] = "Candy: Twist | Maker: Moon | Chocolate: 1 | Caramel: 1 | Price: 3\n"
+                              "Candy: Drop | Maker: Nest | Chocolate: 0 | Caramel: 0 | Price: 1\n"
+                              "Candy: Snack | Maker: Moon | Chocolate: 1 | Caramel: 1 | Price: 4\n"
+                              "Candy: Pearl | Maker: Moon | Chocolate: 0 | Caramel: 0 | Price: 2\n"
+                              "Candy: Wafer | Maker: Nest | Chocolate: 1 | Caramel: 0 | Price: 5";
+
 static const char report[] = "Our costs were as follows, in thousands of euros:\n\n"
                              "Year ended 31 March\n\n"
                              "Home | Rent of premises | 2026: 1,418 | 2025: 1,395\n"
@@ -561,6 +567,51 @@ static void test_a_negation_belongs_to_the_nearest_name(void **state)
           cases);
 }
 
+static void test_columns_of_one_and_zero_say_yes_and_no(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "how many candies contain chocolate", "Count (Chocolate: 1): 3 (Twist, Snack, Wafer)" },
+        { "how many candies are without chocolate", "Count (Chocolate: not 1): 2 (Drop, Pearl)" },
+        { "which candies have chocolate but no caramel",
+          "Candy: Wafer | Maker: Nest | Chocolate: 1 | Caramel: 0 | Price: 5" },
+        { "cheapest chocolate candy",
+          "Candy: Twist | Maker: Moon | Chocolate: 1 | Caramel: 1 | Price: 3" },
+        { "average price with caramel", "Average (Price; Caramel: 1): (3 + 4) / 2 = 3.5" },
+        { "average price by chocolate", "Average (Price):\n- 1: 4\n- 0: 1.5" },
+        { "what percentage of candies have caramel",
+          "Count (Caramel: 1) / Count (rows): 2 / 5 = 40%" },
+        { "total chocolate", "Sum (Chocolate): 1 + 0 + 1 + 0 + 1 = 3" },
+        { "which maker has the fewest caramel", "Sum (Caramel): Nest: 0" },
+        { "what is the caramel of Wafer", "Wafer, Caramel: 0" },
+        { "largest chocolate candy", NULL },
+        { "caramel per maker", NULL },
+        { "how many candies have chocolate or caramel", NULL },
+        { "how many candies are without caramel and chocolate", NULL },
+    };
+    static const struct table_case of_words[] = {
+        { "how many candies contain nuts", "Count (Nuts: true): 1 (Snack)" },
+        { "average price by nuts", "Average (Price):\n- false: 2\n- true: 4" },
+    };
+    CHECK(candies, cases);
+    CHECK("Candy: Twist | Nuts: false | Price: 3\nCandy: Snack | Nuts: true | Price: 4\n"
+          "Candy: Drop | Nuts: false | Price: 1",
+          of_words);
+}
+
+static void test_none_of_an_amount_is_zero_or_empty(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "how many airlines had no accidents", "Count (Accidents: 0, –): 2 (Alto, Cirro)" },
+        { "how many airlines had no delays", NULL },
+    };
+    CHECK("Airline: Alto | Accidents: 0 | Short delays: 0 | Long delays: 2\n"
+          "Airline: Breve | Accidents: 3 | Short delays: 4 | Long delays: 0\n"
+          "Airline: Cirro | Long delays: 5",
+          cases);
+}
+
 static void test_doubts_are_named(void **state)
 {
     (void)state;
@@ -597,6 +648,8 @@ int main(void)
         cmocka_unit_test(test_records_do_not_tell_what_is_allowed),
         cmocka_unit_test(test_the_total_is_not_counted_as_a_record),
         cmocka_unit_test(test_a_negation_belongs_to_the_nearest_name),
+        cmocka_unit_test(test_columns_of_one_and_zero_say_yes_and_no),
+        cmocka_unit_test(test_none_of_an_amount_is_zero_or_empty),
         cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
