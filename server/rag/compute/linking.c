@@ -435,14 +435,33 @@ static bool gather(const struct link_candidate *list, size_t len, const struct l
     return alike_len <= LINK_MEMBERS_MAX || alike[LINK_MEMBERS_MAX].missing > best->missing;
 }
 
-/* Of two candidates that gain alike, a name goes before a group, that before a row, and all of them
- * before one that is named by its opposite. */
-static int preference(const struct table *t, const struct link_candidate *c)
+/* Returns whether the name of a value's column stands beside it, as in "caramel is true". */
+static bool is_beside_name(const struct linker *l, const struct link_candidate *list, size_t len,
+                           const struct link_candidate *c)
 {
-    return c->negated != 0            ? -1
-           : c->value == 0            ? 3
-           : c->column == TABLE_GROUP ? 2
-                                      : c->column == t->key;
+    const term_set passed = terms_with(l->question, ROLE_STOP);
+    for (size_t i = 0; i < len && c->terms != 0 && !l->table->is_report; i++) {
+        const term_set name = list[i].value == 0 && list[i].column == c->column ? list[i].terms : 0;
+        if (name != 0 && (name & c->terms) == 0 &&
+            ((terms_between(terms_last(name), terms_first(c->terms)) |
+              terms_between(terms_last(c->terms), terms_first(name))) &
+             ~passed) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Of two candidates that gain alike, a name goes before a group or a value beside its column's
+ * name, those before a row, and all of them before one that is named by its opposite. */
+static int preference(const struct linker *l, const struct link_candidate *list, size_t len,
+                      const struct link_candidate *c)
+{
+    return c->negated != 0 ? -1
+           : c->value == 0 ? 3
+           : c->column == TABLE_GROUP || is_beside_name(l, list, len, c)
+               ? 2
+               : c->column == l->table->key;
 }
 
 void linking_choose(const struct table *t, const struct question_terms *q,
@@ -466,8 +485,9 @@ void linking_choose(const struct table *t, const struct question_terms *q,
         float most = 0;
         for (size_t i = 0; i < candidates->len; i++) {
             const float gained = gain(&list[i], taken);
-            if (gained > most ||
-                (best != NULL && gained == most && preference(t, &list[i]) > preference(t, best))) {
+            if (gained > most || (best != NULL && gained == most &&
+                                  preference(&l, list, candidates->len, &list[i]) >
+                                      preference(&l, list, candidates->len, best))) {
                 best = &list[i];
                 most = gained;
             }

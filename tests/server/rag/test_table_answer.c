@@ -612,6 +612,18 @@ static void test_none_of_an_amount_is_zero_or_empty(void **state)
           cases);
 }
 
+static void test_a_value_belongs_to_the_column_that_is_named_beside_it(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "how many candies have nuts = yes", "Count (Nuts: yes): 2 (Snack, Drop)" },
+        { "how many candies have no nuts", "Count (Nuts: no): 1 (Twist)" },
+    };
+    CHECK("Candy: Twist | Milk: no | Nuts: no\nCandy: Snack | Milk: yes | Nuts: yes\n"
+          "Candy: Drop | Milk: no | Nuts: yes",
+          cases);
+}
+
 static void test_doubts_are_named(void **state)
 {
     (void)state;
@@ -650,6 +662,7 @@ int main(void)
         cmocka_unit_test(test_a_negation_belongs_to_the_nearest_name),
         cmocka_unit_test(test_columns_of_one_and_zero_say_yes_and_no),
         cmocka_unit_test(test_none_of_an_amount_is_zero_or_empty),
+        cmocka_unit_test(test_a_value_belongs_to_the_column_that_is_named_beside_it),
         cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
