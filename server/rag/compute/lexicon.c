@@ -241,6 +241,12 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
     [LIST_CONTAINS] = { "contain,include", "enthalten,steht", "contiennent", "contienen" },
     [LIST_OR] = { "or", "oder", "ou", "o" },
     [LIST_WITH] = { "with", "mit", "avec", "con" },
+    [LIST_PREDICATES] = {
+        "is,are,was,were,has,have,had,contain,contains",
+        "ist,sind,war,waren,wurde*,hat,haben,hatte*,enthalt*",
+        "est,sont,etai*,ont,contien*",
+        "es,son,esta,estan,fue,fueron,tiene*,contiene*",
+    },
     [LIST_AGAINST] = {
         "than,over,above,exceed*,under,below",
         "als,uber,ubersteig*,unter",

@@ -104,7 +104,8 @@ enum lexicon_list {
     LIST_CONTAINS, /* the same, but manuals say it of other files too */
     LIST_OR,
     LIST_WITH,
-    LIST_AGAINST, /* words before what a number is compared with */
+    LIST_PREDICATES, /* verbs between a whole and what is said of a share of it */
+    LIST_AGAINST,    /* words before what a number is compared with */
     LIST_WHO,
     LIST_EDITIONS,
     LIST_MEETINGS,     /* words for a meeting and for its record */

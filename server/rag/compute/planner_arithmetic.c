@@ -121,25 +121,62 @@ static bool imply_periods(struct query_planner *p)
     return dates[1] != 0;
 }
 
-/* The whole that one operand is a share of is the total of a report, or all records. */
+/* Returns the terms that describe the whole in "what percentage of the open orders are late", or
+ * none. In "the percentage of open orders" they describe the part. */
+static term_set find_whole(const struct query_planner *p)
+{
+    const struct question_terms *q = p->question;
+    const term_set share = terms_with(q, ROLE_PERCENT) | terms_with(q, ROLE_SHARE);
+    const term_set said = p->linked | p->out->used;
+    for (size_t i = terms_first(share) + 1; i < q->len && !p->table->is_report; i++) {
+        if (lexicon_place(q->language, LIST_PREDICATES, token_slice(&q->tokens[i])) > 0 &&
+            (said & terms_between(i, q->len)) != 0) {
+            return terms_between(terms_first(share), i);
+        }
+    }
+    return 0;
+}
+
+static void keep_shared(struct query_planner *p, term_set terms)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < p->shared.conditions_len; i++) {
+        if ((term_bit(p->shared_terms[i]) & terms) != 0) {
+            p->shared_terms[len] = p->shared_terms[i];
+            p->shared.conditions[len++] = p->shared.conditions[i];
+        }
+    }
+    p->shared.conditions_len = len;
+}
+
+/* The whole that one operand is a share of is the total of a report, or the records that the
+ * question describes as the whole. */
 static bool plan_share_of_all(struct query_planner *p)
 {
     struct table_query *q = &p->out->query;
     struct left_out values = NOTHING_LEFT_OUT;
     const bool counts = !p->table->is_report && !planner__has_measure(p) &&
                         !planner__has(p, ROLE_MONEY) && !planner__names_row(p);
+    const term_set whole = find_whole(p);
     for (size_t i = 0; i < p->links_len; i++) {
-        const bool is_whole = p->table->is_report && p->links[i].column == TABLE_GROUP;
+        const bool is_whole = p->table->is_report ? p->links[i].column == TABLE_GROUP
+                                                  : (p->links[i].own & whole) != 0;
         values.links |= planner__has_values(p, i) && !is_whole ? 1u << i : 0;
     }
-    if (!planner__select_rows(p, NOTHING_LEFT_OUT, &q->first)) {
+    if (q->aggregate == AGGREGATE_AVERAGE ||
+        !planner__select_rows(p, NOTHING_LEFT_OUT, &q->first)) {
         return false;
     }
     p->out->operand_rows[0] = p->out->rows_named;
-    p->shared.conditions_len = 0;
+    keep_shared(p, whole);
     if (!planner__select_rows(p, values, &q->second) ||
         q->first.conditions_len <= q->second.conditions_len) {
         return false;
+    }
+    /* Either condition of "the share of open orders for Birch Cafe" may describe the whole. */
+    if (!p->table->is_report && whole == 0 &&
+        q->first.conditions_len > q->second.conditions_len + 1) {
+        planner__doubt(p, DOUBT_GUESSED_ROW, 1);
     }
     bool has_total = false;
     for (size_t row = 0; row < p->table->rows_len; row++) {

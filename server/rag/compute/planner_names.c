@@ -91,5 +91,6 @@ bool planner__read_name(struct query_planner *p, size_t link, size_t subject)
     p->is_negated[link] = is_negated;
     struct table_condition *c = planner__condition_for(&p->shared, l->column, TEST_IN,
                                                        yes != 0 && is_negated);
+    planner__mark_shared(p, c, terms_first(l->own));
     return c != NULL && (yes != 0 ? planner__add_value(c, yes) : add_nothing(p->table, c));
 }

@@ -128,6 +128,7 @@ static bool read_months(struct query_planner *p)
         p->out->used |= term_bit(i);
         struct table_condition *c = planner__condition_for(&p->shared, column, TEST_MONTH,
                                                            planner__take_negation(p, i, column));
+        planner__mark_shared(p, c, i);
         const bool ends_range = c != NULL && c->values_len > 0 && before != TERM_NONE &&
                                 (p->question->roles[before] == ROLE_TO ||
                                  planner__has(p, ROLE_BETWEEN));

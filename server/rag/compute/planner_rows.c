@@ -307,6 +307,7 @@ static bool add_comparison(struct query_planner *p, size_t operator, size_t numb
     }
     struct table_condition *c = add_condition(&p->shared, column, test,
                                               planner__take_negation(p, operator, column));
+    planner__mark_shared(p, c, operator);
     p->out->used |= p->question->phrases[operator];
     return c != NULL && (number == TERM_NONE || take_number(p, number, column, &c->number));
 }

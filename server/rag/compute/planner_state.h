@@ -38,7 +38,8 @@ struct query_planner {
     enum link_use uses[LINKS_MAX];
     bool is_negated[LINKS_MAX];
     term_set linked;
-    struct table_selection shared; /* conditions that do not come from links or periods */
+    struct table_selection shared;       /* conditions that do not come from links or periods */
+    size_t shared_terms[CONDITIONS_MAX]; /* for each of them, a term that states it */
     struct asked_period periods[TERMS_DATES_MAX];
     size_t periods_len;
     bool spans_periods; /* It is about each period of a row, and not about their total. */
@@ -74,6 +75,15 @@ static inline void planner__doubt(struct query_planner *p, enum doubt doubt, flo
 {
     float *d = &p->out->doubts.of[doubt];
     *d = amount > *d ? amount : *d;
+}
+
+/* Notes which term states a condition of `shared`. `c` may be NULL. */
+static inline void planner__mark_shared(struct query_planner *p, const struct table_condition *c,
+                                        size_t term)
+{
+    if (c != NULL) {
+        p->shared_terms[c - p->shared.conditions] = term;
+    }
 }
 
 static inline bool planner__names(const struct query_planner *p, size_t link, enum column_kind kind)

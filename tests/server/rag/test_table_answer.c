@@ -624,6 +624,41 @@ static void test_a_value_belongs_to_the_column_that_is_named_beside_it(void **st
           cases);
 }
 
+static void test_a_share_is_one_of_the_whole_that_is_named(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "What percentage of Birch Cafe's orders are paid?",
+          "Count (Customer: Birch Cafe; Status: paid) / Count (Customer: Birch Cafe): 2 / 3 = "
+          "66.67%" },
+        { "What percentage of orders over 100 are paid?",
+          "Count (Amount > 100; Status: paid) / Count (Amount > 100): 1 / 2 = 50%" },
+        { "What percentage of the orders in March are open?",
+          "Count (Day: *-03; Status: open) / Count (Day: *-03): 1 / 2 = 50%" },
+        { "What percentage of orders are paid and over 100?",
+          "Count (Amount > 100; Status: paid) / Count (rows): 1 / 5 = 20%" },
+        { "What is the percentage of open orders?",
+          "Count (Status: open) / Count (rows): 2 / 5 = 40%" },
+        { "What is the percentage of open orders for Birch Cafe?", NULL },
+    };
+    static const struct table_case of_candies[] = {
+        { "what percentage of chocolate candies have caramel",
+          "Count (Chocolate: 1; Caramel: 1) / Count (Chocolate: 1): 2 / 3 = 66.67%" },
+    };
+    static const struct table_case of_majors[] = {
+        { "what percentage of women are in nursing",
+          "Nursing, Women / Sum (Women): 60 / 80 = 75%" },
+        { "what percentage of nursing are women", NULL },
+        { "average share of women in science", NULL },
+    };
+    CHECK(orders, cases);
+    CHECK(candies, of_candies);
+    CHECK("Major: Nursing | Field: Health | Men: 5 | Women: 60\n"
+          "Major: Physics | Field: Science | Men: 30 | Women: 8\n"
+          "Major: Geology | Field: Science | Men: 20 | Women: 12",
+          of_majors);
+}
+
 static void test_doubts_are_named(void **state)
 {
     (void)state;
@@ -663,6 +698,7 @@ int main(void)
         cmocka_unit_test(test_columns_of_one_and_zero_say_yes_and_no),
         cmocka_unit_test(test_none_of_an_amount_is_zero_or_empty),
         cmocka_unit_test(test_a_value_belongs_to_the_column_that_is_named_beside_it),
+        cmocka_unit_test(test_a_share_is_one_of_the_whole_that_is_named),
         cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
