@@ -64,8 +64,14 @@ static size_t find_opener(const struct query_planner *p)
     return TERM_NONE;
 }
 
-/* Returns the link to the text column that is asked for, as in "which open orders", or LINK_NONE.
- */
+/* Returns whether the link names a column whose values may gather rows, as "team" and "year" do. */
+static bool names_groups(const struct query_planner *p, size_t link)
+{
+    return planner__names(p, link, COLUMN_TEXT) ||
+           (planner__names(p, link, COLUMN_DATE) && !p->table->is_report && !planner__names_row(p));
+}
+
+/* Returns the link to the column that is asked for, as in "which open orders", or LINK_NONE. */
 static size_t find_subject(const struct query_planner *p, size_t opener)
 {
     size_t link = planner__link_after(p, opener);
@@ -81,7 +87,7 @@ static size_t find_subject(const struct query_planner *p, size_t opener)
         const size_t last = terms_last(p->links[link].own);
         link = planner__word_after(p, last) == last + 1 ? planner__link_after(p, last) : LINK_NONE;
     }
-    return planner__names(p, link, COLUMN_TEXT) ? link : LINK_NONE;
+    return names_groups(p, link) ? link : LINK_NONE;
 }
 
 /* A table seldom says what its rows are. So the noun of "how many employees" need not be in it. */
@@ -159,7 +165,7 @@ static size_t take_grouping(struct query_planner *p)
             continue;
         }
         const size_t link = planner__link_after(p, i);
-        if ((planner__names(p, link, COLUMN_TEXT) || planner__names_flag(p, link)) &&
+        if ((names_groups(p, link) || planner__names_flag(p, link)) &&
             !table_is_unique(p->table, p->links[link].column)) {
             p->uses[link] = LINK_QUALIFIES;
             return p->links[link].column;
@@ -337,7 +343,12 @@ static bool plan_count(struct query_planner *p, size_t opener, size_t subject)
     (void)planner__take(p, ROLE_SUM);
     q->aggregate = AGGREGATE_COUNT;
     q->group_by = take_grouping(p);
-    if (subject != LINK_NONE && p->uses[subject] == LINK_OPEN) {
+    if (subject == LINK_NONE && q->group_by == TABLE_NONE) {
+        q->group_by = take_period_grouping(p, planner__word_after(p, opener));
+        q->counts_groups = q->group_by != TABLE_NONE;
+    }
+    if (subject != LINK_NONE &&
+        (p->uses[subject] == LINK_OPEN || planner__names(p, subject, COLUMN_DATE))) {
         p->uses[subject] = LINK_QUALIFIES;
         if (q->group_by == TABLE_NONE && !table_is_unique(p->table, p->links[subject].column)) {
             q->group_by = p->links[subject].column;

@@ -315,18 +315,24 @@ static void put_row(const struct answer_writer *w, size_t row)
     }
 }
 
+static void put_group(const struct answer_writer *w, size_t row)
+{
+    const struct table_query *q = w->query;
+    const struct table_value *group = table_cell(w->table, row, q->group_by);
+    if (q->period > 0) {
+        date_print_key(group->date / q->period * q->period, w->text);
+    } else {
+        (void)buf_append_slice(w->text, group->text);
+    }
+}
+
 static void put_item(const struct answer_writer *w, const struct selected *s,
                      const struct selected_item *item)
 {
     const struct table_query *q = w->query;
     if (q->group_by != TABLE_NONE) {
         struct quantity form = { .mark = w->table->mark };
-        const struct table_value *group = table_cell(w->table, item->row, q->group_by);
-        if (q->period > 0) {
-            date_print_key(group->date / q->period * q->period, w->text);
-        } else {
-            (void)buf_append_slice(w->text, group->text);
-        }
+        put_group(w, item->row);
         if (q->aggregate != AGGREGATE_NONE && !isnan(item->number)) {
             take_form(w->table, s, &form);
             put(w, ": ");
@@ -381,6 +387,11 @@ static void put_count(const struct answer_writer *w, const struct selected *s)
         put(w, " (");
         for (size_t i = 0; i < s->items_len; i++) {
             const struct selected_item *item = &s->items[i];
+            if (w->query->period > 0) {
+                put(w, i == 0 ? "" : ", ");
+                put_group(w, item->row);
+                continue;
+            }
             const bool is_period = w->query->first.columns_len > 1 && s->rows == 1;
             put_part(w, ", ",
                      is_period ? t->columns[item->column].name

@@ -659,6 +659,26 @@ static void test_a_share_is_one_of_the_whole_that_is_named(void **state)
           of_majors);
 }
 
+static void test_a_column_of_dates_gathers_rows_by_its_name(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "which year had the most bans", "Count (rows): 2014: 2" },
+        { "how many bans per year", "Count (rows):\n- 2007: 1\n- 2014: 2\n- 2012: 1" },
+        { "total games by year", "Sum (games):\n- 2007: 16\n- 2014: 6\n- 2012: 1" },
+        { "how many years had bans", "Count (year): 3 (2007, 2014, 2012)" },
+        { "how many years since 2010 had bans", "Count (year; year: ≥ 2010): 2 (2014, 2012)" },
+        { "in which year was ban 2", "ban 2, year: 2014" },
+    };
+    static const struct table_case of_days[] = {
+        { "How many months had orders?", "Count (Day): 4 (2024-11, 2024-12, 2025-01, 2025-03)" },
+    };
+    CHECK("ban: 1 | games: 16 | year: 2007\nban: 2 | games: 2 | year: 2014\n"
+          "ban: 3 | games: 4 | year: 2014\nban: 4 | games: 1 | year: 2012",
+          cases);
+    CHECK(orders, of_days);
+}
+
 static void test_doubts_are_named(void **state)
 {
     (void)state;
@@ -699,6 +719,7 @@ int main(void)
         cmocka_unit_test(test_none_of_an_amount_is_zero_or_empty),
         cmocka_unit_test(test_a_value_belongs_to_the_column_that_is_named_beside_it),
         cmocka_unit_test(test_a_share_is_one_of_the_whole_that_is_named),
+        cmocka_unit_test(test_a_column_of_dates_gathers_rows_by_its_name),
         cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
