@@ -319,6 +319,21 @@ static bool judge_arithmetic(const struct table *t, const struct planned_query *
     return !is_percentage(t, &r->first) && !(t->is_report && r->first.value == r->second.value);
 }
 
+/* A customer without any open order has the fewest, but is not among the selected rows. */
+static bool may_miss_fewest(const struct table *t, const struct table_query *q,
+                            const struct selected *s)
+{
+    if (q->order != ORDER_SMALLEST || q->aggregate != AGGREGATE_COUNT || q->period > 0 ||
+        q->group_by == TABLE_NONE) {
+        return false;
+    }
+    bool is_filtered = false;
+    for (size_t i = 0; i < q->first.conditions_len; i++) {
+        is_filtered = is_filtered || q->first.conditions[i].column != q->group_by;
+    }
+    return is_filtered && s->groups + 1 < t->columns[q->group_by].values_len;
+}
+
 /* Compares the shape of a result with what was asked for. Returns false if it is no answer. */
 static bool judge_shape(const struct table *t, const struct planned_query *plan,
                         struct table_answer *a)
@@ -359,7 +374,7 @@ static bool judge_shape(const struct table *t, const struct planned_query *plan,
     a->doubts.of[DOUBT_MORE_COLUMNS] = plan->columns_named > 0 && s->columns > plan->columns_named
                                            ? harm
                                            : 0;
-    a->doubts.of[DOUBT_NO_ROWS] = s->cells > 0                           ? 0
+    a->doubts.of[DOUBT_NO_ROWS] = s->cells > 0 ? (may_miss_fewest(t, q, s) ? 1 : 0)
                                   : t->is_report || plan->rows_named > 0 ? GRAVE_DOUBT
                                                                          : 1;
     return !(has_more_rows && is_calculated(q) && t->is_report);

@@ -290,7 +290,7 @@ static int read_summary(sqlite3 *db, struct buf *sql, const struct table_query *
     sqlite3_stmt *s = NULL;
     (void)buf_printf(sql,
                      "SELECT count(*), count(x), count(DISTINCT c), min(u) <> max(u), "
-                     "count(DISTINCT r), %s FROM cells",
+                     "count(DISTINCT r), %s, count(DISTINCT g) FROM cells",
                      aggregates[q->aggregate]);
     const int rc = prepare(db, sql, &s);
     if (rc != SQLITE_OK) {
@@ -303,6 +303,7 @@ static int read_summary(sqlite3 *db, struct buf *sql, const struct table_query *
         out->has_mixed_units = sqlite3_column_int(s, 3) != 0;
         out->rows = (size_t)sqlite3_column_int64(s, 4);
         out->value = column_number(s, 5);
+        out->groups = (size_t)sqlite3_column_int64(s, 6);
     }
     return sqlite3_finalize(s);
 }

@@ -86,6 +86,7 @@ struct selected {
     size_t cells;         /* of all selected cells */
     size_t numbers;       /* cells that have one */
     size_t rows, columns; /* that have a selected cell */
+    size_t groups;        /* the same, also those that a limit leaves out */
     double value;         /* the aggregate, or else the sum */
     bool has_mixed_units;
 };

@@ -679,6 +679,17 @@ static void test_a_column_of_dates_gathers_rows_by_its_name(void **state)
     CHECK(orders, of_days);
 }
 
+static void test_the_fewest_may_have_none(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "Which customer has the fewest paid orders?", NULL },
+        { "Which customer has the fewest orders over 40?",
+          "Count (Amount > 40):\n- Harbour Inn: 1\n- Mill Bakery: 1" },
+    };
+    CHECK(orders, cases);
+}
+
 static void test_doubts_are_named(void **state)
 {
     (void)state;
@@ -720,6 +731,7 @@ int main(void)
         cmocka_unit_test(test_a_value_belongs_to_the_column_that_is_named_beside_it),
         cmocka_unit_test(test_a_share_is_one_of_the_whole_that_is_named),
         cmocka_unit_test(test_a_column_of_dates_gathers_rows_by_its_name),
+        cmocka_unit_test(test_the_fewest_may_have_none),
         cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
