@@ -311,6 +311,7 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
         "plus,moins",
         "mas,menos",
     },
+    [LIST_BY_VALUE] = { "highest,lowest", "hochste*,niedrigste*", "", "" },
     [LIST_PREPOSITIONS] = { "by,to,from,for,at,in,on,with", "", "", "" },
     [LIST_PARTICIPLES] = {
         "done,sent,paid,written,taken,built,brought,run,won,taught,kept,seen,lent", "", "", "",

@@ -117,6 +117,7 @@ enum lexicon_list {
     LIST_NUMBERS,      /* from two on */
     LIST_BY_PRICE,     /* superlatives that rank by money */
     LIST_BY_QUANTITY,  /* those that rank by how much there is of something */
+    LIST_BY_VALUE,     /* those that rank by the very column that follows */
     LIST_PREPOSITIONS, /* between a participle and its object */
     LIST_PARTICIPLES,  /* the irregular ones that have no role */
     LEXICON_LISTS

@@ -271,6 +271,22 @@ static void group_ranking(struct query_planner *p, size_t opener, size_t subject
     q->group_by = q->aggregate == AGGREGATE_NONE ? TABLE_NONE : column;
 }
 
+/* Ranks and other codes are no amounts. "The highest rank" and "top ranked" ask for their order all
+ * the same, whereas "the largest order" asks for that of an amount. */
+static bool ranks_by_code(const struct query_planner *p, size_t term)
+{
+    const struct question_terms *q = p->question;
+    const size_t link = planner__link_after(p, term);
+    if (!planner__names(p, link, COLUMN_TEXT) || p->uses[link] != LINK_OPEN ||
+        planner__has_measure(p)) {
+        return false;
+    }
+    const struct typed_column *column = &p->table->columns[p->links[link].column];
+    return column->values_len > 1 && !isnan(column->values[1].number) &&
+           (lexicon_place(q->language, LIST_BY_VALUE, token_slice(&q->tokens[term])) > 0 ||
+            lexicon_is_participle(q->language, &q->tokens[terms_first(p->links[link].own)]));
+}
+
 static bool plan_ranking(struct query_planner *p, enum word_role role, size_t opener,
                          size_t subject)
 {
@@ -308,6 +324,7 @@ static bool plan_ranking(struct query_planner *p, enum word_role role, size_t op
         planner__take_row_noun(p, term);
         return true;
     }
+    planner__doubt(p, DOUBT_GUESSED_COLUMN, ranks_by_code(p, term) ? 1 : 0);
     const bool is_valid = planner__select_measures(p, NOTHING_LEFT_OUT, &q->first);
     /* "The largest chocolate bar" is not any row that has a 1 there. */
     if (is_valid && q->group_by == TABLE_NONE && p->table->columns[q->first.columns[0]].yes != 0) {

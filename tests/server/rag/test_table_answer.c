@@ -690,6 +690,18 @@ static void test_the_fewest_may_have_none(void **state)
     CHECK(orders, cases);
 }
 
+static void test_a_ranking_by_a_code_is_not_one_by_an_amount(void **state)
+{
+    (void)state;
+    static const char majors[] =
+        "Rank: 1 | Major: Mining | Total: 70\nRank: 2 | Major: Biology | Total: 900";
+    const float verified_min = calibration.fitted.verified_min;
+    assert_true(answer_of(majors, "which major has the highest rank").confidence < verified_min);
+    assert_true(answer_of(majors, "top ranked major").confidence < verified_min);
+    assert_true(answer_of(orders, "Which customer placed the largest order?").confidence >=
+                verified_min);
+}
+
 static void test_doubts_are_named(void **state)
 {
     (void)state;
@@ -732,6 +744,7 @@ int main(void)
         cmocka_unit_test(test_a_share_is_one_of_the_whole_that_is_named),
         cmocka_unit_test(test_a_column_of_dates_gathers_rows_by_its_name),
         cmocka_unit_test(test_the_fewest_may_have_none),
+        cmocka_unit_test(test_a_ranking_by_a_code_is_not_one_by_an_amount),
         cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
