@@ -403,6 +403,10 @@ static bool plan_aggregate(struct query_planner *p, enum table_aggregate aggrega
     if (!p->table->is_report || q->first.totals == TOTALS_LEFT_OUT) {
         planner__doubt_unlike_rows(p, 1);
         p->out->rows_named = 0;
+        /* "The average price and weight" are two averages, and the query has only one. */
+        const bool is_pooled = aggregate == AGGREGATE_AVERAGE && !p->table->is_report &&
+                               q->first.columns_len > 1 && !planner__names_row(p);
+        planner__doubt(p, DOUBT_GUESSED_COLUMN, is_pooled ? 1 : 0);
     } else if (aggregate == AGGREGATE_AVERAGE && p->periods_len == 0 && p->out->rows_named == 1) {
         p->out->columns_named = 0; /* It is that of all periods. */
     }

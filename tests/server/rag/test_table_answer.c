@@ -702,6 +702,15 @@ static void test_a_ranking_by_a_code_is_not_one_by_an_amount(void **state)
                 verified_min);
 }
 
+static void test_one_average_of_two_columns_is_not_verified(void **state)
+{
+    (void)state;
+    static const char parcels[] =
+        "Parcel: A1 | Price: 4 | Weight: 900\nParcel: B2 | Price: 6 | Weight: 700";
+    assert_true(answer_of(parcels, "average price and weight").confidence <
+                calibration.fitted.verified_min);
+}
+
 static void test_doubts_are_named(void **state)
 {
     (void)state;
@@ -745,6 +754,7 @@ int main(void)
         cmocka_unit_test(test_a_column_of_dates_gathers_rows_by_its_name),
         cmocka_unit_test(test_the_fewest_may_have_none),
         cmocka_unit_test(test_a_ranking_by_a_code_is_not_one_by_an_amount),
+        cmocka_unit_test(test_one_average_of_two_columns_is_not_verified),
         cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
