@@ -239,7 +239,8 @@ static struct link_candidate align(const struct linker *l, const struct label_wo
                     ? fminf(c.missing / whole, calibration_tables.linking.aside_weight)
                     : c.missing / whole;
     c.negated = label->negated & c.terms;
-    c.disorder += (float)terms_count((inside & l->matchable & ~c.terms) | (label->typos & c.terms));
+    c.typos = label->typos & c.terms;
+    c.disorder += (float)terms_count((inside & l->matchable & ~c.terms) | c.typos);
     return c;
 }
 
@@ -412,8 +413,8 @@ static int compare_places(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Gathers the candidates that have the same words as the best one. Returns false if the words fit
- * too many of them equally well. */
+/* Gathers the candidates that have the same words as the best one, but not "Iceland" for "Ireland".
+ * Returns false if the words fit too many of them equally well. */
 static bool gather(const struct link_candidate *list, size_t len, const struct link_candidate *best,
                    struct table_link *out)
 {
@@ -422,7 +423,8 @@ static bool gather(const struct link_candidate *list, size_t len, const struct l
     for (size_t i = 0; i < len; i++) {
         const struct link_candidate *c = &list[i];
         if (c->terms == best->terms && c->negated == best->negated &&
-            (c->value == 0) == (best->value == 0) && (c->value == 0 || c->column == best->column)) {
+            (c->typos & ~best->typos) == 0 && (c->value == 0) == (best->value == 0) &&
+            (c->value == 0 || c->column == best->column)) {
             alike[alike_len++] = *c;
         }
     }

@@ -711,6 +711,18 @@ static void test_one_average_of_two_columns_is_not_verified(void **state)
                 calibration.fitted.verified_min);
 }
 
+static void test_a_value_of_the_table_is_no_typing_error(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "total litres in Ireland", "Ireland, Litres: 11" },
+        { "litres in Portugl", "Portugal, Litres: 9" },
+    };
+    CHECK("Country: Iceland | Litres: 6\nCountry: Ireland | Litres: 11\nCountry: Portugal | "
+          "Litres: 9",
+          cases);
+}
+
 static void test_doubts_are_named(void **state)
 {
     (void)state;
@@ -755,6 +767,7 @@ int main(void)
         cmocka_unit_test(test_the_fewest_may_have_none),
         cmocka_unit_test(test_a_ranking_by_a_code_is_not_one_by_an_amount),
         cmocka_unit_test(test_one_average_of_two_columns_is_not_verified),
+        cmocka_unit_test(test_a_value_of_the_table_is_no_typing_error),
         cmocka_unit_test(test_doubts_are_named),
     };
     return cmocka_run_group_tests_name("table_answer", tests, NULL, NULL);
