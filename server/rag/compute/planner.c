@@ -435,6 +435,14 @@ static bool plan_list(struct query_planner *p, size_t opener, size_t subject)
                    asks_for_rows         ? 0
                    : opener == TERM_NONE ? SLIGHT_DOUBT
                                          : GRAVE_DOUBT);
+    /* "Orders per customer" asks for a number for each, and does not say which. */
+    for (size_t i = 0; i < p->question->len && opener == TERM_NONE && !p->table->is_report; i++) {
+        const size_t link = p->question->roles[i] == ROLE_EACH ? planner__link_after(p, i)
+                                                               : LINK_NONE;
+        if (names_groups(p, link) && p->uses[link] == LINK_OPEN) {
+            planner__doubt(p, DOUBT_GUESSED_OPERATION, GRAVE_DOUBT);
+        }
+    }
     p->out->rows_named = 0;
     return q->first.totals != TOTALS_ONLY &&
            (!has_cell_condition(p) || planner__select_measures(p, NOTHING_LEFT_OUT, &q->first));

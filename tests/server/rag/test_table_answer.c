@@ -266,6 +266,7 @@ static void test_what_a_table_does_not_say_is_not_answered(void **state)
         { "What does order 1004 do?", NULL },
         { "Is order 1004 paid?", NULL },
         { "What is the median amount?", NULL },
+        { "orders per customer", NULL },
         { "Where is Harbour Inn?", NULL },
         { "What was the total amount in the previous year?", NULL },
         { "What was the total amount in the prior year?", NULL },
