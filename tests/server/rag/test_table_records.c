@@ -1,0 +1,286 @@
+/* Questions to lists of records in which a small word decides what is asked. */
+#include "tests/server/rag/table_cases.h"
+
+static const char candies[] = "Candy: Twist | Maker: Moon | Chocolate: 1 | Caramel: 1 | Price: 3\n"
+                              "Candy: Drop | Maker: Nest | Chocolate: 0 | Caramel: 0 | Price: 1\n"
+                              "Candy: Snack | Maker: Moon | Chocolate: 1 | Caramel: 1 | Price: 4\n"
+                              "Candy: Pearl | Maker: Moon | Chocolate: 0 | Caramel: 0 | Price: 2\n"
+                              "Candy: Wafer | Maker: Nest | Chocolate: 1 | Caramel: 0 | Price: 5";
+
+/* Checks an answer that is given, but not verified. */
+static void check_draft(const char *text, const char *question, const char *answer)
+{
+    const struct table_answer a = answer_of(text, question);
+    struct arena arena;
+    struct table table;
+    struct question_terms terms;
+    struct table_wording w = { .sources_len = 0 };
+    assert_true(a.confidence >= calibration.fitted.answer_min);
+    assert_true(a.confidence < calibration.fitted.verified_min);
+    read_table(slice_from_str(text), &arena, &table);
+    assert_true(terms_read(slice_from_str(question), &terms));
+    buf_init(&w.text, 1u << 20);
+    table_wording_put(&table, &a.query, &a.result, terms.language, &w);
+    table_wording_put_left_out(&terms, a.left_out, &w.text);
+    assert_string_equal(buf_cstr(&w.text), answer);
+    buf_release(&w.text);
+    arena_release(&arena);
+}
+
+static void test_short_words_have_their_plurals(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "top 2 cities by size",
+          "- city: Oslo | size: 70 | copies: 2\n- city: Bern | size: 13 | copies: 5" },
+        { "Which city has the highest copy?", "city: Bern | size: 13 | copies: 5" },
+        { "top 2 cites by size", NULL },
+    };
+    CHECK("city: Bern | size: 13 | copies: 5\ncity: Oslo | size: 70 | copies: 2\n"
+          "city: Graz | size: 9 | copies: 1",
+          cases);
+}
+
+static void test_a_period_outside_the_table_is_told_its_range(void **state)
+{
+    (void)state;
+    static const char bans[] = "ban: 1 | year: 2014\nban: 2 | year: 2007\nban: 3 | year: 2014";
+    check_draft(bans, "how many bans in 2019",
+                "Count (year: 2019): 0\n(The table covers only 2007 … 2014.)");
+    check_draft(bans, "how many bans in 2010", "Count (year: 2010): 0");
+    check_draft(bans, "change in the number of bans from 2014 to 2015",
+                "Count (year: 2014) → Count (year: 2015): 0 - 2 = -2 (-100%)\n"
+                "(The table covers only 2007 … 2014.)");
+    check_draft(orders, "Which orders are from before 2020?",
+                "None (Day: ≤ 2019)\n(The table covers only 2024-11-03 … 2025-03-20.)");
+}
+
+static void test_records_do_not_tell_what_is_allowed(void **state)
+{
+    (void)state;
+    static const char *const refused[] = {
+        "How many orders can I have?",    "How many open orders can I have in total?",
+        "How many orders are allowed?",   "How many orders do I need?",
+        "How many orders will there be?", "How much can Birch Cafe spend?",
+        "Can I have more than 3 orders?",
+    };
+    static const struct table_case cases[] = {
+        { "Can you tell me how many orders are open?", "Count (Status: open): 2 (1002, 1005)" },
+        { "Can you get me the amount of Birch Cafe in total?",
+          "Sum (Amount; Customer: Birch Cafe): 120 + 30 + 65 = 215" },
+        { "I need the average amount", "Average (Amount): (120 + 45 + 30 + 260 + 65) / 5 = 104" },
+        { "What is the maximum amount I can order?",
+          "Order: 1004 | Day: 2025-03-15 | Customer: Mill Bakery | Amount: 260 | Status: overdue\n"
+          "(The table does not say \"can\", so that word was left out.)" },
+    };
+    static const struct table_case of_plans[] = {
+        { "How many users can I have on the Pro plan?", "Pro, Users: 20" },
+    };
+    for (size_t i = 0; i < sizeof(refused) / sizeof(*refused); i++) {
+        assert_true(answer_of(orders, refused[i]).confidence < calibration.fitted.answer_min);
+    }
+    CHECK(orders, cases);
+    CHECK("Plan: Basic | Users: 3\nPlan: Pro | Users: 20", of_plans);
+}
+
+static void test_the_total_is_not_counted_as_a_record(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "How many orders in total?", "Count (rows): 5 (1001, 1002, 1003, 1004, 1005)" },
+    };
+    CHECK(orders, cases);
+}
+
+static void test_a_negation_belongs_to_the_nearest_name(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "How many members without a phone are in Oslo?",
+          "Count (Phone: –; City: Oslo): 1 (Ben)" },
+        { "How many members are not insured in Oslo?",
+          "Count (Insured: not yes; City: Oslo): 2 (Ann, Ben)" },
+        { "How many members are not in the city Oslo?", "Count (City: not Oslo): 1 (Cem)" },
+    };
+    CHECK("Member: Ann | City: Oslo | Phone: 5501 | Insured: no\n"
+          "Member: Ben | City: Oslo | Insured: no\n"
+          "Member: Cem | City: Bern | Phone: 5502 | Insured: yes",
+          cases);
+}
+
+static void test_columns_of_one_and_zero_say_yes_and_no(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "how many candies contain chocolate", "Count (Chocolate: 1): 3 (Twist, Snack, Wafer)" },
+        { "how many candies are without chocolate", "Count (Chocolate: not 1): 2 (Drop, Pearl)" },
+        { "which candies have chocolate but no caramel",
+          "Candy: Wafer | Maker: Nest | Chocolate: 1 | Caramel: 0 | Price: 5" },
+        { "cheapest chocolate candy",
+          "Candy: Twist | Maker: Moon | Chocolate: 1 | Caramel: 1 | Price: 3" },
+        { "average price with caramel", "Average (Price; Caramel: 1): (3 + 4) / 2 = 3.5" },
+        { "average price by chocolate", "Average (Price):\n- 1: 4\n- 0: 1.5" },
+        { "what percentage of candies have caramel",
+          "Count (Caramel: 1) / Count (rows): 2 / 5 = 40%" },
+        { "total chocolate", "Sum (Chocolate): 1 + 0 + 1 + 0 + 1 = 3" },
+        { "which maker has the fewest caramel", "Sum (Caramel): Nest: 0" },
+        { "what is the caramel of Wafer", "Wafer, Caramel: 0" },
+        { "largest chocolate candy", NULL },
+        { "caramel per maker", NULL },
+        { "how many candies have chocolate or caramel", NULL },
+        { "how many candies are without caramel and chocolate", NULL },
+    };
+    static const struct table_case of_words[] = {
+        { "how many candies contain nuts", "Count (Nuts: true): 1 (Snack)" },
+        { "average price by nuts", "Average (Price):\n- false: 2\n- true: 4" },
+    };
+    CHECK(candies, cases);
+    CHECK("Candy: Twist | Nuts: false | Price: 3\nCandy: Snack | Nuts: true | Price: 4\n"
+          "Candy: Drop | Nuts: false | Price: 1",
+          of_words);
+}
+
+static void test_none_of_an_amount_is_zero_or_empty(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "how many airlines had no accidents", "Count (Accidents: 0, –): 2 (Alto, Cirro)" },
+        { "how many airlines had no delays", NULL },
+    };
+    CHECK("Airline: Alto | Accidents: 0 | Short delays: 0 | Long delays: 2\n"
+          "Airline: Breve | Accidents: 3 | Short delays: 4 | Long delays: 0\n"
+          "Airline: Cirro | Long delays: 5",
+          cases);
+}
+
+static void test_a_value_belongs_to_the_column_that_is_named_beside_it(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "how many candies have nuts = yes", "Count (Nuts: yes): 2 (Snack, Drop)" },
+        { "how many candies have no nuts", "Count (Nuts: no): 1 (Twist)" },
+    };
+    CHECK("Candy: Twist | Milk: no | Nuts: no\nCandy: Snack | Milk: yes | Nuts: yes\n"
+          "Candy: Drop | Milk: no | Nuts: yes",
+          cases);
+}
+
+static void test_a_share_is_one_of_the_whole_that_is_named(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "What percentage of Birch Cafe's orders are paid?",
+          "Count (Customer: Birch Cafe; Status: paid) / Count (Customer: Birch Cafe): 2 / 3 = "
+          "66.67%" },
+        { "What percentage of orders over 100 are paid?",
+          "Count (Amount > 100; Status: paid) / Count (Amount > 100): 1 / 2 = 50%" },
+        { "What percentage of the orders in March are open?",
+          "Count (Day: *-03; Status: open) / Count (Day: *-03): 1 / 2 = 50%" },
+        { "What percentage of orders are paid and over 100?",
+          "Count (Amount > 100; Status: paid) / Count (rows): 1 / 5 = 20%" },
+        { "What is the percentage of open orders?",
+          "Count (Status: open) / Count (rows): 2 / 5 = 40%" },
+        { "What is the percentage of open orders for Birch Cafe?", NULL },
+    };
+    static const struct table_case of_candies[] = {
+        { "what percentage of chocolate candies have caramel",
+          "Count (Chocolate: 1; Caramel: 1) / Count (Chocolate: 1): 2 / 3 = 66.67%" },
+    };
+    static const struct table_case of_majors[] = {
+        { "what percentage of women are in nursing",
+          "Nursing, Women / Sum (Women): 60 / 80 = 75%" },
+        { "what percentage of nursing are women", NULL },
+        { "average share of women in science", NULL },
+    };
+    CHECK(orders, cases);
+    CHECK(candies, of_candies);
+    CHECK("Major: Nursing | Field: Health | Men: 5 | Women: 60\n"
+          "Major: Physics | Field: Science | Men: 30 | Women: 8\n"
+          "Major: Geology | Field: Science | Men: 20 | Women: 12",
+          of_majors);
+}
+
+static void test_a_column_of_dates_gathers_rows_by_its_name(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "which year had the most bans", "Count (rows): 2014: 2" },
+        { "how many bans per year", "Count (rows):\n- 2007: 1\n- 2014: 2\n- 2012: 1" },
+        { "total games by year", "Sum (games):\n- 2007: 16\n- 2014: 6\n- 2012: 1" },
+        { "how many years had bans", "Count (year): 3 (2007, 2014, 2012)" },
+        { "how many years since 2010 had bans", "Count (year; year: ≥ 2010): 2 (2014, 2012)" },
+        { "in which year was ban 2", "ban 2, year: 2014" },
+    };
+    static const struct table_case of_days[] = {
+        { "How many months had orders?", "Count (Day): 4 (2024-11, 2024-12, 2025-01, 2025-03)" },
+    };
+    CHECK("ban: 1 | games: 16 | year: 2007\nban: 2 | games: 2 | year: 2014\n"
+          "ban: 3 | games: 4 | year: 2014\nban: 4 | games: 1 | year: 2012",
+          cases);
+    CHECK(orders, of_days);
+}
+
+static void test_the_fewest_may_have_none(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "Which customer has the fewest paid orders?", NULL },
+        { "Which customer has the fewest orders over 40?",
+          "Count (Amount > 40):\n- Harbour Inn: 1\n- Mill Bakery: 1" },
+    };
+    CHECK(orders, cases);
+}
+
+static void test_a_ranking_by_a_code_is_not_one_by_an_amount(void **state)
+{
+    (void)state;
+    static const char majors[] =
+        "Rank: 1 | Major: Mining | Total: 70\nRank: 2 | Major: Biology | Total: 900";
+    const float verified_min = calibration.fitted.verified_min;
+    assert_true(answer_of(majors, "which major has the highest rank").confidence < verified_min);
+    assert_true(answer_of(majors, "top ranked major").confidence < verified_min);
+    assert_true(answer_of(orders, "Which customer placed the largest order?").confidence >=
+                verified_min);
+}
+
+static void test_one_average_of_two_columns_is_not_verified(void **state)
+{
+    (void)state;
+    static const char parcels[] =
+        "Parcel: A1 | Price: 4 | Weight: 900\nParcel: B2 | Price: 6 | Weight: 700";
+    assert_true(answer_of(parcels, "average price and weight").confidence <
+                calibration.fitted.verified_min);
+}
+
+static void test_a_value_of_the_table_is_no_typing_error(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "total litres in Ireland", "Ireland, Litres: 11" },
+        { "litres in Portugl", "Portugal, Litres: 9" },
+    };
+    CHECK("Country: Iceland | Litres: 6\nCountry: Ireland | Litres: 11\nCountry: Portugal | "
+          "Litres: 9",
+          cases);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_short_words_have_their_plurals),
+        cmocka_unit_test(test_a_period_outside_the_table_is_told_its_range),
+        cmocka_unit_test(test_records_do_not_tell_what_is_allowed),
+        cmocka_unit_test(test_the_total_is_not_counted_as_a_record),
+        cmocka_unit_test(test_a_negation_belongs_to_the_nearest_name),
+        cmocka_unit_test(test_columns_of_one_and_zero_say_yes_and_no),
+        cmocka_unit_test(test_none_of_an_amount_is_zero_or_empty),
+        cmocka_unit_test(test_a_value_belongs_to_the_column_that_is_named_beside_it),
+        cmocka_unit_test(test_a_share_is_one_of_the_whole_that_is_named),
+        cmocka_unit_test(test_a_column_of_dates_gathers_rows_by_its_name),
+        cmocka_unit_test(test_the_fewest_may_have_none),
+        cmocka_unit_test(test_a_ranking_by_a_code_is_not_one_by_an_amount),
+        cmocka_unit_test(test_one_average_of_two_columns_is_not_verified),
+        cmocka_unit_test(test_a_value_of_the_table_is_no_typing_error),
+    };
+    return cmocka_run_group_tests_name("table_records", tests, NULL, NULL);
+}
