@@ -53,7 +53,8 @@ static const char *const phrases[WORD_ROLES][LEXICON_LANGUAGES] = {
         "accounted for,nominal,allow*,time,provide*,set,sets,contain,contains,containing",
         "arbeite*,wohne*,betragt,betrug,betrugen,liegt,liegen,lag,tabelle,verschiedene*,gehor*,"
         "lautet,heist,heisst,gemacht,steht,stehen,enthalt,enthalten",
-        "travaill*,habit*,tableau,different*,eleve,fait,trouve*,passe,passees,nom,contient,contiennent",
+        "travaill*,habit*,tableau,different*,eleve,fait,trouve*,passe,passees,nom,contient,"
+        "contiennent",
         "trabaja*,vive*,tabla,diferentes,distint*,asciende,hizo,nombre,contiene,contienen",
     },
     [ROLE_MONEY] = {
