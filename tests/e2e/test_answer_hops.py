@@ -18,8 +18,7 @@ FILES = {
     "lund": ("Council", "For six years the chair has been Ida Lund. The council is large."),
     "offer": (
         "Offer",
-        "Equity is complicated, so we have written a Guide to Your Equity.\n\n"
-        "You get three weeks of vacation, which is 15 days.",
+        "We have written a Guide to Your Equity.\n\nYou get three weeks of vacation, or 15 days.",
     ),
     "equity": ("Guide to Your Equity", "You pay the price that was set, and get certificates."),
     "tug": ("Odin", "The tug Odin is moored at Nordkai."),

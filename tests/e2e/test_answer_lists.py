@@ -39,7 +39,9 @@ FILES = {
     "kit-2021.md": "# Kit\n\n## Tools on board\n\n- Axe\n- Saw\n- Sextant\n- Rope\n",
     "kit-2024.md": "# Kit\n\n## Tools on board\n\n- Axe\n- Saw\n- Radio\n",
     "creed.md": "# Orla core values\n\n"
-    + "".join(f"## {value}\n\nThat is how we work, and why people trust us.\n\n" for value in VALUES),
+    + "".join(
+        f"## {value}\n\nThat is how we work, and why people trust us.\n\n" for value in VALUES
+    ),
     "kayak.md": "# Kayak\n\nA kayak is a closed boat. You sit in it with a double paddle.\n",
     "canoe.md": "# Canoe\n\nA canoe is an open boat. You kneel in it with a single paddle.\n",
     "words.md": "# Words\n\nWe summarize each season in a letter.\n",

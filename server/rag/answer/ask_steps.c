@@ -224,9 +224,8 @@ static enum shoal_err check_edition(const struct step_state *s)
     struct answer_run *a = s->run;
     struct answer_draft *d = &a->draft;
     struct slice note;
-    const enum shoal_err rc = rival_note_successor(a->question, s->found, d->passages->list,
-                                                   d->sentences, d->sentences_len, a->ctx->arena,
-                                                   &note);
+    const enum shoal_err rc = rival_note_successor(a->question, s->found, d, d->sentences,
+                                                   d->sentences_len, a->ctx->arena, &note);
     if (rc != SHOAL_OK || note.len == 0) {
         return rc;
     }
@@ -251,7 +250,7 @@ static enum shoal_err run_steps(struct step_state *s, struct errbuf *why)
     if (s->has_guessed) {
         s->run->draft.confidence = fminf(a->draft.confidence, calibration_unverified_max());
     }
-    return rc == SHOAL_OK && a->draft.step != ANSWER_STEP_FILES ? check_edition(s) : rc;
+    return rc == SHOAL_OK ? check_edition(s) : rc;
 }
 
 enum shoal_err answer__draft(struct answer_run *a, struct slice question,

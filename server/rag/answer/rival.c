@@ -227,15 +227,19 @@ enum shoal_err rival_draft(const struct candidates *all, struct answer_draft *ou
 }
 
 enum shoal_err rival_note_successor(struct slice question, const struct passages *found,
-                                    const struct passage *cited,
+                                    const struct answer_draft *draft,
                                     const struct answer_sentence *sentences, size_t len,
                                     struct arena *arena, struct slice *out)
 {
+    const struct passage *cited = draft->passages->list;
     const struct passage *successor = NULL;
-    const enum shoal_err rc = len == 0 ? SHOAL_OK
-                                       : edition_find_successor(question, found,
-                                                                &cited[sentences[0].citation],
-                                                                arena, &successor);
+    const bool is_of_documents = draft->step == ANSWER_STEP_FILES ||
+                                 (draft->step == ANSWER_STEP_POINTS && draft->is_unverifiable);
+    const enum shoal_err rc = len == 0 || is_of_documents
+                                  ? SHOAL_OK
+                                  : edition_find_successor(question, found,
+                                                           &cited[sentences[0].citation], arena,
+                                                           &successor);
     *out = (struct slice){ NULL, 0 };
     for (size_t i = 0; successor != NULL && i < len; i++) {
         if (slice_equal(cited[sentences[i].citation].document, successor->document)) {

@@ -18,9 +18,10 @@ SHOAL_MUST_CHECK enum shoal_err rival_draft(const struct candidates *all, struct
 SHOAL_MUST_CHECK enum shoal_err rival_choose_edition(const struct candidates *all,
                                                      const struct answer_candidate **out);
 /* Makes the note that an answer needs if it rests on an edition which one of `found` replaces, and
- * does not cite that too. Otherwise *out is empty. The sentences cite `cited`. SHOAL_ENOMEM. */
+ * does not cite that too. Otherwise *out is empty. The sentences cite the draft's passages. A
+ * summary needs none, since it is of the document that is asked for. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err rival_note_successor(
-    struct slice question, const struct passages *found, const struct passage *cited,
+    struct slice question, const struct passages *found, const struct answer_draft *draft,
     const struct answer_sentence *sentences, size_t len, struct arena *arena, struct slice *out);
 
 #endif
