@@ -13,7 +13,7 @@ SOURCES is a folder with these files, which keep their own licences:
     cmrc2018_trial.json  CMRC 2018 (Cui and others, 2019), in the form of SQuAD: Chinese
     xquad.LANGUAGE.json  XQuAD (Artetxe, Ruder and Yogatama, 2020), for de, en, es and ru
 
-OUT gets the folders `fit` and `judge`, which share no document, each with a folder for every set.
+OUT gets the folders `fit` and `judge`, each with a folder for every set. They share no question.
 """
 
 from __future__ import annotations

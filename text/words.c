@@ -21,7 +21,7 @@ static const char stop_words[] =
     "doesn doing down during each either else ever few for from further had hadn has hasn "
     "have haven having he her here hers him his how however i if in into is isn it its "
     "itself just let many me might more most much must my no nor not now of off on once "
-    "one only or other our ours out over own per please same shall she should shouldn "
+    "one ones only or other our ours out over own per please same shall she should shouldn "
     "since so some such than that the their theirs them then there these they this those "
     "through thus to too under until up upon us use used using very via was wasn we were "
     "weren what when where whether which while who whom whose why will with within without "

@@ -111,8 +111,17 @@ def test_two_old_editions_that_differ_do_not_hide_the_newest(ask_of):
         "travel-2024.md": "Book your train in the app.",
     }
     answer = ask_of(files, "How much is the meal allowance?")
-    assert "28" in answer["answer"] and "travel-2024.md" in answer["notes"][0]
+    assert "28" in answer["answer"] and "travel-2024.md" in answer["notes"][-1]
     assert answer["verdict"] == "unverified"
+
+
+def test_an_old_editions_table_gives_way_to_the_newer_ones_sentence(ask_of):
+    files = {
+        "fees-2021.md": "| Boat | Fee |\n|---|---|\n| Dinghy | 40 |\n| Yacht | 90 |\n| Barge | 70 |\n",
+        "fees-2024.md": "For a yacht we now take a fee of 120 euros.",
+    }
+    answer = ask_of(files, "What is the fee for a yacht?")
+    assert "120" in answer["answer"] and "90" not in answer["answer"]
 
 
 def test_the_year_of_a_title_counts_for_more_than_the_day_of_filing(ask_of):

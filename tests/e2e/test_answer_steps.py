@@ -197,6 +197,11 @@ def test_a_follow_up_stays_with_the_last_answer(ask, said, wanted):
     assert f"{wanted} years" in answer["answer"]
 
 
+def test_a_follow_up_of_small_words_may_ask_for_a_circumstance(ask):
+    answer = ask("How much is the Brook kettle?", "35 euros.", "Who do I get it from?")
+    assert answer["understood"] == "Who do I get Brook kettle from?"
+
+
 def test_a_name_replaces_a_name_that_is_not_the_subject(ask):
     answer = ask("Where is the first aid kit in Norvik?", "At the gate.", "What about Hitra?")
     assert answer["understood"] == "Where is the first aid kit in Hitra?"
@@ -330,6 +335,14 @@ def test_an_answer_on_the_line_below_its_question_is_found_and_said_with_it(ask_
 def test_a_paragraph_that_ends_with_a_question_still_answers(ask_of):
     text = "The pool opens at nine. It closes at dusk. Any questions?\n\nWrite to the warden.\n"
     assert "nine" in ask_of({"pool.md": text}, "When does the pool open?")["answer"]
+
+
+def test_a_row_is_no_total_unless_it_says_so(ask_of):
+    table = "| Tool | Price |\n|---|---|\n| Tap | 47 |\n| Saw | 25 |\n| Total | 72 |\n"
+    trace = ask_of({"bom.md": table}, "What do the plumber's tools cost in total?")["trace"]
+    read = [c for step in trace for c in step.get("candidates", []) if c["regression"] == "full"]
+    marked = {"Total" in c["text"]: bool(c["features"].get("uncalculated")) for c in read}
+    assert marked == {True: False, False: True}
 
 
 def test_the_number_of_a_clause_is_set_apart_from_a_no(ask_of):
@@ -480,8 +493,15 @@ def test_a_sentence_of_the_model_is_said_if_a_passage_entails_it(ask, model_says
     assert "Westfjord Marine" in answer["answer"]
 
 
-def test_a_refusal_in_the_models_own_words_is_a_refusal(ask, model_says):
-    model_says("No, the documents do not say how many passengers the ferry Selma carries.")
+@pytest.mark.parametrize(
+    "written",
+    [
+        "No, the documents do not say how many passengers the ferry Selma carries.",
+        "How many passengers the ferry Selma carries is not mentioned in the documents.",
+    ],
+)
+def test_a_refusal_in_the_models_own_words_is_a_refusal(ask, model_says, written):
+    model_says(written)
     answer = ask("How many passengers does the ferry carry?", effort="auto")
     assert answer["verdict"] == "no_answer" and answer["model"] == "big-chat"
 
@@ -592,12 +612,26 @@ def test_what_a_model_writes_from_an_old_edition_says_so(trusted, ask_of, model_
     assert "club-2025.md" in answer["notes"][0]
 
 
-def test_a_model_that_writes_of_another_year_is_not_verified(trusted, ask_of, model_says):
-    report = "# Crew\n\n## Report 2025\n\nThe ferry hired four deckhands.\n"
-    model_says("The ferry hired four deckhands [1].")
-    answer = ask_of(
-        {"crew.md": report}, "How many deckhands did the ferry hire in 2024?", effort="auto"
-    )
+def test_what_a_model_writes_from_an_old_editions_list_says_so(trusted, ask_of, model_says):
+    files = {
+        "kit-2021.md": "# Kit\n\n## Tools on board\n\n- Axe\n- Saw\n- Rope\n",
+        "kit-2024.md": "# Kit\n\nIt is checked every spring.\n",
+    }
+    model_says("The tools on board are an axe, a saw and a rope [1].")
+    answer = ask_of(files, "List the tools on board", effort="auto")
+    assert answer["generated"] and "kit-2024.md" in answer["notes"][0]
+
+
+@pytest.mark.parametrize(
+    "question, text",
+    [
+        ("What changed in 2.4.0?", "What changed in 2.4.0 is that invoices can be exported as PDF"),
+        ("Summarise ferry.md", "Selma is the car ferry to the island of Hitra"),
+    ],
+)
+def test_a_models_summary_is_not_verified(trusted, ask, model_says, question, text):
+    model_says(f"{text} [1].")
+    answer = ask(question, effort="auto")
     assert answer["generated"] and answer["verdict"] == "unverified"
 
 

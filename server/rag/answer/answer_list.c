@@ -49,7 +49,7 @@ static void read_conditions(struct list_search *l)
 }
 
 /* Keeps the items that have what tells them apart from the others. Headings and paragraphs say
- * more than that, so they are only narrowed by what they must not have. */
+ * more than that, so they are only narrowed if the question excepts something. */
 static enum shoal_err narrow(const struct list_search *l, struct found_list *list)
 {
     if (list->kind == LISTING_ROWS || (list->kind != LISTING_ITEMS && !l->is_negated)) {

@@ -200,7 +200,9 @@ static enum shoal_err say_widened(const struct widened_quote *all, size_t len, s
     enum shoal_err rc = answer_draft_init(d, old.step, old.passages, arena);
     d->confidence = old.confidence;
     d->evidence = old.evidence;
+    d->successor = old.successor;
     d->is_verbatim = old.is_verbatim;
+    d->is_unverifiable = old.is_unverifiable;
     /* The note of a list counts items that are there now. */
     d->note = old.step == ANSWER_STEP_POINTS ? d->note : old.note;
     buf_init(&text, TEXT_BYTES_MAX);

@@ -84,9 +84,8 @@ SHOAL_MUST_CHECK enum shoal_err answer__write_in_turn(struct answer_run *a, stru
 SHOAL_MUST_CHECK enum shoal_err answer__write(struct answer_run *a, struct errbuf *why);
 /* Returns "Yes." or "No." if the sentence begins with that word and a stop, or else NULL. */
 const char *answer__opening_of(struct slice sentence);
-/* Sets the confidence of what the model has said, and puts its note in place of the draft's.
- * `entry` is the writing's step of the trace, or NULL. *passes tells whether the checks alone would
- * verify it. */
+/* Sets the confidence of what the model has said. `entry` is the writing's step of the trace, or
+ * NULL. *passes tells whether the checks alone would verify it. */
 SHOAL_MUST_CHECK enum shoal_err answer__weigh_written(struct answer_run *a,
                                                       struct trace_step *entry, bool *passes,
                                                       struct errbuf *why);

@@ -195,14 +195,29 @@ static enum shoal_err note_written(struct answer_run *a)
                : rc;
 }
 
+static enum shoal_err note_successor(struct answer_run *a)
+{
+    const struct slice name = a->draft.successor;
+    struct slice text;
+    struct buf made;
+    buf_init(&made, ANSWER_BYTES_MAX);
+    (void)buf_printf(&made, "(This may not hold in the edition %.*s, where no answer was found.)",
+                     (int)name.len, name.data);
+    const enum shoal_err rc = buf_keep(&made, a->ctx->arena, &text);
+    return rc == SHOAL_OK ? note(a, text.data) : rc;
+}
+
 static enum shoal_err add_notes(struct answer_run *a)
 {
     const struct query_coverage *coverage = &a->out->passages.coverage;
     uint64_t done = 0;
     uint64_t total = 0;
     char text[ERRBUF_TEXT_MAX + 64];
-    const bool has_note = a->draft.note.len > 0 && !a->out->abstained;
+    const bool has_note = a->draft.note.len > 0 && !a->out->abstained && !a->out->is_generated;
     enum shoal_err rc = has_note ? note(a, a->draft.note.data) : SHOAL_OK;
+    if (rc == SHOAL_OK && a->draft.successor.len > 0 && !a->out->abstained) {
+        rc = note_successor(a);
+    }
     rc = rc == SHOAL_OK && a->out->is_generated ? note_written(a) : rc;
     if (rc == SHOAL_OK && a->out->passages.truncated) {
         rc = note(a, "(The question is too long for the embedder, which has read its beginning.)");

@@ -138,6 +138,7 @@ static enum shoal_err add_draft(struct joined_draft *j, const struct answer_run 
     put_draft(j, d);
     const enum shoal_err rc = answer_draft_is_verbatim(d, a->ctx->arena, &is_verbatim);
     to->is_verbatim |= is_verbatim;
+    to->successor = d->successor.len > 0 ? d->successor : to->successor;
     to->is_conflict |= d->is_conflict;
     to->is_unverifiable |= d->is_unverifiable;
     return rc == SHOAL_OK ? answer_draft_note(to, d->note, a->ctx->arena) : rc;

@@ -4,7 +4,6 @@
 #include "server/models/alias_plan.h"
 #include "server/rag/answer/answer_cut.h"
 #include "server/rag/answer/answer_procedure.h"
-#include "server/rag/answer/rival.h"
 #include "server/rag/answer/step.h"
 #include "server/rag/answer/translate.h"
 #include "server/rag/answer/understand.h"
@@ -97,7 +96,9 @@ static void restore(struct step_state *s, const struct step_backup *from)
 
 static enum shoal_err read_again(struct step_state *s, struct errbuf *why)
 {
-    const enum shoal_err rc = step__retrieve(s, why);
+    /* A draft may have the passages of the first try. */
+    s->found = arena_array(s->run->ctx->arena, 1, sizeof(*s->found));
+    const enum shoal_err rc = s->found == NULL ? SHOAL_ENOMEM : step__retrieve(s, why);
     return rc == SHOAL_OK && s->found->is_scored ? step__read(s, why) : rc;
 }
 
@@ -107,10 +108,12 @@ static enum shoal_err try_other_reading(struct step_state *s, bool *is_settled, 
     struct answer_run *a = s->run;
     const struct step_backup first = back_up(s);
     s->filter = a->request->filter;
+    s->found = arena_array(a->ctx->arena, 1, sizeof(*s->found));
     a->question = s->whole.other_reading;
     a->draft = (struct answer_draft){ .step = ANSWER_STEP_RETRIEVE, .passages = s->found };
     (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "tried as \"%.*s\"", STEP_TEXT(a->question));
-    const enum shoal_err rc = try_reading(s, true, is_settled, why);
+    const enum shoal_err rc = s->found == NULL ? SHOAL_ENOMEM
+                                               : try_reading(s, true, is_settled, why);
     if (!answer_draft_answers(&a->draft) || a->draft.confidence <= first.draft.confidence) {
         restore(s, &first);
         *is_settled = false;
@@ -219,20 +222,6 @@ static enum shoal_err check_repeat(struct step_state *s, struct errbuf *why)
 
 /* --- all of them ------------------------------------------------------------------------------ */
 
-static enum shoal_err check_edition(const struct step_state *s)
-{
-    struct answer_run *a = s->run;
-    struct answer_draft *d = &a->draft;
-    struct slice note;
-    const enum shoal_err rc = rival_note_successor(a->question, s->found, d, d->sentences,
-                                                   d->sentences_len, a->ctx->arena, &note);
-    if (rc != SHOAL_OK || note.len == 0) {
-        return rc;
-    }
-    d->confidence = fminf(d->confidence, calibration_unverified_max());
-    return answer_draft_note(d, note, a->ctx->arena);
-}
-
 static enum shoal_err run_steps(struct step_state *s, struct errbuf *why)
 {
     const struct answer_run *a = s->run;
@@ -250,7 +239,7 @@ static enum shoal_err run_steps(struct step_state *s, struct errbuf *why)
     if (s->has_guessed) {
         s->run->draft.confidence = fminf(a->draft.confidence, calibration_unverified_max());
     }
-    return rc == SHOAL_OK ? check_edition(s) : rc;
+    return rc;
 }
 
 enum shoal_err answer__draft(struct answer_run *a, struct slice question,

@@ -160,12 +160,16 @@ static bool role_calculates(enum word_role role)
     return role == ROLE_AVERAGE || (role >= ROLE_DIFFERENCE && role <= ROLE_SHARE);
 }
 
-/* The step "compute" has had its turn, so a row has at best the operands. */
-static bool is_uncalculated(const struct candidates *all, const struct passage *p)
+/* The step "compute" has had its turn, so a row has at best the operands, unless it is a total. */
+static bool is_uncalculated(const struct candidates *all, const struct candidate_quote *q)
 {
     struct question_terms terms;
-    return table_is_in(p->text) && terms_read(all->asking, &terms) &&
-           terms_where(&terms, role_calculates) != 0;
+    if (!table_is_in(q->passage->text) || !terms_read(all->asking, &terms)) {
+        return false;
+    }
+    return terms_where(&terms, role_calculates) != 0 ||
+           (terms_with(&terms, ROLE_SUM) != 0 && parts_is_row(q->text) &&
+            terms_read(q->text, &terms) && terms_with(&terms, ROLE_SUM) == 0);
 }
 
 static enum shoal_err describe(const struct candidates *all, struct answer_candidate *c)
@@ -191,7 +195,7 @@ static enum shoal_err describe(const struct candidates *all, struct answer_candi
     if (rc != SHOAL_OK) {
         return rc;
     }
-    f[FEATURE_UNCALCULATED] = (float)is_uncalculated(all, c->quotes[0].passage);
+    f[FEATURE_UNCALCULATED] = (float)is_uncalculated(all, &c->quotes[0]);
     f[FEATURE_IS_FOREIGN] = (float)(english_is(all->question) != english_is(whole));
     f[FEATURE_FOLLOWS_UP] = (float)all->follows_up;
     f[FEATURE_BIAS] = 1;

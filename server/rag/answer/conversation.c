@@ -247,12 +247,14 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
      * it is the whole turn. */
     const struct slice own = find_subject(&words, c->subject.len == 0 || words.len == 1 ? 1 : 2);
     const size_t pronoun = find_pronoun(&words);
+    /* "Who do I get it from?" has no telling word, and yet asks for something new. */
+    const bool is_circumstance = pronoun < words.len && phrase__has_at(circumstances, &words, 0);
     if (c->subject.len == 0) {
         subject = own;
     } else if (asks_circumstance(c, &words, &old)) {
         rc = phrase__replace(c->question, old, "", words.list[words.len - 1].text, "", c->arena,
                              out);
-    } else if (!telling_is_any(&words, 0) || has_written_pronoun(turn)) {
+    } else if (!(telling_is_any(&words, 0) || is_circumstance) || has_written_pronoun(turn)) {
         /* Small talk asks nothing, and does not change the subject either. */
         c->is_prompting = parts_asks(turn) && !has_written_pronoun(turn);
         return parts_asks(turn) ? phrase__replace(turn, slice_make(turn.data, 0), "", c->question,

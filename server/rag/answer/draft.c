@@ -3,8 +3,6 @@
 #include "base/buf.h"
 #include "server/rag/answer/quote.h"
 
-#include <math.h>
-
 enum shoal_err answer_draft_init(struct answer_draft *d, enum answer_step step,
                                  const struct passages *found, struct arena *arena)
 {
@@ -28,12 +26,6 @@ size_t answer_draft_cite(struct answer_draft *d, const struct passage *p, struct
 bool answer_draft_answers(const struct answer_draft *d)
 {
     return d->text.len > 0 && d->confidence >= calibration.fitted.answer_min;
-}
-
-void answer_draft_doubt(struct answer_draft *d)
-{
-    d->confidence = fminf(d->confidence, calibration_unverified_max());
-    d->is_unverifiable = true;
 }
 
 /* Steps and commands are never put into a model's words, nor is what has been calculated. */

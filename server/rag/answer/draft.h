@@ -18,8 +18,11 @@ struct answer_draft {
     size_t sentences_len;
     struct evidence evidence;
     struct slice note; /* what makes it less than it seems; may be empty */
+    struct slice
+        successor; /* the newer edition of its document, which has no answer; may be empty */
     bool is_conflict;
-    bool is_verbatim;     /* Its step knows that other words would spoil it. */
+    bool is_of_named_document; /* It sums that up, so no other edition matters. */
+    bool is_verbatim;          /* Its step knows that other words would spoil it. */
     bool is_unverifiable; /* What a language model writes in its place is not verified either. */
 };
 
@@ -31,8 +34,6 @@ SHOAL_MUST_CHECK enum shoal_err answer_draft_init(struct answer_draft *d, enum a
 size_t answer_draft_cite(struct answer_draft *d, const struct passage *p, struct slice quote);
 /* Tells whether it has the confidence that an answer needs. */
 bool answer_draft_answers(const struct answer_draft *d);
-/* Keeps it from being verified, and what a language model writes in its place. */
-void answer_draft_doubt(struct answer_draft *d);
 /* Tells whether no language model may put it into other words. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err answer_draft_is_verbatim(const struct answer_draft *d,
                                                          struct arena *arena, bool *out);

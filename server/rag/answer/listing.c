@@ -1,5 +1,6 @@
 #include "server/rag/answer/listing.h"
 
+#include "server/rag/answer/phrase.h"
 #include "server/rag/answer/procedure.h"
 #include "server/rag/answer/quote.h"
 #include "server/rag/compute/terms.h"
@@ -12,6 +13,8 @@
 #define PARTS_MAX 256
 #define WORD_BYTES_MIN 3
 #define NEGATION_WORDS_MAX 3 /* In a document, "not" denies so many words behind it. */
+
+static const char conjunctions[] = "and|or|nor|und|oder|et|ou|ni|y|o";
 
 static bool is_of_kind(const struct parts *p, size_t i, enum listing_kind kind)
 {
@@ -111,8 +114,9 @@ enum shoal_err listing_share(struct slice subject, struct slice text, struct are
     return SHOAL_OK;
 }
 
-/* Tells whether "not", "without" or the like stands at most so many words before byte `at`. */
-static bool is_negated(struct slice text, size_t at, size_t reach)
+/* Returns where the last "not", "without" or the like ends that stands at most so many words before
+ * byte `at`, or 0. */
+static size_t find_negation(struct slice text, size_t at, size_t reach)
 {
     struct question_terms terms;
     const term_set nots = terms_read(text, &terms) ? terms_with(&terms, ROLE_NOT) : 0;
@@ -121,7 +125,8 @@ static bool is_negated(struct slice text, size_t at, size_t reach)
         word++;
     }
     const term_set before = nots & (term_bit(word) - 1);
-    return before != 0 && word - terms_last(before) <= reach;
+    return before != 0 && word - terms_last(before) <= reach ? terms.tokens[terms_last(before)].end
+                                                             : 0;
 }
 
 enum saying { SAYS_NOTHING, SAYS_IT, SAYS_NOT };
@@ -130,61 +135,95 @@ static enum saying saying_of(struct slice text, const struct words *said, uint64
 {
     for (const struct word *w = said->list; w < said->list + said->len; w++) {
         if (w->stem == stem) {
-            return is_negated(text, w->begin, NEGATION_WORDS_MAX) ? SAYS_NOT : SAYS_IT;
+            return find_negation(text, w->begin, NEGATION_WORDS_MAX) > 0 ? SAYS_NOT : SAYS_IT;
         }
     }
     return SAYS_NOTHING;
 }
 
 struct narrowing {
+    struct slice heading;
+    struct words headed;
     const struct slice *items;
     struct words *said;
     size_t len;
+    bool *is_wanted;
+    bool *is_excepted; /* It has all words so far of the exception that is being read. */
+    bool has_exception;
 };
 
-/* Keeps the items that say the word. Returns false, and keeps all, if none of them has it. */
-static bool keep_saying(const struct narrowing *n, uint64_t stem, bool *is_kept)
+/* Keeps the items that say so of the word. Returns false, and keeps all, if none of them does. */
+static bool keep(const struct narrowing *n, uint64_t stem, enum saying saying, bool *is_kept)
 {
     bool any = false;
     for (size_t i = 0; i < n->len && !any; i++) {
-        any = is_kept[i] && words_has(&n->said[i], stem);
+        any = is_kept[i] && saying_of(n->items[i], &n->said[i], stem) == saying;
     }
     for (size_t i = 0; i < n->len && any; i++) {
-        is_kept[i] = is_kept[i] && saying_of(n->items[i], &n->said[i], stem) == SAYS_IT;
+        is_kept[i] = is_kept[i] && saying_of(n->items[i], &n->said[i], stem) == saying;
     }
     return any;
+}
+
+static void end_exception(struct narrowing *n)
+{
+    for (size_t i = 0; i < n->len; i++) {
+        n->is_wanted[i] = n->is_wanted[i] && !(n->has_exception && n->is_excepted[i]);
+        n->is_excepted[i] = true;
+    }
+    n->has_exception = false;
+}
+
+/* A negation holds to the end of the subject, but in "non-refundable fares" for one word. */
+static void narrow_by(struct narrowing *n, struct slice subject, const struct word *w,
+                      bool follows_negation)
+{
+    const enum saying above = saying_of(n->heading, &n->headed, w->stem);
+    const size_t end = find_negation(subject, w->begin, TERMS_MAX);
+    const bool is_prefix = end > 0 && subject.data[end] == '-';
+    if (end == 0 || (is_prefix && end + 1 < w->begin)) {
+        if (above == SAYS_NOTHING) {
+            (void)keep(n, w->stem, SAYS_IT, n->is_wanted);
+        }
+    } else if (above != SAYS_NOTHING) {
+        n->has_exception |= above == SAYS_IT && follows_negation;
+    } else if (!is_prefix || !keep(n, w->stem, SAYS_NOT, n->is_wanted)) {
+        n->has_exception |= keep(n, w->stem, SAYS_IT, n->is_excepted);
+    }
 }
 
 enum shoal_err listing_narrow(struct slice subject, struct slice heading, const struct slice *items,
                               size_t len, struct arena *arena, bool *is_wanted)
 {
-    const struct narrowing n = { items, arena_array(arena, len, sizeof(*n.said)), len };
-    bool *is_excepted = arena_array(arena, len, sizeof(*is_excepted));
-    bool has_exception = false;
+    struct narrowing n = { .heading = heading,
+                           .items = items,
+                           .said = arena_array(arena, len, sizeof(*n.said)),
+                           .len = len,
+                           .is_wanted = is_wanted,
+                           .is_excepted = arena_array(arena, len, sizeof(*n.is_excepted)) };
     struct words asked;
-    struct words headed;
-    enum shoal_err rc = n.said == NULL || is_excepted == NULL ? SHOAL_ENOMEM
-                                                              : words_of(subject, arena, &asked);
-    rc = rc == SHOAL_OK ? words_of(heading, arena, &headed) : rc;
+    enum shoal_err rc = n.said == NULL || n.is_excepted == NULL ? SHOAL_ENOMEM
+                                                                : words_of(subject, arena, &asked);
+    rc = rc == SHOAL_OK ? words_of(heading, arena, &n.headed) : rc;
     for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
-        is_wanted[i] = is_excepted[i] = true;
+        is_wanted[i] = n.is_excepted[i] = true;
         rc = words_of(items[i], arena, &n.said[i]);
     }
-    for (size_t k = 0; rc == SHOAL_OK && k < asked.len; k++) {
-        const struct word *w = &asked.list[k];
-        const enum saying above = saying_of(heading, &headed, w->stem);
-        if (!tells(subject, w)) {
-            continue;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    size_t told = 0; /* where the last word that tells something ends */
+    for (const struct word *w = asked.list; w < asked.list + asked.len; w++) {
+        const struct slice word = slice_make(subject.data + w->begin, w->end - w->begin);
+        if (phrase__opens(conjunctions, word) ||
+            memchr(subject.data + told, ',', w->begin - told) != NULL) {
+            end_exception(&n);
         }
-        if (is_negated(subject, w->begin, TERMS_MAX)) {
-            has_exception |= above == SAYS_IT ||
-                             (above == SAYS_NOTHING && keep_saying(&n, w->stem, is_excepted));
-        } else if (above == SAYS_NOTHING) {
-            (void)keep_saying(&n, w->stem, is_wanted);
+        if (tells(subject, w) && find_negation(subject, w->end, 1) != w->end) {
+            narrow_by(&n, subject, w, find_negation(subject, w->begin, TERMS_MAX) > told);
+            told = w->end;
         }
     }
-    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
-        is_wanted[i] = is_wanted[i] && !(has_exception && is_excepted[i]);
-    }
-    return rc;
+    end_exception(&n);
+    return SHOAL_OK;
 }

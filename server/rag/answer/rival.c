@@ -219,39 +219,47 @@ enum shoal_err rival_draft(const struct candidates *all, struct answer_draft *ou
     }
     /* A later one of the series may differ again, and the two may tell of different things. */
     if (edition_is_of_series(all->found, own)) {
-        answer_draft_doubt(out);
+        out->confidence = fminf(out->confidence, calibration_unverified_max());
     }
     out->is_verbatim = true;
     return tell_of_older(order > 0 ? &rival->quotes[0] : &best->quotes[0], all->ctx->arena,
                          &out->note);
 }
 
-enum shoal_err rival_note_successor(struct slice question, const struct passages *found,
-                                    const struct answer_draft *draft,
-                                    const struct answer_sentence *sentences, size_t len,
-                                    struct arena *arena, struct slice *out)
+static bool cites(const struct answer_draft *d, const struct answer_sentence *sentences, size_t len,
+                  struct slice document)
 {
-    const struct passage *cited = draft->passages->list;
-    const struct passage *successor = NULL;
-    const bool is_of_documents = draft->step == ANSWER_STEP_FILES ||
-                                 (draft->step == ANSWER_STEP_POINTS && draft->is_unverifiable);
-    const enum shoal_err rc = len == 0 || is_of_documents
-                                  ? SHOAL_OK
-                                  : edition_find_successor(question, found,
-                                                           &cited[sentences[0].citation], arena,
-                                                           &successor);
-    *out = (struct slice){ NULL, 0 };
-    for (size_t i = 0; successor != NULL && i < len; i++) {
-        if (slice_equal(cited[sentences[i].citation].document, successor->document)) {
-            return rc;
+    for (size_t i = 0; i < len; i++) {
+        if (slice_equal(d->passages->list[sentences[i].citation].document, document)) {
+            return true;
         }
     }
-    if (rc != SHOAL_OK || successor == NULL) {
-        return rc;
+    return false;
+}
+
+enum shoal_err rival_set_successor(struct slice question, const struct passages *found,
+                                   const struct answer_sentence *sentences, size_t len,
+                                   struct arena *arena, struct answer_draft *d)
+{
+    const struct passage *successor = NULL;
+    if (len == 0 || d->step == ANSWER_STEP_FILES || d->is_of_named_document) {
+        return SHOAL_OK;
     }
-    struct buf note;
-    buf_init(&note, NOTE_BYTES_MAX);
-    (void)buf_printf(&note, "(This may not hold in the edition %.*s, where no answer was found.)",
-                     (int)successor->document.len, successor->document.data);
-    return buf_keep(&note, arena, out);
+    const enum shoal_err rc = edition_find_successor(
+        question, found, &d->passages->list[sentences[0].citation], arena, &successor);
+    if (successor != NULL && !cites(d, sentences, len, successor->document)) {
+        d->successor = successor->document;
+        d->confidence = fminf(d->confidence, calibration_unverified_max());
+        if (d->cited_len < PASSAGES_MAX) {
+            (void)passages_bring_forward(d->passages, d->cited_len, successor);
+        }
+    }
+    return rc;
+}
+
+bool rival_is_better(const struct answer_draft *d, const struct answer_draft *than)
+{
+    const bool is_newer = than->successor.len > 0 && answer_draft_answers(d) &&
+                          cites(d, d->sentences, d->sentences_len, than->successor);
+    return d->text.len > 0 && (than->text.len == 0 || is_newer || d->confidence > than->confidence);
 }

@@ -17,11 +17,15 @@ SHOAL_MUST_CHECK enum shoal_err rival_draft(const struct candidates *all, struct
  * disagree or not. There is a candidate. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err rival_choose_edition(const struct candidates *all,
                                                      const struct answer_candidate **out);
-/* Makes the note that an answer needs if it rests on an edition which one of `found` replaces, and
- * does not cite that too. Otherwise *out is empty. The sentences cite the draft's passages. A
- * summary needs none, since it is of the document that is asked for. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err rival_note_successor(
-    struct slice question, const struct passages *found, const struct answer_draft *draft,
-    const struct answer_sentence *sentences, size_t len, struct arena *arena, struct slice *out);
+/* Sets d->successor if the sentences rest on an edition that one of `found` replaces, and do not
+ * cite that too. The draft is then unverified, and has a passage of that edition for a language
+ * model to read. The sentences cite the draft's passages. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err rival_set_successor(struct slice question,
+                                                    const struct passages *found,
+                                                    const struct answer_sentence *sentences,
+                                                    size_t len, struct arena *arena,
+                                                    struct answer_draft *d);
+/* A draft is better if it has more confidence, or answers from the other one's successor. */
+bool rival_is_better(const struct answer_draft *d, const struct answer_draft *than);
 
 #endif

@@ -1,5 +1,5 @@
 /* Step: what the steps share that make drafts for one question. ask_steps.c runs them in their
- * order. Each leaves its draft in run->draft if that has less confidence.
+ * order. Each offers a draft, and the best one stays in run->draft.
  *
  * It is private to the files step_*.c and ask_steps.c. Threads: that of the answer; blocks. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_STEP_H
@@ -8,6 +8,7 @@
 #include "server/rag/answer/answer_points.h"
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/conversation.h"
+#include "server/rag/answer/rival.h"
 
 /* These are the arguments of a "%.*s". */
 #define STEP_TEXT(s) (int)(s).len, (s).len > 0 ? (s).data : ""
@@ -29,13 +30,17 @@ static inline bool step__is_verified(const struct step_state *s)
     return best->text.len > 0 && best->confidence >= calibration.fitted.verified_min;
 }
 
-static inline void step__take_if_better(const struct step_state *s)
+/* Makes s->offer the run's draft if it is the better one. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK static inline enum shoal_err step__offer(const struct step_state *s)
 {
-    struct answer_draft *best = &s->run->draft;
-    if (s->offer->text.len > 0 &&
-        (best->text.len == 0 || s->offer->confidence > best->confidence)) {
-        *best = *s->offer;
+    struct answer_run *a = s->run;
+    struct answer_draft *d = s->offer;
+    const enum shoal_err rc = rival_set_successor(a->question, s->found, d->sentences,
+                                                  d->sentences_len, a->ctx->arena, d);
+    if (rival_is_better(d, &a->draft)) {
+        a->draft = *d;
     }
+    return rc;
 }
 
 static inline struct answer_search step__search(const struct step_state *s)
@@ -49,8 +54,7 @@ static inline struct answer_search step__search(const struct step_state *s)
                                    .filter = s->filter };
 }
 
-/* Finds passages for the question, whose spelling it mends, and sets s->found to them. A draft
- * keeps the passages of an earlier call. */
+/* Finds passages for the question, whose spelling it mends, and sets s->found to them. */
 SHOAL_MUST_CHECK enum shoal_err step__retrieve(struct step_state *s, struct errbuf *why);
 /* Has the passages be of the edition that is meant, or else include the newest one. */
 SHOAL_MUST_CHECK enum shoal_err step__choose_edition(struct step_state *s, struct errbuf *why);

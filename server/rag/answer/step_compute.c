@@ -48,8 +48,7 @@ static enum shoal_err compute(const struct step_state *s, enum answer_step step,
     }
     (void)answer__trace(s->run, step, "%.*s, with confidence %.2f", STEP_TEXT(result.query),
                         (double)result.confidence);
-    step__take_if_better(s);
-    return SHOAL_OK;
+    return step__offer(s);
 }
 
 /* "The latest minutes" are one document, and only that is searched. */

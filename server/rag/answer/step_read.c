@@ -39,6 +39,7 @@ enum shoal_err step__points(const struct step_state *s, bool *is_meant, struct e
     d->note = points.note;
     d->confidence = points.confidence;
     const enum question_kind kind = search.question.kind;
+    d->is_of_named_document = kind == QUESTION_SUMMARY;
     d->is_unverifiable = kind == QUESTION_SUMMARY || kind == QUESTION_CHANGES;
     *is_meant = answer_draft_answers(d) &&
                 (!search.question.in_doubt || kind == QUESTION_SUMMARY ||
@@ -47,8 +48,7 @@ enum shoal_err step__points(const struct step_state *s, bool *is_meant, struct e
     /* A language model would leave out items of a list that is longer than its answers are. */
     d->is_verbatim = *is_meant && (kind == QUESTION_LIST || kind == QUESTION_CHANGES) &&
                      prompt_estimate_tokens(d->text) > PROMPT_ANSWER_TOKENS_DEFAULT;
-    step__take_if_better(s);
-    return SHOAL_OK;
+    return step__offer(s);
 }
 
 /* The last entry that this leaves in a trace has the candidates as they compete. */
@@ -94,8 +94,5 @@ enum shoal_err step__read(const struct step_state *s, struct errbuf *why)
         return rc;
     }
     rc = rival_draft(all, s->offer);
-    if (rc == SHOAL_OK) {
-        step__take_if_better(s);
-    }
-    return rc;
+    return rc == SHOAL_OK ? step__offer(s) : rc;
 }

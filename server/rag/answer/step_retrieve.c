@@ -30,9 +30,7 @@ enum shoal_err step__retrieve(struct step_state *s, struct errbuf *why)
         .names_subject = answer_kind_wants_section(a->question),
     };
     struct slice mended = a->question;
-    s->found = arena_array(a->ctx->arena, 1, sizeof(*s->found));
-    enum shoal_err rc = s->found == NULL ? SHOAL_ENOMEM : search(s, &q, why);
-    a->draft.passages = a->draft.text.len == 0 ? s->found : a->draft.passages;
+    enum shoal_err rc = search(s, &q, why);
     rc = rc == SHOAL_OK && s->translation.len == 0
              ? spelling_mend(a->gateway, a->collection, a->ctx, &q, question_matter(q.text),
                              s->found, &mended, why)

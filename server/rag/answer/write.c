@@ -16,8 +16,12 @@
 #define AUTO_READ_MS 5000u
 #define THOROUGH_READ_MS 20000u
 #define PASSAGES_MIN 2
-#define REFUSAL_BYTES_MAX 80 /* A refusal is told by its beginning. */
+#define REFUSAL_BYTES_MAX 160 /* A refusal is told by its beginning. */
 #define CHECK_ARENA_MAX (16u << 20)
+
+static const char denials[] =
+    "say|mention|mentioned|provide|provided|specify|specified|contain|contained|state|stated";
+static const char determiners[] = "the|this|these|those|provided|given|in|,";
 
 struct model_writing {
     struct answer_run *run;
@@ -87,26 +91,21 @@ static struct slice claim_of(struct slice sentence)
     return slice_make(sentence.data + len, sentence.len - len);
 }
 
-/* Models put the refusal that they are told to use into words of their own. Behind a clause, as in
- * "It is old, though the passages do not say how old", these refuse nothing. */
+/* Models put the refusal that they are told to use into words of their own. But "the exported
+ * document" is none of the passages, and "It is old, though they do not say how old" answers. */
 static bool is_refusal(struct slice sentence)
 {
     struct phrase_words words;
-    const bool is_split = phrase__split(
-        slice_make(sentence.data, utf8_cut(sentence, REFUSAL_BYTES_MAX)), &words);
-    for (size_t at = 0; is_split && at < words.len; at++) {
-        if (at > 1 && phrase__has_at(",", &words, at)) {
-            break;
-        }
-        if (phrase__has_at("the|these|provided|given", &words, at) &&
-            phrase__has_at("document|documents|passage|passages", &words, at + 1)) {
-            const size_t verb = at + 2 + phrase__has_at("provided|given", &words, at + 2);
-            return phrase__has_at("do|does", &words, verb) &&
-                   phrase__has_at("not", &words, verb + 1) &&
-                   phrase__has_at("say|mention|provide|specify|contain|state", &words, verb + 2);
-        }
+    bool denies = false;
+    bool means_passages = false;
+    sentence.len = utf8_cut(sentence, REFUSAL_BYTES_MAX);
+    const size_t len = phrase__split(sentence, &words) ? words.len : 0;
+    for (size_t at = 0; at < len && !phrase__has_at("though|although", &words, at); at++) {
+        denies |= phrase__has_at("not", &words, at) && phrase__has_at(denials, &words, at + 1);
+        means_passages |= phrase__has_at("document|documents|passage|passages", &words, at) &&
+                          (at == 0 || phrase__has_at(determiners, &words, at - 1));
     }
-    return false;
+    return denies && means_passages;
 }
 
 static bool is_only_marks(struct slice text)

@@ -91,12 +91,14 @@ enum shoal_err answer__weigh_written(struct answer_run *a, struct trace_step *en
         const float earned = fmaxf(a->draft.confidence, calibration.fitted.answer_min);
         a->out->confidence = a->draft.passages->is_scored ? fminf(checked, earned) : checked;
     }
-    rc = rc == SHOAL_OK
-             ? rival_note_successor(a->question, a->draft.passages, &a->draft, a->out->sentences,
-                                    a->out->sentences_len, a->ctx->arena, &a->draft.note)
-             : rc;
+    /* The model may have found the answer in the newer edition. Of several questions it is not
+     * known which sentence answers which. */
+    a->draft.successor.len = a->has_several ? a->draft.successor.len : 0;
+    rc = rc == SHOAL_OK ? rival_set_successor(a->question, a->draft.passages, a->out->sentences,
+                                              a->out->sentences_len, a->ctx->arena, &a->draft)
+                        : rc;
     if (!*passes || !is_read || !has_opening_of_draft(a) || a->lacks_some ||
-        a->draft.is_unverifiable || a->draft.note.len > 0) {
+        a->draft.is_unverifiable || a->draft.successor.len > 0) {
         a->out->confidence = fminf(a->out->confidence, calibration_unverified_max());
     }
     return rc;

@@ -133,6 +133,11 @@ static void test_a_negation_wants_the_other_items(void **state)
         { "plugins that are not deprecated", "Plugins", { false, true, true } },
         { "plugins that don't send letters", "Plugins", { true, false, true } },
         { "plugins except Chat", "Plugins", { true, true, false } },
+        { "plugins except Chat and Fax", "Plugins", { false, true, false } },
+        { "plugins except Chat, Mail", "Plugins", { true, false, false } },
+        { "non-deprecated plugins", "Plugins", { false, true, false } },
+        { "non-free plugins", "Plugins > Non-free", { true, true, true } },
+        { "non free plugins", "Plugins > Non-free", { true, true, true } },
         { "plugins that are not tested", "Tested plugins", { false, false, false } },
         { "plugins that are not tested", "Not tested", { true, true, true } },
     };
