@@ -11,9 +11,7 @@ static struct table_condition *add_condition(struct table_selection *s, size_t c
         return NULL;
     }
     struct table_condition *c = &s->conditions[s->conditions_len++];
-    c->column = column;
-    c->test = test;
-    c->is_negated = is_negated;
+    *c = (struct table_condition){ .column = column, .test = test, .is_negated = is_negated };
     return c;
 }
 

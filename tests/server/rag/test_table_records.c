@@ -7,6 +7,13 @@ static const char candies[] = "Candy: Twist | Maker: Moon | Chocolate: 1 | Caram
                               "Candy: Pearl | Maker: Moon | Chocolate: 0 | Caramel: 0 | Price: 2\n"
                               "Candy: Wafer | Maker: Nest | Chocolate: 1 | Caramel: 0 | Price: 5";
 
+static const char shipments[] =
+    "Number: 1 | Customer: Birch Cafe | Ordered: 2024-01-05 | Status: open | Paid: yes\n"
+    "Number: 2 | Customer: Birch Cafe | Ordered: 2024-01-05 | Status: open | Paid: no\n"
+    "Number: 3 | Customer: Oak Inn | Ordered: 2024-01-05 | Status: closed | Paid: yes\n"
+    "Number: 4 | Customer: Oak Inn | Ordered: 2024-02-09 | Status: open | Paid: no\n"
+    "Number: 5 | Customer: Birch Cafe | Ordered: 2025-03-01 | Status: open | Paid: yes";
+
 /* Checks an answer that is given, but not verified. */
 static void check_draft(const char *text, const char *question, const char *answer)
 {
@@ -264,6 +271,16 @@ static void test_a_value_of_the_table_is_no_typing_error(void **state)
           cases);
 }
 
+static void test_the_whole_takes_no_value_from_the_part(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "What percentage of Oak Inn's orders are paid?",
+          "Count (Paid: yes; Customer: Oak Inn) / Count (Customer: Oak Inn): 1 / 2 = 50%" },
+    };
+    CHECK(shipments, cases);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -281,6 +298,7 @@ int main(void)
         cmocka_unit_test(test_a_ranking_by_a_code_is_not_one_by_an_amount),
         cmocka_unit_test(test_one_average_of_two_columns_is_not_verified),
         cmocka_unit_test(test_a_value_of_the_table_is_no_typing_error),
+        cmocka_unit_test(test_the_whole_takes_no_value_from_the_part),
     };
     return cmocka_run_group_tests_name("table_records", tests, NULL, NULL);
 }
