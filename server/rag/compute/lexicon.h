@@ -107,6 +107,7 @@ enum lexicon_list {
     LIST_PREDICATES, /* verbs between a whole and what is said of a share of it */
     LIST_AGAINST,    /* words before what a number is compared with */
     LIST_WHO,
+    LIST_DAYS, /* further words for what a column of dates holds */
     LIST_EDITIONS,
     LIST_MEETINGS,     /* words for a meeting and for its record */
     LIST_STORED,       /* what is said of files that are in the collection */

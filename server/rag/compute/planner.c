@@ -71,6 +71,22 @@ static bool names_groups(const struct query_planner *p, size_t link)
            (planner__names(p, link, COLUMN_DATE) && !p->table->is_report && !planner__names_row(p));
 }
 
+static bool is_period_word(const struct question_terms *q, size_t term)
+{
+    return q->roles[term] == ROLE_YEAR || q->roles[term] == ROLE_MONTH ||
+           lexicon_place(q->language, LIST_DAYS, token_slice(&q->tokens[term])) > 0;
+}
+
+/* "Which year" and "which order date" ask for the values of a column of dates. "Which orders" asks
+ * for rows, even if the column is called "Ordered". */
+static bool asks_for_dates(const struct query_planner *p, size_t link)
+{
+    const term_set own = p->links[link].own;
+    const size_t first = terms_first(own);
+    return is_period_word(p->question, first) ||
+           ((own & term_bit(first + 1)) != 0 && is_period_word(p->question, first + 1));
+}
+
 /* Returns the link to the column that is asked for, as in "which open orders", or LINK_NONE. */
 static size_t find_subject(const struct query_planner *p, size_t opener)
 {
@@ -86,6 +102,9 @@ static size_t find_subject(const struct query_planner *p, size_t opener)
     if (planner__has_values(p, link)) {
         const size_t last = terms_last(p->links[link].own);
         link = planner__word_after(p, last) == last + 1 ? planner__link_after(p, last) : LINK_NONE;
+    }
+    if (planner__names(p, link, COLUMN_DATE) && !asks_for_dates(p, link)) {
+        return LINK_NONE;
     }
     return names_groups(p, link) ? link : LINK_NONE;
 }

@@ -281,6 +281,27 @@ static void test_the_whole_takes_no_value_from_the_part(void **state)
     CHECK(shipments, cases);
 }
 
+static void test_rows_are_not_gathered_by_a_date_that_is_named_like_them(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "How many orders are there?", "Count (rows): 5 (1, 2, 3, 4, 5)" },
+        { "How many were ordered in 2024?", "Count (Ordered: 2024): 4 (1, 2, 3, 4)" },
+    };
+    static const struct table_case of_days[] = {
+        { "Which day had the most rows?", "Count (rows): 2024-01-05: 2" },
+    };
+    static const char sales[] =
+        "Sale day: 2024-01-05 | Amount: 5\nSale day: 2024-01-05 | Amount: 6\n"
+        "Sale day: 2024-02-09 | Amount: 70";
+    assert_true(answer_of(sales, "How many sales are there?").query.group_by == TABLE_NONE);
+    assert_true(answer_of(sales, "Which sale has the highest amount?").query.group_by ==
+                TABLE_NONE);
+    CHECK(shipments, cases);
+    CHECK("Day: 2024-01-05 | Amount: 5\nDay: 2024-01-05 | Amount: 6\nDay: 2024-02-09 | Amount: 70",
+          of_days);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -299,6 +320,7 @@ int main(void)
         cmocka_unit_test(test_one_average_of_two_columns_is_not_verified),
         cmocka_unit_test(test_a_value_of_the_table_is_no_typing_error),
         cmocka_unit_test(test_the_whole_takes_no_value_from_the_part),
+        cmocka_unit_test(test_rows_are_not_gathered_by_a_date_that_is_named_like_them),
     };
     return cmocka_run_group_tests_name("table_records", tests, NULL, NULL);
 }
