@@ -368,6 +368,20 @@ static void doubt_idle_measure(struct query_planner *p)
     p->out->doubts.of[DOUBT_UNKNOWN_WORD] += is_idle ? 1 : 0;
 }
 
+/* "How many months did it take" and "how many months is team Red late" ask for a duration, which no
+ * count of dates gives. */
+static void doubt_duration(struct query_planner *p)
+{
+    const struct table_query *q = &p->out->query;
+    bool may_last = planner__has(p, ROLE_LIGHT);
+    for (size_t i = 0; i < q->first.conditions_len; i++) {
+        may_last = may_last || q->first.conditions[i].column != q->group_by;
+    }
+    if (may_last && q->counts_groups && p->table->columns[q->group_by].kind == COLUMN_DATE) {
+        planner__doubt(p, DOUBT_GUESSED_COLUMN, 1);
+    }
+}
+
 static bool plan_count(struct query_planner *p, size_t opener, size_t subject)
 {
     struct table_query *q = &p->out->query;
@@ -406,6 +420,7 @@ static bool plan_count(struct query_planner *p, size_t opener, size_t subject)
     planner__take_row_noun(p, opener);
     planner__doubt_open_names(p);
     doubt_idle_measure(p);
+    doubt_duration(p);
     *(of_periods ? &p->out->columns_named : &p->out->rows_named) = 0;
     return of_periods || q->first.totals != TOTALS_ONLY;
 }

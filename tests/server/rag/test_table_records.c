@@ -302,6 +302,22 @@ static void test_rows_are_not_gathered_by_a_date_that_is_named_like_them(void **
           of_days);
 }
 
+static void test_a_duration_is_not_verified_as_a_count_of_periods(void **state)
+{
+    (void)state;
+    static const char *const durations[] = {
+        "How many months did team Red take?",
+        "How many months did the jobs take?",
+        "How many months is team Red late?",
+    };
+    static const char jobs[] = "Job: 1 | Team: Red | Start: 2024-01-05 | State: late\n"
+                               "Job: 2 | Team: Red | Start: 2024-06-05 | State: late\n"
+                               "Job: 3 | Team: Blue | Start: 2024-06-09 | State: done";
+    for (size_t i = 0; i < sizeof(durations) / sizeof(*durations); i++) {
+        assert_true(answer_of(jobs, durations[i]).confidence < calibration.fitted.verified_min);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -321,6 +337,7 @@ int main(void)
         cmocka_unit_test(test_a_value_of_the_table_is_no_typing_error),
         cmocka_unit_test(test_the_whole_takes_no_value_from_the_part),
         cmocka_unit_test(test_rows_are_not_gathered_by_a_date_that_is_named_like_them),
+        cmocka_unit_test(test_a_duration_is_not_verified_as_a_count_of_periods),
     };
     return cmocka_run_group_tests_name("table_records", tests, NULL, NULL);
 }
