@@ -248,6 +248,7 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
         "est,sont,etai*,ont,contien*",
         "es,son,esta,estan,fue,fueron,tiene*,contiene*",
     },
+    [LIST_RELATIVES] = { "that,whose,where", "", "que,dont", "que,cuyo*,cuya*" },
     [LIST_AGAINST] = {
         "than,over,above,exceed*,under,below",
         "als,uber,ubersteig*,unter",

@@ -105,6 +105,7 @@ enum lexicon_list {
     LIST_OR,
     LIST_WITH,
     LIST_PREDICATES, /* verbs between a whole and what is said of a share of it */
+    LIST_RELATIVES,  /* words that open a clause about the noun before them */
     LIST_AGAINST,    /* words before what a number is compared with */
     LIST_WHO,
     LIST_DAYS, /* further words for what a column of dates holds */

@@ -122,19 +122,31 @@ static bool imply_periods(struct query_planner *p)
 }
 
 /* Returns the terms that describe the whole in "what percentage of the open orders are late", or
- * none. In "the percentage of open orders" they describe the part. */
+ * none. In "the percentage of open orders" they describe the part. The first verb of "orders that
+ * are open are late" still belongs to the whole. */
 static term_set find_whole(const struct query_planner *p)
 {
     const struct question_terms *q = p->question;
     const term_set share = terms_with(q, ROLE_PERCENT) | terms_with(q, ROLE_SHARE);
     const term_set said = p->linked | p->out->used;
+    term_set whole = 0;
+    bool is_in_clause = false;
     for (size_t i = terms_first(share) + 1; i < q->len && !p->table->is_report; i++) {
-        if (lexicon_place(q->language, LIST_PREDICATES, token_slice(&q->tokens[i])) > 0 &&
-            (said & terms_between(i, q->len)) != 0) {
-            return terms_between(terms_first(share), i);
+        const struct slice word = token_slice(&q->tokens[i]);
+        const bool continues_clause = whole != 0 && q->roles[i - 1] == ROLE_AND &&
+                                      !q->tokens[i - 1].is_sign;
+        is_in_clause = is_in_clause || lexicon_place(q->language, LIST_RELATIVES, word) > 0;
+        if (lexicon_place(q->language, LIST_PREDICATES, word) == 0 || continues_clause ||
+            (said & terms_between(i, q->len)) == 0) {
+            continue;
         }
+        whole = terms_between(terms_first(share), i);
+        if (!is_in_clause) {
+            break;
+        }
+        is_in_clause = false;
     }
-    return 0;
+    return whole;
 }
 
 static void keep_shared(struct query_planner *p, term_set terms)

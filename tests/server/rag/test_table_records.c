@@ -318,6 +318,25 @@ static void test_a_duration_is_not_verified_as_a_count_of_periods(void **state)
     }
 }
 
+static void test_a_relative_clause_belongs_to_the_whole(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "What percentage of the rows that are open are paid?",
+          "Count (Paid: yes; Status: open) / Count (Status: open): 2 / 4 = 50%" },
+        { "What is the percentage of rows that are open and are paid?",
+          "Count (Paid: yes; Status: open) / Count (rows): 2 / 5 = 40%" },
+        { "What percentage of the rows are ones that are open?",
+          "Count (Status: open) / Count (rows): 4 / 5 = 80%" },
+    };
+    static const struct table_case of_orders[] = {
+        { "What percentage of the orders that are over 100 are paid?",
+          "Count (Amount > 100; Status: paid) / Count (Amount > 100): 1 / 2 = 50%" },
+    };
+    CHECK(shipments, cases);
+    CHECK(orders, of_orders);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -338,6 +357,7 @@ int main(void)
         cmocka_unit_test(test_the_whole_takes_no_value_from_the_part),
         cmocka_unit_test(test_rows_are_not_gathered_by_a_date_that_is_named_like_them),
         cmocka_unit_test(test_a_duration_is_not_verified_as_a_count_of_periods),
+        cmocka_unit_test(test_a_relative_clause_belongs_to_the_whole),
     };
     return cmocka_run_group_tests_name("table_records", tests, NULL, NULL);
 }
