@@ -238,7 +238,7 @@ static void doubt_words(const struct table_solver *s, const struct planned_query
         }
         d->of[DOUBT_UNKNOWN_WORD] += role_operates(q->roles[i]) ? weight_of_operator(s, i) : 0;
         const float weight = (bit & modals) != 0 ? 1 : weight_of(s, plan, i);
-        if ((bit & s->in_caption) != 0) {
+        if ((bit & s->in_caption & ~modals) != 0) {
             d->of[DOUBT_CAPTION_WORD] += weight;
             continue;
         }

@@ -337,6 +337,14 @@ static void test_a_relative_clause_belongs_to_the_whole(void **state)
     CHECK(orders, of_orders);
 }
 
+static void test_a_caption_does_not_excuse_a_modal_verb(void **state)
+{
+    (void)state;
+    static const char menu[] = "What you can order\n\nItem: Tea | Price: 3\nItem: Cake | Price: 4";
+    assert_true(answer_of(menu, "How many items can I order?").confidence <
+                calibration.fitted.answer_min);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -358,6 +366,7 @@ int main(void)
         cmocka_unit_test(test_rows_are_not_gathered_by_a_date_that_is_named_like_them),
         cmocka_unit_test(test_a_duration_is_not_verified_as_a_count_of_periods),
         cmocka_unit_test(test_a_relative_clause_belongs_to_the_whole),
+        cmocka_unit_test(test_a_caption_does_not_excuse_a_modal_verb),
     };
     return cmocka_run_group_tests_name("table_records", tests, NULL, NULL);
 }
