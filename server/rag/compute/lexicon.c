@@ -271,20 +271,20 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
     },
     [LIST_STORED] = {
         "stored,indexed,uploaded,ingested,loaded,collection,access,see,here,total,exist,available,"
-        "know,got,hold,read",
-        "hast,du,kennst,gespeichert,sammlung,insgesamt,vorhanden,vorliegen",
-        "as,tu,avez,vous,collection,total,disponibles",
-        "tienes,coleccion,total,disponibles",
+        "know,got,hold,read,currently,already,altogether",
+        "hast,du,kennst,gespeichert,sammlung,insgesamt,vorhanden,vorliegen,derzeit,schon,jetzt",
+        "as,tu,avez,vous,collection,total,disponibles,actuellement,deja",
+        "tienes,coleccion,total,disponibles,actualmente,ahora,todavia,ya",
     },
     [LIST_ALL_FILES] = {
         "how many,what file*,what doc*,what pdfs,what are the,what are my,what are your,are,were,"
         "is there,been,do,does,did,have,has,there,i,me,we,us,you,my,our,your,the,this,that,"
         "these,all,every,each,of,in,access to,can you see,can you access,so far,now,"
-        "please",
+        "please,still,also,yet,then,at all,any,those,within,for me,for us",
         "wie viele*,wieviele,was fur,sind,wurden,hat,habe*,gibt,es,ich,mir,wir,uns,unser*,sie,die,"
-        "der,alle,aller,in,bitte",
+        "der,alle,aller,in,bitte,noch",
         "combien de,sont,ont,ete,y a,t,il,est ce que,avons,je,moi,nous,nos,le,la,les,ces,cette,"
-        "tous,de,des,dans,en,au",
+        "tous,de,des,dans,en,au,encore",
         "cuantos,que archivo*,que fichero*,que documento*,hay,son,estan,tiene,tenemos,me,sus,"
         "nuestr*,la,los,esta,todos,de,en",
     },
