@@ -301,8 +301,8 @@ static enum shoal_err split_line(struct table_draft *d, const struct table_borde
         }
     }
     if (line->len == 1 && len > 1) {
-        out->last =
-            out->first; /* The border was drawn without this cell, which may reach over it. */
+        /* The border was drawn without this cell, which may reach over it. */
+        out->last = out->first;
     }
     line->phrases = out;
     line->len = len;

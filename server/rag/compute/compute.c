@@ -265,7 +265,7 @@ static bool is_rival(const struct table_candidate *best, const struct table_cand
 }
 
 /* Two tables may come to one number by other rows, or under other names. */
-static bool have_one_number(const struct table_answer *a, const struct table_answer *b)
+static bool have_equal_results(const struct table_answer *a, const struct table_answer *b)
 {
     const struct table_answer *const both[] = { a, b };
     for (size_t i = 0; i < 2; i++) {
@@ -303,7 +303,7 @@ static enum shoal_err put_answers(struct table_search *s, const struct table_can
                      !slice_equal(buf_slice(&wordings[k].text), buf_slice(&wordings[len].text));
         }
         if (is_new) {
-            out->is_conflict |= len > 0 && !have_one_number(&chosen[0]->answer, &c->answer);
+            out->is_conflict |= len > 0 && !have_equal_results(&chosen[0]->answer, &c->answer);
             chosen[len++] = c;
         } else {
             buf_release(&wordings[len].text);
