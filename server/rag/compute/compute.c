@@ -244,6 +244,7 @@ static enum shoal_err put_candidate(struct table_search *s, const struct table_c
     }
     const enum shoal_err rc = put_cited(s, c, w, t, out);
     table_wording_put_left_out(&s->terms, c->answer.left_out, &t->text);
+    table_wording_put_mended(&c->table, &c->answer.query, &s->terms, c->answer.mended, &t->text);
     if (state == SOURCE_PARTIAL) {
         (void)buf_printf(&t->text,
                          "\n(Only %zu rows of the table could be read; it may have more.)",

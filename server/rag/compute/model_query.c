@@ -293,6 +293,7 @@ static enum shoal_err take_query(const struct table *t, const struct question_te
         chosen.confidence = is_agreed && is_complete ? calibration_verified()
                                                      : calibration_unverified();
         chosen.left_out = is_agreed ? answer->left_out : 0;
+        chosen.mended = answer->mended;
         if (chosen.confidence > answer->confidence) {
             *answer = chosen;
         }

@@ -619,6 +619,7 @@ static void doubt_links(struct query_planner *p)
         planner__doubt(p, DOUBT_MISSING_WORDS, share * best->missing);
         planner__doubt(p, DOUBT_GUESSED_ROW,
                        link_is_fragment(best) ? calibration_tables.free_text.doubt : 0);
+        p->out->mended |= l->names_columns ? 0 : best->typos;
         p->out->has_fragment |= link_is_fragment(best);
     }
 }

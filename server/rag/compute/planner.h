@@ -26,6 +26,7 @@ struct planned_query {
     term_set used;
     term_set labels; /* those of them that name its rows and columns */
     term_set verbs;  /* unused participles that lead to a value, as in "done by Nina" */
+    term_set mended; /* words that name a value only with a typing error */
     struct doubts doubts;
     size_t rows_named, columns_named; /* so many of each are asked for; 0: any number */
     size_t operand_rows[2];           /* that are named for each operand of arithmetic */

@@ -405,6 +405,7 @@ static enum shoal_err try_reading(struct table_solver *s, const struct planner_i
     struct table_answer a = { .query = plan->query,
                               .result = s->results[same],
                               .doubts = plan->doubts,
+                              .mended = plan->mended,
                               .names_rows = plan->names_row &&
                                             plan->query.arithmetic != ARITHMETIC_SHARE,
                               .is_linked = best->is_linked };
@@ -417,7 +418,7 @@ static enum shoal_err try_reading(struct table_solver *s, const struct planner_i
     }
     doubt_words(s, plan, &a);
     a.doubts.of[DOUBT_SENTENCE] = s->has_sentence && !is_calculated(&a.query) ? 1 : 0;
-    a.is_guess = a.left_out != 0 || plan->has_fragment;
+    a.is_guess = a.left_out != 0 || a.mended != 0 || plan->has_fragment;
     a.confidence = doubts_confidence(&a.doubts);
     if (a.confidence > best->confidence) {
         *best = a;

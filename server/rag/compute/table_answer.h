@@ -21,8 +21,9 @@ struct table_answer {
     struct table_result result;
     struct doubts doubts;
     term_set left_out; /* verbs that the table lacks, and that the answer must say it ignores */
+    term_set mended;   /* words that were taken for mistyped values, which it must say too */
     float confidence;  /* 0: the table has no answer */
-    /* It leaves out a verb or rests on a part of free text, and is never verified. */
+    /* It leaves out or mends a word, or rests on a part of free text, and is never verified. */
     bool is_guess;
     bool names_rows; /* The question names each row that the result rests on. */
     bool is_linked;  /* The question names a column or a value of the table. */

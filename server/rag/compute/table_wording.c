@@ -550,6 +550,42 @@ void table_wording_put_left_out(const struct question_terms *q, term_set terms, 
     }
 }
 
+/* Finds the word among the values of the selection that the term is a typing error for. */
+static bool find_meant(const struct table *t, const struct table_selection *s,
+                       const struct word_token *term, struct slice *out)
+{
+    for (size_t i = 0; i < s->conditions_len; i++) {
+        const struct table_condition *c = &s->conditions[i];
+        for (size_t k = 0; c->test == TEST_IN && k < c->values_len; k++) {
+            const struct slice text = t->columns[c->column].values[c->values[k]].text;
+            struct word_token word;
+            for (struct tokenizer it = { .text = text }; token_next(&it, &word);) {
+                if (token_is_typo(term, &word)) {
+                    *out = slice_make(text.data + word.begin, word.end - word.begin);
+                    return true;
+                }
+            }
+        }
+    }
+    return false;
+}
+
+void table_wording_put_mended(const struct table *t, const struct table_query *query,
+                              const struct question_terms *q, term_set terms, struct buf *out)
+{
+    for (; terms != 0; terms &= terms - 1) {
+        const struct word_token *term = &q->tokens[terms_first(terms)];
+        struct slice meant;
+        if (find_meant(t, &query->first, term, &meant) ||
+            find_meant(t, &query->second, term, &meant)) {
+            (void)buf_printf(out,
+                             "\n(The table does not say \"%.*s\", so it was read as \"%.*s\".)",
+                             (int)(term->end - term->begin), q->text.data + term->begin,
+                             (int)meant.len, meant.data);
+        }
+    }
+}
+
 void table_wording_put_query(const struct table *t, const struct table_query *q, struct buf *out)
 {
     static const char *const aggregates[] = { "select", "count", "sum", "average" };

@@ -34,6 +34,10 @@ void table_wording_put(const struct table *t, const struct table_query *q,
                        struct table_wording *out);
 /* Appends a line for each of these words of the question, which says that it was left out. */
 void table_wording_put_left_out(const struct question_terms *q, term_set terms, struct buf *out);
+/* Appends a line for each of these words of the question that a value of the query has with a
+ * typing error, which says how it was read. */
+void table_wording_put_mended(const struct table *t, const struct table_query *query,
+                              const struct question_terms *q, term_set terms, struct buf *out);
 /* Appends the query in a notation like SQL's, for a trace. */
 void table_wording_put_query(const struct table *t, const struct table_query *q, struct buf *out);
 

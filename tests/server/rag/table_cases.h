@@ -70,12 +70,14 @@ static inline void check(struct slice text, const struct table_case *cases, size
         if (a.confidence > 0) {
             table_wording_put(&table, &a.query, &a.result, terms.language, &w);
             table_wording_put_left_out(&terms, a.left_out, &w.text);
+            table_wording_put_mended(&table, &a.query, &terms, a.mended, &w.text);
             assert_true(w.sources_len > 0);
         }
         const bool is_verified = a.confidence >= calibration.fitted.verified_min;
-        if (c->answer == NULL ? a.confidence >= SURE
-                              : a.confidence < SURE || is_verified != (a.left_out == 0) ||
-                                    !slice_is(buf_slice(&w.text), c->answer)) {
+        if (c->answer == NULL
+                ? a.confidence >= SURE
+                : a.confidence < SURE || is_verified != ((a.left_out | a.mended) == 0) ||
+                      !slice_is(buf_slice(&w.text), c->answer)) {
             print_error("%s\n  %.2f %s\n", c->question, (double)a.confidence, buf_cstr(&w.text));
             failed++;
         }

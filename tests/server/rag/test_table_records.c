@@ -264,7 +264,9 @@ static void test_a_value_of_the_table_is_no_typing_error(void **state)
     (void)state;
     static const struct table_case cases[] = {
         { "total litres in Ireland", "Ireland, Litres: 11" },
-        { "litres in Portugl", "Portugal, Litres: 9" },
+        { "litres in Portugl",
+          "Portugal, Litres: 9\n"
+          "(The table does not say \"Portugl\", so it was read as \"Portugal\".)" },
     };
     CHECK("Country: Iceland | Litres: 6\nCountry: Ireland | Litres: 11\nCountry: Portugal | "
           "Litres: 9",
@@ -345,6 +347,21 @@ static void test_a_caption_does_not_excuse_a_modal_verb(void **state)
                 calibration.fitted.answer_min);
 }
 
+static void test_a_mended_value_is_told_and_not_verified(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "Total litres in Ireland",
+          "Sum (Litres; Country: Iceland): 6 + 2 = 8\n"
+          "(The table does not say \"Ireland\", so it was read as \"Iceland\".)" },
+        { "What percentage of the rows are not Ireland?",
+          "Count (Country: not Iceland) / Count (rows): 1 / 3 = 33.33%\n"
+          "(The table does not say \"Ireland\", so it was read as \"Iceland\".)" },
+    };
+    CHECK("Country: Iceland | Litres: 6\nCountry: Iceland | Litres: 2\nCountry: Peru | Litres: 9",
+          cases);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -367,6 +384,7 @@ int main(void)
         cmocka_unit_test(test_a_duration_is_not_verified_as_a_count_of_periods),
         cmocka_unit_test(test_a_relative_clause_belongs_to_the_whole),
         cmocka_unit_test(test_a_caption_does_not_excuse_a_modal_verb),
+        cmocka_unit_test(test_a_mended_value_is_told_and_not_verified),
     };
     return cmocka_run_group_tests_name("table_records", tests, NULL, NULL);
 }
