@@ -27,6 +27,7 @@ FILES = {
     **{f"tolls/{name}.csv": f"Bridge,Toll\nOld,{toll}\nNew,{10 - toll % 10}\n"
        for name, toll in (("a", 1), ("b", 12), ("c", 23), ("d", 34), ("e", 5))},
     "staff.csv": "Name,Salary\nAda,700\nBo,500\n",
+    "majors.csv": "Rank,Major,Students\n1,Mining,70\n2,Biology,900\n",
     "gifts.csv": "Donor,Amount\nCy,70\nDi,50\n",
     "menu.txt": "Organics | Recycling | Garbage\nGlass | Paper | Contact\n\n"
                 "Call the depot if the recycling was not collected.\n",
@@ -169,6 +170,35 @@ def test_a_model_chooses_the_query_and_shoal_calculates(running, ask):
         provider.sent("chat/completions")[0])
     log = running[0].data.with_name("log")
     until(lambda: '"generated_tokens":4321' in log.read_text(), [running[0]])
+
+
+MAJORS = {"must": [{"key": "document", "match": {"value": "majors.csv"}}]}
+
+
+def plan_query(provider, **query):
+    provider.requests.clear()
+    provider.plan("chat/completions", *(
+        stream(chunk(content=said), chunk("stop"), b"data: [DONE]\n\n")
+        for said in (json.dumps(query), "The documents do not say.")))
+
+
+def test_a_model_that_agrees_does_not_verify_a_guessed_column(running, ask):
+    plan_query(running[1], operation="largest", column="Students", where=[])
+    answer = ask("Which major has the highest rank?", effort="thorough", filter=MAJORS)
+    assert "response_format" in running[1].sent("chat/completions")[0]
+    assert answer["verdict"] != "verified"
+
+
+def test_no_model_counts_records_to_tell_what_is_allowed(running, ask):
+    plan_query(running[1], operation="count", column="Major", where=[])
+    answer = ask("How many majors can I have?", effort="thorough", filter=MAJORS)
+    assert answer["passages"] and answer["step"] != "compute"
+    assert not any("response_format" in sent for sent in running[1].sent("chat/completions"))
+
+
+def test_an_answer_for_a_mended_value_says_so(ask):
+    answer = ask("How many students has Biolagy?", filter=MAJORS)
+    assert 'was read as "Biology"' in answer["answer"] and answer["verdict"] == "unverified"
 
 
 @pytest.mark.parametrize("effort", ["quick", "thorough"])

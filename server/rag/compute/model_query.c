@@ -271,6 +271,19 @@ bool model_query_read(const struct table *t, const struct question_terms *questi
 
 /* --- the whole ------------------------------------------------------------------------------ */
 
+/* Returns the confidence of a query that the model has chosen too. The model must choose some
+ * column, and does not see which rows there are. So it cannot settle a doubt about either. */
+static float agreed_confidence(const struct table_answer *a)
+{
+    const float *doubts = a->doubts.of;
+    if (doubts[DOUBT_GUESSED_COLUMN] > 0 || doubts[DOUBT_NO_ROWS] > 0) {
+        return a->confidence;
+    }
+    const bool is_complete = !a->is_guess && doubts[DOUBT_UNKNOWN_WORD] == 0 &&
+                             doubts[DOUBT_LOST_FILTER] == 0;
+    return is_complete ? calibration_verified() : calibration_unverified();
+}
+
 static enum shoal_err take_query(const struct table *t, const struct question_terms *question,
                                  struct slice said, struct table_answer *answer, struct errbuf *why)
 {
@@ -284,21 +297,19 @@ static enum shoal_err take_query(const struct table *t, const struct question_te
         return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
     }
     rc = table_query_run(t, &chosen.query, &chosen.result, why);
-    if (rc == SHOAL_OK && chosen.result.first.cells > 0 &&
-        table_answer_is_sound(&chosen.query, &chosen.result)) {
-        const bool is_agreed = answer->confidence > 0 &&
-                               table_query_is_equal(&chosen.query, &answer->query);
-        const bool is_complete = !answer->is_guess && answer->doubts.of[DOUBT_UNKNOWN_WORD] == 0 &&
-                                 answer->doubts.of[DOUBT_LOST_FILTER] == 0;
-        chosen.confidence = is_agreed && is_complete ? calibration_verified()
-                                                     : calibration_unverified();
-        chosen.left_out = is_agreed ? answer->left_out : 0;
-        chosen.mended = answer->mended;
-        if (chosen.confidence > answer->confidence) {
-            *answer = chosen;
-        }
+    if (rc != SHOAL_OK || chosen.result.first.cells == 0 ||
+        !table_answer_is_sound(&chosen.query, &chosen.result)) {
+        return rc;
     }
-    return rc;
+    const bool is_agreed = answer->confidence > 0 &&
+                           table_query_is_equal(&chosen.query, &answer->query);
+    chosen.confidence = is_agreed ? agreed_confidence(answer) : calibration_unverified();
+    chosen.left_out = is_agreed ? answer->left_out : 0;
+    chosen.mended = answer->mended;
+    if (chosen.confidence > answer->confidence) {
+        *answer = chosen;
+    }
+    return SHOAL_OK;
 }
 
 /* A few rows of words are as often a menu as a table, and can be read without a query. */
@@ -323,7 +334,8 @@ enum shoal_err model_query_answer(const struct compute_request *r, const struct 
                             terms_with(question, ROLE_CHANGE) |
                             terms_with(question, ROLE_DIFFERENCE) |
                             terms_with(question, ROLE_RATIO) | terms_with(question, ROLE_PERCENT) |
-                            terms_with(question, ROLE_SHARE);
+                            terms_with(question, ROLE_SHARE) |
+                            (t->is_report ? 0 : terms_modals(question));
     if (beyond != 0 || t->columns_len > COLUMNS_MAX || !is_worth_a_query(t)) {
         return SHOAL_OK;
     }

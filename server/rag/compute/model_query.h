@@ -12,8 +12,9 @@
 #include "server/rag/compute/table_answer.h"
 
 /* Replaces the planner's answer if the model's query is sound. It stays as it is if the question
- * asks for prose, if the table has only a few rows of words, if there is no model or only a small
- * one, or if the model finds no query. Errors are those of metered_chat(). */
+ * asks for prose or asks records what may be, if the table has only a few rows of words, if there
+ * is no model or only a small one, or if the model finds no query. Errors are those of
+ * metered_chat(). */
 SHOAL_MUST_CHECK enum shoal_err model_query_answer(const struct compute_request *r,
                                                    const struct table *t,
                                                    const struct question_terms *question,

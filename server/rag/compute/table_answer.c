@@ -188,32 +188,14 @@ static float weight_of_operator(const struct table_solver *s, size_t term)
     return s->table->is_report && is_topic ? 0 : 1 / (float)terms_count(q->phrases[term]);
 }
 
-/* Records tell what is, and "how many orders can I have" asks what may be. But a modal verb is only
- * polite in "can you" and before the word that asks, and a record that is named may well state a
- * rule. */
+/* Records tell what is, and "how many orders can I have" asks what may be. But a record that is
+ * named may well state a rule. */
 static term_set find_modals(const struct table_solver *s, const struct planned_query *plan,
                             const struct selected *result)
 {
-    const struct question_terms *q = s->question;
-    term_set modals = 0;
-    bool has_asked = false;
-    if (s->table->is_report ||
-        (plan->names_row && result->items_len > 0 && !s->table->is_total[result->items[0].row])) {
-        return 0;
-    }
-    for (size_t i = 0; i < q->len; i++) {
-        const enum word_role role = q->roles[i];
-        const bool asks = (role >= ROLE_WHICH && role <= ROLE_HOW_MUCH) || role == ROLE_NUMBER_OF ||
-                          role == ROLE_SUM || role == ROLE_AVERAGE;
-        modals = asks && !has_asked ? 0 : modals;
-        has_asked = has_asked || asks;
-        if (i == 1 && slice_is(token_slice(&q->tokens[i]), "you")) {
-            modals = 0;
-        } else if (lexicon_place(q->language, LIST_MODALS, token_slice(&q->tokens[i])) > 0) {
-            modals |= term_bit(i);
-        }
-    }
-    return modals;
+    const bool names_record = plan->names_row && result->items_len > 0 &&
+                              !s->table->is_total[result->items[0].row];
+    return s->table->is_report || names_record ? 0 : terms_modals(s->question);
 }
 
 static void doubt_words(const struct table_solver *s, const struct planned_query *plan,

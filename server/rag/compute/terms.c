@@ -138,6 +138,25 @@ term_set terms_with(const struct question_terms *q, enum word_role role)
     return set;
 }
 
+term_set terms_modals(const struct question_terms *q)
+{
+    term_set modals = 0;
+    bool has_asked = false;
+    for (size_t i = 0; i < q->len; i++) {
+        const enum word_role role = q->roles[i];
+        const bool asks = (role >= ROLE_WHICH && role <= ROLE_HOW_MUCH) || role == ROLE_NUMBER_OF ||
+                          role == ROLE_SUM || role == ROLE_AVERAGE;
+        modals = asks && !has_asked ? 0 : modals;
+        has_asked = has_asked || asks;
+        if (i == 1 && slice_is(token_slice(&q->tokens[i]), "you")) {
+            modals = 0;
+        } else if (lexicon_place(q->language, LIST_MODALS, token_slice(&q->tokens[i])) > 0) {
+            modals |= term_bit(i);
+        }
+    }
+    return modals;
+}
+
 size_t terms_operand(const struct question_terms *q, size_t term)
 {
     size_t i = terms_last(q->phrases[term]) + 1;

@@ -42,6 +42,9 @@ bool terms_read(struct slice question, struct question_terms *out);
 /* Returns the terms whose role passes the test. */
 term_set terms_where(const struct question_terms *q, bool (*test)(enum word_role));
 term_set terms_with(const struct question_terms *q, enum word_role role);
+/* Returns the modal verbs that ask what may or must be. Those in "can you" and before the word that
+ * asks are only polite. */
+term_set terms_modals(const struct question_terms *q);
 /* Returns the number that belongs to a term, as in "more than $5" and "5 or more", or TERM_NONE. */
 size_t terms_operand(const struct question_terms *q, size_t term);
 
