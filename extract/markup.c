@@ -97,6 +97,13 @@ const char *markup_name(const struct markup *m)
     return name == NULL ? "" : name;
 }
 
+void markup_fail(struct markup *m, enum shoal_err rc)
+{
+    if (m->parts.failed == SHOAL_OK) {
+        m->parts.failed = rc;
+    }
+}
+
 bool markup_is_wanted(const struct markup *m)
 {
     return m->parts.failed == SHOAL_OK;
@@ -579,9 +586,7 @@ void markup_table_begin(struct markup *m, struct slice name, const struct slice 
         buf_append_str(&m->columns, "</thead>");
     }
     buf_append_char(&m->columns, '\n');
-    if (m->parts.failed == SHOAL_OK) {
-        m->parts.failed = m->columns.failed;
-    }
+    markup_fail(m, m->columns.failed);
     m->is_in_table = true;
     open_tag(m, "table");
     buf_append_slice(&m->parts.text, buf_slice(&m->columns));

@@ -124,6 +124,8 @@ void markup_warn(struct markup *m, const char *format, ...) SHOAL_PRINTF(2, 3);
 /* Warns of a page, from 1. Pages with the same text are told together: "pages 2-4, 9: damaged". */
 void markup_warn_page(struct markup *m, uint32_t page, const char *text);
 
+/* Ends the document with this error, which markup_end() returns, unless it has one already. */
+void markup_fail(struct markup *m, enum shoal_err rc);
 /* False once nothing more is wanted: a converter with much to go may then stop. */
 bool markup_is_wanted(const struct markup *m);
 

@@ -88,8 +88,9 @@ void paragraph__heading(struct paragraph *p, unsigned level, struct slice text, 
 
 void paragraph__warn_if_cut(struct markup *out, struct buf *text)
 {
-    if (text->failed != SHOAL_OK) {
+    if (text->failed == SHOAL_ETOOBIG) {
         markup_warn(out, "a very long line, cell or listing is cut");
         text->failed = SHOAL_OK;
     }
+    markup_fail(out, text->failed);
 }

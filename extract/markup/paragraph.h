@@ -45,7 +45,8 @@ struct slice paragraph__shown(struct paragraph *p, struct slice text);
 /* Writes a heading. Its text is cleaned as well. */
 void paragraph__heading(struct paragraph *p, unsigned level, struct slice text, uint32_t line);
 
-/* Warns if a reader's buffer had no room for all of its text, and lets it take text again. */
+/* Warns if a reader's buffer had no room for all of its text, and lets it take text again. A
+ * lack of memory ends the document instead. */
 void paragraph__warn_if_cut(struct markup *out, struct buf *text);
 
 #endif

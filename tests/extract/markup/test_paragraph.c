@@ -1,6 +1,7 @@
 /* Markup languages: a text that is longer than a reader's buffer is kept, or warned of. */
 #include "extract/markup/paragraph.h"
 #include "tests/extract/convert.h"
+#include "tests/support/heap.h"
 
 /* Converts `before`, then a line of at least `len` bytes, then `after`. */
 static void convert_long(struct converted *c, const char *name, const char *before, size_t len,
@@ -53,11 +54,33 @@ static void test_overflow_warns_and_spares_what_follows(void **state)
     }
 }
 
+static void test_lack_of_memory_is_an_error(void **state)
+{
+    (void)state;
+    enum shoal_err rc = SHOAL_ENOMEM;
+    for (size_t nth = 0; rc == SHOAL_ENOMEM && nth < TEST_ALLOCS_MAX; nth++) {
+        char room[4096]; /* So take_part() allocates nothing. */
+        struct converted c = { .text = {
+                                   .data = room, .cap = sizeof(room), .max = sizeof(room) - 1 } };
+        struct markup *m = markup_new("a.rst", take_part, &c);
+        assert_non_null(m);
+        test_heap_fail_at(nth);
+        rc = kind__rst(SLICE_LIT("One.\n\nTwo.\n"), m, NULL);
+        rc = rc == SHOAL_OK ? markup_end(m, NULL) : rc;
+        test_heap_fail_never();
+        markup_free(m);
+        assert_string_equal(c.warnings, "");
+        assert_true(rc != SHOAL_OK || count_words(&c, "One.") + count_words(&c, "Two.") == 2);
+    }
+    assert_int_equal(rc, SHOAL_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_long_line_is_kept),
         cmocka_unit_test(test_overflow_warns_and_spares_what_follows),
+        cmocka_unit_test(test_lack_of_memory_is_an_error),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
