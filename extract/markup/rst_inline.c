@@ -273,6 +273,13 @@ bool rst_inline__take_bar(struct slice *line)
     return true;
 }
 
+/* Sphinx describes a function in fields such as ":param x:". No option has such a name. */
+static bool names_field(struct slice name)
+{
+    return memchr(name.data, ' ', name.len) != NULL ||
+           line_is_one_of(name, "raise raises return returns rtype yield yields");
+}
+
 bool rst_inline__take_option(struct text_lines *lines, size_t indent_min, struct slice *name,
                              struct slice *value)
 {
@@ -282,10 +289,13 @@ bool rst_inline__take_option(struct text_lines *lines, size_t indent_min, struct
     if (colon == NULL || indent < indent_min || role_len(line) > 0) {
         return false;
     }
+    *name = slice_make(line.data + 1, (size_t)(colon - line.data) - 1);
+    if (names_field(*name)) {
+        return false;
+    }
     do {
         (void)lines_next(lines);
     } while (!line_is_blank(lines_peek(lines)) && line_indent(lines_peek(lines)) > indent);
-    *name = slice_make(line.data + 1, (size_t)(colon - line.data) - 1);
     *value = line_trim(line_from(lines_between(line, lines->line), name->len + 2));
     return true;
 }

@@ -55,6 +55,10 @@ static void test_lists_and_definitions(void **state)
           "<h6 data-line=\"1\">DEBUG</h6>\n<p data-line=\"3\">See PEP 8 and #12.</p>\n"
           "<p data-line=\"5\">x</p>\n<p data-line=\"7\">Text.</p>\n" },
         { ".. note::\n   :class:`A` is gone.\n", "<p data-line=\"1\">Note: A is gone.</p>\n" },
+        { ".. function:: f(x)\n   :noindex:\n   :param x: the\n      first\n",
+          "<h6 data-line=\"1\">f(x)</h6>\n<p data-line=\"3\">param x: the first</p>\n" },
+        { ".. function:: f()\n   :returns: the\n      last\n",
+          "<h6 data-line=\"1\">f()</h6>\n<p data-line=\"2\">returns: the last</p>\n" },
         { ":Author: Anna\n:param x: the\n  first\n",
           "<p data-line=\"1\">Author: Anna</p>\n<p data-line=\"2\">param x: the first</p>\n" },
     };
