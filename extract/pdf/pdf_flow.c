@@ -2,6 +2,7 @@
 
 #include "base/scan.h"
 #include "extract/letter.h"
+#include "text/shown_text.h"
 #include "text/styled.h"
 
 #include <assert.h>
@@ -102,15 +103,6 @@ static bool is_broken_by_hand(const struct pdf_line *last, const struct pdf_line
 
 /* --- terms and definitions -------------------------------------------------------------------- */
 
-static size_t count_words(struct slice text)
-{
-    size_t words = 1;
-    for (size_t i = 0; i < text.len; i++) {
-        words += text.data[i] == ' ';
-    }
-    return words;
-}
-
 /* Code, formulas and the labels of a chart are indented too. But few of their words go on with a
  * letter in lower case, and hardly any begin with one. */
 static bool is_prose(struct slice text)
@@ -130,15 +122,16 @@ static bool is_prose(struct slice text)
         before[0] = before[1];
         before[1] = c;
     }
-    return lower_words >= (letter__last(text) == '.' ? 1 : 2) && 3 * words >= count_words(text) &&
-           !line_ends_with_any(text, "{\\");
+    return lower_words >= (letter__last(text) == '.' ? 1 : 2) &&
+           3 * words >= shown_text_count_words(text) && !line_ends_with_any(text, "{\\");
 }
 
 static bool is_like_term(const struct pdf_line *line)
 {
     bool is_number;
     const float column = line->column_right - line->column_left;
-    return line->text.len <= TERM_BYTES_MAX && count_words(line->text) <= TERM_WORDS_MAX &&
+    return line->text.len <= TERM_BYTES_MAX &&
+           shown_text_count_words(line->text) <= TERM_WORDS_MAX &&
            line->x1 - line->column_left < TERM_WIDTH_MAX * column && !line->is_right_to_left &&
            !ends_sentence(line->text) && !line_ends_with_any(line->text, ",{\\") &&
            find_marker(line->text, &is_number) == 0;
@@ -171,7 +164,8 @@ static bool is_next_term(const struct pdf_flow *f, const struct pdf_line *line)
            fabsf(line->x0 - f->item_x) < 1 && fabsf(line->size - f->last.size) < 0.1f &&
            line->is_bold == f->last.is_bold &&
            line->y - f->last.y < NEXT_LINE * f->file->fonts.pitch * line->size &&
-           count_words(line->text) == 1 && count_words(line_trim(buf_slice(&f->text))) == 1;
+           shown_text_count_words(line->text) == 1 &&
+           shown_text_count_words(line_trim(buf_slice(&f->text))) == 1;
 }
 
 /* In a list without gaps only the indent shows where a definition begins and ends. */
@@ -325,7 +319,7 @@ static void write_heading(struct pdf_flow *f)
 /* A label such as "Chapter 3." is too short to be a sentence. */
 static bool is_sentence(struct slice text)
 {
-    return count_words(text) > LABEL_WORDS_MAX && letter__last(text) == '.';
+    return shown_text_count_words(text) > LABEL_WORDS_MAX && letter__last(text) == '.';
 }
 
 /* Keeps the heading until the next block: "Chapter 3" is one with the larger "Storage" below it. */

@@ -2,8 +2,8 @@
 
 #include "base/scan.h"
 #include "extract/letter.h"
+#include "text/shown_text.h"
 
-#include <ctype.h>
 #include <math.h>
 #include <string.h>
 #include <strings.h>
@@ -63,20 +63,6 @@ struct spelling {
     bool has_added_hyphen[ADDRESS_WORDS_MAX]; /* at the end of each, counted from the first */
 };
 
-/* Takes the first byte off a text that is not empty. An escape such as "%C3" is one byte, and so is
- * a hyphen at the end of a line. */
-static int take_byte(struct slice *text)
-{
-    const char *at = text->data;
-    const bool is_hyphen = slice_is(*text, SOFT_HYPHEN);
-    const bool is_escape = text->len > 2 && at[0] == '%' && hex_value(at[1]) >= 0 &&
-                           hex_value(at[2]) >= 0;
-    *text = line_from(*text, is_escape ? 3 : is_hyphen ? 2 : 1);
-    return is_escape   ? 16 * hex_value(at[1]) + hex_value(at[2])
-           : is_hyphen ? '-'
-                       : (unsigned char)at[0];
-}
-
 /* Tells whether the address begins at this byte of the word s->first, and fills in the rest of *s.
  * Case counts only in the path. */
 static bool spells(const struct pdf_word *words, size_t len, size_t offset, struct slice address,
@@ -86,15 +72,13 @@ static bool spells(const struct pdf_word *words, size_t len, size_t offset, stru
         struct slice text = line_from(words[s->last].text, s->last == s->first ? offset : 0);
         s->has_added_hyphen[s->last - s->first] = false;
         while (text.len > 0) {
-            struct slice rest = address;
-            const int shown = take_byte(&text);
-            const int meant = take_byte(&rest);
-            if (address.data < path ? tolower(shown) == tolower(meant) : shown == meant) {
-                address = rest;
-            } else if (shown == '-' && text.len == 0) {
+            text = slice_is(text, SOFT_HYPHEN) ? SLICE_LIT("-") : text;
+            if (!shown_text_take_address_byte(&text, &address, address.data < path)) {
+                if (!slice_is(text, "-")) {
+                    return false;
+                }
                 s->has_added_hyphen[s->last - s->first] = true;
-            } else {
-                return false;
+                break;
             }
             if (address.len == 0) {
                 return true;

@@ -11,9 +11,9 @@
 
 #include "base/scan.h"
 #include "text/clean.h"
+#include "text/shown_text.h"
 #include "text/styled.h"
 
-#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
@@ -144,16 +144,6 @@ static bool is_file(struct slice text, struct slice target)
            memchr(name.data, ':', name.len) == NULL && !WORD_IS_AMONG(slice_make(dot, len), pages);
 }
 
-/* Takes the first byte off an address that is not empty. An escape such as "%C3" is one byte. */
-static int take_byte(struct slice *address)
-{
-    const char *at = address->data;
-    const bool is_escape = address->len > 2 && at[0] == '%' && hex_value(at[1]) >= 0 &&
-                           hex_value(at[2]) >= 0;
-    *address = line_from(*address, is_escape ? 3 : 1);
-    return is_escape ? 16 * hex_value(at[1]) + hex_value(at[2]) : (unsigned char)at[0];
-}
-
 /* Markdown escapes the target of a link but not its text, and the case of a host does not count. */
 static bool says_target(struct slice text, struct slice target)
 {
@@ -164,9 +154,7 @@ static bool says_target(struct slice text, struct slice target)
     const size_t host_len = html__host(target).len;
     text = spoken(text);
     for (size_t i = 0; said.len > 0 && text.len > 0; i++) {
-        const int shown = take_byte(&text);
-        const int meant = take_byte(&said);
-        if (i < host_len ? tolower(shown) != tolower(meant) : shown != meant) {
+        if (!shown_text_take_address_byte(&text, &said, i < host_len)) {
             return false;
         }
     }
@@ -230,15 +218,6 @@ static bool is_file_name(struct slice text)
     return has_signs && memchr(text.data, ' ', text.len) == NULL;
 }
 
-static size_t count_words(struct slice text)
-{
-    size_t words = text.len > 0;
-    for (size_t i = 0; i < text.len; i++) {
-        words += text.data[i] == ' ';
-    }
-    return words;
-}
-
 static bool says_something(const struct html_walk *w, struct slice alt)
 {
     static const char *const kinds[] = { "image", "photo",  "picture",   "logo", "icon",
@@ -248,7 +227,7 @@ static bool says_something(const struct html_walk *w, struct slice alt)
                             ? alt
                             : slice_make(last + 1, (size_t)(alt.data + alt.len - last - 1));
     return alt.len > 1 && !WORD_IS_AMONG(word, kinds) && !is_file_name(alt) &&
-           (w->links == 0 || count_words(alt) >= LINKED_WORDS_MIN);
+           (w->links == 0 || shown_text_count_words(alt) >= LINKED_WORDS_MIN);
 }
 
 void html__image(struct html_walk *w, const GumboNode *node)
