@@ -117,7 +117,7 @@ def test_two_old_editions_that_differ_do_not_hide_the_newest(ask_of):
 
 def test_an_old_editions_table_gives_way_to_the_newer_ones_sentence(ask_of):
     files = {
-        "fees-2021.md": "| Boat | Fee |\n|---|---|\n| Dinghy | 40 |\n| Yacht | 90 |\n| Barge | 70 |\n",
+        "fees-2021.md": "| Boat | Fee |\n|---|---|\n| Dinghy | 40 |\n| Yacht | 90 |\n",
         "fees-2024.md": "For a yacht we now take a fee of 120 euros.",
     }
     answer = ask_of(files, "What is the fee for a yacht?")

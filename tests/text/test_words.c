@@ -66,6 +66,7 @@ static void test_words_are_told_apart(void **state)
     check("Rivers. Then NASA came", "+Rivers|Then|@+NASA|+came");
     check("\"Rivers\" (Lakes) and Seas", "+Rivers|@+Lakes|and|@+Seas");
     check("four of one", "#+four|of|one");
+    check("one-on-ones", "one|on|ones");
     check("Der Fl\xc3\xbcgel", "+Der|@+Fl\xc3\xbcgel");
 }
 
