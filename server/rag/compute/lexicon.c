@@ -301,6 +301,18 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
         "montant*,valeur",
         "importe*,monto,valor",
     },
+    [LIST_QUANTITIES] = {
+        "quantity,quantities,qty,pcs,pieces,units,stock",
+        "menge,anzahl,stuck,stuckzahl,bestand",
+        "quantite*,qte,stock",
+        "cantidad*,unidades,existencias",
+    },
+    [LIST_THINGS] = {
+        "description,part,parts,item,items,product,products,article,component,components",
+        "beschreibung,bezeichnung,teil,bauteil,artikel,produkt",
+        "description,designation,piece,article,produit,composant",
+        "descripcion,pieza,articulo,producto,componente",
+    },
     [LIST_NUMBERS] = {
         "two,three,four,five,six,seven,eight,nine,ten",
         "zwei,drei,vier,funf,sechs,sieben,acht,neun,zehn",

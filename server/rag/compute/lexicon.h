@@ -116,6 +116,8 @@ enum lexicon_list {
     LIST_MODALS,       /* small words that ask what may or must be, and not what is */
     LIST_MONEY_NAMES,  /* further words in the name of a column of money */
     LIST_ANY_AMOUNT,   /* words for money that fit every row of a report */
+    LIST_QUANTITIES,   /* words in the name of a column that says how many there are of a thing */
+    LIST_THINGS,       /* words in the name of a column that says what the thing is */
     LIST_NUMBERS,      /* from two on */
     LIST_BY_PRICE,     /* superlatives that rank by money */
     LIST_BY_QUANTITY,  /* those that rank by how much there is of something */

@@ -414,8 +414,10 @@ static bool plan_count(struct query_planner *p, size_t opener, size_t subject)
         q->first.totals = TOTALS_LEFT_OUT;
     }
     /* "How many beans were sold" may ask for a quantity. */
-    planner__doubt(p, DOUBT_GUESSED_OPERATION,
-                   (counts_values && subject == LINK_NONE) || planner__has_measure(p) ? 1 : 0);
+    if ((counts_values && subject == LINK_NONE) || planner__has_measure(p)) {
+        planner__doubt(p, DOUBT_GUESSED_OPERATION, 1);
+        planner__doubt(p, DOUBT_GUESSED_COLUMN, planner__has_quantities(p) ? SLIGHT_DOUBT : 0);
+    }
     planner__doubt_unlike_rows(p, of_periods ? 0 : has_cell_condition(p) ? 1 : GRAVE_DOUBT);
     planner__take_row_noun(p, opener);
     planner__doubt_open_names(p);
@@ -564,9 +566,10 @@ static bool plan_operation(struct query_planner *p, size_t opener, size_t subjec
         const size_t term = planner__find(p, planner__has(p, ROLE_HOW_MANY) ? ROLE_HOW_MANY
                                                                             : ROLE_NUMBER_OF);
         const size_t link = planner__link_after(p, term);
+        p->counts_things = planner__counts_things(p, term);
         const bool is_stated = (planner__names(p, link, COLUMN_NUMBER) &&
                                 p->uses[link] == LINK_OPEN) ||
-                               planner__names_row(p) ||
+                               p->counts_things || planner__names_row(p) ||
                                (p->table->is_report && p->in->takes_stated);
         if (has_cell_condition(p) || !is_stated || (subject != LINK_NONE && !p->table->is_report)) {
             return plan_count(p, term, subject);

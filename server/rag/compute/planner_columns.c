@@ -14,6 +14,18 @@ bool planner__is_in_period(const struct typed_column *column, const struct asked
            column->date / unit <= period->high / unit;
 }
 
+static bool has_listed_word(const struct query_planner *p, struct slice name,
+                            enum lexicon_list list)
+{
+    struct word_token word;
+    for (struct tokenizer it = { .text = name }; token_next(&it, &word);) {
+        if (lexicon_place(p->question->language, list, token_slice(&word)) > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_money(const struct query_planner *p, const struct typed_column *column)
 {
     struct word_token word;
@@ -24,6 +36,11 @@ static bool is_money(const struct query_planner *p, const struct typed_column *c
         }
     }
     return number_has_currency(column->name) || number_has_currency(column->values[1].text);
+}
+
+static bool is_quantity(const struct query_planner *p, const struct typed_column *column)
+{
+    return has_listed_word(p, column->name, LIST_QUANTITIES) && !is_money(p, column);
 }
 
 static bool is_total(const struct query_planner *p, const struct typed_column *column)
@@ -50,6 +67,32 @@ static size_t only_measure(const struct query_planner *p,
         }
     }
     return found;
+}
+
+bool planner__has_quantities(const struct query_planner *p)
+{
+    for (size_t c = 0; c < p->table->columns_len; c++) {
+        if (p->table->columns[c].kind == COLUMN_NUMBER && is_quantity(p, &p->table->columns[c])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool planner__counts_things(const struct query_planner *p, size_t term)
+{
+    const struct question_terms *q = p->question;
+    const size_t link = planner__link_after(p, term);
+    if (!planner__has_values(p, link) || planner__has_measure(p) || p->shared.conditions_len > 0) {
+        return false;
+    }
+    const struct table_link *l = &p->links[link];
+    const size_t next = terms_last(l->own) + 1;
+    const enum word_role role = next == q->len ? ROLE_STOP : q->roles[next];
+    return terms_first(l->own) == terms_last(q->phrases[term]) + 1 &&
+           (role_joins(role) || role == ROLE_LIGHT || role_operates(role)) &&
+           has_listed_word(p, p->table->columns[l->column].name, LIST_THINGS) &&
+           only_measure(p, is_quantity) != TABLE_NONE;
 }
 
 bool planner__asks_money(const struct query_planner *p)
@@ -271,12 +314,12 @@ bool planner__select_measures(struct query_planner *p, struct left_out without,
     if (links > 0) {
         return true;
     }
-    const size_t total = only_measure(p, is_total);
-    if (total != TABLE_NONE && p->table->columns[total].date == 0 && p->periods_len == 0 &&
+    const size_t usual = only_measure(p, p->counts_things ? is_quantity : is_total);
+    if (usual != TABLE_NONE && p->table->columns[usual].date == 0 && p->periods_len == 0 &&
         compared == LINK_NONE && !p->spans_periods) {
         planner__doubt(p, DOUBT_GUESSED_COLUMN, p->out->asks_total ? 0 : SLIGHT_DOUBT);
         p->out->columns_named = 1;
-        return add_column(out, total);
+        return add_column(out, usual);
     }
     if (add_periods(p, compared == LINK_NONE ? NULL : &p->links[compared], without.periods, out)) {
         return true;

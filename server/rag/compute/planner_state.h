@@ -43,6 +43,7 @@ struct query_planner {
     struct asked_period periods[TERMS_DATES_MAX];
     size_t periods_len;
     bool spans_periods; /* It is about each period of a row, and not about their total. */
+    bool counts_things; /* "How many" asks for the column of quantities. */
     struct planned_query *out;
 };
 
@@ -153,6 +154,10 @@ bool planner__read_periods(struct query_planner *p, bool joins_ranges);
 /* --- planner_columns.c ---------------------------------------------------------------------- */
 
 bool planner__is_in_period(const struct typed_column *column, const struct asked_period *period);
+bool planner__has_quantities(const struct query_planner *p);
+/* Returns whether the "how many" at the term asks for the quantity of a thing, as "how many bolts"
+ * does. "How many bolt orders" asks for rows. */
+bool planner__counts_things(const struct query_planner *p, size_t term);
 bool planner__asks_money(const struct query_planner *p);
 /* Returns the column of numbers that a question means which names none, or TABLE_NONE. */
 size_t planner__implied_measure(struct query_planner *p);

@@ -362,6 +362,28 @@ static void test_a_mended_value_is_told_and_not_verified(void **state)
           cases);
 }
 
+static void test_how_many_of_a_thing_is_its_quantity(void **state)
+{
+    (void)state;
+    static const char parts[] = "Part: Bolt | Material: steel | Qty: 8 | Total: 16\n"
+                                "Part: Bolt | Material: brass | Qty: 3 | Total: 15\n"
+                                "Part: Hinge | Material: brass | Qty: 2 | Total: 14";
+    static const struct table_case cases[] = {
+        { "How many hinges?", "Hinge, Qty: 2" },
+        { "How many bolts are there?", "Sum (Qty; Part: Bolt): 8 + 3 = 11" },
+        { "How many rows have bolts?", "Count (Part: Bolt): 2 (Bolt, Bolt)" },
+        { "How many brass bolts?", NULL },
+        { "How many bolt types?", NULL },
+    };
+    static const struct table_case of_staff[] = {
+        { "How many doctors?", "Count (Description: Doctor): 1 (Cem)" },
+    };
+    CHECK(parts, cases);
+    CHECK("Name: Ann | Description: Nurse | Age: 31\nName: Ben | Description: Nurse | Age: 45\n"
+          "Name: Cem | Description: Doctor | Age: 50",
+          of_staff);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -385,6 +407,7 @@ int main(void)
         cmocka_unit_test(test_a_relative_clause_belongs_to_the_whole),
         cmocka_unit_test(test_a_caption_does_not_excuse_a_modal_verb),
         cmocka_unit_test(test_a_mended_value_is_told_and_not_verified),
+        cmocka_unit_test(test_how_many_of_a_thing_is_its_quantity),
     };
     return cmocka_run_group_tests_name("table_records", tests, NULL, NULL);
 }
