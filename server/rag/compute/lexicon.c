@@ -319,7 +319,12 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
         "deux,trois,quatre,cinq,six,sept,huit,neuf,dix",
         "dos,tres,cuatro,cinco,seis,siete,ocho,nueve,diez",
     },
-    [LIST_BY_PRICE] = { "cheap*", "billig*,gunstig*,teuer*", "cher*", "barat*,caro,cara" },
+    [LIST_BY_PRICE] = {
+        "cheap*,expensive",
+        "billig*,gunstig*,teuer*",
+        "cher*",
+        "barat*,caro,cara",
+    },
     [LIST_BY_QUANTITY] = {
         "most,fewest,least,more,fewer",
         "meiste*,wenigste*,mehr",

@@ -115,10 +115,13 @@ size_t planner__implied_measure(struct query_planner *p)
         return money;
     }
     if (only != TABLE_NONE) {
+        /* A column "Monthly" may hold prices, but one of quantities does not. */
+        const bool lacks_money = asks_money && is_quantity(p, &p->table->columns[only]);
         planner__doubt(p, DOUBT_GUESSED_COLUMN,
-                       p->table->is_report ? 0
-                       : asks_money        ? 1
-                                           : SLIGHT_DOUBT);
+                       lacks_money           ? GRAVE_DOUBT
+                       : p->table->is_report ? 0
+                       : asks_money          ? 1
+                                             : SLIGHT_DOUBT);
         return only;
     }
     const size_t total = only_measure(p, is_total);

@@ -384,6 +384,22 @@ static void test_how_many_of_a_thing_is_its_quantity(void **state)
           of_staff);
 }
 
+static void test_a_quantity_is_no_price(void **state)
+{
+    (void)state;
+    static const char *const refused[] = {
+        "How much does the rail cost?",
+        "What is the cheapest part?",
+        "Which part is the most expensive?",
+    };
+    static const char parts[] = "Part: Nut | Quantity: 4\nPart: Rail | Quantity: 2";
+    for (size_t i = 0; i < sizeof(refused) / sizeof(*refused); i++) {
+        assert_true(answer_of(parts, refused[i]).confidence < calibration.fitted.answer_min);
+    }
+    check_draft("Plan: Basic | Monthly: 5\nPlan: Pro | Monthly: 20", "How much does Pro cost?",
+                "Pro, Monthly: 20");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -408,6 +424,7 @@ int main(void)
         cmocka_unit_test(test_a_caption_does_not_excuse_a_modal_verb),
         cmocka_unit_test(test_a_mended_value_is_told_and_not_verified),
         cmocka_unit_test(test_how_many_of_a_thing_is_its_quantity),
+        cmocka_unit_test(test_a_quantity_is_no_price),
     };
     return cmocka_run_group_tests_name("table_records", tests, NULL, NULL);
 }
