@@ -198,6 +198,26 @@ static term_set find_modals(const struct table_solver *s, const struct planned_q
     return s->table->is_report || names_record ? 0 : terms_modals(s->question);
 }
 
+/* A reading may take the name of a group for the topic of the table. But then it must find no row
+ * of another group, and no total of other rows. */
+static bool leaves_out_group(const struct table_solver *s, const struct selected *result,
+                             term_set explained)
+{
+    for (size_t i = 0; i < s->candidates.len; i++) {
+        const struct link_candidate *c = &s->candidates.list[i];
+        const bool is_named = c->column == TABLE_GROUP && (c->terms & explained) == 0 &&
+                              c->missing <= calibration_tables.choice.linked_missing_max;
+        for (size_t k = 0; is_named && k < result->items_len; k++) {
+            const size_t row = result->items[k].row;
+            const uint32_t group = s->table->columns[TABLE_GROUP].cells[row];
+            if (group != c->value && (group != 0 || s->table->is_total[row])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static void doubt_words(const struct table_solver *s, const struct planned_query *plan,
                         struct table_answer *a)
 {
@@ -239,6 +259,9 @@ static void doubt_words(const struct table_solver *s, const struct planned_query
     }
     const bool reads_all = plan->rows_named == 0 || d->of[DOUBT_GUESSED_COLUMN] > 0;
     d->of[DOUBT_LOST_FILTER] = !s->table->is_report && reads_all && has_lost_word ? 1 : 0;
+    if (leaves_out_group(s, &r->first, plan->used | in_result | s->in_caption)) {
+        d->of[DOUBT_RIVAL_LABEL] = 1;
+    }
 }
 
 static bool have_one_number(const struct selected *s)

@@ -400,6 +400,23 @@ static void test_a_quantity_is_no_price(void **state)
                 "Pro, Monthly: 20");
 }
 
+static void test_a_group_that_is_named_is_not_left_out(void **state)
+{
+    (void)state;
+    static const char parts[] = "Input | Part: Mouse | Price: 20\n"
+                                "Input | Part: Keyboard | Price: 50\n"
+                                "Input | Part: Total | Price: 70\n"
+                                "Hand tools | Part: Saw | Price: 47\n"
+                                "Hand tools | Part: Drill | Price: 25";
+    static const struct table_case cases[] = {
+        { "Total price of Input", "Input, Total, Price: 70" },
+        { "Price of the keyboard in Hand tools", NULL },
+        { "Total price of tools", NULL },
+    };
+    check_draft(parts, "Total price of Hand tools", "Sum (Price; Hand tools): 47 + 25 = 72");
+    CHECK(parts, cases);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -425,6 +442,7 @@ int main(void)
         cmocka_unit_test(test_a_mended_value_is_told_and_not_verified),
         cmocka_unit_test(test_how_many_of_a_thing_is_its_quantity),
         cmocka_unit_test(test_a_quantity_is_no_price),
+        cmocka_unit_test(test_a_group_that_is_named_is_not_left_out),
     };
     return cmocka_run_group_tests_name("table_records", tests, NULL, NULL);
 }
