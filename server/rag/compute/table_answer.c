@@ -339,13 +339,29 @@ static bool may_miss_fewest(const struct table *t, const struct table_query *q,
     return is_filtered && s->groups + 1 < t->columns[q->group_by].values_len;
 }
 
+/* The stated total meets the condition "without tools", and yet it includes them. */
+static bool total_ignores_negation(const struct table *t, const struct table_query *q,
+                                   const struct selected *s)
+{
+    const bool is_total = s->items_len > 0 && t->is_total[s->items[0].row];
+    for (size_t i = 0; is_total && i < q->first.conditions_len; i++) {
+        const struct table_condition *c = &q->first.conditions[i];
+        if (c->is_negated &&
+            (c->column != TABLE_GROUP || t->columns[TABLE_GROUP].cells[s->items[0].row] == 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Compares the shape of a result with what was asked for. Returns false if it is no answer. */
 static bool judge_shape(const struct table *t, const struct planned_query *plan,
                         struct table_answer *a)
 {
     struct table_query *q = &a->query;
     const struct selected *s = &a->result.first;
-    if (!table_answer_is_sound(q, &a->result) || (plan->wants_percent && !is_percentage(t, s))) {
+    if (!table_answer_is_sound(q, &a->result) || (plan->wants_percent && !is_percentage(t, s)) ||
+        total_ignores_negation(t, q, s)) {
         return false;
     }
     /* One row that is no total stands for a group, or for what is asked as a total. */

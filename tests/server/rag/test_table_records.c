@@ -417,6 +417,18 @@ static void test_a_group_that_is_named_is_not_left_out(void **state)
     CHECK(parts, cases);
 }
 
+static void test_a_stated_total_leaves_nothing_out(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "Total price without tools", "Sum (Price; not Tools): 20 + 50 = 70" },
+        { "Total price", "Total, Price: 117" },
+    };
+    CHECK("Input | Part: Mouse | Price: 20\nInput | Part: Keyboard | Price: 50\n"
+          "Tools | Part: Saw | Price: 47\nPart: Total | Price: 117",
+          cases);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -443,6 +455,7 @@ int main(void)
         cmocka_unit_test(test_how_many_of_a_thing_is_its_quantity),
         cmocka_unit_test(test_a_quantity_is_no_price),
         cmocka_unit_test(test_a_group_that_is_named_is_not_left_out),
+        cmocka_unit_test(test_a_stated_total_leaves_nothing_out),
     };
     return cmocka_run_group_tests_name("table_records", tests, NULL, NULL);
 }
