@@ -1,5 +1,6 @@
 /* Chunks: whole sentences within the budget, one repeated, and ids that stay. */
 #include "base/buf.h"
+#include "base/scan.h"
 #include "tests/support/heap.h"
 #include "text/chunk/chunk.h"
 #include "text/chunk/condense.h"
@@ -454,6 +455,32 @@ static void test_further_paragraphs_keep_their_term(void **state)
     }
 }
 
+static void test_nested_items_keep_their_indent(void **state)
+{
+    (void)state;
+    for (int words = 1; words < 40; words++) {
+        struct buf text;
+        struct cut c;
+        buf_init(&text, 1u << 20);
+        buf_append_str(&text, "<ul><li>Tea:<ul><li>Green:<ul>");
+        for (int k = 0; k < 20 * words; k++) {
+            buf_append_str(&text, k % words == 0 ? "<li>Blend" : " of");
+        }
+        cut(buf_slice(&text), DOCUMENT_HTML, 32, &c);
+        assert_true(c.len > 1);
+        for (size_t k = 0; k < c.len; k++) {
+            assert_false(line_begins(c.chunks[k].text, "- Blend"));
+            assert_false(has(c.chunks[k].text, "\n- Blend"));
+            assert_false(has(c.chunks[k].text, "\n- Green"));
+        }
+        release(&c);
+        buf_release(&text);
+    }
+    assert_halves("Take:\n\n- for the way\n  - a warm coat\n  - a map of the whole old town\n",
+                  "Take:\n\n- for the way\n  - a warm coat",
+                  "Take:\n  - a map of the whole old town");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -475,6 +502,7 @@ int main(void)
         cmocka_unit_test(test_each_failed_allocation),
         cmocka_unit_test(test_heading_with_a_stop_stays_a_heading),
         cmocka_unit_test(test_further_paragraphs_keep_their_term),
+        cmocka_unit_test(test_nested_items_keep_their_indent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

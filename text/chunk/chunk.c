@@ -158,13 +158,15 @@ static void pack_section(struct cutter *c, const struct section *section)
     size_t len = c->units.units.len / sizeof(*units);
     for (size_t first = 0; first < len && c->units.units.failed == SHOAL_OK;) {
         struct context context = unit__context(&c->units, section, &units[first]);
-        if (context.words + unit__words(units[first].size) > c->words_max) {
+        const size_t begin = units[first].begin - units[first].indent;
+        const uint32_t words_max = c->words_max - measure_part(c, begin, units[first].begin);
+        if (context.words + unit__words(units[first].size) > words_max) {
             context = (struct context){ .len = 0 }; /* a sentence that begins before its group */
         }
-        size_t taken = take_units(units, len, first, c->words_max - context.words);
+        size_t taken = take_units(units, len, first, words_max - context.words);
         size_t next = first + taken;
         assert(taken > 0);
-        put_chunk(c, section->heading, units[first].begin, units[next - 1].end, &context);
+        put_chunk(c, section->heading, begin, units[next - 1].end, &context);
         bool repeat = next < len && taken > 1 && is_repeated(c, &units[next - 1]);
         first = repeat ? next - 1 : next;
     }

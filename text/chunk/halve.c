@@ -97,6 +97,9 @@ static enum shoal_err find_cut(struct slice text, size_t own, struct chunk_cut *
                                          .begin = parts.list[i].begin }
                    : cut_within(text, own, middle, reach);
         out->context = context_at(&parts, own, out->begin);
+        if (i > 0 && out->begin == parts.list[i].begin && parts.list[i].is_separate) {
+            out->begin -= parts_indent(&parts, i);
+        }
     }
     arena_release(&scratch);
     return rc;

@@ -13,6 +13,7 @@
 #define ITEM_BYTES_MAX 65536u /* of an item or row whose begin is looked for */
 #define TERMS_BYTES_MAX 160u  /* of several with commas between them, before the last */
 #define TERM_BYTES_MAX 80u    /* of an item, up to its colon */
+#define INDENT_BYTES_MAX 32u
 
 void unit__init(struct unit_cutter *c, const struct document *document, uint32_t words_max)
 {
@@ -96,6 +97,21 @@ static size_t group_at(const struct document *d, size_t offset)
     return at;
 }
 
+/* Counts the blanks before an item of a list that begins here; 0 if none does. */
+static size_t item_indent(const struct document *d, size_t offset)
+{
+    size_t begin = offset;
+    while (begin > 0 && offset - begin < INDENT_BYTES_MAX && d->text.data[begin - 1] == ' ') {
+        begin--;
+    }
+    if (begin == offset || offset == d->text.len ||
+        (begin > 0 && d->text.data[begin - 1] != '\n') || !sentence_block_begins(d->text, offset)) {
+        return 0;
+    }
+    const size_t group = group_at(d, offset);
+    return group != NONE && d->groups[group].kind == GROUP_LIST ? offset - begin : 0;
+}
+
 /* Puts the line before those that are there, if it fits. */
 static void add_first(struct context *to, struct slice line, uint32_t words_max)
 {
@@ -116,7 +132,8 @@ static void add_first(struct context *to, struct slice line, uint32_t words_max)
  * them does not fit. */
 static void add_intro(struct unit_cutter *c, const struct group *group)
 {
-    struct slice intro = part(c, group->intro_begin, group->intro_end);
+    const size_t indent = item_indent(c->document, group->intro_begin);
+    struct slice intro = part(c, group->intro_begin - indent, group->intro_end);
     const size_t before = c->context.len;
     add_first(&c->context, intro, c->words_max);
     for (const char *gap; group->kind == GROUP_TABLE && c->context.len == before &&
@@ -323,6 +340,7 @@ static void put_pieces(struct unit_cutter *c, struct unit whole, uint32_t words_
         assert(whole.end > whole.begin && whole.end <= end);
         put_unit(c, whole);
         whole.opens = false;
+        whole.indent = 0;
         whole.begin = whole.end;
         while (whole.begin < end &&
                (is_blank(c->document->text.data[whole.begin]) ||
@@ -352,6 +370,8 @@ static size_t put_sentence(struct unit_cutter *c, const struct section *section,
     const struct group *group = at == NONE ? NULL : &c->document->groups[at];
     uint32_t words_max = c->words_max - (group == NULL ? 0 : group_context(c, section, at)->words);
     u.is_grouped = group != NULL;
+    u.indent = item_indent(c->document, begin);
+    words_max -= unit__words((struct measure){ .weight = u.indent });
     if (group != NULL && group->begin == begin) {
         mark_leads(c, group);
     }

@@ -29,6 +29,7 @@ struct unit {
     size_t end;
     struct measure gap; /* of what stands between the unit before and this one */
     struct measure size;
+    size_t indent;   /* blanks before a nested item, which a chunk keeps; the budget has room */
     size_t row;      /* begin of the row that it is a piece of; SIZE_MAX: none */
     bool is_piece;   /* of something that was too long */
     bool is_grouped; /* lies in a list, a table or code */
