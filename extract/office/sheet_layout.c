@@ -403,6 +403,24 @@ static struct sheet_side measure_side(struct sheet_area area)
     return side;
 }
 
+/* A box of totals is one column with several values, each of which stands right below its label. */
+static bool is_box_of_totals(struct sheet_area area)
+{
+    size_t values = 0;
+    struct row_summary above = { .merged = 0 };
+    for (size_t row = 0; row < area.len; row++) {
+        const struct row_summary s = summarise(area, row);
+        const bool is_labelled = above.contents[SHEET_WORDS] > 0 &&
+                                 above.extent.first == s.extent.first;
+        if (s.extent.filled > 1 || (s.contents[SHEET_VALUE] > 0 && !is_labelled)) {
+            return false;
+        }
+        values += s.contents[SHEET_VALUE];
+        above = s;
+    }
+    return values > 1;
+}
+
 /* One table may have an empty column too. Two differ in their rows, or the right one has labels
  * and values of its own, or both have the same name for their first column. */
 static bool are_two_tables(struct sheet_area area, size_t column)
@@ -412,6 +430,9 @@ static bool are_two_tables(struct sheet_area area, size_t column)
     const struct sheet_side right = measure_side(
         (struct sheet_area){ area.rows, area.len, column, area.right });
     const struct sheet_area beside = { area.rows, area.len, column, area.right };
+    if (left.rows > 1 && is_box_of_totals(beside)) {
+        return true;
+    }
     if (left.rows < 2 || right.rows < 2 || 4 * right.rows <= 3 * (right.bottom - right.top)) {
         return false;
     }
