@@ -5,11 +5,12 @@
 
 #include <stdlib.h>
 
-#define EDGES_MAX 256  /* different places where a piece begins */
-#define GUTTER 0.55f   /* sizes that must be blank */
-#define PROSE_BYTES 22 /* in a line, on average */
-#define FILLED 0.72f   /* a line that wraps fills so much of its column */
-#define APART 2.4f     /* sizes between two rows: a blank line stands between them */
+#define EDGES_MAX 256    /* different places where a piece begins */
+#define GUTTER 0.55f     /* sizes that must be blank */
+#define PROSE_BYTES 22   /* in a line, on average */
+#define FILLED 0.72f     /* a line that wraps fills so much of its column */
+#define APART 2.4f       /* sizes between two rows: a blank line stands between them */
+#define WIDE_GUTTER 4.0f /* sizes: lines that wrap would have used so much room */
 
 /* A place where lines begin. */
 struct line_edge {
@@ -99,6 +100,34 @@ static bool is_prose(const struct column_side *s)
            4 * s->lower >= s->lines;
 }
 
+static bool is_apart(const struct pdf_row *row)
+{
+    return row->y - row[-1].y > APART * pdf_min(row->pieces->size, row[-1].pieces->size);
+}
+
+/* Returns the next subheading behind the row `at`, or len. A subheading stands alone on the left
+ * under a blank line, and is drawn after the right side above it and before the one below it. */
+static size_t find_subheading(const struct pdf_row *rows, size_t len, float gutter, size_t at)
+{
+    const struct pdf_piece *above = NULL;
+    size_t found = len;
+    for (size_t i = at; i < len; i++) {
+        const struct pdf_piece *right = piece_beside(&rows[i], gutter, true);
+        if (right != NULL && found < len &&
+            right->words->order > rows[found].pieces->words->order) {
+            return found;
+        }
+        if (right != NULL) {
+            above = right;
+            found = len;
+        } else if (found == len && above != NULL && is_apart(&rows[i]) &&
+                   rows[i].pieces->words->order > above->words->order) {
+            found = i;
+        }
+    }
+    return len;
+}
+
 /* How the two sides stand to one another. */
 struct side_relation {
     size_t shared;      /* rows with text on both sides, on one baseline */
@@ -132,17 +161,32 @@ static struct side_relation relate(const struct pdf_row *rows, size_t len, float
     return r;
 }
 
-static bool are_columns(const struct pdf_row *rows, size_t len, float gutter, bool *is_reversed)
+/* Tells whether the columns begin anew under subheadings. The groups of a table have titles too,
+ * but are drawn row by row. */
+static bool has_subheadings(const struct pdf_row *rows, size_t len, float gutter)
 {
+    for (size_t at = 0, end = 0; at < len; at = end) {
+        end = find_subheading(rows, len, gutter, at);
+        if (relate(rows + at, end - at, gutter).turns > 0) {
+            return false;
+        }
+    }
+    return find_subheading(rows, len, gutter, 0) < len;
+}
+
+static bool are_columns(const struct pdf_row *rows, size_t len, struct pdf_columns *c)
+{
+    const float gutter = c->gutter;
     const struct column_side left = measure(rows, len, gutter, false);
     const struct column_side right = measure(rows, len, gutter, true);
     if (left.lines == 0 || right.lines == 0) {
         return false;
     }
-    *is_reversed = 2 * (left.right_to_left + right.right_to_left) > left.lines + right.lines;
+    c->has_subheadings = has_subheadings(rows, len, gutter);
+    c->is_right_to_left = 2 * (left.right_to_left + right.right_to_left) > left.lines + right.lines;
     const struct side_relation r = relate(rows, len, gutter);
     const size_t fewer = left.lines < right.lines ? left.lines : right.lines;
-    const bool is_drawn_by_rows = r.turns > 0 && 8 * r.turns >= r.shared;
+    const bool is_drawn_by_rows = r.turns > 0 && 8 * r.turns >= r.shared && !c->has_subheadings;
     const bool is_locked = 10 * r.shared >= 7 * fewer;
     if (left.tables + right.tables > 0 && !is_drawn_by_rows) {
         return true;
@@ -160,6 +204,8 @@ static bool are_columns(const struct pdf_row *rows, size_t len, float gutter, bo
                           : !is_drawn_by_rows && is_wide && (r.shared > 1 || prose->lines > 5);
     }
     /* Lists, addresses and indexes. */
+    c->has_whole_lines = left.lower + right.lower == 0 &&
+                         right.x0 - left.x1 > WIDE_GUTTER * rows[len - 1].pieces->size;
     return fewer >= 3 && !is_drawn_by_rows && left.bytes >= 12 * left.lines &&
            right.bytes >= 12 * right.lines &&
            (!is_locked || 4 * (left.crowded + right.crowded) < fewer);
@@ -175,11 +221,6 @@ static bool leaves_blank(const struct pdf_row *row, float x0, float x1)
         }
     }
     return true;
-}
-
-static bool is_apart(const struct pdf_row *row)
-{
-    return row->y - row[-1].y > APART * pdf_min(row->pieces->size, row[-1].pieces->size);
 }
 
 /* A date above the columns, or a heading under them, also leaves the gutter blank. */
@@ -223,7 +264,7 @@ static void try_gutter(const struct pdf_row *rows, size_t len, const struct pdf_
         }
         trim(rows, &c);
         if (c.end - c.begin > best->end - best->begin &&
-            are_columns(rows + c.begin, c.end - c.begin, c.gutter, &c.is_right_to_left)) {
+            are_columns(rows + c.begin, c.end - c.begin, &c)) {
             *best = c;
         }
     }
@@ -273,4 +314,9 @@ bool pdf_columns__find(const struct pdf_row *rows, size_t len, const struct pdf_
         }
     }
     return out->end > out->begin;
+}
+
+size_t pdf_columns__block_end(const struct pdf_columns *c, const struct pdf_row *rows, size_t at)
+{
+    return c->has_subheadings ? find_subheading(rows, c->end, c->gutter, at) : c->end;
 }

@@ -15,10 +15,15 @@ struct pdf_columns {
     size_t end;
     float gutter; /* its x */
     bool is_right_to_left;
+    bool has_subheadings; /* under each of which the columns begin anew */
+    bool has_whole_lines; /* They are lists whose lines do not wrap. */
 };
 
 /* Finds the longest run of rows that stand in columns. Returns false if there is none. */
 bool pdf_columns__find(const struct pdf_row *rows, size_t len, const struct pdf_rules *rules,
                        struct pdf_columns *out);
+/* Returns where the block of columns ends that begins with the row `at`: at the next subheading, or
+ * at c->end. */
+size_t pdf_columns__block_end(const struct pdf_columns *c, const struct pdf_row *rows, size_t at);
 
 #endif

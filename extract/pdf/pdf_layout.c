@@ -49,7 +49,7 @@ static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row
                              .size = first->size,
                              .advance = first->advance,
                              .column_left = left,
-                             .column_right = right,
+                             .column_right = l->has_whole_lines ? INFINITY : right,
                              .is_right_to_left = first->is_right_to_left };
     struct buf text;
     size_t bold = 0;
@@ -144,7 +144,11 @@ static enum shoal_err read_side(struct pdf_layout *l, const struct pdf_row *rows
                              : pdf_row__part(&rows[i], -INFINITY, c->gutter);
         len += side[len].len > 0;
     }
-    return read_rows(l, side, len, depth);
+    const bool had_whole_lines = l->has_whole_lines;
+    l->has_whole_lines = c->has_whole_lines;
+    const enum shoal_err rc = read_rows(l, side, len, depth);
+    l->has_whole_lines = had_whole_lines;
+    return rc;
 }
 
 static enum shoal_err read_rows(struct pdf_layout *l, const struct pdf_row *rows, size_t len,
@@ -155,8 +159,12 @@ static enum shoal_err read_rows(struct pdf_layout *l, const struct pdf_row *rows
         return read_column(l, rows, len, pdf_rows__box(rows, len));
     }
     enum shoal_err rc = read_rows(l, rows, c.begin, depth + 1);
-    rc = rc == SHOAL_OK ? read_side(l, rows, &c, c.is_right_to_left, depth + 1) : rc;
-    rc = rc == SHOAL_OK ? read_side(l, rows, &c, !c.is_right_to_left, depth + 1) : rc;
+    for (struct pdf_columns block = c; block.begin < c.end && rc == SHOAL_OK;
+         block.begin = block.end) {
+        block.end = pdf_columns__block_end(&c, rows, block.begin);
+        rc = read_side(l, rows, &block, c.is_right_to_left, depth + 1);
+        rc = rc == SHOAL_OK ? read_side(l, rows, &block, !c.is_right_to_left, depth + 1) : rc;
+    }
     return rc == SHOAL_OK ? read_rows(l, rows + c.end, len - c.end, depth + 1) : rc;
 }
 

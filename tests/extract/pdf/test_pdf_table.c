@@ -217,6 +217,51 @@ static void test_short_columns_and_lists_are_no_table(void **state)
         "<ol><li>Buy a ticket.</li>\n<li>Wait on the quay.</li>\n<li>Go on board.</li>\n</ol>\n");
 }
 
+static void test_lists_in_columns_stay_under_their_subheadings(void **state)
+{
+    (void)state;
+    check_content(
+        T(50, 700, "Officers")
+        T(65, 675, "Ada Byron, 2016") T(300, 675, "Alan Turing, 2017")
+        T(50, 645, "Sailors")
+        T(65, 620, "Grace Hopper, 2018") T(65, 608, "Ken Iverson, 2019")
+        T(300, 620, "John Backus, 2020") T(300, 608, "Jean Sammet, 2021")
+        T(50, 578, "Cooks")
+        T(65, 553, "Mary Keller, 2022") T(65, 541, "Tony Hoare, 2023")
+        T(300, 553, "Peter Naur, 2024"),
+        "<p>Officers</p>\n<p>Ada Byron, 2016</p>\n<p>Alan Turing, 2017</p>\n"
+        "<p>Sailors</p>\n<p>Grace Hopper, 2018<br>Ken Iverson, 2019</p>\n"
+        "<p>John Backus, 2020<br>Jean Sammet, 2021</p>\n"
+        "<p>Cooks</p>\n<p>Mary Keller, 2022<br>Tony Hoare, 2023</p>\n<p>Peter Naur, 2024</p>\n");
+}
+
+static void test_groups_that_are_drawn_by_rows_are_a_table(void **state)
+{
+    (void)state;
+    check_content(
+        T(65, 675, "Captain of the ferry") T(300, 675, "Alan Turing, 2017")
+        T(65, 663, "Mate of the ferry") T(300, 663, "Ada Byron, 2016")
+        T(50, 633, "On land")
+        T(65, 620, "Harbour master") T(300, 620, "John Backus, 2020")
+        T(65, 608, "Ticket seller") T(300, 608, "Jean Sammet, 2021"),
+        "<table>\n<tr><td>Captain of the ferry<td>Alan Turing, 2017\n"
+        "<tr><td>Mate of the ferry<td>Ada Byron, 2016\n<tr><td>On land\n"
+        "<tr><td>Harbour master<td>John Backus, 2020\n"
+        "<tr><td>Ticket seller<td>Jean Sammet, 2021\n</table>\n");
+}
+
+static void test_short_lines_beside_a_wide_gutter_may_wrap(void **state)
+{
+    (void)state;
+    check_content(
+        T(50, 700, "Shorter waits for") T(50, 688, "all cars and bikes")
+        T(50, 676, "at the harbour")
+        T(300, 700, "Cheaper trips for") T(300, 688, "pupils and for all")
+        T(300, 676, "their parents"),
+        "<p>Shorter waits for all cars and bikes at the harbour</p>\n"
+        "<p>Cheaper trips for pupils and for all their parents</p>\n");
+}
+
 /* clang-format on */
 
 static size_t draw(uint64_t *state, size_t below)
@@ -315,6 +360,9 @@ int main(void)
         cmocka_unit_test(test_a_table_stands_in_a_column_beside_prose),
         cmocka_unit_test(test_framed_columns_are_no_table),
         cmocka_unit_test(test_short_columns_and_lists_are_no_table),
+        cmocka_unit_test(test_lists_in_columns_stay_under_their_subheadings),
+        cmocka_unit_test(test_groups_that_are_drawn_by_rows_are_a_table),
+        cmocka_unit_test(test_short_lines_beside_a_wide_gutter_may_wrap),
         cmocka_unit_test(test_random_pages_lose_no_word),
         cmocka_unit_test(test_a_key_in_lower_case_begins_a_row),
         cmocka_unit_test(test_a_cell_may_nearly_touch_the_next),
