@@ -530,6 +530,20 @@ static bool goes_on(const struct pdf_flow *f, const struct pdf_line *line)
            last == ',' || (letter__is_unspaced(first) && !ends_sentence(before));
 }
 
+/* Tells whether a line with a marker of this length begins the item behind the one under way. Its
+ * marker stands below that item's, and either counts on or is outdented from the line above. */
+static bool is_next_item(const struct pdf_flow *f, const struct pdf_line *line, size_t marker)
+{
+    if (f->marker_len == 0 || fabsf(line->x0 - f->item_x) > INDENT * line->size) {
+        return false;
+    }
+    const size_t last = marker - strlen("a) ");
+    return line->x0 < f->last.x0 - INDENT * line->size ||
+           (marker == f->marker_len && marker < f->text.len &&
+            memcmp(line->text.data, f->text.data, last) == 0 &&
+            line->text.data[last] == f->text.data[last] + 1);
+}
+
 static bool belongs_to_block(const struct pdf_flow *f, const struct pdf_line *line)
 {
     const struct pdf_line *last = &f->last;
@@ -555,7 +569,8 @@ static bool belongs_to_block(const struct pdf_flow *f, const struct pdf_line *li
     if (is_choice) {
         return false;
     }
-    if (marker > 0 && (!is_number || ends_sentence(before) || is_broken)) {
+    if (marker > 0 &&
+        (!is_number || ends_sentence(before) || is_broken || is_next_item(f, line, marker))) {
         return false;
     }
     if (distance <= 0 || distance > 10) {

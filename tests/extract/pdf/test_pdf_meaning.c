@@ -333,6 +333,20 @@ static void test_an_indent_alone_makes_no_definition(void **state)
                   "<pre>\nmake install</pre>\n<p>" FULL "</p>\n");
 }
 
+static void test_an_item_may_follow_a_full_line(void **state)
+{
+    (void)state;
+    check_content(
+        T(50, 700, "\\(a\\) Sells the tickets for each crossing")
+        T(50, 688, "\\(b\\) Counts the passengers who come")
+        T(65, 676, "on board, as the rule in section")
+        T(65, 664, "\\(c\\) of the charter has it for ferries")
+        T(50, 652, "\\(d\\) Ties the boat up"),
+        "<ul><li>(a) Sells the tickets for each crossing</li>\n<li>(b) Counts the passengers who "
+        "come on board, as the rule in section (c) of the charter has it for ferries</li>\n"
+        "<li>(d) Ties the boat up</li>\n</ul>\n");
+}
+
 /* clang-format on */
 
 int main(void)
@@ -358,6 +372,7 @@ int main(void)
         cmocka_unit_test(test_a_sentence_is_no_first_line_of_a_heading),
         cmocka_unit_test(test_a_term_stays_with_its_indented_definition),
         cmocka_unit_test(test_an_indent_alone_makes_no_definition),
+        cmocka_unit_test(test_an_item_may_follow_a_full_line),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
