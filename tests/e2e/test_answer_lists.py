@@ -8,6 +8,7 @@ DETAIL = "It is checked by the warden every week, and the result is written into
 TRAILS = ["Fox Trail", "Lake Loop", "Ridge Path", "Old Mine Walk", "Birch Way"]
 CHAIRS = ["Ada Berg", "Bo Lind", "Cleo Dahl", "Dag Holm", "Eva Nord", "Finn Moe"]
 VALUES = ["Be better than yesterday", "Listen first", "Share what you know"]
+PAPER = ["width", "height", "ruling", "tint", "margin", "grain", "weight", "gloss"]
 OPTIONS = ["timeout", "retries", "verbose", "colour", "output", "locale", "threads"]
 CARE = "Check that the lamp on the front panel is green, and write the time into the log book."
 ACTS = ["Unplug", "Drain", "Open", "Rinse", "Dry", "Grease", "Close", "Fill", "Bleed", "Start"]
@@ -36,6 +37,9 @@ FILES = {
     "menu.md": "# Menus\n\n## File menu\n\n| | |\n|---|---|\n| Open | Opens a file |\n"
     "| Save | Saves the file |\n| Print | Prints the file |\n| Quit | Ends the program |\n",
     "plugins.md": "# Plugins\n\n- Fax (deprecated)\n- Mail\n- Telex (deprecated)\n- Chat\n",
+    "config.md": "# Config\n\nThese are the settings:\n\n- Pen settings:\n  - nib: fine\n"
+    + "- Paper settings:\n"
+    + "".join(f"  - {name}: see below. {CARE} {CARE}\n" for name in PAPER),
     "kit-2021.md": "# Kit\n\n## Tools on board\n\n- Axe\n- Saw\n- Sextant\n- Rope\n",
     "kit-2024.md": "# Kit\n\n## Tools on board\n\n- Axe\n- Saw\n- Radio\n",
     "creed.md": "# Orla core values\n\n"
@@ -80,6 +84,7 @@ def ask(tmp_path_factory):
         ("List the options of sync", OPTIONS),
         ("What entries are in the File menu?", ["Open", "Save", "Print", "Quit"]),
         ("List the plugins that are not deprecated", ["Mail", "Chat"]),
+        ("List the paper settings", ["Paper settings", *PAPER]),
         ("List the tools on board", ["Axe", "Saw", "Radio"]),
         ("What are Orla's core values?", VALUES),
     ],

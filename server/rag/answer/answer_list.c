@@ -48,6 +48,12 @@ static void read_conditions(struct list_search *l)
     l->is_negated = is_read && terms_with(&terms, ROLE_NOT) != 0;
 }
 
+static bool is_nested(const struct list_item *item)
+{
+    return !item->is_section && item->text.data > item->passage->text.data &&
+           item->text.data[-1] == ' ';
+}
+
 /* Keeps the items that have what tells them apart from the others. Headings and paragraphs say
  * more than that, so they are only narrowed if the question excepts something. */
 static enum shoal_err narrow(const struct list_search *l, struct found_list *list)
@@ -61,11 +67,17 @@ static enum shoal_err narrow(const struct list_search *l, struct found_list *lis
     if (texts == NULL || is_wanted == NULL) {
         return SHOAL_ENOMEM;
     }
-    for (size_t i = 0; i < list->len; i++) {
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0, top = 0; rc == SHOAL_OK && i < list->len; i++) {
         texts[i] = list->items[i].text;
+        top = is_nested(&list->items[i]) ? top : i;
+        if (top < i && !is_nested(&list->items[top])) { /* It has what the item above it says. */
+            rc = answer_join(texts[i], "\n", texts[top], arena, &texts[i]);
+        }
     }
-    const enum shoal_err rc = listing_narrow(l->wanted, list->headings, texts, list->len, arena,
-                                             is_wanted);
+    rc = rc == SHOAL_OK
+             ? listing_narrow(l->wanted, list->headings, texts, list->len, arena, is_wanted)
+             : rc;
     size_t kept = 0;
     for (size_t i = 0; rc == SHOAL_OK && i < list->len; i++) {
         if (is_wanted[i]) {

@@ -87,6 +87,23 @@ static enum shoal_err put_headings(const struct list_piece *first, struct arena 
     return buf_keep(&text, arena, &out->headings);
 }
 
+/* A piece may begin with the end of the one before, or with the beginning of the item that it
+ * stands under. */
+static bool is_repeated(const struct found_list *list, const struct list_piece *piece,
+                        struct slice item)
+{
+    const struct passage *p = piece->passage;
+    const bool is_context = !piece->is_section && item.data < p->text.data + p->context.len;
+    for (size_t i = list->len; i-- > 0 && (is_context || i + 1 == list->len);) {
+        struct slice said = list->items[i].text;
+        said.len = is_context && item.len < said.len ? item.len : said.len;
+        if (slice_equal(said, item)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Makes a list of the first piece and of all later ones that go on with it. `out->items` is set. */
 static void take_pieces(struct list_piece *pieces, size_t len, struct found_list *out)
 {
@@ -97,8 +114,7 @@ static void take_pieces(struct list_piece *pieces, size_t len, struct found_list
         piece->is_taken = true;
         for (size_t i = 0; i < piece->listing.items_len; i++) {
             const struct slice text = piece->listing.items[i];
-            /* A piece may begin with the end of the one before. */
-            if (out->len == 0 || !slice_equal(out->items[out->len - 1].text, text)) {
+            if (!is_repeated(out, piece, text)) {
                 out->items[out->len++] = (struct list_item){ text, piece->passage,
                                                              piece->is_section };
             }
