@@ -14,7 +14,8 @@ void rst_inline__clean(struct slice text, struct buf *out, void *arg);
 /* A bar begins each line of a line block. Takes it off the trimmed line, if that has one. */
 bool rst_inline__take_bar(struct slice *line);
 
-/* Reads the option ":name: value" in the next line, if any. Its value goes on in deeper lines. */
+/* Reads the option ":name: value" in the next line, if any. Its value goes on in deeper lines. A
+ * field such as ":param x:" is no option. */
 bool rst_inline__take_option(struct text_lines *lines, size_t indent_min, struct slice *name,
                              struct slice *value);
 

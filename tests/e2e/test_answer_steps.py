@@ -659,8 +659,15 @@ def test_a_sentence_that_is_left_out_or_cut_is_told_of(running, ask, model_says)
     assert "limit of tokens" in ask("Who built Selma?", effort="thorough")["notes"][0]
 
 
-def test_what_a_document_does_not_contain_is_no_refusal(trusted, ask_of, model_says):
-    text = "The exported document does not contain passwords"
+@pytest.mark.parametrize(
+    "text",
+    [
+        "The exported document does not contain passwords",
+        "If a password is not provided, the document is missing in the export",
+        "The export has no passwords, but the documents do not say why",
+    ],
+)
+def test_what_a_document_does_not_contain_is_no_refusal(trusted, ask_of, model_says, text):
     model_says(f"{text} [1].")
     answer = ask_of({"export.md": f"{text}."}, "What is missing in an export?", effort="thorough")
     assert answer["generated"] and text in answer["answer"]

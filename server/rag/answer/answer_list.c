@@ -72,7 +72,7 @@ static enum shoal_err narrow(const struct list_search *l, struct found_list *lis
         texts[i] = list->items[i].text;
         top = is_nested(&list->items[i]) ? top : i;
         if (top < i && !is_nested(&list->items[top])) { /* It has what the item above it says. */
-            rc = answer_join(texts[i], "\n", texts[top], arena, &texts[i]);
+            rc = answer_join(texts[top], "\n", texts[i], arena, &texts[i]);
         }
     }
     rc = rc == SHOAL_OK

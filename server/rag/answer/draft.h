@@ -21,7 +21,7 @@ struct answer_draft {
     struct slice
         successor; /* the newer edition of its document, which has no answer; may be empty */
     bool is_conflict;
-    bool is_of_named_document; /* It sums that up, so no other edition matters. */
+    bool is_of_named_document; /* It sums up that or a version, so no other edition matters. */
     bool is_verbatim;          /* Its step knows that other words would spoil it. */
     bool is_unverifiable; /* What a language model writes in its place is not verified either. */
 };

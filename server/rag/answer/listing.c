@@ -183,6 +183,9 @@ static void narrow_by(struct narrowing *n, struct slice subject, const struct wo
     const bool is_prefix = end > 0 && subject.data[end] == '-';
     if (end == 0 || (is_prefix && end + 1 < w->begin)) {
         if (above == SAYS_NOTHING) {
+            for (size_t i = 0; i < n->len; i++) {
+                n->is_wanted[i] &= saying_of(n->items[i], &n->said[i], w->stem) != SAYS_NOT;
+            }
             (void)keep(n, w->stem, SAYS_IT, n->is_wanted);
         }
     } else if (above != SAYS_NOTHING) {
@@ -215,8 +218,9 @@ enum shoal_err listing_narrow(struct slice subject, struct slice heading, const 
     size_t told = 0; /* where the last word that tells something ends */
     for (const struct word *w = asked.list; w < asked.list + asked.len; w++) {
         const struct slice word = slice_make(subject.data + w->begin, w->end - w->begin);
-        if (phrase__opens(conjunctions, word) ||
-            memchr(subject.data + told, ',', w->begin - told) != NULL) {
+        /* Pairs of ideographs overlap, so nothing may stand between two words. */
+        const size_t gap = w->begin > told ? w->begin - told : 0;
+        if (phrase__opens(conjunctions, word) || memchr(subject.data + told, ',', gap) != NULL) {
             end_exception(&n);
         }
         if (tells(subject, w) && find_negation(subject, w->end, 1) != w->end) {

@@ -220,6 +220,7 @@ enum shoal_err rival_draft(const struct candidates *all, struct answer_draft *ou
     /* A later one of the series may differ again, and the two may tell of different things. */
     if (edition_is_of_series(all->found, own)) {
         out->confidence = fminf(out->confidence, calibration_unverified_max());
+        out->is_unverifiable = true;
     }
     out->is_verbatim = true;
     return tell_of_older(order > 0 ? &rival->quotes[0] : &best->quotes[0], all->ctx->arena,
@@ -250,16 +251,21 @@ enum shoal_err rival_set_successor(struct slice question, const struct passages 
     if (successor != NULL && !cites(d, sentences, len, successor->document)) {
         d->successor = successor->document;
         d->confidence = fminf(d->confidence, calibration_unverified_max());
-        if (d->cited_len < PASSAGES_MAX) {
+        if (found != d->passages && d->cited_len < PASSAGES_MAX) {
             (void)passages_bring_forward(d->passages, d->cited_len, successor);
         }
     }
     return rc;
 }
 
+static bool succeeds(const struct answer_draft *d, const struct answer_draft *other)
+{
+    return other->successor.len > 0 && answer_draft_answers(d) &&
+           cites(d, d->sentences, d->sentences_len, other->successor);
+}
+
 bool rival_is_better(const struct answer_draft *d, const struct answer_draft *than)
 {
-    const bool is_newer = than->successor.len > 0 && answer_draft_answers(d) &&
-                          cites(d, d->sentences, d->sentences_len, than->successor);
-    return d->text.len > 0 && (than->text.len == 0 || is_newer || d->confidence > than->confidence);
+    return d->text.len > 0 && !succeeds(than, d) &&
+           (than->text.len == 0 || succeeds(d, than) || d->confidence > than->confidence);
 }

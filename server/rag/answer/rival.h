@@ -18,8 +18,8 @@ SHOAL_MUST_CHECK enum shoal_err rival_draft(const struct candidates *all, struct
 SHOAL_MUST_CHECK enum shoal_err rival_choose_edition(const struct candidates *all,
                                                      const struct answer_candidate **out);
 /* Sets d->successor if the sentences rest on an edition that one of `found` replaces, and do not
- * cite that too. The draft is then unverified, and has a passage of that edition for a language
- * model to read. The sentences cite the draft's passages. SHOAL_ENOMEM. */
+ * cite that too. The draft is then unverified. Unless `found` are its own passages, one of that
+ * edition is put behind the cited ones. The sentences cite the draft's passages. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err rival_set_successor(struct slice question,
                                                     const struct passages *found,
                                                     const struct answer_sentence *sentences,

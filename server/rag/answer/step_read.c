@@ -39,8 +39,8 @@ enum shoal_err step__points(const struct step_state *s, bool *is_meant, struct e
     d->note = points.note;
     d->confidence = points.confidence;
     const enum question_kind kind = search.question.kind;
-    d->is_of_named_document = kind == QUESTION_SUMMARY;
-    d->is_unverifiable = kind == QUESTION_SUMMARY || kind == QUESTION_CHANGES;
+    d->is_of_named_document = kind == QUESTION_SUMMARY || kind == QUESTION_CHANGES;
+    d->is_unverifiable = d->is_of_named_document;
     *is_meant = answer_draft_answers(d) &&
                 (!search.question.in_doubt || kind == QUESTION_SUMMARY ||
                  kind == QUESTION_CHANGES ||

@@ -17,6 +17,7 @@
 #define THOROUGH_READ_MS 20000u
 #define PASSAGES_MIN 2
 #define REFUSAL_BYTES_MAX 160 /* A refusal is told by its beginning. */
+#define APOLOGY_WORDS_MAX 4   /* "I am sorry," has so many, with its comma. */
 #define CHECK_ARENA_MAX (16u << 20)
 
 static const char denials[] =
@@ -91,8 +92,9 @@ static struct slice claim_of(struct slice sentence)
     return slice_make(sentence.data + len, sentence.len - len);
 }
 
-/* Models put the refusal that they are told to use into words of their own. But "the exported
- * document" is none of the passages, and "It is old, though they do not say how old" answers. */
+/* Models put the refusal that they are told to use into words of their own, within one clause. But
+ * "the exported document" is none of the passages, and "The fee is 40 euros, but they do not say
+ * for what" answers. */
 static bool is_refusal(struct slice sentence)
 {
     struct phrase_words words;
@@ -100,7 +102,13 @@ static bool is_refusal(struct slice sentence)
     bool means_passages = false;
     sentence.len = utf8_cut(sentence, REFUSAL_BYTES_MAX);
     const size_t len = phrase__split(sentence, &words) ? words.len : 0;
-    for (size_t at = 0; at < len && !phrase__has_at("though|although", &words, at); at++) {
+    for (size_t at = 0; at < len && !(denies && means_passages); at++) {
+        if (at > APOLOGY_WORDS_MAX && phrase__has_at("but|though|although", &words, at)) {
+            break;
+        }
+        if (phrase__has_at(",", &words, at)) {
+            denies = means_passages = false;
+        }
         denies |= phrase__has_at("not", &words, at) && phrase__has_at(denials, &words, at + 1);
         means_passages |= phrase__has_at("document|documents|passage|passages", &words, at) &&
                           (at == 0 || phrase__has_at(determiners, &words, at - 1));

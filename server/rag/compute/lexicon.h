@@ -108,6 +108,7 @@ enum lexicon_list {
     LIST_RELATIVES,  /* words that open a clause about the noun before them */
     LIST_AGAINST,    /* words before what a number is compared with */
     LIST_WHO,
+    LIST_DISTINCT,
     LIST_DAYS, /* further words for what a column of dates holds */
     LIST_EDITIONS,
     LIST_MEETINGS,     /* words for a meeting and for its record */

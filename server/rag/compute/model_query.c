@@ -280,7 +280,7 @@ static float agreed_confidence(const struct table_answer *a)
         return a->confidence;
     }
     const bool is_complete = !a->is_guess && doubts[DOUBT_UNKNOWN_WORD] == 0 &&
-                             doubts[DOUBT_LOST_FILTER] == 0;
+                             doubts[DOUBT_LOST_FILTER] == 0 && doubts[DOUBT_RIVAL_LABEL] == 0;
     return is_complete ? calibration_verified() : calibration_unverified();
 }
 

@@ -77,13 +77,16 @@ static bool is_period_word(const struct question_terms *q, size_t term)
            lexicon_place(q->language, LIST_DAYS, token_slice(&q->tokens[term])) > 0;
 }
 
-/* "Which year" and "which order date" ask for the values of a column of dates. "Which orders" asks
- * for rows, even if the column is called "Ordered". */
+/* "Which year", "which order date" and "how many different deadlines" ask for the values of a
+ * column of dates. "Which orders" asks for rows, even if the column is called "Ordered". */
 static bool asks_for_dates(const struct query_planner *p, size_t link)
 {
     const term_set own = p->links[link].own;
     const size_t first = terms_first(own);
+    const struct question_terms *q = p->question;
     return is_period_word(p->question, first) ||
+           (first > 0 &&
+            lexicon_place(q->language, LIST_DISTINCT, token_slice(&q->tokens[first - 1])) > 0) ||
            ((own & term_bit(first + 1)) != 0 && is_period_word(p->question, first + 1));
 }
 

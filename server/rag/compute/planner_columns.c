@@ -332,7 +332,7 @@ bool planner__select_measures(struct query_planner *p, struct left_out without,
             return false;
         }
     }
-    const size_t implied = planner__implied_measure(p);
+    const size_t implied = p->counts_things ? usual : planner__implied_measure(p);
     if (implied != TABLE_NONE) {
         return add_column(out, implied);
     }

@@ -124,7 +124,7 @@ static void test_a_negation_wants_the_other_items(void **state)
     (void)state;
     const struct slice items[] = { SLICE_LIT("- Fax sends faxes (deprecated)"),
                                    SLICE_LIT("- Mail sends letters, and is not deprecated"),
-                                   SLICE_LIT("- Chat") };
+                                   SLICE_LIT("- Chat (not signed)") };
     static const struct {
         const char *subject, *heading;
         bool wanted[3];
@@ -136,6 +136,9 @@ static void test_a_negation_wants_the_other_items(void **state)
         { "plugins except Chat and Fax", "Plugins", { false, true, false } },
         { "plugins except Chat, Mail", "Plugins", { true, false, false } },
         { "non-deprecated plugins", "Plugins", { false, true, false } },
+        { "plugins without 東京都, 大阪府", "Plugins", { true, true, true } },
+        { "plugins in 東京都", "Plugins", { true, true, true } },
+        { "signed plugins", "Plugins", { true, true, false } },
         { "non-free plugins", "Plugins > Non-free", { true, true, true } },
         { "non free plugins", "Plugins > Non-free", { true, true, true } },
         { "plugins that are not tested", "Tested plugins", { false, false, false } },

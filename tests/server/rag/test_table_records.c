@@ -378,7 +378,18 @@ static void test_how_many_of_a_thing_is_its_quantity(void **state)
     static const struct table_case of_staff[] = {
         { "How many doctors?", "Count (Description: Doctor): 1 (Cem)" },
     };
+    static const struct table_case dated[] = {
+        { "How many bolts in 2024?", "Sum (Qty; Part: Bolt; Deadline: 2024): 8 + 3 = 11" },
+    };
     CHECK(parts, cases);
+    static const char due[] =
+        "Deadline: 2024-01-05 | Part: Bolt | Qty: 8 | Total: 16\nDeadline: 2024-01-05 | Part: "
+        "Bolt | Qty: 3 | Total: 15\n"
+        "Deadline: 2025-02-01 | Part: Bolt | Qty: 2 | Total: 14\nDeadline: 2025-02-01 | Part: "
+        "Nut | Qty: 1 | Total: 4";
+    CHECK(due, dated);
+    check_draft(due, "How many different deadlines are there?",
+                "Count (Deadline): 2 (2024-01-05, 2025-02-01)");
     CHECK("Name: Ann | Description: Nurse | Age: 31\nName: Ben | Description: Nurse | Age: 45\n"
           "Name: Cem | Description: Doctor | Age: 50",
           of_staff);
