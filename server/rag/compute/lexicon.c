@@ -307,7 +307,12 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
         "quantite*,qte,stock",
         "cantidad*,unidades,existencias",
     },
-    [LIST_DISTINCT] = { "different,distinct,unique", "verschiedene,unterschiedliche", "differents,differentes,distincts,distinctes", "diferentes,distintos,distintas" },
+    [LIST_DISTINCT] = {
+        "different,distinct,unique",
+        "verschiedene,unterschiedliche",
+        "differents,differentes,distincts,distinctes",
+        "diferentes,distintos,distintas",
+    },
     [LIST_THINGS] = {
         "description,part,parts,item,items,product,products,article,component,components",
         "beschreibung,bezeichnung,teil,bauteil,artikel,produkt",
