@@ -5,7 +5,7 @@
  * of the budget), so that what a pronoun stands for is in both. A chunk that begins within a list,
  * a table or code begins with the sentence that introduces it, said again. Neighbouring sections
  * under one parent that are too small to stand alone share a chunk, whose text then has their
- * heading lines, unless such a line ends as a sentence does. What is over the budget is cut between
+ * heading lines, unless such a line ends as a sentence does. Text over the budget is cut between
  * lines, cells or words, and a word over it between characters.
  *
  * Ids depend on the document's key and the chunk's heading and text alone (and on which repetition

@@ -174,9 +174,9 @@ static void end_exception(struct narrowing *n)
     n->has_exception = false;
 }
 
-/* A negation holds to the end of the subject, but in "non-refundable fares" for one word. */
-static void narrow_by(struct narrowing *n, struct slice subject, const struct word *w,
-                      bool follows_negation)
+/* A negation holds to the end of the subject, but in "non-refundable fares" for one word. The
+ * telling word before this one ends at `told`. */
+static void narrow_by(struct narrowing *n, struct slice subject, const struct word *w, size_t told)
 {
     const enum saying above = saying_of(n->heading, &n->headed, w->stem);
     const size_t end = find_negation(subject, w->begin, TERMS_MAX);
@@ -189,7 +189,7 @@ static void narrow_by(struct narrowing *n, struct slice subject, const struct wo
             (void)keep(n, w->stem, SAYS_IT, n->is_wanted);
         }
     } else if (above != SAYS_NOTHING) {
-        n->has_exception |= above == SAYS_IT && follows_negation;
+        n->has_exception |= above == SAYS_IT && end > told;
     } else if (!is_prefix || !keep(n, w->stem, SAYS_NOT, n->is_wanted)) {
         n->has_exception |= keep(n, w->stem, SAYS_IT, n->is_excepted);
     }
@@ -224,7 +224,7 @@ enum shoal_err listing_narrow(struct slice subject, struct slice heading, const 
             end_exception(&n);
         }
         if (tells(subject, w) && find_negation(subject, w->end, 1) != w->end) {
-            narrow_by(&n, subject, w, find_negation(subject, w->begin, TERMS_MAX) > told);
+            narrow_by(&n, subject, w, told);
             told = w->end;
         }
     }

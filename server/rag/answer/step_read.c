@@ -42,8 +42,7 @@ enum shoal_err step__points(const struct step_state *s, bool *is_meant, struct e
     d->is_of_named_document = kind == QUESTION_SUMMARY || kind == QUESTION_CHANGES;
     d->is_unverifiable = d->is_of_named_document;
     *is_meant = answer_draft_answers(d) &&
-                (!search.question.in_doubt || kind == QUESTION_SUMMARY ||
-                 kind == QUESTION_CHANGES ||
+                (!search.question.in_doubt || d->is_of_named_document ||
                  (points.is_asked && question_wants_several(&search.question)));
     /* A language model would leave out items of a list that is longer than its answers are. */
     d->is_verbatim = *is_meant && (kind == QUESTION_LIST || kind == QUESTION_CHANGES) &&

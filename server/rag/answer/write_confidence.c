@@ -91,8 +91,8 @@ enum shoal_err answer__weigh_written(struct answer_run *a, struct trace_step *en
         const float earned = fmaxf(a->draft.confidence, calibration.fitted.answer_min);
         a->out->confidence = a->draft.passages->is_scored ? fminf(checked, earned) : checked;
     }
-    /* The model may have found the answer in the newer edition. Of several questions it is not
-     * known which sentence answers which. */
+    /* The model may have found the answer in the newer edition. A message with several questions
+     * keeps its note, since the written sentences cannot be matched to the questions. */
     a->draft.successor.len = a->has_several ? a->draft.successor.len : 0;
     rc = rc == SHOAL_OK ? rival_set_successor(a->question, a->draft.passages, a->out->sentences,
                                               a->out->sentences_len, a->ctx->arena, &a->draft)
