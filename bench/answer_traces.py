@@ -6,8 +6,8 @@ of its question.
 A FOLDER has a folder for each set, with documents.jsonl and questions.jsonl as `shoal eval` reads
 them; answer_sources.py makes such folders. In those of answers/folders/, documents.jsonl names
 files of packages instead (answer_documents.py). With --half, that half of the sets `qa` and
-`everyday` of part_answers.py is asked too. With --replies, the language model is one whose replies
-were recorded (answer_replies.py). Prompts without one go to OUT.missing, and fail the run.
+`everyday` of part_answers.py is asked too. With --shoald "--provider URL,generator=NAME", the
+language model is that provider's.
 With --points, the questions are those of each points.jsonl, in the sets summary, comparison, list.
 With --follow-ups, they are those of each follow_ups.jsonl, in a set for each of their kinds.
 With --own-answers, the earlier turns of a conversation are answered by Shoal, as in a chat.
@@ -23,7 +23,6 @@ import math
 import re
 import tempfile
 from collections.abc import Iterator
-from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -32,7 +31,6 @@ import answer_ask
 import part_answers
 from answer_documents import fetch_missing
 from answer_judge import is_right, words_of
-from answer_replies import Replies, replaying
 from common import ROOT, read_json_lines
 
 from server import Server
@@ -205,11 +203,6 @@ def ask_all(server: Server, args: argparse.Namespace) -> Iterator[Traced]:
                 yield Traced(group, q, ask(server, args, q))
 
 
-def keep_missing(replies: Replies, path: Path) -> None:
-    path.write_text("".join(json.dumps({"key": k, **c}) + "\n" for k, c in replies.missing.items()))
-    raise SystemExit(f"{len(replies.missing)} prompts have no reply; they are in {path}")
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
@@ -228,7 +221,6 @@ def main() -> None:
     parser.add_argument("--effort", default="auto", choices=["quick", "auto", "thorough"])
     parser.add_argument("--bin", type=Path, default=ROOT / "build/bin")
     parser.add_argument("--shoald", default="", help="more options of the server")
-    parser.add_argument("--replies", type=Path, help="of a language model, to be replayed")
     parser.add_argument(
         "--data", type=Path, help="keep the stored documents there for the next run"
     )
@@ -236,19 +228,16 @@ def main() -> None:
     with (
         tempfile.TemporaryDirectory() as scratch,
         args.out.open("w", buffering=1) as out,
-        replaying(args.replies) if args.replies else nullcontext() as replies,
         Server(
             args.bin / "shoald",
             args.data or Path(scratch) / "data",
             part_answers.ROLES,
-            (*args.shoald.split(), *(replies.options if replies else ())),
+            tuple(args.shoald.split()),
         ) as server,
     ):
         server.wait_models()
         for traced in ask_all(server, args):
             print(json.dumps(vars(traced)), file=out)
-    if replies and replies.missing:
-        keep_missing(replies, args.out.with_suffix(".missing"))
 
 
 if __name__ == "__main__":

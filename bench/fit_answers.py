@@ -8,9 +8,9 @@ answer_traces.py makes the traces. Each candidate in them is labelled by the rul
 and each logistic regression of server/rag/calibration.h is fitted to its candidates. A regression
 for fewer models is fitted to the same candidates without the features of the missing ones. The two
 thresholds and the printed table come from cross-validation: no question is judged by weights that
-it was fitted with. The three further traces are made with --replies, --points and --search. They
+it was fitted with. The three further traces are made with a provider, --points and --search. They
 are for the confidence of a trusted language model, for that of lists and comparisons, and for the
-relevance of a passage that is not reranked.
+relevance of a passage that is not reranked. A regression without candidates keeps its weights.
 """
 
 from __future__ import annotations
@@ -402,6 +402,15 @@ def fit_retrieved(searched: list[Traced]) -> Vector:
     return newton(table[:, 1:], table[:, 0])
 
 
+def weight_lines(name: str, samples: list[Sample], calibration: str) -> list[str]:
+    """The lines of C with a regression's weights. Without samples they are the present ones."""
+    _, sources = REGRESSIONS[name]
+    if any(s.regression in sources for s in samples):
+        return [f"[FEATURE_{f.upper()}] = {w:.2f}f," for f, w in fit(name, samples).items()]
+    block = calibration.split(f"[REGRESSION_{name.upper()}] = {{")[1].split("}")[0]
+    return [line.strip() for line in block.strip().splitlines()]
+
+
 def write(
     traces: list[Traced], further: list[Path], answer_min: float, verified_min: float
 ) -> None:
@@ -410,13 +419,11 @@ def write(
     samples += [s for traced in points for s in samples_of(traced) if s.regression == "final"]
     samples += [s for traced in written for s in written_samples(traced)]
     samples += [s for traced in traces + points for s in points_samples(traced)]
+    text = CALIBRATION.read_text()
     lines = [".fitted = {", "    .weights = {"]
     for name in REGRESSIONS:
         lines.append(f"        [REGRESSION_{name.upper()}] = {{")
-        lines += [
-            f"            [FEATURE_{feature.upper()}] = {weight:.2f}f,"
-            for feature, weight in fit(name, samples).items()
-        ]
+        lines += [f"            {line}" for line in weight_lines(name, samples, text)]
         lines.append("        },")
     linear = "    .{} = {{ .bias = {:.2f}f, .logit = {:.2f}f }},".format
     retrieved = "    .retrieved = {{ .bias = {:.2f}f, .cosine = {:.2f}f, .overlap = {:.2f}f }},"
@@ -429,7 +436,6 @@ def write(
         f"    .verified_min = {verified_min:.2f}f,",
         "},",
     ]
-    text = CALIBRATION.read_text()
     fitted = "".join(f"    {line}\n" for line in lines)
     CALIBRATION.write_text(text[: text.index(BEGIN)] + BEGIN + fitted + text[text.index(END) :])
 

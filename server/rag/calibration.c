@@ -182,6 +182,7 @@ const struct calibration calibration = {
                 [FEATURE_WANTS_SEVERAL] = -1.54f,
             },
             [REGRESSION_WRITE] = {
+                /* These are not fitted: no trusted model has been measured. */
                 [FEATURE_BIAS] = 2.25f,
                 [FEATURE_BEST_LOGIT] = 0.11f,
                 [FEATURE_ENTAILED] = 0.67f,

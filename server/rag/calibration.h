@@ -6,6 +6,9 @@
  * - bench/fit_constants.py searches the others, by asking the questions anew for each value.
  * - Six are chosen by hand, for no labelled question can decide them. Each says why.
  *
+ * The exceptions are the weights of REGRESSION_WRITE, `support.trusted` and `support.entailed_min`.
+ * They are not fitted, since no trusted model has been measured.
+ *
  * They belong to the models that they were fitted with, which are the default ones of
  * deps/models.txt. Other models score on other scales, and get the same values all the same.
  *
@@ -169,8 +172,8 @@ struct calibration {
     } ellipsis;
 
     /* These choose what a language model reads, and judge its sentences (answer/write.c, verify.c).
-     * The recorded replies are a trusted model's, and hold only for their prompts. So `strict` and
-     * `passage_margin` are chosen by hand. */
+     * None is fitted. `strict` and `passage_margin` are chosen by hand, and bench/fit_constants.py
+     * needs a provider with a trusted model for the others. */
     struct {
         float passage_margin; /* It reads the passages whose logits are so near the first one's. */
         float entailed_min;   /* It is supported if a passage entails it so likely. */

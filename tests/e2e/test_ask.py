@@ -88,7 +88,8 @@ def test_what_the_passage_does_not_bear_out_is_never_said(server):
                            {"question": "Who bought the old mill of Brenna?", "temperature": 2,
                             "seed": seed, "max_tokens": rounds(24, 96), "effort": "thorough"},
                            timeout=120)
-        assert "Nilsen" in answer["answer"] or answer["verdict"] != "verified", answer["sentences"]
+        assert "Nilsen" in answer["answer"]
+        assert answer["unsupported"] == 0 and answer["supported"] > 0, answer["sentences"]
         assert answer["timings"]["tokens"] > 0 and answer["timings"]["prompt_tokens"] > 0
 
 

@@ -18,7 +18,7 @@
 enum writer_class {
     WRITER_SMALL,   /* It answers worse than the passages' own sentences do. */
     WRITER_LARGE,   /* It is about as good as they are, and fails on other questions. */
-    WRITER_TRUSTED, /* It errs less often than the small models that check it. */
+    WRITER_TRUSTED, /* It is assumed to err less often than the small models that check it. */
 };
 
 struct answer_run {

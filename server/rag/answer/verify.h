@@ -28,7 +28,7 @@ struct verify_request {
     const struct passage *passages; /* as the sentence numbers them; at least one */
     size_t passages_len;
     struct slice sentence; /* It may cite, as in "It opens at six [2]." */
-    bool is_trusted;       /* Its model errs less often than the entailment model does. */
+    bool is_trusted;       /* Its model is assumed to err less than the entailment model. */
 };
 
 struct verification {

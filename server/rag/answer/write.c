@@ -126,8 +126,8 @@ static bool is_only_marks(struct slice text)
     return text.len == 0 || memchr(text.data, '[', text.len) != NULL;
 }
 
-/* A large model tells yes from no better than the small ones, even where its reasons do not hold.
- * Then its word is said with the sentence that the draft has. */
+/* A large model is assumed to tell yes from no better than the small ones, even where its reasons
+ * do not hold. Then its word is said with the sentence that the draft has. */
 static enum shoal_err say_opening(struct model_writing *w, const char *opening)
 {
     const struct answer_run *a = w->run;
