@@ -3,6 +3,7 @@
  *
  * A connection is kept from one call to the next. Calls at the same time open more of them, of
  * which one is kept. */
+#include "base/certificates.h"
 #include "base/json/json.h"
 #include "base/mem.h"
 #include "client/handle.h"
@@ -127,6 +128,7 @@ static enum shoal_err translate(const struct http *h, CURLcode code, const char 
             "the connection was closed without an answer; if the server speaks TLS, give "
             "https:%s",
             address);
+    case CURLE_SSL_CACERT_BADFILE: return certificates_refuse(h->files.ca, SHOAL_EUNAVAILABLE, why);
     case CURLE_PEER_FAILED_VERIFICATION:
         return err_set(why, SHOAL_EUNAVAILABLE,
                        "%s; the address can end in the CA that signed the certificate: ?ca=FILE",
@@ -197,8 +199,10 @@ static CURL *new_connection(const struct tls_files *tls)
         (void)curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, "http,https");
         (void)curl_easy_setopt(c, CURLOPT_USERAGENT, shoal_version());
         (void)curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_bytes);
-        if (tls->ca != NULL) {
-            (void)curl_easy_setopt(c, CURLOPT_CAINFO, tls->ca);
+        const char *certificates = certificates_file(tls->ca);
+        if (certificates != NULL) {
+            (void)curl_easy_setopt(c, CURLOPT_CAINFO, certificates);
+            (void)curl_easy_setopt(c, CURLOPT_PROXY_CAINFO, certificates_file(NULL));
         }
         (void)curl_easy_setopt(c, CURLOPT_SSLCERT, tls->cert); /* NULL is fine for both */
         (void)curl_easy_setopt(c, CURLOPT_SSLKEY, tls->key);

@@ -8,6 +8,7 @@
  * Without the right s3:ListBucket, S3 answers 403 for an object that is not there. That answer is
  * taken for "not there" only if a probe can be written and read back, and an index that was missed
  * in this way is written on the condition that there is none. */
+#include "base/certificates.h"
 #include "base/digest.h"
 #include "base/mem.h"
 #include "server/backup/backup_store.h"
@@ -182,8 +183,10 @@ static void set_options(CURL *c, struct s3_store *s, struct s3_request *r)
     (void)curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
     (void)curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
     (void)curl_easy_setopt(c, CURLOPT_XFERINFODATA, s);
-    if (s->ca_bundle != NULL) {
-        (void)curl_easy_setopt(c, CURLOPT_CAINFO, s->ca_bundle);
+    const char *certificates = certificates_file(s->ca_bundle);
+    if (certificates != NULL) {
+        (void)curl_easy_setopt(c, CURLOPT_CAINFO, certificates);
+        (void)curl_easy_setopt(c, CURLOPT_PROXY_CAINFO, certificates_file(NULL));
     }
     if (strcmp(r->method, "HEAD") == 0) {
         (void)curl_easy_setopt(c, CURLOPT_NOBODY, 1L);
@@ -230,9 +233,12 @@ static enum shoal_err ask_once(struct s3_store *s, struct s3_request *r, struct 
     if (code == CURLE_ABORTED_BY_CALLBACK) {
         return SHOAL_ECANCELED;
     }
+    if (code == CURLE_SSL_CACERT_BADFILE) {
+        return certificates_refuse(s->ca_bundle, SHOAL_EIO, why);
+    }
     if (code != CURLE_OK) {
         const bool lasts = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_WRITE_ERROR ||
-                           code == CURLE_SSL_CACERT_BADFILE || code == CURLE_URL_MALFORMAT;
+                           code == CURLE_URL_MALFORMAT;
         return err_set(why, lasts ? SHOAL_EIO : SHOAL_EUNAVAILABLE, "the store of the backups: %s",
                        failure[0] == '\0' ? curl_easy_strerror(code) : failure);
     }

@@ -3,6 +3,7 @@
  * The key goes only to the URL that the user has named, so no redirect is followed. Whatever a
  * provider says in an error passes through `redact` before it is shown. */
 #include "base/base64.h"
+#include "base/certificates.h"
 #include "base/disk.h"
 #include "base/json/json_members.h"
 #include "base/log.h"
@@ -22,6 +23,8 @@
 #define NS_PER_S UINT64_C(1000000000)
 #define IDLE_HANDLES_MAX 16
 #define CONNECT_S 5L
+/* For providers this variable comes before the others that base/certificates.h names. */
+#define OWN_CERTIFICATES "SSL_CERT_FILE"
 #define ERROR_BODY_MAX (64u << 10)
 #define QUOTE_MAX 240
 /* So many bytes in a row that also stand in a secret are taken for a part of it. */
@@ -316,7 +319,6 @@ static void set_options(struct provider_transfer *t, struct curl_slist *fields)
 {
     const struct provider_spec *spec = &t->provider->spec;
     const struct provider_exchange *x = t->exchange;
-    const char *certificates = getenv("SSL_CERT_FILE");
     const uint64_t left_ms = (x->deadline_ns - t->heard_ns) / NS_PER_MS;
     const int base_len = x->is_at_root ? (int)(strrchr(spec->url, '/') - spec->url)
                                        : PROVIDER_URL_MAX;
@@ -337,8 +339,10 @@ static void set_options(struct provider_transfer *t, struct curl_slist *fields)
     if (spec->is_loopback) { /* What is meant for this machine must not leave it by a proxy. */
         (void)curl_easy_setopt(c, CURLOPT_PROXY, "");
     }
-    if (certificates != NULL && certificates[0] != '\0') {
+    const char *certificates = certificates_file(getenv(OWN_CERTIFICATES));
+    if (certificates != NULL) {
         (void)curl_easy_setopt(c, CURLOPT_CAINFO, certificates);
+        (void)curl_easy_setopt(c, CURLOPT_PROXY_CAINFO, certificates_file(NULL));
     }
     if (x->body.len > 0) {
         (void)curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)x->body.len);
@@ -414,6 +418,9 @@ static enum shoal_err tell_outcome(struct provider_transfer *t, CURLcode code, s
     }
     if (code == CURLE_OK) {
         return SHOAL_OK;
+    }
+    if (code == CURLE_SSL_CACERT_BADFILE) {
+        return certificates_refuse(getenv(OWN_CERTIFICATES), SHOAL_EUNAVAILABLE, why);
     }
     const enum shoal_err rc = check_wanted(p, t->exchange, why);
     return rc != SHOAL_OK ? rc

@@ -3,6 +3,7 @@
  * where libcurl takes the token off. */
 #include "slm/hub/fetch.h"
 
+#include "base/certificates.h"
 #include "base/digest.h"
 #include "base/disk.h"
 #include "base/mem.h"
@@ -189,6 +190,7 @@ static enum shoal_err perform(struct fetch *f, const char *url, long *status, st
     case CURLE_OK: return SHOAL_OK;
     case CURLE_OUT_OF_MEMORY: return SHOAL_ENOMEM;
     case CURLE_ABORTED_BY_CALLBACK: return err_set(why, SHOAL_ECANCELED, "given up");
+    case CURLE_SSL_CACERT_BADFILE: return certificates_refuse(NULL, SHOAL_EUNAVAILABLE, why);
     case CURLE_WRITE_ERROR:
         if (f->range_len > 0) {
             return f->text->failed;
@@ -544,8 +546,10 @@ static enum shoal_err set_up(struct fetch *f)
     (void)curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
     (void)curl_easy_setopt(c, CURLOPT_XFERINFODATA, f);
     (void)curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
-    if (hub_environment_certificates() != NULL) {
-        (void)curl_easy_setopt(c, CURLOPT_CAINFO, hub_environment_certificates());
+    const char *certificates = certificates_file(NULL);
+    if (certificates != NULL) {
+        (void)curl_easy_setopt(c, CURLOPT_CAINFO, certificates);
+        (void)curl_easy_setopt(c, CURLOPT_PROXY_CAINFO, certificates);
     }
     return SHOAL_OK;
 }

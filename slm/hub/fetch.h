@@ -1,8 +1,8 @@
 /* Fetch: files of a model from huggingface.co, in the way of Hugging Face's own client.
  *
  * The environment says the rest, by the same names: HF_ENDPOINT (another hub), HF_TOKEN or the file
- * that `hf auth login` left, HF_HUB_OFFLINE, HF_HUB_DOWNLOAD_TIMEOUT, the proxies, and
- * SSL_CERT_FILE.
+ * that `hf auth login` left, HF_HUB_OFFLINE, HF_HUB_DOWNLOAD_TIMEOUT, the proxies, and those of
+ * base/certificates.h.
  *
  * The first answer names the repository's commit, and all files are then taken from it. A file has
  * its name only when it is whole; until then another grows beside it, and a later call goes on

@@ -58,14 +58,3 @@ void hub_environment_token(char out[HUB_TOKEN_MAX])
     }
     out[strcspn(out, " \t\r\n")] = '\0';
 }
-
-const char *hub_environment_certificates(void)
-{
-    static const char *const names[] = { "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "SSL_CERT_FILE" };
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (hub_environment_get(names[i]) != NULL) {
-            return hub_environment_get(names[i]);
-        }
-    }
-    return NULL;
-}

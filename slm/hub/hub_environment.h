@@ -14,7 +14,5 @@ bool hub_environment_is_on(const char *name);
 /* Finds the token in a variable, or in the file that a login leaves. It is empty if there is none.
  */
 void hub_environment_token(char out[HUB_TOKEN_MAX]);
-/* Returns the file of trusted certificates, or NULL. libcurl itself reads no such variable. */
-const char *hub_environment_certificates(void);
 
 #endif
