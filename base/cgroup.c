@@ -54,12 +54,16 @@ static double cores_v1(const char *group)
     return quota_us > 0 && period_us > 0 ? quota_us / period_us : 0;
 }
 
-/* "max" is no number, and so no limit. */
+/* Above memory.high the kernel slows the group to a crawl, so that is a limit like memory.max.
+ * "max" is no number, and so no limit. */
 static double memory_v2(const char *group)
 {
     char line[64];
     read_line(group, "memory.max", line, sizeof(line));
-    return strtod(line, NULL);
+    const double max = strtod(line, NULL);
+    read_line(group, "memory.high", line, sizeof(line));
+    const double high = strtod(line, NULL);
+    return high > 0 && (max == 0 || high < max) ? high : max;
 }
 
 /* No limit is written as a number near 2 to the power of 63. */

@@ -107,6 +107,20 @@ static void test_memory_has_a_limit_in_both_versions(void **state)
     assert_int_equal(memory("1:cpu:/\n4:memory:/a\n"), 5000000000);
 }
 
+static void test_the_lower_of_high_and_max_holds(void **state)
+{
+    (void)state;
+    put("/a", "memory.max", "max\n");
+    put("/a", "memory.high", "2000\n");
+    assert_int_equal(memory("0::/a\n"), 2000);
+    put("/a", "memory.max", "3000\n");
+    assert_int_equal(memory("0::/a\n"), 2000);
+    put("/a", "memory.max", "1000\n");
+    assert_int_equal(memory("0::/a\n"), 1000);
+    put("/a", "memory.high", "max\n");
+    assert_int_equal(memory("0::/a\n"), 1000);
+}
+
 static void test_a_process_has_a_core(void **state)
 {
     (void)state;
@@ -123,6 +137,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_version_1_has_a_hierarchy_for_the_cpu, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_memory_has_a_limit_in_both_versions, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_the_lower_of_high_and_max_holds, setup, teardown),
         cmocka_unit_test(test_a_process_has_a_core),
     };
     return cmocka_run_group_tests_name("cgroup", tests, NULL, NULL);
