@@ -20,6 +20,8 @@
 #define PAUSE_MS_FIRST 500
 /* A child that lived so long did well: the pauses begin anew. */
 #define DID_WELL_MS 60000
+/* How often a child is looked at where there is no pidfd_open, as before Linux 5.3. */
+#define LOOK_MS 50
 /* Room for an address in a socket's path (sun_path, unix(7)). */
 #define IPC_PATH_MAX 100
 
@@ -58,23 +60,30 @@ static pid_t spawn(const struct child *c)
     (void)setpgid(0, 0);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)dup2(open("/dev/null", O_WRONLY), STDOUT_FILENO); /* ours says when *we* are ready */
-    (void)close_range(STDERR_FILENO + 1, ~0U, 0);
-    if (getppid() == parent) { /* else it died before the line above */
+    closefrom(STDERR_FILENO + 1); /* It needs no close_range, which came with Linux 5.9. */
+    if (getppid() == parent) {    /* else it died before the line above */
         execv(c->program, c->argv);
     }
     _exit(127);
 }
 
+/* The child is left for reap(), so that its id cannot go to another process yet. */
+static bool has_ended(pid_t pid)
+{
+    siginfo_t info = { .si_pid = 0 };
+    return waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid != 0;
+}
+
 static void end(pid_t pid, int pid_fd)
 {
-    struct pollfd fd = { .fd = pid_fd, .events = POLLIN };
-    int n;
+    struct pollfd fd = { .fd = pid_fd, .events = POLLIN }; /* poll() passes over -1 */
     (void)kill(pid, SIGTERM);
-    do {
-        n = poll(&fd, 1, CHILD_STOP_MS);
-    } while (n < 0 && errno == EINTR);
-    if (n == 0) {
-        (void)kill(pid, SIGKILL);
+    for (int waited_ms = 0; !has_ended(pid); waited_ms += LOOK_MS) {
+        if (waited_ms >= CHILD_STOP_MS) {
+            (void)kill(pid, SIGKILL);
+            return;
+        }
+        (void)poll(&fd, 1, LOOK_MS);
     }
 }
 
@@ -106,7 +115,10 @@ static bool live(const struct child *c)
         return false;
     }
     int pid_fd = (int)syscall(SYS_pidfd_open, pid, 0);
-    bool wanted = watch(c, pid_fd, -1);
+    bool wanted = false;
+    while (!wanted && !has_ended(pid)) {
+        wanted = watch(c, pid_fd, pid_fd >= 0 ? -1 : LOOK_MS);
+    }
     if (wanted) {
         end(pid, pid_fd);
     }
