@@ -36,6 +36,9 @@ static struct {
     struct ocr_engine engines[ENGINES_MAX]; /* the one that was used last comes first */
 } loaded;
 
+/* Fedora and RHEL have other names for the packages. The sandbox cannot look, so this is kept. */
+static bool is_red_hat;
+
 /* --- languages -------------------------------------------------------------------------------- */
 
 static struct slice map_file(int directory, const char *name)
@@ -103,6 +106,10 @@ bool engine__has(const char *language)
 
 void engine__package(struct slice language, char *out, size_t size)
 {
+    if (is_red_hat) {
+        (void)snprintf(out, size, "tesseract-langpack-%.*s", (int)language.len, language.data);
+        return;
+    }
     (void)snprintf(out, size, "tesseract-ocr-%.*s", (int)language.len, language.data);
     for (char *c = strchr(out, '_'); c != NULL; c = strchr(c, '_')) {
         *c = '-';
@@ -112,7 +119,7 @@ void engine__package(struct slice language, char *out, size_t size)
 /* --- engines ---------------------------------------------------------------------------------- */
 
 /* Only Tesseract's reading from files can combine languages, so this engine is made at once. */
-static enum shoal_err load_given(const char *given, struct errbuf *why)
+static enum shoal_err load_given(const char *given, const char *directory, struct errbuf *why)
 {
     for (const char *rest = given; *rest != '\0'; rest += *rest == '+') {
         const struct slice name = slice_make(rest, strcspn(rest, "+"));
@@ -126,19 +133,18 @@ static enum shoal_err load_given(const char *given, struct errbuf *why)
         rest += name.len;
     }
     loaded.engines[0] = (struct ocr_engine){ .language = given, .api = tess.TessBaseAPICreate() };
-    if (tess.TessBaseAPIInit3(loaded.engines[0].api, NULL, given) != 0) {
+    if (tess.TessBaseAPIInit3(loaded.engines[0].api, directory, given) != 0) {
         return err_set(why, SHOAL_EINVAL, "Tesseract cannot load the languages %s", given);
     }
     return SHOAL_OK;
 }
 
-enum shoal_err engine__load(const char *given, struct errbuf *why)
+/* Maps the languages, and returns their directory if it is not Tesseract's own. A build that was
+ * told no directory looks in the current one, so the usual places come next. */
+static const char *find_languages(void)
 {
-    assert(loaded.len == 0);
-    if (!tesseract__load()) {
-        return err_set(why, SHOAL_EUNAVAILABLE,
-                       "OCR needs Tesseract 5: install the package tesseract-ocr");
-    }
+    static const char *const places[] = { "/usr/share/tesseract/tessdata/", /* Fedora, RHEL */
+                                          "/usr/share/tessdata/" };         /* SUSE, Arch */
     /* Tesseract tells where its data lies only after an attempt to load some. The complaint about
      * this attempt also opens its log while that is still possible. */
     TessBaseAPI *probe = tess.TessBaseAPICreate();
@@ -146,12 +152,38 @@ enum shoal_err engine__load(const char *given, struct errbuf *why)
     (void)tess.TessBaseAPIInit3(probe, NULL, "-");
     map_languages(tess.TessBaseAPIGetDatapath(probe));
     tess.TessBaseAPIDelete(probe);
-    if (given != NULL) {
-        return load_given(given, why);
+    if (loaded.len > 0 || getenv("TESSDATA_PREFIX") != NULL) {
+        return NULL;
     }
-    return loaded.len > 0 ? SHOAL_OK
-                          : err_set(why, SHOAL_EUNAVAILABLE,
-                                    "OCR has no language: install the package tesseract-ocr-eng");
+    for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+        map_languages(places[i]);
+        if (loaded.len > 0) {
+            return places[i];
+        }
+    }
+    return NULL;
+}
+
+enum shoal_err engine__load(const char *given, struct errbuf *why)
+{
+    assert(loaded.len == 0);
+    is_red_hat = access("/etc/redhat-release", F_OK) == 0;
+    if (!tesseract__load()) {
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "OCR needs Tesseract 5 or 4.1: install the package %s",
+                       is_red_hat ? "tesseract" : "tesseract-ocr");
+    }
+    const char *directory = find_languages();
+    if (given != NULL) {
+        return load_given(given, directory, why);
+    }
+    if (loaded.len == 0) {
+        char package[OCR_PACKAGE_BYTES];
+        engine__package(SLICE_LIT("eng"), package, sizeof(package));
+        return err_set(why, SHOAL_EUNAVAILABLE, "OCR has no language: install the package %s",
+                       package);
+    }
+    return SHOAL_OK;
 }
 
 void engine__unload(void)
@@ -180,8 +212,7 @@ static TessBaseAPI *find_engine(const char *language, const struct language_data
     if (found.language == NULL || strcmp(found.language, language) != 0) {
         assert(data != NULL);
         TessBaseAPI *api = tess.TessBaseAPICreate();
-        if (tess.TessBaseAPIInit5(api, data->bytes.data, (int)data->bytes.len, data->name,
-                                  OEM_DEFAULT, NULL, 0, NULL, NULL, 0, 0) != 0) {
+        if (!tesseract__init(api, data->bytes.data, (int)data->bytes.len, data->name)) {
             tess.TessBaseAPIDelete(api);
             return NULL;
         }

@@ -21,7 +21,7 @@ void engine__unload(void);
 /* Returns the installed language with this index, in alphabetical order; NULL behind the last. */
 const char *engine__language(size_t index);
 bool engine__has(const char *language);
-/* Writes "tesseract-ocr-chi-sim" for "chi_sim". */
+/* Writes "tesseract-ocr-chi-sim" for "chi_sim", or "tesseract-langpack-chi_sim" on Fedora. */
 void engine__package(struct slice language, char *out, size_t size);
 
 /* Reads a gray picture in an installed language, or in the given ones. `layout` is PSM_AUTO or

@@ -89,7 +89,7 @@ struct ocr_document {
     bool is_upside_down;
 };
 
-/* Returns NULL if OCR can be used, and else what to do about it: "OCR needs Tesseract 5: ..". */
+/* Returns NULL if OCR can be used, and else what to do about it: "OCR needs Tesseract ..". */
 const char *ocr_obstacle(void);
 /* Reads a page from a gray picture of 8 bits, which stays the caller's. There must be no
  * obstacle. The result lies in the arena, and a picture without text has none. SHOAL_ENOMEM,

@@ -1,4 +1,4 @@
-/* What Shoal calls of Tesseract 5 and of Leptonica, its library of pictures, as in their headers
+/* What Shoal calls of Tesseract and of Leptonica, its library of pictures, as in their headers
  * capi.h and allheaders.h. They are loaded at run time, so Shoal builds and runs without them.
  *
  * Private to extract/ocr/. Threads: one in the whole process. */
@@ -27,9 +27,6 @@ enum { PIX_SRC = 0xC, L_SELECT_IF_BOTH = 6, L_SELECT_IF_LTE = 3 };
     X(void, TessBaseAPIDelete, TessBaseAPI *)                                                     \
     X(int, TessBaseAPISetVariable, TessBaseAPI *, const char *name, const char *value)            \
     X(int, TessBaseAPIInit3, TessBaseAPI *, const char *directory, const char *languages)         \
-    X(int, TessBaseAPIInit5, TessBaseAPI *, const char *data, int len, const char *language,      \
-      int engine_mode, char **configs, int configs_len, char **names, char **values,              \
-      size_t values_len, int only_non_debug)                                                      \
     X(const char *, TessBaseAPIGetDatapath, TessBaseAPI *)                                        \
     X(void, TessBaseAPISetPageSegMode, TessBaseAPI *, int mode)                                   \
     X(void, TessBaseAPISetImage2, TessBaseAPI *, PIX *)                                           \
@@ -110,8 +107,11 @@ struct tesseract {
 /* It is valid after tesseract__load() has succeeded. */
 extern struct tesseract tess;
 
-/* It must be called before the sandbox is entered. False: no Tesseract 5.1 or later is installed.
+/* It must be called before the sandbox is entered. False: no Tesseract 4.1 or later is installed.
  */
 bool tesseract__load(void);
+
+/* Gives an engine the data of a language from memory. It returns false if the data is of no use. */
+bool tesseract__init(TessBaseAPI *api, const char *data, int len, const char *language);
 
 #endif
