@@ -308,6 +308,11 @@ static int send_languages(void)
 
 int main(int argc, char **argv)
 {
+    /* The sandbox may write to whatever is open. With a glibc before 2.34 the parent can miss a
+     * descriptor that another of its threads opens during the start. */
+    if (argc > 1 && argv[1][0] == '-') {
+        closefrom(STDERR_FILENO + 1);
+    }
     if (argc == 5 &&
         (strcmp(argv[1], PIPE_VERSION) == 0 || strcmp(argv[1], PIPE_VERSION_OCR) == 0)) {
         return run_for_parent(argv);

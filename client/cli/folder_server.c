@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -116,36 +115,43 @@ static bool read_address(const struct folder_server *s, struct folder_address *o
 /* --- starting --------------------------------------------------------------------------------- */
 
 /* The server gets a session of its own and none of this process's descriptors, since it may outlive
- * this command. `fds` become its standard output, its standard error and its lock. */
+ * this command. `fds` become its standard output, its standard error and its lock. It runs after
+ * fork(), so it calls only what a signal handler may call. It returns if it has failed. */
+static void become_server(int cwd_fd, char *const *argv, char *const *envp, const int fds[3])
+{
+    sigset_t none;
+    if (setsid() < 0 || (cwd_fd >= 0 && fchdir(cwd_fd) != 0)) {
+        return;
+    }
+    for (int i = 0; i < 3; i++) {
+        /* A descriptor that has its number already would keep O_CLOEXEC. */
+        if (dup2(fds[i], STDOUT_FILENO + i) < 0 || fcntl(STDOUT_FILENO + i, F_SETFD, 0) != 0) {
+            return;
+        }
+    }
+    closefrom(SERVER_LOCK_FD + 1);
+    (void)close(STDIN_FILENO);
+    (void)sigemptyset(&none);
+    if (open("/dev/null", O_RDONLY) == STDIN_FILENO && sigprocmask(SIG_SETMASK, &none, NULL) == 0) {
+        (void)execve(argv[0], argv, envp);
+    }
+}
+
+/* posix_spawn() can change the directory only since glibc 2.29, and the wheel runs with 2.28. */
 static int spawn(struct folder_server *s, char *const *argv, char *const *envp, const int fds[3])
 {
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attributes;
-    sigset_t signals;
-    int error = posix_spawn_file_actions_init(&actions);
-    if (error != 0) {
-        return error;
+    static const char failure[] = "the program shoald cannot be run\n";
+    const pid_t pid = fork();
+    if (pid < 0) {
+        return errno;
     }
-    (void)posix_spawnattr_init(&attributes);
-    (void)sigemptyset(&signals);
-    (void)posix_spawnattr_setsigmask(&attributes, &signals);
-    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
-    error = s->cwd_fd < 0 ? 0 : posix_spawn_file_actions_addfchdir_np(&actions, s->cwd_fd);
-    for (int i = 0; i < 3 && error == 0; i++) {
-        error = posix_spawn_file_actions_adddup2(&actions, fds[i], STDOUT_FILENO + i);
+    if (pid == 0) {
+        become_server(s->cwd_fd, argv, envp, fds);
+        (void)!write(STDERR_FILENO, failure, sizeof(failure) - 1); /* tell_end() shows it. */
+        _exit(127);
     }
-    if (error == 0) {
-        error = posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    }
-    if (error == 0) {
-        error = posix_spawn_file_actions_addclosefrom_np(&actions, SERVER_LOCK_FD + 1);
-    }
-    if (error == 0) {
-        error = posix_spawn(&s->child, argv[0], &actions, &attributes, argv, envp);
-    }
-    (void)posix_spawnattr_destroy(&attributes);
-    (void)posix_spawn_file_actions_destroy(&actions);
-    return error;
+    s->child = pid;
+    return 0;
 }
 
 static bool has_same_name(const char *variable, const char *other)
