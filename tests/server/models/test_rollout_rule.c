@@ -1,5 +1,5 @@
 /* Whole rollouts by simulation: three gateways tally requests to two models of known quality, and
- * add their counts to the machine in turn. The figures of docs/rollouts.md are printed here. */
+ * add their counts to the machine in turn. It prints figures of docs/measurements/models.md. */
 #include "server/models/rollout_rule.h"
 #include "tests/support/rounds.h"
 
