@@ -4,6 +4,7 @@ messages that pages name exist.
 
 In what is printed, "..." stands for anything, and numbers with a point may differ."""
 
+import json
 import os
 import pathlib
 import re
@@ -26,7 +27,11 @@ SOURCE_PATH = re.compile(rf"(?<![\w/.-])(?:{TOP})/(?:[\w-]+/)*(?:[\w-]+\.[a-z]+\
 SOURCE_NAME = re.compile(r"(?<![\w/.*<>-])\w+\.(?:c|h|cpp|py|sh)\b")
 MAP_WORDS_MAX = 2500
 # The examples of these pages ask no questions.
-WITHOUT_ANSWERS = ("docs/collections.md", "docs/filters.md", "docs/libshoal.md", "docs/backups.md")
+WITHOUT_ANSWERS = ("docs/reference/collections.md", "docs/reference/filters.md", "docs/libshoal.md",
+                   "docs/backups.md")
+README_WORDS_MAX = 1000
+# A page of the manual that a message, a comment or a package names.
+NAMED_PAGE = re.compile(r"(?<![\w/.-])docs/[\w/-]+\.md\b")
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.M | re.S)
 HELP = re.compile(r"^  --([\w-]+).*?  \[\w+\](?: \(default: (.*)\))?$", re.M)
 REQUEST = re.compile(r"^(GET|PUT|POST|PATCH|DELETE) (\S+)((?:\n +.*)*)", re.M)
@@ -130,10 +135,10 @@ def reader(installed, tmp_path, request):
 
 @pytest.mark.skipif(SLOWDOWN > 1, reason="a program in C would need the sanitizer, too")
 @pytest.mark.parametrize("page, examples", [
-    ("README.md", 3), ("docs/tour.md", 5), ("docs/command-line.md", 5), ("docs/collections.md", 6),
-    ("docs/filters.md", 3), ("docs/libshoal.md", 1), ("docs/backups.md", 3)])
+    ("docs/tour.md", 8), ("docs/command-line.md", 5), ("docs/reference/collections.md", 6),
+    ("docs/reference/filters.md", 3), ("docs/libshoal.md", 1), ("docs/backups.md", 3)])
 def test_examples_run_twice_and_print_what_the_page_says(reader, page, examples):
-    if page == "docs/backups.md":  # it speaks of the README's collection
+    if page == "docs/backups.md":  # it speaks of the tour's collection
         reader.server.ok("PUT", "/collections/books", {"vectors": {"size": 4, "distance": "Dot"}})
     for is_first in (True, False):
         assert reader.read(page, is_first) >= examples
@@ -142,17 +147,45 @@ def test_examples_run_twice_and_print_what_the_page_says(reader, page, examples)
 @pytest.mark.skipif(SLOWDOWN > 1, reason="as above")
 def test_examples_of_pages_with_few(reader):
     """These pages share a server, since starting one takes longer than their examples."""
-    for page, examples in {"operation": 1, "access": 2, "answers": 1, "points": 1, "cluster": 1,
-                           "sizing-and-tuning": 3, "troubleshooting": 1, "http-api": 1,
-                           "openai-and-ollama": 3}.items():
+    for page, examples in {"operation": 1, "access": 1, "answers": 1, "reference/points": 1,
+                           "cluster": 1, "sizing-and-tuning": 3, "troubleshooting": 1,
+                           "reference/http-api": 1, "openai-and-ollama": 3}.items():
         for is_first in (True, False):
             assert reader.read(f"docs/{page}.md", is_first) >= examples, page
 
 
-@pytest.mark.parametrize("program, page", [("shoald", "configuration"), ("shoal", "command-line")])
+def hits_shown(result, titles):
+    """The lines by which the guide shows a result: id, score and title, behind the group if any."""
+    groups = result.get("groups") or [{"id": None, "hits": result["points"]}]
+    return [(f"{group['id']}: " if group["id"] else "")
+            + f"{hit['id']}  {hit['score']:5.2f}  {titles[hit['id']]}"
+            for group in groups for hit in group["hits"]]
+
+
+def test_the_guide_to_vector_search_shows_the_hits_of_its_queries(tmp_path):
+    """Scores are compared too, and a key that the server ignores is a mistake of the guide."""
+    titles, hits, compared = {}, None, 0
+    with Shoald(tmp_path) as server:
+        for language, text in FENCE.findall((ROOT / "docs/vector-search.md").read_text()):
+            if language == "text":
+                assert hits and hits == text.splitlines()
+                hits, compared = None, compared + 1
+                continue
+            for method, path, body in REQUEST.findall(text):
+                assert hits is None, "the hits of the last query are not shown"
+                status, answer = server.call(method, path, body)
+                assert status == 200 and "ignored" not in answer, f"{path}{body}: {answer}"
+                titles |= {point["id"]: point["payload"]["title"]
+                           for point in json.loads(body).get("points", []) if "payload" in point}
+                if "/query" in path:
+                    hits = hits_shown(answer["result"], titles)
+    assert hits is None and compared >= 12
+
+
+@pytest.mark.parametrize("program, page", [("shoald", "configuration"), ("shoal", "commands")])
 def test_each_option_has_its_line(program, page):
     told = subprocess.run([BIN / program, "--help"], capture_output=True, text=True, check=True)
-    rows = dict(ROW.findall((ROOT / f"docs/{page}.md").read_text()))
+    rows = dict(ROW.findall((ROOT / f"docs/reference/{page}.md").read_text()))
     options = {name: default or rows.get(name) for name, default in HELP.findall(told.stdout)}
     assert options == rows and len(rows) > 9
 
@@ -202,11 +235,28 @@ def test_troubleshooting_quotes_messages_of_the_code():
     assert [quote for quote in quotes if quote not in code] == []
 
 
-def test_the_readme_lists_every_page_and_the_map_is_short():
-    readme = (ROOT / "README.md").read_text()
-    architecture = (ROOT / "docs/ARCHITECTURE.md").read_text()
-    for page in (ROOT / "docs").glob("*.md"):
-        assert f"(docs/{page.name})" in readme
-    for page in (ROOT / "docs/internals").glob("*.md"):
-        assert f"(internals/{page.name})" in architecture
-    assert len(architecture.split()) <= MAP_WORDS_MAX
+def test_the_index_lists_every_page():
+    docs = ROOT / "docs"
+    index = docs / "README.md"
+    listed = {docs / target for target in re.findall(r"\]\(([^)#]+)", index.read_text())}
+    assert set(docs.rglob("*.md")) - listed == {index}
+
+
+def test_the_benchmarks_lead_to_every_page_of_measurements():
+    entry = (ROOT / "docs/BENCHMARK.md").read_text()
+    names = [page.name for page in (ROOT / "docs/measurements").glob("*.md")]
+    assert names and [name for name in names if f"(measurements/{name})" not in entry] == []
+
+
+def test_pages_that_the_code_names_exist():
+    files = [path for top in PRODUCT for path in (ROOT / top).rglob("*.[ch]")]
+    files += [ROOT / "Makefile", ROOT / "pyproject.toml", *(ROOT / "packaging").rglob("*")]
+    named = {page for path in files if path.is_file()
+             for page in NAMED_PAGE.findall(path.read_text(errors="replace"))}
+    assert "docs/limits.md" in named  # by a message
+    assert [page for page in named if not (ROOT / page).exists()] == []
+
+
+def test_the_readme_and_the_map_are_short():
+    assert len((ROOT / "README.md").read_text().split()) <= README_WORDS_MAX
+    assert len((ROOT / "docs/ARCHITECTURE.md").read_text().split()) <= MAP_WORDS_MAX
