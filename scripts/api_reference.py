@@ -25,8 +25,9 @@ HEAD = """\
 
 <!-- scripts/api_reference.py makes this page from /openapi.json. Change the code, and run that. -->
 
-This page lists every operation of the [HTTP API](http-api.md) with its schemas. A server describes
-the same at `/openapi.json`. [Errors](http-api.md#errors) are not listed here.
+This page lists every operation of the [HTTP API](reference/http-api.md) with its schemas.
+A server describes the same at `/openapi.json`. [Errors](reference/http-api.md#errors) are not
+listed here.
 
 - *Right* is the [access](access.md#tenants-and-their-keys) that a key needs. `read_collection` is
   `read` with `all_points`, and `index` is `manage` or a JWT with `rw`.
