@@ -29,7 +29,8 @@ static bool is_required_by(struct json_value schema, const char *name)
     return false;
 }
 
-/* Some providers of models refuse a schema that has an "enum" and no "type". */
+/* The descriptions of the reference are left out at every depth, since a tool has shorter ones.
+ * Some providers of models refuse a schema that has an "enum" and no "type". */
 static void copy_schema(struct json_writer *w, struct json_value schema)
 {
     struct slice key;
@@ -38,7 +39,20 @@ static void copy_schema(struct json_writer *w, struct json_value schema)
         json_member_str(w, "type", "string");
     }
     for (struct json_iter it = json_iter(schema); json_next(&it, &key, &v);) {
-        if (!slice_is(key, "description") && !slice_is(key, "default")) {
+        if (slice_is(key, "items")) {
+            json_open_object(w, "items");
+            copy_schema(w, v);
+            json_end_object(w);
+        } else if (slice_is(key, "properties")) {
+            json_open_object(w, "properties");
+            for (struct json_iter each = json_iter(v); json_next(&each, &key, &v);) {
+                json_key_slice(w, key);
+                json_begin_object(w);
+                copy_schema(w, v);
+                json_end_object(w);
+            }
+            json_end_object(w);
+        } else if (!slice_is(key, "description") && !slice_is(key, "default")) {
             json_key_slice(w, key);
             json_put_value(w, v);
         }
