@@ -32,6 +32,8 @@ listed here.
 - *Right* is the [access](access.md#tenants-and-their-keys) that a key needs. `read_collection` is
   `read` with `all_points`, and `index` is `manage` or a JWT with `rw`.
 - *Reply* is the `result` inside an [Envelope](#envelope), unless it says "bare".
+- A field that "has no effect" is accepted so that clients of other servers work. If it is a setting
+  of a collection, it is also stored and shown.
 """
 STREAMS = ("text/event-stream", "application/x-ndjson")
 
@@ -139,8 +141,11 @@ def operations(document: Json) -> Iterator[str]:
 
 
 def parameters(document: Json) -> Iterator[str]:
+    in_paths = {(one["name"], one["description"]): one
+                for methods in document["paths"].values() for operation in methods.values()
+                for one in operation["parameters"] if "$ref" not in one}.values()
     rows = [[f"`{one['name']}`", one["in"], type_of(one["schema"]), one["description"]]
-            for one in document["components"]["parameters"].values()]
+            for one in (*in_paths, *document["components"]["parameters"].values())]
     yield from ("## Parameters", table(["name", "in", "type", "meaning"], rows))
 
 
@@ -153,9 +158,8 @@ def schemas(document: Json) -> Iterator[str]:
         if "properties" not in schema:
             yield f"Type: {type_of(schema)}."
         rows = list(fields(schema))
-        width = 3 if any(row[2] for row in rows) else 2
         if rows:
-            yield table(["field", "type", "meaning"][:width], [row[:width] for row in rows])
+            yield table(["field", "type", "meaning"], rows)
 
 
 def page_of(document: Json) -> str:

@@ -83,7 +83,7 @@ struct json_key {
     enum json_if_empty if_empty;
     size_t len_at;                        /* offset of a list's length */
     bool (*is_there)(const void *object); /* decides what is empty; NULL: the member does */
-    const char *description;              /* for the schema; may be NULL */
+    const char *description;              /* for the schema; NULL: that of the type */
 };
 
 /* The member's offset. Does not compile when the member is of another type. */

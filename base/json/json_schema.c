@@ -9,12 +9,13 @@
 #include <stdio.h>
 #include <string.h>
 
-const struct json_type json_null_type = { .schema = "{\"type\":\"null\"}" };
+const struct json_type json_null_type = { .schema = "{\"type\":\"null\"}",
+                                          .description = "Always null." };
 const struct json_type json_object_type = { .schema = "{\"type\":\"object\"}" };
 
 static void put_type(struct json_writer *w, const struct json_type *t, struct json_components *c);
-static void put_object(struct json_writer *w, const struct json_type *t, const char *variant,
-                       struct json_components *c);
+static void put_object(struct json_writer *w, const struct json_type *t,
+                       const struct json_key *variant, struct json_components *c);
 
 /* --- components ------------------------------------------------------------------------------- */
 
@@ -168,6 +169,24 @@ static bool may_be_null(const struct json_type *t, const struct json_key *key)
     return key->if_empty == JSON_AS_NULL || key->put != NULL;
 }
 
+/* A key without a description has that of its type. The type of a list is that of one item. */
+static const char *description_of(const struct json_key *key)
+{
+    const struct json_type *t = key->type;
+    if (key->description != NULL || t == NULL ||
+        (key->form != JSON_VALUE && key->form != JSON_POINTER)) {
+        return key->description;
+    }
+    return t->description == NULL && t->in_full != NULL ? t->in_full->description : t->description;
+}
+
+static void put_description(struct json_writer *w, const char *text)
+{
+    if (text != NULL) {
+        json_member_str(w, "description", text);
+    }
+}
+
 static void write_property(struct json_writer *w, const struct json_type *t,
                            const struct json_key *key, struct json_components *c)
 {
@@ -184,12 +203,12 @@ static void write_property(struct json_writer *w, const struct json_type *t,
     } else {
         put_value(w, key, c);
     }
-    if (key->description != NULL) {
-        json_member_str(w, "description", key->description);
-    } else if (key->alias) {
+    if (key->alias && key->description == NULL) {
         char text[128];
         (void)snprintf(text, sizeof(text), "Another name for `%s`.", key[-1].name);
-        json_member_str(w, "description", text);
+        put_description(w, text);
+    } else {
+        put_description(w, description_of(key));
     }
     json_end_object(w);
 }
@@ -228,9 +247,9 @@ static void write_required(struct json_writer *w, const struct json_type *t)
     }
 }
 
-/* `variant` is the value of the member "type", or NULL if the object has none. */
-static void put_object(struct json_writer *w, const struct json_type *t, const char *variant,
-                       struct json_components *c)
+/* The name of `variant` is the value of the member "type". It is NULL if the object has none. */
+static void put_object(struct json_writer *w, const struct json_type *t,
+                       const struct json_key *variant, struct json_components *c)
 {
     json_member_str(w, "type", "object");
     if (t->keys_len == 0 && variant == NULL) {
@@ -241,7 +260,8 @@ static void put_object(struct json_writer *w, const struct json_type *t, const c
     if (variant != NULL) {
         json_key(w, "type");
         json_begin_object(w);
-        json_member_str(w, "const", variant);
+        json_member_str(w, "const", variant->name);
+        put_description(w, variant->description);
         json_end_object(w);
     }
     write_properties(w, t, c);
@@ -273,7 +293,7 @@ static void put_variants(struct json_writer *w, const struct json_type *t,
         if (name != NULL) {
             put_reference(w, add(c, t, variant, name, variant->name));
         } else {
-            put_object(w, variant->type, variant->name, c);
+            put_object(w, variant->type, variant, c);
         }
         json_end_object(w);
     }
@@ -344,12 +364,10 @@ void json_components_write(struct json_writer *w, struct json_components *c)
         json_key(w, one->name);
         json_begin_object(w);
         if (one->variant != NULL) {
-            put_object(w, one->variant->type, one->variant->name, c);
+            put_object(w, one->variant->type, one->variant, c);
         } else {
             put_definition(w, one->type, c);
-        }
-        if (one->variant == NULL && one->type->description != NULL) {
-            json_member_str(w, "description", one->type->description);
+            put_description(w, one->type->description);
         }
         json_end_object(w);
     }

@@ -42,8 +42,8 @@ struct json_type {
     const struct json_type *values;        /* of an object with any keys */
 
     /* These are for the schema alone, and each may be left out. */
-    const char *name; /* as a component of OpenAPI */
-    const char *description;
+    const char *name;            /* as a component of OpenAPI */
+    const char *description;     /* Keys of this type that have none show it too. */
     const char *const *required; /* keys that a taker demands by itself; NULL ends the list */
     bool is_closed;              /* The schema says that other keys are refused. */
     /* Takes this type's place in OpenAPI. It may be long, and may contain itself. */
@@ -61,6 +61,10 @@ struct json_type {
 #define JSON_VARIANT_TYPE(s, list) \
     .size = sizeof(s), .variants = (list), .variants_len = sizeof(list) / sizeof((list)[0])
 #define JSON_WORD_TYPE(list) .size = sizeof(unsigned), .words = (list)
+
+/* These write out a `.schema`: a member of "properties", and the keyword "type". */
+#define JSON_PROPERTY(key, keywords, text) "\"" key "\":{" keywords ",\"description\":\"" text "\"}"
+#define JSON_IS(kind) "\"type\":\"" kind "\""
 
 extern const struct json_type json_bool_type;
 extern const struct json_type json_u32_type;

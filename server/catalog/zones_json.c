@@ -58,5 +58,7 @@ static void write_list(struct json_writer *w, const void *value)
 }
 
 const struct json_type zones_json_type = {
-    .schema = "{\"type\":\"array\",\"items\":{\"type\":\"string\"}}", .write = write_list
+    .schema = "{\"type\":\"array\",\"items\":{\"type\":\"string\"}}",
+    .write = write_list,
+    .description = "The trust zones that its data must stay in; anywhere if there are none."
 };

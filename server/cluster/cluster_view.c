@@ -72,7 +72,11 @@ static const char *const state_words[] = { [CLUSTER_NODE_UP] = "up",
                                            [CLUSTER_NODE_DRAINING] = "draining",
                                            [CLUSTER_NODE_FULL] = "full",
                                            NULL };
-const struct json_type cluster_node_state_type = { JSON_WORD_TYPE(state_words) };
+const struct json_type cluster_node_state_type = {
+    JSON_WORD_TYPE(state_words),
+    .description = "`away`: it does not answer. `lost`: its replicas are made anew elsewhere. "
+                   "`leaving`, `draining`: it is being emptied. `full`: it lacks disk space."
+};
 
 static enum cluster_node_state state_of(const struct catalog_node *n, bool answers)
 {
@@ -126,17 +130,23 @@ void cluster_view_nodes(const struct cluster_view *v, struct cluster_nodes *out)
 /* --- under-replicated shards ------------------------------------------------------------------ */
 
 static const struct json_key shortfall_keys[] = {
-    { JSON_OUT("collection", struct cluster_shortfall, collection) },
-    { JSON_OUT("shard", struct cluster_shortfall, shard) },
-    { JSON_OUT("copies", struct cluster_shortfall, copies) },
-    { JSON_OUT("wanted", struct cluster_shortfall, wanted) },
+    { JSON_OUT("collection", struct cluster_shortfall, collection),
+      .description = "The collection's name." },
+    { JSON_OUT("shard", struct cluster_shortfall, shard),
+      .description = "The shard's number in it." },
+    { JSON_OUT("copies", struct cluster_shortfall, copies),
+      .description = "Its whole replicas on nodes that answer." },
+    { JSON_OUT("wanted", struct cluster_shortfall, wanted),
+      .description = "How many it should have." },
 };
 static const struct json_type shortfall_type = { JSON_OBJECT_TYPE(struct cluster_shortfall,
                                                                   shortfall_keys) };
 static const struct json_key shortfalls_key = { JSON_OUT_ARRAY(NULL, struct cluster_shortfalls,
                                                                list, len, shortfall_type) };
-const struct json_type cluster_shortfalls_type = { JSON_BARE_TYPE(struct cluster_shortfalls,
-                                                                  shortfalls_key) };
+const struct json_type cluster_shortfalls_type = {
+    JSON_BARE_TYPE(struct cluster_shortfalls, shortfalls_key),
+    .description = "Up to 1,000 shards that have too few replicas."
+};
 
 static bool answers(const struct cluster_view *v, uint64_t node)
 {

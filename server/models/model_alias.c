@@ -56,15 +56,22 @@ static const struct json_type confidence_type = {
                                                                 .if_empty = JSON_LEFT_OUT
 
 static const struct json_key target_keys[] = {
-    { JSON_OUT("model", struct alias_target, model), .take = take_model, .required = true },
-    { COUNT(weight, COUNT_MAX) },
-    { COUNT(max_queue, COUNT_MAX) },
-    { COUNT(max_prompt_tokens, UINT32_MAX) },
-    { COUNT(max_wait_s, WAIT_S_MAX) },
+    { JSON_OUT("model", struct alias_target, model), .take = take_model, .required = true,
+      .description = "MODEL, or MODEL@PROVIDER." },
+    { COUNT(weight, COUNT_MAX),
+      .description = "Targets with a weight come first, in an order that is drawn by weight." },
+    { COUNT(max_queue, COUNT_MAX),
+      .description = "It is passed over while this gateway has so many requests at it." },
+    { COUNT(max_prompt_tokens, UINT32_MAX),
+      .description = "It is passed over for a longer prompt, at four bytes a token." },
+    { COUNT(max_wait_s, WAIT_S_MAX),
+      .description = "The next target is asked after so long without a word." },
     { JSON_OUT_AS("min_budget", struct alias_target, min_budget, money_millionths_type),
-      .take = money_take_millionths, .if_empty = JSON_LEFT_OUT },
+      .take = money_take_millionths, .if_empty = JSON_LEFT_OUT,
+      .description = "It is passed over if a rule of money of the caller has less left." },
     { JSON_OUT_AS("min_confidence", struct alias_target, min_confidence, confidence_type),
-      .take = take_confidence, .if_empty = JSON_LEFT_OUT },
+      .take = take_confidence, .if_empty = JSON_LEFT_OUT,
+      .description = "The next target is asked if its answer to a question has less." },
 };
 static const struct json_type target_type = { JSON_OBJECT_TYPE(struct alias_target, target_keys) };
 
@@ -107,7 +114,8 @@ static const struct json_key alias_keys[] = {
     { JSON_OUT_AS("kind", struct model_alias, kind, kind_type), .take = take_kind,
       .description = "By default that of the first target that is served, or else generator." },
     { JSON_OUT_ARRAY("targets", struct model_alias, targets, len, target_type),
-      .take = take_targets, .required = true },
+      .take = take_targets, .required = true,
+      .description = "From 1 to 8 models. A request goes to the first whose conditions hold." },
 };
 
 static enum shoal_err take_alias(struct json_reader *r, struct json_value v, void *alias_out)
@@ -128,14 +136,17 @@ const struct json_type model_alias_type = { JSON_OBJECT_TYPE(struct model_alias,
 
 static const struct json_key shown_keys[] = {
     { JSON_OUT_BY(NULL, target_type) },
-    { JSON_OUT("available", struct alias_target, is_available) },
+    { JSON_OUT("available", struct alias_target, is_available),
+      .description = "Whether it is served now." },
 };
 static const struct json_type shown_type = { JSON_OBJECT_TYPE(struct alias_target, shown_keys) };
 
 static const struct json_key reply_keys[] = {
-    { JSON_OUT("name", struct model_alias, name) },
-    { JSON_OUT_AS("kind", struct model_alias, kind, kind_type) },
-    { JSON_OUT_ARRAY("targets", struct model_alias, targets, len, shown_type) },
+    { JSON_OUT("name", struct model_alias, name), .description = "The alias." },
+    { JSON_OUT_AS("kind", struct model_alias, kind, kind_type),
+      .description = "The kind of its models." },
+    { JSON_OUT_ARRAY("targets", struct model_alias, targets, len, shown_type),
+      .description = "From 1 to 8 models. A request goes to the first whose conditions hold." },
 };
 const struct json_type model_alias_reply_type = {
     .name = "ModelAlias", JSON_OBJECT_TYPE(struct model_alias, reply_keys)

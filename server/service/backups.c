@@ -23,21 +23,32 @@ struct backup_summary {
 };
 
 static const struct json_key summary_keys[] = {
-    { JSON_OUT("name", struct backup_summary, of.name) },
-    { JSON_OUT_AS("created", struct backup_summary, of.created_s, json_time_type) },
-    { JSON_OUT("scheduled", struct backup_summary, of.is_scheduled) },
-    { JSON_OUT("whole", struct backup_summary, of.is_whole) },
-    { JSON_OUT("latest", struct backup_summary, of.is_latest) },
-    { JSON_OUT("detached", struct backup_summary, of.is_detached) },
-    { JSON_OUT("cluster", struct backup_summary, cluster), .if_empty = JSON_AS_NULL },
+    { JSON_OUT("name", struct backup_summary, of.name), .description = "The backup's name." },
+    { JSON_OUT_AS("created", struct backup_summary, of.created_s, json_time_type),
+      .description = "When it was made." },
+    { JSON_OUT("scheduled", struct backup_summary, of.is_scheduled),
+      .description = "Whether the schedule made it." },
+    { JSON_OUT("whole", struct backup_summary, of.is_whole),
+      .description = "`false` while it is being made, or if it was given up." },
+    { JSON_OUT("latest", struct backup_summary, of.is_latest),
+      .description = "Whether the name `latest` stands for it." },
+    { JSON_OUT("detached", struct backup_summary, of.is_detached),
+      .description = "The store was another cluster's, so it never becomes `latest`." },
+    { JSON_OUT("cluster", struct backup_summary, cluster), .if_empty = JSON_AS_NULL,
+      .description = "The id of the cluster that made it, if it is known." },
     { JSON_OUT_LIST("collections", struct backup_summary, collections, collections_len,
-                    json_str_type) },
-    { JSON_OUT("aliases", struct backup_summary, of.aliases) },
-    { JSON_OUT("tenants", struct backup_summary, of.tenants) },
-    { JSON_OUT("bytes", struct backup_summary, bytes) },
+                    json_str_type),
+      .description = "The names of its collections." },
+    { JSON_OUT("aliases", struct backup_summary, of.aliases),
+      .description = "The number of its aliases." },
+    { JSON_OUT("tenants", struct backup_summary, of.tenants),
+      .description = "The number of its tenants." },
+    { JSON_OUT("bytes", struct backup_summary, bytes),
+      .description = "The size of its collections." },
 };
-static const struct json_type summary_type = { JSON_OBJECT_TYPE(struct backup_summary,
-                                                                summary_keys) };
+static const struct json_type summary_type = {
+    .name = "Backup", JSON_OBJECT_TYPE(struct backup_summary, summary_keys)
+};
 
 /* Fills a zeroed summary from s->of. A finished backup does not name a collection that was dropped
  * before its turn. */
@@ -100,8 +111,10 @@ const struct handler list_backups_handler = {
 /* --- create ----------------------------------------------------------------------------------- */
 
 static const struct json_key create_keys[] = {
-    { JSON_TO_TEXT("collection", struct backup_request, collection) },
-    { JSON_TO_BOOL("adopt", struct backup_request, adopts) },
+    { JSON_TO_TEXT("collection", struct backup_request, collection),
+      .description = "The only collection to back up; by default all." },
+    { JSON_TO_BOOL("adopt", struct backup_request, adopts),
+      .description = "With `true`, this cluster first becomes the owner of the store." },
 };
 static const struct json_type create_type = {
     JSON_OBJECT_TYPE(struct backup_request, create_keys), .manner = JSON_OF_SETTINGS,
@@ -116,8 +129,10 @@ struct created_backup {
 
 static const struct json_key created_keys[] = {
     { JSON_OUT_AS(NULL, struct created_backup, summary, summary_type) },
-    { JSON_OUT("sent_bytes", struct created_backup, sent_bytes) },
-    { JSON_OUT("note", struct created_backup, note), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("sent_bytes", struct created_backup, sent_bytes),
+      .description = "How much had to be sent to the store." },
+    { JSON_OUT("note", struct created_backup, note), .if_empty = JSON_LEFT_OUT,
+      .description = "Advice, if the backup is detached." },
 };
 static const struct json_type created_type = { JSON_OBJECT_TYPE(struct created_backup,
                                                                 created_keys) };
@@ -147,8 +162,10 @@ const struct handler create_backup_handler = {
 /* --- restore and delete ----------------------------------------------------------------------- */
 
 static const struct json_key restore_keys[] = {
-    { JSON_TO_TEXT("collection", struct restore_request, collection) },
-    { JSON_TO_BOOL("tenants_only", struct restore_request, tenants_only) },
+    { JSON_TO_TEXT("collection", struct restore_request, collection),
+      .description = "The only collection to restore; by default all, with the tenants." },
+    { JSON_TO_BOOL("tenants_only", struct restore_request, tenants_only),
+      .description = "Restores only tenants and keys. It excludes `collection`." },
 };
 static const struct json_type restore_type = {
     JSON_OBJECT_TYPE(struct restore_request, restore_keys), .manner = JSON_OF_SETTINGS,
@@ -165,17 +182,24 @@ static const struct json_type note_type = { .size = BACKUP_NOTE_MAX,
                                             .write = write_note };
 
 static const struct json_key report_keys[] = {
-    { JSON_OUT("backup", struct backup_report, backup) },
+    { JSON_OUT("backup", struct backup_report, backup), .description = "The backup's name." },
     { JSON_OUT_LIST("collections", struct backup_report, collections, collections_len,
-                    json_slice_type) },
-    { JSON_OUT("aliases", struct backup_report, aliases) },
-    { JSON_OUT("tenants", struct backup_report, tenants) },
-    { JSON_OUT("keys", struct backup_report, keys) },
-    { JSON_OUT("shards_short_of_copies", struct backup_report, shards_short_of_copies) },
-    { JSON_OUT("owns_store", struct backup_report, owns_store) },
-    { JSON_OUT_ARRAY("notes", struct backup_report, notes, notes_len, note_type) },
+                    json_slice_type),
+      .description = "The names of the restored collections." },
+    { JSON_OUT("aliases", struct backup_report, aliases),
+      .description = "How many aliases were restored." },
+    { JSON_OUT("tenants", struct backup_report, tenants),
+      .description = "How many tenants were restored." },
+    { JSON_OUT("keys", struct backup_report, keys), .description = "How many keys were restored." },
+    { JSON_OUT("shards_short_of_copies", struct backup_report, shards_short_of_copies),
+      .description = "How many shards still lack replicas." },
+    { JSON_OUT("owns_store", struct backup_report, owns_store),
+      .description = "Whether this cluster's next backup becomes `latest`." },
+    { JSON_OUT_ARRAY("notes", struct backup_report, notes, notes_len, note_type),
+      .description = "What else the operator should know." },
 };
-static const struct json_type report_type = { JSON_OBJECT_TYPE(struct backup_report, report_keys) };
+static const struct json_type report_type = { .name = "RestoreReport",
+                                              JSON_OBJECT_TYPE(struct backup_report, report_keys) };
 
 /* Programs expect the result to be true, so the report stands beside it. */
 struct restored_backup {
@@ -186,7 +210,8 @@ struct restored_backup {
 static const struct json_key done_key = { JSON_OUT(NULL, struct restored_backup, is_done) };
 static const struct json_type done_type = { JSON_BARE_TYPE(struct restored_backup, done_key) };
 static const struct json_key restored_keys[] = {
-    { JSON_OUT_AS("restored", struct restored_backup, report, report_type) },
+    { JSON_OUT_AS("restored", struct restored_backup, report, report_type),
+      .description = "What was restored." },
 };
 static const struct json_type restored_type = { JSON_OBJECT_TYPE(struct restored_backup,
                                                                  restored_keys) };

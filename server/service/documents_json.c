@@ -28,9 +28,13 @@ static const struct json_type kept_texts = {
 };
 static const struct json_type kept_file = {
     .size = sizeof(struct slice),
-    .schema = "{\"type\":\"object\",\"properties\":{\"size\":{\"type\":\"integer\"},"
-              "\"type\":{\"type\":\"string\"}}}",
+    /* clang-format off */
+    .schema = "{" JSON_IS("object") ",\"properties\":{"
+              JSON_PROPERTY("size", JSON_IS("integer"), "In bytes.") ","
+              JSON_PROPERTY("type", JSON_IS("string"), "Its media type.") "}}",
+    /* clang-format on */
     .write = write_kept,
+    .description = "The original file, if it is kept.",
 };
 static const struct json_type kept_objects = {
     .size = sizeof(struct slice),
@@ -132,30 +136,51 @@ static enum shoal_err take_pages(struct json_reader *r, struct json_value v, voi
 }
 
 static const struct json_key document_keys[] = {
-    { JSON_TO_TEXT("id", struct document_in, id) },
-    { JSON_TO_TEXT("hash", struct document_in, hash) },
-    { JSON_TO_TEXT("text", struct document_in, text) },
-    { JSON_TO_TEXT("title", struct document_in, title) },
-    { JSON_TO_TEXT("type", struct document_in, type) },
-    { JSON_TO_TEXT("name", struct document_in, name) },
-    { JSON_TO_TEXT("source", struct document_in, source) },
-    { JSON_TO(struct slice, "data", struct document_in, data, take_data),
-      .type = &json_slice_type },
+    { JSON_TO_TEXT("id", struct document_in, id),
+      .description = "Required; up to 1,024 bytes. It replaces the document with this id." },
+    { JSON_TO_TEXT("hash", struct document_in, hash),
+      .description = "Up to 128 bytes that change with the content; by default a hash of it. A "
+                     "last part needs that of the whole file." },
+    { JSON_TO_TEXT("text", struct document_in, text),
+      .description = "The content. Either this or `data` is given." },
+    { JSON_TO_TEXT("title", struct document_in, title),
+      .description = "It is stored with each chunk." },
+    { JSON_TO_TEXT("type", struct document_in, type),
+      .description =
+          "The type of `text`: `text/plain` (default), `text/markdown` or `text/html`." },
+    { JSON_TO_TEXT("name", struct document_in, name),
+      .description = "The name of the file in `data`, which helps to tell its kind." },
+    { JSON_TO_TEXT("source", struct document_in, source),
+      .description = "The file's address, up to 16,384 bytes. Citations show it." },
+    { JSON_TO(struct slice, "data", struct document_in, data, take_data), .type = &json_slice_type,
+      .description = "The bytes of a file in base64, in place of `text`." },
     { JSON_TO(struct slice, "metadata", struct document_in, metadata, take_metadata),
-      .type = &kept_object },
+      .type = &kept_object,
+      .description = "Up to 1 MiB, stored with each chunk. Filters find it as `metadata.NAME`." },
     { JSON_TO(struct slice, "original", struct document_in, original, take_original),
-      .type = &kept_object },
-    { JSON_TO_TEXT("ocr", struct document_in, ocr) },
-    { JSON_TO_TEXT("reader", struct document_in, reader) },
+      .type = &kept_object,
+      .description =
+          "An object of up to 6 MiB that is only stored. A document in parts has none." },
+    { JSON_TO_TEXT("ocr", struct document_in, ocr),
+      .description =
+          "For `data`: the languages of scans, `auto` or `off`; by default the server's." },
+    { JSON_TO_TEXT("reader", struct document_in, reader),
+      .description = "How the file was read. The server sets it for `data`." },
     { JSON_TO(struct slice, "warnings", struct document_in, warnings, take_warnings),
-      .type = &kept_texts },
-    { JSON_BY("pages", take_pages), .type = &json_u32_type },
-    { JSON_TO(struct slice, "file", struct document_in, file, take_data),
-      .type = &json_slice_type },
-    { JSON_BY("part", take_part), .max = DOCUMENT_PARTS_MAX },
-    { JSON_TO_BOOL("last", struct document_in, is_last) },
-    { JSON_TO(uint64_t, "size", struct document_in, size, take_size), .type = &json_u64_type },
-    { JSON_TO(uint32_t, "line", struct document_in, line, take_line), .type = &json_u32_type },
+      .type = &kept_texts,
+      .description = "Up to 32 notes on what was not read. The server sets them for `data`." },
+    { JSON_BY("pages", take_pages), .type = &json_u32_type,
+      .description = "The number of the file's pages. The server sets it for `data`." },
+    { JSON_TO(struct slice, "file", struct document_in, file, take_data), .type = &json_slice_type,
+      .description = "The file that `text` was read from, in base64, to keep as the original." },
+    { JSON_BY("part", take_part), .max = DOCUMENT_PARTS_MAX,
+      .description = "The number of this part, from 0, if the document comes in parts." },
+    { JSON_TO_BOOL("last", struct document_in, is_last),
+      .description = "Whether this is its last part." },
+    { JSON_TO(uint64_t, "size", struct document_in, size, take_size), .type = &json_u64_type,
+      .description = "The file's size in bytes; by default that of the content." },
+    { JSON_TO(uint32_t, "line", struct document_in, line, take_line), .type = &json_u32_type,
+      .description = "The line of the file with which `text` begins." },
 };
 static const struct json_type document_type = {
     .name = "NewDocument", JSON_OBJECT_TYPE(struct document_in, document_keys)
@@ -181,8 +206,9 @@ static enum shoal_err take_document(struct json_reader *r, struct json_value v, 
 }
 
 static const struct json_key hashed_keys[] = {
-    { JSON_OUT("id", struct document_in, id) },
-    { JSON_OUT("hash", struct document_in, hash) },
+    { JSON_OUT("id", struct document_in, id), .description = "The document's id." },
+    { JSON_OUT("hash", struct document_in, hash),
+      .description = "The hash that it would be stored with." },
 };
 static const struct json_type hashed_type = { JSON_OBJECT_TYPE(struct document_in, hashed_keys) };
 
@@ -243,10 +269,13 @@ static enum shoal_err take_list(struct json_reader *r, struct json_value body, j
     JSON_BY("documents", json_take_seen), .type = &(of), .form = JSON_LIST, .required = true
 
 static const struct json_key put_keys[] = {
-    { DOCUMENTS_OF(document_type) },
-    { JSON_TO_U64("files_done", struct documents_request, files_done, 0, UINT64_MAX) },
-    { JSON_TO_U64("files_total", struct documents_request, files_total, 0, UINT64_MAX) },
-    { JSON_TO_BOOL("skip_errors", struct documents_request, skip_errors) },
+    { DOCUMENTS_OF(document_type), .description = "Up to 1,000 documents." },
+    { JSON_TO_U64("files_done", struct documents_request, files_done, 0, UINT64_MAX),
+      .description = "How many files the client has sent so far." },
+    { JSON_TO_U64("files_total", struct documents_request, files_total, 0, UINT64_MAX),
+      .description = "How many it will send. Until then, answers note that more are coming." },
+    { JSON_TO_BOOL("skip_errors", struct documents_request, skip_errors),
+      .description = "With `true`, a bad document gets an `error` and the others are stored." },
     { REQUEST_SHARD_KEY },
 };
 
@@ -280,8 +309,9 @@ static enum shoal_err take_check(struct json_reader *r, struct json_value body, 
     return has_only_documents(body) ? take_list(r, body, take_hashed, out) : refuse_body(r);
 }
 
-static const struct json_key check_keys[] = { { DOCUMENTS_OF(hashed_type) },
-                                              { REQUEST_SHARD_KEY } };
+static const struct json_key check_keys[] = {
+    { DOCUMENTS_OF(hashed_type), .description = "Up to 1,000 documents." }, { REQUEST_SHARD_KEY }
+};
 const struct json_type documents_check_type = { JSON_OBJECT_TYPE(struct documents_request,
                                                                  check_keys),
                                                 .manner = JSON_OF_SETTINGS, .take = take_check };
@@ -291,8 +321,10 @@ static enum shoal_err take_delete(struct json_reader *r, struct json_value body,
     return has_only_documents(body) ? take_list(r, body, take_id, out) : refuse_body(r);
 }
 
-static const struct json_key delete_keys[] = { { DOCUMENTS_OF(json_slice_type) },
-                                               { REQUEST_SHARD_KEY } };
+static const struct json_key delete_keys[] = {
+    { DOCUMENTS_OF(json_slice_type), .description = "The ids of up to 1,000 documents." },
+    { REQUEST_SHARD_KEY }
+};
 const struct json_type documents_delete_type = { JSON_OBJECT_TYPE(struct documents_request,
                                                                   delete_keys),
                                                  .manner = JSON_OF_SETTINGS, .take = take_delete };
@@ -305,9 +337,12 @@ static enum shoal_err take_offset(struct json_reader *r, struct json_value v, vo
 }
 
 static const struct json_key query_keys[] = {
-    { JSON_TO_U32("limit", struct documents_query, limit, 1, DOCUMENTS_MAX) },
-    { JSON_BY("offset", take_offset), .type = &request_id_type },
-    { REQUEST_FILTER("filter", struct documents_query, filter) },
+    { JSON_TO_U32("limit", struct documents_query, limit, 1, DOCUMENTS_MAX),
+      .description = "The length of a page; 100 by default." },
+    { JSON_BY("offset", take_offset), .type = &request_id_type,
+      .description = "The `next_offset` of the page before." },
+    { REQUEST_FILTER("filter", struct documents_query, filter),
+      .description = "Only the documents whose first chunk matches." },
     { REQUEST_SHARD_KEY },
 };
 const struct json_type documents_query_type = {
@@ -316,10 +351,14 @@ const struct json_type documents_query_type = {
 };
 
 static const struct json_key show_keys[] = {
-    { JSON_TO_TEXT("document", struct show_request, document), .required = true },
-    { JSON_TO_U32("offset", struct show_request, part, 0, DOCUMENT_PARTS_MAX) },
-    { JSON_TO_U32("skip", struct show_request, skip, 0, UINT32_MAX) },
-    { JSON_TO_U32("limit", struct show_request, limit, 1, UINT32_MAX) },
+    { JSON_TO_TEXT("document", struct show_request, document), .required = true,
+      .description = "The document's id." },
+    { JSON_TO_U32("offset", struct show_request, part, 0, DOCUMENT_PARTS_MAX),
+      .description = "The part to show; 0 by default." },
+    { JSON_TO_U32("skip", struct show_request, skip, 0, UINT32_MAX),
+      .description = "How many passages of that part are skipped." },
+    { JSON_TO_U32("limit", struct show_request, limit, 1, UINT32_MAX),
+      .description = "The most passages that are returned; all by default." },
     { REQUEST_SHARD_KEY },
 };
 const struct json_type show_request_type = { JSON_OBJECT_TYPE(struct show_request, show_keys) };
@@ -332,54 +371,70 @@ static bool is_stored(const void *outcome)
 }
 
 static const struct json_key outcome_keys[] = {
-    { JSON_OUT("id", struct document_outcome, id), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("id", struct document_outcome, id), .if_empty = JSON_LEFT_OUT,
+      .description = "The document's id." },
     { JSON_OUT("chunks", struct document_outcome, chunks), .if_empty = JSON_LEFT_OUT,
-      .is_there = is_stored },
-    { JSON_OUT("truncated", struct document_outcome, truncated), .if_empty = JSON_LEFT_OUT },
+      .is_there = is_stored, .description = "How many chunks it has, if it was stored." },
+    { JSON_OUT("truncated", struct document_outcome, truncated), .if_empty = JSON_LEFT_OUT,
+      .description = "How many of them were too long to be embedded whole." },
     { JSON_OUT_AS("warnings", struct document_outcome, warnings, kept_texts),
-      .if_empty = JSON_LEFT_OUT },
+      .if_empty = JSON_LEFT_OUT, .description = "What was not read of the file." },
     { JSON_OUT_AS("file", struct document_outcome, file, kept_file), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT("error", struct document_outcome, error), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT("code", struct document_outcome, code), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("error", struct document_outcome, error), .if_empty = JSON_LEFT_OUT,
+      .description = "Why it was skipped." },
+    { JSON_OUT("code", struct document_outcome, code), .if_empty = JSON_LEFT_OUT,
+      .description = "The code of that error." },
 };
 const struct json_type document_outcome_type = {
     .name = "DocumentOutcome", JSON_OBJECT_TYPE(struct document_outcome, outcome_keys)
 };
 
 static const struct json_key stored_keys[] = {
-    { JSON_OUT_LIST("documents", struct documents_stored, list, len, document_outcome_type) },
-    { JSON_OUT("chunks", struct documents_stored, chunks) },
-    { JSON_OUT("tokens", struct documents_stored, tokens) },
+    { JSON_OUT_LIST("documents", struct documents_stored, list, len, document_outcome_type),
+      .description = "What became of each, in the order of the request." },
+    { JSON_OUT("chunks", struct documents_stored, chunks),
+      .description = "The sum of their chunks." },
+    { JSON_OUT("tokens", struct documents_stored, tokens),
+      .description = "How many tokens were embedded." },
 };
 const struct json_type documents_stored_type = { JSON_OBJECT_TYPE(struct documents_stored,
                                                                   stored_keys) };
 
 static const struct json_key unchanged_keys[] = {
-    { JSON_OUT_LIST("unchanged", struct document_ids, list, len, json_slice_type) },
+    { JSON_OUT_LIST("unchanged", struct document_ids, list, len, json_slice_type),
+      .description = "The ids of those that are stored with the given hash." },
 };
 const struct json_type documents_unchanged_type = { JSON_OBJECT_TYPE(struct document_ids,
                                                                      unchanged_keys) };
 
-static const struct json_key deleted_keys[] = { { JSON_OUT_BY("deleted", json_u64_type) } };
+static const struct json_key deleted_keys[] = {
+    { JSON_OUT_BY("deleted", json_u64_type),
+      .description = "How many of the documents existed." }
+};
 const struct json_type documents_deleted_type = { JSON_OBJECT_TYPE(uint64_t, deleted_keys) };
 
 #define KEPT(s, member, of) JSON_OUT_AS(#member, s, member, of), .if_empty = JSON_LEFT_OUT
 
 static const struct json_key info_keys[] = {
-    { JSON_OUT("id", struct document_info, id) },
-    { KEPT(struct document_info, title, kept_text) },
-    { KEPT(struct document_info, pages, kept_number) },
-    { KEPT(struct document_info, size, kept_number) },
-    { KEPT(struct document_info, stored, kept_text) },
-    { KEPT(struct document_info, hash, kept_text) },
-    { KEPT(struct document_info, source, kept_text) },
-    { KEPT(struct document_info, metadata, kept_object) },
-    { KEPT(struct document_info, chunks, kept_number) },
-    { KEPT(struct document_info, reader, kept_text) },
-    { KEPT(struct document_info, warnings, kept_texts) },
+    { JSON_OUT("id", struct document_info, id), .description = "The document's id." },
+    { KEPT(struct document_info, title, kept_text), .description = "Its title." },
+    { KEPT(struct document_info, pages, kept_number),
+      .description = "The number of the file's pages." },
+    { KEPT(struct document_info, size, kept_number), .description = "The file's size in bytes." },
+    { KEPT(struct document_info, stored, kept_text), .description = "When it was stored whole." },
+    { KEPT(struct document_info, hash, kept_text), .description = "The hash of its content." },
+    { KEPT(struct document_info, source, kept_text), .description = "The file's address." },
+    { KEPT(struct document_info, metadata, kept_object),
+      .description = "The object that was given." },
+    { KEPT(struct document_info, chunks, kept_number), .description = "The number of its chunks." },
+    { KEPT(struct document_info, reader, kept_text), .description = "How the file was read." },
+    { KEPT(struct document_info, warnings, kept_texts),
+      .description = "What was not read of the file." },
     { KEPT(struct document_info, file, kept_file) },
-    { JSON_OUT("whole", struct document_info, is_whole) },
-    { KEPT(struct document_info, original, kept_object) },
+    { JSON_OUT("whole", struct document_info, is_whole),
+      .description = "Whether all its parts have come." },
+    { KEPT(struct document_info, original, kept_object),
+      .description = "The object that was given. Lists leave it out." },
 };
 static const struct json_type info_type = { .name = "DocumentInfo",
                                             JSON_OBJECT_TYPE(struct document_info, info_keys) };
@@ -390,31 +445,42 @@ static bool has_next(const void *page)
 }
 
 static const struct json_key page_keys[] = {
-    { JSON_OUT_LIST("documents", struct documents_page, list, len, info_type) },
+    { JSON_OUT_LIST("documents", struct documents_page, list, len, info_type),
+      .description = "The documents of this page." },
     { JSON_OUT_AS("next_offset", struct documents_page, next, request_id_type),
-      .if_empty = JSON_AS_NULL, .is_there = has_next },
+      .if_empty = JSON_AS_NULL, .is_there = has_next,
+      .description = "The `offset` of the next page; null after the last." },
 };
 const struct json_type documents_page_type = { .name = "DocumentPage",
                                                JSON_OBJECT_TYPE(struct documents_page, page_keys) };
 
 static const struct json_key chunk_keys[] = {
-    { KEPT(struct document_chunk, chunk, kept_number) },
-    { KEPT(struct document_chunk, section, kept_text) },
-    { KEPT(struct document_chunk, text, kept_text) },
-    { KEPT(struct document_chunk, page, kept_number) },
-    { KEPT(struct document_chunk, line, kept_number) },
-    { KEPT(struct document_chunk, boxes, kept_objects) },
-    { KEPT(struct document_chunk, ocr, kept_flag) },
-    { KEPT(struct document_chunk, begin, kept_number) },
-    { KEPT(struct document_chunk, end, kept_number) },
+    { KEPT(struct document_chunk, chunk, kept_number),
+      .description = "Its number in the document, from 0." },
+    { KEPT(struct document_chunk, section, kept_text), .description = "The headings above it." },
+    { KEPT(struct document_chunk, text, kept_text), .description = "Its text." },
+    { KEPT(struct document_chunk, page, kept_number),
+      .description = "The page on which it begins, from 1." },
+    { KEPT(struct document_chunk, line, kept_number),
+      .description = "The line on which it begins, from 1." },
+    { KEPT(struct document_chunk, boxes, kept_objects),
+      .description = "The rectangles that it fills on its pages." },
+    { KEPT(struct document_chunk, ocr, kept_flag),
+      .description = "Whether it was read from a picture." },
+    { KEPT(struct document_chunk, begin, kept_number),
+      .description = "The byte at which it begins in the document's plain text." },
+    { KEPT(struct document_chunk, end, kept_number), .description = "The byte behind its end." },
 };
 static const struct json_type chunk_type = { JSON_OBJECT_TYPE(struct document_chunk, chunk_keys) };
 
 static const struct json_key view_keys[] = {
     { JSON_OUT_POINTER(NULL, struct document_view, info, info_type), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT_LIST("passages", struct document_view, chunks, chunks_len, chunk_type) },
-    { JSON_OUT("passages_left", struct document_view, chunks_left), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT("next_offset", struct document_view, next_part), .if_empty = JSON_AS_NULL },
+    { JSON_OUT_LIST("passages", struct document_view, chunks, chunks_len, chunk_type),
+      .description = "The chunks of this part, in their order." },
+    { JSON_OUT("passages_left", struct document_view, chunks_left), .if_empty = JSON_LEFT_OUT,
+      .description = "How many more this part has behind them." },
+    { JSON_OUT("next_offset", struct document_view, next_part), .if_empty = JSON_AS_NULL,
+      .description = "The `offset` of the next part; null after the last." },
 };
 const struct json_type document_view_type = { .name = "Document",
                                               JSON_OBJECT_TYPE(struct document_view, view_keys) };

@@ -7,16 +7,27 @@ static const char *const state_words[] = { "steady", "filling", "ready", "switch
 static const struct json_type state_type = { JSON_WORD_TYPE(state_words) };
 
 static const struct json_key status_keys[] = {
-    { JSON_OUT_AS("state", struct standby_status, state, state_type) },
-    { JSON_OUT("embedder", struct standby_status, embedder), .if_empty = JSON_AS_NULL },
-    { JSON_OUT("dimension", struct standby_status, dim), .if_empty = JSON_AS_NULL },
-    { JSON_OUT("standby", struct standby_status, standby), .if_empty = JSON_AS_NULL },
-    { JSON_OUT("standby_dimension", struct standby_status, standby_dim), .if_empty = JSON_AS_NULL },
-    { JSON_OUT("done", struct standby_status, done) },
-    { JSON_OUT("missing", struct standby_status, missing) },
-    { JSON_OUT("without_text", struct standby_status, without_text) },
-    { JSON_OUT("truncated", struct standby_status, truncated) },
-    { JSON_OUT("problem", struct standby_status, problem), .if_empty = JSON_AS_NULL },
+    { JSON_OUT_AS("state", struct standby_status, state, state_type),
+      .description = "`steady`: one embedder. `filling`, `ready`: the new one is the standby. "
+                     "`switched`: the old one is." },
+    { JSON_OUT("embedder", struct standby_status, embedder), .if_empty = JSON_AS_NULL,
+      .description = "The model that searches use." },
+    { JSON_OUT("dimension", struct standby_status, dim), .if_empty = JSON_AS_NULL,
+      .description = "The dimension of its vectors." },
+    { JSON_OUT("standby", struct standby_status, standby), .if_empty = JSON_AS_NULL,
+      .description = "The other model, during a change." },
+    { JSON_OUT("standby_dimension", struct standby_status, standby_dim), .if_empty = JSON_AS_NULL,
+      .description = "The dimension of its vectors." },
+    { JSON_OUT("done", struct standby_status, done),
+      .description = "Points that have both vectors." },
+    { JSON_OUT("missing", struct standby_status, missing),
+      .description = "Points that still lack one." },
+    { JSON_OUT("without_text", struct standby_status, without_text),
+      .description = "Points that lack one, and have no text to make it from." },
+    { JSON_OUT("truncated", struct standby_status, truncated),
+      .description = "Passages of which the standby has read only the beginning." },
+    { JSON_OUT("problem", struct standby_status, problem), .if_empty = JSON_AS_NULL,
+      .description = "Why the background has left points without a vector." },
 };
 static const struct json_type status_type = {
     .name = "EmbedderStatus", JSON_OBJECT_TYPE(struct standby_status, status_keys)
@@ -46,11 +57,17 @@ static const struct json_words actions = {
 
 static const struct json_key change_keys[] = {
     { JSON_TO(unsigned, "action", struct standby_request, action, json_take_word), .of = &actions,
-      .type = &action_type, .required = true },
-    { JSON_TO_TEXT("model", struct standby_request, model) },
-    { JSON_TO_TEXT("query_prefix", struct standby_request, query_prefix) },
-    { JSON_TO_TEXT("passage_prefix", struct standby_request, passage_prefix) },
-    { JSON_TO_BOOL("force", struct standby_request, force) },
+      .type = &action_type, .required = true,
+      .description = "`start` adds a standby. `switch` and `rollback` exchange the two. `finish` "
+                     "drops the old one, `cancel` the new one." },
+    { JSON_TO_TEXT("model", struct standby_request, model),
+      .description = "For `start`: the new embedder." },
+    { JSON_TO_TEXT("query_prefix", struct standby_request, query_prefix),
+      .description = "For `start`: the text before each question; by default the model's own." },
+    { JSON_TO_TEXT("passage_prefix", struct standby_request, passage_prefix),
+      .description = "For `start`: the text before each passage; by default the model's own." },
+    { JSON_TO_BOOL("force", struct standby_request, force),
+      .description = "Switches or rolls back although points lack their vector." },
 };
 static const struct json_type change_type = { JSON_OBJECT_TYPE(struct standby_request, change_keys),
                                               .manner = JSON_OF_SETTINGS };

@@ -4,10 +4,12 @@
 
 /* A filter refuses unknown keys at every level. */
 #define CLOSED(...) JSON_TYPE(.is_closed = true, JSON_MEMBERS(__VA_ARGS__))
-#define BOUNDS(of)                                                                          \
-    { JSON_MAY_HAVE("lt", of) }, { JSON_MAY_HAVE("lte", of) }, { JSON_MAY_HAVE("gt", of) }, \
-    {                                                                                       \
-        JSON_MAY_HAVE("gte", of)                                                            \
+#define BOUNDS(of)                                                     \
+    { JSON_MAY_HAVE("lt", of), .description = "Less than this." },     \
+        { JSON_MAY_HAVE("lte", of), .description = "At most this." },  \
+        { JSON_MAY_HAVE("gt", of), .description = "More than this." }, \
+    {                                                                  \
+        JSON_MAY_HAVE("gte", of), .description = "At least this."      \
     }
 
 const struct json_type filter_path_type = {
@@ -25,25 +27,29 @@ static const struct json_type values_type = {
 };
 
 static const struct json_key match_keys[] = {
-    { JSON_MAY_HAVE("value", JSON_ANY_OF(&json_slice_type, &integer_type, &json_bool_type)) },
-    { JSON_MAY_HAVE("any", &values_type) },
-    { JSON_MAY_HAVE("except", &values_type) },
-    { JSON_MAY_HAVE("prefix", &json_slice_type) },
-    { JSON_MAY_HAVE("substring", &json_slice_type) },
+    { JSON_MAY_HAVE("value", JSON_ANY_OF(&json_slice_type, &integer_type, &json_bool_type)),
+      .description = "A value equals this one, and has its type." },
+    { JSON_MAY_HAVE("any", &values_type), .description = "A value is among these." },
+    { JSON_MAY_HAVE("except", &values_type), .description = "A value is not among these." },
+    { JSON_MAY_HAVE("prefix", &json_slice_type),
+      .description = "A string begins with these bytes." },
+    { JSON_MAY_HAVE("substring", &json_slice_type),
+      .description = "A string contains these bytes." },
     { JSON_MAY_HAVE("text", &json_slice_type), .description = "All of these words." },
     { JSON_MAY_HAVE("text_any", &json_slice_type), .description = "One of these words." },
     { JSON_MAY_HAVE("phrase", &json_slice_type), .description = "These words in this order." },
 };
 static const struct json_type match_type = {
     .name = "Match",
-    .description = "It has exactly one of these.",
+    .description = "Compares with values or words. It has exactly one of these.",
     .is_closed = true,
     JSON_KEYS(match_keys),
 };
 
 static const struct json_type range_type = {
     .name = "Range",
-    .description = "All bounds are numbers, or all are dates such as 2024-01-31T12:00:00Z.",
+    .description = "A value lies within these bounds. All are numbers, or all are dates such as "
+                   "2024-01-31T12:00:00Z.",
     .is_closed = true,
     JSON_MEMBERS(BOUNDS(&filter_bound_type)),
 };
@@ -51,31 +57,41 @@ static const struct json_type range_type = {
 const struct json_type filter_location_type = {
     .name = "GeoPoint",
     .is_closed = true,
-    JSON_MEMBERS({ JSON_HAS("lon", &json_f64_type) }, { JSON_HAS("lat", &json_f64_type) }),
+    JSON_MEMBERS({ JSON_HAS("lon", &json_f64_type), .description = "The longitude in degrees." },
+                 { JSON_HAS("lat", &json_f64_type), .description = "The latitude in degrees." }),
 };
 static const struct json_type ring_type = {
     .name = "GeoRing",
     .description = "Its last point repeats its first.",
     .is_closed = true,
-    JSON_MEMBERS({ JSON_HAS("points", JSON_ARRAY_OF(&filter_location_type)) }),
+    JSON_MEMBERS({ JSON_HAS("points", JSON_ARRAY_OF(&filter_location_type)),
+                   .description = "The corners in their order." }),
 };
 
 static const struct json_key field_keys[] = {
-    { JSON_HAS("key", &filter_path_type) },
+    { JSON_HAS("key", &filter_path_type), .description = "The field that is tested." },
     { JSON_MAY_HAVE("match", &match_type) },
     { JSON_MAY_HAVE("range", &range_type) },
-    { JSON_MAY_HAVE("values_count", CLOSED(BOUNDS(&json_u64_type))) },
-    { JSON_MAY_HAVE("geo_radius", CLOSED({ JSON_HAS("center", &filter_location_type) },
-                                         { JSON_HAS("radius", &json_f64_type) })),
-      .description = "The radius is in metres." },
-    { JSON_MAY_HAVE("geo_bounding_box",
-                    CLOSED({ JSON_HAS("top_left", &filter_location_type) },
-                           { JSON_HAS("bottom_right", &filter_location_type) })) },
+    { JSON_MAY_HAVE("values_count", CLOSED(BOUNDS(&json_u64_type))),
+      .description = "The number of values lies within these bounds. A missing field has 0." },
+    { JSON_MAY_HAVE("geo_radius",
+                    CLOSED({ JSON_HAS("center", &filter_location_type),
+                             .description = "The middle of the circle." },
+                           { JSON_HAS("radius", &json_f64_type), .description = "In metres." })),
+      .description = "A location lies in this circle." },
+    { JSON_MAY_HAVE("geo_bounding_box", CLOSED({ JSON_HAS("top_left", &filter_location_type),
+                                                 .description = "Its north-western corner." },
+                                               { JSON_HAS("bottom_right", &filter_location_type),
+                                                 .description = "Its south-eastern corner." })),
+      .description = "A location lies in this rectangle." },
     { JSON_MAY_HAVE("geo_polygon",
-                    CLOSED({ JSON_HAS("exterior", &ring_type) },
-                           { JSON_MAY_HAVE("interiors", JSON_ARRAY_OF(&ring_type)) })) },
-    { JSON_MAY_HAVE("is_empty", &json_bool_type) },
-    { JSON_MAY_HAVE("is_null", &json_bool_type) },
+                    CLOSED({ JSON_HAS("exterior", &ring_type), .description = "Its outline." },
+                           { JSON_MAY_HAVE("interiors", JSON_ARRAY_OF(&ring_type)),
+                             .description = "Its holes." })),
+      .description = "A location lies in this polygon." },
+    { JSON_MAY_HAVE("is_empty", &json_bool_type),
+      .description = "Whether the field has no value." },
+    { JSON_MAY_HAVE("is_null", &json_bool_type), .description = "Whether the field has a null." },
 };
 static const struct json_type field_type = {
     .name = "FieldCondition",
@@ -87,27 +103,40 @@ static const struct json_type field_type = {
 /* --- conditions and clauses ------------------------------------------------------------------- */
 
 static const struct json_type key_type = { .is_closed = true,
-                                           JSON_MEMBERS({ JSON_HAS("key", &filter_path_type) }) };
+                                           JSON_MEMBERS(
+                                               { JSON_HAS("key", &filter_path_type),
+                                                 .description = "The field that is tested." }) };
 static const struct json_type nested_type = {
     .is_closed = true,
-    JSON_MEMBERS({ JSON_HAS("key", &filter_path_type) },
-                 { JSON_HAS("filter", &filter_clauses_type) }),
+    JSON_MEMBERS(
+        { JSON_HAS("key", &filter_path_type), .description = "The path of an array of objects." },
+        { JSON_HAS("filter", &filter_clauses_type),
+          .description = "One element must match all of it. Its paths begin at the element." }),
 };
 static const struct json_type part_type = {
     .is_closed = true,
-    JSON_MEMBERS({ JSON_HAS("total", &json_u64_type) }, { JSON_HAS("index", &json_u64_type) }),
+    JSON_MEMBERS(
+        { JSON_HAS("total", &json_u64_type), .description = "The number of parts, from 1." },
+        { JSON_HAS("index", &json_u64_type), .description = "The part that is wanted, from 0." }),
 };
 
-#define CONDITION(title, key, of) \
-    JSON_TYPE(.name = (title), .is_closed = true, JSON_MEMBERS({ JSON_HAS(key, of) }))
+#define CONDITION(title, key, of, text)           \
+    JSON_TYPE(.name = (title), .is_closed = true, \
+              JSON_MEMBERS({ JSON_HAS(key, of), .description = (text) }))
 const struct json_type filter_condition_type = {
     .name = "Condition",
-    JSON_CHOICES(&field_type, CONDITION("IsEmptyCondition", "is_empty", &key_type),
-                 CONDITION("IsNullCondition", "is_null", &key_type),
-                 CONDITION("NestedCondition", "nested", &nested_type),
-                 CONDITION("HasIdCondition", "has_id", JSON_ARRAY_OF(&request_id_type)),
-                 CONDITION("HasVectorCondition", "has_vector", &json_slice_type),
-                 CONDITION("SliceCondition", "slice", &part_type), &filter_clauses_type),
+    JSON_CHOICES(&field_type,
+                 CONDITION("IsEmptyCondition", "is_empty", &key_type, "A field has no value."),
+                 CONDITION("IsNullCondition", "is_null", &key_type, "A field has a null."),
+                 CONDITION("NestedCondition", "nested", &nested_type,
+                           "One element of an array matches a filter."),
+                 CONDITION("HasIdCondition", "has_id", JSON_ARRAY_OF(&request_id_type),
+                           "The point has one of these ids."),
+                 CONDITION("HasVectorCondition", "has_vector", &json_slice_type,
+                           "The point has a vector of this name."),
+                 CONDITION("SliceCondition", "slice", &part_type,
+                           "The point lies in one of several parts, by a hash of its id."),
+                 &filter_clauses_type),
 };
 
 static const struct json_type list_type = { .items = &filter_condition_type };
@@ -118,8 +147,10 @@ static const struct json_key clause_keys[] = {
     { JSON_MAY_HAVE("must", &conditions_type), .description = "All hold." },
     { JSON_MAY_HAVE("should", &conditions_type), .description = "At least one holds." },
     { JSON_MAY_HAVE("must_not", &conditions_type), .description = "None holds." },
-    { JSON_MAY_HAVE("min_should", CLOSED({ JSON_HAS("conditions", &list_type) },
-                                         { JSON_HAS("min_count", &json_u64_type) })),
+    { JSON_MAY_HAVE("min_should", CLOSED({ JSON_HAS("conditions", &list_type),
+                                           .description = "The conditions that are counted." },
+                                         { JSON_HAS("min_count", &json_u64_type),
+                                           .description = "How many must hold." })),
       .description = "At least `min_count` hold." },
 };
 const struct json_type filter_clauses_type = {

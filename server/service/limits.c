@@ -29,13 +29,18 @@ static enum shoal_err has_limiter(struct call *call)
 static const char *const unit_words[] = { LIMIT_UNIT_LIST(WORD) NULL };
 static const char *const kind_words[] = { LIMIT_KIND_LIST(WORD) NULL };
 static const struct json_type unit_type = { JSON_WORD_TYPE(unit_words) };
-static const struct json_type kind_type = { JSON_WORD_TYPE(kind_words) };
+static const struct json_type kind_type = {
+    JSON_WORD_TYPE(kind_words),
+    .description = "Whose budget it is. A `guest` is a key that another program named."
+};
 
 /* A cost has a key for each unit but "tokens", which is the sum of three others. */
-#define AMOUNT(unit, text)                                   \
-    { .name = (text),                                        \
-      .take = (unit) == LIMIT_TOKENS ? NULL : json_take_u64, \
-      .max = LIMIT_AMOUNT_MAX },
+#define AMOUNT(unit, text)                                                 \
+    { .name = (text),                                                      \
+      .take = (unit) == LIMIT_TOKENS ? NULL : json_take_u64,               \
+      .max = LIMIT_AMOUNT_MAX,                                             \
+      .description = (unit) == LIMIT_MONEY ? "Millionths of the currency." \
+                                           : "The amount of this unit." },
 static const struct json_key cost_keys[] = { LIMIT_UNIT_LIST(AMOUNT) };
 static const struct json_type cost_type = { JSON_OBJECT_TYPE(struct limit_cost, cost_keys) };
 
@@ -77,12 +82,16 @@ static const struct json_type delay_type = { .schema = "{\"type\":[\"integer\",\
                                              .write = write_delay };
 
 static const struct json_key rule_keys[] = {
-    { JSON_OUT("name", struct limit_rule, name) },
-    { JSON_OUT_AS("unit", struct limit_rule, unit, unit_type) },
-    { JSON_OUT("quota", struct limit_rule, quota) },
-    { JSON_OUT("window_s", struct limit_rule, window_s) },
-    { JSON_OUT("burst", struct limit_rule, burst) },
-    { JSON_OUT("dry_run", struct limit_rule, dry_run) },
+    { JSON_OUT("name", struct limit_rule, name), .description = "The rule's name." },
+    { JSON_OUT_AS("unit", struct limit_rule, unit, unit_type),
+      .description = "What it counts. `money` is in millionths." },
+    { JSON_OUT("quota", struct limit_rule, quota),
+      .description = "How much it allows in a window." },
+    { JSON_OUT("window_s", struct limit_rule, window_s),
+      .description = "The length of the window; 0 for concurrent requests." },
+    { JSON_OUT("burst", struct limit_rule, burst), .description = "How much may be used at once." },
+    { JSON_OUT("dry_run", struct limit_rule, dry_run),
+      .description = "With `true`, the rule counts but never refuses." },
 };
 static const struct json_type rule_type = { JSON_OBJECT_TYPE(struct limit_rule, rule_keys) };
 
@@ -97,12 +106,16 @@ struct check_request {
 };
 
 static const struct json_key check_keys[] = {
-    { JSON_TO_TEXT("key", struct check_request, key) },
-    { JSON_TO_TEXT("limits", struct check_request, limits) },
-    { JSON_TO(struct limit_cost, "cost", struct check_request, cost, take_cost),
-      .type = &cost_type },
-    { JSON_TO_BOOL("reserve", struct check_request, reserve) },
-    { JSON_TO_BOOL("refuse", struct check_request, refuse) },
+    { JSON_TO_TEXT("key", struct check_request, key),
+      .description = "Any name of up to 200 bytes; by default the caller's own budget is used." },
+    { JSON_TO_TEXT("limits", struct check_request, limits),
+      .description = "The rules for `key`, as `api=requests:10/s`; by default the tenant's." },
+    { JSON_TO(struct limit_cost, "cost", struct check_request, cost, take_cost), .type = &cost_type,
+      .description = "The amounts to take, by unit; by default one request." },
+    { JSON_TO_BOOL("reserve", struct check_request, reserve),
+      .description = "The cost is an estimate, and the result has a `reservation` to settle." },
+    { JSON_TO_BOOL("refuse", struct check_request, refuse),
+      .description = "With `true`, a refusal is an error with status 429." },
 };
 
 /* A check that names no cost takes one request. */
@@ -123,10 +136,13 @@ static const struct json_type check_type = { JSON_OBJECT_TYPE(struct check_reque
 static const struct json_key status_keys[] = {
     { JSON_OUT_POINTER(NULL, struct limit_status, rule, rule_type) },
     { JSON_OUT_AS("of", struct limit_status, kind, kind_type) },
-    { JSON_OUT("refused", struct limit_status, refused) },
-    { JSON_OUT("remaining", struct limit_status, remaining) },
-    { JSON_OUT_AS("more_after_ms", struct limit_status, more_after_ms, delay_type) },
-    { JSON_OUT_AS("retry_after_ms", struct limit_status, retry_after_ms, delay_type) },
+    { JSON_OUT("refused", struct limit_status, refused),
+      .description = "Whether this rule refuses, or would without `dry_run`." },
+    { JSON_OUT("remaining", struct limit_status, remaining), .description = "How much is left." },
+    { JSON_OUT_AS("more_after_ms", struct limit_status, more_after_ms, delay_type),
+      .description = "When more will be left; 0 if the budget is full." },
+    { JSON_OUT_AS("retry_after_ms", struct limit_status, retry_after_ms, delay_type),
+      .description = "When the same check will pass; null if it never will." },
 };
 static const struct json_type status_type = { JSON_OBJECT_TYPE(struct limit_status, status_keys) };
 
@@ -138,13 +154,20 @@ struct check_reply {
 };
 
 static const struct json_key decision_keys[] = {
-    { JSON_OUT("allowed", struct check_reply, decision.allowed) },
-    { JSON_OUT("wait_ms", struct check_reply, wait_ms) },
-    { JSON_OUT_AS("retry_after_ms", struct check_reply, decision.retry_after_ms, delay_type) },
-    { JSON_OUT("error", struct check_reply, denial.text), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT("reservation", struct check_reply, reservation), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("allowed", struct check_reply, decision.allowed),
+      .description = "Whether the cost was taken." },
+    { JSON_OUT("wait_ms", struct check_reply, wait_ms),
+      .description =
+          "How long to wait before the work begins. Only a `leaky_queue` asks for that." },
+    { JSON_OUT_AS("retry_after_ms", struct check_reply, decision.retry_after_ms, delay_type),
+      .description = "When the same check will pass; null if it never will." },
+    { JSON_OUT("error", struct check_reply, denial.text), .if_empty = JSON_LEFT_OUT,
+      .description = "Why it was refused, in words for your client." },
+    { JSON_OUT("reservation", struct check_reply, reservation), .if_empty = JSON_LEFT_OUT,
+      .description = "The id to settle within ten minutes, with `reserve`." },
     { JSON_OUT_ARRAY("limits", struct check_reply, decision.statuses, decision.statuses_len,
-                     status_type) },
+                     status_type),
+      .description = "The state of each rule that was asked." },
 };
 static const struct json_type decision_type = { JSON_OBJECT_TYPE(struct check_reply,
                                                                  decision_keys) };
@@ -255,9 +278,11 @@ struct settle_request {
 };
 
 static const struct json_key settle_keys[] = {
-    { JSON_TO_TEXT("reservation", struct settle_request, reservation), .required = true },
+    { JSON_TO_TEXT("reservation", struct settle_request, reservation), .required = true,
+      .description = "The id that a check at this server returned." },
     { JSON_TO(struct limit_cost, "used", struct settle_request, used, take_cost),
-      .type = &cost_type, .required = true },
+      .type = &cost_type, .required = true,
+      .description = "The amounts that were really used, by unit." },
 };
 static const struct json_type settle_type = { JSON_OBJECT_TYPE(struct settle_request, settle_keys),
                                               .manner = JSON_OF_SETTINGS };
@@ -288,12 +313,14 @@ const struct handler settle_limits_handler = {
 
 static const struct json_key use_keys[] = {
     { JSON_OUT_AS("of", struct limit_use, kind, kind_type) },
-    { JSON_OUT("who", struct limit_use, who) },
-    { JSON_OUT_AS("limit", struct limit_use, rule, rule_type) },
-    { JSON_OUT("remaining", struct limit_use, remaining) },
-    { JSON_OUT_AS("reset_after_ms", struct limit_use, reset_after_ms, delay_type) },
+    { JSON_OUT("who", struct limit_use, who), .description = "The name of the budget's owner." },
+    { JSON_OUT_AS("limit", struct limit_use, rule, rule_type), .description = "The rule." },
+    { JSON_OUT("remaining", struct limit_use, remaining), .description = "How much is left." },
+    { JSON_OUT_AS("reset_after_ms", struct limit_use, reset_after_ms, delay_type),
+      .description = "When the budget is full again, if nothing more is taken." },
 };
-static const struct json_type use_type = { JSON_OBJECT_TYPE(struct limit_use, use_keys) };
+static const struct json_type use_type = { .name = "LimitUse",
+                                           JSON_OBJECT_TYPE(struct limit_use, use_keys) };
 
 static const struct json_key usage_key = { JSON_OUT_LIST(NULL, struct limit_uses, list, len,
                                                          use_type) };

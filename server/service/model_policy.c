@@ -176,7 +176,7 @@ struct named_price {
 };
 
 static const struct json_key named_keys[] = {
-    { JSON_OUT("model", struct named_price, model) },
+    { JSON_OUT("model", struct named_price, model), .description = "MODEL, or MODEL@PROVIDER." },
     { JSON_OUT_AS(NULL, struct named_price, price, model_price_type) },
 };
 static const struct json_type named_type = { .name = "ModelPrice",

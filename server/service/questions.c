@@ -208,8 +208,8 @@ static enum shoal_err take_effort(struct json_reader *r, struct json_value v, vo
 }
 
 static const struct json_key message_keys[] = {
-    { .name = "role", .type = &json_slice_type },
-    { .name = "content", .type = &json_slice_type },
+    { .name = "role", .type = &json_slice_type, .description = "`user` or `assistant`." },
+    { .name = "content", .type = &json_slice_type, .description = "The message's text." },
 };
 static const struct json_type message_type = { JSON_OBJECT_TYPE(struct ask_body, message_keys) };
 
@@ -241,22 +241,29 @@ static enum shoal_err take_temperature(struct json_reader *r, struct json_value 
 
 static const struct json_key ask_keys[] = {
     { JSON_TO(struct slice, "question", struct ask_body, ask.question, take_question),
-      .type = &json_slice_type, .description = "Either this or `messages` must be given." },
+      .type = &json_slice_type,
+      .description = "Up to 8,192 bytes. Either this or `messages` must be given." },
     { JSON_BY("messages", take_messages), .type = &message_type, .form = JSON_LIST,
       .description = "A conversation that ends with the question." },
     { JSON_TO(enum ask_effort, "effort", struct ask_body, ask.effort, take_effort),
       .type = &effort_type,
-      .description = "A language model is never asked with `quick`, always with `thorough`, and "
-                     "with `auto` if no other answer is verified." },
+      .description = "When a language model writes the answer. `quick`: never. `auto`, the "
+                     "default: if no other answer is verified, and the model has a billion "
+                     "parameters or is a provider's. `thorough`: also if one is, and at any size. "
+                     "No model rewrites code, steps, a long list, a calculation, an answer about "
+                     "the files, or one that shows how documents differ." },
     { TO_NUMBER("limit", ask.limit, PASSAGES_MAX), .min = 1,
       .description = "How many passages are retrieved; 5 by default." },
-    { TO_NUMBER("max_tokens", ask.max_tokens, ANSWER_TOKENS_MAX) },
-    { TO_NUMBER("seed", ask.seed, UINT32_MAX) },
+    { TO_NUMBER("max_tokens", ask.max_tokens, ANSWER_TOKENS_MAX),
+      .description = "The most tokens that a language model writes; 96 by default, and with 0." },
+    { TO_NUMBER("seed", ask.seed, UINT32_MAX),
+      .description = "The seed of the language model's sampling; 0 by default." },
     { JSON_TO_BOOL("stream", struct ask_body, stream),
       .description = "Sends the answer as server-sent events." },
     { REQUEST_FILTER("filter", struct ask_body, ask.filter) },
     { JSON_TO(float, "temperature", struct ask_body, ask.temperature, take_temperature),
-      .type = &json_f32_type },
+      .type = &json_f32_type,
+      .description = "How freely the language model samples, from 0 to 2; 0 by default." },
     { REQUEST_SHARD_KEY },
 };
 

@@ -4,7 +4,9 @@
 #include "shard/filter/filter.h"
 
 const struct json_type request_filter_type = { .schema = "{\"type\":\"object\"}",
-                                               .in_full = &filter_clauses_type };
+                                               .in_full = &filter_clauses_type,
+                                               .description =
+                                                   "Only the points that match this filter." };
 
 enum shoal_err request_take_filter(struct json_reader *r, struct json_value v, void *filter_out)
 {
@@ -79,13 +81,16 @@ struct shard_choice {
 
 static const struct json_key choice_keys[] = {
     { JSON_TO(struct slice, "target", struct shard_choice, target, take_shard_key),
-      .required = true, .type = &request_one_shard_key_type },
+      .required = true, .type = &request_one_shard_key_type,
+      .description = "The key that is used if the collection has it." },
     { JSON_TO(struct slice, "fallback", struct shard_choice, fallback, take_shard_key),
-      .required = true, .type = &request_one_shard_key_type },
+      .required = true, .type = &request_one_shard_key_type,
+      .description = "The key that is used otherwise." },
 };
 static const struct json_type shard_keys_type = {
     .name = "ShardKeySelector",
-    .description = "The part of a collection with custom sharding that a request is about.",
+    .description = "The shard keys that the request is about, with custom sharding. A read without "
+                   "one covers all.",
     JSON_CHOICES(&request_one_shard_key_type, JSON_ARRAY_OF(&request_one_shard_key_type),
                  JSON_TYPE(JSON_KEYS(choice_keys))),
 };

@@ -52,11 +52,16 @@ struct rollout_request {
 };
 
 static const struct json_key start_keys[] = {
-    { JSON_TO_TEXT("model", struct rollout_request, model), .required = true },
-    { JSON_TO_TEXT("replaces", struct rollout_request, replaces) },
-    { JSON_TO_U32("share", struct rollout_request, share, 1, ROLLOUT_SHARE_MAX) },
-    { JSON_TO_F32("slower", struct rollout_request, slower) },
-    { JSON_TO_U32("max_wait_s", struct rollout_request, max_wait_s, 1, CALL_TIMEOUT_S_MAX) },
+    { JSON_TO_TEXT("model", struct rollout_request, model), .required = true,
+      .description = "The new language model." },
+    { JSON_TO_TEXT("replaces", struct rollout_request, replaces),
+      .description = "The old one; by default the default language model." },
+    { JSON_TO_U32("share", struct rollout_request, share, 1, ROLLOUT_SHARE_MAX),
+      .description = "The percentage of the requests that it gets at first; 3 by default." },
+    { JSON_TO_F32("slower", struct rollout_request, slower),
+      .description = "It may take so many times as long, from 1 to 1,000; 2 by default." },
+    { JSON_TO_U32("max_wait_s", struct rollout_request, max_wait_s, 1, CALL_TIMEOUT_S_MAX),
+      .description = "After so long without a word the old model is asked; 30 by default." },
 };
 static const struct json_type start_type = {
     JSON_OBJECT_TYPE(struct rollout_request, start_keys), .manner = JSON_OF_SETTINGS,
@@ -182,7 +187,8 @@ const struct handler start_rollout_handler = {
 /* --- roll back -------------------------------------------------------------------------------- */
 
 static const struct json_key back_keys[] = {
-    { JSON_TO_TEXT("model", struct rollout_request, model), .required = true },
+    { JSON_TO_TEXT("model", struct rollout_request, model), .required = true,
+      .description = "The new language model." },
 };
 static const struct json_type back_type = { JSON_OBJECT_TYPE(struct rollout_request, back_keys),
                                             .manner = JSON_OF_SETTINGS };

@@ -7,11 +7,12 @@
 #define SHARDS_WAIT_MS 500
 
 static const struct json_key node_keys[] = {
-    { JSON_OUT("name", struct cluster_node, name) },
-    { JSON_OUT("url", struct cluster_node, url) },
-    { JSON_OUT("zone", struct cluster_node, zone), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("name", struct cluster_node, name), .description = "Its name." },
+    { JSON_OUT("url", struct cluster_node, url), .description = "Its address." },
+    { JSON_OUT("zone", struct cluster_node, zone), .if_empty = JSON_LEFT_OUT,
+      .description = "Its trust zone, if it has one." },
     { JSON_OUT_AS("state", struct cluster_node, state, cluster_node_state_type) },
-    { JSON_OUT("shards", struct cluster_node, shards) },
+    { JSON_OUT("shards", struct cluster_node, shards), .description = "How many replicas it has." },
 };
 static const struct json_type node_type = { JSON_OBJECT_TYPE(struct cluster_node, node_keys) };
 
@@ -29,26 +30,36 @@ static bool is_at_provider(const void *model)
 }
 
 static const struct json_key model_keys[] = {
-    { JSON_OUT("name", struct served_model, name) },
-    { JSON_OUT_AS("kind", struct served_model, kind, kind_type) },
-    { JSON_OUT("context", struct served_model, context) },
-    { JSON_OUT("dim", struct served_model, dim), .if_empty = JSON_LEFT_OUT,
-      .is_there = is_embedder },
-    { JSON_OUT("asleep", struct served_model, asleep) },
-    { JSON_OUT("fetch", struct served_model, fetch), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT("device", struct served_model, device), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT("provider", struct served_model, provider), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("name", struct served_model, name), .description = "Its name." },
+    { JSON_OUT_AS("kind", struct served_model, kind, kind_type),
+      .description = "What it does, such as `generator` or `embedder`." },
+    { JSON_OUT("context", struct served_model, context),
+      .description = "How many tokens it can read; 0 if that is not known." },
+    { JSON_OUT("dim", struct served_model, dim), .if_empty = JSON_LEFT_OUT, .is_there = is_embedder,
+      .description = "The dimension of an embedder's vectors." },
+    { JSON_OUT("asleep", struct served_model, asleep),
+      .description = "It is not in memory, so the next request loads it." },
+    { JSON_OUT("fetch", struct served_model, fetch), .if_empty = JSON_LEFT_OUT,
+      .description = "How far its download is, or `failed`." },
+    { JSON_OUT("device", struct served_model, device), .if_empty = JSON_LEFT_OUT,
+      .description = "The GPUs that it is on." },
+    { JSON_OUT("provider", struct served_model, provider), .if_empty = JSON_LEFT_OUT,
+      .description = "The provider that runs it." },
     { JSON_OUT("default", struct served_model, is_default), .if_empty = JSON_LEFT_OUT,
-      .is_there = is_at_provider },
+      .is_there = is_at_provider,
+      .description = "Whether the provider's settings make it the default of its kind." },
 };
 static const struct json_type model_type = { JSON_OBJECT_TYPE(struct served_model, model_keys) };
 
 static const struct json_key provider_keys[] = {
-    { JSON_OUT("name", struct provider_status, name) },
-    { JSON_OUT("url", struct provider_status, url) },
-    { JSON_OUT("up", struct provider_status, is_up) },
-    { JSON_OUT("gateway", struct provider_status, gateway), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT("trouble", struct provider_status, trouble), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("name", struct provider_status, name), .description = "Its name." },
+    { JSON_OUT("url", struct provider_status, url), .description = "Its address." },
+    { JSON_OUT("up", struct provider_status, is_up),
+      .description = "Whether it listed its models when it was last asked." },
+    { JSON_OUT("gateway", struct provider_status, gateway), .if_empty = JSON_LEFT_OUT,
+      .description = "The gateway that relays it, if that is another one." },
+    { JSON_OUT("trouble", struct provider_status, trouble), .if_empty = JSON_LEFT_OUT,
+      .description = "Why it is not up, or a remark." },
 };
 static const struct json_type provider_type = { JSON_OBJECT_TYPE(struct provider_status,
                                                                  provider_keys) };
@@ -63,17 +74,27 @@ struct collection_status {
     const char *trouble;
 };
 
-static const struct json_type health_type = { JSON_WORD_TYPE(cluster_health_words) };
+static const struct json_type health_type = {
+    JSON_WORD_TYPE(cluster_health_words),
+    .description = "`green`: idle. `yellow`: indexing. `grey`: indexing waits. `red`: a shard is "
+                   "out of service."
+};
 
 static const struct json_key collection_keys[] = {
-    { JSON_OUT("name", struct collection_status, name) },
+    { JSON_OUT("name", struct collection_status, name), .description = "Its name." },
     { JSON_OUT_AS("status", struct collection_status, health, health_type) },
-    { JSON_OUT("points", struct collection_status, points) },
-    { JSON_OUT("shards_asked", struct collection_status, coverage.asked) },
-    { JSON_OUT("shards_answered", struct collection_status, coverage.answered) },
-    { JSON_OUT("shards_short_of_copies", struct collection_status, shortfalls) },
-    { JSON_OUT("asleep", struct collection_status, is_asleep), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT("trouble", struct collection_status, trouble), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("points", struct collection_status, points),
+      .description = "The number of its points." },
+    { JSON_OUT("shards_asked", struct collection_status, coverage.asked),
+      .description = "How many shards were asked." },
+    { JSON_OUT("shards_answered", struct collection_status, coverage.answered),
+      .description = "How many answered within half a second." },
+    { JSON_OUT("shards_short_of_copies", struct collection_status, shortfalls),
+      .description = "How many have too few replicas." },
+    { JSON_OUT("asleep", struct collection_status, is_asleep), .if_empty = JSON_LEFT_OUT,
+      .description = "It lies in the store of the backups until it is used." },
+    { JSON_OUT("trouble", struct collection_status, trouble), .if_empty = JSON_LEFT_OUT,
+      .description = "What is wrong with it." },
 };
 static const struct json_type collection_type = { JSON_OBJECT_TYPE(struct collection_status,
                                                                    collection_keys) };
@@ -91,15 +112,21 @@ struct process_status {
 };
 
 static const struct json_key status_keys[] = {
-    { JSON_OUT("version", struct process_status, version) },
-    { JSON_OUT("name", struct process_status, name) },
-    { JSON_OUT("roles", struct process_status, roles) },
-    { JSON_OUT("ready", struct process_status, is_ready) },
-    { JSON_OUT_ARRAY("nodes", struct process_status, nodes.list, nodes.len, node_type) },
-    { JSON_OUT_LIST("models", struct process_status, models, models_len, model_type) },
-    { JSON_OUT_ARRAY("providers", struct process_status, providers, providers_len, provider_type) },
+    { JSON_OUT("version", struct process_status, version), .description = "Shoal's version." },
+    { JSON_OUT("name", struct process_status, name), .description = "The name of this process." },
+    { JSON_OUT("roles", struct process_status, roles),
+      .description = "Its roles, with commas between." },
+    { JSON_OUT("ready", struct process_status, is_ready),
+      .description = "Whether it is ready for requests." },
+    { JSON_OUT_ARRAY("nodes", struct process_status, nodes.list, nodes.len, node_type),
+      .description = "The nodes of the cluster." },
+    { JSON_OUT_LIST("models", struct process_status, models, models_len, model_type),
+      .description = "The models that are served." },
+    { JSON_OUT_ARRAY("providers", struct process_status, providers, providers_len, provider_type),
+      .description = "The providers of models." },
     { JSON_OUT_LIST("collections", struct process_status, collections, collections_len,
-                    collection_type) },
+                    collection_type),
+      .description = "All collections." },
 };
 static const struct json_type status_type = { JSON_OBJECT_TYPE(struct process_status,
                                                                status_keys) };

@@ -39,28 +39,37 @@ static const struct json_type patterns_type = {
 
 /* The checksums that prove a key are not shown. */
 static const struct json_key key_keys[] = {
-    { JSON_OUT("id", struct access_key, id) },
-    { JSON_OUT_AS("access", struct access_key, right, right_type) },
-    { JSON_OUT_AS("collections", struct access_key, patterns, patterns_type) },
-    { JSON_OUT("all_points", struct access_key, all_points) },
-    { JSON_OUT("limits", struct access_key, limits) },
+    { JSON_OUT("id", struct access_key, id), .description = "The key's id, which is no secret." },
+    { JSON_OUT_AS("access", struct access_key, right, right_type),
+      .description = "What it may do." },
+    { JSON_OUT_AS("collections", struct access_key, patterns, patterns_type),
+      .description = "Where it may; `*` stands for any text, and an empty list for all." },
+    { JSON_OUT("all_points", struct access_key, all_points),
+      .description = "`false` if it sees only its tenant's points." },
+    { JSON_OUT("limits", struct access_key, limits),
+      .description = "Its own rate limits, or empty." },
     { JSON_OUT_AS("created", struct access_key, created_s, json_time_type),
-      .if_empty = JSON_AS_NULL },
+      .if_empty = JSON_AS_NULL, .description = "When it was made or last rotated." },
     { JSON_OUT_AS("expires", struct access_key, expires_s, json_time_type),
-      .if_empty = JSON_AS_NULL },
+      .if_empty = JSON_AS_NULL, .description = "When it ends; null if it never does." },
     { JSON_OUT_AS("former_until", struct access_key, former_until_s, json_time_type),
-      .if_empty = JSON_AS_NULL },
+      .if_empty = JSON_AS_NULL,
+      .description = "Until when its text from before the last rotation is valid." },
 };
 static const struct json_type key_type = { .name = "Key",
                                            JSON_OBJECT_TYPE(struct access_key, key_keys) };
 
 static const struct json_key tenant_keys[] = {
-    { JSON_OUT("name", struct catalog_tenant, name) },
-    { JSON_OUT("parent", struct catalog_tenant, parent), .if_empty = JSON_AS_NULL },
-    { JSON_OUT("limits", struct catalog_tenant, limits) },
-    { JSON_OUT("weight", struct catalog_tenant, weight) },
+    { JSON_OUT("name", struct catalog_tenant, name), .description = "The tenant's name." },
+    { JSON_OUT("parent", struct catalog_tenant, parent), .if_empty = JSON_AS_NULL,
+      .description = "Another tenant, whose limits its children share." },
+    { JSON_OUT("limits", struct catalog_tenant, limits),
+      .description = "Its rate limits. If empty, those of `--limits` hold." },
+    { JSON_OUT("weight", struct catalog_tenant, weight),
+      .description = "So many of its waiting requests begin in one turn." },
     { JSON_OUT_AS("zones", struct catalog_tenant, zones, zones_json_type) },
-    { JSON_OUT_LIST("keys", struct catalog_tenant, keys, keys_len, key_type) },
+    { JSON_OUT_LIST("keys", struct catalog_tenant, keys, keys_len, key_type),
+      .description = "Its keys, without their texts; up to 64." },
 };
 static const struct json_type tenant_type = {
     .name = "Tenant", JSON_OBJECT_TYPE(struct catalog_tenant, tenant_keys)
@@ -75,8 +84,10 @@ struct tenant_page {
 };
 
 static const struct json_key page_keys[] = {
-    { JSON_OUT_POINTERS("tenants", struct tenant_page, list, len, tenant_type) },
-    { JSON_OUT("next_offset", struct tenant_page, next), .if_empty = JSON_AS_NULL },
+    { JSON_OUT_POINTERS("tenants", struct tenant_page, list, len, tenant_type),
+      .description = "The tenants of this page." },
+    { JSON_OUT("next_offset", struct tenant_page, next), .if_empty = JSON_AS_NULL,
+      .description = "The `offset` of the next page; null after the last." },
 };
 static const struct json_type page_type = { JSON_OBJECT_TYPE(struct tenant_page, page_keys) };
 
@@ -148,11 +159,14 @@ struct tenant_request {
 };
 
 static const struct json_key tenant_request_keys[] = {
-    { JSON_TO_TEXT("limits", struct tenant_request, limits) },
-    { JSON_TO_TEXT("parent", struct tenant_request, parent) },
+    { JSON_TO_TEXT("limits", struct tenant_request, limits),
+      .description = "Rate limits, as `api=requests:10/s`; by default those of `--limits`." },
+    { JSON_TO_TEXT("parent", struct tenant_request, parent),
+      .description = "Another tenant, whose limits its children share." },
     { JSON_TO(struct slice, "zones", struct tenant_request, zones, zones_json_take),
       .type = &zones_json_type },
-    { JSON_TO_U32("weight", struct tenant_request, weight, 1, FLOW_WEIGHT_MAX) },
+    { JSON_TO_U32("weight", struct tenant_request, weight, 1, FLOW_WEIGHT_MAX),
+      .description = "So many of its waiting requests begin in one turn; 1 by default." },
 };
 static const struct json_type tenant_request_type = {
     JSON_OBJECT_TYPE(struct tenant_request, tenant_request_keys), .manner = JSON_OF_SETTINGS
@@ -283,7 +297,8 @@ struct issued_key {
 };
 
 static const struct json_key issued_keys[] = {
-    { JSON_OUT("key", struct issued_key, text) },
+    { JSON_OUT("key", struct issued_key, text),
+      .description = "The secret text of the key. It is not shown again." },
     { JSON_OUT_AS(NULL, struct issued_key, key, key_type) },
 };
 static const struct json_type issued_type = { .name = "IssuedKey",
@@ -323,12 +338,17 @@ static enum shoal_err take_patterns(struct json_reader *r, struct json_value v, 
 }
 
 static const struct json_key key_request_keys[] = {
-    { JSON_TO_TEXT("access", struct key_request, access), .type = &right_type },
+    { JSON_TO_TEXT("access", struct key_request, access), .type = &right_type,
+      .description = "What it may do; `write` by default. `manage` needs `all_points`." },
     { JSON_TO(const char *, "collections", struct key_request, patterns, take_patterns),
-      .type = &patterns_type },
-    { JSON_TO_TEXT("limits", struct key_request, limits) },
-    { JSON_TO_U64("expires_in_s", struct key_request, expires_in_s, 1, LIFETIME_MAX_S) },
-    { JSON_TO_BOOL("all_points", struct key_request, all_points) },
+      .type = &patterns_type,
+      .description = "Up to 64 names, in which `*` stands for any text; all by default." },
+    { JSON_TO_TEXT("limits", struct key_request, limits),
+      .description = "Rate limits of its own, beside those of its tenant." },
+    { JSON_TO_U64("expires_in_s", struct key_request, expires_in_s, 1, LIFETIME_MAX_S),
+      .description = "Its lifetime; by default it never ends." },
+    { JSON_TO_BOOL("all_points", struct key_request, all_points),
+      .description = "With `true`, it also sees the points of other tenants." },
 };
 static const struct json_type key_request_type = {
     JSON_OBJECT_TYPE(struct key_request, key_request_keys), .manner = JSON_OF_SETTINGS
@@ -394,7 +414,8 @@ struct rotate_request {
 };
 
 static const struct json_key rotate_keys[] = {
-    { JSON_TO_U64("grace_s", struct rotate_request, grace_s, 0, LIFETIME_MAX_S) },
+    { JSON_TO_U64("grace_s", struct rotate_request, grace_s, 0, LIFETIME_MAX_S),
+      .description = "How long the old text stays valid; a week by default." },
 };
 static const struct json_type rotate_type = {
     JSON_OBJECT_TYPE(struct rotate_request, rotate_keys), .manner = JSON_OF_SETTINGS,

@@ -105,6 +105,34 @@ def objects(value):
             yield from objects(member)
 
 
+def test_every_field_and_parameter_is_described(text):
+    """A key gets its text by `.description`, or from its type (base/json/json_type.h)."""
+    fields = [(f"{name} among {list(schema['properties'])}", member)
+              for schema in objects(json.loads(text)) if "type" in schema
+              for name, member in schema.get("properties", {}).items()]
+    parameters = [(f"the parameter {one['name']}", one)
+                  for one in objects(json.loads(text)) if "in" in one and "schema" in one]
+    assert len(fields) > 1000 and len(parameters) > 100
+    assert [name for name, one in fields + parameters
+            if not one.get("description", "").endswith(".")] == []
+
+
+def test_the_default_length_of_an_answer_is_stated(api):
+    header = (ROOT / "server/rag/answer/prompt.h").read_text()
+    tokens = re.search(r"PROMPT_ANSWER_TOKENS_DEFAULT (\d+)", header)[1]
+    for request, name in [("AskRequest", "max_tokens"), ("ChatRequest", "max_tokens"),
+                          ("RespondRequest", "max_output_tokens")]:
+        field = api.document["components"]["schemas"][request]["properties"][name]
+        assert tokens in re.findall(r"\d+", field["description"]), request
+
+
+def test_tools_for_assistants_do_not_repeat_the_reference(server, text):
+    listing = {"jsonrpc": "2.0", "id": 1, "method": "tools/list"}
+    tools = json.dumps(server.call("POST", "/mcp?write=true", listing, headers=KEY)[1])
+    description = "How many chunks it has, if it was stored."
+    assert '"chunks"' in tools and description in text and description not in tools
+
+
 def example_of(operation):
     return operation.get("requestBody", {}).get("content", {}).get(JSON, {}).get("example")
 

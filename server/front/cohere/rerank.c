@@ -58,13 +58,18 @@ static enum shoal_err take_fields(struct json_reader *r, struct json_value v, vo
 static const struct json_type document_type = { .schema = "{\"type\":[\"string\",\"object\"]}" };
 
 static const struct json_key request_keys[] = {
-    { JSON_TO_TEXT("model", struct cohere_request, base.model) },
-    { JSON_TO_TEXT("query", struct cohere_request, base.question), .required = true },
+    { JSON_TO_TEXT("model", struct cohere_request, base.model),
+      .description = "The reranker; by default the server's first." },
+    { JSON_TO_TEXT("query", struct cohere_request, base.question), .required = true,
+      .description = "The question. It must not be empty." },
     { JSON_BY("documents", json_take_seen), .type = &document_type, .form = JSON_LIST,
-      .required = true },
-    { JSON_TO_U32("top_n", struct cohere_request, base.limit, 0, UINT32_MAX) },
-    { JSON_BY("rank_fields", take_fields), .type = &openai_texts_type },
-    { JSON_TO_BOOL("return_documents", struct cohere_request, returns_documents) },
+      .required = true, .description = "Up to 1,000 texts, or objects that have them." },
+    { JSON_TO_U32("top_n", struct cohere_request, base.limit, 0, UINT32_MAX),
+      .description = "How many results are returned; all by default, and with 0." },
+    { JSON_BY("rank_fields", take_fields), .type = &openai_texts_type,
+      .description = "Up to 16 members of an object that are read; `text` by default." },
+    { JSON_TO_BOOL("return_documents", struct cohere_request, returns_documents),
+      .description = "With `true`, each result has its `document`." },
 };
 
 static enum shoal_err take_request(struct json_reader *r, struct json_value body, void *out)
@@ -127,16 +132,21 @@ static const struct json_type returned_type = { .schema = "{\"type\":\"object\"}
                                                 .write = write_document };
 
 static const struct json_key result_keys[] = {
-    { JSON_OUT("index", struct cohere_result, base.index) },
-    { JSON_OUT("relevance_score", struct cohere_result, base.probability) },
+    { JSON_OUT("index", struct cohere_result, base.index),
+      .description = "The document's place in the request, from 0." },
+    { JSON_OUT("relevance_score", struct cohere_result, base.probability),
+      .description = "How likely it answers the query, from 0 to 1." },
     { JSON_OUT_POINTER("document", struct cohere_result, document, returned_type),
-      .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT("truncated", struct cohere_result, base.is_truncated), .if_empty = JSON_LEFT_OUT },
+      .if_empty = JSON_LEFT_OUT,
+      .description = "The object that was sent, or a text as `{\"text\": ..}`." },
+    { JSON_OUT("truncated", struct cohere_result, base.is_truncated), .if_empty = JSON_LEFT_OUT,
+      .description = "The model read only its beginning." },
 };
 static const struct json_type result_type = { JSON_OBJECT_TYPE(struct cohere_result, result_keys) };
 
 static const struct json_key usage_keys[] = {
-    { JSON_OUT("total_tokens", struct cohere_reply, base.tokens) },
+    { JSON_OUT("total_tokens", struct cohere_reply, base.tokens),
+      .description = "How many tokens the model read." },
 };
 static const struct json_type usage_type = { JSON_OBJECT_TYPE(struct cohere_reply, usage_keys) };
 
@@ -144,12 +154,16 @@ ID_TYPE(id_type, "rerank-");
 
 static const struct json_key reply_keys[] = {
     { JSON_OUT_AS("id", struct cohere_reply, id, id_type) },
-    { JSON_OUT("model", struct cohere_reply, base.model.name) },
-    { JSON_OUT("place", struct cohere_reply, base.place), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT_LIST("results", struct cohere_reply, results, base.len, result_type) },
-    { JSON_OUT_BY("usage", usage_type) },
-    { JSON_OUT("truncated", struct cohere_reply, base.truncated), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT("ignored", struct cohere_reply, ignored), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("model", struct cohere_reply, base.model.name), .description = "The reranker." },
+    { JSON_OUT("place", struct cohere_reply, base.place), .if_empty = JSON_LEFT_OUT,
+      .description = "The worker or provider that ran it." },
+    { JSON_OUT_LIST("results", struct cohere_reply, results, base.len, result_type),
+      .description = "The documents, the best first." },
+    { JSON_OUT_BY("usage", usage_type), .description = "What was charged." },
+    { JSON_OUT("truncated", struct cohere_reply, base.truncated), .if_empty = JSON_LEFT_OUT,
+      .description = "How many documents were too long to be read whole." },
+    { JSON_OUT("ignored", struct cohere_reply, ignored), .if_empty = JSON_LEFT_OUT,
+      .description = "The first argument that had no effect." },
 };
 static const struct json_type reply_type = { JSON_OBJECT_TYPE(struct cohere_reply, reply_keys) };
 

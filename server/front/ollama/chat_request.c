@@ -33,9 +33,14 @@ static enum shoal_err take_repeat_last_n(struct json_reader *r, struct json_valu
 
 static const struct json_key options_keys[] = {
     OPENAI_SAMPLING_KEYS,
-    { OPENAI_INTEGER("num_predict", take_num_predict) },
-    { OPENAI_INTEGER("seed", take_seed) },
-    { OPENAI_INTEGER("repeat_last_n", take_repeat_last_n) },
+    { OPENAI_INTEGER("num_predict", take_num_predict),
+      .description = "The most tokens to write; 512 by default, and if negative. For a collection, "
+                     "the default and all from 512 mean 96." },
+    { OPENAI_INTEGER("seed", take_seed),
+      .description = "The seed of the sampling; random by default, and if negative." },
+    { OPENAI_INTEGER("repeat_last_n", take_repeat_last_n),
+      .description =
+          "How many tokens `repeat_penalty` looks back; 64 by default, all if negative." },
 };
 static const struct json_type options_type = { JSON_OBJECT_TYPE(struct chat_request,
                                                                 options_keys) };
@@ -83,13 +88,19 @@ static const struct json_type format_type = {
 };
 
 /* clang-format off */
-#define COMMON_KEYS                                                    \
-    { JSON_TO_TEXT("model", struct chat_request, model) },             \
-    { JSON_TO_BOOL("stream", struct ollama_request, stream) },         \
-    { JSON_BY("options", take_options), .type = &options_type },       \
-    { JSON_BY("format", take_format), .type = &format_type },          \
-    { JSON_BY("think", take_think), .type = &openai_false_type },      \
-    { JSON_TO_BOOL("logprobs", struct chat_request, wants_logprobs) }, \
+#define COMMON_KEYS                                                                                \
+    { JSON_TO_TEXT("model", struct chat_request, model),                                           \
+      .description = "A language model, an alias or a collection; by default `default`." },        \
+    { JSON_TO_BOOL("stream", struct ollama_request, stream),                                       \
+      .description = "With `false`, the reply comes in one piece; `true` by default." },           \
+    { JSON_BY("options", take_options), .type = &options_type,                                     \
+      .description = "How tokens are drawn. Options that are not listed have no effect." },        \
+    { JSON_BY("format", take_format), .type = &format_type,                                        \
+      .description = "`json`, or a JSON Schema that the text must fit." },                         \
+    { JSON_BY("think", take_think), .type = &openai_false_type,                                    \
+      .description = "Thoughts are not shown, so only `false` is accepted." },                     \
+    { JSON_TO_BOOL("logprobs", struct chat_request, wants_logprobs),                               \
+      .description = "With `true`, the reply has the probability of each token." },                \
     { OPENAI_TOP_LOGPROBS }
 /* clang-format on */
 
@@ -149,9 +160,12 @@ const struct json_type ollama_chat_request_type = {
 
 static const struct json_key generate_keys[] = {
     COMMON_KEYS,
-    { JSON_TO_TEXT("prompt", struct ollama_request, prompt) },
-    { JSON_TO_TEXT("system", struct ollama_request, system) },
-    { JSON_TO_BOOL("raw", struct ollama_request, is_raw) },
+    { JSON_TO_TEXT("prompt", struct ollama_request, prompt),
+      .description = "The user's message. Without one, the model is only loaded." },
+    { JSON_TO_TEXT("system", struct ollama_request, system),
+      .description = "The system message. A raw prompt cannot have one." },
+    { JSON_TO_BOOL("raw", struct ollama_request, is_raw),
+      .description = "With `true`, the prompt is continued without a chat template." },
     { OPENAI_ONLY_EMPTY("suffix") },
     { OPENAI_ONLY_EMPTY("template") },
     { OPENAI_ONLY_EMPTY("context") },

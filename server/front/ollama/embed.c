@@ -34,20 +34,25 @@ static enum shoal_err take_truncate(struct json_reader *r, struct json_value v, 
     return SHOAL_OK;
 }
 
-static const struct json_type options_type = { .schema = "{\"type\":\"object\"}" };
+static const struct json_type options_type = { .schema = "{\"type\":\"object\"}",
+                                               .description = "It has no effect." };
 
 static const struct json_key embed_keys[] = {
-    { JSON_TO_TEXT("model", struct embeddings_request, model) },
-    { JSON_BY("input", take_input), .type = &openai_texts_type },
-    { JSON_TO_U64("dimensions", struct embeddings_request, dimensions, 0, UINT32_MAX) },
+    { JSON_TO_TEXT("model", struct embeddings_request, model), .description = "The embedder." },
+    { JSON_BY("input", take_input), .type = &openai_texts_type,
+      .description = "A text, or up to 2,048 of them." },
+    { JSON_TO_U64("dimensions", struct embeddings_request, dimensions, 0, UINT32_MAX),
+      .description = "Only the model's own dimension, or 0, is accepted." },
     { JSON_BY("options", take_options), .type = &options_type },
-    { JSON_BY("truncate", take_truncate), .type = &json_bool_type },
+    { JSON_BY("truncate", take_truncate), .type = &json_bool_type,
+      .description = "With `false`, a text that is too long is refused instead of cut." },
     { .name = "input", .required = true },
 };
 
 static const struct json_key embeddings_keys[] = {
-    { JSON_TO_TEXT("model", struct embeddings_request, model) },
-    { JSON_BY("prompt", take_prompt), .type = &json_slice_type, .required = true },
+    { JSON_TO_TEXT("model", struct embeddings_request, model), .description = "The embedder." },
+    { JSON_BY("prompt", take_prompt), .type = &json_slice_type, .required = true,
+      .description = "The text." },
     { JSON_BY("options", take_options), .type = &options_type },
 };
 
@@ -92,15 +97,21 @@ static const struct json_type vector_type = {
     .write = write_vector
 };
 
-#define TRUNCATED \
-    JSON_OUT("truncated", struct ollama_vectors, base.truncated), .if_empty = JSON_LEFT_OUT
-#define IGNORED JSON_OUT("ignored", struct ollama_vectors, base.ignored), .if_empty = JSON_LEFT_OUT
+#define TRUNCATED                                                 \
+    JSON_OUT("truncated", struct ollama_vectors, base.truncated), \
+        .if_empty = JSON_LEFT_OUT, .description = "How many texts were too long to be read whole."
+#define IGNORED                                               \
+    JSON_OUT("ignored", struct ollama_vectors, base.ignored), \
+        .if_empty = JSON_LEFT_OUT, .description = "The first argument that had no effect."
 
 static const struct json_key vectors_keys[] = {
-    { JSON_OUT("model", struct ollama_vectors, base.model.name) },
-    { JSON_OUT_LIST("embeddings", struct ollama_vectors, base.list, base.len, vector_type) },
-    { JSON_OUT("total_duration", struct ollama_vectors, total_ns) },
-    { JSON_OUT("prompt_eval_count", struct ollama_vectors, base.tokens) },
+    { JSON_OUT("model", struct ollama_vectors, base.model.name), .description = "The embedder." },
+    { JSON_OUT_LIST("embeddings", struct ollama_vectors, base.list, base.len, vector_type),
+      .description = "The vector of each text, in their order." },
+    { JSON_OUT("total_duration", struct ollama_vectors, total_ns),
+      .description = "Nanoseconds of the whole request." },
+    { JSON_OUT("prompt_eval_count", struct ollama_vectors, base.tokens),
+      .description = "How many tokens the model read." },
     { TRUNCATED },
     { IGNORED },
 };
@@ -108,7 +119,8 @@ static const struct json_type vectors_type = { JSON_OBJECT_TYPE(struct ollama_ve
                                                                 vectors_keys) };
 
 static const struct json_key one_vector_keys[] = {
-    { JSON_OUT_POINTER("embedding", struct ollama_vectors, base.list, vector_type) },
+    { JSON_OUT_POINTER("embedding", struct ollama_vectors, base.list, vector_type),
+      .description = "The text's vector." },
     { TRUNCATED },
     { IGNORED },
 };

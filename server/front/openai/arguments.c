@@ -8,8 +8,13 @@
 #define REPEAT_PENALTY_MAX 10
 
 const struct json_type openai_unused_type = { .schema = "{\"description\":\"It has no effect.\"}" };
-const struct json_type openai_empty_type = { .schema = "{\"anyOf\":[" OPENAI_EMPTY_SCHEMAS "]}" };
-const struct json_type openai_false_type = { .schema = "{\"type\":\"boolean\",\"enum\":[false]}" };
+const struct json_type openai_empty_type = {
+    .schema = "{\"anyOf\":[" OPENAI_EMPTY_SCHEMAS "]}",
+    .description = "Not supported: only an empty value is accepted."
+};
+const struct json_type openai_false_type = { .schema = "{\"type\":\"boolean\",\"enum\":[false]}",
+                                             .description =
+                                                 "Not supported: only `false` is accepted." };
 const struct json_type openai_texts_type = {
     .schema = "{\"type\":[\"string\",\"array\"],\"items\":{\"type\":\"string\"}}"
 };
@@ -17,14 +22,22 @@ const struct json_type openai_logit_bias_type = {
     .schema = "{\"type\":\"object\",\"additionalProperties\":"
               "{\"type\":\"number\",\"minimum\":-100,\"maximum\":100}}"
 };
+/* clang-format off */
 const struct json_type openai_format_type = {
-    .schema = "{\"type\":\"object\",\"required\":[\"type\"],\"additionalProperties\":true,"
-              "\"properties\":{\"type\":{\"enum\":[\"text\",\"json_object\",\"json_schema\"]},"
-              "\"json_schema\":{\"type\":\"object\"},\"schema\":{\"type\":\"object\"}}}"
+    .description = "The form of the text, which a grammar enforces; free text by default.",
+    .schema = "{" JSON_IS("object") ",\"required\":[\"type\"],\"additionalProperties\":true,"
+        "\"properties\":{"
+        JSON_PROPERTY("type", "\"enum\":[\"text\",\"json_object\",\"json_schema\"]",
+                      "Free text, any JSON object, or JSON that fits a schema.") ","
+        JSON_PROPERTY("json_schema", JSON_IS("object"), "An object that has the `schema`.") ","
+        JSON_PROPERTY("schema", JSON_IS("object"), "The JSON Schema, if it stands here.") "}}"
 };
 const struct json_type openai_stream_options_type = {
-    .schema = "{\"type\":\"object\",\"properties\":{\"include_usage\":{\"type\":\"boolean\"}}}"
+    .description = "Options of a stream. Those that are not listed have no effect.",
+    .schema = "{" JSON_IS("object") ",\"properties\":{"
+        JSON_PROPERTY("include_usage", JSON_IS("boolean"), "Adds an event with the usage.") "}}"
 };
+/* clang-format on */
 
 enum shoal_err openai_read_body(struct json_reader *r, struct json_value body,
                                 const struct json_type *type, void *out)

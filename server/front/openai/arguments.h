@@ -61,34 +61,58 @@ extern const struct json_type openai_unused_type, openai_empty_type, openai_fals
 #define OPENAI_PENALTY(key, member)                                                 \
     JSON_TO(float, key, struct chat_request, sampling.member, openai_take_penalty), \
         .type = &json_f32_type
-#define OPENAI_TOP_LOGPROBS \
-    JSON_TO_U32("top_logprobs", struct chat_request, top_logprobs, 0, CHAT_TOP_LOGPROBS_MAX)
+#define OPENAI_TOP_LOGPROBS                                                                   \
+    JSON_TO_U32("top_logprobs", struct chat_request, top_logprobs, 0, CHAT_TOP_LOGPROBS_MAX), \
+        .description =                                                                        \
+            "How many alternatives are shown for each token. A chat needs `logprobs` too."
 
 /* clang-format off */
 /* These keys say how tokens are drawn. */
-#define OPENAI_SAMPLING_KEYS                                         \
-    { OPENAI_NUMBER("temperature", openai_take_temperature) },       \
-    { OPENAI_NUMBER("top_p", openai_take_top_p) },                   \
-    { OPENAI_INTEGER("top_k", openai_take_top_k) },                  \
-    { OPENAI_NUMBER("min_p", openai_take_min_p) },                   \
-    { OPENAI_PENALTY("presence_penalty", presence_penalty) },        \
-    { OPENAI_PENALTY("frequency_penalty", frequency_penalty) },      \
-    { OPENAI_NUMBER("repeat_penalty", openai_take_repeat_penalty) }, \
-    { JSON_BY("stop", openai_take_stops), .type = &openai_texts_type }
+#define OPENAI_SAMPLING_KEYS                                                                       \
+    { OPENAI_NUMBER("temperature", openai_take_temperature),                                       \
+      .description = "How freely tokens are drawn, from 0 to 2; by default the model's advice." }, \
+    { OPENAI_NUMBER("top_p", openai_take_top_p),                                                   \
+      .description = "The likeliest tokens up to this probability are kept; 0.9 with a "           \
+                     "`temperature`." },                                                           \
+    { OPENAI_INTEGER("top_k", openai_take_top_k),                                                  \
+      .description = "So many of the likeliest tokens are kept. 0 or less counts as not given." }, \
+    { OPENAI_NUMBER("min_p", openai_take_min_p),                                                   \
+      .description = "A token needs this share of the likeliest one's probability; 0 by "          \
+                     "default." },                                                                 \
+    { OPENAI_PENALTY("presence_penalty", presence_penalty),                                        \
+      .description = "From -2 to 2: it lowers the logit of each token that the answer has." },     \
+    { OPENAI_PENALTY("frequency_penalty", frequency_penalty),                                      \
+      .description = "From -2 to 2: it lowers a token's logit for each time that it came." },      \
+    { OPENAI_NUMBER("repeat_penalty", openai_take_repeat_penalty),                                 \
+      .description = "From 0 to 10: it divides the logits of recent tokens. 0 and 1 do "           \
+                     "nothing." },                                                                 \
+    { JSON_BY("stop", openai_take_stops), .type = &openai_texts_type,                              \
+      .description = "Up to 8 texts, each of which ends the answer." }
 
 /* Chats and completions both have these keys, in a struct openai_request. Some are the names that
  * llama.cpp and vLLM use. Those that must be empty constrain the form of the answer there. */
 #define OPENAI_REQUEST_KEYS                                                                        \
-    { JSON_TO_TEXT("model", struct chat_request, model) },                                         \
-    { OPENAI_INTEGER("max_tokens", openai_take_max_tokens) },                                      \
-    { OPENAI_INTEGER("n_predict", openai_take_max_tokens) },                                       \
-    { JSON_TO_U32("n", struct chat_request, n, 1, CHAT_CHOICES_MAX) },                             \
+    { JSON_TO_TEXT("model", struct chat_request, model),                                           \
+      .description = "A language model, an alias or, in a chat, a collection; by default "         \
+                     "`default`." },                                                               \
+    { OPENAI_INTEGER("max_tokens", openai_take_max_tokens),                                        \
+      .description = "The most tokens of an answer, up to 1,000,000; 512 in a chat and with "      \
+                     "-1, 16 in a completion. For a collection, the default and all from 512 "     \
+                     "mean 96." },                                                                 \
+    { OPENAI_INTEGER("n_predict", openai_take_max_tokens),                                         \
+      .description = "Another name for `max_tokens`." },                                           \
+    { JSON_TO_U32("n", struct chat_request, n, 1, CHAT_CHOICES_MAX),                               \
+      .description = "How many answers are written, one after the other; 1 by default." },         \
     OPENAI_SAMPLING_KEYS,                                                                          \
-    { OPENAI_NUMBER("repetition_penalty", openai_take_repeat_penalty) },                           \
-    { OPENAI_INTEGER("seed", openai_take_seed) },                                                  \
-    { JSON_BY("logit_bias", openai_take_logit_bias), .type = &openai_logit_bias_type },            \
+    { OPENAI_NUMBER("repetition_penalty", openai_take_repeat_penalty),                             \
+      .description = "Another name for `repeat_penalty`." },                                       \
+    { OPENAI_INTEGER("seed", openai_take_seed),                                                    \
+      .description = "The seed of the sampling; random by default." },                             \
+    { JSON_BY("logit_bias", openai_take_logit_bias), .type = &openai_logit_bias_type,              \
+      .description = "What is added to the logits of up to 1,024 tokens, by their numbers." },     \
     { JSON_BY("response_format", openai_take_format), .type = &openai_format_type },               \
-    { JSON_TO_BOOL("stream", struct openai_request, stream) },                                     \
+    { JSON_TO_BOOL("stream", struct openai_request, stream),                                       \
+      .description = "Sends the answer as server-sent events." },                                  \
     { JSON_BY("stream_options", openai_take_stream_options), .type = &openai_stream_options_type },\
     { OPENAI_ONLY_EMPTY("grammar") },                                                              \
     { OPENAI_ONLY_EMPTY("json_schema") },                                                          \
@@ -99,11 +123,11 @@ extern const struct json_type openai_unused_type, openai_empty_type, openai_fals
     { OPENAI_ONLY_EMPTY("guided_grammar") }
 
 /* These keys are about billing. They change nothing in an answer, and are accepted in silence. */
-#define OPENAI_BILLING_KEYS                 \
-    { OPENAI_UNUSED("user") },              \
-    { OPENAI_UNUSED("service_tier") },      \
-    { OPENAI_UNUSED("safety_identifier") }, \
-    { OPENAI_UNUSED("prompt_cache_key") },  \
+#define OPENAI_BILLING_KEYS                                                                        \
+    { OPENAI_UNUSED("user") },                                                                     \
+    { OPENAI_UNUSED("service_tier") },                                                             \
+    { OPENAI_UNUSED("safety_identifier") },                                                        \
+    { OPENAI_UNUSED("prompt_cache_key") },                                                         \
     { OPENAI_UNUSED("prompt_cache_retention") }
 /* clang-format on */
 

@@ -36,9 +36,11 @@ static const struct json_type one_type = { .schema = "{\"type\":\"integer\",\"en
 
 static const struct json_key request_keys[] = {
     OPENAI_REQUEST_KEYS,
-    { JSON_BY("prompt", take_prompts), .type = &openai_texts_type },
-    { OPENAI_INTEGER("logprobs", take_logprobs) },
-    { JSON_BY("best_of", take_best_of), .type = &one_type },
+    { JSON_BY("prompt", take_prompts), .type = &openai_texts_type,
+      .description = "A text to continue, or several; with `n`, up to 128 answers in all." },
+    { OPENAI_INTEGER("logprobs", take_logprobs),
+      .description = "Asks for each token's probability, and for so many alternatives; up to 20." },
+    { JSON_BY("best_of", take_best_of), .type = &one_type, .description = "Only 1 is supported." },
     { OPENAI_ONLY_FALSE("echo") },
     { OPENAI_ONLY_EMPTY("suffix") },
     OPENAI_BILLING_KEYS,
@@ -126,14 +128,16 @@ static void write_logprobs(struct json_writer *w, const void *value)
     json_end_object(w);
 }
 
-#define LIST_OF(schema) "{\"type\":\"array\",\"items\":{\"type\":" schema "}}"
+#define LIST_OF(kind) JSON_IS("array") ",\"items\":{" JSON_IS(kind) "}"
 static const struct json_type logprobs_type = {
     /* clang-format off */
-    .schema = "{\"type\":\"object\",\"properties\":{"
-              "\"tokens\":" LIST_OF("\"string\"") ","
-              "\"token_logprobs\":" LIST_OF("\"number\"") ","
-              "\"top_logprobs\":" LIST_OF("\"object\"") ","
-              "\"text_offset\":" LIST_OF("\"integer\"") "}}",
+    .schema = "{" JSON_IS("object") ",\"properties\":{"
+        JSON_PROPERTY("tokens", LIST_OF("string"), "The text of each token.") ","
+        JSON_PROPERTY("token_logprobs", LIST_OF("number"),
+                      "The natural logarithm of each one's probability.") ","
+        JSON_PROPERTY("top_logprobs", LIST_OF("object"), "The likeliest tokens at each place.") ","
+        JSON_PROPERTY("text_offset", LIST_OF("integer"),
+                      "Where each begins, in characters from the start of the prompt.") "}}",
     /* clang-format on */
     .write = write_logprobs
 };
@@ -144,9 +148,12 @@ static bool has_logprobs(const void *choice)
 }
 
 static const struct json_key choice_keys[] = {
-    { JSON_OUT("index", struct text_choice, base.index) },
-    { JSON_OUT("text", struct text_choice, base.text) },
-    { JSON_OUT_BY("logprobs", logprobs_type), .if_empty = JSON_AS_NULL, .is_there = has_logprobs },
+    { JSON_OUT("index", struct text_choice, base.index),
+      .description = "The answer's number, from 0, through all prompts." },
+    { JSON_OUT("text", struct text_choice, base.text),
+      .description = "The text, or in a stream its next piece." },
+    { JSON_OUT_BY("logprobs", logprobs_type), .if_empty = JSON_AS_NULL, .is_there = has_logprobs,
+      .description = "The probabilities of the tokens, if they were asked for." },
     { JSON_OUT_AS("finish_reason", struct text_choice, base.finish, openai_finish_type) },
 };
 static const struct json_type choice_type = { JSON_OBJECT_TYPE(struct text_choice, choice_keys) };
@@ -157,14 +164,16 @@ ID_TYPE(id_type, "cmpl-");
 static const struct json_key head_keys[] = {
     { JSON_OUT_AS("id", struct chat_completion, id, id_type) },
     { JSON_OUT_BY("object", const_completion) },
-    { JSON_OUT("created", struct chat_completion, created_s) },
+    { JSON_OUT("created", struct chat_completion, created_s),
+      .description = "When the request began, in seconds since 1970." },
     { JSON_OUT_BY(NULL, openai_origin_type) },
 };
 static const struct json_type head_type = { JSON_OBJECT_TYPE(struct chat_completion, head_keys) };
 
 static const struct json_key completion_keys[] = {
     { JSON_OUT_AS(NULL, struct text_completion, base, head_type) },
-    { JSON_OUT_LIST("choices", struct text_completion, choices, base.choices_len, choice_type) },
+    { JSON_OUT_LIST("choices", struct text_completion, choices, base.choices_len, choice_type),
+      .description = "The answers." },
     { JSON_OUT_AS("usage", struct text_completion, base.usage, openai_usage_type) },
     { JSON_OUT_AS(NULL, struct text_completion, base, openai_ignored_type) },
 };
@@ -173,7 +182,8 @@ static const struct json_type completion_type = { JSON_OBJECT_TYPE(struct text_c
 
 static const struct json_key chunk_keys[] = {
     { JSON_OUT_POINTER(NULL, struct completion_chunk, base.completion, head_type) },
-    { JSON_OUT_ARRAY("choices", struct completion_chunk, choice, base.choices_len, choice_type) },
+    { JSON_OUT_ARRAY("choices", struct completion_chunk, choice, base.choices_len, choice_type),
+      .description = "A piece of one answer; empty in the event that has the usage." },
     { JSON_OUT_AS(NULL, struct completion_chunk, base, openai_chunk_tail_type) },
 };
 static const struct json_type chunk_type = { JSON_OBJECT_TYPE(struct completion_chunk,

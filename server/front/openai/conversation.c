@@ -2,39 +2,58 @@
 
 #include "server/front/openai/arguments.h"
 
-#define STRING "{\"type\":\"string\"}"
+/* clang-format off */
+#define TEXT(key, text) JSON_PROPERTY(key, JSON_IS("string"), text)
+#define OBJECT(members) JSON_IS("object") ",\"properties\":{" members "}"
+#define OBJECT_WITH(key, members) "\"required\":[\"" key "\"]," OBJECT(members)
+#define ONLY_FUNCTION JSON_PROPERTY("type", "\"const\":\"function\"", "Only functions are tools.")
 
+#define PART_MEMBERS                                                                               \
+    JSON_PROPERTY("type", "\"enum\":[\"text\",\"refusal\"]", "Pictures and audio are refused.")    \
+    "," TEXT("text", "The part's text.") "," TEXT("refusal", "A refusal, which is read as text.")
+#define CALLED_MEMBERS                                                                             \
+    TEXT("name", "The function's name.") ","                                                       \
+    JSON_PROPERTY("arguments", "\"type\":[\"string\",\"object\"]", "An object, or its JSON text.")
+#define CALL_MEMBERS                                                                               \
+    TEXT("id", "The id that the tool's result names.") "," ONLY_FUNCTION ","                       \
+    JSON_PROPERTY("function", OBJECT_WITH("name", CALLED_MEMBERS), "The function that was called.")
 const struct json_type openai_message_type = {
     .name = "ChatMessage",
-    .schema = "{\"type\":\"object\",\"required\":[\"role\"],\"properties\":{\"role\":{\"enum\":"
-              "[\"system\",\"developer\",\"user\",\"assistant\",\"tool\",\"function\"]},"
-              "\"content\":{\"type\":[\"string\",\"array\",\"null\"],\"items\":{\"type\":"
-              "\"object\",\"required\":[\"type\"],\"properties\":{\"type\":{\"enum\":[\"text\","
-              "\"refusal\"]},\"text\":" STRING ",\"refusal\":" STRING "}}},"
-              "\"tool_calls\":{\"type\":\"array\",\"items\":{\"type\":\"object\",\"properties\":{"
-              "\"id\":" STRING ",\"type\":{\"const\":\"function\"},\"function\":{\"type\":"
-              "\"object\",\"required\":[\"name\"],\"properties\":{\"name\":" STRING ","
-              "\"arguments\":{\"type\":[\"string\",\"object\"]}}}}}},"
-              "\"tool_call_id\":" STRING ",\"tool_name\":" STRING "}}"
+    .schema = "{" OBJECT_WITH("role",
+        JSON_PROPERTY("role",
+            "\"enum\":[\"system\",\"developer\",\"user\",\"assistant\",\"tool\",\"function\"]",
+            "Who speaks. `developer` counts as `system`, and `function` as `user`.") ","
+        JSON_PROPERTY("content",
+            "\"type\":[\"string\",\"array\",\"null\"],"
+            "\"items\":{" OBJECT_WITH("type", PART_MEMBERS) "}",
+            "The text, or parts that are joined. A user's message needs it.") ","
+        JSON_PROPERTY("tool_calls", JSON_IS("array") ",\"items\":{" OBJECT(CALL_MEMBERS) "}",
+            "Up to 128 calls that the assistant has made.") ","
+        TEXT("tool_call_id", "In a tool's result: the id of the call.") ","
+        TEXT("tool_name", "In a tool's result: the function's name.")) "}"
 };
 
-#define FUNCTION_MEMBERS                                                                   \
-    "\"name\":" STRING ",\"description\":" STRING ",\"parameters\":{\"type\":\"object\"}," \
-    "\"strict\":{\"type\":\"boolean\"}"
-
+#define FUNCTION_MEMBERS                                                                           \
+    TEXT("name", "The function's name.") ","                                                       \
+    TEXT("description", "What it does, for the model.") ","                                        \
+    JSON_PROPERTY("parameters", JSON_IS("object"), "The JSON Schema of its arguments.") ","        \
+    JSON_PROPERTY("strict", JSON_IS("boolean"), "Refuses a schema that cannot be enforced.")
 const struct json_type openai_tool_type = {
     .name = "ChatTool",
-    .schema = "{\"type\":\"object\",\"description\":\"A chat has the members of a tool within "
-              "`function`, and a response has them beside the type.\",\"properties\":{\"type\":"
-              "{\"const\":\"function\"},\"function\":{\"type\":\"object\",\"properties\":"
-              "{" FUNCTION_MEMBERS "}}," FUNCTION_MEMBERS "}}"
+    .description = "A chat has the members of a tool within `function`, and a response has them "
+                   "beside the type.",
+    .schema = "{" OBJECT(ONLY_FUNCTION ","
+        JSON_PROPERTY("function", OBJECT(FUNCTION_MEMBERS), "The function, in a chat.") ","
+        FUNCTION_MEMBERS) "}"
 };
 
 const struct json_type openai_tool_choice_type = {
-    .schema = "{\"anyOf\":[{\"enum\":[\"none\",\"auto\",\"required\"]},{\"type\":\"object\","
-              "\"properties\":{\"type\":{\"const\":\"function\"},\"name\":" STRING ",\"function\":"
-              "{\"type\":\"object\",\"properties\":{\"name\":" STRING "}}}}]}"
+    .schema = "{\"anyOf\":[{\"enum\":[\"none\",\"auto\",\"required\"]},{" OBJECT(ONLY_FUNCTION ","
+        TEXT("name", "The function to call, in a response.") ","
+        JSON_PROPERTY("function", OBJECT(TEXT("name", "Its name.")),
+                      "The function to call, in a chat.")) "}]}"
 };
+/* clang-format on */
 
 static int quoted(struct slice text)
 {

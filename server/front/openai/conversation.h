@@ -20,13 +20,20 @@ SHOAL_MUST_CHECK enum shoal_err openai_read_tools(struct json_reader *r, struct 
 
 extern const struct json_type openai_message_type, openai_tool_type, openai_tool_choice_type;
 
-#define OPENAI_MESSAGES(taker) \
-    JSON_BY("messages", taker), .type = &openai_message_type, .form = JSON_LIST
+#define OPENAI_MESSAGES(taker)                                                   \
+    JSON_BY("messages", taker), .type = &openai_message_type, .form = JSON_LIST, \
+                                .description = "The conversation; up to 256 messages."
 /* The entry for the key that openai_read_tools reads. */
-#define OPENAI_TOOLS JSON_BY("tools", json_take_seen), .type = &openai_tool_type, .form = JSON_LIST
-#define OPENAI_TOOL_CHOICE \
-    JSON_BY("tool_choice", openai_take_tool_choice), .type = &openai_tool_choice_type
-#define OPENAI_PARALLEL_CALLS \
-    JSON_TO_BOOL("parallel_tool_calls", struct chat_request, tools.allows_parallel)
+#define OPENAI_TOOLS                                  \
+    JSON_BY("tools", json_take_seen),                 \
+        .type = &openai_tool_type, .form = JSON_LIST, \
+        .description = "Up to 128 functions that the model may call."
+#define OPENAI_TOOL_CHOICE                           \
+    JSON_BY("tool_choice", openai_take_tool_choice), \
+        .type = &openai_tool_choice_type,            \
+        .description = "Whether the model must call a tool, or which one; `auto` by default."
+#define OPENAI_PARALLEL_CALLS                                                        \
+    JSON_TO_BOOL("parallel_tool_calls", struct chat_request, tools.allows_parallel), \
+        .description = "Whether an answer may have several calls; `true` by default."
 
 #endif

@@ -34,12 +34,14 @@ static enum shoal_err take_dimensions(struct json_reader *r, struct json_value v
 static const struct json_type encoding_type = { .schema = "{\"enum\":[\"float\",\"base64\"]}" };
 
 static const struct json_key request_keys[] = {
-    { JSON_BY("input", take_input), .type = &openai_texts_type },
-    { JSON_TO_TEXT("model", struct embeddings_request, model) },
+    { JSON_BY("input", take_input), .type = &openai_texts_type,
+      .description = "A text, or up to 2,048 of them. Numbers of tokens are refused." },
+    { JSON_TO_TEXT("model", struct embeddings_request, model),
+      .description = "The embedder; by default the server's first." },
     { JSON_TO(bool, "encoding_format", struct embeddings_request, as_base64, take_encoding),
-      .type = &encoding_type },
+      .type = &encoding_type, .description = "How vectors are written; `float` by default." },
     { JSON_TO(uint64_t, "dimensions", struct embeddings_request, dimensions, take_dimensions),
-      .type = &json_u64_type },
+      .type = &json_u64_type, .description = "Only the model's own dimension is accepted." },
     { OPENAI_UNUSED("user") },
     { .name = "input", .required = true },
 };
@@ -83,17 +85,22 @@ static const struct json_type vector_type = {
 
 static const struct json_key embedding_keys[] = {
     { JSON_OUT_BY("object", const_embedding) },
-    { JSON_OUT("index", struct text_embedding, index) },
+    { JSON_OUT("index", struct text_embedding, index),
+      .description = "The text's place in the request, from 0." },
     { JSON_OUT_BY("embedding", vector_type) },
-    { JSON_OUT("truncated", struct text_embedding, truncated), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("truncated", struct text_embedding, truncated), .if_empty = JSON_LEFT_OUT,
+      .description = "The model read only the text's beginning." },
 };
 static const struct json_type embedding_type = { JSON_OBJECT_TYPE(struct text_embedding,
                                                                   embedding_keys) };
 
 static const struct json_key embeddings_usage_keys[] = {
-    { JSON_OUT("prompt_tokens", struct embeddings_reply, tokens) },
-    { JSON_OUT("total_tokens", struct embeddings_reply, tokens) },
-    { JSON_OUT_AS("cost", struct embeddings_reply, cost, money_type), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("prompt_tokens", struct embeddings_reply, tokens),
+      .description = "How many tokens the model read." },
+    { JSON_OUT("total_tokens", struct embeddings_reply, tokens),
+      .description = "The same number." },
+    { JSON_OUT_AS("cost", struct embeddings_reply, cost, money_type), .if_empty = JSON_LEFT_OUT,
+      .description = "What they cost, if the model has a price." },
 };
 static const struct json_type embeddings_usage_type = { JSON_OBJECT_TYPE(struct embeddings_reply,
                                                                          embeddings_usage_keys) };
@@ -106,11 +113,12 @@ static bool embeddings_has_ignored(const void *reply)
 
 static const struct json_key embeddings_keys[] = {
     { JSON_OUT_BY("object", const_list) },
-    { JSON_OUT_LIST("data", struct embeddings_reply, list, len, embedding_type) },
-    { JSON_OUT("model", struct embeddings_reply, model.name) },
-    { JSON_OUT_BY("usage", embeddings_usage_type) },
+    { JSON_OUT_LIST("data", struct embeddings_reply, list, len, embedding_type),
+      .description = "The vector of each text, in their order." },
+    { JSON_OUT("model", struct embeddings_reply, model.name), .description = "The embedder." },
+    { JSON_OUT_BY("usage", embeddings_usage_type), .description = "What was charged." },
     { JSON_OUT("ignored", struct embeddings_reply, ignored), .if_empty = JSON_LEFT_OUT,
-      .is_there = embeddings_has_ignored },
+      .is_there = embeddings_has_ignored, .description = "The first argument that had no effect." },
 };
 static const struct json_type embeddings_type = { JSON_OBJECT_TYPE(struct embeddings_reply,
                                                                    embeddings_keys) };

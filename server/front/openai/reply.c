@@ -17,9 +17,12 @@ void openai_put_id(struct json_writer *w, const char *prefix, uint64_t id)
 /* --- a completion ----------------------------------------------------------------------------- */
 
 static const struct json_key origin_keys[] = {
-    { JSON_OUT("model", struct chat_completion, model) },
-    { JSON_OUT("generator", struct chat_completion, generator), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT("place", struct chat_completion, place), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("model", struct chat_completion, model),
+      .description = "The model or the collection that answered." },
+    { JSON_OUT("generator", struct chat_completion, generator), .if_empty = JSON_LEFT_OUT,
+      .description = "The language model that was asked for a collection." },
+    { JSON_OUT("place", struct chat_completion, place), .if_empty = JSON_LEFT_OUT,
+      .description = "The worker or provider that ran the model." },
 };
 const struct json_type openai_origin_type = { JSON_OBJECT_TYPE(struct chat_completion,
                                                                origin_keys) };
@@ -27,7 +30,8 @@ const struct json_type openai_origin_type = { JSON_OBJECT_TYPE(struct chat_compl
 static const struct json_key citations_keys[] = {
     { JSON_OUT_LIST("citations", struct chat_completion, citations, citations_len,
                     passage_citation_type),
-      .if_empty = JSON_LEFT_OUT },
+      .if_empty = JSON_LEFT_OUT,
+      .description = "The passages that a collection's answer was made from." },
 };
 const struct json_type openai_citations_type = { JSON_OBJECT_TYPE(struct chat_completion,
                                                                   citations_keys) };
@@ -40,25 +44,32 @@ static bool has_ignored(const void *completion)
 
 static const struct json_key ignored_keys[] = {
     { JSON_OUT("ignored", struct chat_completion, ignored), .if_empty = JSON_LEFT_OUT,
-      .is_there = has_ignored },
+      .is_there = has_ignored, .description = "The first argument that had no effect." },
 };
 const struct json_type openai_ignored_type = { JSON_OBJECT_TYPE(struct chat_completion,
                                                                 ignored_keys) };
 
 static const struct json_key details_keys[] = {
-    { JSON_OUT("cached_tokens", struct chat_usage, cached_tokens) },
+    { JSON_OUT("cached_tokens", struct chat_usage, cached_tokens),
+      .description = "Those that did not have to be read again." },
 };
 static const struct json_type details_type = { JSON_OBJECT_TYPE(struct chat_usage, details_keys) };
 
 static const struct json_key usage_keys[] = {
-    { JSON_OUT("prompt_tokens", struct chat_usage, prompt_tokens) },
-    { JSON_OUT("completion_tokens", struct chat_usage, completion_tokens) },
-    { JSON_OUT("total_tokens", struct chat_usage, total_tokens) },
-    { JSON_OUT_BY("prompt_tokens_details", details_type) },
-    { JSON_OUT_AS("cost", struct chat_usage, cost, money_type), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("prompt_tokens", struct chat_usage, prompt_tokens),
+      .description = "The tokens of the prompt, once for each answer." },
+    { JSON_OUT("completion_tokens", struct chat_usage, completion_tokens),
+      .description = "The tokens that were written." },
+    { JSON_OUT("total_tokens", struct chat_usage, total_tokens),
+      .description = "The sum of both." },
+    { JSON_OUT_BY("prompt_tokens_details", details_type),
+      .description = "More about the tokens of the prompt." },
+    { JSON_OUT_AS("cost", struct chat_usage, cost, money_type), .if_empty = JSON_LEFT_OUT,
+      .description = "What all models cost, if they have prices." },
 };
 const struct json_type openai_usage_type = { .name = "TokenUsage",
-                                             JSON_OBJECT_TYPE(struct chat_usage, usage_keys) };
+                                             JSON_OBJECT_TYPE(struct chat_usage, usage_keys),
+                                             .description = "The tokens that were charged." };
 
 static void write_finish(struct json_writer *w, const void *finish)
 {
@@ -70,7 +81,10 @@ static void write_finish(struct json_writer *w, const void *finish)
 }
 
 const struct json_type openai_finish_type = {
-    .schema = "{\"enum\":[\"stop\",\"length\",\"tool_calls\",null]}", .write = write_finish
+    .schema = "{\"enum\":[\"stop\",\"length\",\"tool_calls\",null]}",
+    .write = write_finish,
+    .description = "Why the answer ended; null until then. `length`: by the bound on tokens, the "
+                   "budget or the context."
 };
 
 /* --- logprobs --------------------------------------------------------------------------------- */
@@ -90,16 +104,19 @@ static const struct json_type bytes_type = {
 };
 
 static const struct json_key token_keys[] = {
-    { JSON_OUT("token", struct token_logprob, bytes) },
-    { JSON_OUT("logprob", struct token_logprob, logprob) },
-    { JSON_OUT_AS("bytes", struct token_logprob, bytes, bytes_type) },
+    { JSON_OUT("token", struct token_logprob, bytes), .description = "The token's text." },
+    { JSON_OUT("logprob", struct token_logprob, logprob),
+      .description = "The natural logarithm of its probability, before biases and penalties." },
+    { JSON_OUT_AS("bytes", struct token_logprob, bytes, bytes_type),
+      .description = "Its bytes, which may be a part of a character." },
 };
 static const struct json_type token_type = { .name = "TopLogprob",
                                              JSON_OBJECT_TYPE(struct token_logprob, token_keys) };
 
 static const struct json_key logprobs_keys[] = {
     { JSON_OUT_AS(NULL, struct token_logprobs, chosen, token_type) },
-    { JSON_OUT_LIST("top_logprobs", struct token_logprobs, top, top_len, token_type) },
+    { JSON_OUT_LIST("top_logprobs", struct token_logprobs, top, top_len, token_type),
+      .description = "The likeliest tokens at this place." },
 };
 const struct json_type openai_logprobs_type = {
     .name = "TokenLogprob", JSON_OBJECT_TYPE(struct token_logprobs, logprobs_keys)
@@ -125,7 +142,8 @@ bool openai_chunk_of(const struct chat_event *event, bool include_usage, struct 
 /* A chunk has "usage" only if it was asked for, and it is null in all but the last. */
 static const struct json_key chunk_usage_keys[] = {
     { JSON_OUT_POINTER("usage", struct openai_chunk, usage, openai_usage_type),
-      .if_empty = JSON_AS_NULL },
+      .if_empty = JSON_AS_NULL,
+      .description = "With `include_usage`: the tokens in the last event, and null before." },
 };
 static const struct json_type chunk_usage_type = { JSON_OBJECT_TYPE(struct openai_chunk,
                                                                     chunk_usage_keys) };

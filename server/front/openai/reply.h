@@ -10,10 +10,10 @@
 /* Defines the type of a member that always has this JSON text. */
 #define CONSTANT_TYPE(name, json) FIXED_TYPE(name, json, "{\"const\":" json "}")
 /* Generators of clients take no null, array or object for a "const". */
-#define CONSTANT_OBJECT_TYPE(name, key, json)                                           \
-    FIXED_TYPE(name, "{\"" key "\":" json "}",                                          \
-               "{\"type\":\"object\",\"required\":[\"" key "\"],\"properties\":{\"" key \
-               "\":{\"const\":" json "}}}")
+#define CONSTANT_OBJECT_TYPE(name, key, json)                                                    \
+    FIXED_TYPE(name, "{\"" key "\":" json "}",                                                   \
+               "{\"type\":\"object\",\"required\":[\"" key "\"],\"properties\":{" JSON_PROPERTY( \
+                   key, "\"const\":" json, "It always has this value.") "}}")
 #define NULL_TYPE(name) FIXED_TYPE(name, "null", "{\"type\":\"null\"}")
 #define EMPTY_LIST_TYPE(name) \
     FIXED_TYPE(name, "[]", "{\"type\":\"array\",\"items\":{},\"maxItems\":0}")
@@ -23,7 +23,9 @@
         (void)unused;                                                   \
         json_put_raw(w, SLICE_LIT(json));                               \
     }                                                                   \
-    static const struct json_type name = { .schema = (text), .write = write_##name }
+    static const struct json_type name = { .schema = (text),            \
+                                           .write = write_##name,       \
+                                           .description = "It always has this value." }
 
 /* Defines the type of a uint64_t that is written in hex digits behind a prefix. */
 #define ID_TYPE(name, prefix)                                                 \
@@ -32,7 +34,8 @@
         openai_put_id(w, prefix, *(const uint64_t *)id);                      \
     }                                                                         \
     static const struct json_type name = { .schema = "{\"type\":\"string\"}", \
-                                           .write = write_##name }
+                                           .write = write_##name,             \
+                                           .description = "An id that begins with `" prefix "`." }
 
 void openai_put_id(struct json_writer *w, const char *prefix, uint64_t id);
 

@@ -80,14 +80,17 @@ ID_TYPE(call_id_type, "fc_");
 
 static const char *const status_words[] = { "in_progress", "completed", "incomplete", "failed",
                                             NULL };
-static const struct json_type status_type = { JSON_WORD_TYPE(status_words) };
+static const struct json_type status_type = {
+    JSON_WORD_TYPE(status_words),
+    .description = "`incomplete`: it was cut by the bound on tokens, the budget or the context."
+};
 
 static const struct json_key part_keys[] = {
     { JSON_OUT_BY("type", const_output_text) },
-    { JSON_OUT("text", struct response_text, text) },
+    { JSON_OUT("text", struct response_text, text), .description = "The text." },
     { JSON_OUT_BY("annotations", const_empty) },
-    { JSON_OUT_LIST("logprobs", struct response_text, logprobs, logprobs_len,
-                    openai_logprobs_type) },
+    { JSON_OUT_LIST("logprobs", struct response_text, logprobs, logprobs_len, openai_logprobs_type),
+      .description = "The probabilities of its tokens, if they were asked for." },
 };
 static const struct json_type part_type = { JSON_OBJECT_TYPE(struct response_text, part_keys) };
 
@@ -95,7 +98,8 @@ static const struct json_key message_keys[] = {
     { JSON_OUT_AS("id", struct response_item, id, message_id_type) },
     { JSON_OUT_AS("status", struct response_item, status, status_type) },
     { JSON_OUT_BY("role", const_assistant) },
-    { JSON_OUT_ARRAY("content", struct response_item, part, parts_len, part_type) },
+    { JSON_OUT_ARRAY("content", struct response_item, part, parts_len, part_type),
+      .description = "One part with the text, once the item is done." },
 };
 static const struct json_type message_type = { JSON_OBJECT_TYPE(struct response_item,
                                                                 message_keys) };
@@ -103,15 +107,17 @@ static const struct json_type message_type = { JSON_OBJECT_TYPE(struct response_
 static const struct json_key call_keys[] = {
     { JSON_OUT_AS("id", struct response_item, id, call_id_type) },
     { JSON_OUT_AS("status", struct response_item, status, status_type) },
-    { JSON_OUT("call_id", struct response_item, call.id) },
-    { JSON_OUT("name", struct response_item, call.name) },
-    { JSON_OUT("arguments", struct response_item, call.arguments) },
+    { JSON_OUT("call_id", struct response_item, call.id),
+      .description = "The id that the tool's result must name." },
+    { JSON_OUT("name", struct response_item, call.name), .description = "The function's name." },
+    { JSON_OUT("arguments", struct response_item, call.arguments),
+      .description = "Its arguments, as JSON text." },
 };
 static const struct json_type call_type = { JSON_OBJECT_TYPE(struct response_item, call_keys) };
 
 static const struct json_key item_variants[] = {
-    [ITEM_MESSAGE] = { JSON_OUT_BY("message", message_type) },
-    [ITEM_CALL] = { JSON_OUT_BY("function_call", call_type) },
+    [ITEM_MESSAGE] = { JSON_OUT_BY("message", message_type), .description = "A run of text." },
+    [ITEM_CALL] = { JSON_OUT_BY("function_call", call_type), .description = "A call of a tool." },
 };
 static const struct json_type item_type = {
     .name = "ResponseItem", JSON_VARIANT_TYPE(struct response_item, item_variants)
@@ -121,7 +127,8 @@ static const struct json_type item_type = {
 
 /* Writing to the cache has no price of its own, and thoughts are not told apart from the text. */
 static const struct json_key input_details_keys[] = {
-    { JSON_OUT("cached_tokens", struct chat_usage, cached_tokens) },
+    { JSON_OUT("cached_tokens", struct chat_usage, cached_tokens),
+      .description = "Those that did not have to be read again." },
     { JSON_OUT_BY("cache_write_tokens", const_zero) },
 };
 static const struct json_type input_details_type = { JSON_OBJECT_TYPE(struct chat_usage,
@@ -129,18 +136,23 @@ static const struct json_type input_details_type = { JSON_OBJECT_TYPE(struct cha
 CONSTANT_OBJECT_TYPE(output_details_type, "reasoning_tokens", "0");
 
 static const struct json_key usage_keys[] = {
-    { JSON_OUT("input_tokens", struct chat_usage, prompt_tokens) },
-    { JSON_OUT_BY("input_tokens_details", input_details_type) },
-    { JSON_OUT("output_tokens", struct chat_usage, completion_tokens) },
-    { JSON_OUT_BY("output_tokens_details", output_details_type) },
-    { JSON_OUT("total_tokens", struct chat_usage, total_tokens) },
-    { JSON_OUT_AS("cost", struct chat_usage, cost, money_type), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("input_tokens", struct chat_usage, prompt_tokens),
+      .description = "The tokens of the prompt." },
+    { JSON_OUT_BY("input_tokens_details", input_details_type), .description = "More about them." },
+    { JSON_OUT("output_tokens", struct chat_usage, completion_tokens),
+      .description = "The tokens that were written." },
+    { JSON_OUT_BY("output_tokens_details", output_details_type),
+      .description = "Thoughts are not counted apart." },
+    { JSON_OUT("total_tokens", struct chat_usage, total_tokens),
+      .description = "The sum of input and output." },
+    { JSON_OUT_AS("cost", struct chat_usage, cost, money_type), .if_empty = JSON_LEFT_OUT,
+      .description = "What all models cost, if they have prices." },
 };
 static const struct json_type usage_type = { JSON_OBJECT_TYPE(struct chat_usage, usage_keys) };
 
 static const struct json_key error_keys[] = {
     { JSON_OUT_BY("code", const_server_error) },
-    { JSON_OUT("message", struct errbuf, text) },
+    { JSON_OUT("message", struct errbuf, text), .description = "What went wrong." },
 };
 static const struct json_type error_type = { JSON_OBJECT_TYPE(struct errbuf, error_keys) };
 
@@ -154,16 +166,20 @@ static bool has_temperature(const void *request)
     JSON_OUT_AS(#member, struct responses_request, member, json_raw_type)
 
 static const struct json_key argument_keys[] = {
-    { ARGUMENT("instructions", instructions), .if_empty = JSON_AS_NULL },
-    { ARGUMENT("max_output_tokens", chat.max_tokens), .if_empty = JSON_AS_NULL },
+    { ARGUMENT("instructions", instructions), .if_empty = JSON_AS_NULL,
+      .description = "As in the request." },
+    { ARGUMENT("max_output_tokens", chat.max_tokens), .if_empty = JSON_AS_NULL,
+      .description = "As in the request." },
     { ARGUMENT("temperature", chat.temperature), .if_empty = JSON_AS_NULL,
-      .is_there = has_temperature },
-    { ARGUMENT("top_p", chat.top_p), .if_empty = JSON_AS_NULL },
-    { ARGUMENT("parallel_tool_calls", chat.tools.allows_parallel) },
-    { ARGUMENT_AS_GIVEN(tools) },
-    { ARGUMENT_AS_GIVEN(tool_choice) },
-    { ARGUMENT_AS_GIVEN(text) },
-    { ARGUMENT_AS_GIVEN(metadata) },
+      .is_there = has_temperature, .description = "As in the request." },
+    { ARGUMENT("top_p", chat.top_p), .if_empty = JSON_AS_NULL,
+      .description = "As in the request." },
+    { ARGUMENT("parallel_tool_calls", chat.tools.allows_parallel),
+      .description = "As in the request." },
+    { ARGUMENT_AS_GIVEN(tools), .description = "As in the request." },
+    { ARGUMENT_AS_GIVEN(tool_choice), .description = "As in the request." },
+    { ARGUMENT_AS_GIVEN(text), .description = "As in the request." },
+    { ARGUMENT_AS_GIVEN(metadata), .description = "As in the request." },
     { JSON_OUT_BY("truncation", const_disabled) },
     { JSON_OUT_BY("store", const_false) },
     { JSON_OUT_BY("previous_response_id", const_null) },
@@ -184,16 +200,19 @@ static bool is_incomplete(const void *response)
 static const struct json_key response_keys[] = {
     { JSON_OUT_AS("id", struct response, completion.id, response_id_type) },
     { JSON_OUT_BY("object", const_response) },
-    { JSON_OUT("created_at", struct response, completion.created_s) },
+    { JSON_OUT("created_at", struct response, completion.created_s),
+      .description = "When the request began, in seconds since 1970." },
     { JSON_OUT_AS(NULL, struct response, completion, openai_origin_type) },
     { JSON_OUT_AS("status", struct response, status, status_type) },
-    { JSON_OUT_POINTER("error", struct response, error, error_type), .if_empty = JSON_AS_NULL },
+    { JSON_OUT_POINTER("error", struct response, error, error_type), .if_empty = JSON_AS_NULL,
+      .description = "Why it failed, or null." },
     { JSON_OUT_BY("incomplete_details", const_cut), .if_empty = JSON_AS_NULL,
-      .is_there = is_incomplete },
-    { JSON_OUT_LIST("output", struct response, items, items_len, item_type) },
+      .is_there = is_incomplete, .description = "It is null unless the response was cut." },
+    { JSON_OUT_LIST("output", struct response, items, items_len, item_type),
+      .description = "Each run of text and each call, in their order." },
     { JSON_OUT_POINTER(NULL, struct response, request, arguments_type) },
     { JSON_OUT_AS("usage", struct response, completion.usage, usage_type), .if_empty = JSON_AS_NULL,
-      .is_there = has_ended },
+      .is_there = has_ended, .description = "The tokens that were charged; null until the end." },
     { JSON_OUT_AS(NULL, struct response, completion, openai_citations_type) },
     { JSON_OUT_AS(NULL, struct response, completion, openai_ignored_type) },
 };
@@ -203,45 +222,65 @@ static const struct json_type response_type = { .name = "ModelResponse",
 /* --- events ----------------------------------------------------------------------------------- */
 
 /* clang-format off */
-#define MEMBER(key, member) { JSON_OUT(key, struct response_event, member) }
-#define MEMBER_AS(key, member, of) { JSON_OUT_AS(key, struct response_event, member, of) }
-#define EVENT_TYPE(name, ...)                                                                   \
-    static const struct json_key name##_keys[] = { MEMBER("sequence_number", sequence),         \
-                                                   __VA_ARGS__ };                               \
+#define MEMBER(key, member, text) \
+    { JSON_OUT(key, struct response_event, member), .description = (text) }
+#define MEMBER_AS(key, member, of, text) \
+    { JSON_OUT_AS(key, struct response_event, member, of), .description = (text) }
+#define LOGPROBS(list, len)                                                                \
+    { JSON_OUT_LIST("logprobs", struct response_event, list, len, openai_logprobs_type),   \
+      .description = "The probabilities of its tokens, if they were asked for." }
+#define EVENT_TYPE(name, ...)                                                              \
+    static const struct json_key name##_keys[] = {                                         \
+        MEMBER("sequence_number", sequence, "The event's number, from 0."), __VA_ARGS__ }; \
     static const struct json_type name = { JSON_OBJECT_TYPE(struct response_event, name##_keys) }
-#define OF_ITEM(id_type) MEMBER("output_index", index), MEMBER_AS("item_id", item.id, id_type)
+#define INDEX MEMBER("output_index", index, "The item's place in `output`, from 0.")
+#define OF_ITEM(id_type) INDEX, MEMBER_AS("item_id", item.id, id_type, "The item's id.")
 #define OF_PART OF_ITEM(message_id_type), { JSON_OUT_BY("content_index", const_zero) }
 
 EVENT_TYPE(of_response,
-           { JSON_OUT_POINTER("response", struct response_event, response, response_type) });
-EVENT_TYPE(of_item, MEMBER("output_index", index), MEMBER_AS("item", item, item_type));
-EVENT_TYPE(of_part, OF_PART, MEMBER_AS("part", item.part, part_type));
-EVENT_TYPE(of_text_delta, OF_PART, MEMBER("delta", delta.text),
-           { JSON_OUT_LIST("logprobs", struct response_event, delta.logprobs, delta.logprobs_len,
-                           openai_logprobs_type) });
-EVENT_TYPE(of_text, OF_PART, MEMBER("text", item.part.text),
-           { JSON_OUT_LIST("logprobs", struct response_event, item.part.logprobs,
-                           item.part.logprobs_len, openai_logprobs_type) });
-EVENT_TYPE(of_arguments_delta, OF_ITEM(call_id_type), MEMBER("delta", delta.text));
-EVENT_TYPE(of_arguments, OF_ITEM(call_id_type), MEMBER("name", item.call.name),
-           MEMBER("arguments", item.call.arguments));
+           { JSON_OUT_POINTER("response", struct response_event, response, response_type),
+             .description = "The response, as far as it has come." });
+EVENT_TYPE(of_item, INDEX, MEMBER_AS("item", item, item_type, "The item, as far as it has come."));
+EVENT_TYPE(of_part, OF_PART, MEMBER_AS("part", item.part, part_type, "The message's only part."));
+EVENT_TYPE(of_text_delta, OF_PART, MEMBER("delta", delta.text, "The next piece of the text."),
+           LOGPROBS(delta.logprobs, delta.logprobs_len));
+EVENT_TYPE(of_text, OF_PART, MEMBER("text", item.part.text, "The whole text."),
+           LOGPROBS(item.part.logprobs, item.part.logprobs_len));
+EVENT_TYPE(of_arguments_delta, OF_ITEM(call_id_type),
+           MEMBER("delta", delta.text, "The next piece of the arguments."));
+EVENT_TYPE(of_arguments, OF_ITEM(call_id_type),
+           MEMBER("name", item.call.name, "The function's name."),
+           MEMBER("arguments", item.call.arguments, "Its arguments, as JSON text."));
 /* clang-format on */
 
 static const struct json_key event_variants[] = {
-    [EVENT_CREATED] = { JSON_OUT_BY("response.created", of_response) },
-    [EVENT_IN_PROGRESS] = { JSON_OUT_BY("response.in_progress", of_response) },
-    [EVENT_ITEM_ADDED] = { JSON_OUT_BY("response.output_item.added", of_item) },
-    [EVENT_PART_ADDED] = { JSON_OUT_BY("response.content_part.added", of_part) },
-    [EVENT_TEXT_DELTA] = { JSON_OUT_BY("response.output_text.delta", of_text_delta) },
-    [EVENT_TEXT_DONE] = { JSON_OUT_BY("response.output_text.done", of_text) },
-    [EVENT_PART_DONE] = { JSON_OUT_BY("response.content_part.done", of_part) },
+    [EVENT_CREATED] = { JSON_OUT_BY("response.created", of_response),
+                        .description = "The first event." },
+    [EVENT_IN_PROGRESS] = { JSON_OUT_BY("response.in_progress", of_response),
+                            .description = "The second event." },
+    [EVENT_ITEM_ADDED] = { JSON_OUT_BY("response.output_item.added", of_item),
+                           .description = "An item begins." },
+    [EVENT_PART_ADDED] = { JSON_OUT_BY("response.content_part.added", of_part),
+                           .description = "The text of a message begins." },
+    [EVENT_TEXT_DELTA] = { JSON_OUT_BY("response.output_text.delta", of_text_delta),
+                           .description = "The text goes on." },
+    [EVENT_TEXT_DONE] = { JSON_OUT_BY("response.output_text.done", of_text),
+                          .description = "The text is complete." },
+    [EVENT_PART_DONE] = { JSON_OUT_BY("response.content_part.done", of_part),
+                          .description = "The part with the text is complete." },
     [EVENT_ARGUMENTS_DELTA] = { JSON_OUT_BY("response.function_call_arguments.delta",
-                                            of_arguments_delta) },
-    [EVENT_ARGUMENTS_DONE] = { JSON_OUT_BY("response.function_call_arguments.done", of_arguments) },
-    [EVENT_ITEM_DONE] = { JSON_OUT_BY("response.output_item.done", of_item) },
-    [EVENT_COMPLETED] = { JSON_OUT_BY("response.completed", of_response) },
-    [EVENT_INCOMPLETE] = { JSON_OUT_BY("response.incomplete", of_response) },
-    [EVENT_FAILED] = { JSON_OUT_BY("response.failed", of_response) },
+                                            of_arguments_delta),
+                                .description = "The arguments of a call go on." },
+    [EVENT_ARGUMENTS_DONE] = { JSON_OUT_BY("response.function_call_arguments.done", of_arguments),
+                               .description = "The arguments are complete." },
+    [EVENT_ITEM_DONE] = { JSON_OUT_BY("response.output_item.done", of_item),
+                          .description = "The item is complete." },
+    [EVENT_COMPLETED] = { JSON_OUT_BY("response.completed", of_response),
+                          .description = "The last event of a whole response." },
+    [EVENT_INCOMPLETE] = { JSON_OUT_BY("response.incomplete", of_response),
+                           .description = "The last event of one that was cut." },
+    [EVENT_FAILED] = { JSON_OUT_BY("response.failed", of_response),
+                       .description = "The last event of one that failed." },
 };
 static const struct json_type event_type = { JSON_VARIANT_TYPE(struct response_event,
                                                                event_variants) };

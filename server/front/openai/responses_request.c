@@ -131,7 +131,9 @@ static enum shoal_err take_stored(struct json_reader *r, struct json_value v, vo
 }
 
 static const struct json_type stored_type = {
-    .schema = "{\"anyOf\":[{\"type\":\"boolean\",\"enum\":[false]}," OPENAI_EMPTY_SCHEMAS "]}"
+    .schema = "{\"anyOf\":[{\"type\":\"boolean\",\"enum\":[false]}," OPENAI_EMPTY_SCHEMAS "]}",
+    .description =
+        "Not supported, since no response is stored: only `false` or an empty value is accepted."
 };
 
 static const struct json_key text_keys[] = {
@@ -170,26 +172,41 @@ static enum shoal_err take_truncation(struct json_reader *r, struct json_value v
 
 static const struct json_type object_type = { .schema = "{\"type\":\"object\"}" };
 static const struct json_type input_type = {
+    /* clang-format off */
     .schema = "{\"type\":[\"string\",\"array\"],\"items\":{\"type\":\"object\","
-              "\"additionalProperties\":true,\"properties\":{\"type\":{\"enum\":[\"message\","
-              "\"function_call\",\"function_call_output\",\"reasoning\"]}}}}"
+        "\"additionalProperties\":true,\"properties\":{"
+        JSON_PROPERTY("type",
+            "\"enum\":[\"message\",\"function_call\",\"function_call_output\",\"reasoning\"]",
+            "A `message`, the default, has `role` and `content`. A call has `call_id`, `name` and "
+            "`arguments`, and its result `call_id` and `output`. Reasoning is skipped.") "}}}"
+    /* clang-format on */
 };
 
 static const struct json_key request_keys[] = {
-    { JSON_TO_TEXT("model", struct chat_request, model) },
-    { JSON_BY("input", json_take_seen), .type = &input_type },
-    { JSON_TO_TEXT("instructions", struct responses_request, instructions) },
-    { OPENAI_INTEGER("max_output_tokens", openai_take_max_tokens) },
+    { JSON_TO_TEXT("model", struct chat_request, model),
+      .description = "A language model, an alias or a collection; by default `default`." },
+    { JSON_BY("input", json_take_seen), .type = &input_type,
+      .description = "The user's message, or the whole conversation as up to 1,024 items." },
+    { JSON_TO_TEXT("instructions", struct responses_request, instructions),
+      .description = "The system message." },
+    { OPENAI_INTEGER("max_output_tokens", openai_take_max_tokens),
+      .description = "The most tokens to write, up to 1,000,000; 512 by default. For a collection, "
+                     "the default and all from 512 mean 96." },
     OPENAI_SAMPLING_KEYS,
-    { OPENAI_INTEGER("seed", openai_take_seed) },
+    { OPENAI_INTEGER("seed", openai_take_seed),
+      .description = "The seed of the sampling; random by default." },
     { OPENAI_TOOLS },
     { OPENAI_TOOL_CHOICE },
     { OPENAI_PARALLEL_CALLS },
-    { JSON_BY("text", take_text), .type = &text_type },
-    { JSON_BY("include", take_include), .type = &json_slice_type, .form = JSON_LIST },
+    { JSON_BY("text", take_text), .type = &text_type, .description = "Options of the text." },
+    { JSON_BY("include", take_include), .type = &json_slice_type, .form = JSON_LIST,
+      .description =
+          "Only `message.output_text.logprobs` has an effect: it adds the probabilities." },
     { OPENAI_TOP_LOGPROBS },
-    { JSON_TO_BOOL("stream", struct responses_request, stream) },
-    { JSON_BY("metadata", json_take_object_hint), .type = &object_type },
+    { JSON_TO_BOOL("stream", struct responses_request, stream),
+      .description = "Sends the response as server-sent events." },
+    { JSON_BY("metadata", json_take_object_hint), .type = &object_type,
+      .description = "The response repeats it." },
     { JSON_BY("truncation", take_truncation), .type = &openai_unused_type },
     { JSON_BY("store", take_stored), .type = &stored_type },
     { JSON_BY("background", take_stored), .type = &stored_type },

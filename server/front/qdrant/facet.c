@@ -26,10 +26,13 @@ static void put_facets(struct json_writer *w, const struct query_facets *facets)
 }
 
 static const struct json_key facet_keys[] = {
-    { REST_TO_PATH("key", struct query_facet, key), .required = true },
-    { REST_TO_LIMIT("limit", struct query_facet, limit) },
+    { REST_TO_PATH("key", struct query_facet, key), .required = true,
+      .description = "The field whose values are counted. It needs a payload index." },
+    { REST_TO_LIMIT("limit", struct query_facet, limit),
+      .description = "How many values are returned; 10 by default." },
     { REQUEST_FILTER("filter", struct query_facet, filter) },
-    { JSON_TO_BOOL("exact", struct facet_body, exact) },
+    { JSON_TO_BOOL("exact", struct facet_body, exact),
+      .description = "Counts are always exact. Strict mode may refuse `true`." },
     { REQUEST_SHARD_KEY },
 };
 const struct json_type qdrant_facet_type = { JSON_KEYS(facet_keys) };

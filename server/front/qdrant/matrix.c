@@ -14,11 +14,12 @@
 static const struct json_key matrix_keys[] = {
     { REQUEST_FILTER("filter", struct query_sample, filter) },
     { JSON_TO_U32("sample", struct query_sample, len, 2, SEARCH_K_MAX),
-      .description = "How many points are drawn." },
+      .description = "How many points are drawn; 10 by default." },
     { REST_TO_LIMIT("limit", struct query_sample, near),
-      .description = "How many neighbours each gets among them." },
+      .description = "How many neighbours each gets among them; 3 by default." },
     { JSON_TO(uint32_t, "using", struct query_sample, space, rest_take_using),
-      .type = &json_slice_type },
+      .type = &json_slice_type,
+      .description = "The name of the vector; by default the one without a name." },
     { REQUEST_SHARD_KEY },
 };
 const struct json_type qdrant_matrix_type = { .name = "MatrixRequest", JSON_KEYS(matrix_keys) };

@@ -40,9 +40,12 @@ static enum shoal_err take_start(struct json_reader *r, struct json_value v, voi
 }
 
 static const struct json_key order_keys[] = {
-    { JSON_BY("key", take_key), .required = true, .type = &filter_path_type },
-    { JSON_BY("direction", take_direction), .type = JSON_ENUM("asc", "desc") },
-    { JSON_BY("start_from", take_start), .type = &filter_bound_type },
+    { JSON_BY("key", take_key), .required = true, .type = &filter_path_type,
+      .description = "The field whose numbers or dates give the order." },
+    { JSON_BY("direction", take_direction), .type = JSON_ENUM("asc", "desc"),
+      .description = "`asc`, the default, begins with the least value." },
+    { JSON_BY("start_from", take_start), .type = &filter_bound_type,
+      .description = "The number or date (RFC 3339) at which the order begins." },
 };
 static const struct json_type order_type = { .name = "OrderBy", JSON_KEYS(order_keys) };
 const struct json_type qdrant_order_by_type = { JSON_CHOICES(&filter_path_type, &order_type) };

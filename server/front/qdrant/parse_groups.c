@@ -18,9 +18,12 @@ static enum shoal_err find(struct json_reader *r, struct json_value v, struct re
 }
 
 static const struct json_key lookup_keys[] = {
-    { JSON_BY("collection", json_take_seen), .required = true, .type = &json_slice_type },
-    { REST_TO_SELECT("with_payload", struct rest_groups, lookup_payload) },
-    { REST_TO_SPACES("with_vectors", struct rest_groups, lookup_spaces) },
+    { JSON_BY("collection", json_take_seen), .required = true, .type = &json_slice_type,
+      .description = "The name of that collection." },
+    { REST_TO_SELECT("with_payload", struct rest_groups, lookup_payload),
+      .description = "What is returned of its payload; all by default." },
+    { REST_TO_SPACES("with_vectors", struct rest_groups, lookup_spaces),
+      .description = "Which of its vectors are returned; none by default." },
     { REST_TO_SPACES("with_vector", struct rest_groups, lookup_spaces), .alias = true },
 };
 static const struct json_type lookup_type = {
@@ -54,17 +57,23 @@ static enum shoal_err take_lookup(struct json_reader *r, struct json_value v, vo
 
 /* --- bodies ----------------------------------------------------------------------------------- */
 
-#define GROUP_KEYS(size_required)                                                               \
-    { REST_TO_PATH("group_by", struct rest_groups, key), .required = true },                    \
-        { REST_TO_LIMIT("group_size", struct rest_groups, size), .required = (size_required) }, \
-    {                                                                                           \
-        JSON_BY("with_lookup", take_lookup), .type = &with_lookup_type                          \
+#define GROUP_KEYS(size_required)                                                             \
+    { REST_TO_PATH("group_by", struct rest_groups, key), .required = true,                    \
+      .description = "The field whose values make the groups." },                             \
+        { REST_TO_LIMIT("group_size", struct rest_groups, size), .required = (size_required), \
+          .description = "The most hits in a group; 3 by default in a query." },              \
+    {                                                                                         \
+        JSON_BY("with_lookup", take_lookup),                                                  \
+            .type = &with_lookup_type,                                                        \
+            .description =                                                                    \
+                "A collection whose points are added to the groups that have their ids."      \
     }
 /* What was there before points/query has no defaults. */
-#define OLDER_KEYS                                                              \
-    { REQUEST_FILTER("filter", struct query_node, filter) },                    \
-        { REST_TO_PARAMS("params", struct query_node, params) },                \
-        { REST_TO_LIMIT("limit", struct query_node, limit), .required = true }, \
+#define OLDER_KEYS                                                            \
+    { REQUEST_FILTER("filter", struct query_node, filter) },                  \
+        { REST_TO_PARAMS("params", struct query_node, params) },              \
+        { REST_TO_LIMIT("limit", struct query_node, limit), .required = true, \
+          .description = "The most groups that are returned." },              \
         { REST_THRESHOLD }, REST_ANSWER_KEYS, GROUP_KEYS(true)
 
 static const struct json_key query_keys[] = {
@@ -82,7 +91,8 @@ enum shoal_err rest_parse_query_groups(struct json_reader *r, struct json_value 
 }
 
 static const struct json_key search_keys[] = {
-    { JSON_BY("vector", rest_search_vector), .required = true, .type = &qdrant_search_vector_type },
+    { JSON_BY("vector", rest_search_vector), .required = true, .type = &qdrant_search_vector_type,
+      .description = "The vector whose neighbours are wanted." },
     OLDER_KEYS,
 };
 const struct json_type qdrant_search_groups_type = { JSON_KEYS(search_keys) };

@@ -110,8 +110,10 @@ static enum shoal_err pair_negative(struct json_reader *r, struct json_value v, 
 }
 
 static const struct json_key pair_keys[] = {
-    { JSON_BY("positive", pair_positive), .required = true, .type = &qdrant_input_type },
-    { JSON_BY("negative", pair_negative), .required = true, .type = &qdrant_input_type },
+    { JSON_BY("positive", pair_positive), .required = true, .type = &qdrant_input_type,
+      .description = "An example that hits should be nearer to." },
+    { JSON_BY("negative", pair_negative), .required = true, .type = &qdrant_input_type,
+      .description = "An example that they should be farther from." },
 };
 static const struct json_type pair_type = { .name = "ContextPair", JSON_KEYS(pair_keys) };
 const struct json_type qdrant_context_type = { JSON_CHOICES(&pair_type,
@@ -264,8 +266,10 @@ static enum shoal_err lookup_vector(struct json_reader *r, struct json_value v, 
 }
 
 static const struct json_key lookup_keys[] = {
-    { JSON_TO_TEXT("collection", struct input_lookup, collection), .required = true },
-    { JSON_BY("vector", lookup_vector), .type = &json_slice_type },
+    { JSON_TO_TEXT("collection", struct input_lookup, collection), .required = true,
+      .description = "The name of the collection that has them." },
+    { JSON_BY("vector", lookup_vector), .type = &json_slice_type,
+      .description = "The name of their vector; by default the one that is searched." },
     { REQUEST_SHARD_KEY },
 };
 const struct json_type qdrant_lookup_from_type = {

@@ -17,8 +17,10 @@ static enum shoal_err take_diversity(struct json_reader *r, struct json_value v,
 }
 
 static const struct json_key mmr_keys[] = {
-    { JSON_BY("diversity", take_diversity), .type = &qdrant_share_type },
-    { JSON_TO_U32("candidates_limit", struct query_mmr, candidates, 0, SEARCH_K_MAX) },
+    { JSON_BY("diversity", take_diversity), .type = &qdrant_share_type,
+      .description = "0 weighs only nearness to the query, 1 only difference; 0.5 by default." },
+    { JSON_TO_U32("candidates_limit", struct query_mmr, candidates, 0, SEARCH_K_MAX),
+      .description = "Among how many nearest points it chooses; by default `limit`." },
 };
 static const struct json_type mmr_type = {
     .name = "Mmr",
@@ -36,7 +38,8 @@ static enum shoal_err take_mmr(struct json_reader *r, struct json_value v, void 
 }
 
 static const struct json_key nearest_keys[] = {
-    { JSON_BY("nearest", rest_take_one_input), .required = true, .type = &qdrant_input_type },
+    { JSON_BY("nearest", rest_take_one_input), .required = true, .type = &qdrant_input_type,
+      .description = "The vector, or the id of the point, whose neighbours are wanted." },
     { JSON_BY("mmr", take_mmr), .type = &mmr_type },
 };
 static const struct json_type nearest_type = { .name = "NearestQuery", JSON_KEYS(nearest_keys) };
@@ -53,7 +56,11 @@ static const struct json_key recommend_keys[] = {
     { REST_EXAMPLES("negative") },
     { REST_STRATEGY },
 };
-static const struct json_type recommend_type = { .name = "Recommend", JSON_KEYS(recommend_keys) };
+static const struct json_type recommend_type = {
+    .name = "Recommend",
+    JSON_KEYS(recommend_keys),
+    .description = "Finds points like some examples and unlike others."
+};
 
 static enum shoal_err take_recommend(struct json_reader *r, struct json_value v, void *out)
 {
@@ -65,7 +72,11 @@ static const struct json_key discover_keys[] = {
     { REST_TARGET, .required = true },
     { REST_CONTEXT },
 };
-static const struct json_type discover_type = { .name = "Discover", JSON_KEYS(discover_keys) };
+static const struct json_type discover_type = {
+    .name = "Discover",
+    JSON_KEYS(discover_keys),
+    .description = "Finds points near a target, on the positive side of pairs of examples."
+};
 
 static enum shoal_err take_discover(struct json_reader *r, struct json_value v, void *out)
 {
@@ -108,8 +119,10 @@ static enum shoal_err item_example(struct json_reader *r, struct json_value v, v
 }
 
 static const struct json_key item_keys[] = {
-    { JSON_BY("example", item_example), .required = true, .type = &qdrant_input_type },
-    { JSON_TO_F32("score", struct feedback_item, score), .required = true },
+    { JSON_BY("example", item_example), .required = true, .type = &qdrant_input_type,
+      .description = "A vector, or the id of a point." },
+    { JSON_TO_F32("score", struct feedback_item, score), .required = true,
+      .description = "How relevant it is. Only differences between scores count." },
 };
 static const struct json_type item_type = { JSON_KEYS(item_keys) };
 
@@ -150,9 +163,12 @@ static enum shoal_err take_b(struct json_reader *r, struct json_value v, void *o
 }
 
 static const struct json_key naive_keys[] = {
-    { JSON_TO_F32("a", struct query_node, a), .required = true },
-    { JSON_BY("b", take_b), .required = true, .type = &json_f32_type },
-    { JSON_TO_F32("c", struct query_node, c), .required = true },
+    { JSON_TO_F32("a", struct query_node, a), .required = true,
+      .description = "The weight of the similarity to the target." },
+    { JSON_BY("b", take_b), .required = true, .type = &json_f32_type,
+      .description = "The power, from 0, to which a pair's difference of scores is raised." },
+    { JSON_TO_F32("c", struct query_node, c), .required = true,
+      .description = "The weight of the pairs." },
 };
 static const struct json_type naive_type = { JSON_KEYS(naive_keys) };
 
@@ -162,7 +178,9 @@ static enum shoal_err take_naive(struct json_reader *r, struct json_value v, voi
 }
 
 static const struct json_key strategy_keys[] = {
-    { JSON_BY("naive", take_naive), .required = true, .type = &naive_type },
+    { JSON_BY("naive", take_naive), .required = true, .type = &naive_type,
+      .description =
+          "Each pair of examples with different scores moves the query toward the better one." },
 };
 static const struct json_type strategy_type = { JSON_KEYS(strategy_keys) };
 
@@ -174,12 +192,16 @@ static enum shoal_err take_feedback_strategy(struct json_reader *r, struct json_
 
 static const struct json_key feedback_keys[] = {
     { REST_TARGET, .required = true },
-    { JSON_BY("feedback", take_feedback_items), .required = true,
-      .type = JSON_ARRAY_OF(&item_type) },
-    { JSON_BY("strategy", take_feedback_strategy), .required = true, .type = &strategy_type },
+    { JSON_BY("feedback", take_feedback_items), .required = true, .type = JSON_ARRAY_OF(&item_type),
+      .description = "From 1 to 1,023 examples with their relevance." },
+    { JSON_BY("strategy", take_feedback_strategy), .required = true, .type = &strategy_type,
+      .description = "How the examples change the scores." },
 };
-static const struct json_type feedback_type = { .name = "RelevanceFeedback",
-                                                JSON_KEYS(feedback_keys) };
+static const struct json_type feedback_type = {
+    .name = "RelevanceFeedback",
+    JSON_KEYS(feedback_keys),
+    .description = "Finds points near a target, corrected by examples of known relevance."
+};
 
 static enum shoal_err take_relevance_feedback(struct json_reader *r, struct json_value v, void *out)
 {
@@ -226,8 +248,10 @@ static enum shoal_err take_weights(struct json_reader *r, struct json_value v, v
 }
 
 static const struct json_key rrf_keys[] = {
-    { REST_TO_LIMIT("k", struct query_node, rrf_k) },
-    { JSON_BY("weights", take_weights), .type = JSON_ARRAY_OF(&json_f32_type) },
+    { REST_TO_LIMIT("k", struct query_node, rrf_k),
+      .description = "A point scores the sum of 1 / (rank / weight + k - 1); 2 by default." },
+    { JSON_BY("weights", take_weights), .type = JSON_ARRAY_OF(&json_f32_type),
+      .description = "The divisor of the ranks in each prefetch; 1 by default. 0 leaves one out." },
 };
 static const struct json_type rrf_type = {
     .name = "Rrf",
@@ -264,8 +288,10 @@ static enum shoal_err text_b(struct json_reader *r, struct json_value v, void *f
 }
 
 static const struct json_key bm25_keys[] = {
-    { JSON_TO(float, "k", struct query_text, k, text_k), .type = &json_f32_type },
-    { JSON_TO(float, "b", struct query_text, b, text_b), .type = &qdrant_share_type },
+    { JSON_TO(float, "k", struct query_text, k, text_k), .type = &json_f32_type,
+      .description = "How much a repeated word counts, from 0 to 1,000,000; 1.2 by default." },
+    { JSON_TO(float, "b", struct query_text, b, text_b), .type = &qdrant_share_type,
+      .description = "How much its length counts against a text; 0.75 by default." },
 };
 static const struct json_type bm25_type = { JSON_KEYS(bm25_keys) };
 
@@ -275,7 +301,8 @@ static enum shoal_err text_bm25(struct json_reader *r, struct json_value v, void
 }
 
 static const struct json_key scoring_keys[] = {
-    { JSON_BY("bm25", text_bm25), .required = true, .type = &bm25_type },
+    { JSON_BY("bm25", text_bm25), .required = true, .type = &bm25_type,
+      .description = "The parameters of BM25." },
 };
 static const struct json_type scoring_type = { JSON_KEYS(scoring_keys) };
 
@@ -285,8 +312,10 @@ static enum shoal_err text_scoring(struct json_reader *r, struct json_value v, v
 }
 
 static const struct json_key text_keys[] = {
-    { JSON_TO_TEXT("query", struct query_text, text), .required = true },
-    { JSON_BY("scoring", text_scoring), .type = &scoring_type },
+    { JSON_TO_TEXT("query", struct query_text, text), .required = true,
+      .description = "The words. A point needs one of them." },
+    { JSON_BY("scoring", text_scoring), .type = &scoring_type,
+      .description = "How points are scored." },
 };
 static const struct json_type text_type = {
     .name = "TextSearch",
@@ -361,19 +390,25 @@ static const struct query_key {
     { "relevance_feedback", take_relevance_feedback, false },
 };
 
-#define KIND(title, key, of) JSON_TYPE(.name = (title), JSON_MEMBERS({ JSON_HAS(key, of) }))
+#define KIND(title, key, of, text) \
+    JSON_TYPE(.name = (title), JSON_MEMBERS({ JSON_HAS(key, of), .description = (text) }))
 const struct json_type qdrant_query_type = {
     .name = "Query",
     .description = "What is asked. A vector or an id alone asks for its nearest points.",
     JSON_CHOICES(
-        &qdrant_input_type, &nearest_type, KIND("RecommendQuery", "recommend", &recommend_type),
-        KIND("DiscoverQuery", "discover", &discover_type),
-        KIND("ContextQuery", "context", &qdrant_context_type),
-        KIND("OrderByQuery", "order_by", &qdrant_order_by_type),
-        KIND("FusionQuery", "fusion", JSON_ENUM("rrf", "dbsf")), KIND("RrfQuery", "rrf", &rrf_type),
-        &qdrant_formula_type, KIND("SampleQuery", "sample", JSON_ENUM("random")),
-        KIND("TextQuery", "text", JSON_ANY_OF(&json_slice_type, &text_type)),
-        KIND("FeedbackQuery", "relevance_feedback", &feedback_type)),
+        &qdrant_input_type, &nearest_type,
+        KIND("RecommendQuery", "recommend", &recommend_type, NULL),
+        KIND("DiscoverQuery", "discover", &discover_type, NULL),
+        KIND("ContextQuery", "context", &qdrant_context_type,
+             "Finds points on the positive side of these pairs."),
+        KIND("OrderByQuery", "order_by", &qdrant_order_by_type, "Orders points by a field."),
+        KIND("FusionQuery", "fusion", JSON_ENUM("rrf", "dbsf"),
+             "Merges the prefetches by ranks, or by the sum of normalised scores."),
+        KIND("RrfQuery", "rrf", &rrf_type, NULL), &qdrant_formula_type,
+        KIND("SampleQuery", "sample", JSON_ENUM("random"), "Draws points at random."),
+        KIND("TextQuery", "text", JSON_ANY_OF(&json_slice_type, &text_type),
+             "Ranks by BM25 in the field that `using` names. Its text index needs `scoring`."),
+        KIND("FeedbackQuery", "relevance_feedback", &feedback_type, NULL)),
 };
 
 static enum shoal_err take_kind(struct json_reader *r, struct json_value v,

@@ -29,14 +29,21 @@ static const struct json_type operation_type = {
     .name = "UpdateOperation",
     .description = "It has exactly one of these.",
     .is_closed = true,
-    JSON_MEMBERS({ JSON_MAY_HAVE("upsert", &qdrant_upsert_type) },
-                 { JSON_MAY_HAVE("delete", &qdrant_selector_type) },
-                 { JSON_MAY_HAVE("set_payload", &qdrant_set_payload_type) },
-                 { JSON_MAY_HAVE("overwrite_payload", &qdrant_set_payload_type) },
-                 { JSON_MAY_HAVE("delete_payload", &qdrant_delete_payload_type) },
-                 { JSON_MAY_HAVE("clear_payload", &qdrant_selector_type) },
-                 { JSON_MAY_HAVE("update_vectors", &qdrant_update_vectors_type) },
-                 { JSON_MAY_HAVE("delete_vectors", &qdrant_delete_vectors_type) }),
+    JSON_MEMBERS(
+        { JSON_MAY_HAVE("upsert", &qdrant_upsert_type), .description = "Stores points." },
+        { JSON_MAY_HAVE("delete", &qdrant_selector_type), .description = "Deletes points." },
+        { JSON_MAY_HAVE("set_payload", &qdrant_set_payload_type),
+          .description = "Merges fields into payloads." },
+        { JSON_MAY_HAVE("overwrite_payload", &qdrant_set_payload_type),
+          .description = "Replaces payloads." },
+        { JSON_MAY_HAVE("delete_payload", &qdrant_delete_payload_type),
+          .description = "Deletes fields from payloads." },
+        { JSON_MAY_HAVE("clear_payload", &qdrant_selector_type),
+          .description = "Empties payloads." },
+        { JSON_MAY_HAVE("update_vectors", &qdrant_update_vectors_type),
+          .description = "Replaces some vectors of points." },
+        { JSON_MAY_HAVE("delete_vectors", &qdrant_delete_vectors_type),
+          .description = "Removes named vectors from points." }),
 };
 
 static enum shoal_err parse_operation(struct json_reader *r, struct json_value v, struct op *out,
@@ -95,7 +102,8 @@ static enum shoal_err take_operations(struct json_reader *r, struct json_value v
 
 static const struct json_key batch_keys[] = {
     { JSON_BY("operations", take_operations), .required = true,
-      .type = JSON_ARRAY_OF(&operation_type) },
+      .type = JSON_ARRAY_OF(&operation_type),
+      .description = "Up to 16,384 writes, which are applied in this order." },
 };
 const struct json_type qdrant_update_batch_type = { JSON_KEYS(batch_keys) };
 

@@ -42,12 +42,19 @@ static enum shoal_err take_oversampling(struct json_reader *r, struct json_value
 }
 
 static const struct json_key quantization_keys[] = {
-    { JSON_TO_BOOL("ignore", struct query_params, search.ignore_codes) },
-    { JSON_BY("rescore", take_rescore), .type = &json_bool_type },
-    { JSON_BY("oversampling", take_oversampling), .type = &json_f32_type },
+    { JSON_TO_BOOL("ignore", struct query_params, search.ignore_codes),
+      .description = "With `true`, only full vectors are compared." },
+    { JSON_BY("rescore", take_rescore), .type = &json_bool_type,
+      .description = "With `false`, hits keep the estimated scores of the compressed vectors." },
+    { JSON_BY("oversampling", take_oversampling), .type = &json_f32_type,
+      .description =
+          "So many times `limit` are rescored, from 1; by default what the codec needs." },
 };
-static const struct json_type quantization_type = { .name = "QuantizationSearch",
-                                                    JSON_KEYS(quantization_keys) };
+static const struct json_type quantization_type = {
+    .name = "QuantizationSearch",
+    JSON_KEYS(quantization_keys),
+    .description = "How the search uses the compressed vectors."
+};
 
 static enum shoal_err take_quantization(struct json_reader *r, struct json_value v, void *out)
 {
@@ -55,7 +62,8 @@ static enum shoal_err take_quantization(struct json_reader *r, struct json_value
 }
 
 static const struct json_key idf_keys[] = {
-    { REQUEST_FILTER("corpus", struct query_params, idf_corpus), .required = true },
+    { REQUEST_FILTER("corpus", struct query_params, idf_corpus), .required = true,
+      .description = "The points that are counted." },
 };
 static const struct json_type idf_type = { JSON_KEYS(idf_keys) };
 
@@ -80,13 +88,21 @@ static const struct json_key params_keys[] = {
       .description = "The share of the true neighbours that is wanted; above 0." },
     { JSON_TO_BOOL("exact", struct query_params, search.exact),
       .description = "Compares every point." },
-    { JSON_TO_BOOL("indexed_only", struct query_params, search.indexed_only) },
+    { JSON_TO_BOOL("indexed_only", struct query_params, search.indexed_only),
+      .description =
+          "Skips points that have no index yet, where a shard has over 10,000 KiB of them." },
     { JSON_BY("quantization", take_quantization), .type = &quantization_type },
     { JSON_BY("acorn", json_take_object_hint), .type = &json_object_type,
       .description = "It has no effect." },
-    { JSON_BY("idf", take_idf), .type = JSON_ANY_OF(JSON_ENUM("global"), &idf_type) },
+    { JSON_BY("idf", take_idf), .type = JSON_ANY_OF(JSON_ENUM("global"), &idf_type),
+      .description =
+          "Among which points the rarity of a sparse index is counted; all by default." },
 };
-const struct json_type qdrant_params_type = { .name = "SearchParams", JSON_KEYS(params_keys) };
+const struct json_type qdrant_params_type = {
+    .name = "SearchParams",
+    JSON_KEYS(params_keys),
+    .description = "The effort of a search; by default that of the collection."
+};
 
 enum shoal_err rest_take_params(struct json_reader *r, struct json_value v, void *params_out)
 {

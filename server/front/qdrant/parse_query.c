@@ -166,7 +166,7 @@ static enum shoal_err take_question(struct json_reader *r, struct json_value v, 
 
 static const struct json_key rerank_keys[] = {
     { JSON_TO(struct slice, "question", struct rest_query, rerank.question, take_question),
-      .required = true, .type = &json_slice_type },
+      .required = true, .type = &json_slice_type, .description = "It must not be empty." },
     { REST_TO_PATH("field", struct rest_query, rerank.field), .required = true,
       .description = "Where the payload has the text." },
     { JSON_TO_U32("candidates", struct rest_query, rerank.candidates, 1, RANKING_TEXTS_MAX),
@@ -188,7 +188,8 @@ static enum shoal_err take_rerank(struct json_reader *r, struct json_value v, vo
 static const struct json_key query_keys[] = {
     REST_NODE_KEYS,
     REST_ANSWER_KEYS,
-    { JSON_TO_U32("offset", struct rest_query, plan.offset, 0, UINT32_MAX) },
+    { JSON_TO_U32("offset", struct rest_query, plan.offset, 0, UINT32_MAX),
+      .description = "How many of the best hits are skipped; 0 by default." },
     { JSON_BY("rerank", take_rerank), .type = &rerank_type },
 };
 const struct json_type qdrant_query_request_type = { .name = "QueryRequest",

@@ -34,30 +34,50 @@ SHOAL_MUST_CHECK enum shoal_err rest_read_query(struct json_reader *r, struct js
 /* Keys of a node: of the query and of a prefetch; and of what is answered. */
 #define REST_TO_PARAMS(key, s, member) \
     JSON_TO(struct query_params, key, s, member, rest_take_params), .type = &qdrant_params_type
-#define REST_USING                                              \
-    JSON_BY("using", json_take_seen), .type = &json_slice_type, \
-                                      .description = "The name of the vector."
+#define REST_USING                                                                                 \
+    JSON_BY("using", json_take_seen),                                                              \
+        .type = &json_slice_type,                                                                  \
+        .description = "The name of the vector; by default the one without a name. In a query by " \
+                       "words, the field."
 #define REST_LOOKUP_FROM JSON_BY("lookup_from", json_take_seen), .type = &qdrant_lookup_from_type
 #define REST_THRESHOLD                               \
     JSON_BY("score_threshold", rest_node_threshold), \
         .type = &json_f32_type, .description = "Leaves out the points with a worse score."
-#define REST_EXAMPLES(key) \
-    JSON_BY(key, json_take_seen), .type = &qdrant_input_type, .form = JSON_LIST
-#define REST_STRATEGY JSON_BY("strategy", json_take_seen), .type = &qdrant_strategy_type
-#define REST_TARGET JSON_BY("target", json_take_seen), .type = &qdrant_input_type
-#define REST_CONTEXT JSON_BY("context", json_take_seen), .type = &qdrant_context_type
-#define REST_NODE_KEYS                                                                         \
-    { JSON_BY("prefetch", rest_node_prefetch), .type = &qdrant_prefetches_type },              \
-        { JSON_BY("query", rest_take_kind), .type = &qdrant_query_type }, { REST_USING },      \
-        { REQUEST_FILTER("filter", struct query_node, filter) },                               \
-        { REST_TO_PARAMS("params", struct query_node, params) },                               \
-        { REST_TO_LIMIT("limit", struct query_node, limit), .description = "10 by default." }, \
-        { REST_THRESHOLD },                                                                    \
-    {                                                                                          \
-        REST_LOOKUP_FROM                                                                       \
+#define REST_EXAMPLES(key)                             \
+    JSON_BY(key, json_take_seen),                      \
+        .type = &qdrant_input_type, .form = JSON_LIST, \
+        .description = "Examples for the " key " side: vectors, or ids of points."
+#define REST_STRATEGY                                                                              \
+    JSON_BY("strategy", json_take_seen),                                                           \
+        .type = &qdrant_strategy_type,                                                             \
+        .description =                                                                             \
+            "`average_vector`, the default, searches near the mean and needs a positive example. " \
+            "`best_score` goes by the nearest example, `sum_scores` by all."
+#define REST_TARGET                    \
+    JSON_BY("target", json_take_seen), \
+        .type = &qdrant_input_type,    \
+        .description = "The vector, or the id of the point, that hits should be near."
+#define REST_CONTEXT                    \
+    JSON_BY("context", json_take_seen), \
+        .type = &qdrant_context_type,   \
+        .description =                  \
+            "Hits should lie on the positive side of as many of these pairs as possible."
+#define REST_NODE_KEYS                                                                             \
+    { JSON_BY("prefetch", rest_node_prefetch), .type = &qdrant_prefetches_type,                    \
+      .description = "Searches that run first. The query ranks only the points that they find." }, \
+        { JSON_BY("query", rest_take_kind), .type = &qdrant_query_type,                            \
+          .description = "What is asked. Without it, points come in the order of their ids." },    \
+        { REST_USING }, { REQUEST_FILTER("filter", struct query_node, filter) },                   \
+        { REST_TO_PARAMS("params", struct query_node, params) },                                   \
+        { REST_TO_LIMIT("limit", struct query_node, limit),                                        \
+          .description = "The most hits, or groups, that are returned; 10 by default." },          \
+        { REST_THRESHOLD },                                                                        \
+    {                                                                                              \
+        REST_LOOKUP_FROM                                                                           \
     }
 #define REST_ANSWER_KEYS                                                                        \
-    { REST_TO_SELECT("with_payload", struct rest_query, payload) },                             \
+    { REST_TO_SELECT("with_payload", struct rest_query, payload),                               \
+      .description = "What is returned of each payload; nothing by default." },                 \
         { REST_TO_SPACES("with_vector", struct rest_query, plan.what.spaces) },                 \
         { REST_TO_SPACES("with_vectors", struct rest_query, plan.what.spaces), .alias = true }, \
     {                                                                                           \

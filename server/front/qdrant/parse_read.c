@@ -6,8 +6,10 @@
 
 static const struct json_key retrieve_keys[] = {
     { JSON_TO(struct rest_ids, "ids", struct rest_retrieve, ids, rest_take_ids), .required = true,
-      .type = &qdrant_ids_type },
-    { REST_TO_SELECT("with_payload", struct rest_retrieve, payload) },
+      .type = &qdrant_ids_type,
+      .description = "The points to read. Those that do not exist are left out." },
+    { REST_TO_SELECT("with_payload", struct rest_retrieve, payload),
+      .description = "What is returned of each payload; nothing by default." },
     { REST_TO_SPACES("with_vector", struct rest_retrieve, spaces) },
     { REST_TO_SPACES("with_vectors", struct rest_retrieve, spaces), .alias = true },
     { REQUEST_SHARD_KEY },
@@ -33,13 +35,16 @@ static enum shoal_err scroll_offset(struct json_reader *r, struct json_value v, 
 static const struct json_key scroll_keys[] = {
     { JSON_BY("offset", scroll_offset), .type = &request_id_type,
       .description = "The `next_page_offset` of the page before." },
-    { REST_TO_LIMIT("limit", struct rest_scroll, limit), .description = "10 by default." },
+    { REST_TO_LIMIT("limit", struct rest_scroll, limit),
+      .description = "The length of a page; 10 by default." },
     { REQUEST_FILTER("filter", struct rest_scroll, filter) },
-    { REST_TO_SELECT("with_payload", struct rest_scroll, payload) },
+    { REST_TO_SELECT("with_payload", struct rest_scroll, payload),
+      .description = "What is returned of each payload; all by default." },
     { REST_TO_SPACES("with_vector", struct rest_scroll, spaces) },
     { REST_TO_SPACES("with_vectors", struct rest_scroll, spaces), .alias = true },
     { JSON_TO(struct rest_order, "order_by", struct rest_scroll, order, rest_take_order_by),
-      .type = &qdrant_order_by_type },
+      .type = &qdrant_order_by_type,
+      .description = "Orders by a field instead of by id. It excludes `offset`." },
     { REQUEST_SHARD_KEY },
 };
 const struct json_type qdrant_scroll_type = { JSON_KEYS(scroll_keys) };
@@ -65,7 +70,8 @@ enum shoal_err rest_parse_scroll(struct json_reader *r, struct json_value body,
 
 static const struct json_key count_keys[] = {
     { REQUEST_FILTER("filter", struct rest_count, filter) },
-    { JSON_TO_BOOL("exact", struct rest_count, exact) },
+    { JSON_TO_BOOL("exact", struct rest_count, exact),
+      .description = "Counts are always exact. Strict mode may refuse `true`, the default." },
     { REQUEST_SHARD_KEY },
 };
 const struct json_type qdrant_count_type = { JSON_KEYS(count_keys) };

@@ -97,12 +97,14 @@ static enum shoal_err take_list(struct json_reader *r, struct json_value v, json
 
 static const struct json_key point_keys[] = {
     { JSON_TO(struct point_id, "id", struct point, id, request_take_id), .required = true,
-      .type = &request_id_type },
+      .type = &request_id_type, .description = "The point's id." },
     { JSON_TO(struct vectors, "vector", struct point, vectors, rest_take_vectors), .required = true,
-      .type = &qdrant_vectors_type },
+      .type = &qdrant_vectors_type,
+      .description = "Its vector, or its vectors by name. With `{}` it has none." },
     { JSON_TO(struct vectors, "vectors", struct point, vectors, rest_take_vectors), .alias = true,
       .type = &qdrant_vectors_type },
-    { JSON_BY("payload", point_payload), .type = &qdrant_payload_type },
+    { JSON_BY("payload", point_payload), .type = &qdrant_payload_type,
+      .description = "Any JSON object, which filters can test." },
 };
 static const struct json_type point_type = { .name = "NewPoint", JSON_KEYS(point_keys) };
 
@@ -231,12 +233,14 @@ static enum shoal_err join_payloads(struct json_reader *r, const struct point_co
 
 static const struct json_key batch_keys[] = {
     { JSON_TO(struct rest_ids, "ids", struct point_columns, ids, rest_take_ids), .required = true,
-      .type = &qdrant_ids_type },
+      .type = &qdrant_ids_type, .description = "The id of each point; up to 65,536." },
     { JSON_BY("vectors", batch_vectors), .required = true,
       .type = JSON_ANY_OF(JSON_ARRAY_OF(&qdrant_vector_type),
-                          JSON_MAP_OF(JSON_ARRAY_OF(&qdrant_vector_type))) },
+                          JSON_MAP_OF(JSON_ARRAY_OF(&qdrant_vector_type))),
+      .description = "The vector of each point, or such a list for each name." },
     { JSON_BY("payloads", batch_payloads),
-      .type = JSON_ARRAY_OF(JSON_OR_NULL(&qdrant_payload_type)) },
+      .type = JSON_ARRAY_OF(JSON_OR_NULL(&qdrant_payload_type)),
+      .description = "The payload of each point." },
 };
 static const struct json_type batch_type = {
     .name = "PointColumns",
@@ -306,10 +310,13 @@ static enum shoal_err take_update_filter(struct json_reader *r, struct json_valu
 }
 
 static const struct json_key upsert_keys[] = {
-    { JSON_BY("points", take_points), .type = JSON_ARRAY_OF(&point_type) },
+    { JSON_BY("points", take_points), .type = JSON_ARRAY_OF(&point_type),
+      .description = "Up to 65,536 points. Of two with one id the last counts." },
     { JSON_BY("batch", take_batch), .type = &batch_type },
     { JSON_BY("update_mode", take_update_mode),
-      .type = JSON_ENUM("upsert", "insert_only", "update_only") },
+      .type = JSON_ENUM("upsert", "insert_only", "update_only"),
+      .description =
+          "`insert_only` skips points that exist, `update_only` new ones; `upsert` by default." },
     { JSON_BY("update_filter", take_update_filter), .type = &request_filter_type,
       .description = "A point that exists is replaced only if it matches." },
     { REQUEST_SHARD_KEY },
@@ -349,9 +356,9 @@ static enum shoal_err new_vectors(struct json_reader *r, struct json_value v, vo
 
 static const struct json_key new_point_keys[] = {
     { JSON_TO(struct point_id, "id", struct point, id, request_take_id), .required = true,
-      .type = &request_id_type },
+      .type = &request_id_type, .description = "The point's id." },
     { JSON_TO(struct vectors, "vector", struct point, vectors, new_vectors), .required = true,
-      .type = &qdrant_vectors_type },
+      .type = &qdrant_vectors_type, .description = "The vectors to replace; at least one." },
 };
 static const struct json_type new_point_type = { .name = "PointVectors",
                                                  JSON_KEYS(new_point_keys) };
@@ -367,9 +374,10 @@ static enum shoal_err take_new_vectors(struct json_reader *r, struct json_value 
 }
 
 static const struct json_key update_vectors_keys[] = {
-    { JSON_BY("points", take_new_vectors), .required = true,
-      .type = JSON_ARRAY_OF(&new_point_type) },
-    { REQUEST_FILTER("update_filter", struct op, filter) },
+    { JSON_BY("points", take_new_vectors), .required = true, .type = JSON_ARRAY_OF(&new_point_type),
+      .description = "Up to 65,536 points. With `wait=true`, a missing one gives status 404." },
+    { REQUEST_FILTER("update_filter", struct op, filter),
+      .description = "A point is changed only if it matches." },
     { REQUEST_SHARD_KEY },
 };
 const struct json_type qdrant_update_vectors_type = { .name = "UpdateVectors",
@@ -439,7 +447,8 @@ static enum shoal_err walk_selection(struct json_reader *r, struct json_value bo
 }
 
 static const struct json_key selector_keys[] = {
-    { JSON_BY("points", select_points), .type = &qdrant_ids_type },
+    { JSON_BY("points", select_points), .type = &qdrant_ids_type,
+      .description = "The ids of the points; up to 65,536." },
     { JSON_BY("filter", select_filter), .type = &request_filter_type },
     { REQUEST_SHARD_KEY },
 };
@@ -477,9 +486,11 @@ static enum shoal_err take_spaces(struct json_reader *r, struct json_value v, vo
 }
 
 static const struct json_key delete_vectors_keys[] = {
-    { JSON_BY("vector", take_spaces), .required = true, .type = JSON_ARRAY_OF(&json_slice_type) },
+    { JSON_BY("vector", take_spaces), .required = true, .type = JSON_ARRAY_OF(&json_slice_type),
+      .description = "The names of the vectors to remove." },
     { JSON_BY("vectors", take_spaces), .alias = true, .type = JSON_ARRAY_OF(&json_slice_type) },
-    { JSON_BY("points", select_points), .type = &qdrant_ids_type },
+    { JSON_BY("points", select_points), .type = &qdrant_ids_type,
+      .description = "The ids of the points; up to 65,536." },
     { JSON_BY("filter", select_filter), .type = &request_filter_type },
     { REQUEST_SHARD_KEY },
 };
@@ -549,12 +560,16 @@ static enum shoal_err keep_patch(struct json_reader *r, struct json_value body,
 }
 
 static const struct json_key payload_keys[] = {
-    { JSON_BY("payload", take_payload), .required = true, .type = &qdrant_payload_type },
-    { JSON_BY("points", select_points), .type = &qdrant_ids_type },
+    { JSON_BY("payload", take_payload), .required = true, .type = &qdrant_payload_type,
+      .description = "The fields to set." },
+    { JSON_BY("points", select_points), .type = &qdrant_ids_type,
+      .description = "The ids of the points; up to 65,536." },
     { JSON_BY("filter", select_filter), .type = &request_filter_type },
     { JSON_BY("key", check_place), .type = &filter_path_type,
       .description =
-          "Sets the payload below this path." }, /* of no meaning where all is overwritten */
+          "Sets the fields below this path. It has no effect in an overwrite." }, /* of no meaning
+                                                                                     where all is
+                                                                                     overwritten */
     { REQUEST_SHARD_KEY },
 };
 const struct json_type qdrant_set_payload_type = {
@@ -579,8 +594,9 @@ enum shoal_err rest_parse_payload(struct json_reader *r, struct json_value body,
 
 static const struct json_key delete_payload_keys[] = {
     { JSON_BY("keys", take_payload_keys), .required = true,
-      .type = JSON_ARRAY_OF(&filter_path_type) },
-    { JSON_BY("points", select_points), .type = &qdrant_ids_type },
+      .type = JSON_ARRAY_OF(&filter_path_type), .description = "The fields to delete." },
+    { JSON_BY("points", select_points), .type = &qdrant_ids_type,
+      .description = "The ids of the points; up to 65,536." },
     { JSON_BY("filter", select_filter), .type = &request_filter_type },
     { REQUEST_SHARD_KEY },
 };

@@ -49,9 +49,12 @@ static enum shoal_err take_key(struct json_reader *r, struct json_value v, void 
 }
 
 static const struct json_key start_keys[] = {
-    { JSON_TO_TEXT("direction", struct resharding, direction), .required = true },
-    { JSON_TO_U64("peer_id", struct resharding, peer, 1, UINT64_MAX) },
-    { JSON_BY("shard_key", take_key), .type = &request_one_shard_key_type },
+    { JSON_TO_TEXT("direction", struct resharding, direction), .required = true,
+      .description = "It must be `up`: shards are not merged." },
+    { JSON_TO_U64("peer_id", struct resharding, peer, 1, UINT64_MAX),
+      .description = "It has no effect." },
+    { JSON_BY("shard_key", take_key), .type = &request_one_shard_key_type,
+      .description = "The key whose largest shard is split." },
 };
 const struct json_type qdrant_resharding_type = { JSON_KEYS(start_keys) };
 

@@ -4,7 +4,10 @@
 
 #include <string.h>
 
-#define BATCH_OF(type) JSON_OBJECT_OF({ JSON_HAS("searches", JSON_ARRAY_OF(&(type))) })
+#define BATCH_OF(type)                                  \
+    JSON_OBJECT_OF(                                     \
+        { JSON_HAS("searches", JSON_ARRAY_OF(&(type))), \
+          .description = "Up to 16,384 requests. Their results come in the same order." })
 
 static const struct {
     const char *operation;

@@ -19,20 +19,24 @@ static const struct json_type paths_type = { .items = &filter_path_type };
 const struct json_type qdrant_with_payload_type = {
     .name = "WithPayload",
     .description = "The whole payload, none of it, or the paths that are wanted or not wanted.",
-    JSON_CHOICES(&json_bool_type, &paths_type, JSON_OBJECT_OF({ JSON_HAS("include", &paths_type) }),
-                 JSON_OBJECT_OF({ JSON_HAS("exclude", &paths_type) })),
+    JSON_CHOICES(
+        &json_bool_type, &paths_type,
+        JSON_OBJECT_OF({ JSON_HAS("include", &paths_type), .description = "Only these fields." }),
+        JSON_OBJECT_OF(
+            { JSON_HAS("exclude", &paths_type), .description = "All fields but these." })),
 };
 const struct json_type qdrant_with_vector_type = {
     .name = "WithVector",
-    .description = "All vectors, none, or those with these names.",
+    .description = "The vectors to return: all, none (the default), or those with these names.",
     JSON_CHOICES(&json_bool_type, JSON_ARRAY_OF(&json_slice_type)),
 };
 
 static const struct json_type numbers_type = { .items = &json_f32_type };
 static const struct json_type sparse_vector_type = {
     .name = "SparseVector",
-    JSON_MEMBERS({ JSON_HAS("indices", JSON_ARRAY_OF(&json_u64_type)) },
-                 { JSON_HAS("values", &numbers_type) }),
+    JSON_MEMBERS({ JSON_HAS("indices", JSON_ARRAY_OF(&json_u64_type)),
+                   .description = "The dimensions that have a value, each once." },
+                 { JSON_HAS("values", &numbers_type), .description = "The value at each index." }),
 };
 const struct json_type qdrant_vector_type = {
     .name = "Vector",
@@ -56,37 +60,56 @@ const struct json_type qdrant_input_type = {
 static const struct json_type expression_type;
 
 static const struct json_key decay_keys[] = {
-    { JSON_HAS("x", &expression_type) },
-    { JSON_MAY_HAVE("target", &expression_type) },
-    { JSON_MAY_HAVE("scale", &json_f32_type) },
-    { JSON_MAY_HAVE("midpoint", &json_f32_type) },
+    { JSON_HAS("x", &expression_type),
+      .description = "The value whose distance from the target counts." },
+    { JSON_MAY_HAVE("target", &expression_type),
+      .description = "Where the result is 1; 0 by default." },
+    { JSON_MAY_HAVE("scale", &json_f32_type),
+      .description = "The distance at which the result is `midpoint`; 1 by default." },
+    { JSON_MAY_HAVE("midpoint", &json_f32_type),
+      .description = "Between 0 and 1; 0.5 by default." },
 };
 static const struct json_type decay_type = { .name = "Decay", JSON_KEYS(decay_keys) };
 
 static const struct json_key operator_keys[] = {
-    { JSON_MAY_HAVE("sum", JSON_ARRAY_OF(&expression_type)) },
-    { JSON_MAY_HAVE("mult", JSON_ARRAY_OF(&expression_type)) },
-    { JSON_MAY_HAVE("max", JSON_ARRAY_OF(&expression_type)) },
-    { JSON_MAY_HAVE("min", JSON_ARRAY_OF(&expression_type)) },
-    { JSON_MAY_HAVE("neg", &expression_type) },
-    { JSON_MAY_HAVE("abs", &expression_type) },
-    { JSON_MAY_HAVE("sqrt", &expression_type) },
-    { JSON_MAY_HAVE("exp", &expression_type) },
-    { JSON_MAY_HAVE("ln", &expression_type) },
-    { JSON_MAY_HAVE("log10", &expression_type) },
-    { JSON_MAY_HAVE("acosh", &expression_type) },
-    { JSON_MAY_HAVE("div", JSON_OBJECT_OF({ JSON_HAS("left", &expression_type) },
-                                          { JSON_HAS("right", &expression_type) },
-                                          { JSON_MAY_HAVE("by_zero_default", &json_f32_type) })) },
-    { JSON_MAY_HAVE("pow", JSON_OBJECT_OF({ JSON_HAS("base", &expression_type) },
-                                          { JSON_HAS("exponent", &expression_type) })) },
-    { JSON_MAY_HAVE("lin_decay", &decay_type) },
-    { JSON_MAY_HAVE("exp_decay", &decay_type) },
-    { JSON_MAY_HAVE("gauss_decay", &decay_type) },
-    { JSON_MAY_HAVE("geo_distance", JSON_OBJECT_OF({ JSON_HAS("origin", &filter_location_type) },
-                                                   { JSON_HAS("to", &filter_path_type) })) },
-    { JSON_MAY_HAVE("datetime_key", &filter_path_type) },
-    { JSON_MAY_HAVE("datetime", &json_slice_type) },
+    { JSON_MAY_HAVE("sum", JSON_ARRAY_OF(&expression_type)), .description = "The sum." },
+    { JSON_MAY_HAVE("mult", JSON_ARRAY_OF(&expression_type)), .description = "The product." },
+    { JSON_MAY_HAVE("max", JSON_ARRAY_OF(&expression_type)), .description = "The largest." },
+    { JSON_MAY_HAVE("min", JSON_ARRAY_OF(&expression_type)), .description = "The least." },
+    { JSON_MAY_HAVE("neg", &expression_type), .description = "The negative." },
+    { JSON_MAY_HAVE("abs", &expression_type), .description = "The absolute value." },
+    { JSON_MAY_HAVE("sqrt", &expression_type), .description = "The square root." },
+    { JSON_MAY_HAVE("exp", &expression_type), .description = "e to this power." },
+    { JSON_MAY_HAVE("ln", &expression_type), .description = "The natural logarithm." },
+    { JSON_MAY_HAVE("log10", &expression_type), .description = "The logarithm to base 10." },
+    { JSON_MAY_HAVE("acosh", &expression_type), .description = "The inverse hyperbolic cosine." },
+    { JSON_MAY_HAVE(
+          "div",
+          JSON_OBJECT_OF(
+              { JSON_HAS("left", &expression_type), .description = "The dividend." },
+              { JSON_HAS("right", &expression_type), .description = "The divisor." },
+              { JSON_MAY_HAVE("by_zero_default", &json_f32_type),
+                .description = "The result if the divisor is 0, which is otherwise an error." })),
+      .description = "A quotient." },
+    { JSON_MAY_HAVE(
+          "pow", JSON_OBJECT_OF(
+                     { JSON_HAS("base", &expression_type), .description = "The base." },
+                     { JSON_HAS("exponent", &expression_type), .description = "The exponent." })),
+      .description = "A power." },
+    { JSON_MAY_HAVE("lin_decay", &decay_type),
+      .description = "Falls from 1 to 0 in a straight line." },
+    { JSON_MAY_HAVE("exp_decay", &decay_type), .description = "Falls from 1 exponentially." },
+    { JSON_MAY_HAVE("gauss_decay", &decay_type), .description = "Falls from 1 like a bell curve." },
+    { JSON_MAY_HAVE("geo_distance",
+                    JSON_OBJECT_OF({ JSON_HAS("origin", &filter_location_type),
+                                     .description = "A fixed location." },
+                                   { JSON_HAS("to", &filter_path_type),
+                                     .description = "The field that has the other." })),
+      .description = "The metres between two locations." },
+    { JSON_MAY_HAVE("datetime_key", &filter_path_type),
+      .description = "The date in this field, as seconds since 1970." },
+    { JSON_MAY_HAVE("datetime", &json_slice_type),
+      .description = "This date, as seconds since 1970." },
 };
 static const struct json_type operator_type = {
     .name = "Operator",
@@ -104,8 +127,11 @@ const struct json_type qdrant_formula_type = {
     .name = "FormulaQuery",
     .description = "Scores the points of the prefetches anew. `defaults` stand in for the values "
                    "that a payload lacks.",
-    JSON_MEMBERS({ JSON_HAS("formula", &expression_type) },
-                 { JSON_MAY_HAVE("defaults", &json_object_type) }),
+    JSON_MEMBERS(
+        { JSON_HAS("formula", &expression_type),
+          .description = "The new score. `$score[i]` is the score from prefetch i." },
+        { JSON_MAY_HAVE("defaults", &json_object_type),
+          .description = "Values by path, or by `$score[i]`, for points that lack them." }),
 };
 
 /* --- payload indexes -------------------------------------------------------------------------- */
@@ -116,39 +142,51 @@ const struct json_type qdrant_field_kind_type = {
 };
 
 static const struct json_type stopwords_type = {
-    JSON_MEMBERS({ JSON_MAY_HAVE("languages", JSON_ARRAY_OF(&json_slice_type)) },
-                 { JSON_MAY_HAVE("custom", JSON_ARRAY_OF(&json_slice_type)) }),
+    JSON_MEMBERS({ JSON_MAY_HAVE("languages", JSON_ARRAY_OF(&json_slice_type)),
+                   .description = "The languages whose stop words are dropped." },
+                 { JSON_MAY_HAVE("custom", JSON_ARRAY_OF(&json_slice_type)),
+                   .description = "Further words to drop." }),
 };
 static const struct json_type stemmer_type = {
-    JSON_MEMBERS({ JSON_HAS("type", JSON_ENUM("snowball", "none")) },
-                 { JSON_MAY_HAVE("language", &json_slice_type) }),
+    JSON_MEMBERS({ JSON_HAS("type", JSON_ENUM("snowball", "none")),
+                   .description = "With `none`, words are not stemmed." },
+                 { JSON_MAY_HAVE("language", &json_slice_type),
+                   .description = "A language of Snowball, such as `english`." }),
 };
 static const struct json_type scoring_type = { JSON_MEMBERS(
-    { JSON_MAY_HAVE("type", JSON_ENUM("bm25")) }) };
+    { JSON_MAY_HAVE("type", JSON_ENUM("bm25")), .description = "The only method." }) };
 
 /* A collection's info shows a definition as it was given, with its nulls. */
-#define PARAMETER(key, of, types) JSON_MAY_HAVE(key, JSON_OR_NULL(of)), .description = (types)
+#define PARAMETER(key, of, text) JSON_MAY_HAVE(key, JSON_OR_NULL(of)), .description = (text)
 static const struct json_key field_params_keys[] = {
-    { JSON_HAS("type", &qdrant_field_kind_type) },
-    { PARAMETER("on_disk", &json_bool_type, NULL) },
-    { PARAMETER("memory", &json_raw_type, NULL) },
-    { PARAMETER("enable_hnsw", &json_bool_type, NULL) },
+    { JSON_HAS("type", &qdrant_field_kind_type), .description = "The type of the field's values." },
+    { PARAMETER("on_disk", &json_bool_type, "It has no effect.") },
+    { PARAMETER("memory", &json_raw_type, "It has no effect.") },
+    { PARAMETER("enable_hnsw", &json_bool_type, "It has no effect.") },
     { PARAMETER("nested", &json_raw_type, "It has no effect.") },
-    { PARAMETER("is_tenant", &json_bool_type, "For `keyword` and `uuid`.") },
-    { PARAMETER("prefix", &json_bool_type, "For `keyword`.") },
-    { PARAMETER("is_principal", &json_bool_type, "For `integer`, `float` and `datetime`.") },
-    { PARAMETER("lookup", &json_bool_type, "For `integer`.") },
-    { PARAMETER("range", &json_bool_type, "For `integer`.") },
+    { PARAMETER("is_tenant", &json_bool_type,
+                "For `keyword` and `uuid`: the field names a tenant, whose searches then cost only "
+                "as much as its points.") },
+    { PARAMETER("prefix", &json_bool_type,
+                "For `keyword`: strict mode counts `match.prefix` as indexed.") },
+    { PARAMETER("is_principal", &json_bool_type, "For numbers and dates. It has no effect.") },
+    { PARAMETER("lookup", &json_bool_type,
+                "For `integer`: it serves `match`; `true` by default.") },
+    { PARAMETER("range", &json_bool_type,
+                "For `integer`: it serves `range` and `order_by`; `true` by default.") },
     { PARAMETER("tokenizer", JSON_ENUM("word", "whitespace", "prefix", "multilingual"),
-                "For `text`, like all below.") },
-    { PARAMETER("lowercase", &json_bool_type, NULL) },
-    { PARAMETER("ascii_folding", &json_bool_type, NULL) },
-    { PARAMETER("min_token_len", &json_u32_type, NULL) },
-    { PARAMETER("max_token_len", &json_u32_type, NULL) },
-    { PARAMETER("phrase_matching", &json_bool_type, NULL) },
-    { PARAMETER("stopwords", JSON_ANY_OF(&json_slice_type, &stopwords_type), NULL) },
-    { PARAMETER("stemmer", &stemmer_type, NULL) },
-    { PARAMETER("scoring", JSON_ANY_OF(&json_bool_type, &scoring_type), NULL) },
+                "For `text`, like all below: how texts are split; `word` by default.") },
+    { PARAMETER("lowercase", &json_bool_type, "With `false`, case counts; `true` by default.") },
+    { PARAMETER("ascii_folding", &json_bool_type, "With `true`, letters lose their accents.") },
+    { PARAMETER("min_token_len", &json_u32_type, "Words with fewer characters are dropped.") },
+    { PARAMETER("max_token_len", &json_u32_type, "Words with more characters are dropped.") },
+    { PARAMETER("phrase_matching", &json_bool_type,
+                "Strict mode counts `match.phrase` as indexed. Phrases are found either way.") },
+    { PARAMETER("stopwords", JSON_ANY_OF(&json_slice_type, &stopwords_type),
+                "Words to drop: those of a language, or lists.") },
+    { PARAMETER("stemmer", &stemmer_type, "Reduces words to their stems.") },
+    { PARAMETER("scoring", JSON_ANY_OF(&json_bool_type, &scoring_type),
+                "Lets queries rank by BM25 in this field.") },
 };
 const struct json_type qdrant_field_params_type = { .name = "FieldIndexParams",
                                                     JSON_KEYS(field_params_keys) };
@@ -162,10 +200,16 @@ const struct json_type qdrant_field_schema_type = { JSON_CHOICES(&qdrant_field_k
     {                                                 \
         .put = json_put_kept_word, .of = &(words)     \
     }
-const struct json_type qdrant_distance_type = { WORDS("Distance", settings_distances) };
-const struct json_type qdrant_datatype_type = { WORDS("Datatype", settings_elements) };
-const struct json_type qdrant_memory_type = { WORDS("Memory", settings_memory),
-                                              .description = "`pinned` is for indexes alone." };
+const struct json_type qdrant_distance_type = { WORDS("Distance", settings_distances),
+                                                .description = "How vectors are compared." };
+const struct json_type qdrant_datatype_type = {
+    WORDS("Datatype", settings_elements),
+    .description = "How components are stored; `float32` by default, and for `turbo4`."
+};
+const struct json_type qdrant_memory_type = {
+    WORDS("Memory", settings_memory),
+    .description = "It has no effect. `pinned` is accepted for indexes alone."
+};
 
 const struct json_type qdrant_vectors_config_type = {
     .name = "VectorsConfig",
@@ -174,51 +218,70 @@ const struct json_type qdrant_vectors_config_type = {
 };
 
 static const struct json_key embedder_keys[] = {
-    { JSON_MAY_HAVE("query_prefix", JSON_OR_NULL(&json_slice_type)) },
-    { JSON_MAY_HAVE("passage_prefix", JSON_OR_NULL(&json_slice_type)) },
-    { JSON_MAY_HAVE("fingerprint", JSON_OR_NULL(&json_slice_type)) },
+    { JSON_MAY_HAVE("query_prefix", JSON_OR_NULL(&json_slice_type)),
+      .description = "It is put before each question that is embedded." },
+    { JSON_MAY_HAVE("passage_prefix", JSON_OR_NULL(&json_slice_type)),
+      .description = "It is put before each passage that is embedded." },
+    { JSON_MAY_HAVE("fingerprint", JSON_OR_NULL(&json_slice_type)),
+      .description = "It tells the model from others of the same name." },
 };
-const struct json_type qdrant_embedder_type = { .name = "EmbedderConfig",
-                                                JSON_KEYS(embedder_keys) };
+const struct json_type qdrant_embedder_type = {
+    .name = "EmbedderConfig",
+    JSON_KEYS(embedder_keys),
+    .description = "How the embedder makes the collection's vectors."
+};
 
 static const struct json_key params_change_keys[] = {
-    { JSON_MAY_HAVE("replication_factor", &qdrant_limit_type) },
-    { JSON_MAY_HAVE("write_consistency_factor", &qdrant_limit_type) },
-    { JSON_MAY_HAVE("on_disk_payload", &json_bool_type) },
-    { JSON_MAY_HAVE("read_fan_out_factor", &json_u64_type) },
-    { JSON_MAY_HAVE("read_fan_out_delay_ms", &json_u64_type) },
+    { JSON_MAY_HAVE("replication_factor", &qdrant_limit_type),
+      .description = "Copies of each shard, as far as there are nodes; 5 at most." },
+    { JSON_MAY_HAVE("write_consistency_factor", &qdrant_limit_type),
+      .description = "It has no effect." },
+    { JSON_MAY_HAVE("on_disk_payload", &json_bool_type), .description = "It has no effect." },
+    { JSON_MAY_HAVE("read_fan_out_factor", &json_u64_type), .description = "It has no effect." },
+    { JSON_MAY_HAVE("read_fan_out_delay_ms", &json_u64_type), .description = "It has no effect." },
     { JSON_MAY_HAVE("payload", &qdrant_payload_config_type) },
 };
 static const struct json_key change_keys[] = {
     { JSON_MAY_HAVE("vectors", JSON_MAP_OF(&qdrant_dense_change_type)),
       .description = "By name; the vector without one is `\"\"`." },
-    { JSON_MAY_HAVE("sparse_vectors", JSON_MAP_OF(&qdrant_sparse_type)) },
-    { JSON_MAY_HAVE("params", JSON_TYPE(.is_closed = true, JSON_KEYS(params_change_keys))) },
+    { JSON_MAY_HAVE("sparse_vectors", JSON_MAP_OF(&qdrant_sparse_type)),
+      .description = "Changes to sparse vectors, by name." },
+    { JSON_MAY_HAVE("params", JSON_TYPE(.is_closed = true, JSON_KEYS(params_change_keys))),
+      .description = "Changes to the collection's parameters." },
     { JSON_MAY_HAVE("hnsw_config", &qdrant_hnsw_type) },
     { JSON_MAY_HAVE("optimizers_config", &qdrant_optimizers_type) },
     { JSON_MAY_HAVE("quantization_config", &qdrant_codes_or_none_type) },
     { JSON_MAY_HAVE("strict_mode_config", &qdrant_strict_type) },
-    { JSON_MAY_HAVE("metadata", &json_object_type) },
+    { JSON_MAY_HAVE("metadata", &json_object_type),
+      .description = "Members to set in the collection's metadata." },
     { JSON_MAY_HAVE("shoal", &qdrant_tuning_type) },
     { JSON_MAY_HAVE("embedder_config", &qdrant_embedder_type) },
-    { JSON_MAY_HAVE("local_only", &json_bool_type) },
+    { JSON_MAY_HAVE("local_only", &json_bool_type),
+      .description = "With `true`, none of its texts goes to a provider of models." },
     { JSON_MAY_HAVE("zones", &zones_json_type) },
-    { JSON_MAY_HAVE("keep_originals", &json_bool_type) },
+    { JSON_MAY_HAVE("keep_originals", &json_bool_type),
+      .description = "With `false`, files that are uploaded from now on are not kept." },
 };
 const struct json_type qdrant_settings_change_type = { JSON_KEYS(change_keys) };
 
 const struct json_type qdrant_new_vector_type = {
     .description = "It has one of these.",
     JSON_MEMBERS({ JSON_MAY_HAVE("dense", &qdrant_dense_type) },
-                 { JSON_MAY_HAVE("sparse", &qdrant_sparse_type) }),
+                 { JSON_MAY_HAVE("sparse", &qdrant_sparse_type),
+                   .description = "The settings of a sparse vector." }),
 };
 
 static const struct json_key action_keys[] = {
-    { JSON_MAY_HAVE("create_alias", &qdrant_alias_type) },
-    { JSON_MAY_HAVE("delete_alias", JSON_OBJECT_OF({ JSON_HAS("alias_name", &json_slice_type) })) },
-    { JSON_MAY_HAVE("rename_alias",
-                    JSON_OBJECT_OF({ JSON_HAS("old_alias_name", &json_slice_type) },
-                                   { JSON_HAS("new_alias_name", &json_slice_type) })) },
+    { JSON_MAY_HAVE("create_alias", &qdrant_alias_type),
+      .description = "Gives a collection a further name." },
+    { JSON_MAY_HAVE("delete_alias", JSON_OBJECT_OF({ JSON_HAS("alias_name", &json_slice_type),
+                                                     .description = "The alias." })),
+      .description = "Removes an alias." },
+    { JSON_MAY_HAVE("rename_alias", JSON_OBJECT_OF({ JSON_HAS("old_alias_name", &json_slice_type),
+                                                     .description = "Its present name." },
+                                                   { JSON_HAS("new_alias_name", &json_slice_type),
+                                                     .description = "Its new name." })),
+      .description = "Gives an alias another name." },
 };
 static const struct json_type action_type = {
     .name = "AliasAction",
@@ -227,11 +290,13 @@ static const struct json_type action_type = {
 };
 const struct json_type qdrant_alias_type = {
     .name = "Alias",
-    JSON_MEMBERS({ JSON_HAS("alias_name", &json_slice_type) },
-                 { JSON_HAS("collection_name", &json_slice_type) }),
+    JSON_MEMBERS({ JSON_HAS("alias_name", &json_slice_type), .description = "The alias." },
+                 { JSON_HAS("collection_name", &json_slice_type),
+                   .description = "The collection that it stands for." }),
 };
 const struct json_type qdrant_alias_changes_type = { JSON_MEMBERS(
-    { JSON_HAS("actions", JSON_ARRAY_OF(&action_type)) }) };
+    { JSON_HAS("actions", JSON_ARRAY_OF(&action_type)),
+      .description = "They are applied in this order, all or none." }) };
 
 /* --- snapshots and the cluster ---------------------------------------------------------------- */
 
@@ -239,30 +304,40 @@ static const struct json_key recover_keys[] = {
     { JSON_HAS("location", &json_slice_type),
       .description = "A `file://` address in the server's directory of snapshots." },
     { JSON_MAY_HAVE("checksum", &json_slice_type), .description = "The file's SHA-256." },
-    { JSON_MAY_HAVE("priority", JSON_ENUM("no_sync", "snapshot", "replica")) },
+    { JSON_MAY_HAVE("priority", JSON_ENUM("no_sync", "snapshot", "replica")),
+      .description = "It has no effect." },
 };
 const struct json_type qdrant_recover_type = { JSON_KEYS(recover_keys) };
 
 static const struct json_type file_type = { .schema =
                                                 "{\"type\":\"string\",\"format\":\"binary\"}" };
 const struct json_type qdrant_upload_type = { JSON_MEMBERS(
-    { JSON_HAS(REST_UPLOAD_FIELD, &file_type) }) };
+    { JSON_HAS(REST_UPLOAD_FIELD, &file_type), .description = "The snapshot file." }) };
 
 static const struct json_key cluster_change_keys[] = {
-    { JSON_MAY_HAVE("move_shard", &qdrant_transfer_type) },
-    { JSON_MAY_HAVE("replicate_shard", &qdrant_transfer_type) },
-    { JSON_MAY_HAVE("abort_transfer", &qdrant_transfer_type) },
-    { JSON_MAY_HAVE("drop_replica", &qdrant_drop_replica_type) },
-    { JSON_MAY_HAVE("create_sharding_key", &qdrant_shard_key_body_type) },
-    { JSON_MAY_HAVE("drop_sharding_key", &qdrant_shard_key_body_type) },
-    { JSON_MAY_HAVE("start_resharding", &qdrant_resharding_type) },
-    { JSON_MAY_HAVE("abort_resharding", &json_object_type) },
+    { JSON_MAY_HAVE("move_shard", &qdrant_transfer_type),
+      .description = "Moves a replica to another node." },
+    { JSON_MAY_HAVE("replicate_shard", &qdrant_transfer_type),
+      .description = "Copies a shard to a further node." },
+    { JSON_MAY_HAVE("abort_transfer", &qdrant_transfer_type),
+      .description = "Takes back a move or a copy that is under way." },
+    { JSON_MAY_HAVE("drop_replica", &qdrant_drop_replica_type),
+      .description = "Removes a replica from a node." },
+    { JSON_MAY_HAVE("create_sharding_key", &qdrant_shard_key_body_type),
+      .description = "Creates a shard key with its shards." },
+    { JSON_MAY_HAVE("drop_sharding_key", &qdrant_shard_key_body_type),
+      .description = "Deletes a shard key with its points." },
+    { JSON_MAY_HAVE("start_resharding", &qdrant_resharding_type),
+      .description = "Splits the shard with the largest range of ids in two." },
+    { JSON_MAY_HAVE("abort_resharding", &json_object_type),
+      .description = "Gives up the split that is under way." },
 };
 const struct json_type qdrant_cluster_change_type = { .description = "It has one of these.",
                                                       JSON_KEYS(cluster_change_keys) };
 
 const struct json_type qdrant_quota_config_type = {
     .name = "QuotaConfig",
-    JSON_MEMBERS({ JSON_MAY_HAVE("enabled",
-                                 JSON_TYPE(.schema = "{\"type\":\"boolean\",\"enum\":[false]}")) }),
+    JSON_MEMBERS(
+        { JSON_MAY_HAVE("enabled", JSON_TYPE(.schema = "{\"type\":\"boolean\",\"enum\":[false]}")),
+          .description = "Nodes have no quotas." }),
 };

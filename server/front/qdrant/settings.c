@@ -47,7 +47,8 @@ static enum shoal_err take_sparse_datatype(struct json_reader *r, struct json_va
 static const char *const comparator_words[] = { "max_sim" };
 static const struct json_words comparators = JSON_WORDS(comparator_words, "\"max_sim\"");
 static const struct json_key multivector_keys[] = {
-    { JSON_KEEP_WORD("comparator", struct multivector_settings, comparator, comparators) },
+    { JSON_KEEP_WORD("comparator", struct multivector_settings, comparator, comparators),
+      .description = "Each query vector takes its best match in the point, and these are summed." },
 };
 static const struct json_table multivector_table = { JSON_TABLE(struct multivector_settings,
                                                                 multivector_keys) };
@@ -65,21 +66,25 @@ static const struct json_table multivector_table = { JSON_TABLE(struct multivect
     }
 
 static const struct json_key dense_keys[] = {
-    { JSON_KEEP_U64("size", struct vector_settings, dim, 1, VECTOR_DIM_MAX) },
+    { JSON_KEEP_U64("size", struct vector_settings, dim, 1, VECTOR_DIM_MAX),
+      .description = "The number of dimensions." },
     DISTANCE,
     VECTOR_HNSW,
     { REST_KEEP_CODES("quantization_config", struct vector_settings, rest_take_codes),
       .type = &qdrant_codes_type },
-    { JSON_KEEP_BOOL("on_disk", struct vector_settings, on_disk) },
+    { JSON_KEEP_BOOL("on_disk", struct vector_settings, on_disk),
+      .description = "It has no effect." },
     { REST_KEEP_STORAGE_MEMORY(struct vector_settings) },
     { DATATYPE(struct vector_settings, take_datatype) },
     { JSON_KEEP_RECORD(struct multivector_settings, "multivector_config", struct vector_settings,
-                       multivector, multivector_table) },
+                       multivector, multivector_table),
+      .description = "Lets each point have several vectors under this name." },
 };
 const struct json_type qdrant_dense_type = {
     .name = "VectorParams",
     JSON_KEYS(dense_keys),
     .required = JSON_NAMES("size", "distance"),
+    .description = "The settings of a dense vector or a multivector.",
 };
 static const struct json_table dense_table = { JSON_TABLE(struct vector_settings, dense_keys) };
 /* What can be changed. */
@@ -87,7 +92,8 @@ static const struct json_key dense_change_keys[] = {
     DISTANCE,
     { DATATYPE(struct vector_settings, take_datatype) },
     VECTOR_HNSW,
-    { JSON_KEEP_BOOL("on_disk", struct vector_settings, on_disk) },
+    { JSON_KEEP_BOOL("on_disk", struct vector_settings, on_disk),
+      .description = "It has no effect." },
     { REST_KEEP_CODES("quantization_config", struct vector_settings, rest_take_codes_or_none),
       .type = &qdrant_codes_or_none_type },
     { REST_KEEP_STORAGE_MEMORY(struct vector_settings) },
@@ -101,10 +107,13 @@ static const struct json_table dense_change_table = { JSON_TABLE(struct vector_s
                                                                  dense_change_keys) };
 
 static const struct json_key sparse_index_keys[] = {
-    { JSON_KEEP_COUNT("full_scan_threshold", struct sparse_index_settings, scan_below) },
-    { JSON_KEEP_BOOL("on_disk", struct sparse_index_settings, on_disk) },
+    { JSON_KEEP_COUNT("full_scan_threshold", struct sparse_index_settings, scan_below),
+      .description = "It has no effect." },
+    { JSON_KEEP_BOOL("on_disk", struct sparse_index_settings, on_disk),
+      .description = "It has no effect." },
     { REST_KEEP_MEMORY(struct sparse_index_settings) },
-    { DATATYPE(struct sparse_index_settings, take_sparse_datatype) },
+    { DATATYPE(struct sparse_index_settings, take_sparse_datatype),
+      .description = "Only `float32` is supported." },
 };
 static const struct json_table sparse_index_table = { JSON_TABLE(struct sparse_index_settings,
                                                                  sparse_index_keys) };
@@ -112,8 +121,10 @@ static const char *const modifier_words[] = { "idf", "none" };
 static const struct json_words modifiers = JSON_WORDS(modifier_words, "\"idf\" or \"none\"");
 static const struct json_key sparse_keys[] = {
     { JSON_KEEP_RECORD(struct sparse_index_settings, "index", struct vector_settings, index,
-                       sparse_index_table) },
-    { JSON_KEEP_WORD("modifier", struct vector_settings, weights, modifiers) },
+                       sparse_index_table),
+      .description = "It has no effect." },
+    { JSON_KEEP_WORD("modifier", struct vector_settings, weights, modifiers),
+      .description = "`idf` weighs rare indices higher; `none` by default." },
 };
 const struct json_type qdrant_sparse_type = { .name = "SparseVectorParams",
                                               JSON_KEYS(sparse_keys) };
@@ -328,14 +339,20 @@ static const struct json_key keys[] = {
       .type = &qdrant_vectors_config_type },
     { SETTINGS_KEEP_VECTORS("sparse_vectors", struct collection_settings, sparse_vectors,
                             take_sparse_vectors, sparse_table),
-      .type = JSON_MAP_OF(&qdrant_sparse_type) },
-    { JSON_KEEP_U64("shard_number", struct collection_settings, shards, 1, COLLECTION_SHARDS_MAX) },
-    { JSON_KEEP_WORD("sharding_method", struct collection_settings, sharding, sharding_methods) },
-    { REPLICAS("replication_factor", replicas) },
-    { REPLICAS("write_consistency_factor", write_replicas) },
-    { JSON_KEEP_BOOL("on_disk_payload", struct collection_settings, payload_on_disk) },
-    { JSON_KEEP_COUNT("read_fan_out_factor", struct collection_settings, read_fan_out) },
-    { JSON_KEEP_COUNT("read_fan_out_delay_ms", struct collection_settings, read_fan_out_ms) },
+      .type = JSON_MAP_OF(&qdrant_sparse_type), .description = "The sparse vectors by name." },
+    { JSON_KEEP_U64("shard_number", struct collection_settings, shards, 1, COLLECTION_SHARDS_MAX),
+      .description = "The number of shards, or that of each shard key; 1 by default." },
+    { JSON_KEEP_WORD("sharding_method", struct collection_settings, sharding, sharding_methods),
+      .description = "`auto`, the default, spreads points by id; `custom` by shard key." },
+    { REPLICAS("replication_factor", replicas),
+      .description = "Copies of each shard, as far as there are nodes; 3 by default, 5 at most." },
+    { REPLICAS("write_consistency_factor", write_replicas), .description = "It has no effect." },
+    { JSON_KEEP_BOOL("on_disk_payload", struct collection_settings, payload_on_disk),
+      .description = "It has no effect." },
+    { JSON_KEEP_COUNT("read_fan_out_factor", struct collection_settings, read_fan_out),
+      .description = "It has no effect." },
+    { JSON_KEEP_COUNT("read_fan_out_delay_ms", struct collection_settings, read_fan_out_ms),
+      .description = "It has no effect." },
     { JSON_KEEP_RECORD(struct payload_settings, "payload", struct collection_settings, payload,
                        rest_payload_table),
       .type = &qdrant_payload_config_type },
@@ -347,15 +364,17 @@ static const struct json_key keys[] = {
       .type = &qdrant_optimizers_type },
     { JSON_KEEP_RECORD(struct upkeep_settings, "optimizer_config", struct collection_settings,
                        upkeep, rest_optimizers_table),
-      .type = &qdrant_optimizers_type },
+      .type = &qdrant_optimizers_type, .description = "Another name for `optimizers_config`." },
     { REST_KEEP_CODES("quantization_config", struct collection_settings, rest_take_codes_or_none),
       .type = &qdrant_codes_or_none_type },
     { REST_KEEP_CODES("quantization", struct collection_settings, rest_take_codes_or_none),
-      .type = &qdrant_codes_or_none_type },
+      .type = &qdrant_codes_or_none_type,
+      .description = "Another name for `quantization_config`." },
     { JSON_KEEP_RECORD(struct limit_settings, "strict_mode_config", struct collection_settings,
                        limits, rest_strict_table),
       .type = &qdrant_strict_type },
-    { JSON_KEEP_OBJECT("metadata", struct collection_settings, metadata) },
+    { JSON_KEEP_OBJECT("metadata", struct collection_settings, metadata),
+      .description = "Any object. It is stored and shown." },
     { JSON_KEEP_RECORD(struct tuning_settings, "shoal", struct collection_settings, tuning,
                        rest_own_table),
       .type = &qdrant_tuning_type },
@@ -363,17 +382,20 @@ static const struct json_key keys[] = {
                        rest_wal_table),
       .type = &qdrant_wal_type },
     { JSON_KEEP(struct slice, "embedder", struct collection_settings, embedder, take_embedder,
-                json_put_kept_text) },
+                json_put_kept_text),
+      .description = "The model that embeds documents and questions." },
     { JSON_KEEP_RECORD(struct embedder_settings, "embedder_config", struct collection_settings,
                        embedder_config, settings_embedder_table),
       .type = &qdrant_embedder_type },
     { JSON_KEEP(bool, "local_only", struct collection_settings, local_only, take_flag,
-                json_put_kept_bool) },
+                json_put_kept_bool),
+      .description = "With `true`, none of its texts goes to a provider of models." },
     { JSON_KEEP(struct slice, "zones", struct collection_settings, zones, take_zones,
                 zones_json_put),
       .type = &zones_json_type },
     { JSON_KEEP(bool, "keep_originals", struct collection_settings, keep_originals, take_flag,
-                json_put_kept_bool) },
+                json_put_kept_bool),
+      .description = "With `false`, uploaded files are not kept; `true` by default." },
     { JSON_BY("init_from", take_unsupported),
       .type = JSON_TYPE(.schema = "{\"type\":\"object\",\"maxProperties\":0}"),
       .description = "Not supported." },

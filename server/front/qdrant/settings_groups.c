@@ -31,16 +31,30 @@ enum shoal_err rest_take_storage_memory(struct json_reader *r, struct json_value
 /* --- hnsw_config ------------------------------------------------------------------------------ */
 
 static const struct json_key hnsw_keys[] = {
-    { JSON_KEEP_COUNT("m", struct graph_settings, links) },
-    { JSON_KEEP_U64("ef_construct", struct graph_settings, build_effort, 4, UINT64_MAX) },
-    { JSON_KEEP_COUNT("full_scan_threshold", struct graph_settings, scan_below_kb) },
-    { JSON_KEEP_COUNT("max_indexing_threads", struct graph_settings, build_threads) },
-    { JSON_KEEP_BOOL("on_disk", struct graph_settings, on_disk) },
+    { JSON_KEEP_COUNT("m", struct graph_settings, links),
+      .description =
+          "Links of each point, kept within 4 to 128; 16 by default. 0 builds no graph." },
+    { JSON_KEEP_U64("ef_construct", struct graph_settings, build_effort, 4, UINT64_MAX),
+      .description = "Candidates that a build keeps; 100 by default, 4,096 at most." },
+    { JSON_KEEP_COUNT("full_scan_threshold", struct graph_settings, scan_below_kb),
+      .description = "It has no effect." },
+    { JSON_KEEP_COUNT("max_indexing_threads", struct graph_settings, build_threads),
+      .description =
+          "Threads of one build, up to 64; 1 by default. It counts only for a whole collection." },
+    { JSON_KEEP_BOOL("on_disk", struct graph_settings, on_disk),
+      .description = "It has no effect." },
     { REST_KEEP_MEMORY(struct graph_settings) },
-    { JSON_KEEP_COUNT("payload_m", struct graph_settings, tenant_links) },
-    { JSON_KEEP_BOOL("inline_storage", struct graph_settings, inline_vectors) },
+    { JSON_KEEP_COUNT("payload_m", struct graph_settings, tenant_links),
+      .description = "Links in the graphs of large tenants; by default `m`." },
+    { JSON_KEEP_BOOL("inline_storage", struct graph_settings, inline_vectors),
+      .description = "It has no effect." },
 };
-const struct json_type qdrant_hnsw_type = { .name = "HnswConfig", JSON_KEYS(hnsw_keys) };
+const struct json_type qdrant_hnsw_type = {
+    .name = "HnswConfig",
+    JSON_KEYS(hnsw_keys),
+    .description = "The graph index. Setting `m` or `ef_construct` selects it. A vector's own "
+                   "settings override the collection's."
+};
 const struct json_table rest_hnsw_table = { JSON_TABLE(struct graph_settings, hnsw_keys) };
 
 /* --- quantization_config ---------------------------------------------------------------------- */
@@ -58,25 +72,34 @@ static const struct json_words compressions = JSON_WORDS(product_words, CODE_WOR
 static const struct json_words turbo_bits = JSON_WORDS(turbo_words, CODE_WORDS);
 
 static const struct json_key scalar_keys[] = {
-    { JSON_KEEP_WORD("type", struct code_settings, precision, scalar_types) },
-    { SHARE("quantile", struct code_settings, quantile) },
-    { JSON_KEEP_BOOL("always_ram", struct code_settings, in_memory) },
+    { JSON_KEEP_WORD("type", struct code_settings, precision, scalar_types),
+      .description = "The only type." },
+    { SHARE("quantile", struct code_settings, quantile), .description = "It has no effect." },
+    { JSON_KEEP_BOOL("always_ram", struct code_settings, in_memory),
+      .description = "It has no effect." },
     { REST_KEEP_MEMORY(struct code_settings) },
 };
 static const struct json_key binary_keys[] = {
-    { JSON_KEEP_WORD("encoding", struct code_settings, precision, binary_encodings) },
-    { JSON_KEEP_WORD("query_encoding", struct code_settings, query_precision, query_encodings) },
-    { JSON_KEEP_BOOL("always_ram", struct code_settings, in_memory) },
+    { JSON_KEEP_WORD("encoding", struct code_settings, precision, binary_encodings),
+      .description = "`one_bit`, the default, selects the codec `rabitq`; the others `rabitq4`." },
+    { JSON_KEEP_WORD("query_encoding", struct code_settings, query_precision, query_encodings),
+      .description = "It has no effect." },
+    { JSON_KEEP_BOOL("always_ram", struct code_settings, in_memory),
+      .description = "It has no effect." },
     { REST_KEEP_MEMORY(struct code_settings) },
 };
 static const struct json_key product_keys[] = {
-    { JSON_KEEP_WORD("compression", struct code_settings, precision, compressions) },
-    { JSON_KEEP_BOOL("always_ram", struct code_settings, in_memory) },
+    { JSON_KEEP_WORD("compression", struct code_settings, precision, compressions),
+      .description = "It has no effect." },
+    { JSON_KEEP_BOOL("always_ram", struct code_settings, in_memory),
+      .description = "It has no effect." },
     { REST_KEEP_MEMORY(struct code_settings) },
 };
 static const struct json_key turbo_keys[] = {
-    { JSON_KEEP_WORD("bits", struct code_settings, precision, turbo_bits) },
-    { JSON_KEEP_BOOL("always_ram", struct code_settings, in_memory) },
+    { JSON_KEEP_WORD("bits", struct code_settings, precision, turbo_bits),
+      .description = "`bits1` selects the codec `rabitq`; the others and the default `rabitq4`." },
+    { JSON_KEEP_BOOL("always_ram", struct code_settings, in_memory),
+      .description = "It has no effect." },
     { REST_KEEP_MEMORY(struct code_settings) },
 };
 static const struct json_table scalar_table = { JSON_TABLE(struct code_settings, scalar_keys) };
@@ -85,21 +108,27 @@ static const struct json_table product_table = { JSON_TABLE(struct code_settings
 static const struct json_table turbo_table = { JSON_TABLE(struct code_settings, turbo_keys) };
 
 static const struct json_key codes_keys[] = {
-    { JSON_KEEP_RECORD(struct code_settings, "scalar", struct codes_settings, bytes,
-                       scalar_table) },
-    { JSON_KEEP_RECORD(struct code_settings, "binary", struct codes_settings, bits, binary_table) },
+    { JSON_KEEP_RECORD(struct code_settings, "scalar", struct codes_settings, bytes, scalar_table),
+      .description = "One byte for each dimension: the codec `sq8`." },
+    { JSON_KEEP_RECORD(struct code_settings, "binary", struct codes_settings, bits, binary_table),
+      .description = "One or four bits for each dimension." },
     { JSON_KEEP_RECORD(struct code_settings, "product", struct codes_settings, product,
-                       product_table) },
-    { JSON_KEEP_RECORD(struct code_settings, "turbo", struct codes_settings, turbo, turbo_table) },
+                       product_table),
+      .description = "Two bits for each dimension: the codec `pq`." },
+    { JSON_KEEP_RECORD(struct code_settings, "turbo", struct codes_settings, turbo, turbo_table),
+      .description = "Four bits or one for each dimension." },
 };
 const struct json_type qdrant_codes_type = {
     .name = "QuantizationConfig",
-    .description = "It has one of these.",
+    .description =
+        "How vectors are compressed for searches; by default Shoal chooses. It has one of these.",
     JSON_KEYS(codes_keys),
     .is_closed = true,
 };
-const struct json_type qdrant_codes_or_none_type = { JSON_CHOICES(&qdrant_codes_type,
-                                                                  JSON_ENUM("Disabled")) };
+const struct json_type qdrant_codes_or_none_type = {
+    JSON_CHOICES(&qdrant_codes_type, JSON_ENUM("Disabled")),
+    .description = "How vectors are compressed for searches; by default Shoal chooses."
+};
 const struct json_table rest_codes_table = { JSON_TABLE(struct codes_settings, codes_keys),
                                              .closed = true };
 
@@ -154,43 +183,63 @@ static enum shoal_err take_unoptimized(struct json_reader *r, struct json_value 
 }
 
 static const struct json_key optimizers_keys[] = {
-    { SHARE("deleted_threshold", struct upkeep_settings, deleted_share) },
-    { JSON_KEEP_COUNT("vacuum_min_vector_number", struct upkeep_settings, vacuum_from) },
-    { JSON_KEEP_COUNT("default_segment_number", struct upkeep_settings, segments) },
-    { POSITIVE("max_segment_size", struct upkeep_settings, segment_kb) },
-    { JSON_KEEP_COUNT("memmap_threshold", struct upkeep_settings, map_from_kb) },
-    { JSON_KEEP_COUNT("indexing_threshold", struct upkeep_settings, index_from_kb) },
-    { JSON_KEEP_COUNT("flush_interval_sec", struct upkeep_settings, flush_s) },
+    { SHARE("deleted_threshold", struct upkeep_settings, deleted_share),
+      .description = "It has no effect." },
+    { JSON_KEEP_COUNT("vacuum_min_vector_number", struct upkeep_settings, vacuum_from),
+      .description = "It has no effect." },
+    { JSON_KEEP_COUNT("default_segment_number", struct upkeep_settings, segments),
+      .description = "It has no effect." },
+    { POSITIVE("max_segment_size", struct upkeep_settings, segment_kb),
+      .description = "It has no effect." },
+    { JSON_KEEP_COUNT("memmap_threshold", struct upkeep_settings, map_from_kb),
+      .description = "It has no effect." },
+    { JSON_KEEP_COUNT("indexing_threshold", struct upkeep_settings, index_from_kb),
+      .description = "Kilobytes of new vectors from which they get an index, if that is before the "
+                     "default of `seal_rows`. 0 builds none." },
+    { JSON_KEEP_COUNT("flush_interval_sec", struct upkeep_settings, flush_s),
+      .description = "It has no effect." },
     { SETTINGS_KEEP_THREADS("max_optimization_threads", struct upkeep_settings, threads),
-      .type = JSON_ANY_OF(&json_u64_type, JSON_ENUM("auto")) },
+      .type = JSON_ANY_OF(&json_u64_type, JSON_ENUM("auto")), .description = "It has no effect." },
     { JSON_KEEP(bool, "prevent_unoptimized", struct upkeep_settings, hides_unindexed,
-                take_unoptimized, json_put_kept_bool) },
+                take_unoptimized, json_put_kept_bool),
+      .description = "It has no effect: new points are found at once." },
 };
-const struct json_type qdrant_optimizers_type = { .name = "OptimizersConfig",
-                                                  JSON_KEYS(optimizers_keys) };
+const struct json_type qdrant_optimizers_type = {
+    .name = "OptimizersConfig",
+    JSON_KEYS(optimizers_keys),
+    .description = "Background work. Only `indexing_threshold` has an effect."
+};
 const struct json_table rest_optimizers_table = { JSON_TABLE(struct upkeep_settings,
                                                              optimizers_keys) };
 
 static const struct json_key wal_keys[] = {
-    { POSITIVE("wal_capacity_mb", struct log_settings, segment_mb) },
-    { JSON_KEEP_COUNT("wal_segments_ahead", struct log_settings, segments_ahead) },
-    { JSON_KEEP_COUNT("wal_retain_closed", struct log_settings, segments_kept) },
+    { POSITIVE("wal_capacity_mb", struct log_settings, segment_mb),
+      .description = "It has no effect." },
+    { JSON_KEEP_COUNT("wal_segments_ahead", struct log_settings, segments_ahead),
+      .description = "It has no effect." },
+    { JSON_KEEP_COUNT("wal_retain_closed", struct log_settings, segments_kept),
+      .description = "It has no effect." },
 };
-const struct json_type qdrant_wal_type = { .name = "WalConfig", JSON_KEYS(wal_keys) };
+const struct json_type qdrant_wal_type = { .name = "WalConfig",
+                                           JSON_KEYS(wal_keys),
+                                           .description = "It has no effect." };
 const struct json_table rest_wal_table = { JSON_TABLE(struct log_settings, wal_keys) };
 
 static const struct json_key payload_keys[] = {
     { REST_KEEP_STORAGE_MEMORY(struct payload_settings) },
 };
 const struct json_type qdrant_payload_config_type = { .name = "PayloadConfig",
-                                                      JSON_KEYS(payload_keys) };
+                                                      JSON_KEYS(payload_keys),
+                                                      .description = "It has no effect." };
 const struct json_table rest_payload_table = { JSON_TABLE(struct payload_settings, payload_keys) };
 
 /* --- strict_mode_config ----------------------------------------------------------------------- */
 
 static const struct json_key length_keys[] = {
-    { JSON_KEEP_U64("max_vectors", struct length_settings, vectors_max, 1, STRICT_UNLIMITED - 1) },
-    { JSON_KEEP_U64("max_length", struct length_settings, indices_max, 1, STRICT_UNLIMITED - 1) },
+    { JSON_KEEP_U64("max_vectors", struct length_settings, vectors_max, 1, STRICT_UNLIMITED - 1),
+      .description = "The most vectors in a multivector." },
+    { JSON_KEEP_U64("max_length", struct length_settings, indices_max, 1, STRICT_UNLIMITED - 1),
+      .description = "The most indices in a sparse vector." },
 };
 static const struct json_type length_type = {
     .name = "VectorLimits",
@@ -203,35 +252,54 @@ static const struct json_table length_table = { JSON_TABLE(struct length_setting
 #define LIMIT(name, limit, least) \
     JSON_KEEP_U64(name, struct limit_settings, max[limit], least, STRICT_UNLIMITED - 1)
 static const struct json_key strict_keys[] = {
-    { JSON_KEEP_BOOL("enabled", struct limit_settings, enabled) },
-    { JSON_KEEP_BOOL("search_allow_exact", struct limit_settings, exact) },
-    { JSON_KEEP_BOOL("unindexed_filtering_retrieve", struct limit_settings, unindexed_reads) },
-    { JSON_KEEP_BOOL("unindexed_filtering_update", struct limit_settings, unindexed_writes) },
-    { JSON_KEEP_NUMBER("search_max_oversampling", struct limit_settings, oversampling_max) },
+    { JSON_KEEP_BOOL("enabled", struct limit_settings, enabled),
+      .description = "The limits hold only with `true`." },
+    { JSON_KEEP_BOOL("search_allow_exact", struct limit_settings, exact),
+      .description = "With `false`, requests with `exact` are refused." },
+    { JSON_KEEP_BOOL("unindexed_filtering_retrieve", struct limit_settings, unindexed_reads),
+      .description = "With `false`, a read's filter needs an index on each field." },
+    { JSON_KEEP_BOOL("unindexed_filtering_update", struct limit_settings, unindexed_writes),
+      .description = "With `false`, a write's filter needs an index on each field." },
+    { JSON_KEEP_NUMBER("search_max_oversampling", struct limit_settings, oversampling_max),
+      .description = "The largest `oversampling`." },
     { SETTINGS_KEEP_LENGTHS("multivector_config", struct limit_settings, multivectors,
                             length_table),
-      .type = JSON_MAP_OF(&length_type) },
+      .type = JSON_MAP_OF(&length_type), .description = "The limits of multivectors, by name." },
     { SETTINGS_KEEP_LENGTHS("sparse_config", struct limit_settings, sparse, length_table),
-      .type = JSON_MAP_OF(&length_type) },
-    { LIMIT("max_query_limit", STRICT_QUERY_LIMIT, 1) },
-    { LIMIT("max_timeout", STRICT_TIMEOUT_S, 1) },
-    { LIMIT("search_max_hnsw_ef", STRICT_HNSW_EF, 0) },
-    { LIMIT("upsert_max_batchsize", STRICT_UPSERT_BATCH, 0) },
-    { LIMIT("search_max_batchsize", STRICT_SEARCH_BATCH, 0) },
-    { LIMIT("max_collection_vector_size_bytes", STRICT_VECTOR_BYTES, 0) },
-    { LIMIT("max_collection_payload_size_bytes", STRICT_PAYLOAD_BYTES, 0) },
-    { LIMIT("max_points_count", STRICT_POINTS, 1) },
-    { LIMIT("filter_max_conditions", STRICT_CONDITIONS, 0) },
-    { LIMIT("condition_max_size", STRICT_CONDITION_SIZE, 0) },
-    { LIMIT("max_payload_index_count", STRICT_INDEXES, 0) },
+      .type = JSON_MAP_OF(&length_type), .description = "The limits of sparse vectors, by name." },
+    { LIMIT("max_query_limit", STRICT_QUERY_LIMIT, 1), .description = "The largest `limit`." },
+    { LIMIT("max_timeout", STRICT_TIMEOUT_S, 1),
+      .description = "The largest `timeout`, in seconds." },
+    { LIMIT("search_max_hnsw_ef", STRICT_HNSW_EF, 0),
+      .description = "The largest `hnsw_ef` and `nprobe`." },
+    { LIMIT("upsert_max_batchsize", STRICT_UPSERT_BATCH, 0),
+      .description = "The most points in an upsert." },
+    { LIMIT("search_max_batchsize", STRICT_SEARCH_BATCH, 0),
+      .description = "The most searches in a batch." },
+    { LIMIT("max_collection_vector_size_bytes", STRICT_VECTOR_BYTES, 0),
+      .description = "The most bytes of vectors in the collection." },
+    { LIMIT("max_collection_payload_size_bytes", STRICT_PAYLOAD_BYTES, 0),
+      .description = "The most bytes of payloads in the collection." },
+    { LIMIT("max_points_count", STRICT_POINTS, 1),
+      .description = "The most points in the collection." },
+    { LIMIT("filter_max_conditions", STRICT_CONDITIONS, 0),
+      .description = "The most conditions in a filter." },
+    { LIMIT("condition_max_size", STRICT_CONDITION_SIZE, 0),
+      .description = "The most values in a condition." },
+    { LIMIT("max_payload_index_count", STRICT_INDEXES, 0),
+      .description = "The most payload indexes." },
     { JSON_KEEP_U64("max_resident_memory_percent", struct limit_settings,
-                    max[STRICT_MEMORY_PERCENT], 1, 100) },
-    { LIMIT("read_rate_limit", STRICT_READ_RATE, 1) },
-    { LIMIT("write_rate_limit", STRICT_WRITE_RATE, 1) },
+                    max[STRICT_MEMORY_PERCENT], 1, 100),
+      .description = "Writes are refused while more of the memory is in use." },
+    { LIMIT("read_rate_limit", STRICT_READ_RATE, 1),
+      .description = "Reads a minute at each gateway." },
+    { LIMIT("write_rate_limit", STRICT_WRITE_RATE, 1),
+      .description = "Writes a minute at each gateway." },
 };
 const struct json_type qdrant_strict_type = {
     .name = "StrictModeConfig",
-    .description = "The limits of a collection.",
+    .description =
+        "Limits on what requests may ask of a collection. One that is not given does not apply.",
     JSON_KEYS(strict_keys),
     .is_closed = true,
 };
@@ -251,14 +319,23 @@ static enum shoal_err take_recall(struct json_reader *r, struct json_value v, vo
 }
 
 static const struct json_key own_keys[] = {
-    { JSON_KEEP_WORD("index", struct tuning_settings, index, settings_indexes) },
-    { JSON_KEEP_WORD("codec", struct tuning_settings, codec, settings_codecs) },
+    { JSON_KEEP_WORD("index", struct tuning_settings, index, settings_indexes),
+      .description =
+          "A graph, lists, or no index; `auto`, the default, chooses for each segment." },
+    { JSON_KEEP_WORD("codec", struct tuning_settings, codec, settings_codecs),
+      .description = "How vectors are compressed; `auto`, the default, goes by their dimension." },
     { JSON_KEEP(struct json_number, "recall_target", struct tuning_settings, recall_target,
-                take_recall, json_put_kept_number) },
-    { JSON_KEEP_U64("nlist", struct tuning_settings, nlist, 1, INDEX_NLIST_MAX) },
-    { JSON_KEEP_U64("nprobe", struct tuning_settings, nprobe, 1, INDEX_NLIST_MAX) },
-    { JSON_KEEP_U64("ef", struct tuning_settings, ef, 1, INDEX_EF_MAX) },
-    { JSON_KEEP_U64("seal_rows", struct tuning_settings, seal_rows, 1, INDEX_ROWS_MAX) },
+                take_recall, json_put_kept_number),
+      .description = "The recall to aim at, above 0 and up to 1; without it, 0.95 or more." },
+    { JSON_KEEP_U64("nlist", struct tuning_settings, nlist, 1, INDEX_NLIST_MAX),
+      .description = "The number of lists; by default it follows from the number of points." },
+    { JSON_KEEP_U64("nprobe", struct tuning_settings, nprobe, 1, INDEX_NLIST_MAX),
+      .description = "How many lists a search reads; by default enough for the recall." },
+    { JSON_KEEP_U64("ef", struct tuning_settings, ef, 1, INDEX_EF_MAX),
+      .description =
+          "How many candidates a search of a graph keeps; by default enough for the recall." },
+    { JSON_KEEP_U64("seal_rows", struct tuning_settings, seal_rows, 1, INDEX_ROWS_MAX),
+      .description = "So many new points are sealed into a segment; by default 1 MiB of vectors." },
 };
 const struct json_type qdrant_tuning_type = {
     .name = "ShoalConfig",

@@ -89,13 +89,19 @@ static enum shoal_err take_state(struct json_reader *r, struct json_value v, voi
 }
 
 static const struct json_key body_keys[] = {
-    { JSON_BY("shard_key", take_key), .type = &request_one_shard_key_type },
-    { JSON_TO_U32("shards_number", struct key_body, shards, 1, COLLECTION_SHARDS_MAX - 1) },
-    { JSON_TO_U32("shard_number", struct key_body, shards, 1, COLLECTION_SHARDS_MAX - 1) },
-    { JSON_TO_U64("replication_factor", struct key_body, replicas, 1, UINT64_MAX) },
+    { JSON_BY("shard_key", take_key), .type = &request_one_shard_key_type,
+      .description = "The key to create or delete." },
+    { JSON_TO_U32("shards_number", struct key_body, shards, 1, COLLECTION_SHARDS_MAX - 1),
+      .description =
+          "How many shards a new key gets; by default the collection's `shard_number`." },
+    { JSON_TO_U32("shard_number", struct key_body, shards, 1, COLLECTION_SHARDS_MAX - 1),
+      .description = "Another name for `shards_number`." },
+    { JSON_TO_U64("replication_factor", struct key_body, replicas, 1, UINT64_MAX),
+      .description = "It has no effect: that of the collection holds." },
     { JSON_BY("placement", take_placement), .type = JSON_ARRAY_OF(&json_u64_type),
       .description = "The nodes for its shards." },
-    { JSON_BY("initial_state", take_state), .type = JSON_ENUM("Active") },
+    { JSON_BY("initial_state", take_state), .type = JSON_ENUM("Active"),
+      .description = "New shards take points at once, so other states are refused." },
 };
 const struct json_type qdrant_shard_key_body_type = {
     .name = "ShardKeyRequest",

@@ -61,7 +61,8 @@ static enum shoal_err keep_bm25(struct json_reader *r, struct json_value v, bool
 }
 
 static const struct json_key document_keys[] = {
-    { JSON_TO_TEXT("text", struct text_vector, text), .required = true },
+    { JSON_TO_TEXT("text", struct text_vector, text), .required = true,
+      .description = "The text to embed." },
     { JSON_TO_TEXT("model", struct text_vector, model), .required = true,
       .description = "A model that the server runs, or `qdrant/bm25` for a sparse vector." },
     { JSON_BY("options", json_take_object_hint), .type = &json_object_type,

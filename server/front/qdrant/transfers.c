@@ -112,19 +112,21 @@ static enum shoal_err take_method(struct json_reader *r, struct json_value v, vo
     return json_string(v, &method) ? SHOAL_OK : json_wrong(r, v, "a text");
 }
 
-#define SHARD_ID                                                                         \
-    {                                                                                    \
-        JSON_TO_U64("shard_id", struct transfer, shard, 0, UINT64_MAX), .required = true \
+#define SHARD_ID                                                                     \
+    {                                                                                \
+        JSON_TO_U64("shard_id", struct transfer, shard, 0, UINT64_MAX),              \
+            .required = true, .description = "The shard's number in its collection." \
     }
-#define NODE_ID(key, member)                                                       \
-    {                                                                              \
-        JSON_TO_U64(key, struct transfer, member, 1, UINT64_MAX), .required = true \
+#define NODE_ID(key, member, text)                                                      \
+    {                                                                                   \
+        JSON_TO_U64(key, struct transfer, member, 1, UINT64_MAX), .required = true,     \
+                                                                  .description = (text) \
     }
 
 static const struct json_key transfer_keys[] = {
     SHARD_ID,
-    NODE_ID("from_peer_id", from),
-    NODE_ID("to_peer_id", to),
+    NODE_ID("from_peer_id", from, "The id of the node that has the replica."),
+    NODE_ID("to_peer_id", to, "The id of the node that gets it."),
     { .name = "to_shard_id" },
     { JSON_BY("method", take_method), .type = &json_slice_type,
       .description = "It has no effect." },
@@ -140,7 +142,7 @@ static enum shoal_err read_transfer(struct json_reader *r, struct json_value v,
 
 static const struct json_key drop_keys[] = {
     SHARD_ID,
-    NODE_ID("peer_id", from),
+    NODE_ID("peer_id", from, "The id of the node that loses it."),
 };
 const struct json_type qdrant_drop_replica_type = { JSON_KEYS(drop_keys) };
 

@@ -74,7 +74,8 @@ static const struct json_type bytes_type = { .schema =
 
 /* What rest_form_end writes beside the result. */
 static const struct json_key envelope_keys[] = {
-    { JSON_HAS("status", JSON_ENUM("ok", "accepted")) },
+    { JSON_HAS("status", JSON_ENUM("ok", "accepted")),
+      .description = "`accepted` if the work goes on after the reply." },
     { JSON_HAS("time", &json_f64_type), .description = "The seconds that the request took." },
     { JSON_MAY_HAVE("coverage", &coverage_type),
       .description = "With `shards_missing`, a shard did not answer and the result is partial." },
@@ -137,7 +138,9 @@ static void put_request(struct json_writer *w, const struct handler *h, struct j
 static void put_result(struct json_writer *w, const struct json_type *result,
                        const struct json_type *beside, struct json_components *c)
 {
-    const struct json_key keys[] = { { JSON_HAS("result", result) }, { JSON_HAS(NULL, beside) } };
+    const struct json_key keys[] = { { JSON_HAS("result", result),
+                                       .description = "What the operation returns." },
+                                     { JSON_HAS(NULL, beside) } };
     const struct json_type own = { .keys = keys, .keys_len = beside != NULL ? 2 : 1 };
     json_key(w, "application/json");
     json_begin_object(w);
@@ -170,10 +173,13 @@ static void put_stream(struct json_writer *w, const struct entry *e, struct json
     json_member_str(w, "type", "object");
     json_key(w, "properties");
     json_begin_object(w);
-    json_member_raw(w, "event", SLICE_LIT("{\"type\":\"string\"}"));
+    json_member_raw(
+        w, "event",
+        SLICE_LIT("{\"type\":\"string\",\"description\":\"Its name, if it has one.\"}"));
     json_key(w, "data");
     json_begin_object(w);
     json_member_str(w, "type", "string");
+    json_member_str(w, "description", "The event.");
     json_member_str(w, "contentMediaType", "application/json");
     json_key(w, "contentSchema");
     json_schema_write(w, event, c);

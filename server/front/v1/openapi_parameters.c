@@ -47,22 +47,25 @@ static const struct {
 } parts[] = {
     { "collections",
       { "collection", &name_type, "The collection's name, or an alias.", "\"books\"" } },
-    { "points", { "id", &request_id_type, NULL, "1" } },
+    { "points", { "id", &request_id_type, "The point's id.", "1" } },
     { "index", { "field", &name_type, "The path of a payload field.", "\"year\"" } },
     { "vectors", { "name", &name_type, "The vector's name.", "\"title\"" } },
-    { "snapshots", { "snapshot", &name_type, NULL, NULL } },
-    { "shards", { "shard", &from_0_type, NULL, "0" } },
+    { "snapshots",
+      { "snapshot", &name_type, "The name of the snapshot file or the backup.", NULL } },
+    { "shards", { "shard", &from_0_type, "The shard's number in its collection.", "0" } },
     { "peer", { "peer", &from_1_type, "The node's id.", NULL } },
-    { "tenants", { "tenant", &name_type, NULL, "\"ada\"" } },
-    { "model-aliases", { "alias", &name_type, NULL, "\"chat\"" } },
+    { "tenants", { "tenant", &name_type, "The tenant's name.", "\"ada\"" } },
+    { "model-aliases",
+      { "alias", &name_type, "The alias. It has no `@` and no `:`.", "\"chat\"" } },
     { "prices", { "model", &name_type, "MODEL, or MODEL@PROVIDER.", "\"large\"" } },
     { "keys", { "key", &name_type, "The key's id.", NULL } },
     { "documents",
       { "id", &name_type, "The document's id, with its slashes as `%2F`.", "\"harbour.md\"" } },
     { "files",
       { "id", &name_type, "The document's id, with its slashes as `%2F`.", "\"harbour.md\"" } },
-    { "pages", { "page", &from_1_type, NULL, "1" } },
-    { "models", { "model", &name_type, NULL, NULL } },
+    { "pages", { "page", &from_1_type, "The page's number.", "1" } },
+    { "models", { "model", &name_type, "The name of a model or a collection.", NULL } },
+    { "dashboard", { "name", &name_type, "The file's name.", NULL } },
 };
 
 struct path_reader {
@@ -131,7 +134,9 @@ static const struct parameter options[] = {
                      "`false`, work on a snapshot goes on after the reply." },
     { .type = &ordering_type,
       .description = "Each shard gives its writes one order, so all three always hold." },
-    { .type = &timeout_type, .description = "Seconds until the request fails." },
+    { .type = &timeout_type,
+      .description = "Seconds until the request fails. The default is 60, and 300 or 3,600 for "
+                     "operations that can take long." },
     { .type = JSON_ANY_OF(&consistency_type, &from_1_type),
       .description = "With `one` or 1, the default, a read sees what the answering replica has. "
                      "Otherwise it sees every write that was acknowledged before it began." },
@@ -145,7 +150,7 @@ static const struct parameter options[] = {
     { .type = &from_0_type,
       .description = "0: sums; from 1: more, up to what each shard of this node holds at 3." },
     { .type = &json_bool_type, .description = "Splits the counts of requests by collection." },
-    { .type = &from_1_type, .description = "The length of a page." },
+    { .type = &from_1_type, .description = "The length of a page; 100 by default, 1,000 at most." },
     { .type = &json_slice_type, .description = "The `next_offset` of the page before." },
     { .type = &json_bool_type, .description = "Removes the node even if it still has shards." },
 };

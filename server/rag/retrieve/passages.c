@@ -385,45 +385,59 @@ static const struct json_type id_text_type = { .schema = "{\"type\":\"string\"}"
                                                .write = write_id };
 
 static const struct json_key box_keys[] = {
-    { JSON_OUT("page", struct passage_box, page) },
-    { JSON_OUT("left", struct passage_box, left) },
-    { JSON_OUT("top", struct passage_box, top) },
-    { JSON_OUT("right", struct passage_box, right) },
-    { JSON_OUT("bottom", struct passage_box, bottom) },
+    { JSON_OUT("page", struct passage_box, page), .description = "The page, from 1." },
+    { JSON_OUT("left", struct passage_box, left),
+      .description = "The left edge, as a share of the page's width." },
+    { JSON_OUT("top", struct passage_box, top),
+      .description = "The upper edge, as a share of the page's height from its top." },
+    { JSON_OUT("right", struct passage_box, right),
+      .description = "The right edge, measured like `left`." },
+    { JSON_OUT("bottom", struct passage_box, bottom),
+      .description = "The lower edge, measured like `top`." },
 };
 static const struct json_type box_type = { .name = "Box",
                                            JSON_OBJECT_TYPE(struct passage_box, box_keys) };
 
 static const struct json_key place_keys[] = {
-    { JSON_OUT("number", struct passage, number) },
-    { JSON_OUT("document", struct passage, document) },
-    { JSON_OUT("title", struct passage, title) },
-    { JSON_OUT("section", struct passage, section) },
-    { JSON_OUT("score", struct passage, score) },
-    { JSON_OUT("relevance", struct passage, relevance) },
-    { JSON_OUT_AS("id", struct passage, id, id_text_type) },
-    { JSON_OUT("begin", struct passage, begin) },
-    { JSON_OUT("end", struct passage, end) },
-    { JSON_OUT("source", struct passage, source), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT("page", struct passage, page), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT("line", struct passage, line), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT_LIST("boxes", struct passage, boxes, boxes_len, box_type),
-      .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT("ocr", struct passage, is_ocr), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("number", struct passage, number),
+      .description = "Its place in this list, from 1." },
+    { JSON_OUT("document", struct passage, document), .description = "The id of its document." },
+    { JSON_OUT("title", struct passage, title), .description = "The document's title." },
+    { JSON_OUT("section", struct passage, section), .description = "The headings above it." },
+    { JSON_OUT("score", struct passage, score),
+      .description = "The cosine of its vector and the question's." },
+    { JSON_OUT("relevance", struct passage, relevance),
+      .description = "How likely it answers the question, from 0 to 1." },
+    { JSON_OUT_AS("id", struct passage, id, id_text_type), .description = "The id of its point." },
+    { JSON_OUT("begin", struct passage, begin),
+      .description = "The byte at which it begins in the document's plain text." },
+    { JSON_OUT("end", struct passage, end), .description = "The byte behind its end." },
+    { JSON_OUT("source", struct passage, source), .if_empty = JSON_LEFT_OUT,
+      .description = "The address of the document's file." },
+    { JSON_OUT("page", struct passage, page), .if_empty = JSON_LEFT_OUT,
+      .description = "The page on which it begins, from 1." },
+    { JSON_OUT("line", struct passage, line), .if_empty = JSON_LEFT_OUT,
+      .description = "The line on which it begins, from 1." },
+    { JSON_OUT_LIST("boxes", struct passage, boxes, boxes_len, box_type), .if_empty = JSON_LEFT_OUT,
+      .description = "The rectangles that it fills on its pages; in a citation, its quotes." },
+    { JSON_OUT("ocr", struct passage, is_ocr), .if_empty = JSON_LEFT_OUT,
+      .description = "It was read from a picture, so letters may be wrong." },
 };
 static const struct json_type place_type = { JSON_OBJECT_TYPE(struct passage, place_keys) };
 
 static const struct json_key passage_keys[] = {
     { JSON_OUT_BY(NULL, place_type) },
-    { JSON_OUT("text", struct passage, text) },
-    { JSON_OUT("quote", struct passage, quote), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("text", struct passage, text), .description = "Its text." },
+    { JSON_OUT("quote", struct passage, quote), .if_empty = JSON_LEFT_OUT,
+      .description = "The part of its text that the question is about." },
 };
 const struct json_type passage_type = { .name = "Passage",
                                         JSON_OBJECT_TYPE(struct passage, passage_keys) };
 
 static const struct json_key citation_keys[] = {
     { JSON_OUT_BY(NULL, place_type) },
-    { JSON_OUT("quote", struct passage, quote), .if_empty = JSON_LEFT_OUT },
+    { JSON_OUT("quote", struct passage, quote), .if_empty = JSON_LEFT_OUT,
+      .description = "The part of its text that the question is about." },
 };
 const struct json_type passage_citation_type = { .name = "Citation",
                                                  JSON_OBJECT_TYPE(struct passage, citation_keys) };
@@ -437,27 +451,38 @@ static void write_ms(struct json_writer *w, const void *ns)
 const struct json_type passages_ms_type = { .schema = "{\"type\":\"number\"}", .write = write_ms };
 
 static const struct json_key shard_keys[] = {
-    { JSON_OUT("shard", struct query_shard_trace, shard) },
-    { JSON_OUT_AS("ms", struct query_shard_trace, took_ns, passages_ms_type) },
-    { JSON_OUT("plan", struct query_shard_trace, plan) },
+    { JSON_OUT("shard", struct query_shard_trace, shard), .description = "The shard's id." },
+    { JSON_OUT_AS("ms", struct query_shard_trace, took_ns, passages_ms_type),
+      .description = "How long it took." },
+    { JSON_OUT("plan", struct query_shard_trace, plan),
+      .description = "How it filtered, and which index it used." },
 };
 static const struct json_type shard_type = { JSON_OBJECT_TYPE(struct query_shard_trace,
                                                               shard_keys) };
 
 static const struct json_key timings_keys[] = {
-    { JSON_OUT_AS("embed_ms", struct passages, embed_ns, passages_ms_type) },
-    { JSON_OUT_AS("search_ms", struct passages, search_ns, passages_ms_type) },
-    { JSON_OUT_AS("merge_ms", struct passages, merge_ns, passages_ms_type) },
-    { JSON_OUT_AS("fetch_ms", struct passages, fetch_ns, passages_ms_type) },
-    { JSON_OUT_AS("rank_ms", struct passages, rank_ns, passages_ms_type) },
-    { JSON_OUT_LIST("shards", struct passages, shards, shards_len, shard_type) },
+    { JSON_OUT_AS("embed_ms", struct passages, embed_ns, passages_ms_type),
+      .description = "Embedding the question." },
+    { JSON_OUT_AS("search_ms", struct passages, search_ns, passages_ms_type),
+      .description = "Searching the shards." },
+    { JSON_OUT_AS("merge_ms", struct passages, merge_ns, passages_ms_type),
+      .description = "Merging their hits." },
+    { JSON_OUT_AS("fetch_ms", struct passages, fetch_ns, passages_ms_type),
+      .description = "Reading the payloads of the hits." },
+    { JSON_OUT_AS("rank_ms", struct passages, rank_ns, passages_ms_type),
+      .description = "Ranking and reranking." },
+    { JSON_OUT_LIST("shards", struct passages, shards, shards_len, shard_type),
+      .description = "The search in each shard." },
 };
 const struct json_type passages_timings_type = { .name = "SearchTimings",
                                                  JSON_OBJECT_TYPE(struct passages, timings_keys) };
 
 static const struct json_key passages_keys[] = {
-    { JSON_OUT_ARRAY("passages", struct passages, list, len, passage_type) },
-    { JSON_OUT("truncated", struct passages, truncated), .if_empty = JSON_LEFT_OUT },
-    { JSON_OUT_BY("timings", passages_timings_type) },
+    { JSON_OUT_ARRAY("passages", struct passages, list, len, passage_type),
+      .description = "The passages, the best first." },
+    { JSON_OUT("truncated", struct passages, truncated), .if_empty = JSON_LEFT_OUT,
+      .description = "The text was too long to be embedded whole." },
+    { JSON_OUT_BY("timings", passages_timings_type),
+      .description = "The milliseconds of each step." },
 };
 const struct json_type passages_type = { JSON_OBJECT_TYPE(struct passages, passages_keys) };
