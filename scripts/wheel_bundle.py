@@ -1,38 +1,38 @@
-"""Puts into a wheel the libraries that it needs, and the licences of all that it then has.
+"""Makes a manylinux_2_28 wheel of a plain one. It adds the libraries that the wheel needs and the
+licences of all that it then has, and lets each file load with glibc 2.28 (wheel_glibc.py).
 
     wheel_bundle.py WHEEL FOLDER
 
-It runs in the environment of python/wheel.txt, whose version of auditwheel it relies on.
+The new wheel replaces any other of Shoal in the folder. It runs in the environment of
+python/wheel.txt.
 """
 
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 import re
 import shutil
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
-from auditwheel import main as auditwheel
-from auditwheel import policy
-from auditwheel.libc import Libc
+import wheel_glibc
 from auditwheel.wheeltools import InWheel
 
 ROOT = Path(__file__).resolve().parents[1]
-#: In a cross build (deps/arm.sh): the target, the root of its libraries, and their folder.
+#: In a cross build (deps/arm.sh): the target, and the root of its libraries.
 CROSS = os.environ.get("SHOAL_CROSS", "")
 SYSROOT = os.environ.get("SHOAL_SYSROOT", "")
-CROSS_LIBRARIES = f"{SYSROOT}/usr/lib/{CROSS}"
+MACHINE = CROSS.partition("-")[0] or os.uname().machine
+PLATFORM = f"manylinux_2_28_{MACHINE}"
+LIBRARIES = Path(f"{SYSROOT}/usr/lib/{MACHINE}-linux-gnu")
+CC = [f"{CROSS}-gcc", f"--sysroot={SYSROOT}"] if CROSS else ["cc"]
 DPKG_QUERY = ["dpkg-query", f"--admindir={SYSROOT}/var/lib/dpkg"]
-LDD = ["ldd"] if not CROSS else [
-    "qemu-aarch64", f"{CROSS_LIBRARIES}/ld-linux-aarch64.so.1", "--library-path", CROSS_LIBRARIES,
-    "--list",
-]
+#: The parts of glibc 2.28 whose functions later moved into libc.
+OLD_PARTS = ("libpthread.so.0", "libdl.so.2", "librt.so.1", "libutil.so.1", "libresolv.so.2")
 #: What is left to the system: glibc, and the C++ runtime, of which a process can have only one.
-#: auditwheel would also leave libexpat and libz, which slim images need not have.
 OF_SYSTEM = re.compile(
     r"(ld-linux.*|lib(c|m|mvec|dl|rt|pthread|resolv|anl|util|stdc\+\+|gcc_s))\.so"
 )
@@ -49,9 +49,9 @@ COMMON_LICENCES = Path("/usr/share/common-licenses")
 INDEX_HEAD = """\
 What this package has of other projects. The notices of each are in the folder or file named.
 
-The libraries in shoal.libs are Debian's, with their names and search paths changed, and libexpat
-linked anew. Each can be replaced by another build, and its source is the Debian source package of
-the version given here. Their notices refer to the texts in common/.
+The libraries in shoal.libs are Debian's, with their names, search paths and versions of glibc
+changed. Each can be replaced by another build, and its source is the Debian source package of the
+version given here. Their notices refer to the texts in common/. libshoalcompat is Shoal's own.
 
 linked.txt: llama.cpp, and a summary of all that is linked into the programs
 pdfium/: PDFium and what it is made of
@@ -63,43 +63,53 @@ def output_of(*command: str | Path) -> str:
     return subprocess.run(command, check=True, text=True, stdout=subprocess.PIPE).stdout
 
 
-def libraries_of(tree: Path) -> set[Path]:
-    """The libraries of this machine that the files in the tree need, and the system may lack."""
-    found = set()
-    for file in (f for f in tree.rglob("*") if f.is_file()):
-        with file.open("rb") as opened:
-            if opened.read(4) != b"\x7fELF":
+def is_elf(file: Path) -> bool:
+    with file.open("rb") as opened:
+        return opened.read(4) == b"\x7fELF"
+
+
+def libraries_of(files: list[Path]) -> dict[str, Path]:
+    """The libraries that the files need and a system may lack, by the names that they use."""
+    found: dict[str, Path] = {}
+    own = {file.name for file in files}
+    waiting = list(files)
+    while waiting:
+        file = waiting.pop()
+        for name in wheel_glibc.Elf(file).libraries():
+            if name in found or name in own or OF_SYSTEM.match(name):
                 continue
-        for name, place in re.findall(r"^\s*(\S+) => (\S+)", output_of(*LDD, file), re.MULTILINE):
-            if place == "not":
-                sys.exit(f"{file.name} needs {name}, which is not found")
-            if not OF_SYSTEM.match(name) and not Path(place).resolve().is_relative_to(tree):
-                found.add(Path(place).resolve())
+            if not (LIBRARIES / name).exists():
+                sys.exit(f"{file.name} needs {name}, which is not in {LIBRARIES}")
+            found[name] = (LIBRARIES / name).resolve()
+            waiting.append(found[name])
     return found
 
 
-def package_of(library: Path) -> str:
-    """dpkg knows some files below /usr/lib as being below /lib."""
-    for name in str(library), str(library).removeprefix("/usr"):
-        owner = subprocess.run([*DPKG_QUERY, "-S", name], check=False, capture_output=True)
-        if owner.returncode == 0:
-            return owner.stdout.decode().partition(":")[0]
-    sys.exit(f"{library} is of no Debian package, so its licence is not known")
+def packages_of(libraries: set[Path]) -> dict[Path, str]:
+    """dpkg knows some files below /usr/lib as being below /lib, so it is asked for both names."""
+    paths = {name: library for library in libraries
+             for name in (str(library), str(library).removeprefix("/usr"))}
+    told = subprocess.run([*DPKG_QUERY, "-S", *paths], check=False, text=True, capture_output=True)
+    packages = {paths[path]: package
+                for package, path in re.findall(r"^([^: ]+)\S*: (.*)", told.stdout, re.MULTILINE)}
+    for library in libraries - packages.keys():
+        sys.exit(f"{library} is of no Debian package, so its licence is not known")
+    return packages
 
 
 def add_debian(libraries: set[Path], to: Path) -> list[str]:
     shutil.copytree(COMMON_LICENCES, to / "common")
+    packages = packages_of(libraries)
+    told = output_of(*DPKG_QUERY, "-W", "-f", "${Package} ${source:Package} ${source:Version}\n",
+                     *packages.values())
+    sources = dict(line.split(" ", 1) for line in told.splitlines())
     lines = []
-    for library in sorted(libraries):
-        package = package_of(library)
+    for library, package in sorted(packages.items()):
         (to / "debian" / package).mkdir(parents=True, exist_ok=True)
         shutil.copyfile(
             f"{SYSROOT}/usr/share/doc/{package}/copyright", to / "debian" / package / "copyright"
         )
-        source = output_of(
-            *DPKG_QUERY, "-W", "-f", "${source:Package} ${source:Version}\n", package
-        )
-        lines.append(f"debian/{package}/: {library.name}, of {source.splitlines()[0]}")
+        lines.append(f"debian/{package}/: {library.name}, of {sources[package]}")
     return lines
 
 
@@ -138,51 +148,64 @@ def add_crates(to: Path) -> list[str]:
     return sorted(lines)
 
 
-def add_licences(wheel: Path, out: Path) -> None:
-    with InWheel(wheel, out) as unpacked:
+def add_licences(tree: Path, libraries: set[Path]) -> None:
+    to = next(tree.glob("*.dist-info")) / "licenses" / "bundled"
+    to.mkdir(parents=True)
+    shutil.move(tree / "shoal/native/share/doc/shoal/pdfium", to / "pdfium")
+    shutil.copyfile(ROOT / "packaging/debian/copyright", to / "linked.txt")
+    lines = add_debian(libraries, to) + add_crates(to)
+    (to / "README.txt").write_text(INDEX_HEAD + "".join(f"{line}\n" for line in lines))
+
+
+def unique_name(name: str, content: Path) -> str:
+    """A process loads one library of a name, and another package may bring another version."""
+    stem, _, rest = name.partition(".")
+    return f"{stem}-{hashlib.sha256(content.read_bytes()).hexdigest()[:8]}.{rest}"
+
+
+def build_compat(folder: Path) -> Path:
+    source = ROOT / "python/glibc_compat.c"
+    made = folder / unique_name("libshoalcompat.so", source)
+    output_of(*CC, "-std=c17", "-D_GNU_SOURCE", "-O2", "-fPIC", "-shared", "-s", "-o", made, source,
+              f"-Wl,-soname,{made.name}", "-Wl,--no-as-needed", *(LIBRARIES / n for n in OLD_PARTS))
+    return made
+
+
+def add_libraries(files: list[Path], libraries: dict[str, Path], folder: Path) -> None:
+    folder.mkdir()
+    names = {name: unique_name(library.name, library) for name, library in libraries.items()}
+    copies = [shutil.copyfile(libraries[name], folder / names[name]) for name in names]
+    compat = build_compat(folder)
+    known = wheel_glibc.old_names(LIBRARIES / "libc.so.6")
+    known |= wheel_glibc.old_names(LIBRARIES / "libm.so.6")
+    wheel_glibc.retarget(compat, known, compat.name)
+    known |= wheel_glibc.defined_names(compat)
+    for file in files + copies:
+        changes = ["--set-soname", file.name] if file in copies else []
+        for name in wheel_glibc.Elf(file).libraries():
+            changes += ["--replace-needed", name, names[name]] if name in names else []
+        output_of("patchelf", *changes, "--add-needed", compat.name, file)
+        path = "$ORIGIN" if file in copies else (
+            f"$ORIGIN:$ORIGIN/{os.path.relpath(folder, file.parent)}")
+        output_of("patchelf", "--force-rpath", "--set-rpath", path, file)
+        wheel_glibc.retarget(file, known, compat.name)
+
+
+def main(wheel: Path, folder: Path) -> None:
+    name = f"{wheel.name.rpartition('-')[0]}-{PLATFORM}.whl"
+    with InWheel(wheel, wheel.with_name(name)) as unpacked:
         tree = unpacked.resolve()
-        to = next(tree.glob("*.dist-info")) / "licenses" / "bundled"
-        to.mkdir(parents=True)
-        shutil.move(tree / "shoal/native/share/doc/shoal/pdfium", to / "pdfium")
-        shutil.copyfile(ROOT / "packaging/debian/copyright", to / "linked.txt")
-        lines = add_debian(libraries_of(tree), to) + add_crates(to)
-        (to / "README.txt").write_text(INDEX_HEAD + "".join(f"{line}\n" for line in lines))
-
-
-def relink_expat(to: Path) -> None:
-    """Makes a libexpat that needs no newer glibc than the other libraries do."""
-    cc = [f"{CROSS}-gcc", f"--sysroot={SYSROOT}"] if CROSS else ["cc"]
-    archive, shared = (
-        Path(output_of(*cc, f"-print-file-name=libexpat.{kind}").strip()).resolve()
-        for kind in ("a", "so")
-    )
-    made = to / shared.name
-    options = ["-shared", "-fPIC", "-O2", "-fvisibility=hidden", "-Wl,-soname,libexpat.so.1"]
-    whole = ["-Wl,--whole-archive", str(archive), "-Wl,--no-whole-archive"]
-    output_of(*cc, *options, "-o", made, ROOT / "python/arc4random.c", *whole)
-    (to / "libexpat.so.1").symlink_to(made)
-
-
-def add_libraries(wheel: Path, folder: str, scratch: Path) -> int:
-    """auditwheel has no option to bundle more than its policy says, so it gets a stricter one."""
-    policies = json.loads(policy._POLICY_JSON_MAP[Libc.GLIBC].read_text())
-    for one in policies:
-        one["lib_whitelist"] = [name for name in one["lib_whitelist"] if OF_SYSTEM.match(name)]
-    policy._POLICY_JSON_MAP[Libc.GLIBC] = scratch / "policy.json"
-    (scratch / "policy.json").write_text(json.dumps(policies))
-    relink_expat(scratch)
-    places = f"{scratch}:{CROSS_LIBRARIES}" if CROSS else str(scratch)
-    os.environ["AUDITWHEEL_LD_LIBRARY_PATH"] = places
-    sys.argv = ["auditwheel", "repair", "-w", folder, str(wheel)]
-    return auditwheel.main() or 0
-
-
-def main(wheel: str, folder: str) -> int:
-    with tempfile.TemporaryDirectory() as scratch:
-        with_licences = Path(scratch, Path(wheel).name)
-        add_licences(Path(wheel), with_licences)
-        return add_libraries(with_licences, folder, Path(scratch))
+        files = [file for file in tree.rglob("*") if file.is_file() and is_elf(file)]
+        libraries = libraries_of(files)
+        add_licences(tree, set(libraries.values()))
+        add_libraries(files, libraries, tree / "shoal.libs")
+        tags = next(tree.glob("*.dist-info")) / "WHEEL"
+        tags.write_text(re.sub(r"(?m)^Tag: .*", f"Tag: py3-none-{PLATFORM}", tags.read_text()))
+    folder.mkdir(parents=True, exist_ok=True)
+    for earlier in folder.glob("shoal-*.whl"):
+        earlier.unlink()
+    print(shutil.move(wheel.with_name(name), folder / name))
 
 
 if __name__ == "__main__":
-    sys.exit(main(*sys.argv[1:]))
+    main(Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve())

@@ -154,5 +154,5 @@ def test_the_wheel_needs_no_library_of_debian(tmp_path):
                             run(loader, "--list", tmp_path / "shoal/native" / program))
         outside = {name for name, place in needed if not place.startswith(str(tmp_path))}
         assert {"libc"} <= outside <= {"libc", "libm", "libdl", "libpthread", "librt", "libresolv",
-                                       "libstdc++", "libgcc_s"}
+                                       "libutil", "libstdc++", "libgcc_s"}
     check_alignment(tmp_path)
