@@ -1,7 +1,7 @@
 """The stores of the Python package with the frameworks that they are for (python_stores.py), and
 data frames."""
 
-from python_package import ROOT, Home, build_wheel, run
+from python_package import ROOT, Home, run
 
 FRAMEWORKS = ROOT / "tests/e2e/clients/frameworks.txt"
 
@@ -19,14 +19,14 @@ print(db.ingest("notes", progress=True))
 """
 
 
-def test_the_frameworks_find_and_answer(tmp_path):
-    home = Home(tmp_path, "--no-index", build_wheel(tmp_path))
+def test_the_frameworks_find_and_answer(wheel, tmp_path):
+    home = Home(tmp_path, "--no-index", wheel)
     python = run(ROOT / "deps/venv.sh", "build", FRAMEWORKS).split()[-1] + "/bin/python"
     run(python, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--noconftest",
         ROOT / "tests/packages/python_stores.py", cwd=tmp_path,
         env={**home.env, "PYTHONPATH": str(home.packages)})
 
 
-def test_data_frames_go_in_and_come_out(tmp_path):
-    home = Home(tmp_path, build_wheel(tmp_path), "pandas", "polars", "tqdm")
+def test_data_frames_go_in_and_come_out(wheel, tmp_path):
+    home = Home(tmp_path, wheel, "pandas", "polars", "tqdm")
     assert "2 stored" in home.run(home.python, "-c", FRAMES)

@@ -5,15 +5,18 @@ import re
 
 from python_package import ROOT, Home, run
 
-OF_EVERY_SYSTEM = {"libc", "libm", "libdl", "libpthread", "librt", "libresolv", "libstdc++",
-                   "libgcc_s"}
+OF_EVERY_SYSTEM = {"libc", "libm", "libdl", "libpthread", "librt", "libresolv", "libutil",
+                   "libstdc++", "libgcc_s"}
 SEARCH = 'import shoal; db = shoal.open("data"); db.ingest("notes"); print(db.search("harbour")[0])'
 
 
-def test_the_wheel_stands_alone(tmp_path):
-    assert "[wheel] packing" in run(ROOT / "scripts/wheel.sh", tmp_path)
-    (wheel,) = tmp_path.glob("shoal-*.whl")
-    assert int(re.search(r"manylinux_2_(\d+)", wheel.name)[1]) <= 35  # as Ubuntu 22.04 has
+def test_auditwheel_confirms_the_tag(wheel):
+    tools = pathlib.Path(run(ROOT / "deps/venv.sh", "build", ROOT / "python/wheel.txt").strip())
+    told = " ".join(run(tools / "bin/auditwheel", "show", wheel).split())
+    assert int(re.search(r'following platform tag: "manylinux_2_(\d+)_', told)[1]) <= 28, told
+
+
+def test_the_wheel_stands_alone(wheel, tmp_path):
     home = Home(tmp_path, "--no-index", wheel)
     assert "harbour.txt" in home.run(home.python, "-c", SEARCH)
     command = home.python.parent / "shoal"
@@ -30,6 +33,7 @@ def test_the_wheel_stands_alone(tmp_path):
     index = (licences / "README.txt").read_text()
     bundled = [re.sub(r"-[0-9a-f]{8}", "", f.name) for f in home.packages.glob("shoal.libs/*")]
     assert any(name.startswith("libexpat") for name in bundled)
+    bundled.remove("libshoalcompat.so")
     for name in bundled:
         (folder,) = re.findall(rf"^(\S+): {re.escape(name)},", index, re.MULTILINE)
         assert (licences / folder / "copyright").stat().st_size > 0
