@@ -1,25 +1,24 @@
 # Shoal's front door. The work is done by CMake (presets in CMakePresets.json), by deps/install.sh and by the
 # scripts named below; each target here says what it calls.
 #
-#   SHOAL_MARCH=x86-64-v3   build for other hosts than this one (default: native); see also `make portable`
-#   SHOAL_CACHE=DIR         where dependencies that must be built are kept (default: ~/.cache/shoal)
+#   SHOAL_CACHE=DIR         where dependencies and the caches of compiler and linters are kept (default: ~/.cache/shoal)
 #   GPU=vulkan|cuda|off     let the models use a GPU (docs/gpu.md); the build remembers it
+#   SHOAL_WERROR=ON         warnings are errors, as in CI
 #   JOBS=N                  parallel jobs (default: one per core)
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := all
 JOBS ?= $(shell nproc)
-SHOAL_MARCH ?= native
 FUZZ_SECONDS ?= 60
 PREFIX ?= /usr/local
 GPU =
 export SHOAL_GPU_BACKEND = $(GPU)
-export SHOAL_MARCH JOBS
+export JOBS
 
-configure = cmake --preset release -DSHOAL_MARCH=$(SHOAL_MARCH) --log-level=WARNING
+configure = cmake --preset release --log-level=WARNING
 build = cmake --build --preset release -j $(JOBS) --target $(1)
 
-.PHONY: all deps test-deps release portable deb arm demo run test test-sanitized test-clients test-packages test-publishers test-arm test-vnni test-gpu wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
+.PHONY: all ask deps test-deps release portable deb arm demo run test test-sanitized test-clients test-packages test-publishers test-arm test-vnni test-gpu release-check wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
 
 all: release ## build/bin/shoald, build/bin/shoal, build/lib/libshoal.so (the default)
 
@@ -29,21 +28,27 @@ deps: ## install and build what is missing: packages, native libraries
 test-deps: ## what tests need besides
 	@deps/install.sh test
 
-release: ## the optimised build
+release: ## the optimised build, one for every CPU since 2010, with the models
 	@scripts/build.sh
 
-portable: export SHOAL_MARCH = x86-64-v2
-portable: ## one build for every x86-64 host, as packages carry it: build/portable/{bin,lib}
-	@deps/install.sh
-	@$(if $(filter-out off,$(GPU)),deps/gpu.sh $(GPU) build)
-	@cmake --preset portable -DSHOAL_GPU_BACKEND=$(or $(GPU),off) --log-level=WARNING
-	@cmake --build --preset portable -j $(JOBS)
+portable: ## the same without the models, as packages carry it
+	@scripts/build.sh programs
 
 deb: portable ## Debian packages with it, in build/packages
-	@packaging/deb.sh build/portable
+	@packaging/deb.sh build/release
 
 arm: ## all of Shoal for 64-bit ARM, with its Debian packages and its wheel: build/arm64/{bin,lib,packages}
 	@deps/arm.sh scripts/build_arm.sh
+
+# A first answer does not wait for the whole build, unless its libraries are there already.
+ask demo: export SHOAL_QUICK = $(shell test -d "$$(deps/llama.sh extras path 2>/dev/null)" && echo OFF || echo ON)
+
+# What was typed reaches the script as it is, also with a dollar sign.
+unexport FOLDER Q
+ask: export ASK_FOLDER := $(value FOLDER)
+ask: export ASK_QUESTION := $(value Q)
+ask: ## answers from your own files: make ask FOLDER=~/notes Q="When does the harbour open?"
+	@scripts/ask.sh "$$ASK_FOLDER" "$$ASK_QUESTION"
 
 demo: ## a cluster on this machine, a real corpus, three questions with cited answers
 	@scripts/demo.sh
@@ -51,7 +56,7 @@ demo: ## a cluster on this machine, a real corpus, three questions with cited an
 run: ## the demo's cluster, kept running until Ctrl-C
 	@scripts/demo.sh run
 
-test: test-deps ## every check and test; CI runs it
+test: test-deps ## the checks and tests, with the programs and the wheel that users get; CI runs it
 	@scripts/test.sh
 
 test-sanitized: test-deps ## the unit tests again, under AddressSanitizer and UndefinedBehaviorSanitizer; CI runs it
@@ -60,7 +65,10 @@ test-sanitized: test-deps ## the unit tests again, under AddressSanitizer and Un
 test-clients: test-deps ## the official clients and the frameworks' stores, from their registries, against a server
 	@scripts/test.sh clients
 
-wheel: ## the Python package, in build/dist
+release-check: test-deps ## all that is too slow for CI, for hours; ONLY="upgrade tsan" for some parts
+	@scripts/release_check.sh $(ONLY)
+
+wheel: portable ## the Python package, in build/dist
 	@scripts/wheel.sh
 
 test-packages: test-deps ## each kind of package, installed into an empty home directory where it answers a question

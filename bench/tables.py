@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures answers from tables without a server or a model, and fits their confidence.
 
-    cmake --build --preset debug --target bench_tables
+    cmake --build --preset release --target bench_tables
     bench/tables.py judge --reports FILE     on the questions that nothing was tuned with
     bench/tables.py tune --reports FILE      on the others; --show wrong or --show missed lists them
     bench/tables.py search --reports FILE    tries other values for the constants of GRID
@@ -283,7 +283,7 @@ def main() -> None:
     parser.add_argument("action", choices=["judge", "tune", "search", "fit"])
     parser.add_argument("--reports", type=Path)
     parser.add_argument("--program", type=Path,
-                        default=HERE.parent / "build/debug/bench/bench_tables")
+                        default=HERE.parent / "build/release/bench/bench_tables")
     parser.add_argument("--show", choices=["wrong", "missed"])
     args = parser.parse_args()
     documents = [*read_sheets(), *(read_reports(args.reports) if args.reports else [])]

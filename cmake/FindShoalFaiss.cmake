@@ -7,7 +7,7 @@ shoal_find_library(ShoalFaiss TARGET Shoal::faiss_core HEADER faiss/c_api/Index_
     HINTS "${SHOAL_NATIVE_DIR}")
 if(ShoalFaiss_FOUND AND ShoalFaiss_C_LIBRARY AND NOT TARGET Shoal::faiss)
     set_target_properties(Shoal::faiss_core PROPERTIES
-        INTERFACE_LINK_LIBRARIES "Shoal::openblas;Shoal::gomp;stdc++")
+        INTERFACE_LINK_LIBRARIES "Shoal::openblas;Shoal::gomp")
     add_library(Shoal::faiss UNKNOWN IMPORTED)
     set_target_properties(Shoal::faiss PROPERTIES
         IMPORTED_LOCATION "${ShoalFaiss_C_LIBRARY}"

@@ -7,24 +7,25 @@ shoal_find_library(ShoalLlama TARGET Shoal::llama HEADER llama.h LIBRARIES llama
     HINTS "${SHOAL_LLAMA_DIR}")
 if(ShoalLlama_FOUND)
     get_filename_component(_llama_lib_dir "${ShoalLlama_LIBRARY}" DIRECTORY)
+    set(_places "${_llama_lib_dir}")
+    if(_llama_lib_dir STREQUAL "${SHOAL_LLAMA_DIR}/lib" AND NOT SHOAL_QUICK)
+        list(PREPEND _places "${SHOAL_LLAMA_EXTRAS_DIR}/lib") # Its CPU backend has all levels.
+    endif()
     set(_ggml)
     foreach(library ggml ggml-cpu ggml-base)
-        find_library(ShoalLlama_${library}_LIBRARY NAMES ${library}
-            HINTS "${_llama_lib_dir}" NO_DEFAULT_PATH)
-        list(APPEND _ggml "${ShoalLlama_${library}_LIBRARY}")
-        mark_as_advanced(ShoalLlama_${library}_LIBRARY)
+        find_library(_${library} NAMES ${library} HINTS ${_places} NO_DEFAULT_PATH NO_CACHE)
+        list(APPEND _ggml "${_${library}}")
     endforeach()
     set_target_properties(Shoal::llama PROPERTIES
-        INTERFACE_LINK_LIBRARIES
-            "${_ggml};Shoal::gomp;stdc++;m;Threads::Threads;${CMAKE_DL_LIBS}")
+        INTERFACE_LINK_LIBRARIES "${_ggml};Shoal::gomp;m;Threads::Threads;${CMAKE_DL_LIBS}")
 
-    find_library(ShoalLlama_chat_LIBRARY NAMES llama-chat llama-common
-        HINTS "${_llama_lib_dir}" NO_DEFAULT_PATH)
-    mark_as_advanced(ShoalLlama_chat_LIBRARY)
-    if(NOT TARGET Shoal::llama_chat)
+    if(NOT SHOAL_QUICK AND NOT TARGET Shoal::llama_chat)
+        find_library(_chat NAMES llama-chat llama-common HINTS ${_places} NO_DEFAULT_PATH NO_CACHE)
+        if(NOT _chat)
+            set(ShoalLlama_FOUND FALSE)
+        endif()
         add_library(Shoal::llama_chat UNKNOWN IMPORTED GLOBAL)
+        set_target_properties(Shoal::llama_chat PROPERTIES
+            IMPORTED_LOCATION "${_chat}" INTERFACE_LINK_LIBRARIES Shoal::llama)
     endif()
-    set_target_properties(Shoal::llama_chat PROPERTIES
-        IMPORTED_LOCATION "${ShoalLlama_chat_LIBRARY}"
-        INTERFACE_LINK_LIBRARIES Shoal::llama)
 endif()

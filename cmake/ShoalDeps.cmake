@@ -2,8 +2,6 @@
 # so that a distribution's own package can take the place of each. deps/install.sh makes what Debian
 # has no fit package for and tells here where it is.
 
-set(ENV{SHOAL_MARCH} "${SHOAL_MARCH}")
-set(ENV{SHOAL_QUICK} "${SHOAL_QUICK}")
 if(NOT PROJECT_IS_TOP_LEVEL)
     # Who takes Shoal into a build of their own has no moment to run this by hand.
     execute_process(COMMAND "${PROJECT_SOURCE_DIR}/deps/install.sh" COMMAND_ERROR_IS_FATAL ANY)
@@ -12,7 +10,7 @@ execute_process(
     COMMAND "${PROJECT_SOURCE_DIR}/deps/install.sh" paths
     OUTPUT_VARIABLE _paths OUTPUT_STRIP_TRAILING_WHITESPACE
     COMMAND_ERROR_IS_FATAL ANY)
-foreach(name native llama pdfium qdrant models)
+foreach(name native llama llama_extras pdfium qdrant models cache)
     string(REGEX MATCH "(^|\n)${name}=([^\n]*)" _ "${_paths}")
     string(TOUPPER ${name} upper)
     set(SHOAL_${upper}_DIR "${CMAKE_MATCH_2}")
@@ -21,21 +19,30 @@ endforeach()
 # A build directory outlives a change of versions: what was found in an older cache directory is
 # forgotten, and a changed pin configures anew.
 foreach(variable ShoalFaiss_INCLUDE_DIR ShoalFaiss_LIBRARY ShoalFaiss_C_LIBRARY ShoalNng_INCLUDE_DIR
-        ShoalNng_LIBRARY ShoalLlama_INCLUDE_DIR ShoalLlama_LIBRARY ShoalLlama_ggml_LIBRARY
-        ShoalLlama_ggml-cpu_LIBRARY ShoalLlama_ggml-base_LIBRARY ShoalLlama_chat_LIBRARY)
-    if("${${variable}}" MATCHES "/(native|llama|pdfium)-[0-9a-f]+/"
+        ShoalNng_LIBRARY ShoalLlama_INCLUDE_DIR ShoalLlama_LIBRARY)
+    if("${${variable}}" MATCHES "/(native|llama|llama_core|pdfium)-[0-9a-f]+/"
             AND NOT "${${variable}}" MATCHES
                 "^(${SHOAL_NATIVE_DIR}|${SHOAL_LLAMA_DIR}|${SHOAL_PDFIUM_DIR})/")
         unset(${variable} CACHE)
     endif()
 endforeach()
 foreach(file native/Cargo.lock native/CMakeLists.txt native/no_fused.cpp native.sh llama.txt
-        llama/CMakeLists.txt llama/cpu.c llama/quick.cmake llama.sh pdfium.txt pdfium.sh
-        llama/arm/CMakeLists.txt llama/arm/cpu.c
+        llama/CMakeLists.txt llama/core.cmake llama/chat.cmake llama/levels.cmake llama/cpu.c
+        llama/cpu_arm.c llama.sh pdfium.txt pdfium.sh
         qdrant.txt qdrant.sh models.txt models.sh lib.sh install.sh)
     set_property(DIRECTORY APPEND PROPERTY
         CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/deps/${file}")
 endforeach()
+
+# The compiler cache outlives a checkout, and serves all checkouts alike: they compile with paths
+# relative to their root. The compiler's list of included files spares it a run of the preprocessor.
+find_program(SHOAL_CCACHE ccache)
+if(SHOAL_CCACHE AND NOT CMAKE_C_COMPILER_LAUNCHER)
+    set(CMAKE_C_COMPILER_LAUNCHER env "CCACHE_DIR=${SHOAL_CACHE_DIR}/ccache"
+        "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_DEPEND=1 "${SHOAL_CCACHE}")
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
+    target_compile_options(shoal_flags INTERFACE "-fdebug-prefix-map=${PROJECT_SOURCE_DIR}=.")
+endif()
 
 # Where the programs of the build tree look for models: beside bin/. The target "models" fills it.
 file(MAKE_DIRECTORY "${SHOAL_OUTPUT_DIR}")
@@ -74,7 +81,7 @@ function(shoal_face crate)
         "${PROJECT_SOURCE_DIR}/deps/${crate}/Cargo.*")
     add_custom_command(
         OUTPUT "${archive}"
-        COMMAND ${CMAKE_COMMAND} -E env SHOAL_QUICK=${SHOAL_QUICK} "${script}" ${crate} "${archive}"
+        COMMAND "${script}" ${crate} "${archive}"
         DEPENDS ${sources} "${script}"
         COMMENT "Face: ${crate}"
         VERBATIM)

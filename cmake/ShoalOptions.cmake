@@ -6,15 +6,12 @@ endif()
 
 set(SHOAL_SANITIZE "" CACHE STRING "Sanitizers for -fsanitize=, comma separated; empty for none")
 set(SHOAL_OUTPUT_DIR "${PROJECT_BINARY_DIR}" CACHE PATH "Where bin/ and lib/ are filled")
-set(SHOAL_MARCH "native" CACHE STRING
-    "-march of all code and of the native libraries; x86-64-v2 builds for every host since 2010")
 set(SHOAL_DEBUG_INFO 1 CACHE STRING "1 gives a debug build stack traces, 3 also variables")
 option(SHOAL_TESTS "Have targets for the tests and benchmarks" ${PROJECT_IS_TOP_LEVEL})
-option(SHOAL_INSTALL_MODELS "Install the default models where they have been fetched" ON)
 option(SHOAL_PARQUET "Have shoal read and write .parquet, whose crate takes a minute to build" ON)
-option(SHOAL_QUICK "Optimise only what models spend their time in, to build sooner" OFF)
+option(SHOAL_QUICK "Only what a first answer needs, and optimised only where models spend their time" OFF)
 option(SHOAL_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
-option(SHOAL_WERROR "Warnings are errors" ON)
+option(SHOAL_WERROR "Warnings are errors, as in CI" OFF)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -29,8 +26,8 @@ set(CMAKE_LIBRARY_OUTPUT_DIRECTORY "${SHOAL_OUTPUT_DIR}/lib")
 # Assertions stand for our own bugs; a released server keeps them, since a bug found is cheaper than
 # a wrong answer. What is too dear for that is guarded in the code.
 # Debug information is that of stack traces; with all variables the build takes a quarter longer.
-set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O3 -g1")
-set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O3 -g1")
+set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O3 -g1 -pipe")
+set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O3 -g1 -pipe")
 if(SHOAL_QUICK)
     set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O0 -pipe")
     set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O0 -pipe")
@@ -58,25 +55,27 @@ endif()
 if(SHOAL_QUICK AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
     target_compile_options(shoal_flags INTERFACE -w -ftrack-macro-expansion=0)
 endif()
-# Builds that are not shipped take a fast linker: tests are some 300 programs. It is not mold, whose
-# version 1.10 can begin RELRO on a page that is not mapped, so that the program does not start.
+# What is not shipped takes a fast linker. It is not mold, whose version 1.10 can begin RELRO on a
+# page that is not mapped, so that the program does not start.
+add_library(shoal_fast_link INTERFACE)
+include(CheckLinkerFlag)
+foreach(linker lld gold)
+    check_linker_flag(C -fuse-ld=${linker} SHOAL_HAS_${linker})
+    if(SHOAL_HAS_${linker})
+        target_link_options(shoal_fast_link INTERFACE -fuse-ld=${linker})
+        break()
+    endif()
+endforeach()
 if(SHOAL_QUICK OR CMAKE_BUILD_TYPE STREQUAL "Debug")
-    include(CheckLinkerFlag)
-    foreach(linker lld gold)
-        check_linker_flag(C -fuse-ld=${linker} SHOAL_HAS_${linker})
-        if(SHOAL_HAS_${linker})
-            target_link_options(shoal_flags INTERFACE -fuse-ld=${linker})
-            break()
-        endif()
-    endforeach()
+    target_link_libraries(shoal_flags INTERFACE shoal_fast_link)
 endif()
-# ARM's char has no sign. With x86's, bytes above 127 compare and hash alike on both, as stored data
-# needs it.
+# One build serves every CPU of its kind, and chooses its kernels at the start (deps/lib.sh).
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
-    target_compile_options(shoal_flags INTERFACE -fsigned-char)
-endif()
-if(SHOAL_MARCH)
-    target_compile_options(shoal_flags INTERFACE "-march=${SHOAL_MARCH}")
+    # ARM's char has no sign. With x86's, bytes above 127 compare and hash alike on both, as stored
+    # data needs it.
+    target_compile_options(shoal_flags INTERFACE -march=armv8-a -fsigned-char)
+else()
+    target_compile_options(shoal_flags INTERFACE -march=x86-64-v2)
 endif()
 
 if(SHOAL_SANITIZE)
@@ -93,6 +92,8 @@ elseif(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT SHOAL_QUICK)
     target_compile_options(shoal_flags INTERFACE -fstack-protector-strong
         -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
     target_link_options(shoal_flags INTERFACE -Wl,-z,relro,-z,now,-z,noexecstack)
+    # Older systems have an older C++ library, so ours is linked in, and hidden from all others.
+    target_link_options(shoal_flags INTERFACE -static-libstdc++ -Wl,--exclude-libs,libstdc++.a)
 endif()
 if(SHOAL_FUZZ)
     if(NOT CMAKE_C_COMPILER_ID MATCHES "Clang")

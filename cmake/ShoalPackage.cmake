@@ -7,7 +7,7 @@ configure_package_config_file(
     "${PROJECT_SOURCE_DIR}/cmake/shoal-config.cmake.in" "${PROJECT_BINARY_DIR}/shoal-config.cmake"
     INSTALL_DESTINATION "${_package_dir}")
 write_basic_package_version_file(
-    "${PROJECT_BINARY_DIR}/shoal-config-version.cmake" COMPATIBILITY SameMinorVersion)
+    "${PROJECT_BINARY_DIR}/shoal-config-version.cmake" COMPATIBILITY SameMajorVersion)
 install(FILES "${PROJECT_BINARY_DIR}/shoal-config.cmake"
     "${PROJECT_BINARY_DIR}/shoal-config-version.cmake" DESTINATION "${_package_dir}")
 

@@ -22,7 +22,7 @@ function(shoal_room name)
     elseif(ARG_HOT AND SHOAL_QUICK AND name STREQUAL "base") # It hashes and parses the models.
         target_compile_options(shoal_${name} PRIVATE -O1)
     endif()
-    if(SHOAL_QUICK OR SHOAL_SANITIZE) # a quarter of the time goes into reading these
+    if(SHOAL_QUICK) # a quarter of the time goes into reading these
         set(headers inttypes.h math.h pthread.h stdio.h stdlib.h string.h)
         list(TRANSFORM headers REPLACE ".+" "$<$<COMPILE_LANGUAGE:C>:<\\0$<ANGLE-R>>")
         target_precompile_headers(shoal_${name} PRIVATE ${headers})

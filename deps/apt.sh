@@ -2,15 +2,17 @@
 # Installs the Debian packages that a list names and this machine lacks; one dpkg query when nothing
 # is missing. SHOAL_SKIP_APT=1 leaves the packages to whoever runs the machine.
 #
-#   apt.sh [LIST]    a file beside this one; apt.txt by default
-#   apt.sh missing   prints the packages of apt.txt that are missing
+#   apt.sh [LIST [PACKAGE]...]   a file beside this one, apt.txt by default, and further packages
+#   apt.sh missing               prints the packages of apt.txt that are missing
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 LIST="$DEPS_DIR/apt.txt"
 [ "${1:-missing}" = missing ] || LIST="$DEPS_DIR/$1"
+FURTHER=("${@:2}")
 
 wanted() {
     sed -e 's/#.*//' -e 's/[[:space:]]*$//' -e '/^$/d' "$LIST"
+    [ ${#FURTHER[@]} -eq 0 ] || printf '%s\n' "${FURTHER[@]}"
 }
 
 missing() {
@@ -31,8 +33,13 @@ main() {
         echo "$packages"
         return 0
     fi
+    [ -z "$packages" ] || with_lock apt install_missing
+}
+
+install_missing() {
+    local packages as_root=()
+    packages=$(missing)
     [ -n "$packages" ] || return 0
-    local as_root=()
     if [ "$(id -u)" -ne 0 ]; then
         command -v sudo >/dev/null || die "not root and no sudo: install by hand:" $packages
         as_root=(sudo)

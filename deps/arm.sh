@@ -10,11 +10,12 @@
 [ $# -gt 0 ] || die "usage: arm.sh COMMAND [ARGUMENT]..."
 [ -z "$SHOAL_CROSS" ] || exec "$@"
 
+"$DEPS_DIR/tools.sh"
 "$DEPS_DIR/apt.sh"
 "$DEPS_DIR/apt.sh" apt_arm.txt
 
 export SHOAL_CROSS=aarch64-linux-gnu
-export SHOAL_CC=$SHOAL_CROSS-gcc SHOAL_CXX=$SHOAL_CROSS-g++ SHOAL_MARCH=armv8-a
+export SHOAL_CC=$SHOAL_CROSS-gcc SHOAL_CXX=$SHOAL_CROSS-g++
 export SHOAL_CACHE=$SHOAL_CACHE/arm64
 "$DEPS_DIR/sysroot.sh" build
 SHOAL_SYSROOT=$("$DEPS_DIR/sysroot.sh" path)
@@ -25,7 +26,6 @@ export CARGO_BUILD_TARGET=aarch64-unknown-linux-gnu
 export CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=$SHOAL_CC
 export PKG_CONFIG_SYSROOT_DIR=$SHOAL_SYSROOT
 export PKG_CONFIG_LIBDIR=$SHOAL_SYSROOT/usr/lib/$SHOAL_CROSS/pkgconfig
-check_cargo
 if [ ! -d "$(rustc --print target-libdir --target "$CARGO_BUILD_TARGET")" ]; then
     command -v rustup >/dev/null || die "install Rust's standard library for $CARGO_BUILD_TARGET"
     rustup target add "$CARGO_BUILD_TARGET"

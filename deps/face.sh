@@ -22,7 +22,6 @@ build_face() {
 
 compile_face() {
     local archive="$SHOAL_CACHE/cargo-$CRATE/release/libshoal_$CRATE.a"
-    [ "$QUICK" = OFF ] || export CARGO_PROFILE_RELEASE_OPT_LEVEL=0
     (cd "$DEPS_DIR/$CRATE" && ZSTD_SYS_USE_PKG_CONFIG=1 \
         CARGO_TARGET_DIR="$SHOAL_CACHE/cargo-$CRATE" CARGO_TERM_COLOR=never \
         cargo build --release --locked)
@@ -39,13 +38,13 @@ compile_face() {
     publish "$FINAL.partial" "$FINAL"
 }
 
-choose_entry "$CRATE" 2 "$(cargo --version || true)" "$(cat "$DEPS_DIR/face.sh")" \
-    "$(find "$DEPS_DIR/$CRATE" -type f -print0 | LC_ALL=C sort -z | xargs -0 cat)"
+KEY=$(key_of 2 "$(cargo --version || true)" "$(cat "$DEPS_DIR/face.sh")" \
+    "$(find "$DEPS_DIR/$CRATE" -type f -print0 | LC_ALL=C sort -z | xargs -0 cat)")
+FINAL="$SHOAL_CACHE/$CRATE-$KEY"
 if [ "$2" = path ]; then
     echo "$FINAL"
     exit
 fi
-check_cargo
 [ -d "$FINAL" ] || with_lock "$CRATE" build_face
 if [ "$2" != build ]; then
     mkdir -p "$(dirname "$2")"

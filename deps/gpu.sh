@@ -28,7 +28,9 @@ cuda_architectures() {
 
 compile() {
     local work=$1
-    "$DEPS_DIR/llama.sh" source "$work/source"
+    "$DEPS_DIR/llama.sh" source build
+    mkdir -p "$work"
+    cp -r "$("$DEPS_DIR/llama.sh" source path)" "$work/source" # The build edits a file.
     cmake_build "$DEPS_DIR/llama/gpu" "$work/build" "$FINAL.partial" "" \
         "-DLLAMA_SOURCE=$work/source" "-DBACKEND=$BACKEND" "${OPTIONS[@]}"
     # Shoal's build takes the libraries of this toolkit.
@@ -46,7 +48,6 @@ build_backend() {
 
 BACKEND=${1:-}
 OPTIONS=()
-QUICK=OFF
 case $BACKEND in
 vulkan)
     [ "${2:-}" != build ] || "$DEPS_DIR/apt.sh" apt_vulkan.txt

@@ -6,54 +6,61 @@
 #   install.sh test       the same, and the Debian packages that tests need
 #   install.sh missing    prints the steps that it would take, and makes nothing
 #   install.sh paths      prints <name>=<directory> lines for CMake, and makes nothing
+#   install.sh cache      prints the directory of the cache
 #
-# SHOAL_PARQUET=OFF leaves out the crate for .parquet files. SHOAL_CACHE, SHOAL_MARCH, SHOAL_CC,
-# SHOAL_CXX and SHOAL_PYTHON are described in lib.sh.
+# SHOAL_PARQUET=OFF leaves out the crate for .parquet files, and SHOAL_QUICK=ON also llama.cpp's
+# extras. deps/README.md describes SHOAL_CACHE, SHOAL_CC, SHOAL_CXX and SHOAL_PYTHON.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 # A step is missing when the directory that it fills is, or when there is no compiler yet to name
 # it. Those that take longest begin first.
 missing() {
-    local step steps=(llama "face raft" native "face parquet" "face encoding" "face compound"
-        pdfium qdrant)
-    [ "${SHOAL_PARQUET:-ON}" = ON ] || unset 'steps[3]'
+    local step steps=("llama core" "face raft" native)
+    if [ "$SHOAL_QUICK" = OFF ]; then
+        steps+=("llama extras")
+        [ "${SHOAL_PARQUET:-ON}" = OFF ] || steps+=("face parquet")
+    fi
     [ -z "$("$DEPS_DIR/apt.sh" missing)" ] || echo apt-install
-    for step in "${steps[@]}"; do
+    for step in "${steps[@]}" "face encoding" "face compound" pdfium qdrant; do
         # shellcheck disable=SC2086 # a script and its word
         set -- $step
-        [ -d "$("$DEPS_DIR/$1.sh" ${2:-} path 2>/dev/null)" ] || echo "${2:-$1}"
+        step=${step#face }
+        [ -d "$("$DEPS_DIR/$1.sh" ${2:-} path 2>/dev/null)" ] || echo "${step/ /_}"
     done
 }
 
 build_all() {
     local steps
+    "$DEPS_DIR/tools.sh"
     mapfile -t steps < <(missing)
     [ ${#steps[@]} -gt 0 ] || return 0
     if [ -z "${SHOAL_PLAN:-}" ]; then
         plan "${steps[@]}"
         trap 'rm -rf "$SHOAL_PLAN"' EXIT
     fi
-    "$DEPS_DIR/apt.sh"
-    mapfile -t steps < <(missing)
-    [ ${#steps[@]} -gt 0 ] || return 0
+    may_install_unasked || "$DEPS_DIR/apt.sh"
     # A job server of its own: that of a make around this one knows nothing of JOBS.
-    env -u MAKEFLAGS -u MFLAGS make -f "$DEPS_DIR/steps.mk" -j "${JOBS:-$(nproc)}" \
-        "${steps[@]}"
+    env -u MAKEFLAGS -u MFLAGS make --no-print-directory -C "$DEPS_DIR/.." -f deps/steps.mk \
+        -j "${JOBS:-$(nproc)}" "${steps[@]}"
 }
 
 case ${1:-all} in
 missing) missing ;;
 paths)
     echo "native=$("$DEPS_DIR/native.sh" path)"
-    echo "llama=$("$DEPS_DIR/llama.sh" path)"
+    echo "llama=$("$DEPS_DIR/llama.sh" core path)"
+    echo "llama_extras=$("$DEPS_DIR/llama.sh" extras path)"
     echo "pdfium=$("$DEPS_DIR/pdfium.sh" path)"
     echo "qdrant=$("$DEPS_DIR/qdrant.sh" path)"
     echo "models=$("$DEPS_DIR/models.sh" path)"
+    echo "cache=$SHOAL_CACHE"
     ;;
+cache) echo "$SHOAL_CACHE" ;;
 all) build_all ;;
 test)
     build_all
     "$DEPS_DIR/apt.sh" apt_test.txt
+    "$DEPS_DIR/apt.sh" apt_browser.txt
     ;;
-*) die "usage: install.sh [all | test | missing | paths]" ;;
+*) die "usage: install.sh [all | test | missing | paths | cache]" ;;
 esac

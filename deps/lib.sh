@@ -10,12 +10,18 @@ set -euo pipefail
 
 DEPS_DIR=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 SHOAL_CACHE=${SHOAL_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/shoal}
-SHOAL_MARCH=${SHOAL_MARCH:-native}
 SHOAL_QUICK=${SHOAL_QUICK:-OFF}
 SHOAL_PYTHON=${SHOAL_PYTHON:-python3}
 SHOAL_CC=${SHOAL_CC:-cc}
 SHOAL_CXX=${SHOAL_CXX:-c++}
 SHOAL_CROSS=${SHOAL_CROSS:-} # the target of a cross build, as arm.sh sets it
+# Everything is compiled for the oldest CPUs, and the kernels for newer ones are chosen at the start.
+case ${SHOAL_CROSS:-$HOSTTYPE} in
+aarch64*) LOWEST_LEVEL=armv8-a ;;
+*) LOWEST_LEVEL=x86-64-v2 ;;
+esac
+# rustup's own set-up of the path takes effect only in a new shell.
+[ ! -x "${HOME:-}/.cargo/bin/cargo" ] || command -v cargo >/dev/null || PATH+=:$HOME/.cargo/bin
 
 . "$DEPS_DIR/plan.sh"
 
@@ -29,30 +35,25 @@ die() {
     exit 1
 }
 
+# Whether packages can be installed beside other steps: sudo will not ask for a password.
+may_install_unasked() {
+    [ "$(id -u)" -eq 0 ] || sudo -n true 2>/dev/null
+}
+
 # key_of <text>...: the hash that names a cache entry.
 key_of() {
     printf '%s\n' "$@" | sha256sum | cut -c1-16
 }
 
-# choose_entry <name> <text>...: sets KEY and FINAL, the directory, of a library that is compiled.
-# With SHOAL_QUICK=ON one that is hardly optimised will do where the other is not there; QUICK says
-# whether it is that.
-choose_entry() {
-    QUICK=OFF
-    KEY=$(key_of "${@:2}")
-    if [ "$SHOAL_QUICK" = ON ] && [ ! -d "$SHOAL_CACHE/$1-$KEY" ]; then
-        QUICK=ON
-        KEY=$(key_of quick "$KEY")
-    fi
-    FINAL="$SHOAL_CACHE/$1-$KEY"
-}
-
-# The compiler's own words on what SHOAL_MARCH means here. "native" differs from one host to the
-# next, and a cache may be shared between hosts, so the expansion goes into the key, not the word.
-march_expanded() {
-    "$SHOAL_CXX" "-march=$SHOAL_MARCH" -E -v -x c++ /dev/null 2>&1 >/dev/null |
+# The compiler's own words on the instructions of this host, since a cache may be shared with others.
+host_instructions() {
+    "$SHOAL_CXX" -march=native -E -v -x c++ /dev/null 2>&1 >/dev/null |
         grep -m1 -E 'cc1plus|-cc1' | tr ' ' '\n' | grep -E '^-?-?(m|target|param|l[12]-)|=' |
         grep -v '/' | sort -u
+}
+
+is_clang() {
+    [[ $("$SHOAL_CXX" --version) == *clang* ]]
 }
 
 compiler_version() {
@@ -118,16 +119,6 @@ log_percent() {
         awk -F '[][/% ]+' '/\//{ print int(100 * $2 / $3); exit } { print $2 }' || true
 }
 
-CARGO_MIN_MINOR=85
-
-check_cargo() {
-    command -v cargo >/dev/null || die "cargo is missing: install Rust 1.$CARGO_MIN_MINOR or later"
-    local minor
-    minor=$(cargo --version | sed -E 's/^cargo 1\.([0-9]+)\..*/\1/')
-    [ "$minor" -ge "$CARGO_MIN_MINOR" ] ||
-        die "cargo 1.$minor is too old for the pinned crates: Rust 1.$CARGO_MIN_MINOR is needed"
-}
-
 # In a cross build these names mean the target's tools, so that a script needs no cases for it. The
 # path cannot do that, since cargo also compiles for this machine. cargo puts what it builds for a
 # target into a directory of its own.
@@ -148,9 +139,8 @@ cmake_build() {
     local source=$1 build=$2 prefix=$3 flags="$4 -pipe"
     shift 4
     # GCC spends a tenth of its time on what only its warnings need, and on saving memory.
-    [[ $("$SHOAL_CXX" --version) == *clang* ]] ||
-        flags+=" -ftrack-macro-expansion=0 --param=ggc-min-heapsize=500000"
-    cmake -S "$source" -B "$build" -G "Unix Makefiles" -DCMAKE_BUILD_TYPE=Release -DQUICK="$QUICK" \
+    is_clang || flags+=" -ftrack-macro-expansion=0 --param=ggc-min-heapsize=500000"
+    cmake -S "$source" -B "$build" -G "Unix Makefiles" -DCMAKE_BUILD_TYPE=Release \
         -DCMAKE_C_COMPILER="$SHOAL_CC" -DCMAKE_CXX_COMPILER="$SHOAL_CXX" \
         -DCMAKE_C_FLAGS="$flags" -DCMAKE_CXX_FLAGS="$flags" -DCMAKE_INSTALL_PREFIX="$prefix" "$@"
     cmake --build "$build"

@@ -6,7 +6,8 @@
 #   models.sh fetch           fetches the weights ahead, while there is no program yet
 #   models.sh build PROGRAM   makes it when it is not there; PROGRAM is a built `shoal`
 #
-# SHOAL_QUICK=ON leaves out the marked models. The next build without it adds them.
+# SHOAL_QUICK=ON leaves out the language model, and SHOAL_ENGLISH=ON the second reranker, which is
+# for other languages. The next build without these adds them.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 listed() {
@@ -17,7 +18,8 @@ listed() {
 missing() {
     local model sha256 mark
     while read -r model sha256 mark; do
-        [[ -z $mark || $SHOAL_QUICK != ON ]] || continue
+        [[ $mark != chat || $SHOAL_QUICK != ON ]] || continue
+        [[ $mark != second || ${SHOAL_ENGLISH:-} != ON ]] || continue
         grep -qsF "\"${model%@*}" "$1/models.json" || echo "$model $sha256 $mark"
     done < <(listed)
 }

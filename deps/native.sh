@@ -20,22 +20,21 @@ compile() {
         --manifest-path "$DEPS_DIR/native/Cargo.toml")
     faiss=$(source_of faiss-sys)
     nng=$(source_of nng-c-sys)
-    cmake_build "$DEPS_DIR/native" "$work" "$FINAL.partial" "-march=$SHOAL_MARCH" \
+    cmake_build "$DEPS_DIR/native" "$work" "$FINAL.partial" "-march=$LOWEST_LEVEL" \
         "-DFAISS_SOURCE=$faiss/faiss" "-DNNG_SOURCE=$nng/nng" \
         "-DMBEDTLS_SOURCE=$(echo "$nng"/mbedtls-*)"
 }
 
 build_native() {
     [ ! -d "$FINAL" ] || return 0
-    check_cargo
     rm -rf "$FINAL.work" "$FINAL.partial"
     run_logged "FAISS and NNG" "$SHOAL_CACHE/logs/native-$KEY.log" compile "$FINAL.work"
     rm -rf "$FINAL.work"
     publish "$FINAL.partial" "$FINAL"
 }
 
-choose_entry native 2 "$(march_expanded)" "$(compiler_version)" \
-    "$(cat "$DEPS_DIR"/native/{Cargo.lock,CMakeLists.txt,*.cpp})"
+KEY=$(key_of 3 "$(compiler_version)" "$(cat "$DEPS_DIR"/native/{Cargo.lock,CMakeLists.txt,*.cpp})")
+FINAL="$SHOAL_CACHE/native-$KEY"
 case ${1:-} in
 path) echo "$FINAL" ;;
 build) [ -d "$FINAL" ] || with_lock "native-$KEY" build_native ;;

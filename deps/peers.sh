@@ -54,13 +54,17 @@ make_weaviate() {
     GOBIN="$PARTIAL" go install "github.com/weaviate/weaviate/cmd/weaviate-server@$WEAVIATE"
 }
 
+# AMX is left out: ggml's kernels for it, built by GCC 12, load a tile configuration that was not
+# wholly written, and die of it at the first generated token.
 make_llama_server() {
-    export SHOAL_MARCH=native SHOAL_QUICK=OFF MAKEFLAGS="-j${JOBS:-$(nproc)}"
-    "$DEPS_DIR/llama.sh" build
-    "$DEPS_DIR/llama.sh" source "$PARTIAL.source"
-    QUICK=OFF cmake_build "$DEPS_DIR/llama/server" "$PARTIAL.build" "$PARTIAL" \
-        "$("$DEPS_DIR/llama.sh" arch)" "-DLLAMA_SOURCE=$PARTIAL.source" \
-        "-DLLAMA_BUILT=$("$DEPS_DIR/llama.sh" path)"
+    local arch=-march=native llama=$DEPS_DIR/llama.sh
+    [[ $(host_instructions) != *amx* ]] || arch+=" -mno-amx-tile -mno-amx-int8 -mno-amx-bf16"
+    export MAKEFLAGS="-j${JOBS:-$(nproc)}"
+    "$llama" extras build
+    cp -r "$("$llama" source path)" "$PARTIAL.source"
+    cmake_build "$DEPS_DIR/llama/server" "$PARTIAL.build" "$PARTIAL" "$arch" \
+        "-DLLAMA_SOURCE=$PARTIAL.source" "-DLLAMA_CORE=$("$llama" core path)" \
+        "-DLLAMA_EXTRAS=$("$llama" extras path)"
 }
 
 make_peer() {
@@ -79,7 +83,7 @@ llama_server) VERSION=$(cat "$DEPS_DIR"/{llama.txt,llama/server/CMakeLists.txt})
 chroma) exec "$DEPS_DIR/venv.sh" build "$DEPS_DIR/../bench/chroma.txt" ;;
 *) die "usage: peers.sh redis|pgvector|chroma|weaviate|llama_server" ;;
 esac
-KEY=$(key_of 1 "$VERSION" "$(march_expanded)" "$(compiler_version)")
+KEY=$(key_of 1 "$VERSION" "$(host_instructions)" "$(compiler_version)")
 FINAL="$SHOAL_CACHE/$NAME-$KEY"
 PARTIAL="$FINAL.partial"
 [ -d "$FINAL" ] || with_lock "$NAME-$KEY" make_peer

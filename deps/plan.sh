@@ -5,11 +5,10 @@
 # own process, share a plan by SHOAL_PLAN. A step costs what it last cost this machine, or else what
 # stands here.
 
-declare -rA STEP_COSTS=([apt-install]=20 [native]=55 [llama]=400 [raft]=30 [parquet]=66
-    [encoding]=10 [compound]=6 [pdfium]=2 [qdrant]=2 [shoal]=170 [models]=10 [answer]=8
-    [vulkan]=420 [cuda]=3000 [llama_server]=400
-    [native-quick]=30 [llama-quick]=125 [raft-quick]=22 [encoding-quick]=4 [compound-quick]=3
-    [shoal-quick]=65)
+declare -rA STEP_COSTS=([apt-install]=20 [native]=80 [llama_source]=10 [llama_core]=200
+    [llama_extras]=280 [raft]=30 [parquet]=95 [encoding]=14 [compound]=6 [pdfium]=2 [qdrant]=2
+    [shoal]=400 [shoal-quick]=165 [models]=16 [answer]=14 [vulkan]=420 [cuda]=3000
+    [llama_server]=400)
 
 # How often a plan is told when it is written to a file or a pipe.
 PLAN_INTERVAL_S=15

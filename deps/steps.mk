@@ -1,7 +1,15 @@
 # The slow steps of install.sh side by side. They share one job server, so that every core has work
 # and none has too much.
-.PHONY: llama native pdfium qdrant raft parquet encoding compound
-llama native pdfium qdrant:
+.PHONY: apt-install llama_core llama_extras native pdfium qdrant raft parquet encoding \
+	compound
+apt-install:
+	+@deps/apt.sh
+llama_core llama_extras:
+	+@deps/llama.sh $(@:llama_%=%) build
+native pdfium qdrant:
 	+@deps/$@.sh build
 raft parquet encoding compound:
 	+@deps/face.sh $@ build
+
+llama_extras: llama_core
+parquet: apt-install # It links the system's Zstandard.

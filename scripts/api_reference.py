@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes docs/api-reference.md from the OpenAPI document of a server that it starts.
 
-    scripts/api_reference.py build/debug/bin/shoald
+    scripts/api_reference.py build/bin/shoald
 
 tests/e2e/test_openapi.py fails until the page is current.
 """

@@ -1,22 +1,24 @@
 #!/usr/bin/env bash
-# The optimised build with all that it needs: build/bin, build/lib and build/models.
+# The one optimised build, which is tested, installed and packed: build/bin, build/lib, build/models.
 #
 #   build.sh            makes what is missing
+#   build.sh programs   the same without the models
 #   build.sh missing    prints the steps that this would take, for deps/plan.sh
 #
-# SHOAL_QUICK=ON makes all that a first answer needs, in half the time: the programs alone,
-# without .parquet files, and like the libraries that are missing hardly optimised. The models are
-# fetched while the compilers work.
+# SHOAL_QUICK=ON makes only what a first answer needs: the programs without language models and
+# .parquet files. Their libraries are those of the whole build, but most of Shoal's own code is not
+# optimised, which would take two minutes more. The models are fetched while the compilers work.
 #
-# SHOAL_GPU_BACKEND is vulkan, cuda or off. Without it the build keeps what it had.
+# SHOAL_GPU_BACKEND is vulkan, cuda or off. Without it the build keeps what it had, and so it does
+# with SHOAL_TESTS, which adds the targets of tests and benchmarks.
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . deps/lib.sh
 
 missing() {
     deps/install.sh missing
     [ "$GPU" = off ] || [ -d "$(deps/gpu.sh "$GPU" path 2>/dev/null)" ] || echo "$GPU"
-    [ -x build/bin/shoald ] || echo shoal
-    [ -d "$(deps/models.sh path)" ] || echo models
+    is_built || echo shoal
+    [ "$WITH_MODELS" = no ] || [ -d "$(deps/models.sh path)" ] || echo models
 }
 
 export SHOAL_PARQUET=${SHOAL_PARQUET:-ON}
@@ -24,12 +26,21 @@ TARGETS=(product)
 [ "$SHOAL_QUICK" = OFF ] || SHOAL_PARQUET=OFF
 [ "$SHOAL_PARQUET" = ON ] || TARGETS=(shoald shoal shoal-extract)
 
-gpu_backend() {
-    local cache=build/release/CMakeCache.txt had=
-    [ ! -f $cache ] || had=$(sed -n 's/^SHOAL_GPU_BACKEND:[A-Z]*=//p' $cache)
-    echo "${SHOAL_GPU_BACKEND:-${had:-off}}"
+WITH_MODELS=yes
+
+# configured <variable> <default>: its value in the build so far.
+configured() {
+    local had
+    had=$(sed -n "s/^$1:[A-Z]*=//p" build/release/CMakeCache.txt 2>/dev/null || true)
+    echo "${had:-$2}"
 }
-GPU=$(gpu_backend)
+GPU=${SHOAL_GPU_BACKEND:-$(configured SHOAL_GPU_BACKEND off)}
+TESTS=${SHOAL_TESTS:-$(configured SHOAL_TESTS OFF)}
+[ "$SHOAL_QUICK" = OFF ] || TESTS=OFF
+
+is_built() {
+    [ -x build/bin/shoald ] && [ "$(configured SHOAL_QUICK OFF)" = "$SHOAL_QUICK" ]
+}
 
 compile() {
     cmake --build --preset release -j "${JOBS:-$(nproc)}" --target "${TARGETS[@]}"
@@ -37,6 +48,7 @@ compile() {
 
 build_all() {
     local steps fetching=
+    deps/tools.sh
     # A toolkit that is missing is told before anything is compiled.
     [ "$GPU" = off ] || [ "$GPU" = vulkan ] || deps/gpu.sh "$GPU" path >/dev/null
     mapfile -t steps < <(missing)
@@ -50,19 +62,22 @@ build_all() {
     fi
     deps/install.sh
     [ "$GPU" = off ] || deps/gpu.sh "$GPU" build
-    cmake --preset release -DSHOAL_MARCH="$SHOAL_MARCH" -DSHOAL_PARQUET="$SHOAL_PARQUET" \
+    cmake --preset release -DSHOAL_TESTS="$TESTS" -DSHOAL_PARQUET="$SHOAL_PARQUET" \
         -DSHOAL_QUICK="$SHOAL_QUICK" -DSHOAL_GPU_BACKEND="$GPU" --log-level=WARNING >/dev/null
-    if [ -x build/bin/shoald ]; then
+    if [[ " ${steps[*]} " != *" shoal "* ]]; then
         compile # what has changed: ninja tells it best
     else
         run_logged Shoal "$PWD/build/shoal.log" compile
     fi
     [ -z "$fetching" ] || wait "$fetching" || true
-    deps/models.sh build build/bin/shoal
+    [ "$WITH_MODELS" = no ] || deps/models.sh build build/bin/shoal
+    [ "$SHOAL_QUICK" = OFF ] ||
+        say "These programs were built to be ready soon. \`make\` makes them fast and complete."
 }
 
 case ${1:-all} in
 missing) missing ;;
 all) build_all ;;
-*) die "usage: build.sh [missing]" ;;
+programs) WITH_MODELS=no build_all ;;
+*) die "usage: build.sh [programs | missing]" ;;
 esac

@@ -7,9 +7,9 @@
 # (default 10000), and ROUNDS times the requests that `make test` compares with the local mode of
 # Qdrant's client, and 5,000 times as many that ask for another tenant's points, and so many shards
 # that are split while processes die (default 20). A million requests are limited by each algorithm
-# and by a slow oracle, and 300 clusters of gateways that die keep limits together. Clusters of the
-# last release are upgraded under load. Then bugs are planted in the code, which tests have to
-# notice. Failures print their seed, which SHOAL_TEST_SEED repeats.
+# and by a slow oracle, and 300 clusters of gateways that die keep limits together. Then bugs are planted
+# in the code, which tests have to notice.
+# Failures print their seed, which SHOAL_TEST_SEED repeats.
 #
 #   chaos.sh kills    only the kills in a cluster, and 1,000 of them unless KILLS says otherwise
 set -uo pipefail
@@ -18,7 +18,7 @@ export SHOAL_TEST_LONG=1
 failed=0
 
 if [[ ${1:-} != kills ]]; then
-    for requirements in tests/requirements.txt tests/e2e/clients/client_1_20.txt; do
+    for requirements in tests/requirements.txt tests/e2e/clients/{client_1_20,browser}.txt; do
         deps/venv.sh build "$requirements" >/dev/null || exit 1
     done
     ctest --test-dir build/release -j "${JOBS:-$(nproc)}" --output-on-failure --no-tests=error ||
@@ -49,13 +49,12 @@ fi
 run tests/requirements.txt tests/e2e/test_{crash,power_cut,system_calls,histories,limits_cluster}.py
 SHOAL_TEST_PROCESSES=5 run tests/requirements.txt tests/e2e/test_histories.py
 SHOAL_TEST_EVENTS=${EVENTS:-200} run tests/requirements.txt tests/e2e/test_repairs.py
-SHOAL_TEST_ROUNDS=100 "$SHOAL_TEST_DIR/test_server_catalog_check" || failed=1
-SHOAL_SIM_SEEDS=${SEEDS:-10000} "$SHOAL_TEST_DIR/test_sim_cluster" || failed=1
+SHOAL_TEST_ROUNDS=100 "$SHOAL_TEST_DIR/test_server" catalog_check || failed=1
+SHOAL_SIM_SEEDS=${SEEDS:-10000} "$SHOAL_TEST_DIR/test_sim" cluster || failed=1
 SHOAL_TEST_ROUNDS=${ROUNDS:-20} run tests/requirements.txt tests/e2e/test_{isolation,split}.py
 SHOAL_TEST_ROUNDS=${ROUNDS:-20} \
     run tests/e2e/clients/client_1_20.txt tests/e2e/clients/test_like_local_mode.py
-SHOAL_TEST_ROUNDS=6000 "$SHOAL_TEST_DIR/test_limit_algorithms" || failed=1
-SHOAL_TEST_ROUNDS=100 "$SHOAL_TEST_DIR/test_limit_leases" || failed=1
-scripts/test_upgrade.sh || failed=1
+SHOAL_TEST_ROUNDS=6000 "$SHOAL_TEST_DIR/test_limit" algorithms || failed=1
+SHOAL_TEST_ROUNDS=100 "$SHOAL_TEST_DIR/test_limit" leases || failed=1
 scripts/planted.py || failed=1
 exit $failed

@@ -50,22 +50,18 @@ trap stop_all EXIT
 
 # Builds what is missing, by a plan that ends with the first answer.
 prepare() {
-    local steps corpus
-    # What a whole build has, it keeps.
-    [ -e build/lib/libshoal.so ] || export SHOAL_QUICK=ON
+    local steps
+    deps/tools.sh
     mapfile -t steps < <(scripts/build.sh missing)
     plan "${steps[@]}" answer
-    deps/apt.sh # one apt at a time: the corpus comes while the compilers work
-    deps/apt.sh apt_demo.txt &
-    corpus=$!
+    if may_install_unasked; then
+        deps/apt.sh apt_demo.txt & # The corpus comes while the compilers work.
+    else
+        deps/apt.sh apt_demo.txt
+    fi
     scripts/build.sh
-    wait "$corpus"
+    wait
     [ -d "$CORPUS" ] || die "the corpus is missing: install the Debian package debian-reference-en"
-}
-
-tell_if_quick() {
-    [ "${SHOAL_QUICK:-}" != ON ] ||
-        echo "These programs were built to be ready soon. \`make\` builds fast ones." >&2
 }
 
 # start <name> <shoald option>...: starts one process and waits for the line that says it is ready;
@@ -151,7 +147,7 @@ ingest_and_ask() {
 
 case ${1:-demo} in
 demo)
-    prepare
+    SHOAL_ENGLISH=ON prepare
     start_cluster 127.0.0.1:0 tcp://127.0.0.1:0
     wait_for_models
     ingest_and_ask
@@ -159,11 +155,9 @@ demo)
     ask "$LAST_QUESTION"
     [ "$FAILED" -eq 0 ] || exit 1
     headline "All answers came with citations. \`make run\` keeps this cluster running (port 6333)."
-    tell_if_quick
     ;;
 run)
     prepare
-    SHOAL_QUICK=OFF deps/models.sh build "$BIN/shoal" # People chat with this cluster too.
     start_cluster 127.0.0.1:6333 tcp://127.0.0.1:6334
     wait_for_models
     ingest_and_ask
@@ -171,7 +165,6 @@ run)
     headline "Running: HTTP on $HTTP, NNG on $NNG. Try, from another terminal:"
     printf '  %s\n' "build/bin/shoal ask $COLLECTION \"What is a symbolic link?\"" \
         "curl -s http://$HTTP/collections" "Ctrl-C ends it." >&2
-    tell_if_quick
     wait
     ;;
 *)

@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 FUZZ_SECONDS=${FUZZ_SECONDS:-60}
-cmake --preset fuzz -DSHOAL_MARCH="${SHOAL_MARCH:-native}" --log-level=WARNING >/dev/null
+cmake --preset fuzz --log-level=WARNING >/dev/null
 cmake --build --preset fuzz -j "${JOBS:-$(nproc)}"
 for target in build/fuzz/fuzz/fuzz_*; do
     name=$(basename "$target")

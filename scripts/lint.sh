@@ -8,5 +8,5 @@ echo "== clang-format: ${#sources[@]} files"
 clang-format --dry-run --Werror "${sources[@]}"
 echo "== clang-tidy"
 # Only the commands are wanted: clang-tidy compiles by itself.
-cmake --preset clang -DSHOAL_MARCH="${SHOAL_MARCH:-native}" --log-level=WARNING >/dev/null
+cmake --preset clang --log-level=WARNING >/dev/null
 scripts/tidy.py "$@"

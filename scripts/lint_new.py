@@ -13,27 +13,13 @@ import json
 import os
 import subprocess
 import sys
-import tempfile
 from pathlib import Path
 
 import tree
 
-FIRST_LINTED = "60f6744f"
 
-
-def output(*command: str | Path, env: dict[str, str] | None = None) -> str:
-    return subprocess.run(command, cwd=tree.ROOT, env=env, check=True, text=True,
-                          stdout=subprocess.PIPE).stdout
-
-
-def new_files() -> list[Path]:
-    """Compares a scratch index of the work tree, so that files that are not added yet count."""
-    with tempfile.TemporaryDirectory() as scratch:
-        env = {**os.environ, "GIT_INDEX_FILE": f"{scratch}/index"}
-        output("git", "add", "--all", env=env)
-        names = output("git", "diff", "--cached", "-z", "--name-only", "--diff-filter=A",
-                       "--find-renames", "-l0", FIRST_LINTED, env=env)
-    return [Path(name) for name in names.split("\0") if name]
+def output(*command: str | Path) -> str:
+    return subprocess.check_output(command, cwd=tree.ROOT, text=True)
 
 
 def passes(command: list[str | Path], files: list[Path]) -> bool:
@@ -48,7 +34,8 @@ def passes_clippy(files: list[Path]) -> bool:
     findings = []
     for crate in sorted({file.parents[1] for file in files}):
         lines = output("cargo", "clippy", "--quiet", "--locked", "--message-format=json",
-                       "--manifest-path", crate / "Cargo.toml", "--target-dir", "build/clippy")
+                       "--manifest-path", crate / "Cargo.toml",
+                       "--target-dir", tree.cache() / "cargo-clippy")
         messages = [json.loads(line).get("message") for line in lines.splitlines()]
         findings += [message["rendered"] for message in messages if message and any(
             span["is_primary"] and crate / span["file_name"] in files for span in message["spans"])]
@@ -68,23 +55,22 @@ def passes_console() -> bool:
 
 
 def main() -> int:
-    files = new_files()
+    files = tree.new_files()
     tools = Path(output("deps/venv.sh", "build", "scripts/linters.txt").strip()) / "bin"
 
     def ending(*suffixes: str) -> list[Path]:
         return [file for file in files if file.suffix in suffixes]
 
-    output("cmake", "--preset", "clang", "--log-level=WARNING",
-           "-DSHOAL_MARCH=" + os.environ.get("SHOAL_MARCH", "native"))
+    output("cmake", "--preset", "clang", "--log-level=WARNING")
     results = [
         passes(["clang-format", "--dry-run", "--Werror"], ending(*tree.C_SUFFIXES)),
         passes([tools / "ruff", "check", "--quiet", "--no-cache"], ending(".py")),
-        passes([tools / "mypy", "--follow-imports=silent", "--cache-dir=build/mypy"],
+        passes([tools / "mypy", "--follow-imports=silent", "--cache-dir", tree.cache() / "mypy"],
                [file for file in ending(".py") if file.parts[0] != "tests"]),
         passes(["shellcheck", "--external-sources", "--source-path=SCRIPTDIR"], ending(".sh")),
         passes_clippy(ending(".rs")),
         passes_console(),
-        passes(["scripts/tidy.py"], ending(".c", ".cpp")),
+        passes(["scripts/tidy.py"], ending(*tree.C_SUFFIXES)),
     ]
     print(f"linters: {sum(results)} passed, {len(results) - sum(results)} failed")
     return 0 if all(results) else 1

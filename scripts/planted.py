@@ -142,17 +142,18 @@ def copy_tree() -> None:
 
 def build(tests: tuple[str, ...]) -> int:
     return run("cmake", "--build", "--preset", "debug", "-j", os.environ.get("JOBS", "2"),
-               "--target", *(f"test_{test}" for test in tests))
+               "--target", *{f"test_{test.partition('_')[0]}" for test in tests})
 
 
 def notices(test: str) -> str | None:
     """How the test is named when it fails or does not end."""
     environment = {"SHOAL_TEST_SEED": "1", "SHOAL_SIM_SEEDS": "200", "SHOAL_TEST_LONG": "1",
                    **os.environ, "SHOAL_TEST_FILES": str(TREE / "tests")}
+    module, _, subject = test.partition("_")
     try:
-        done = subprocess.run([TREE / f"build/debug/tests/test_{test}"], cwd=TREE, check=False,
-                              env=environment, timeout=TEST_SECONDS, stdout=subprocess.DEVNULL,
-                              stderr=subprocess.DEVNULL)
+        done = subprocess.run([TREE / f"build/debug/tests/test_{module}", subject], cwd=TREE,
+                              check=False, env=environment, timeout=TEST_SECONDS,
+                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     except subprocess.TimeoutExpired:
         return f"{test} (does not end)"
     return test if done.returncode != 0 else None

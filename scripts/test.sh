@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Checks, builds and tests. It ends with the time of each phase, and with one line
-# "N passed, N failed" over everything that it ran.
+# "N passed, N failed, N skipped" over all cases.
 #
-#   test.sh                       the checks, and every test in the debug build
+#   test.sh                       the checks, and the tests with the optimised build and its wheel
 #   test.sh sanitized             those that run in one process, but for the longest, under
 #                                 ASan + UBSan
 #   test.sh asan                  every test under ASan + UBSan
@@ -16,7 +16,6 @@
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 JOBS=${JOBS:-$(nproc)}
-SHOAL_MARCH=${SHOAL_MARCH:-native}
 export SHOAL_TEST_SEED=${SHOAL_TEST_SEED:-1}
 # Labels of the tests that start no other process.
 IN_ONE_PROCESS='^(unit|sim|fuzz-smoke)$'
@@ -25,6 +24,7 @@ PLAIN='^plain$'
 
 passed=0
 failed=0
+skipped=0
 failures=()
 phase_name=
 phase_start=$SECONDS
@@ -80,21 +80,21 @@ finish() {
     if [ "$failed" -gt 0 ]; then
         printf '\nfailed: %s\n' "${failures[*]}"
     fi
-    printf '%d passed, %d failed\n' "$passed" "$failed"
+    printf '%d passed, %d failed, %d skipped\n' "$passed" "$failed" "$skipped"
     [ "$failed" -eq 0 ]
     exit
 }
 
 python_packages() {
     local file
-    for file in tests/requirements.txt tests/e2e/clients/client_1_20.txt "$@"; do
+    for file in tests/requirements.txt tests/e2e/clients/{client_1_20,browser}.txt "$@"; do
         deps/venv.sh build "$file" >/dev/null || return 1
     done
 }
 
 # compile <preset> [<target>...]
 compile() {
-    cmake --preset "$1" -DSHOAL_MARCH="$SHOAL_MARCH" --log-level=WARNING >/dev/null &&
+    cmake --preset "$1" --log-level=WARNING >/dev/null &&
         cmake --build --preset "$1" -j "$JOBS" --target "${2:-all}" "${@:3}"
 }
 
@@ -108,8 +108,13 @@ must() {
     fi
 }
 
-compile_debug_meanwhile() {
-    compile debug programs_e2e programs_unit benches
+# compile_release <target>...: what `make` builds, and these beside it.
+compile_release() {
+    SHOAL_TESTS=ON scripts/build.sh && cmake --build --preset release -j "$JOBS" --target "$@"
+}
+
+pack_wheel() {
+    scripts/wheel.sh && SHOAL_WHEEL=$(echo "$PWD"/build/dist/shoal-*.whl) && export SHOAL_WHEEL
 }
 
 # run_tests <preset> <label pattern> [ctest option]...
@@ -117,18 +122,20 @@ run_tests() {
     local report="build/$1/tests.xml"
     phase "test: $1 ($2)"
     rm -f "$report"
-    ctest --preset "$1" -L "$2" -j "$JOBS" --output-junit "$PWD/$report" --no-tests=error "${@:3}"
+    ctest --preset "$1" -L "$2" -j "$JOBS" --output-junit "$PWD/$report" --no-tests=error \
+        --test-output-size-passed 100000 --test-output-truncation head "${@:3}"
     local rc=$?
     local counts
-    if ! counts=$(python3 scripts/junit_counts.py "$report"); then
+    if ! counts=$(python3 scripts/test_counts.py "$report"); then
         failed=$((failed + 1))
         failures+=("ctest:$1")
         return
     fi
-    local run_passed run_failed names
-    read -r run_passed run_failed names <<<"$counts"
+    local run_passed run_failed run_skipped names
+    read -r run_passed run_failed run_skipped names <<<"$counts"
     passed=$((passed + run_passed))
     failed=$((failed + run_failed))
+    skipped=$((skipped + run_skipped))
     [ "$run_failed" -eq 0 ] || failures+=("$1: $names")
     if [ "$rc" -ne 0 ] && [ "$run_failed" -eq 0 ]; then
         failed=$((failed + 1))
@@ -138,7 +145,7 @@ run_tests() {
 
 case ${1:-all} in
 all)
-    begin_beside compile_debug_meanwhile
+    begin_beside compile_release programs_e2e programs_unit benches
     phase "checks"
     check layers scripts/check_layers.py
     check style scripts/check_style.py
@@ -146,10 +153,11 @@ all)
     check checks scripts/test_checks.py
     check answers bench/test_answers.py
     must "Python packages" python_packages
-    must "build: debug, the rest" end_beside
+    must "build: the rest" end_beside
+    must "wheel" pack_wheel
     # Tests spend much of their time waiting, so two more run than there are cores.
     JOBS=$((JOBS + 2))
-    run_tests debug "^(e2e|clients)$|$IN_ONE_PROCESS" -C batches -LE '^batched$'
+    run_tests release "^(e2e|clients)$|$IN_ONE_PROCESS" -C batches -LE '^batched$'
     ;;
 sanitized)
     must "build: asan" compile asan programs_unit
@@ -169,11 +177,9 @@ clients)
         python_packages tests/e2e/clients/{client_1_9,frameworks,model_clients,openapi,ray}.txt
     deps/npm.sh build tests/e2e/clients/js >/dev/null || exit 1
     deps/npm.sh build tests/e2e/clients/mcp_js >/dev/null || exit 1
-    must "Chromium" deps/apt.sh apt_browser.txt
-    must "Playwright" deps/venv.sh build tests/e2e/clients/browser.txt
     must "llama-server and Ollama" deps/providers.sh build
-    must "build: debug" compile debug programs_e2e
-    run_tests debug '^clients$' -C clients
+    must "build" compile_release programs_e2e
+    run_tests release '^clients$' -C clients
     ;;
 *)
     echo "usage: test.sh [sanitized | asan | ubsan | tsan | clients]" >&2

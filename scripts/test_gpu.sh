@@ -5,8 +5,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 deps/apt.sh apt_test_gpu.txt
 deps/gpu.sh vulkan build
-cmake --preset debug -B build/gpu -DSHOAL_MARCH="${SHOAL_MARCH:-native}" \
-    -DSHOAL_GPU_BACKEND=vulkan -DSHOAL_PARQUET=OFF --log-level=WARNING >/dev/null
+cmake --preset release -B build/gpu -DSHOAL_OUTPUT_DIR="$PWD/build/gpu" \
+    -DSHOAL_GPU_BACKEND=vulkan --log-level=WARNING >/dev/null
 cmake --build build/gpu -j "${JOBS:-$(nproc)}" --target shoald shoal shoal-extract
 deps/models.sh build build/gpu/bin/shoal
 SHOAL_BIN_DIR=$PWD/build/gpu/bin SHOAL_MODELS=$(deps/models.sh path) \

@@ -2,22 +2,23 @@
 # Upgrades clusters of an earlier commit to this build, one process at a time, under load. The
 # programs of that commit are built from git into the cache, once, with the libraries that it pins.
 #
-#   test_upgrade.sh [COMMIT]    by default 60f6744, the last release
+#   test_upgrade.sh [COMMIT]    by default 49a14de0, the last release
 #
 # SHOAL_BIN_DIR has the programs of this build; by default build/bin, which `make` fills.
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 # shellcheck source=deps/lib.sh
 . deps/lib.sh
 
-COMMIT=$(git rev-parse -q --verify "${1:-60f6744}^{commit}") ||
-    die "this clone lacks commit ${1:-60f6744}; a shallow one needs \`git fetch --unshallow\`"
-KEY=$(key_of "$COMMIT" "$(march_expanded)" "$(compiler_version)")
+COMMIT=$(git rev-parse -q --verify "${1:-49a14de0}^{commit}") ||
+    die "this clone lacks commit ${1:-49a14de0}; a shallow one needs \`git fetch --unshallow\`"
+export SHOAL_MARCH=native # Those commits would compile more for any other CPU.
+KEY=$(key_of "$COMMIT" "$(host_instructions)" "$(compiler_version)")
 FINAL=$SHOAL_CACHE/earlier-$KEY
 TREE=$PWD/build/earlier
 
 compile() {
     cmake -S "$TREE" --preset debug -DSHOAL_MARCH="$SHOAL_MARCH" -DSHOAL_PARQUET=OFF \
-        -DSHOAL_TESTS=OFF &&
+        -DSHOAL_TESTS=OFF -DSHOAL_WERROR=OFF &&
         cmake --build "$TREE/build/debug" -j "${JOBS:-$(nproc)}" --target shoald shoal-extract
 }
 

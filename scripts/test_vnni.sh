@@ -14,7 +14,7 @@ compile() {
 for name in tile tile_avx_vnni tile_avx512 tile_avx512_vnni; do
     compile -mfma -ffp-contract=fast -Itests/vnni -c "slm/kernel/$name.c" -o "build/vnni/$name.o"
 done
-llama=$(deps/llama.sh path)
+llama=$(deps/llama.sh core path)
 compile -Wl,--gc-sections -I"$llama/include" tests/slm/test_tile.c tests/support/seed.c \
     build/vnni/*.o slm/kernel/tile_{plain,ssse3,avx2,one_avx2,weights}.c base/point/element.c \
     base/rand.c "$llama/lib/libggml-base.a" -fopenmp -lstdc++ -lcmocka -lm -o build/vnni/test_tile

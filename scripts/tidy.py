@@ -1,14 +1,19 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy over the sources, those that are named, those of the named rooms, or all.
+"""Runs clang-tidy over the files that are named, those of the named rooms, or all.
 
-A file without findings is left out the next time, until something changes that may matter to them:
-its code with all that it includes, how it is compiled, the checks, a NOLINT or clang-tidy itself.
+A header is judged within the sources that include it. Of the headers that are not named, only the
+new ones are judged (tree.new_files).
+
+A source without findings is left out the next time, in any checkout, until something changes that
+may matter to them: its code with all that it includes, how it is compiled, the checks, a NOLINT or
+clang-tidy itself.
 """
 
 import functools
 import hashlib
 import json
 import os
+import re
 import shlex
 import subprocess
 import sys
@@ -18,9 +23,9 @@ from pathlib import Path
 import tree
 
 BUILD = tree.ROOT / "build" / "clang"
-CLEAN = BUILD / "tidy"  # a file each for the sources without findings: what they were then
 # tests/e2e/client_library.c is no part of the build: a user's program, it wants shoal.h alone.
 INCLUDES = [f"-I{tree.ROOT}/client", f"-I{tree.ROOT}/tests/lint"]
+INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 
 
 def run(command: list[str], cwd: Path = tree.ROOT) -> subprocess.CompletedProcess:
@@ -30,9 +35,37 @@ def run(command: list[str], cwd: Path = tree.ROOT) -> subprocess.CompletedProces
 @functools.cache
 def rules(folder: Path) -> bytes:
     """What decides on findings beside the code. A folder may have a .clang-tidy of its own."""
-    config = run(["clang-tidy", "--dump-config", folder / "any.c", "--"])
-    return run(["clang-tidy", "--version"]).stdout + config.stdout + \
-        run(["git", "grep", "-h", "NOLINT"]).stdout
+    config = run(["clang-tidy", "--dump-config", folder / "any.c", "--"]).stdout
+    version = run(["clang-tidy", "--version"]).stdout
+    return re.sub(rb"(?m)^(User| *Host CPU):.*", b"", version + config)
+
+
+@functools.cache
+def text_of(path: Path) -> str:
+    return tree.read(path) if (tree.ROOT / path).is_file() else ""
+
+
+def parts_of(source: Path) -> set[Path]:
+    """The source and the files of the tree that it includes, at any depth."""
+    found, waiting = set(), [source]
+    while waiting:
+        path = waiting.pop()
+        if path not in found:
+            found.add(path)
+            waiting += map(Path, INCLUDE.findall(text_of(path)))
+    return found
+
+
+def plan(sources: list[Path], wanted: set[Path]) -> dict[Path, set[Path]]:
+    """The sources to run over, each with the files whose findings count. A source that is not
+    wanted stands in for headers that no wanted one includes."""
+    runs = {source: parts_of(source) & wanted for source in sources if source in wanted}
+    left = wanted.difference(*runs.values())
+    for source in sources:
+        if headers := parts_of(source) & left:
+            runs[source] = runs.get(source, set()) | headers
+            left -= headers
+    return runs
 
 
 def compile_commands() -> dict[Path, list[dict]]:
@@ -43,9 +76,11 @@ def compile_commands() -> dict[Path, list[dict]]:
     return commands
 
 
-def fingerprint(path: Path, entries: list[dict]) -> str | None:
+def fingerprint(path: Path, judged: set[Path], entries: list[dict]) -> str | None:
     """None when a file is not in the build or does not get through the preprocessor."""
-    seen = hashlib.sha256(rules(path.parent))
+    waivers = [line for part in sorted(parts_of(path)) for line in text_of(part).splitlines()
+               if "NOLINT" in line]
+    seen = hashlib.sha256(rules(path.parent) + repr([sorted(judged), waivers]).encode())
     for entry in entries:
         words = shlex.split(entry["command"])
         del words[words.index("-o"):words.index("-o") + 2]
@@ -53,38 +88,44 @@ def fingerprint(path: Path, entries: list[dict]) -> str | None:
         text = run([*words, *INCLUDES, "-E", "-P", "-dD"], Path(entry["directory"]))
         if text.returncode != 0:
             return None
-        seen.update("\0".join(words).encode() + b"\0" + text.stdout)
+        seen.update(("\0".join(words).encode() + text.stdout).replace(bytes(tree.ROOT), b""))
     return seen.hexdigest() if entries else None
 
 
-def tidy(path: Path, entries: list[dict]) -> str:
+def tidy(path: Path, judged: set[Path], entries: list[dict], clean: Path) -> str:
     """What is wrong with a file; nothing when it is clean."""
-    now = fingerprint(path, entries)
-    clean = CLEAN / str(path).replace("/", ".")
-    if now is not None and clean.exists() and clean.read_text() == now:
+    now = fingerprint(path, judged, entries)
+    if now is not None and (clean / now).exists():
         return ""
     extra = [f"--extra-arg={word}" for word in INCLUDES]
-    done = run(["clang-tidy", "-p", BUILD, *extra, "--quiet", path])
+    files = json.dumps([{"name": str(tree.ROOT / file)} for file in judged])
+    done = run(["clang-tidy", "-p", BUILD, *extra, f"--line-filter={files}", "--quiet", path])
     if done.returncode != 0:
         return (done.stdout or done.stderr).decode()
     if now is not None:
-        clean.write_text(now)
+        (clean / now).touch()
     return ""
 
 
 def main() -> int:
-    rooms = sys.argv[1:]
-    paths = [path for path in tree.c_files() if path.suffix in (".c", ".cpp")
-             and (not rooms or tree.room_of(path) in rooms or str(path) in rooms)]
+    named = set(sys.argv[1:])
+    files, new = tree.c_files(), set(tree.new_files())
+    sources = [path for path in files if path.suffix in (".c", ".cpp")]
+    wanted = {path for path in files if str(path) in named}
+    wanted |= {path for path in new.intersection(files).union(sources)
+               if not named or tree.room_of(path) in named}
+    runs = plan(sources, wanted)
     commands = compile_commands()
-    CLEAN.mkdir(exist_ok=True)
+    clean = tree.cache() / "tidy"  # an empty file for each fingerprint without findings
+    clean.mkdir(parents=True, exist_ok=True)
     problems = 0
     with ThreadPoolExecutor(int(os.environ.get("JOBS") or os.cpu_count() or 1)) as pool:
-        for found in pool.map(lambda p: tidy(p, commands.get(tree.ROOT / p, [])), paths):
+        for found in pool.map(lambda p: tidy(p, runs[p], commands.get(tree.ROOT / p, []), clean),
+                              runs):
             if found:
                 print(found, end="", flush=True)
                 problems += 1
-    print(f"clang-tidy: {len(paths)} files, {problems} with findings")
+    print(f"clang-tidy: {len(runs)} files, {problems} with findings")
     return 1 if problems else 0
 
 

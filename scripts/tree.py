@@ -1,7 +1,9 @@
 """What the check scripts share: the files of the tree, and C text without comments and strings."""
 
+import os
 import re
 import subprocess
+import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -9,6 +11,7 @@ ROOT = Path(__file__).resolve().parent.parent
 ROOMS = ("base", "index", "wire", "limit", "shard", "query", "text", "slm", "extract", "sync",
          "server", "client")
 C_SUFFIXES = (".c", ".h", ".cpp", ".hpp")
+FIRST_LINTED = "60f6744f"
 
 # A comment, a string or a character, in the order in which they can start.
 _NOT_CODE = re.compile(
@@ -24,6 +27,23 @@ def files() -> list[Path]:
     ).stdout
     names = sorted(set(listed.split("\0")) - {""})
     return [Path(name) for name in names if (ROOT / name).is_file()]
+
+
+def new_files() -> list[Path]:
+    """The files that were made after FIRST_LINTED. A file that only moved is not new."""
+    with tempfile.TemporaryDirectory() as scratch:
+        # A scratch index lets files count that are not added yet.
+        env = {**os.environ, "GIT_INDEX_FILE": f"{scratch}/index"}
+        subprocess.run(["git", "add", "--all"], cwd=ROOT, env=env, check=True)
+        names = subprocess.check_output(
+            ["git", "diff", "--cached", "-z", "--name-only", "--diff-filter=A", "--find-renames",
+             "-l0", FIRST_LINTED], cwd=ROOT, env=env, text=True)
+    return [Path(name) for name in names.split("\0") if name]
+
+
+def cache() -> Path:
+    """The directory for what outlives a checkout, as deps/lib.sh names it."""
+    return Path(subprocess.check_output([ROOT / "deps/install.sh", "cache"], text=True).strip())
 
 
 def c_files() -> list[Path]:

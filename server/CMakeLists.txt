@@ -41,7 +41,5 @@ if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/process/main_shoald.c")
 endif()
 
 # Where an installed shoald looks for models: ../share/shoal/models beside its bin/.
-if(SHOAL_INSTALL_MODELS)
-    install(DIRECTORY "${SHOAL_MODELS_DIR}/" DESTINATION "${CMAKE_INSTALL_DATADIR}/shoal/models"
-        COMPONENT models OPTIONAL)
-endif()
+install(DIRECTORY "${SHOAL_MODELS_DIR}/" DESTINATION "${CMAKE_INSTALL_DATADIR}/shoal/models"
+    COMPONENT models OPTIONAL)

@@ -1,6 +1,16 @@
+set(chat_library Shoal::llama_chat)
+set(left_out chat/no_llama_common.c)
+if(SHOAL_QUICK)
+    set(chat_library)
+    set(left_out chat/llama_common.cpp)
+endif()
 shoal_room(slm
     DEPENDS text base
-    LINKS Shoal::llama_chat Shoal::llama Shoal::utf8proc Shoal::curl)
+    LINKS ${chat_library} Shoal::llama Shoal::utf8proc Shoal::curl
+    EXCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/${left_out}")
+# Every build compiles the stand-in, so that it keeps to its header.
+add_library(shoal_slm_stand_in OBJECT chat/no_llama_common.c)
+target_link_libraries(shoal_slm_stand_in PRIVATE shoal_flags Shoal::llama)
 
 if(SHOAL_QUICK OR CMAKE_BUILD_TYPE STREQUAL "Debug") # Models spend their time here.
     file(GLOB kernels kernel/*.c encoder/*.c backend/*.c sampler.c)
@@ -18,11 +28,8 @@ if(SHOAL_QUICK) # converting a model goes through all its weights
 endif()
 
 # ggml's RPC back end must be of the same release as libllama, so another libllama goes without it.
-string(FIND "${ShoalLlama_LIBRARY}" "${SHOAL_LLAMA_DIR}/" pinned_llama_at)
-if(NOT SHOAL_QUICK AND pinned_llama_at EQUAL 0)
-    execute_process(COMMAND "${PROJECT_SOURCE_DIR}/deps/llama.sh" rpc
-        OUTPUT_VARIABLE rpc OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+if(NOT SHOAL_QUICK AND EXISTS "${ShoalLlama_INCLUDE_DIR}/ggml-rpc-source.h")
     # Its messages are packed, and it reads them in place.
     set_source_files_properties(split/rpc.cpp PROPERTIES COMPILE_DEFINITIONS SHOAL_RPC
-        COMPILE_OPTIONS "-isystem${rpc};-fno-sanitize=all")
+        COMPILE_OPTIONS -fno-sanitize=all)
 endif()

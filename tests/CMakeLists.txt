@@ -1,21 +1,19 @@
-# tests/<room>/**/test_<subject>.c    a cmocka program and ctest test test_<room>_<subject>, label unit, linked
-#                                      to its room (which brings what the room stands on)
+# tests/<room>/**/test_<subject>.c    a part of the cmocka program test_<room>, which is linked to its room and
+#                                      what that stands on; ctest's test test_<room>_<subject>, label unit
 # tests/sim/test_<subject>.c           the same over every room, label sim: many nodes in one process
 # tests/e2e/test_<subject>.py or .sh   real processes, label e2e
-# tests/fuzz/fuzz_<subject>.c          a libFuzzer target; outside the preset fuzz it replays its corpus, label
-#                                      fuzz-smoke
+# tests/fuzz/fuzz_<subject>.c          a libFuzzer target; outside the preset fuzz the program test_fuzz replays its
+#                                      corpus, label fuzz-smoke
 # tests/support/*.c is linked into all of them.
 
 set(SHOAL_ROOMS client server sync slm text extract_kinds extract query shard limit wire index base)
 
+# The tests' own code is hardly optimised in any build: compiling it would take longer than running it.
+add_compile_options(-Og)
+
 file(GLOB support CONFIGURE_DEPENDS support/*.c)
-set(SHOAL_TEST_SUPPORT)
-if(support)
-    add_library(test_support STATIC ${support})
-    target_link_libraries(test_support PRIVATE shoal_flags Shoal::cmocka)
-    target_link_libraries(test_support PUBLIC shoal_wire shoal_base)
-    set(SHOAL_TEST_SUPPORT test_support)
-endif()
+add_library(test_support STATIC ${support})
+target_link_libraries(test_support PRIVATE shoal_flags Shoal::cmocka PUBLIC shoal_wire shoal_base)
 
 # How much longer than without a sanitizer anything may take: the end-to-end tests multiply their bounds on
 # time by it, and so does each TIMEOUT below.
@@ -37,6 +35,7 @@ set(SHOAL_TEST_ENVIRONMENT
     "SHOAL_LIB_DIR=${CMAKE_LIBRARY_OUTPUT_DIRECTORY}"
     "SHOAL_TEST_DIR=${CMAKE_BINARY_DIR}/tests"
     "SHOAL_MODELS=${SHOAL_MODELS_DIR}"
+    "SHOAL_VERSION=${PROJECT_VERSION}"
     "SHOAL_TEST_FILES=${CMAKE_CURRENT_SOURCE_DIR}"
     "SHOAL_TEST_SLOWDOWN=${SHOAL_TEST_SLOWDOWN}"
     "OMP_NUM_THREADS=1"
@@ -60,66 +59,87 @@ list(APPEND plain_tests index_codec shard_rlog_core shard_shard_change shard_sha
     shard_shard_search shard_snapshot shard_tenants)
 list(TRANSFORM plain_tests PREPEND test_)
 
-# shoal_test(<name> SOURCE <file> LABEL <label> ROOMS <room>...)
-function(shoal_test name)
-    cmake_parse_arguments(ARG "" "SOURCE;LABEL" "ROOMS" ${ARGN})
-    shoal_program(${name} SOURCES "${ARG_SOURCE}" ROOMS ${ARG_ROOMS}
-        LINKS ${SHOAL_TEST_SUPPORT} Shoal::cmocka)
-    set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/tests")
-    if(SHOAL_SANITIZE MATCHES "address" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
-        # As a shared library, ASan's runtime takes long to find its own thread-local variables.
-        target_link_options(${name} PRIVATE -static-libasan -static-libubsan)
-    endif()
+# These start their own program again, in another role, so each has a program to itself.
+set(self_starting_tests test_extract_parser_pool test_shard_shard_build_faults)
+
+# shoal_test_program(<target> <rooms> <source>...)
+function(shoal_test_program target rooms)
+    shoal_program(${target} SOURCES ${ARGN} ROOMS ${rooms} LINKS test_support Shoal::cmocka shoal_fast_link)
+    set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/tests")
     if(SHOAL_SANITIZE MATCHES "address")
         # UBSan's checks of a test's own code cost much time and say nothing about the product.
-        set_source_files_properties("${ARG_SOURCE}" PROPERTIES COMPILE_OPTIONS -fno-sanitize=undefined)
+        set_source_files_properties(${ARGN} PROPERTIES COMPILE_OPTIONS -fno-sanitize=undefined)
+        # As a shared library, ASan's runtime takes long to find its own thread-local variables.
+        target_link_options(${target} PRIVATE $<$<C_COMPILER_ID:GNU>:-static-libasan -static-libubsan>)
     endif()
-    add_test(NAME ${name} COMMAND ${name})
-    set(environment ${SHOAL_TEST_ENVIRONMENT})
-    if(NOT name IN_LIST plain_tests)
-        add_dependencies(programs_unit ${name})
-        # Such a test must not pass only because an earlier run has left the models in the cache.
-        list(FILTER environment EXCLUDE REGEX "^SHOAL_MODELS=")
+    if("extract" IN_LIST rooms OR "server" IN_LIST rooms OR "client" IN_LIST rooms)
+        add_dependencies(${target} shoal-extract)
     endif()
-    set_tests_properties(${name} PROPERTIES
-        LABELS ${ARG_LABEL} TIMEOUT ${unit_timeout} ENVIRONMENT "${environment}")
+    add_dependencies(programs_unit ${target})
 endfunction()
 
-foreach(room IN LISTS SHOAL_ROOMS)
-    file(GLOB_RECURSE tests CONFIGURE_DEPENDS ${room}/test_*.c)
-    foreach(source IN LISTS tests)
-        if(TARGET shoal_${room})
-            get_filename_component(name "${source}" NAME_WE)
-            string(REGEX REPLACE "^test_" "test_${room}_" name "${name}")
-            set(rooms ${room})
-            if(room STREQUAL "extract")
-                list(APPEND rooms extract_kinds)
-            elseif(room STREQUAL "text")
-                list(APPEND rooms text_parse)
-            endif()
-            shoal_test(${name} SOURCE "${source}" LABEL unit ROOMS ${rooms})
-            if(room STREQUAL "slm") # Its private headers have libllama's types.
-                target_link_libraries(${name} PRIVATE Shoal::llama)
-            endif()
-            if(room MATCHES "^(extract|server|client)$")
-                add_dependencies(${name} shoal-extract)
-            endif()
-        endif()
+# shoal_joint_program(<target> <rooms> <main file> <entry> <source>...)
+#
+# One program of files that each have the function <entry>. That is renamed, and the main file finds them all in
+# subjects.inc.
+function(shoal_joint_program target rooms main entry)
+    set(subjects)
+    foreach(source IN LISTS ARGN)
+        shoal_subject(subject "${source}")
+        set_property(SOURCE "${source}" PROPERTY COMPILE_DEFINITIONS ${entry}=${target}_${subject}_entry)
+        string(APPEND subjects "SUBJECT(${subject}, ${target}_${subject}_entry)\n")
     endforeach()
-endforeach()
+    file(CONFIGURE OUTPUT ${target}_subjects/subjects.inc CONTENT "${subjects}")
+    shoal_test_program(${target} "${rooms}" ${main} ${ARGN})
+    target_include_directories(${target} PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/${target}_subjects")
+    set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_OPTIONS -Wno-missing-prototypes)
+endfunction()
 
-file(GLOB tests CONFIGURE_DEPENDS sim/test_*.c)
-foreach(source IN LISTS tests)
+# shoal_subject(<variable> <file>): "store" for tests/shard/test_store.c.
+function(shoal_subject variable source)
     get_filename_component(name "${source}" NAME_WE)
-    string(REGEX REPLACE "^test_" "test_sim_" name "${name}")
-    shoal_test(${name} SOURCE "${source}" LABEL sim ROOMS ${SHOAL_ROOMS})
+    string(REGEX REPLACE "^(test|fuzz)_(.*)" "\\2" name "${name}")
+    set(${variable} ${name} PARENT_SCOPE)
+endfunction()
+
+# shoal_tests(<directory> <label> <room>...): the program test_<directory>, and a test for each of its files.
+function(shoal_tests directory label)
+    file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${directory}/test_*.c)
+    foreach(source IN LISTS sources)
+        shoal_subject(subject "${source}")
+        set(name test_${directory}_${subject})
+        if(name IN_LIST self_starting_tests)
+            list(REMOVE_ITEM sources "${source}")
+            shoal_test_program(${name} "${ARGN}" "${source}")
+            add_test(NAME ${name} COMMAND ${name})
+        else()
+            add_test(NAME ${name} COMMAND test_${directory} ${subject})
+        endif()
+        set(environment ${SHOAL_TEST_ENVIRONMENT})
+        if(NOT name IN_LIST plain_tests)
+            # Such a test must not pass only because an earlier run has left the models in the cache.
+            list(FILTER environment EXCLUDE REGEX "^SHOAL_MODELS=")
+        endif()
+        set_tests_properties(${name} PROPERTIES
+            LABELS ${label} TIMEOUT ${unit_timeout} ENVIRONMENT "${environment}")
+    endforeach()
+    shoal_joint_program(test_${directory} "${ARGN}" main.c main ${sources})
+endfunction()
+
+foreach(room base index wire limit shard query slm sync server client)
+    shoal_tests(${room} unit ${room})
 endforeach()
+shoal_tests(text unit text text_parse)
+shoal_tests(extract unit extract extract_kinds)
+shoal_tests(sim sim ${SHOAL_ROOMS})
+target_link_libraries(test_slm PRIVATE Shoal::llama) # Its private headers have libllama's types.
+# This test has vectors that are wider than the registers, and passes none to another file.
+set_property(SOURCE slm/test_tile.c APPEND PROPERTY COMPILE_OPTIONS -Wno-psabi)
 
 # A sanitizer gets the first seeds; more are run where they take a fifth of the time.
 if(NOT SHOAL_SANITIZE)
     set_property(TEST test_sim_cluster APPEND PROPERTY LABELS plain)
     set_property(TEST test_sim_cluster APPEND PROPERTY ENVIRONMENT SHOAL_SIM_SEEDS=120)
-    add_dependencies(programs_e2e test_sim_cluster)
 endif()
 
 # Durability: a recorder of system calls to preload, and what records, makes crash images and checks them. Run
@@ -135,7 +155,7 @@ if(TARGET shoal_shard)
     set_target_properties(test_recorder PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/tests")
     file(GLOB sources CONFIGURE_DEPENDS durability/*.c)
     list(FILTER sources EXCLUDE REGEX "/record\\.c$")
-    shoal_program(test_durability SOURCES ${sources} ROOMS shard LINKS ${SHOAL_TEST_SUPPORT} Shoal::cmocka)
+    shoal_program(test_durability SOURCES ${sources} ROOMS shard LINKS test_support Shoal::cmocka)
     set_target_properties(test_durability PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/tests")
     add_dependencies(programs_e2e test_recorder test_durability)
 endif()
@@ -186,7 +206,6 @@ endforeach()
 
 foreach(name IN LISTS plain_tests)
     set_property(TEST ${name} APPEND PROPERTY LABELS plain)
-    add_dependencies(programs_e2e ${name})
 endforeach()
 
 # The clients that people have: e2e/clients/test_<file>.py in the environment of a requirements file. Every run
@@ -221,6 +240,11 @@ set_property(TEST clients_grpc_like_rest APPEND PROPERTY ENVIRONMENT SHOAL_TEST_
 shoal_client_test(grpc_clients grpc_clients requirements.txt CONFIGURATIONS clients)
 shoal_client_test(js js requirements.txt CONFIGURATIONS clients)
 shoal_client_test(console screens e2e/clients/browser.txt CONFIGURATIONS clients)
+# Every run signs in, asks, opens a citation and drops files in a browser.
+shoal_client_test(console_first_steps screens e2e/clients/browser.txt)
+set_tests_properties(clients_console_first_steps PROPERTIES RUN_SERIAL FALSE COST 200)
+set_property(TEST clients_console_first_steps APPEND PROPERTY ENVIRONMENT
+    "PYTEST_ADDOPTS=-k 'signs_in or keyboard_alone or page_of_a_pdf or file_of_a_folder'")
 shoal_client_test(ray ray e2e/clients/ray.txt CONFIGURATIONS clients)
 shoal_client_test(scaled_workers scaled_workers e2e/clients/ray.txt CONFIGURATIONS clients)
 shoal_client_test(providers providers requirements.txt CONFIGURATIONS clients)
@@ -239,22 +263,21 @@ shoal_client_test(mcp mcp_clients e2e/clients/model_clients.txt CONFIGURATIONS c
 set_property(TEST clients_mcp APPEND PROPERTY ENVIRONMENT SHOAL_NPM_MCP=${npm_mcp})
 
 file(GLOB targets CONFIGURE_DEPENDS fuzz/fuzz_*.c)
+if(NOT SHOAL_FUZZ)
+    shoal_joint_program(test_fuzz "${SHOAL_ROOMS}" fuzz/replay.c LLVMFuzzerTestOneInput ${targets})
+endif()
 foreach(source IN LISTS targets)
-    get_filename_component(name "${source}" NAME_WE)
+    shoal_subject(subject "${source}")
+    set(name fuzz_${subject})
     set(corpus "${CMAKE_CURRENT_SOURCE_DIR}/fuzz/corpus/${name}")
     if(SHOAL_FUZZ)
         shoal_program(${name} SOURCES "${source}" ROOMS ${SHOAL_ROOMS})
         target_link_options(${name} PRIVATE -fsanitize=fuzzer)
+        set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/fuzz")
         add_test(NAME ${name} COMMAND ${name} -runs=20000 -seed=1 -max_len=65536 "${corpus}")
     else()
-        shoal_program(${name} SOURCES "${source}" fuzz/replay.c ROOMS ${SHOAL_ROOMS})
-        add_test(NAME ${name} COMMAND ${name} "${corpus}")
+        add_test(NAME ${name} COMMAND test_fuzz ${subject} "${corpus}")
     endif()
-    set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/fuzz")
-    add_dependencies(programs_unit ${name})
     set_tests_properties(${name} PROPERTIES
         LABELS fuzz-smoke TIMEOUT ${unit_timeout} ENVIRONMENT "${SHOAL_TEST_ENVIRONMENT}")
 endforeach()
-
-# This test has vectors that are wider than the registers, and passes none to another file.
-target_compile_options(test_slm_tile PRIVATE -Wno-psabi)

@@ -6,13 +6,9 @@ project(shoal_native LANGUAGES C CXX)
 set(FAISS_SOURCE "" CACHE PATH "The root of FAISS's source tree")
 set(MBEDTLS_SOURCE "" CACHE PATH "The root of Mbed TLS's")
 set(NNG_SOURCE "" CACHE PATH "The root of NNG's")
-option(QUICK "Optimise nothing, to be ready soon" OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_C_FLAGS_RELEASE "-O2 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
-foreach(level 1 2)
-    set(O${level} $<IF:$<BOOL:${QUICK}>,-O0,-O${level}>)
-endforeach()
 
 # --- FAISS ------------------------------------------------------------------------------------
 # k-means and the pruning of HNSW's links (index/faiss_shim.h), and what these name. What a build of
@@ -27,23 +23,21 @@ set(metrics IndexFlatCodes.cpp utils/extra_distances.cpp) # templates for those 
 foreach(part hot cold metrics)
     list(TRANSFORM ${part} PREPEND "${FAISS_SOURCE}/faiss/")
 endforeach()
-if(NOT QUICK)
-    set_source_files_properties(${hot} PROPERTIES COMPILE_OPTIONS -O3 SKIP_UNITY_BUILD_INCLUSION ON)
-endif()
+set_source_files_properties(${hot} PROPERTIES COMPILE_OPTIONS -O3 SKIP_UNITY_BUILD_INCLUSION ON)
 set_source_files_properties(${metrics}
     PROPERTIES COMPILE_OPTIONS -O0 SKIP_UNITY_BUILD_INCLUSION ON)
 add_library(faiss STATIC ${hot} ${cold} ${metrics} no_fused.cpp)
 set_target_properties(faiss PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 target_compile_features(faiss PRIVATE cxx_std_17)
 target_compile_definitions(faiss PRIVATE FINTEGER=int)
-target_compile_options(faiss PRIVATE ${O1} -fopenmp -w)
+target_compile_options(faiss PRIVATE -O1 -fopenmp -w)
 target_include_directories(faiss PRIVATE "${FAISS_SOURCE}")
 
 set(c_api Clustering_c.cpp IndexFlat_c.cpp Index_c.cpp error_impl.cpp)
 list(TRANSFORM c_api PREPEND "${FAISS_SOURCE}/c_api/")
 add_library(faiss_c STATIC ${c_api})
 target_compile_features(faiss_c PRIVATE cxx_std_17)
-target_compile_options(faiss_c PRIVATE ${O1} -w)
+target_compile_options(faiss_c PRIVATE -O1 -w)
 set_target_properties(faiss_c PROPERTIES UNITY_BUILD ON)
 target_include_directories(faiss_c PRIVATE "${FAISS_SOURCE}")
 
@@ -51,10 +45,10 @@ target_include_directories(faiss_c PRIVATE "${FAISS_SOURCE}")
 
 file(GLOB mbedtls "${MBEDTLS_SOURCE}/library/*.c")
 add_library(mbedtls STATIC ${mbedtls})
-target_compile_options(mbedtls PRIVATE ${O1} -w)
+target_compile_options(mbedtls PRIVATE -O1 -w)
 set(ciphers ${mbedtls}) # and what a handshake computes
 list(FILTER ciphers INCLUDE REGEX "/(aes|aesni|aesce|gcm|chacha20|poly1305|sha[0-9]+|bignum.*|ecp.*)\\.c$")
-set_source_files_properties(${ciphers} PROPERTIES COMPILE_OPTIONS ${O2})
+set_source_files_properties(${ciphers} PROPERTIES COMPILE_OPTIONS -O2)
 # Handshakes on several threads share a listener's key, and signing with an RSA key changes it. The
 # locks alter the layout of structs, so NNG is compiled with the same definitions.
 target_compile_definitions(mbedtls PUBLIC MBEDTLS_THREADING_C MBEDTLS_THREADING_PTHREAD)
@@ -84,7 +78,7 @@ foreach(missing ARC4RANDOM PTHREAD_SET_NAME_NP LIBNSL LIBSOCKET LIBATOMIC KQUEUE
     set(NNG_HAVE_${missing} "" CACHE INTERNAL "")
 endforeach()
 add_subdirectory("${NNG_SOURCE}" nng EXCLUDE_FROM_ALL)
-target_compile_options(nng PRIVATE ${O2} -w)
+target_compile_options(nng PRIVATE -O2 -w)
 install(TARGETS mbedtls EXPORT nng-target ARCHIVE DESTINATION lib) # NNG's export set names it
 
 # --- what others see --------------------------------------------------------------------------

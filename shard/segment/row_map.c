@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#ifdef __BMI2__
+#ifdef __x86_64__
 #include <immintrin.h>
 #endif
 
@@ -157,18 +157,26 @@ bool row_map_find(const struct row_map *m, uint64_t number, uint32_t *place)
 
 /* --- gathering -------------------------------------------------------------------------------- */
 
+#ifdef __x86_64__
+__attribute__((target("bmi2"))) static uint64_t extract_bmi2(uint64_t word, uint64_t mask)
+{
+    return _pext_u64(word, mask);
+}
+#endif
+
 /* The bits of `word` that stand where `mask` has ones, moved together. */
 static uint64_t extract(uint64_t word, uint64_t mask)
 {
-#ifdef __BMI2__
-    return _pext_u64(word, mask);
-#else
+#ifdef __x86_64__
+    if (__builtin_cpu_supports("bmi2")) {
+        return extract_bmi2(word, mask);
+    }
+#endif
     uint64_t out = 0;
     for (unsigned n = 0; mask != 0; mask &= mask - 1, n++) {
         out |= (uint64_t)((word & mask & -mask) != 0) << n;
     }
     return out;
-#endif
 }
 
 static void gather_words(const struct map_block *b, const uint64_t *from, uint64_t *words)

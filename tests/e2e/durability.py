@@ -10,7 +10,7 @@ import tempfile
 import pytest
 from shoald import scaled
 
-TESTS = pathlib.Path(os.environ.get("SHOAL_TEST_DIR", "build/debug/tests")).resolve()
+TESTS = pathlib.Path(os.environ.get("SHOAL_TEST_DIR", "build/release/tests")).resolve()
 PROGRAM = TESTS / "test_durability"
 RECORDER = TESTS / "test_recorder.so"
 # In memory, where a sync costs nothing: what it would do is what is looked at.

@@ -40,7 +40,7 @@ cp "$here/../packages/consumer/ask.c" "$dir/consumer"
 cat >"$dir/consumer/CMakeLists.txt" <<'CMAKE'
 cmake_minimum_required(VERSION 3.24)
 project(consumer LANGUAGES C)
-find_package(shoal REQUIRED)
+find_package(shoal 0.1 REQUIRED) # as a program for the first release asks
 add_executable(ask ask.c)
 target_link_libraries(ask PRIVATE shoal::shoal)
 CMAKE

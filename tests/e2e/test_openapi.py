@@ -204,4 +204,4 @@ def test_the_reference_is_current(text):
     headings = re.findall(r"^#+ (.*)", page.lower(), re.MULTILINE)
     assert len(set(headings)) == len(headings), "two headings would share an anchor"
     is_current = page == script["PAGE"].read_text()
-    assert is_current, "run scripts/api_reference.py build/debug/bin/shoald"
+    assert is_current, "run scripts/api_reference.py build/bin/shoald"

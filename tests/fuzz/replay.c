@@ -1,6 +1,8 @@
-/* The main function of a fuzz target that is built without libFuzzer: feeds it every file of the
- * directories named on the command line, so that inputs which once found something are tried by
- * every build. It also feeds some of each file's prefixes: truncation is the commonest damage. */
+/* The main function of the fuzz targets in a build without libFuzzer. `test_fuzz json DIR...` feeds
+ * fuzz_json.c every file of the directories, so that inputs which once found something are tried by
+ * every build. It also feeds some of each file's prefixes: truncation is the commonest damage.
+ *
+ * tests/CMakeLists.txt renames the entry of each target, and lists them in subjects.inc. */
 #include <dirent.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -11,7 +13,14 @@
 #define INPUT_BYTES_MAX (1u << 20)
 #define PREFIXES 8
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
+typedef int target_fn(const uint8_t *data, size_t len);
+
+#define SUBJECT(name, entry) target_fn entry;
+#include "subjects.inc"
+#undef SUBJECT
+
+/* The target that the command line names. */
+static target_fn *target;
 
 /* The data is copied to an allocation of exactly its size, so that AddressSanitizer sees a read
  * past its end. */
@@ -24,7 +33,7 @@ static int feed(const uint8_t *data, size_t len)
     if (len > 0) {
         memcpy(copy, data, len);
     }
-    (void)LLVMFuzzerTestOneInput(copy, len);
+    (void)target(copy, len);
     free(copy);
     return 0;
 }
@@ -82,8 +91,14 @@ static int feed_directory(const char *path, size_t *files)
 
 int main(int argc, char **argv)
 {
+#define SUBJECT(name, entry) target = argc > 1 && strcmp(argv[1], #name) == 0 ? (entry) : target;
+#include "subjects.inc" /* NOLINT(readability-duplicate-include) */
+    if (target == NULL) {
+        fprintf(stderr, "usage: %s TARGET DIRECTORY...\n", argv[0]);
+        return EXIT_FAILURE;
+    }
     size_t files = 0;
-    for (int i = 1; i < argc; i++) {
+    for (int i = 2; i < argc; i++) {
         if (feed_directory(argv[i], &files) != 0) {
             return EXIT_FAILURE;
         }

@@ -5,7 +5,8 @@ cmake_minimum_required(VERSION 3.24)
 project(llama_peer LANGUAGES C CXX)
 
 set(LLAMA_SOURCE "" CACHE PATH "The root of llama.cpp's source tree")
-set(LLAMA_BUILT "" CACHE PATH "The directory that llama.sh has filled")
+set(LLAMA_CORE "" CACHE PATH "The directory of llama.sh with libllama")
+set(LLAMA_EXTRAS "" CACHE PATH "Its directory with the chat library")
 
 set(BUILD_SHARED_LIBS OFF)
 foreach(part BUILD_COMMON BUILD_TOOLS BUILD_SERVER)
@@ -18,15 +19,15 @@ add_subdirectory("${LLAMA_SOURCE}" llama EXCLUDE_FROM_ALL)
 
 # libllama and the chat library are the very archives that Shoal has.
 set_target_properties(llama PROPERTIES SOURCES "${LLAMA_SOURCE}/src/llama-cparams.cpp")
-target_link_libraries(llama INTERFACE "${LLAMA_BUILT}/lib/libllama.a" ggml)
+target_link_libraries(llama INTERFACE "${LLAMA_CORE}/lib/libllama.a" ggml)
 get_target_property(sources llama-common SOURCES)
 list(FILTER sources INCLUDE REGEX "^(arg|console|debug|download|hf-cache|imatrix|preset|subproc)")
 get_target_property(needs llama-common INTERFACE_LINK_LIBRARIES)
-list(TRANSFORM needs REPLACE "^llama-common-base$" "${LLAMA_BUILT}/lib/libllama-chat.a")
+list(TRANSFORM needs REPLACE "^llama-common-base$" "${LLAMA_EXTRAS}/lib/libllama-chat.a")
 set_target_properties(llama-common PROPERTIES
     SOURCES "${sources}" INTERFACE_LINK_LIBRARIES "${needs}")
 
-# What serves a request is optimised as much as those archives. What only starts the server, or is
+# What serves a request is optimised. What only starts the server, or is
 # for pictures, sound, agents and several models, does not run while it is measured.
 foreach(target server-context llama-server-impl cpp-httplib)
     target_compile_options(${target} PRIVATE -O2)

@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# `make ask`: builds what is missing, and answers a question from a folder.
+#
+#   ask.sh FOLDER QUESTION
+set -euo pipefail
+root=$(dirname "${BASH_SOURCE[0]}")/..
+folder=${1:-}
+folder=${folder/#\~\//$HOME/} # Some shells leave the tilde in FOLDER=~/notes.
+
+# A slip is told before the build, which takes minutes.
+if [ -z "$folder" ] || [ -z "${2:-}" ]; then
+    echo 'usage: make ask FOLDER=~/notes Q="When does the harbour open?"' >&2
+    exit 2
+elif [ ! -e "$folder" ]; then
+    echo "ask: there is no folder $folder" >&2
+    exit 2
+fi
+[[ $folder == /* || $folder == ./* ]] || folder=./$folder # A bare word would name a collection.
+"$root/scripts/build.sh" >&2
+exec "$root/build/bin/shoal" ask "$folder" -- "$2"
