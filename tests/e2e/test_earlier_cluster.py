@@ -8,6 +8,7 @@ import socket
 import subprocess
 import time
 
+import pytest
 from machines import until
 from shoald import MODELS, SLOWDOWN, Shoald, wait_for_copies
 from test_clock_jumps import FAKETIME
@@ -91,8 +92,9 @@ def change_documents(node, headers):
                    headers=headers)["deleted"] == 6
 
 
-def test_a_cluster_opens_whole_and_goes_on(tmp_path):
-    unpack("60f6744", tmp_path)
+@pytest.mark.parametrize("commit", ["60f6744", "49a14de"])
+def test_a_cluster_opens_whole_and_goes_on(tmp_path, commit):
+    unpack(commit, tmp_path)
     kept = json.loads((tmp_path / "kept.json").read_text())
     env = clock_at(kept["time"]) if CAN_SET_CLOCK else None
     with opened(tmp_path, generator=",generator", env=env) as nodes:

@@ -173,7 +173,8 @@ def write_crashing(folder: pathlib.Path) -> list[str]:
 
 def main(commit: str) -> None:
     (HERE / "clusters").mkdir(exist_ok=True)
-    for suffix, fill in ("", write_everything), ("-crashing", write_crashing):
+    crashing = [("-crashing", write_crashing)] if commit == "60f6744" else []
+    for suffix, fill in ("", write_everything), *crashing:
         with tempfile.TemporaryDirectory() as made:
             folder = pathlib.Path(made)
             pack(folder, fill(folder), HERE / "clusters" / f"{commit}{suffix}.tar.xz")

@@ -1,0 +1,74 @@
+"""Documents that an earlier version has stored open whole: their passages, words, tables and
+originals, in a data directory, in a backup and in the index of a folder.
+earlier/write_documents.py has made them."""
+
+import pathlib
+import shutil
+import subprocess
+import urllib.request
+
+import pytest
+from shoald import ALL_ROLES, Shoald
+from test_earlier import check_answers
+from test_folder import User
+
+ARCHIVES = sorted((pathlib.Path(__file__).parent / "earlier" / "documents").glob("*.tar.xz"))
+KINDS = ["embedder", "reranker", "reader"]
+
+
+@pytest.fixture(params=ARCHIVES, ids=lambda archive: archive.name.split(".")[0])
+def earlier(request, tmp_path):
+    subprocess.run(["tar", "-xf", request.param, "--no-same-owner", "-C", tmp_path], check=True)
+    return tmp_path
+
+
+def check_documents(server, collection, notes):
+    path = f"/v1/collections/{collection}"
+    for word, document in ("pontoon", "harbour.md"), ("Skua", "fees.csv"), ("pets", "lease.pdf"):
+        found = server.ok("POST", f"{path}/search", {"text": word})["passages"]
+        assert found[0]["document"] == f"notes/{document}"
+        url = f"http://{server.http}{path}/files/notes%2F{document}"
+        with urllib.request.urlopen(url) as original:
+            assert original.read() == (notes / document).read_bytes()
+    total = server.ok("POST", f"{path}/ask", {"question": "What is the total fee of all boats?"})
+    assert "560" in total["answer"]
+
+
+def check_indexes(server):
+    for name in "lists", "graph":
+        server.ok("POST", f"/v1/collections/{name}/verify")
+        found = server.ok("POST", f"/collections/{name}/points/query", {
+            "query": server.ok("GET", f"/collections/{name}/points/7")["vector"], "limit": 1,
+            "params": {"indexed_only": True}})
+        assert found["points"][0]["id"] == 7
+
+
+@pytest.mark.parametrize("source", ["data", "store"])
+def test_its_data_directory_and_its_backup_answer_as_before(earlier, source):
+    data = earlier / ("data" if source == "data" else "empty")
+    with Shoald(data, roles=ALL_ROLES, kinds=KINDS,
+                args=["--backup-to", earlier / "store"]) as server:
+        if source == "store":
+            server.ok("POST", "/v1/snapshots/latest/restore")
+        server.wait_models()
+        check_answers(server, earlier)
+        check_documents(server, "docs", earlier / "notes")
+        check_indexes(server)
+
+
+def test_the_index_of_its_folder_has_all_and_goes_on(earlier):
+    shutil.copytree(earlier / "index" / "data", earlier / "copy")
+    with Shoald(earlier / "copy", roles=ALL_ROLES, kinds=KINDS) as server:
+        server.wait_models()
+        check_documents(server, "documents", earlier / "notes")
+
+    (earlier / "home").mkdir()
+    user = User(earlier / "home")
+    user.run("search", "./notes", "bread")  # This names the index of a folder in that place.
+    place = user.index()
+    for old, new in (earlier / "index", place), (earlier / "notes", user.notes):
+        shutil.rmtree(new)
+        old.rename(new)
+    user.write("late.txt", "The ferry leaves at noon.")
+    assert "notes/lease.pdf" in user.run("search", "./notes", "pets", "--limit", "1")[0]
+    assert "notes/late.txt" in user.run("search", "./notes", "ferry", "--limit", "1")[0]
