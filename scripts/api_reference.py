@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes docs/api-reference.md from the OpenAPI document of a server that it starts.
+"""Writes docs/reference/api-reference.md from the OpenAPI document of a server that it starts.
 
     scripts/api_reference.py build/bin/shoald
 
@@ -19,18 +19,18 @@ from typing import Any
 
 Json = dict[str, Any]
 
-PAGE = Path(__file__).resolve().parents[1] / "docs/api-reference.md"
+PAGE = Path(__file__).resolve().parents[1] / "docs/reference/api-reference.md"
 HEAD = """\
 # API reference
 
 <!-- scripts/api_reference.py makes this page from /openapi.json. Change the code, and run that. -->
 
-This page lists every operation of the [HTTP API](reference/http-api.md) with its schemas.
-A server describes the same at `/openapi.json`. [Errors](reference/http-api.md#errors) are not
+This page lists every operation of the [HTTP API](http-api.md) with its schemas.
+A server describes the same at `/openapi.json`. [Errors](http-api.md#errors) are not
 listed here.
 
-- *Right* is the [access](access.md#tenants-and-their-keys) that a key needs. `read_collection` is
-  `read` with `all_points`, and `index` is `manage` or a JWT with `rw`.
+- *Right* is the [access](../access.md#tenants-and-their-keys) that a key needs. `read_collection`
+  is `read` with `all_points`, and `index` is `manage` or a JWT with `rw`.
 - *Reply* is the `result` inside an [Envelope](#envelope), unless it says "bare".
 - A field that "has no effect" is accepted so that clients of other servers work. If it is a setting
   of a collection, it is also stored and shown.

@@ -1,4 +1,4 @@
-"""/openapi.json is sound, says what the code does, and is what docs/api-reference.md was made from.
+"""/openapi.json is sound, says what the code does, and is what the API reference was made from.
 
 test_mutated_requests.py holds the requests of every_route.py and their replies to it.
 clients/test_openapi_tools.py gives it to a validator, a generator of clients and Schemathesis."""

@@ -1,5 +1,5 @@
 /* GET /openapi.json: the table of operations as an OpenAPI 3.1 document. A row needs nothing here:
- * its handler has its summary and its types. docs/api-reference.md is made from the document. */
+ * its handler has its summary and its types. scripts/api_reference.py reads the document. */
 #include "server/front/http/call.h"
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/schemas.h"
