@@ -1,4 +1,4 @@
-"""The wheel: python/shoal with the programs and the engine in shoal/native. `make release` builds
+"""The wheel: python/shoal with the programs and the engine in shoal/native. `make portable` builds
 these first, unless SHOAL_BUILD names a build tree that has them. pyproject.toml has all else."""
 
 import os
@@ -36,7 +36,7 @@ class BuildNative(build_py):
             return  # SHOAL_LIBRARY names the library of a build
         build = os.environ.get("SHOAL_BUILD")
         if not build:
-            subprocess.run(["make", "release"], cwd=ROOT, check=True)
+            subprocess.run(["make", "portable"], cwd=ROOT, check=True)
             build = ROOT / "build/release"
         native = Path(self.build_lib) / "shoal/native"
         shutil.rmtree(native, ignore_errors=True)

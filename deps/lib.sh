@@ -15,7 +15,7 @@ SHOAL_PYTHON=${SHOAL_PYTHON:-python3}
 SHOAL_CC=${SHOAL_CC:-cc}
 SHOAL_CXX=${SHOAL_CXX:-c++}
 SHOAL_CROSS=${SHOAL_CROSS:-} # the target of a cross build, as arm.sh sets it
-# Everything is compiled for the oldest CPUs, and the kernels for newer ones are chosen at the start.
+# Everything is compiled for the oldest CPUs. Kernels for newer ones are chosen at the start.
 case ${SHOAL_CROSS:-$HOSTTYPE} in
 aarch64*) LOWEST_LEVEL=armv8-a ;;
 *) LOWEST_LEVEL=x86-64-v2 ;;
@@ -45,7 +45,7 @@ key_of() {
     printf '%s\n' "$@" | sha256sum | cut -c1-16
 }
 
-# The compiler's own words on the instructions of this host, since a cache may be shared with others.
+# The compiler's own words on this host's instructions, since a cache may be shared with others.
 host_instructions() {
     "$SHOAL_CXX" -march=native -E -v -x c++ /dev/null 2>&1 >/dev/null |
         grep -m1 -E 'cc1plus|-cc1' | tr ' ' '\n' | grep -E '^-?-?(m|target|param|l[12]-)|=' |

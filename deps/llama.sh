@@ -5,7 +5,7 @@
 #   llama.sh PART build    makes it when it is not there, and the parts before it
 #
 #   source   llama.cpp's source tree, out of the pinned Python package
-#   core     libllama and ggml, for the oldest CPUs: lib/*.a and include/. A first answer needs no more
+#   core     libllama and ggml, for the oldest CPUs: lib/*.a and include/. A first answer needs it
 #   extras   the chat library, and a CPU backend that has every level of instructions: lib/*.a
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 

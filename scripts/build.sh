@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The one optimised build, which is tested, installed and packed: build/bin, build/lib, build/models.
+# The one optimised build, which is tested, installed and packed: build/{bin,lib,models}.
 #
 #   build.sh            makes what is missing
 #   build.sh programs   the same without the models

@@ -7,9 +7,9 @@
 # (default 10000), and ROUNDS times the requests that `make test` compares with the local mode of
 # Qdrant's client, and 5,000 times as many that ask for another tenant's points, and so many shards
 # that are split while processes die (default 20). A million requests are limited by each algorithm
-# and by a slow oracle, and 300 clusters of gateways that die keep limits together. Then bugs are planted
-# in the code, which tests have to notice.
-# Failures print their seed, which SHOAL_TEST_SEED repeats.
+# and by a slow oracle, and 300 clusters of gateways that die keep limits together. Then bugs are
+# planted in the code, which tests have to notice. Failures print their seed, which SHOAL_TEST_SEED
+# repeats.
 #
 #   chaos.sh kills    only the kills in a cluster, and 1,000 of them unless KILLS says otherwise
 set -uo pipefail

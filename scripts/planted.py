@@ -9,6 +9,7 @@ their name. `make chaos` runs it."""
 from __future__ import annotations
 
 import dataclasses
+import json
 import os
 import shutil
 import subprocess
@@ -140,20 +141,27 @@ def copy_tree() -> None:
         raise SystemExit("planted: the tree cannot be configured")
 
 
-def build(tests: tuple[str, ...]) -> int:
+def build() -> int:
     return run("cmake", "--build", "--preset", "debug", "-j", os.environ.get("JOBS", "2"),
-               "--target", *{f"test_{test.partition('_')[0]}" for test in tests})
+               "--target", "programs_unit")
+
+
+def command_of(test: str) -> list[str]:
+    """Most tests are a part of their module's program; CMake knows which."""
+    listed = subprocess.check_output(
+        ["ctest", "--preset", "debug", "--show-only=json-v1", "-R", f"^test_{test}$"], cwd=TREE)
+    command: list[str] = json.loads(listed)["tests"][0]["command"]
+    return command
 
 
 def notices(test: str) -> str | None:
     """How the test is named when it fails or does not end."""
     environment = {"SHOAL_TEST_SEED": "1", "SHOAL_SIM_SEEDS": "200", "SHOAL_TEST_LONG": "1",
                    **os.environ, "SHOAL_TEST_FILES": str(TREE / "tests")}
-    module, _, subject = test.partition("_")
     try:
-        done = subprocess.run([TREE / f"build/debug/tests/test_{module}", subject], cwd=TREE,
-                              check=False, env=environment, timeout=TEST_SECONDS,
-                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        done = subprocess.run(command_of(test), cwd=TREE, check=False, env=environment,
+                              timeout=TEST_SECONDS, stdout=subprocess.DEVNULL,
+                              stderr=subprocess.DEVNULL)
     except subprocess.TimeoutExpired:
         return f"{test} (does not end)"
     return test if done.returncode != 0 else None
@@ -167,7 +175,7 @@ def plant(bug: Bug) -> str | None:
         raise SystemExit(f"planted: {bug.file} does not have this once: {bug.right}")
     path.write_text(text.replace(bug.right, bug.wrong))
     try:
-        if build(bug.tests) != 0:
+        if build() != 0:
             raise SystemExit(f"planted: it does not build with \"{bug.name}\"")
         return next(filter(None, map(notices, bug.tests)), None)
     finally:
@@ -178,7 +186,7 @@ def main() -> int:
     chosen = [bug for bug in BUGS if all(word in bug.name for word in sys.argv[1:])]
     copy_tree()
     tests = tuple({test for bug in chosen for test in bug.tests})
-    if build(tests) != 0:
+    if build() != 0:
         return 1
     if failing := list(filter(None, map(notices, tests))):
         raise SystemExit(f"planted: these fail without a bug: {', '.join(failing)}")

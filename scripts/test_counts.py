@@ -2,7 +2,7 @@
 """Prints "passed failed skipped names-of-failed" of a JUnit report that ctest wrote.
 
 A test of ctest is a file of cases, which pytest and cmocka count in their closing lines. A test
-without such lines is one case. One that failed without naming a case, as by a crash, is one failure.
+without such lines is one case. One that fails without naming a case, as by a crash, counts once.
 """
 
 from __future__ import annotations

@@ -59,8 +59,11 @@ list(APPEND plain_tests index_codec shard_rlog_core shard_shard_change shard_sha
     shard_shard_search shard_snapshot shard_tenants)
 list(TRANSFORM plain_tests PREPEND test_)
 
-# These start their own program again, in another role, so each has a program to itself.
-set(self_starting_tests test_extract_parser_pool test_shard_shard_build_faults)
+# Each of these has a program to itself. The first two start it again in another role, and the others replace
+# functions of the C library.
+set(lone_tests extract_parser_pool shard_shard_build_faults
+    shard_log_store shard_rlog_faults shard_shard_syncs shard_store shard_store_sync slm_pull)
+list(TRANSFORM lone_tests PREPEND test_)
 
 # shoal_test_program(<target> <rooms> <source>...)
 function(shoal_test_program target rooms)
@@ -95,7 +98,7 @@ function(shoal_joint_program target rooms main entry)
     set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_OPTIONS -Wno-missing-prototypes)
 endfunction()
 
-# shoal_subject(<variable> <file>): "store" for tests/shard/test_store.c.
+# shoal_subject(<variable> <file>): "rows" for tests/shard/test_rows.c.
 function(shoal_subject variable source)
     get_filename_component(name "${source}" NAME_WE)
     string(REGEX REPLACE "^(test|fuzz)_(.*)" "\\2" name "${name}")
@@ -108,7 +111,7 @@ function(shoal_tests directory label)
     foreach(source IN LISTS sources)
         shoal_subject(subject "${source}")
         set(name test_${directory}_${subject})
-        if(name IN_LIST self_starting_tests)
+        if(name IN_LIST lone_tests)
             list(REMOVE_ITEM sources "${source}")
             shoal_test_program(${name} "${ARGN}" "${source}")
             add_test(NAME ${name} COMMAND ${name})
@@ -132,7 +135,9 @@ endforeach()
 shoal_tests(text unit text text_parse)
 shoal_tests(extract unit extract extract_kinds)
 shoal_tests(sim sim ${SHOAL_ROOMS})
-target_link_libraries(test_slm PRIVATE Shoal::llama) # Its private headers have libllama's types.
+foreach(program test_slm test_slm_pull) # The room's private headers have libllama's types.
+    target_link_libraries(${program} PRIVATE Shoal::llama)
+endforeach()
 # This test has vectors that are wider than the registers, and passes none to another file.
 set_property(SOURCE slm/test_tile.c APPEND PROPERTY COMPILE_OPTIONS -Wno-psabi)
 

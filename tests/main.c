@@ -1,12 +1,12 @@
 /* The main function of a module's test program. It runs the file that its argument names:
- * `test_shard store` runs tests/shard/test_store.c. So each file still has a process of its own.
+ * `test_shard rows` runs tests/shard/test_rows.c. So each file still has a process of its own.
  *
  * tests/CMakeLists.txt renames the main function of each file, and lists them in subjects.inc. */
 #include <stdio.h>
 #include <string.h>
 
 #define SUBJECT(name, entry) int entry(void);
-#include "subjects.inc"
+#include <subjects.inc>
 #undef SUBJECT
 
 static const struct subject {
@@ -14,7 +14,7 @@ static const struct subject {
     int (*run)(void);
 } subjects[] = {
 #define SUBJECT(name, entry) { #name, entry },
-#include "subjects.inc" /* NOLINT(readability-duplicate-include) */
+#include <subjects.inc> /* NOLINT(readability-duplicate-include) */
 #undef SUBJECT
 };
 

@@ -1,6 +1,6 @@
 # llama.cpp out of its source tree, in two parts. llama.sh runs it once for each.
 #
-#   without LLAMA_CORE   libllama, and ggml with its CPU backend for the lowest level of instructions
+#   without LLAMA_CORE   libllama, and ggml with its CPU backend for the oldest CPUs
 #   with it              the extras: the chat library, and the CPU backend for every level
 cmake_minimum_required(VERSION 3.24)
 project(shoal_llama LANGUAGES C CXX)

@@ -27,7 +27,8 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
     get_target_property(definitions ggml-cpu COMPILE_DEFINITIONS)
     list(FILTER sources EXCLUDE REGEX "/repack\\.cpp$|/amx/|/llamafile/")
     list(REMOVE_ITEM definitions GGML_USE_CPU_REPACK GGML_USE_LLAMAFILE)
-    set_target_properties(ggml-cpu PROPERTIES SOURCES "${sources}" COMPILE_DEFINITIONS "${definitions}")
+    set_target_properties(ggml-cpu PROPERTIES
+        SOURCES "${sources}" COMPILE_DEFINITIONS "${definitions}")
 endif()
 
 add_custom_target(all_parts ALL DEPENDS llama ggml ggml-base ggml-cpu)

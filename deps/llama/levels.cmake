@@ -29,7 +29,8 @@ function(level name)
     set(entry ggml_backend_cpu_reg)
     list(TRANSFORM ARGN REPLACE "^[^/]+$" "$<TARGET_OBJECTS:\\0>" OUTPUT_VARIABLE files)
     add_custom_command(OUTPUT cpu_${name}.o
-        COMMAND ${CMAKE_LINKER} -r --force-group-allocation --whole-archive ${files} -o whole_${name}.o
+        COMMAND ${CMAKE_LINKER} -r --force-group-allocation --whole-archive ${files}
+            -o whole_${name}.o
         COMMAND ${CMAKE_OBJCOPY} --redefine-sym ${entry}=${entry}_${name}
             --keep-global-symbol=${entry} --keep-global-symbol=${entry}_${name}
             whole_${name}.o cpu_${name}.o

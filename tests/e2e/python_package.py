@@ -23,7 +23,9 @@ def run(*command, **more):
 
 
 def build_wheel(folder, build=""):
-    """Of what this build tree has; by default as `make wheel` does."""
+    """Of what this build tree has; by default as `make wheel` does. `make test` has made it."""
+    if "SHOAL_WHEEL" in os.environ:
+        return pathlib.Path(os.environ["SHOAL_WHEEL"])
     run(sys.executable, "-m", "pip", "wheel", "--no-deps", "--no-build-isolation", "-w", folder,
         ROOT, env={**os.environ, "SHOAL_BUILD": str(build or os.environ.get("SHOAL_BUILD", ""))})
     return next(folder.glob("shoal-*.whl"))

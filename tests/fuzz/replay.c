@@ -16,7 +16,7 @@
 typedef int target_fn(const uint8_t *data, size_t len);
 
 #define SUBJECT(name, entry) target_fn entry;
-#include "subjects.inc"
+#include <subjects.inc>
 #undef SUBJECT
 
 /* The target that the command line names. */
@@ -92,7 +92,7 @@ static int feed_directory(const char *path, size_t *files)
 int main(int argc, char **argv)
 {
 #define SUBJECT(name, entry) target = argc > 1 && strcmp(argv[1], #name) == 0 ? (entry) : target;
-#include "subjects.inc" /* NOLINT(readability-duplicate-include) */
+#include <subjects.inc> /* NOLINT(readability-duplicate-include) */
     if (target == NULL) {
         fprintf(stderr, "usage: %s TARGET DIRECTORY...\n", argv[0]);
         return EXIT_FAILURE;
