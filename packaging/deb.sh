@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Debian packages from a portable build, in build/packages:
+# Debian packages from the optimised build, in build/packages:
 #
 #   shoal          the programs, the C libraries with their header, and the server as a service
 #   shoal-models   the default models
@@ -13,7 +13,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 umask 022
-BUILD=${1:?a directory that was built by the preset portable}
+BUILD=${1:?a build tree, such as build/release}
 OUT=build/packages
 STRIP=strip
 if [ -n "${SHOAL_CROSS:-}" ]; then
@@ -23,6 +23,11 @@ if [ -n "${SHOAL_CROSS:-}" ]; then
     export DEB_HOST_ARCH=arm64 DPKG_ADMINDIR=$SHOAL_SYSROOT/var/lib/dpkg
 fi
 FILES=packaging/debian
+# The names of these libraries change from one release of Debian to the next, so the package carries
+# them in /usr/lib/shoal. It takes all others from the system, which keeps them up to date.
+CARRIED='^lib(cmark-gfm|cmark-gfm-extensions|gumbo|hiredis|simdjson|utf8proc)\.so'
+LIBRARIES=${SHOAL_SYSROOT:-}/usr/lib/${SHOAL_CROSS:-$(cc -print-multiarch)}
+PATCHELF=$(deps/venv.sh build python/wheel.txt)/bin/patchelf
 STAGE=$(mktemp -d)
 trap 'rm -rf "$STAGE"' EXIT
 
@@ -52,9 +57,32 @@ put_documentation() {
     changelog | gzip -9n >"$doc/changelog.gz"
 }
 
+# carry_libraries FILE: copies the carried libraries that FILE needs, and lets it find them.
+carry_libraries() {
+    local private=$ROOT/usr/lib/shoal needed name package path
+    needed=$("$PATCHELF" --print-needed "$1" | sed -En "/$CARRIED/p")
+    [ -n "$needed" ] || return 0
+    for name in $needed; do
+        [ ! -f "$private/$name" ] || continue
+        put "$LIBRARIES/$name" /usr/lib/shoal
+        "$PATCHELF" --set-rpath "\$ORIGIN" "$private/$name" # One may need another.
+        package=$(dpkg-query -S "$(realpath "$LIBRARIES/$name")" | cut -d: -f1)
+        install -D -m 644 "${SHOAL_SYSROOT:-}/usr/share/doc/$package/copyright" \
+            "$ROOT/usr/share/doc/shoal/carried/$package"
+    done
+    path=$("$PATCHELF" --print-rpath "$1")
+    path="${path:+$path:}\$ORIGIN/$(realpath --relative-to "${1%/*}" "$private")"
+    "$PATCHELF" --set-rpath "$path" "$1"
+}
+
 stage_shoal() {
+    local file
     cmake --install "$BUILD" --prefix "$ROOT/usr" --component Unspecified >/dev/null
     "$STRIP" --strip-unneeded "$ROOT/usr/libexec/shoal/libpdfium.so"
+    find "$ROOT/usr" -type f \( -name 'libshoal*.so.*' -o -name 'shoal*' -executable \) |
+        sort | while read -r file; do
+        carry_libraries "$file"
+    done
     put packaging/systemd/shoald.service /usr/lib/systemd/system
     put packaging/systemd/shoald.socket /usr/lib/systemd/system
     put "$FILES/shoald.conf" /etc/shoal

@@ -35,11 +35,15 @@ C library with the engine.")
         list(APPEND CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS
             "$ENV{SHOAL_SYSROOT}/usr/lib/$ENV{SHOAL_CROSS}")
     endif()
-    set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
+    # CPack's own list would offer the carried libraries to other packages, too.
+    set(shlibs "$ENV{SHOAL_ROOT}.control/shlibs")
+    string(REGEX MATCH "^[0-9]+" major "$ENV{SHOAL_VERSION}")
+    file(WRITE "${shlibs}" "libshoal ${major} shoal (= $ENV{SHOAL_VERSION})\n"
+        "libshoal-embedded ${major} shoal (= $ENV{SHOAL_VERSION})\n")
     set(CPACK_DEBIAN_PACKAGE_DEPENDS adduser)
     set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "shoal-models, tesseract-ocr (>= 5.1)")
     set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA "${files}/postinst" "${files}/prerm" "${files}/postrm"
-        "${files}/conffiles" "${files}/triggers")
+        "${files}/conffiles" "${files}/triggers" "${shlibs}")
 elseif("$ENV{SHOAL_PACKAGE}" STREQUAL "shoal-models")
     set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "language models for the Shoal vector database")
     set(CPACK_PACKAGE_DESCRIPTION

@@ -1,6 +1,6 @@
 """The Debian packages as their users get them: unpacked anywhere, and installed, upgraded, removed
-and purged by apt in a fresh Debian, under systemd. Each answers a question from a folder of
-documents.
+and purged by apt in a fresh Debian 12 and 13, under systemd. Each answers a question from a folder
+of documents.
 
 The Debian runs in a container, so this needs root."""
 
@@ -11,6 +11,7 @@ import subprocess
 import time
 
 import pytest
+import roots
 
 ROOT = pathlib.Path(__file__).parents[2]
 PACKAGES = ROOT / "build/packages"
@@ -46,10 +47,10 @@ def run(*command, check=True, **more):
 
 
 @pytest.fixture(scope="module")
-def packages():
+def packages(build):
     """By name."""
     run("deps/apt.sh", "apt_packages.txt", cwd=ROOT)
-    run("make", "deb", cwd=ROOT)
+    run("packaging/deb.sh", build, cwd=ROOT)
     return {deb.name.split("_")[0]: deb for deb in PACKAGES.glob("*.deb")}
 
 
@@ -132,12 +133,10 @@ class Debian:
         return self.run("SHOAL=shoal", "sh", "-euc", QUESTION)
 
 
-@pytest.fixture(scope="module")
-def debian(packages, tmp_path_factory):
-    if os.geteuid() != 0:
-        pytest.skip("not root")
-    root = tmp_path_factory.mktemp("debian") / "root"
-    run("mmdebstrap", "--variant=apt", "--include=dbus,systemd", "bookworm", root)
+@pytest.fixture(params=["bookworm", "trixie"])
+def debian(request, packages, tmp_path):
+    root = tmp_path / "root"
+    run("cp", "-a", roots.debian(request.param, "dbus", "systemd"), root)
     made = Debian(root)
     made.prepare(packages["shoal"], packages["shoal-models"])
     with made:
