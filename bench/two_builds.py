@@ -1,5 +1,5 @@
 """CPU time of searches and upserts in this build beside another one, in turns: in process, over
-HTTP and over NNG. It shows what a change has cost.
+HTTP and over NNG. Then the time of the default models. It shows what a change has cost.
 
     two_builds.py --other OTHER_CHECKOUT/build --glove "$(python3 bench/glove.py DIR)"
 
@@ -9,9 +9,13 @@ the part "served" does, with one connection and with client and server on one co
 
 import argparse
 import contextlib
+import itertools
+import json
 import os
 import shutil
 import tempfile
+import time
+import urllib.request
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
@@ -25,6 +29,17 @@ from server import Server
 
 UPSERTED_ROWS = 50000
 PASSES = 1  # Short turns see the same state of a shared machine.
+SENTENCE = "The keeper of the lighthouse writes the weather and each passing ship into her book. "
+# Each request begins with the number of its turn, so that no cache has it.
+MODEL_REQUESTS: dict[str, tuple[str, Callable[[str], dict[str, object]]]] = {
+    "embed": ("/v1/embeddings", lambda turn: {"input": [turn + SENTENCE * n for n in (4, 8, 12)]}),
+    "rerank": ("/v1/rerank", lambda turn: {
+        "query": turn + "Who notes the ships?", "documents": [SENTENCE * n for n in (4, 8, 12)]}),
+    "prompt": ("/v1/completions", lambda turn: {"prompt": turn + SENTENCE * 3, "max_tokens": 1}),
+    "chat": ("/v1/chat/completions", lambda turn: {
+        "messages": [{"role": "user", "content": turn + "Tell a long story."}],
+        "max_tokens": 8, "temperature": 0}),
+}
 
 
 class Build:
@@ -96,6 +111,29 @@ class Build:
             return float(server.cpu_s()) / UPSERTED_ROWS * 1e6
 
 
+def model_us(server: Server, what: str, turns: Iterator[int]) -> float:
+    """Returns the time of one request, by the clock."""
+    path, body = MODEL_REQUESTS[what]
+    request = urllib.request.Request(
+        server.http + path, json.dumps(body(f"{next(turns)}. ")).encode(),
+        {"Content-Type": "application/json"})
+    began = time.perf_counter()
+    with urllib.request.urlopen(request) as reply:
+        reply.read()
+    return (time.perf_counter() - began) * 1e6
+
+
+def compare_models(builds: Sequence[Build], rounds: int) -> None:
+    with contextlib.ExitStack() as running:
+        servers = [running.enter_context(Server(
+            build.shoald, build.folder.with_suffix(".models"), "gateway,node,catalog,generator",
+            ("--model-threads", 1))) for build in builds]
+        for server in servers:
+            server.wait_models()
+        for what in MODEL_REQUESTS:
+            compare(what, [partial(model_us, s, what, itertools.count()) for s in servers], rounds)
+
+
 def compare(what: str, measures: Sequence[Callable[[], float]], rounds: int) -> None:
     times: tuple[list[float], list[float]] = [], []
     for turn in range(rounds):
@@ -104,7 +142,7 @@ def compare(what: str, measures: Sequence[Callable[[], float]], rounds: int) -> 
     ours, other = (spread(side)["median"] for side in times)
     ratio = ratios(*times)
     say(
-        f"{what:10} {ours:6.1f} us of CPU, the other build {other:6.1f} us; "
+        f"{what:10} {ours:8.1f} us, the other build {other:8.1f} us; "
         f"ratio {ratio['median']:.3f} ({ratio['min']:.2f}..{ratio['max']:.2f})"
     )
 
@@ -130,6 +168,7 @@ def main() -> None:
                 with builds[0].searching(where) as ours, builds[1].searching(where) as other:
                     compare(where, (ours, other), args.rounds)
             compare("upsert", [partial(b.upsert_us, upserted) for b in builds], args.rounds // 10)
+            compare_models(builds, args.rounds // 2)
 
 
 if __name__ == "__main__":

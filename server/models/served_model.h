@@ -17,6 +17,7 @@
 
 struct trusted_keys;
 
+/* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): the members are grouped by use. */
 struct served_model {
     char name[MODEL_NAME_MAX + 1];
     enum model_kind kind;

@@ -56,6 +56,7 @@ struct call_front {
 
 struct call_cleanup;
 
+/* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): the members are grouped by use. */
 struct call {
     /* service_begin sets these. */
     struct service *service;

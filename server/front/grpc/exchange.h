@@ -21,6 +21,7 @@
 #define GRPC_PREFIX_LEN 5u
 #define GRPC_TRAILERS_MAX (HTTP_ANSWER_FIELDS_MAX + 5)
 
+/* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): the members are grouped by use. */
 struct grpc_exchange {
     /* The carrier reads these when `is_answered` is set. */
     bool is_answered;
