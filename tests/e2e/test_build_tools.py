@@ -1,5 +1,5 @@
-"""What stands around the build: the check of the tools, `make ask`, the count of tests, and the
-version."""
+"""What stands around the build: the check of the tools, `make ask`, the count of tests, the version
+and the linter."""
 
 import os
 import pathlib
@@ -77,3 +77,12 @@ def test_programs_status_and_upgrade_page_have_the_one_version(tmp_path):
         assert server.ok("GET", "/v1/status")["version"] == version
     newest = re.search(r"^## ([\d.]+)$", (ROOT / "docs/upgrade.md").read_text(), re.MULTILINE)
     assert newest[1] == version
+
+
+def test_clang_tidy_judges_a_header_in_a_subdirectory(tmp_path):
+    header = tmp_path / "server" / "rag" / "new.h"
+    header.parent.mkdir(parents=True)
+    header.write_text("#define TWICE(x) x * 2\n")
+    (tmp_path / "new.c").write_text('#include "server/rag/new.h"\nint four = TWICE(2);\n')
+    done = run("clang-tidy", "--config-file=.clang-tidy", tmp_path / "new.c", "--")
+    assert done.returncode != 0 and f"{header}:1:" in done.stdout
