@@ -2,6 +2,7 @@
 #include "index/faiss_shim.h"
 
 #include "index/faiss_error.hpp"
+#include "index/kernel/clones.h"
 
 extern "C" {
 #include "index/team.h"
@@ -83,7 +84,7 @@ class OneThread
 };
 
 /* The i with the greatest products[i] - less[i]. Lanes let the compiler compare several at once. */
-int best_of(const float *products, const float *less, int len)
+CLONED int best_of(const float *products, const float *less, int len)
 {
     float most[LANES];
     int where[LANES] = {};
