@@ -1,5 +1,6 @@
 #include "slm/model.h"
 
+#include "base/clock.h"
 #include "base/digest.h"
 #include "base/json/json.h"
 #include "base/log.h"
@@ -11,6 +12,7 @@
 #include "slm/gpu.h"
 #include "slm/long_word.h"
 #include "slm/split/layer_split.h"
+#include "slm/verified.h"
 
 #include <errno.h>
 #include <fnmatch.h>
@@ -123,7 +125,8 @@ static bool is_first_part(const char *path)
 
 /* Reads the magic and, when asked, the whole, and leaves the file at its beginning. The file stays
  * open from here until libllama has it, so what was checked is what is loaded. */
-static enum shoal_err check_file(FILE *file, const struct model_file *expected, struct errbuf *why)
+static enum shoal_err check_file(FILE *file, const struct model_seal *seal,
+                                 const struct model_file *expected, struct errbuf *why)
 {
     char magic[4];
     if (fread(magic, 1, sizeof(magic), file) != sizeof(magic) ||
@@ -141,6 +144,10 @@ static enum shoal_err check_file(FILE *file, const struct model_file *expected, 
     if (!digest_is_hex(expected->sha256)) {
         return err_set(why, SHOAL_EINVAL, "the expected SHA-256 wants 64 hex digits");
     }
+    if (verified__has(seal, expected->sha256)) {
+        return SHOAL_OK;
+    }
+    const int64_t read_at_s = (int64_t)(clock_wall_ns(clock_real()) / 1000000000);
     char found[DIGEST_HEX_LEN + 1];
     enum shoal_err rc = digest_file(file, found, why);
     rewind(file);
@@ -152,6 +159,7 @@ static enum shoal_err check_file(FILE *file, const struct model_file *expected, 
                        "SHA-256 is %s, expected %s: fetch the file anew, or name the one you mean",
                        found, expected->sha256);
     }
+    verified__add(seal, expected->sha256, read_at_s);
     return SHOAL_OK;
 }
 
@@ -301,7 +309,7 @@ static enum shoal_err open_model(const struct model_file *file, bool is_encoder,
         goto done;
     }
     const bool is_sealed = file->seal != NULL && memcmp(file->seal, &seal, sizeof(seal)) == 0;
-    rc = is_sealed ? SHOAL_OK : check_file(stream, file, why);
+    rc = is_sealed ? SHOAL_OK : check_file(stream, &seal, file, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
