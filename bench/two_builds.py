@@ -4,7 +4,8 @@ HTTP and over NNG. Then the time of the default models. It shows what a change h
     two_builds.py --other OTHER_CHECKOUT/build --glove "$(python3 bench/glove.py DIR)"
 
 Both builds need the programs and the target bench_server. They search copies of the same files, as
-the part "served" does, with one connection and with client and server on one core.
+the part "served" does, with one connection and with client and server on one core. Halfway they
+change copies, since it matters how a file lies in the page cache.
 """
 
 import argparse
@@ -131,14 +132,28 @@ def compare_models(builds: Sequence[Build], rounds: int) -> None:
         for server in servers:
             server.wait_models()
         for what in MODEL_REQUESTS:
-            compare(what, [partial(model_us, s, what, itertools.count()) for s in servers], rounds)
+            measures = [partial(model_us, s, what, itertools.count()) for s in servers]
+            report(what, list(in_turns(measures, rounds)))
 
 
-def compare(what: str, measures: Sequence[Callable[[], float]], rounds: int) -> None:
-    times: tuple[list[float], list[float]] = [], []
+def compare_searches(builds: Sequence[Build], where: str, rounds: int) -> None:
+    pairs: list[tuple[float, float]] = []
+    for _ in builds:
+        with builds[0].searching(where) as ours, builds[1].searching(where) as other:
+            pairs += in_turns((ours, other), rounds // 2)
+        builds[0].folder, builds[1].folder = builds[1].folder, builds[0].folder
+    report(where, pairs)
+
+
+def in_turns(measures: Sequence[Callable[[], float]], rounds: int) -> Iterator[tuple[float, float]]:
+    """Yields this build's time and the other's. They take turns in going first."""
     for turn in range(rounds):
-        for side in turn % 2, 1 - turn % 2:
-            times[side].append(measures[side]())
+        times = {side: measures[side]() for side in (turn % 2, 1 - turn % 2)}
+        yield times[0], times[1]
+
+
+def report(what: str, pairs: Sequence[tuple[float, float]]) -> None:
+    times = [pair[0] for pair in pairs], [pair[1] for pair in pairs]
     ours, other = (spread(side)["median"] for side in times)
     ratio = ratios(*times)
     say(
@@ -152,7 +167,7 @@ def main() -> None:
     parser.add_argument("--build", type=Path, default=ROOT / "build")
     parser.add_argument("--other", type=Path, required=True, help="build/ of the other checkout")
     parser.add_argument("--glove", type=Path, required=True, help="what glove.py has made")
-    parser.add_argument("--rounds", type=int, default=101)
+    parser.add_argument("--rounds", type=int, default=100)
     args = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="shoal-bench-") as scratch:
         work = Path(scratch)
@@ -165,9 +180,9 @@ def main() -> None:
         shutil.copytree(work / "other", work / "ours", ignore=shutil.ignore_patterns("*.sock"))
         with on_cores({max(os.sched_getaffinity(0))}):
             for where in "in process", "http", "nng":
-                with builds[0].searching(where) as ours, builds[1].searching(where) as other:
-                    compare(where, (ours, other), args.rounds)
-            compare("upsert", [partial(b.upsert_us, upserted) for b in builds], args.rounds // 10)
+                compare_searches(builds, where, args.rounds)
+            upserts = [partial(b.upsert_us, upserted) for b in builds]
+            report("upsert", list(in_turns(upserts, args.rounds // 10)))
             compare_models(builds, args.rounds // 2)
 
 
