@@ -85,6 +85,8 @@ def without_times(text):
 def test_its_client_is_answered(earlier):
     if platform.machine() != "x86_64" or " avx2 " not in pathlib.Path("/proc/cpuinfo").read_text():
         pytest.skip("the client was built for x86-64 with AVX2")
+    if "libsimdjson.so.14 " not in subprocess.check_output(["/sbin/ldconfig", "-p"], text=True):
+        pytest.skip("the client was built for Debian 12, and needs its libsimdjson14")
     with Shoald(earlier / "data") as server:
         url = server.nng.replace("tcp:", "shoal:")
         ran = subprocess.run([earlier / "client" / "client", url], capture_output=True, text=True,
