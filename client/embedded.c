@@ -21,7 +21,7 @@
 #include "server/engine.h"
 #include "server/front/http/rest.h"
 #include "server/front/http/routes.h"
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "server/service/points.h"
 #include "wire/transport.h"
 

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "base/sibling.h"
 #include "base/thread.h"
-#include "server/models/provider_registry.h"
+#include "server/models/providers/provider_registry.h"
 #include "server/process/child.h"
 #include "server/process/options.h"
 

@@ -12,7 +12,7 @@
 #include "client/backend.h"
 #include "server/engine.h"
 #include "server/front/nng/front_nng.h"
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 
 struct embedded_models;
 

@@ -36,7 +36,8 @@ ALLOWED = {
 DIRECTORIES = {
     "shard": ("store", "log", "field", "segment", "state", "filter", "upkeep", ""),
     "server": ("catalog", "directory", "collection", "node", "gateway", "cluster", "auth", "limits",
-               "models", "rag", "rag/retrieve", "rag/ingest", "rag/compute", "rag/answer",
+               "models", "models/scheduling", "models/workers", "models/providers",
+               "models/routing", "rag", "rag/retrieve", "rag/ingest", "rag/compute", "rag/answer",
                "snapshot", "backup", "", "service", "front/nng", "front/http", "front/qdrant",
                "front/grpc",
                "front/v1", "front/openai", "front/ollama", "front/cohere", "front/console",

@@ -5,7 +5,7 @@
 #include "base/thread.h"
 #include "server/crash_mark.h"
 #include "server/gateway/gateway_config.h"
-#include "server/models/rollout_trial.h"
+#include "server/models/routing/rollout_trial.h"
 #include "server/node/log_loss.h"
 #include "server/rag/ingest/backfill.h"
 #include "server/snapshot/snapshots.h"

@@ -2,7 +2,7 @@
 
 #include "base/mem.h"
 #include "server/backup/backups.h"
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "server/node/node_use.h"
 
 enum shoal_err idle_take_sockets(const struct options *o, const struct clock *clock,

@@ -2,7 +2,7 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "server/front/nng/front_nng.h"
-#include "server/models/model_worker.h"
+#include "server/models/workers/model_worker.h"
 #include "server/process/exposure.h"
 #include "server/process/process_private.h"
 #include "server/process/worker_child.h"

@@ -2,9 +2,9 @@
 #ifndef SHOAL_SERVER_PROCESS_PRIVATE_H
 #define SHOAL_SERVER_PROCESS_PRIVATE_H
 
-#include "server/models/model_fit.h"
-#include "server/models/model_router.h"
-#include "server/models/models.h"
+#include "server/models/routing/model_router.h"
+#include "server/models/workers/model_fit.h"
+#include "server/models/workers/models.h"
 #include "server/process/process.h"
 #include "slm/hub/signature.h"
 

@@ -1,7 +1,7 @@
 #include "server/service/chat.h"
 
 #include "server/gateway/gateway_sleep.h"
-#include "server/models/alias_chat.h"
+#include "server/models/routing/alias_chat.h"
 #include "server/service/models.h"
 #include "server/service/questions.h"
 

@@ -1,7 +1,7 @@
 #include "server/service/embeddings.h"
 
 #include "server/catalog/refusals.h"
-#include "server/models/metered.h"
+#include "server/models/routing/metered.h"
 
 #include <inttypes.h>
 #include <strings.h>

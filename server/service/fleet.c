@@ -1,5 +1,5 @@
 /* The operation that shows the model workers of the cluster, as the scheduler sees them. */
-#include "server/models/model_fleet.h"
+#include "server/models/routing/model_fleet.h"
 #include "server/service/service.h"
 
 static const struct json_type kind_type = { .schema = "{\"type\":\"string\"}",

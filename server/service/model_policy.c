@@ -2,8 +2,8 @@
 #include "base/typo.h"
 #include "server/directory/record_change.h"
 #include "server/gateway/gateway_config.h"
-#include "server/models/model_alias.h"
-#include "server/models/model_price.h"
+#include "server/models/routing/model_alias.h"
+#include "server/models/routing/model_price.h"
 #include "server/service/models.h"
 
 #include <string.h>

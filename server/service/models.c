@@ -1,8 +1,8 @@
 #include "server/service/models.h"
 
-#include "server/models/alias_plan.h"
-#include "server/models/model_price.h"
-#include "server/models/provider.h"
+#include "server/models/providers/provider.h"
+#include "server/models/routing/alias_plan.h"
+#include "server/models/routing/model_price.h"
 
 /* An error's text repeats at most so many bytes of a name. */
 #define QUOTE_MAX 200

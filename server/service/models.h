@@ -5,7 +5,7 @@
 #ifndef SHOAL_SERVER_SERVICE_MODELS_H
 #define SHOAL_SERVER_SERVICE_MODELS_H
 
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "server/service/call.h"
 
 struct model_entry {

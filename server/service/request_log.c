@@ -8,7 +8,7 @@
 #include "base/thread.h"
 #include "limit/money.h"
 #include "server/catalog/zones_json.h"
-#include "server/models/model_trail.h"
+#include "server/models/routing/model_trail.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 #include "server/service/rerank_texts.h"
 
-#include "server/models/metered.h"
+#include "server/models/routing/metered.h"
 #include "server/rag/retrieve/ranking.h"
 
 #include <stdlib.h>

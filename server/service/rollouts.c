@@ -1,10 +1,10 @@
 /* The operations that start, list and take back rollouts of language models. */
 #include "server/directory/record_change.h"
 #include "server/gateway/gateway_config.h"
-#include "server/models/alias_plan.h"
-#include "server/models/metered.h"
-#include "server/models/model_price.h"
-#include "server/models/rollout.h"
+#include "server/models/routing/alias_plan.h"
+#include "server/models/routing/metered.h"
+#include "server/models/routing/model_price.h"
+#include "server/models/routing/rollout.h"
 #include "server/service/models.h"
 
 #define SLOWER_MAX 1000

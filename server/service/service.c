@@ -5,7 +5,7 @@
 #include "server/gateway/gateway_session.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/limits/cost_tally.h"
-#include "server/models/provider.h"
+#include "server/models/providers/provider.h"
 #include "server/service/call_zones.h"
 #include "server/service/collection_counters.h"
 #include "server/service/operation_counters.h"

@@ -1,6 +1,7 @@
 /* The operation that shows this process, with its cluster's nodes, models and collections. */
 #include "server/cluster/cluster_view.h"
-#include "server/models/provider_registry.h"
+#include "server/models/providers/provider_registry.h"
+#include "server/models/routing/model_router.h"
 #include "server/service/service.h"
 
 /* The status waits so long for the shards of one collection. */

@@ -3,8 +3,8 @@
 #include "base/json/json_members.h"
 #include "base/mem.h"
 #include "query/query.h"
-#include "server/models/model_trail.h"
-#include "server/models/model_worker_generate.h"
+#include "server/models/routing/model_trail.h"
+#include "server/models/workers/model_worker_generate.h"
 #include "server/service/service.h"
 
 #include <stdio.h>

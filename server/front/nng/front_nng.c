@@ -7,8 +7,8 @@
 #include "server/cluster/recovery.h"
 #include "server/front/nng/front_models.h"
 #include "server/gateway/gateway_session.h"
-#include "server/models/model_fleet.h"
-#include "server/models/worker_relay.h"
+#include "server/models/routing/model_fleet.h"
+#include "server/models/routing/worker_relay.h"
 
 #include <assert.h>
 #include <inttypes.h>

@@ -27,7 +27,7 @@
 #include "server/auth/caller.h"
 #include "server/engine.h"
 #include "server/limits/lease_client.h"
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "wire/session.h"
 #include "wire/streams.h"
 #include "wire/transport.h"

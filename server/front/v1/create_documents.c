@@ -5,7 +5,7 @@
 #include "server/front/qdrant/settings.h"
 #include "server/front/v1/typed.h"
 #include "server/gateway/gateway_config.h"
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "server/service/call_zones.h"
 #include "server/service/models.h"
 

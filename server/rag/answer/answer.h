@@ -8,7 +8,7 @@
 #ifndef SHOAL_SERVER_RAG_ANSWER_ANSWER_H
 #define SHOAL_SERVER_RAG_ANSWER_ANSWER_H
 
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "server/rag/calibration.h"
 #include "server/rag/retrieve/passages.h"
 

@@ -6,7 +6,7 @@
 #ifndef SHOAL_SERVER_RAG_ANSWER_ANSWER_RUN_H
 #define SHOAL_SERVER_RAG_ANSWER_ANSWER_RUN_H
 
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "server/rag/answer/answer_kind.h"
 #include "server/rag/answer/ask.h"
 #include "server/rag/answer/draft.h"

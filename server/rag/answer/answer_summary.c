@@ -1,6 +1,6 @@
 #include "server/rag/answer/answer_summary.h"
 
-#include "server/models/metered.h"
+#include "server/models/routing/metered.h"
 #include "server/rag/answer/summary.h"
 #include "server/rag/calibration.h"
 #include "server/rag/ingest/documents_named.h"

@@ -1,7 +1,7 @@
 /* The order of the steps that make drafts before a language model writes, and the other readings of
  * a question that are tried if the first one fails. ask.h lists the steps. */
 #include "limit/budget.h"
-#include "server/models/alias_plan.h"
+#include "server/models/routing/alias_plan.h"
 #include "server/rag/answer/answer_cut.h"
 #include "server/rag/answer/answer_procedure.h"
 #include "server/rag/answer/step.h"

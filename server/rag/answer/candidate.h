@@ -8,7 +8,7 @@
 #ifndef SHOAL_SERVER_RAG_ANSWER_CANDIDATE_H
 #define SHOAL_SERVER_RAG_ANSWER_CANDIDATE_H
 
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "server/rag/answer/answer_kind.h"
 #include "server/rag/answer/draft.h"
 #include "server/rag/calibration.h"

@@ -1,7 +1,7 @@
 /* Escalation: while an alias's model writes an answer of too little confidence, the next one is
  * asked. Such an answer is held back until it is judged. The one with most confidence is given. */
 #include "limit/budget.h"
-#include "server/models/alias_chat.h"
+#include "server/models/routing/alias_chat.h"
 #include "server/rag/answer/answer_run.h"
 
 #include <string.h>

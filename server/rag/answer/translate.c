@@ -1,6 +1,6 @@
 #include "server/rag/answer/translate.h"
 
-#include "server/models/alias_chat.h"
+#include "server/models/routing/alias_chat.h"
 #include "server/rag/answer/prompt.h"
 #include "server/rag/answer/quote.h"
 #include "server/rag/retrieve/english.h"

@@ -8,7 +8,7 @@
 #ifndef SHOAL_SERVER_RAG_ANSWER_TRANSLATE_H
 #define SHOAL_SERVER_RAG_ANSWER_TRANSLATE_H
 
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 
 /* A longer question is not translated. */
 #define TRANSLATE_BYTES_MAX 400

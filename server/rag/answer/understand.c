@@ -1,6 +1,6 @@
 #include "server/rag/answer/understand.h"
 
-#include "server/models/metered.h"
+#include "server/models/routing/metered.h"
 #include "text/words.h"
 
 #include <strings.h>

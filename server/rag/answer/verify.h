@@ -11,7 +11,7 @@
 #ifndef SHOAL_SERVER_RAG_ANSWER_VERIFY_H
 #define SHOAL_SERVER_RAG_ANSWER_VERIFY_H
 
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "server/rag/retrieve/passages.h"
 
 enum finding {

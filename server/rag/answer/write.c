@@ -1,7 +1,7 @@
 /* What a language model says, sentence by sentence as far as a passage bears it out. Its first
  * sentence is the answer, so the model is stopped if that one does not hold. */
-#include "server/models/alias_chat.h"
-#include "server/models/rollout_trial.h"
+#include "server/models/routing/alias_chat.h"
+#include "server/models/routing/rollout_trial.h"
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/phrase.h"
 #include "server/rag/answer/prompt.h"

@@ -1,5 +1,5 @@
 /* Which language model writes an answer, and how far it is believed. */
-#include "server/models/alias_chat.h"
+#include "server/models/routing/alias_chat.h"
 #include "server/rag/answer/answer_run.h"
 
 #include <string.h>

@@ -11,7 +11,7 @@
 #include "base/err.h"
 #include "query/query.h"
 #include "server/gateway/gateway.h"
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "server/rag/retrieve/passages.h"
 
 struct compute_request {

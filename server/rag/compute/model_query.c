@@ -2,7 +2,7 @@
 
 #include "base/json/json.h"
 #include "base/scan.h"
-#include "server/models/alias_chat.h"
+#include "server/models/routing/alias_chat.h"
 #include "text/utf8.h"
 
 #include <math.h>

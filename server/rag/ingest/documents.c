@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "query/own.h"
 #include "server/gateway/gateway_config.h"
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "server/rag/ingest/documents_embed.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/ingest/documents_original.h"

@@ -1,6 +1,6 @@
 #include "server/rag/ingest/documents_embed.h"
 
-#include "server/models/metered.h"
+#include "server/models/routing/metered.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/ingest/documents_split.h"
 #include "text/chunk/condense.h"

@@ -2,7 +2,7 @@
  * not. Most batches need one round, and none needs more than the logarithm of a chunk's length. */
 #include "server/rag/ingest/documents_split.h"
 
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "text/chunk/halve.h"
 
 #define COUNTED_BYTES_MAX (4u << 20) /* of one call */

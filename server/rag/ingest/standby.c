@@ -2,7 +2,7 @@
 
 #include "server/catalog/refusals.h"
 #include "server/gateway/gateway_config.h"
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "server/rag/retrieve/passages.h"
 #include "shard/filter/filter.h"
 

@@ -1,7 +1,7 @@
 #include "server/rag/retrieve/passages.h"
 
 #include "base/log.h"
-#include "server/models/metered.h"
+#include "server/models/routing/metered.h"
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/ranking.h"
 #include "server/rag/retrieve/word_index.h"

@@ -1,6 +1,6 @@
 #include "server/rag/retrieve/ranking.h"
 
-#include "server/models/metered.h"
+#include "server/models/routing/metered.h"
 #include "server/rag/calibration.h"
 #include "server/rag/retrieve/definition.h"
 #include "server/rag/retrieve/english.h"

@@ -1,7 +1,7 @@
 #include "server/rag/retrieve/spelling.h"
 
 #include "base/buf.h"
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/regional_spelling.h"
 #include "text/words.h"

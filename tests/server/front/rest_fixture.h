@@ -10,7 +10,7 @@
 #include "server/front/http/rest.h"
 #include "server/front/http/routes.h"
 #include "server/gateway/gateway_config.h"
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "tests/support/http_client.h"
 #include "wire/message.h"
 

@@ -14,7 +14,7 @@
 #include "query/query.h"
 #include "server/engine.h"
 #include "server/front/qdrant/settings.h"
-#include "server/models/model_router.h"
+#include "server/models/routing/model_router.h"
 #include "tests/support/dir.h"
 #include "tests/support/filter.h"
 #include "wire/frame.h"

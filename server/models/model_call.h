@@ -1,0 +1,109 @@
+/* Model call: the requests and results of inference. The router, providers and workers share them.
+ *
+ * Threads: plain data. */
+#ifndef SHOAL_SERVER_MODELS_MODEL_CALL_H
+#define SHOAL_SERVER_MODELS_MODEL_CALL_H
+
+#include "base/arena.h"
+#include "base/clock.h"
+#include "server/gateway/peers.h"
+#include "server/models/embedder_fingerprint.h"
+#include "server/models/served_model.h"
+#include "slm/chat_types.h"
+#include "slm/entailment.h"
+#include "slm/reranker.h"
+
+#define MODEL_ROUTER_STALE_MS 5000
+#define MODEL_ROUTER_START_MS 30000
+#define MODEL_ROUTER_WORKERS_MAX 64
+#define MODEL_ROUTER_NAME_MAX 127 /* bytes of a worker's name */
+#define MODEL_WORKER_MODELS_MAX 32
+#define MODEL_ROUTER_LISTED_MAX 64 /* models of workers in a list for clients */
+
+/* How a call waits for its model. */
+struct model_wait {
+    uint64_t deadline_ns;
+    uint64_t flow; /* its fair queue (base/flows.h); 0: the common one */
+};
+
+struct embed_request {
+    struct slice model; /* empty: the default */
+    const struct slice *texts;
+    size_t len;
+    struct model_wait wait;
+    const char *fingerprint; /* which the embedder must have; NULL or empty: any */
+    bool is_stored; /* The vectors will be kept, so the fingerprint is checked more often. */
+};
+
+struct embed_result {
+    const float *vectors; /* len x dim floats in the arena; each vector has unit length */
+    uint32_t dim;
+    uint64_t tokens; /* that were read, also after a failure */
+    /* A byte for each text, which is 1 if its end was cut off. It is empty if that is not known:
+     * providers and workers of earlier versions do not tell. */
+    struct slice truncated;
+};
+
+/* Returns whether text i is known to have been cut. */
+static inline bool embed_result_is_truncated(const struct embed_result *r, size_t i)
+{
+    return i < r->truncated.len && r->truncated.data[i] != 0;
+}
+
+struct rank_request {
+    struct slice model; /* empty: the default */
+    struct slice question;
+    const struct slice *texts;
+    size_t len;
+    uint32_t within_ms; /* A text that a worker has not begun after so long gets NaN. */
+    bool is_paid;       /* metered_rank charges the tokens of a worker too. */
+    /* If it is not NULL, this has `len` flags. Those of the texts that a worker has cut are set. */
+    bool *truncated;
+};
+
+struct rank_stats {
+    uint64_t tokens; /* that were read, also after a failure; 0 if a worker does not tell */
+    char model[MODEL_NAME_MAX + 1];
+    char place[MODEL_ROUTER_NAME_MAX + 1]; /* the name of its worker or provider */
+    bool is_at_provider;
+};
+
+struct generate_request {
+    struct slice model; /* empty: the default */
+    struct slice json;  /* an object with the members that generate_json.h lists */
+    uint32_t version;   /* as in `json`; workers that know only earlier ones are passed over */
+    /* As in `json`, for the rest of a text that fails over; 0: none is given. */
+    uint64_t max_tokens;
+    uint64_t deadline_ns;
+    uint64_t flow; /* its fair queue (base/flows.h); 0: the common one */
+};
+
+struct generate_stats {
+    uint64_t prompt_tokens;
+    uint64_t cached_tokens; /* those of the prompt that the worker had kept */
+    uint64_t generated_tokens;
+    uint64_t accepted_tokens; /* those of them that a draft had guessed */
+    uint64_t queued_ns;       /* how long it waited for a slot; 0: not told */
+    uint64_t first_token_ns;  /* measured at the gateway */
+    uint64_t total_ns;
+    char finish[16]; /* "stop", "length", "tool_calls", "canceled" */
+    /* The model that has written the text, or its end, and the name of its worker or provider. They
+     * are set before the listener is called for the first time. */
+    char model[MODEL_NAME_MAX + 1];
+    char place[MODEL_ROUTER_NAME_MAX + 1];
+    bool is_at_provider;
+};
+
+/* The receiver of the text. Its functions run on the thread that calls model_router_generate. */
+struct generate_listener {
+    bool (*piece)(void *arg, struct slice text); /* Returning false cancels the generation. */
+    /* Runs at least once a second, also while no piece comes. Returning true cancels it, too. */
+    bool (*is_gone)(void *arg);
+    void *arg;
+    /* These are like `piece`, and may be NULL unless the request has tools or asks for logprobs.
+     * The logprobs of a token come before the piece that has its text. */
+    bool (*call)(void *arg, const struct tool_call_delta *delta);
+    bool (*logprobs)(void *arg, const struct token_logprobs *token);
+};
+
+#endif

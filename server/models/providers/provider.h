@@ -1,0 +1,105 @@
+/* Provider: the client of one server with OpenAI's API, such as Ollama, llama-server, vLLM or a
+ * cloud. It has the same inference calls as a worker, and the router chooses between the two.
+ *
+ *     provider_spec.h        says what the user has named
+ *     provider_http.c        sends a request, repeats it, and keeps the key out of errors
+ *     provider_models.c      finds out which models there are, and of which kind
+ *     provider_encode.c      embeds and reranks
+ *     provider_chat.c        prints a request to generate
+ *     provider_generate.c    reads the stream that answers it
+ *     provider_registry.h    knows all providers of the cluster, and chooses among them
+ *
+ * Every call blocks, and its error text names the provider. SHOAL_EUNAVAILABLE: the provider cannot
+ * be reached, has failed, refuses the key, or has sent what is not understood. SHOAL_ELIMITED: it
+ * answers 429 for longer than the call can wait. SHOAL_EINVAL, SHOAL_ETOOBIG, SHOAL_EUNSUPPORTED:
+ * it refuses the request. SHOAL_ETIMEOUT; SHOAL_ECANCELED after provider_stop.
+ *
+ * Threads: any. */
+#ifndef SHOAL_SERVER_MODELS_PROVIDERS_PROVIDER_H
+#define SHOAL_SERVER_MODELS_PROVIDERS_PROVIDER_H
+
+#include "server/models/model_call.h"
+#include "server/models/providers/provider_spec.h"
+#include "slm/generator.h"
+
+#define PROVIDER_MODELS_MAX 1024
+
+struct provider;
+
+/* These servers have members of their own beside OpenAI's. */
+enum provider_dialect { DIALECT_OPENAI, DIALECT_OLLAMA, DIALECT_LLAMA_CPP, DIALECT_VLLM };
+
+enum provider_scores { SCORES_UNKNOWN, SCORES_LOGITS, SCORES_PROBABILITIES };
+
+/* A model of a provider. A call notes in it what it has learned: the dimension, the scale of
+ * scores, or the members that the provider refuses. */
+struct provider_model {
+    struct served_model served; /* An embedder's dimension is 0 until it is known. */
+    uint64_t created;           /* Ollama changes it when a model is replaced. */
+    enum provider_dialect dialect;
+    bool thinks;
+    bool is_assumed; /* Only the spec names it, and no list. */
+    enum provider_scores scores;
+    unsigned refused_members; /* bits of provider_private.h */
+};
+
+struct provider_models {
+    struct provider_model *list; /* owned (mem_free) */
+    size_t len;
+    char remark[256]; /* what the operator should know about the list; may be empty */
+};
+
+/* Reads the key, and contacts nobody. The clock outlives the provider. SHOAL_EINVAL. */
+SHOAL_MUST_CHECK enum shoal_err provider_new(const struct provider_spec *spec,
+                                             const struct clock *clock, struct provider **out,
+                                             struct errbuf *why);
+/* Ends the calls under way within a second, and refuses later ones. */
+void provider_stop(struct provider *p);
+/* No call may be under way. NULL is fine. */
+void provider_free(struct provider *p);
+
+/* Lists the models that the spec names. They count whether the provider lists them or not, so that
+ * a request for a default gets the provider's own error and never another model. */
+SHOAL_MUST_CHECK enum shoal_err provider_assume_models(const struct provider *p,
+                                                       struct provider_models *out);
+/* Reads a key file again, and asks for the models. Only those that are not in `known` are examined;
+ * for that the provider may get a fixed sentence to embed or to rank. */
+SHOAL_MUST_CHECK enum shoal_err provider_list_models(struct provider *p,
+                                                     const struct provider_models *known,
+                                                     struct provider_models *out,
+                                                     struct errbuf *why);
+/* Returns whether the name means the model: in any case, and with or without Ollama's ":latest". */
+bool provider_model_is_named(const char *model, struct slice name);
+
+struct provider_call {
+    struct provider *provider;
+    struct provider_model *model;
+    uint64_t deadline_ns;
+    /* A call adds the tokens that the provider has read, also when it fails. They are estimated if
+     * the provider tells none. */
+    uint64_t tokens;
+};
+
+/* Sets the vectors, their dimension and `truncated` in *out. They are in the arena, and each vector
+ * has unit length. `truncated` stays empty unless the provider says that it has cut a text. */
+SHOAL_MUST_CHECK enum shoal_err provider_embed(struct provider_call *call,
+                                               const struct slice *texts, size_t len,
+                                               struct arena *arena, struct embed_result *out,
+                                               struct errbuf *why);
+/* Gives a logit for each text, also where the provider tells probabilities. It reads the request's
+ * question and texts, and sets the flags of the texts that the provider says it has cut. */
+SHOAL_MUST_CHECK enum shoal_err provider_rank(struct provider_call *call,
+                                              const struct rank_request *request, float *scores,
+                                              struct errbuf *why);
+/* Hands the answer to the listener, and sets the tokens and the finish in *stats. The request's
+ * callbacks, deadline and `begun` are not read. */
+SHOAL_MUST_CHECK enum shoal_err provider_generate(struct provider_call *call,
+                                                  const struct generator_request *request,
+                                                  const struct generate_listener *listener,
+                                                  struct generate_stats *stats, struct errbuf *why);
+
+/* Returns the seconds after which a call that has failed with SHOAL_ELIMITED may be repeated, or 0.
+ * They stand in the error's text, since only that passes between processes. */
+uint64_t provider_retry_after_s(const struct errbuf *why);
+
+#endif

@@ -1,0 +1,291 @@
+/* The calls of a provider that have one reply: embed and rank. Both send their texts in batches.
+ * OpenAI's API has no word for a text that was cut, but another Shoal marks it as "truncated". */
+#include "base/json/json_members.h"
+#include "server/models/providers/provider_private.h"
+
+#include <math.h>
+
+#define DIM_MAX 65536
+/* A probability of 0 or 1 becomes a logit of about -16 or 16. */
+#define PROBABILITY_MIN 1e-7
+
+struct text_batch {
+    struct slice question; /* It has no data when the texts are to be embedded. */
+    const struct slice *texts;
+    size_t len;
+    bool *truncated; /* a flag for each text that is ranked, or NULL */
+    bool is_probe;
+    long status;
+};
+
+static uint64_t tokens_of(const struct text_batch *b, struct json_value reply)
+{
+    struct json_value usage;
+    uint64_t tokens = 0;
+    if (json_get(reply, "usage", &usage)) {
+        tokens = json_u32_or(usage, "prompt_tokens", 0);
+        tokens = tokens > 0 ? tokens : json_u32_or(usage, "total_tokens", 0);
+    }
+    if (tokens > 0) {
+        return tokens;
+    }
+    for (size_t i = 0; i < b->len; i++) {
+        tokens += provider__estimate_tokens(b->question.len + b->texts[i].len);
+    }
+    return tokens;
+}
+
+static enum shoal_err send_batch(struct provider_call *call, struct text_batch *b,
+                                 struct json_doc **reply, struct errbuf *why)
+{
+    const bool ranks = b->question.data != NULL;
+    struct json_writer w;
+    struct buf body;
+    buf_init(&body, PROVIDER_REQUEST_BYTES_MAX);
+    json_writer_init(&w, &body);
+    json_begin_object(&w);
+    json_member_str(&w, "model", call->model->served.name);
+    if (ranks) {
+        json_member_string(&w, "query", b->question);
+        json_member_u64(&w, "top_n", b->len);
+    }
+    json_key(&w, ranks ? "documents" : "input");
+    json_begin_array(&w);
+    for (size_t i = 0; i < b->len; i++) {
+        /* Providers refuse an empty text, which a worker takes. */
+        json_put_string(&w, b->texts[i].len > 0 ? b->texts[i] : SLICE_LIT(" "));
+    }
+    json_end_array(&w);
+    json_end_object(&w);
+    struct provider_exchange x = { .route = ranks ? "/rerank" : "/embeddings",
+                                   .body = buf_slice(&body),
+                                   .deadline_ns = call->deadline_ns,
+                                   .is_tried_once = b->is_probe };
+    const enum shoal_err rc = body.failed != SHOAL_OK
+                                  ? body.failed
+                                  : provider__exchange_json(call->provider, &x, reply, why);
+    buf_release(&body);
+    b->status = x.status;
+    call->tokens += rc == SHOAL_OK ? tokens_of(b, json_root(*reply)) : 0;
+    return rc;
+}
+
+static size_t batch_len(const struct provider_call *call, size_t left)
+{
+    const size_t most = provider__spec(call->provider)->batch_len;
+    return left < most ? left : most;
+}
+
+/* --- embed ------------------------------------------------------------------------------------ */
+
+static bool normalize(float *vector, size_t dim)
+{
+    double sum = 0;
+    for (size_t i = 0; i < dim; i++) {
+        sum += (double)vector[i] * (double)vector[i];
+    }
+    if (!isfinite(sum) || sum == 0) {
+        return false;
+    }
+    const double scale = 1 / sqrt(sum);
+    for (size_t i = 0; i < dim; i++) {
+        vector[i] = (float)((double)vector[i] * scale);
+    }
+    return true;
+}
+
+/* Returns the length of the first vector of a reply, or 0. */
+static uint32_t dim_of(struct json_value reply)
+{
+    struct json_value v;
+    if (!json_get(reply, "data", &v)) {
+        return 0;
+    }
+    struct json_iter it = json_iter(v);
+    return json_next(&it, NULL, &v) && json_get(v, "embedding", &v) && json_len(v) <= DIM_MAX
+               ? (uint32_t)json_len(v)
+               : 0;
+}
+
+/* Vectors may come in any order. A row that is not filled yet begins with NaN. */
+static bool take_vectors(struct json_value reply, size_t len, size_t dim, float *rows,
+                         char *truncated)
+{
+    struct json_value list;
+    struct json_value item;
+    struct json_value v;
+    size_t taken = 0;
+    if (!json_get(reply, "data", &list) || json_len(list) != len) {
+        return false;
+    }
+    for (size_t i = 0; i < len; i++) {
+        rows[i * dim] = NAN;
+    }
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &item); taken++) {
+        const uint64_t at = json_u64_or(item, "index", taken);
+        if (at >= len || !isnan(rows[at * dim]) || !json_get(item, "embedding", &v) ||
+            !json_floats(v, rows + at * dim, dim) || !normalize(rows + at * dim, dim)) {
+            return false;
+        }
+        truncated[at] = json_is_true(item, "truncated") ? 1 : 0;
+    }
+    return true;
+}
+
+enum shoal_err provider_embed(struct provider_call *call, const struct slice *texts, size_t len,
+                              struct arena *arena, struct embed_result *out, struct errbuf *why)
+{
+    char *truncated = arena_alloc(arena, len);
+    if (truncated == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    float *rows = NULL;
+    uint32_t dim = 0;
+    for (size_t at = 0; at < len;) {
+        struct text_batch b = { .texts = texts + at, .len = batch_len(call, len - at) };
+        struct json_doc *reply = NULL;
+        const enum shoal_err rc = send_batch(call, &b, &reply, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        if (at == 0) {
+            dim = dim_of(json_root(reply));
+            rows = arena_array(arena, len * dim + 1, sizeof(*rows));
+        }
+        const bool is_whole = rows != NULL && dim > 0 &&
+                              take_vectors(json_root(reply), b.len, dim, rows + at * dim,
+                                           truncated + at);
+        json_free(reply);
+        if (!is_whole) {
+            return rows == NULL ? SHOAL_ENOMEM
+                                : provider__broken(call->provider,
+                                                   "vectors that are missing, empty or of unequal "
+                                                   "length",
+                                                   why);
+        }
+        at += b.len;
+    }
+    call->model->served.dim = dim;
+    out->dim = dim;
+    out->vectors = rows;
+    out->truncated = slice_make(truncated, memchr(truncated, 1, len) != NULL ? len : 0);
+    return SHOAL_OK;
+}
+
+enum shoal_err provider__probe_embedder(struct provider_call *call, long *status,
+                                        struct errbuf *why)
+{
+    struct text_batch b = { .texts = &SLICE_LIT("Hello"), .len = 1, .is_probe = true };
+    struct json_doc *reply = NULL;
+    const enum shoal_err rc = send_batch(call, &b, &reply, why);
+    *status = b.status;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    call->model->served.dim = dim_of(json_root(reply));
+    json_free(reply);
+    return call->model->served.dim > 0 ? SHOAL_OK
+                                       : provider__broken(call->provider, "no vector", why);
+}
+
+/* --- rank ------------------------------------------------------------------------------------- */
+
+static bool take_scores(struct json_value reply, const struct text_batch *b, double *scores)
+{
+    const size_t len = b->len;
+    struct json_value list = reply;
+    struct json_value item;
+    if (!json_get(reply, "results", &list)) {
+        (void)json_get(reply, "data", &list);
+    }
+    for (size_t i = 0; i < len; i++) {
+        scores[i] = (double)NAN;
+    }
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &item);) {
+        const uint64_t at = json_u64_or(item, "index", len);
+        if (at >= len || !isnan(scores[at]) ||
+            !(json_get_f64(item, "relevance_score", &scores[at]) ||
+              json_get_f64(item, "score", &scores[at]))) {
+            return false;
+        }
+        if (b->truncated != NULL) {
+            b->truncated[at] = json_is_true(item, "truncated");
+        }
+    }
+    return json_len(list) == len;
+}
+
+static enum shoal_err rank_batch(struct provider_call *call, struct text_batch *b, double *scores,
+                                 struct errbuf *why)
+{
+    struct json_doc *reply = NULL;
+    const enum shoal_err rc = send_batch(call, b, &reply, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const bool is_whole = take_scores(json_root(reply), b, scores);
+    json_free(reply);
+    return is_whole ? SHOAL_OK
+                    : provider__broken(call->provider, "not one score for each text", why);
+}
+
+/* No reply says whether its scores are logits or probabilities. The logits of a plain answer and of
+ * an unrelated text do not both lie between 0 and 1. */
+static enum shoal_err learn_scale(struct provider_call *call, struct text_batch *b,
+                                  struct errbuf *why)
+{
+    static const struct slice texts[] = { { "A week has seven days.", 22 },
+                                          { "Stir the soup slowly.", 21 } };
+    struct provider_call unpaid = *call;
+    double scores[2];
+    b->question = SLICE_LIT("How many days has a week?");
+    b->texts = texts;
+    b->len = 2;
+    const enum shoal_err rc = rank_batch(&unpaid, b, scores, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const bool are_shares = fmin(scores[0], scores[1]) >= 0 && fmax(scores[0], scores[1]) <= 1;
+    call->model->scores = are_shares ? SCORES_PROBABILITIES : SCORES_LOGITS;
+    return SHOAL_OK;
+}
+
+enum shoal_err provider__probe_reranker(struct provider_call *call, long *status,
+                                        struct errbuf *why)
+{
+    struct text_batch b = { .is_probe = true };
+    const enum shoal_err rc = learn_scale(call, &b, why);
+    *status = b.status;
+    return rc;
+}
+
+static float logit_of(double score, enum provider_scores scale)
+{
+    if (scale == SCORES_LOGITS) {
+        return (float)fmax(-1e6, fmin(score, 1e6));
+    }
+    const double p = fmax(PROBABILITY_MIN, fmin(score, 1 - PROBABILITY_MIN));
+    return (float)log(p / (1 - p));
+}
+
+enum shoal_err provider_rank(struct provider_call *call, const struct rank_request *request,
+                             float *scores, struct errbuf *why)
+{
+    struct text_batch b = { .len = 0 };
+    double told[PROVIDER_BATCH_LEN_MAX];
+    enum shoal_err rc = call->model->scores == SCORES_UNKNOWN ? learn_scale(call, &b, why)
+                                                              : SHOAL_OK;
+    for (size_t at = 0; rc == SHOAL_OK && at < request->len; at += b.len) {
+        b = (struct text_batch){
+            .question = request->question.len > 0 ? request->question : SLICE_LIT(" "),
+            .texts = request->texts + at,
+            .len = batch_len(call, request->len - at),
+            .truncated = request->truncated == NULL ? NULL : request->truncated + at,
+        };
+        rc = rank_batch(call, &b, told, why);
+        for (size_t i = 0; rc == SHOAL_OK && i < b.len; i++) {
+            scores[at + i] = logit_of(told[i], call->model->scores);
+        }
+    }
+    return rc;
+}

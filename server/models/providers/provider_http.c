@@ -1,0 +1,554 @@
+/* The requests to a provider, by libcurl. Connections are kept in a pool of idle handles.
+ *
+ * The key goes only to the URL that the user has named, so no redirect is followed. Whatever a
+ * provider says in an error passes through `redact` before it is shown. */
+#include "base/base64.h"
+#include "base/certificates.h"
+#include "base/disk.h"
+#include "base/json/json_members.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/thread.h"
+#include "server/models/providers/provider_private.h"
+
+#include <ctype.h>
+#include <curl/curl.h>
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NS_PER_MS UINT64_C(1000000)
+#define NS_PER_S UINT64_C(1000000000)
+#define IDLE_HANDLES_MAX 16
+#define CONNECT_S 5L
+/* For providers this variable comes before the others that base/certificates.h names. */
+#define OWN_CERTIFICATES "SSL_CERT_FILE"
+#define ERROR_BODY_MAX (64u << 10)
+#define QUOTE_MAX 240
+/* So many bytes in a row that also stand in a secret are taken for a part of it. */
+#define SECRET_PART_LEN 8
+/* A request is repeated so often after a failure, and after replies that name a time. */
+#define REPEATS_MAX 2
+#define TOLD_REPEATS_MAX 8
+#define PAUSE_FIRST_MS 250
+#define RETRY_AFTER_S_MAX 86400
+#define RETRY_WORDS "; retry after "
+
+struct provider {
+    struct provider_spec spec;
+    const struct clock *clock;
+    atomic_bool is_stopping;
+    struct mutex mutex;
+    struct cond stopped;
+    /* guarded by mutex */
+    char key[PROVIDER_SECRET_MAX + 1]; /* or the login in base64; may be empty */
+    CURL *idle[IDLE_HANDLES_MAX];
+    size_t idle_len;
+};
+
+/* --- life ------------------------------------------------------------------------------------- */
+
+static enum shoal_err read_key(const struct provider_spec *spec, struct buf *out,
+                               struct errbuf *why)
+{
+    const struct disk *disk = disk_real();
+    if (spec->login[0] != '\0') {
+        base64_encode(slice_from_str(spec->login), out);
+        return out->failed;
+    }
+    if (spec->key_file[0] != '\0') {
+        const enum shoal_err rc = disk->read_whole(disk->arg, spec->key_file, out, NULL);
+        return rc == SHOAL_OK
+                   ? rc
+                   : err_set(why, SHOAL_EINVAL, "the file that key-file names cannot be read: %s",
+                             err_text(rc));
+    }
+    const char *value = getenv(spec->key_env);
+    return value != NULL && buf_append_str(out, value) == SHOAL_OK
+               ? SHOAL_OK
+               : err_set(why, SHOAL_EINVAL,
+                         "the variable that key-env names is not set, or is too long");
+}
+
+enum shoal_err provider__load_key(struct provider *p, struct errbuf *why)
+{
+    const struct provider_spec *spec = &p->spec;
+    struct buf text;
+    if (spec->login[0] == '\0' && spec->key_file[0] == '\0' && spec->key_env[0] == '\0') {
+        return SHOAL_OK;
+    }
+    buf_init(&text, PROVIDER_SECRET_MAX);
+    enum shoal_err rc = read_key(spec, &text, why);
+    while (text.len > 0 && isspace((unsigned char)text.data[text.len - 1])) {
+        text.len--;
+    }
+    size_t good = 0;
+    while (good < text.len && text.data[good] > ' ' && text.data[good] <= '~') {
+        good++;
+    }
+    if (rc == SHOAL_OK && (good == 0 || good < text.len)) {
+        rc = err_set(why, SHOAL_EINVAL, "the key is empty, or is not one word of ASCII");
+    }
+    if (rc == SHOAL_OK) {
+        mutex_lock(&p->mutex);
+        (void)slice_put(p->key, sizeof(p->key), 0, buf_slice(&text));
+        mutex_unlock(&p->mutex);
+    }
+    buf_release(&text);
+    return rc == SHOAL_OK ? rc : err_prefix(why, rc, "provider %s", spec->name);
+}
+
+static void init_curl(void)
+{
+    (void)curl_global_init(CURL_GLOBAL_DEFAULT);
+}
+
+enum shoal_err provider_new(const struct provider_spec *spec, const struct clock *clock,
+                            struct provider **out, struct errbuf *why)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    *out = NULL;
+    struct provider *p = mem_calloc(1, sizeof(*p));
+    if (p == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    (void)pthread_once(&once, init_curl);
+    p->spec = *spec;
+    p->clock = clock;
+    mutex_init(&p->mutex);
+    cond_init(&p->stopped);
+    const enum shoal_err rc = provider__load_key(p, why);
+    if (rc != SHOAL_OK) {
+        provider_free(p);
+        return rc;
+    }
+    if (p->key[0] != '\0' && !spec->is_loopback && strncmp(spec->url, "http:", 5) == 0) {
+        log_warn("a provider's key crosses the network without TLS",
+                 LOG_STR("provider", spec->name));
+    }
+    *out = p;
+    return SHOAL_OK;
+}
+
+void provider_stop(struct provider *p)
+{
+    mutex_lock(&p->mutex);
+    p->is_stopping = true;
+    cond_broadcast(&p->stopped);
+    mutex_unlock(&p->mutex);
+}
+
+void provider_free(struct provider *p)
+{
+    if (p == NULL) {
+        return;
+    }
+    while (p->idle_len > 0) {
+        curl_easy_cleanup(p->idle[--p->idle_len]);
+    }
+    cond_release(&p->stopped);
+    mutex_release(&p->mutex);
+    mem_free(p);
+}
+
+const struct provider_spec *provider__spec(const struct provider *p)
+{
+    return &p->spec;
+}
+
+const struct clock *provider__clock(const struct provider *p)
+{
+    return p->clock;
+}
+
+/* --- what a provider says --------------------------------------------------------------------- */
+
+/* Marks the bytes of the text that belong to the secret or to a part of it. */
+static void mark_secret(struct slice text, const char *secret, bool *is_secret)
+{
+    const size_t secret_len = strlen(secret);
+    const size_t part = secret_len < SECRET_PART_LEN ? secret_len : SECRET_PART_LEN;
+    for (size_t at = 0; part > 0 && at + part <= text.len; at++) {
+        if (memmem(secret, secret_len, text.data + at, part) != NULL) {
+            memset(is_secret + at, true, part);
+        }
+    }
+}
+
+/* Copies the beginning of a text as one line, with "***" in the place of secrets. `sent` is the key
+ * of the request, which the provider's present key may have replaced since. */
+static void redact(struct provider *p, const char *sent, struct slice text, char out[QUOTE_MAX + 1])
+{
+    bool is_secret[QUOTE_MAX + SECRET_PART_LEN] = { false };
+    const char *colon = strchr(p->spec.login, ':');
+    size_t len = 0;
+    text.len = text.len < sizeof(is_secret) ? text.len : sizeof(is_secret);
+    mark_secret(text, sent, is_secret);
+    mark_secret(text, p->spec.login, is_secret);
+    mark_secret(text, colon == NULL ? "" : colon + 1, is_secret);
+    mutex_lock(&p->mutex);
+    mark_secret(text, p->key, is_secret);
+    mutex_unlock(&p->mutex);
+    out[0] = '\0';
+    for (size_t i = 0; i < text.len && i < QUOTE_MAX; i++) {
+        const char *byte = iscntrl((unsigned char)text.data[i]) ? " " : text.data + i;
+        if (!is_secret[i] || i == 0 || !is_secret[i - 1]) {
+            len = slice_put(out, QUOTE_MAX + 1, len,
+                            is_secret[i] ? SLICE_LIT("***") : slice_make(byte, 1));
+        }
+    }
+}
+
+/* Finds the message in the forms that servers give to errors. */
+static bool find_message(struct json_value reply, struct slice *out)
+{
+    struct json_value error;
+    return (json_get(reply, "error", &error) &&
+            (json_get_string(error, "message", out) || json_string(error, out))) ||
+           json_get_string(reply, "message", out) || json_get_string(reply, "detail", out);
+}
+
+enum shoal_err provider__broken(const struct provider *p, const char *what, struct errbuf *why)
+{
+    return err_set(why, SHOAL_EUNAVAILABLE, "provider %s has sent %s", p->spec.name, what);
+}
+
+enum shoal_err provider__check_reply(struct provider *p, struct json_value reply,
+                                     struct errbuf *why)
+{
+    struct json_value error;
+    struct slice message = SLICE_LIT("no reason is given");
+    char quote[QUOTE_MAX + 1];
+    if (!json_get(reply, "error", &error) || json_kind(error) == JSON_NULL) {
+        return SHOAL_OK;
+    }
+    (void)find_message(reply, &message);
+    redact(p, "", message, quote);
+    return err_set(why, SHOAL_EUNAVAILABLE, "provider %s has failed: %s", p->spec.name, quote);
+}
+
+uint64_t provider_retry_after_s(const struct errbuf *why)
+{
+    const char *last = strrchr(why->text, ';');
+    return last != NULL && strncmp(last, RETRY_WORDS, strlen(RETRY_WORDS)) == 0
+               ? strtoull(last + strlen(RETRY_WORDS), NULL, 10)
+               : 0;
+}
+
+/* --- one request ------------------------------------------------------------------------------ */
+
+struct provider_transfer {
+    struct provider *provider;
+    struct provider_exchange *exchange;
+    CURL *curl;
+    char key[PROVIDER_SECRET_MAX + 1];
+    uint64_t heard_ns;
+    struct buf refusal; /* the body of a reply that is no success */
+    uint64_t retry_after_s;
+    enum shoal_err rc; /* why a callback has ended the transfer */
+    struct errbuf *why;
+};
+
+static bool is_success(long status)
+{
+    return status >= 200 && status < 300;
+}
+
+static enum shoal_err check_wanted(const struct provider *p, const struct provider_exchange *x,
+                                   struct errbuf *why)
+{
+    if (p->is_stopping || (x->is_gone != NULL && x->is_gone(x->arg))) {
+        return err_set(why, SHOAL_ECANCELED, "the request to provider %s was canceled",
+                       p->spec.name);
+    }
+    return clock_mono_ns(p->clock) < x->deadline_ns
+               ? SHOAL_OK
+               : err_set(why, SHOAL_ETIMEOUT, "provider %s has not answered in time", p->spec.name);
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): libcurl gives the signature. */
+static size_t on_bytes(char *bytes, size_t size, size_t count, void *arg)
+{
+    struct provider_transfer *t = arg;
+    struct provider_exchange *x = t->exchange;
+    const size_t len = size * count;
+    (void)curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &x->status);
+    if (!is_success(x->status)) {
+        return buf_append(&t->refusal, bytes, len) == SHOAL_OK ? len : 0;
+    }
+    t->rc = x->take(x->arg, slice_make(bytes, len), t->why);
+    t->heard_ns = clock_mono_ns(t->provider->clock);
+    return t->rc == SHOAL_OK ? len : 0;
+}
+
+static int on_progress(void *arg, curl_off_t to_get, curl_off_t got, curl_off_t to_send,
+                       curl_off_t sent)
+{
+    struct provider_transfer *t = arg;
+    const struct provider *p = t->provider;
+    (void)to_get, (void)got, (void)to_send, (void)sent;
+    t->rc = t->rc != SHOAL_OK ? t->rc : check_wanted(p, t->exchange, t->why);
+    if (t->rc == SHOAL_OK && clock_mono_ns(p->clock) > t->heard_ns + p->spec.silence_s * NS_PER_S) {
+        t->rc = err_set(t->why, SHOAL_EUNAVAILABLE, "provider %s has been silent for %" PRIu32 " s",
+                        p->spec.name, p->spec.silence_s);
+    }
+    return t->rc != SHOAL_OK;
+}
+
+static struct curl_slist *make_fields(const struct provider_transfer *t)
+{
+    char authorization[PROVIDER_SECRET_MAX + 32];
+    (void)snprintf(authorization, sizeof(authorization), "Authorization: %s %s",
+                   t->provider->spec.login[0] != '\0' ? "Basic" : "Bearer", t->key);
+    const char *const lines[] = { "Content-Type: application/json", "Expect:", authorization };
+    struct curl_slist *fields = NULL;
+    for (size_t i = 0; i < (t->key[0] != '\0' ? 3 : 2); i++) {
+        struct curl_slist *longer = curl_slist_append(fields, lines[i]);
+        if (longer == NULL) {
+            curl_slist_free_all(fields);
+            return NULL;
+        }
+        fields = longer;
+    }
+    return fields;
+}
+
+static void set_options(struct provider_transfer *t, struct curl_slist *fields)
+{
+    const struct provider_spec *spec = &t->provider->spec;
+    const struct provider_exchange *x = t->exchange;
+    const uint64_t left_ms = (x->deadline_ns - t->heard_ns) / NS_PER_MS;
+    const int base_len = x->is_at_root ? (int)(strrchr(spec->url, '/') - spec->url)
+                                       : PROVIDER_URL_MAX;
+    char url[PROVIDER_URL_MAX + 32];
+    CURL *c = t->curl;
+    (void)snprintf(url, sizeof(url), "%.*s%s", base_len, spec->url, x->route);
+    (void)curl_easy_setopt(c, CURLOPT_URL, url);
+    (void)curl_easy_setopt(c, CURLOPT_HTTPHEADER, fields);
+    (void)curl_easy_setopt(c, CURLOPT_USERAGENT, "shoal");
+    (void)curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
+    (void)curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, CONNECT_S);
+    (void)curl_easy_setopt(c, CURLOPT_TIMEOUT_MS, left_ms < INT32_MAX ? (long)left_ms + 2 : 0L);
+    (void)curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_bytes);
+    (void)curl_easy_setopt(c, CURLOPT_WRITEDATA, t);
+    (void)curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
+    (void)curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
+    (void)curl_easy_setopt(c, CURLOPT_XFERINFODATA, t);
+    if (spec->is_loopback) { /* What is meant for this machine must not leave it by a proxy. */
+        (void)curl_easy_setopt(c, CURLOPT_PROXY, "");
+    }
+    const char *certificates = certificates_file(getenv(OWN_CERTIFICATES));
+    if (certificates != NULL) {
+        (void)curl_easy_setopt(c, CURLOPT_CAINFO, certificates);
+        (void)curl_easy_setopt(c, CURLOPT_PROXY_CAINFO, certificates_file(NULL));
+    }
+    if (x->body.len > 0) {
+        (void)curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)x->body.len);
+        (void)curl_easy_setopt(c, CURLOPT_POSTFIELDS, x->body.data);
+    }
+}
+
+static enum shoal_err code_of(long status)
+{
+    switch (status) {
+    case 400:
+    case 422: return SHOAL_EINVAL;
+    case 413: return SHOAL_ETOOBIG;
+    case 429: return SHOAL_ELIMITED;
+    case 501: return SHOAL_EUNSUPPORTED;
+    default: return SHOAL_EUNAVAILABLE;
+    }
+}
+
+/* OpenAI and Shoal tell a prompt that is too long by a code, llama-server by a type, and vLLM only
+ * in words. */
+static bool is_too_long(struct json_value reply, struct slice message)
+{
+    static const char words[] = "maximum context length";
+    struct json_value error;
+    return memmem(message.data, message.len, words, strlen(words)) != NULL ||
+           (json_get(reply, "error", &error) &&
+            (json_has_string(error, "code", "context_length_exceeded") ||
+             json_has_string(error, "type", "exceed_context_size_error")));
+}
+
+/* The body of a refused key is left out, because clouds show a part of the key in it. */
+static enum shoal_err tell_refusal(const struct provider_transfer *t, struct errbuf *why)
+{
+    const long status = t->exchange->status;
+    struct json_doc *doc = NULL;
+    struct slice message = buf_slice(&t->refusal);
+    char quote[QUOTE_MAX + 1];
+    char retry[48] = "";
+    enum shoal_err rc = code_of(status);
+    if (status == 401 || status == 403) {
+        message = t->key[0] != '\0' ? SLICE_LIT("it does not accept Shoal's key for this")
+                                    : SLICE_LIT("it wants a key; name one by key-env or key-file");
+    } else if (status < 400) {
+        message = SLICE_LIT("redirects are not followed; give the final URL");
+    } else if (json_parse(message, &doc, NULL) == SHOAL_OK) {
+        (void)find_message(json_root(doc), &message);
+        rc = rc == SHOAL_EINVAL && is_too_long(json_root(doc), message) ? SHOAL_ETOOBIG : rc;
+    }
+    redact(t->provider, t->key, message, quote);
+    json_free(doc);
+    if (status == 429) {
+        (void)snprintf(retry, sizeof(retry), RETRY_WORDS "%" PRIu64 " s",
+                       t->retry_after_s > 0 ? t->retry_after_s : 1);
+    }
+    return err_set(why, rc, "provider %s answers %ld%s%s%s", t->provider->spec.name, status,
+                   quote[0] != '\0' ? ": " : "", quote, retry);
+}
+
+static enum shoal_err tell_outcome(struct provider_transfer *t, CURLcode code, struct errbuf *why)
+{
+    const struct provider *p = t->provider;
+    curl_off_t told_s = 0;
+    (void)curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &t->exchange->status);
+    (void)curl_easy_getinfo(t->curl, CURLINFO_RETRY_AFTER, &told_s);
+    told_s = told_s < RETRY_AFTER_S_MAX ? told_s : RETRY_AFTER_S_MAX;
+    t->retry_after_s = told_s > 0 ? (uint64_t)told_s : 0;
+    if (t->rc != SHOAL_OK) {
+        return t->rc;
+    }
+    if (t->exchange->status >= 300) {
+        return tell_refusal(t, why);
+    }
+    if (code == CURLE_OK) {
+        return SHOAL_OK;
+    }
+    if (code == CURLE_SSL_CACERT_BADFILE) {
+        return certificates_refuse(getenv(OWN_CERTIFICATES), SHOAL_EUNAVAILABLE, why);
+    }
+    const enum shoal_err rc = check_wanted(p, t->exchange, why);
+    return rc != SHOAL_OK ? rc
+                          : err_set(why, SHOAL_EUNAVAILABLE, "provider %s %s: %s", p->spec.name,
+                                    t->exchange->status == 0 ? "cannot be reached"
+                                                             : "has broken off its reply",
+                                    curl_easy_strerror(code));
+}
+
+static void keep_handle(struct provider *p, CURL *curl)
+{
+    curl_easy_reset(curl);
+    mutex_lock(&p->mutex);
+    const bool has_room = p->idle_len < IDLE_HANDLES_MAX;
+    if (has_room) {
+        p->idle[p->idle_len++] = curl;
+    }
+    mutex_unlock(&p->mutex);
+    if (!has_room) {
+        curl_easy_cleanup(curl);
+    }
+}
+
+static enum shoal_err send_once(struct provider *p, struct provider_exchange *x,
+                                uint64_t *retry_after_s, struct errbuf *why)
+{
+    struct provider_transfer t = {
+        .provider = p, .exchange = x, .heard_ns = clock_mono_ns(p->clock), .why = why
+    };
+    x->status = 0;
+    enum shoal_err rc = check_wanted(p, x, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    mutex_lock(&p->mutex);
+    memcpy(t.key, p->key, sizeof(t.key));
+    t.curl = p->idle_len > 0 ? p->idle[--p->idle_len] : NULL;
+    mutex_unlock(&p->mutex);
+    t.curl = t.curl != NULL ? t.curl : curl_easy_init();
+    struct curl_slist *fields = make_fields(&t);
+    if (t.curl == NULL || fields == NULL) {
+        curl_easy_cleanup(t.curl);
+        curl_slist_free_all(fields);
+        return SHOAL_ENOMEM;
+    }
+    buf_init(&t.refusal, ERROR_BODY_MAX);
+    set_options(&t, fields);
+    rc = tell_outcome(&t, curl_easy_perform(t.curl), why);
+    *retry_after_s = t.retry_after_s;
+    keep_handle(p, t.curl);
+    curl_slist_free_all(fields);
+    buf_release(&t.refusal);
+    return rc;
+}
+
+/* --- repeating -------------------------------------------------------------------------------- */
+
+static enum shoal_err pause_until(struct provider *p, const struct provider_exchange *x,
+                                  uint64_t until_ns, struct errbuf *why)
+{
+    for (;;) {
+        const uint64_t now_ns = clock_mono_ns(p->clock);
+        const enum shoal_err rc = check_wanted(p, x, why);
+        if (rc != SHOAL_OK || now_ns >= until_ns) {
+            return rc;
+        }
+        mutex_lock(&p->mutex);
+        if (!p->is_stopping) {
+            (void)clock_wait_until(p->clock, &p->stopped, &p->mutex,
+                                   until_ns - now_ns < NS_PER_S ? until_ns : now_ns + NS_PER_S);
+        }
+        mutex_unlock(&p->mutex);
+    }
+}
+
+enum shoal_err provider__exchange(struct provider *p, struct provider_exchange *x,
+                                  struct errbuf *why)
+{
+    for (unsigned repeats = 0;; repeats++) {
+        uint64_t told_s = 0;
+        enum shoal_err rc = send_once(p, x, &told_s, why);
+        const bool may_pass = x->status == 429 || (x->status >= 500 && x->status != 501);
+        if (!may_pass || x->is_tried_once ||
+            repeats >= (told_s > 0 ? TOLD_REPEATS_MAX : REPEATS_MAX)) {
+            return rc;
+        }
+        const uint64_t pause_ms = told_s > 0 ? told_s * 1000 : (uint64_t)PAUSE_FIRST_MS << repeats;
+        const uint64_t until_ns = clock_mono_ns(p->clock) + pause_ms * NS_PER_MS;
+        if (until_ns >= x->deadline_ns) {
+            return rc;
+        }
+        rc = pause_until(p, x, until_ns, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        err_clear(why);
+    }
+}
+
+/* --- replies in JSON -------------------------------------------------------------------------- */
+
+static enum shoal_err take_whole(void *body, struct slice bytes, struct errbuf *why)
+{
+    (void)why;
+    return buf_append_slice(body, bytes);
+}
+
+enum shoal_err provider__exchange_json(struct provider *p, struct provider_exchange *x,
+                                       struct json_doc **reply, struct errbuf *why)
+{
+    struct buf body;
+    *reply = NULL;
+    buf_init(&body, PROVIDER_REPLY_BYTES_MAX);
+    x->take = take_whole;
+    x->arg = &body;
+    enum shoal_err rc = provider__exchange(p, x, why);
+    x->arg = NULL;
+    if (body.failed == SHOAL_ETOOBIG) {
+        rc = provider__broken(p, "a reply of more than 32 MiB", why);
+    } else if (rc == SHOAL_OK && json_parse(buf_slice(&body), reply, NULL) != SHOAL_OK) {
+        rc = provider__broken(p, "a reply that is no JSON", why);
+    } else if (rc == SHOAL_OK) {
+        rc = provider__check_reply(p, json_root(*reply), why);
+    }
+    buf_release(&body);
+    if (rc != SHOAL_OK) {
+        json_free(*reply);
+        *reply = NULL;
+    }
+    return rc;
+}

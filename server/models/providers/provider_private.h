@@ -1,0 +1,61 @@
+/* What the files of a provider's client share. Private to provider_*.c and their tests. */
+#ifndef SHOAL_SERVER_MODELS_PROVIDERS_PROVIDER_PRIVATE_H
+#define SHOAL_SERVER_MODELS_PROVIDERS_PROVIDER_PRIVATE_H
+
+#include "server/models/providers/provider.h"
+
+#define PROVIDER_REQUEST_BYTES_MAX (64u << 20)
+#define PROVIDER_REPLY_BYTES_MAX (32u << 20)
+
+const struct provider_spec *provider__spec(const struct provider *p);
+const struct clock *provider__clock(const struct provider *p);
+/* Reads the key from its variable or file. If that fails, the former key stays. */
+SHOAL_MUST_CHECK enum shoal_err provider__load_key(struct provider *p, struct errbuf *why);
+
+struct provider_exchange {
+    const char *route; /* "/embeddings" */
+    bool is_at_root;   /* The route does not lie below /v1. */
+    struct slice body; /* empty: GET */
+    uint64_t deadline_ns;
+    bool is_tried_once; /* Otherwise it is repeated after 429 and 5xx. */
+    /* Takes the body of a successful reply as it comes. An error ends the exchange with it. */
+    enum shoal_err (*take)(void *arg, struct slice bytes, struct errbuf *why);
+    /* Runs about once a second; true ends the exchange with SHOAL_ECANCELED. May be NULL. */
+    bool (*is_gone)(void *arg);
+    void *arg;
+    long status; /* of the last reply; 0: there was none */
+};
+
+SHOAL_MUST_CHECK enum shoal_err provider__exchange(struct provider *p, struct provider_exchange *x,
+                                                   struct errbuf *why);
+/* Makes an exchange without `take`, and parses its reply. The caller frees *reply. */
+SHOAL_MUST_CHECK enum shoal_err provider__exchange_json(struct provider *p,
+                                                        struct provider_exchange *x,
+                                                        struct json_doc **reply,
+                                                        struct errbuf *why);
+/* Returns SHOAL_EUNAVAILABLE with the text "provider NAME has sent <what>". */
+enum shoal_err provider__broken(const struct provider *p, const char *what, struct errbuf *why);
+/* Returns SHOAL_EUNAVAILABLE if a reply with a good status is an error, else SHOAL_OK. */
+SHOAL_MUST_CHECK enum shoal_err provider__check_reply(struct provider *p, struct json_value reply,
+                                                      struct errbuf *why);
+
+/* These send fixed texts, once, and note in the model what the reply shows. *status is as in struct
+ * provider_exchange. */
+SHOAL_MUST_CHECK enum shoal_err provider__probe_embedder(struct provider_call *call, long *status,
+                                                         struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err provider__probe_reranker(struct provider_call *call, long *status,
+                                                         struct errbuf *why);
+
+/* Shoal adds these members to every request, and some providers refuse one by name. */
+enum { REFUSES_MAX_TOKENS = 1, REFUSES_STREAM_OPTIONS = 2, REFUSES_SEED = 4 };
+/* Prints the body for /chat/completions, or for /completions if the request has no messages. */
+void provider__print_request(const struct provider_model *model,
+                             const struct generator_request *request, struct buf *out);
+
+/* This is the usual size of a token of English. */
+static inline uint64_t provider__estimate_tokens(uint64_t bytes)
+{
+    return (bytes + 3) / 4;
+}
+
+#endif

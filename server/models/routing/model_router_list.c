@@ -1,0 +1,150 @@
+/* What the router tells of its live workers: their models to clients and other gateways, and their
+ * addresses to each other. */
+#include "server/models/routing/model_router_registry.h"
+
+#include <string.h>
+
+size_t model_router__list_workers(struct model_router *router, struct served_model *out, size_t max)
+{
+    struct worker_registry *r = router->registry;
+    const uint64_t now_ns = clock_mono_ns(r->clock);
+    size_t len = 0;
+    mutex_lock(&r->mutex);
+    const uint64_t usable = model_router__usable(router, now_ns);
+    for (size_t i = 0; i < r->len; i++) {
+        const struct worker_entry *worker = r->workers[i];
+        for (size_t k = 0; k < worker->models_len && (usable >> i & 1) != 0; k++) {
+            if (!zone_set_allows_any(&router->zones, worker->models[k].zones)) {
+                continue;
+            }
+            size_t at = 0;
+            while (at < len && strcmp(out[at].name, worker->models[k].name) != 0) {
+                at++;
+            }
+            if (at < len) {
+                out[at].version = out[at].version > worker->models[k].version
+                                      ? out[at].version
+                                      : worker->models[k].version;
+                served_model_add_zones(&out[at], worker->models[k].zones);
+                served_model_add_signers(&out[at], &worker->models[k]);
+                out[at].asleep = out[at].asleep && worker->models[k].asleep;
+                if (out[at].device[0] == '\0') {
+                    memcpy(out[at].device, worker->models[k].device, sizeof(out[at].device));
+                }
+            } else if (len < max) {
+                out[len++] = worker->models[k];
+            }
+        }
+    }
+    mutex_unlock(&r->mutex);
+    return len;
+}
+
+/* Gives a listed model the speeds and the queue of the worker that would get the next request, and
+ * the copies and the cache of all. Returns false if the pins allow it at no worker. */
+static bool add_load(struct model_router *local, struct served_model *model)
+{
+    struct worker_registry *r = local->registry;
+    const struct placement_request wanted = { .kind = model->kind,
+                                              .model = slice_from_str(model->name) };
+    const uint64_t now_ns = clock_mono_ns(r->clock);
+    struct scheduler_choice at;
+    mutex_lock(&r->mutex);
+    const uint64_t usable = model_router__usable(local, now_ns);
+    const bool is_placed = scheduler_choose(r->scheduler, &wanted, usable, now_ns, &at);
+    if (is_placed) {
+        const struct served_model best = scheduler_describe(r->scheduler, at, now_ns);
+        model->read_tokens_per_s = best.read_tokens_per_s;
+        model->write_tokens_per_s = best.write_tokens_per_s;
+        model->slots = best.slots;
+        model->running = best.running;
+        model->waiting = best.waiting;
+        model->wait_ms = best.wait_ms;
+        model->is_loading = false;
+        model->cache_tokens = 0;
+    }
+    for (size_t i = 0; is_placed && i < r->len; i++) {
+        if (scheduler_choose(r->scheduler, &wanted, usable & UINT64_C(1) << i, now_ns, &at)) {
+            model->copies += !r->workers[i]->models[at.model].asleep;
+            model->cache_tokens += r->workers[i]->models[at.model].cache_tokens;
+        }
+    }
+    mutex_unlock(&r->mutex);
+    return is_placed;
+}
+
+void model_router_print(struct model_router *local, const char *name, const char *url,
+                        const char *zone, struct json_writer *w)
+{
+    struct served_model models[MODEL_WORKER_MODELS_MAX];
+    const size_t len = model_router__list_workers(local, models, MODEL_WORKER_MODELS_MAX);
+    json_begin_object(w);
+    json_member_str(w, "name", name);
+    json_member_str(w, "url", url);
+    json_member_str(w, "zone", zone);
+    /* An earlier version refuses a first list that has a later kind, and ignores the second. */
+    for (int is_later = 0; is_later < 2; is_later++) {
+        json_key(w, is_later ? "more_models" : "models");
+        json_begin_array(w);
+        for (size_t i = 0; i < len; i++) {
+            models[i].fetch[0] = '\0'; /* A gateway reports only its own workers' downloads. */
+            models[i].trouble[0] = '\0';
+            if ((models[i].kind > MODEL_RERANKER) == is_later && add_load(local, &models[i])) {
+                served_model_put(w, &models[i]);
+            }
+        }
+        json_end_array(w);
+    }
+    provider_registry_print(local->providers, w);
+    json_end_object(w);
+}
+
+/* --- calls between workers -------------------------------------------------------------------- */
+
+void model_router__print_peers(struct model_router *router, struct slice model,
+                               struct json_writer *w)
+{
+    struct worker_registry *r = router->registry;
+    const uint64_t now_ns = clock_mono_ns(r->clock);
+    json_begin_array(w);
+    mutex_lock(&r->mutex);
+    for (size_t i = 0; i < r->len; i++) {
+        const struct worker_entry *worker = r->workers[i];
+        bool has_file = model.len == 0;
+        for (size_t k = 0; k < worker->models_len; k++) {
+            const struct served_model *m = &worker->models[k];
+            has_file = has_file || (slice_is(model, m->name) && m->fetch[0] == '\0');
+        }
+        if (has_file && now_ns <= worker->seen_ns + MODEL_ROUTER_STALE_NS) {
+            json_begin_object(w);
+            json_member_str(w, "name", worker->name);
+            json_member_str(w, "url", worker->url);
+            json_member_str(w, "zone", worker->zone);
+            json_member_bool(w, "is_gateway", worker->is_remote);
+            json_end_object(w);
+        }
+    }
+    mutex_unlock(&r->mutex);
+    json_end_array(w);
+}
+
+enum shoal_err model_router__send_to(struct model_router *router, struct slice url,
+                                     struct slice message, uint32_t timeout_ms,
+                                     transport_on_reply *on_reply, void *arg)
+{
+    struct worker_registry *r = router->registry;
+    const struct worker_entry *found = NULL;
+    mutex_lock(&r->mutex);
+    for (size_t i = 0; i < r->len; i++) {
+        const struct worker_entry *worker = r->workers[i];
+        if (!worker->is_remote && slice_is(url, worker->url) &&
+            (found == NULL || worker->seen_ns > found->seen_ns)) {
+            found = worker;
+        }
+    }
+    const enum shoal_err rc = found == NULL ? SHOAL_ENOTFOUND
+                                            : transport_call(found->peer.peer, message, timeout_ms,
+                                                             on_reply, arg);
+    mutex_unlock(&r->mutex);
+    return rc;
+}

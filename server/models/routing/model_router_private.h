@@ -1,0 +1,165 @@
+/* What all calls of the model router share: a route to one worker or provider, and failing over to
+ * the next. A kind of call has one implementation for each of the two. Private to model_router*.c.
+ */
+#ifndef SHOAL_SERVER_MODELS_ROUTING_MODEL_ROUTER_PRIVATE_H
+#define SHOAL_SERVER_MODELS_ROUTING_MODEL_ROUTER_PRIVATE_H
+
+#include "base/thread.h"
+#include "server/models/providers/provider_registry.h"
+#include "server/models/routing/model_meter.h"
+#include "server/models/scheduling/scheduler.h"
+#include "wire/message.h"
+
+#include <stdatomic.h>
+
+#define FINGERPRINTS_SEEN_MAX 32
+
+struct seen_fingerprint {
+    char key[MODEL_ROUTER_NAME_MAX + MODEL_NAME_MAX + 16]; /* the place and the model */
+    struct embedder_fingerprint fingerprint;
+    uint64_t at_ns;
+};
+
+struct fingerprint_cache {
+    struct mutex mutex;
+    struct seen_fingerprint list[FINGERPRINTS_SEEN_MAX];
+};
+
+/* The generations that are under way, for the queues of aliases (alias_chat.c). */
+struct generation_list {
+    struct mutex mutex;
+    struct generation_entry *first;
+};
+
+/* Where the calls of a view may go. */
+enum router_reach {
+    REACH_WORKERS,
+    REACH_LOCAL_ONLY, /* to workers too, but a refusal names the collection's setting */
+    REACH_PROVIDERS,  /* to workers and providers */
+    REACH_FORWARDED,  /* as model_router_local says */
+    REACH_NOWHERE,    /* It stands in for a view that found no memory. */
+    REACHES_LEN
+};
+
+/* A router is one of the views of a registry, which owns what it points to. */
+struct model_router {
+    enum router_reach reach;
+    struct worker_registry *registry;
+    struct provider_registry *providers;
+    struct fingerprint_cache *fingerprints;
+    struct generation_list *generations;
+    struct rollout_trials *trials;
+    struct directory *directory; /* NULL: it knows no aliases and prices */
+    struct peers *peers;
+    struct metrics *metrics; /* NULL: its calls are not counted */
+    const struct clock *clock;
+    struct zone_set zones;     /* where its calls may go */
+    struct model_trail *trail; /* may be NULL */
+    atomic_bool *has_waited;   /* that of its request (query_stats); may be NULL */
+};
+
+/* The way to the place that was chosen for one attempt. It is valid during that attempt. */
+struct model_route {
+    const char *worker; /* its name, or the provider's */
+    /* A provider of this process is called by this. All else is reached by frames to the peer. */
+    struct provider_call *provider;
+    struct transport_peer *peer;
+    const char *zone;   /* of the worker, gateway or provider */
+    bool is_remote;     /* The worker is another gateway. */
+    struct slice zones; /* Frames carry these, so that a gateway passes them on only there. */
+    struct served_model model; /* the model that it shall use */
+    const char *name;          /* what frames call that model */
+    bool is_pinned;            /* The request has named the model's provider. */
+    bool needs_worker;         /* An attempt sets this to forbid failing over to a provider. */
+    bool is_default;           /* The worker uses this model when none is named. */
+    const struct clock *clock;
+    uint64_t deadline_ns;
+    struct model_meter meter;         /* An attempt counts its texts and tokens here. */
+    bool is_last;                     /* An attempt sets this to forbid failing over. */
+    bool is_unreachable;              /* The last frame found no connection, or lost it. */
+    struct buf request;               /* An attempt encodes its next frame into this. */
+    struct transport_reply *reply;    /* the reply to the last frame */
+    struct worker_registry *registry; /* whose scheduler has the ticket; NULL: there is none */
+    struct scheduler_ticket ticket;
+    uint64_t written_tokens; /* An attempt sets this after a whole answer. */
+};
+
+struct model_call {
+    struct placement_request wanted;
+    uint64_t deadline_ns;
+    bool is_lookup; /* It is not counted as a call of the model. */
+    bool is_query;  /* It only asks about the model, and sends none of the request's texts. */
+    /* Makes the call at one place. After SHOAL_EUNAVAILABLE it may run again for another. */
+    enum shoal_err (*attempt)(struct model_route *route, void *arg, struct errbuf *why);
+    /* Runs after the last attempt, while its route is still valid. May be NULL. */
+    void (*finish)(struct model_route *route, void *arg);
+    void *arg;
+};
+
+/* How far a call has come on its way from place to place. */
+struct model_run {
+    struct placement_request wanted; /* From the first attempt on it names the model. */
+    char name[MODEL_NAME_MAX + 1];
+    enum shoal_err rc;
+    bool was_tried;
+    bool is_over;
+    bool needs_worker;
+};
+
+/* Makes one attempt, counts it in the metrics, and notes its outcome in *run. */
+void model_router__attempt(const struct model_router *router, const struct model_call *call,
+                           struct model_route *route, struct model_run *run, struct errbuf *why);
+/* Makes attempts on the workers that have the model. If there is none, and nothing was tried
+ * before, `why` says how to get one. */
+void model_router__run_at_workers(struct model_router *router, const struct model_call *call,
+                                  struct model_run *run, struct errbuf *why);
+size_t model_router__list_workers(struct model_router *router, struct served_model *out,
+                                  size_t max);
+/* Returns the view of this reach that has no zones and no trail. */
+struct model_router *model_router__view(struct model_router *router, enum router_reach reach);
+const struct placement_policy *model_router__policy(struct model_router *router);
+
+/* These serve worker_relay.h. The first prints its list. The second is transport_call to the own
+ * worker that has registered this URL; SHOAL_ENOTFOUND: there is none. */
+void model_router__print_peers(struct model_router *router, struct slice model,
+                               struct json_writer *w);
+SHOAL_MUST_CHECK enum shoal_err model_router__send_to(struct model_router *router, struct slice url,
+                                                      struct slice message, uint32_t timeout_ms,
+                                                      transport_on_reply *on_reply, void *arg);
+
+/* Returns the result of the last attempt, or an error of model_router_find. */
+SHOAL_MUST_CHECK enum shoal_err model_router__run(struct model_router *router,
+                                                  const struct model_call *call,
+                                                  struct errbuf *why);
+/* The same for a name that is not looked up among the aliases. */
+SHOAL_MUST_CHECK enum shoal_err model_router__run_model(struct model_router *router,
+                                                        const struct model_call *call,
+                                                        struct errbuf *why);
+const struct clock *model_router__clock(const struct model_router *router);
+
+/* Returns the key of the hashes of prompts (scheduler_prefix.h). */
+uint64_t model_router__secret(const struct model_router *router);
+/* Tells the scheduler that the prompt has been read. */
+void model_route__first_token(struct model_route *route);
+
+/* Returns the head of a frame that has the time until the deadline, rounded up. */
+struct wire_meta model_route__meta(const struct model_route *route);
+/* Sends route->request and waits for the reply, which is valid until the next frame is sent.
+ * `encoded` is the result of encoding the request; a failure is returned as it is. */
+SHOAL_MUST_CHECK enum shoal_err model_route__send(struct model_route *route, enum shoal_err encoded,
+                                                  struct slice *reply, struct errbuf *why);
+/* Ends the object that the writer has begun, sends it as a call, and releases its buf. On success
+ * the caller frees *reply. */
+SHOAL_MUST_CHECK enum shoal_err model_route__call(struct model_route *route, struct slice op,
+                                                  struct json_writer *w, uint64_t flow,
+                                                  struct json_doc **reply, struct errbuf *why);
+/* Makes a call of model_worker_calls.h as it is, at a worker that has the model which it names. */
+SHOAL_MUST_CHECK enum shoal_err model_router__call_worker(struct model_router *router,
+                                                          struct slice op, struct json_value arg,
+                                                          struct model_wait wait,
+                                                          struct json_doc **reply,
+                                                          struct errbuf *why);
+/* Sets the flags of the texts that a worker's reply names as cut. `flags` may be NULL. */
+void model_router__take_truncated(struct json_value reply, bool *flags, size_t len);
+
+#endif

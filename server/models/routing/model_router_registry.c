@@ -1,0 +1,238 @@
+/* The router's list of workers: how they register, and which of them are live. */
+#include "server/models/routing/model_router_registry.h"
+
+#include "base/json/json_members.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/metrics.h"
+#include "wire/handshake.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+static void worker_free(struct worker_entry *worker)
+{
+    assert(worker->requests == 0);
+    worker->peer.release(worker->peer.arg);
+    mem_free(worker);
+}
+
+void model_router__free_workers(struct worker_registry *r)
+{
+    for (size_t i = 0; i < r->len; i++) {
+        worker_free(r->workers[i]);
+    }
+}
+
+void model_router__count_requests(const struct worker_registry *r)
+{
+    uint32_t running = 0;
+    uint32_t waiting = 0;
+    scheduler_count(r->scheduler, &running, &waiting);
+    metric_set(r->running, running);
+    metric_set(r->waiting, waiting + r->held);
+}
+
+/* --- registration ----------------------------------------------------------------------------- */
+
+/* Returns false if a model was skipped, because it was not understood or found no room. */
+static bool parse_models(struct json_value list, struct worker_entry *out)
+{
+    struct json_value v;
+    bool has_all = true;
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+        const bool is_taken = out->models_len < MODEL_WORKER_MODELS_MAX &&
+                              served_model_parse(v, &out->models[out->models_len]);
+        out->models_len += is_taken;
+        has_all = has_all && is_taken;
+    }
+    return has_all;
+}
+
+static bool parse_registration(struct json_value v, struct worker_entry *out)
+{
+    struct json_value list;
+    if (!json_copy_string(v, "name", out->name, sizeof(out->name)) ||
+        !json_copy_string(v, "url", out->url, sizeof(out->url)) || !json_get(v, "models", &list) ||
+        !parse_models(list, out)) {
+        return false;
+    }
+    if (json_get(v, "more_models", &list)) {
+        (void)parse_models(list, out);
+    }
+    worker_facts_parse(v, &out->facts);
+    (void)json_copy_string(v, "zone", out->zone, sizeof(out->zone));
+    for (size_t i = 0; !out->is_remote && i < out->models_len; i++) {
+        (void)snprintf(out->models[i].zones, sizeof(out->models[i].zones), "%s", out->zone);
+    }
+    return out->zone[0] == '\0' || zone_is_name(slice_from_str(out->zone));
+}
+
+/* Moves the models that the keys do not allow behind the others, where the scheduler does not see
+ * them. */
+static void set_refused_apart(const struct trusted_keys *keys, struct worker_entry *worker)
+{
+    struct served_model *models = worker->models;
+    const size_t len = worker->models_len;
+    worker->models_len = 0;
+    for (size_t i = 0; i < len; i++) {
+        served_model_check_signers(&models[i], keys);
+        if (!models[i].is_refused) {
+            const struct served_model allowed = models[i];
+            struct served_model *place = &models[worker->models_len++];
+            memmove(place + 1, place, (size_t)(&models[i] - place) * sizeof(*place));
+            *place = allowed;
+        }
+    }
+    worker->refused_len = len - worker->models_len;
+}
+
+/* A worker that has restarted at another address is listed twice for a while. Two are different
+ * processes only if each has registered since the other came. */
+static void warn_of_shared_name(const struct worker_registry *r, struct worker_entry *worker)
+{
+    for (size_t i = 0; i < r->len && !worker->is_name_shared && !worker->is_remote; i++) {
+        struct worker_entry *other = r->workers[i];
+        if (other != worker && !other->is_remote && strcmp(other->name, worker->name) == 0 &&
+            other->seen_ns > worker->first_seen_ns && worker->seen_ns > other->first_seen_ns) {
+            worker->is_name_shared = other->is_name_shared = true;
+            log_warn("two workers have the same name: give each its own --name",
+                     LOG_STR("name", worker->name), LOG_STR("url", worker->url),
+                     LOG_STR("other", other->url));
+        }
+    }
+}
+
+static enum shoal_err report(struct worker_registry *r, size_t at)
+{
+    const struct worker_entry *worker = r->workers[at];
+    const struct worker_report told = { .name = worker->name,
+                                        .models = worker->models,
+                                        .models_len = worker->models_len,
+                                        .facts = worker->facts,
+                                        .is_remote = worker->is_remote };
+    return scheduler_report(r->scheduler, at, &told, worker->seen_ns);
+}
+
+/* The new worker takes the place of one that is idle and has long been silent, if there is one. */
+static enum shoal_err add_worker(struct worker_registry *r, const struct worker_entry *seen,
+                                 struct errbuf *why)
+{
+    size_t at = 0;
+    assert(mutex_is_held(&r->mutex));
+    while (at < r->len && (r->workers[at]->requests > 0 ||
+                           seen->seen_ns <= r->workers[at]->seen_ns + 2 * MODEL_ROUTER_STALE_NS)) {
+        at++;
+    }
+    struct worker_entry *worker = at < MODEL_ROUTER_WORKERS_MAX ? mem_alloc(sizeof(*worker)) : NULL;
+    if (worker == NULL) {
+        return SHOAL_EFULL;
+    }
+    *worker = *seen;
+    worker->first_seen_ns = seen->seen_ns;
+    const enum shoal_err rc = peers_get(r->peers, address_in_zone(worker->url, worker->zone).text,
+                                        &worker->peer, why);
+    if (rc != SHOAL_OK) {
+        mem_free(worker);
+        return rc;
+    }
+    if (at < r->len) {
+        scheduler_forget(r->scheduler, at);
+        worker_free(r->workers[at]);
+    } else {
+        r->len++;
+    }
+    r->workers[at] = worker;
+    if (report(r, at) != SHOAL_OK) {
+        worker->is_lost = true;
+        return SHOAL_ENOMEM;
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_registration(struct worker_registry *r, struct json_value arg,
+                                        bool is_remote, struct errbuf *why)
+{
+    struct worker_entry seen = { .seen_ns = clock_mono_ns(r->clock), .is_remote = is_remote };
+    if (!parse_registration(arg, &seen)) {
+        return err_set(why, SHOAL_EPROTO, "generator.register: name, url or models are malformed");
+    }
+    set_refused_apart(r->keys, &seen);
+    enum shoal_err rc = SHOAL_OK;
+    struct worker_entry *known = NULL;
+    size_t at = 0;
+    mutex_lock(&r->mutex);
+    for (size_t i = 0; i < r->len; i++) {
+        if (strcmp(r->workers[i]->url, seen.url) == 0) {
+            /* In another zone it is another worker, whose connection has to show that zone. */
+            r->workers[i]->is_lost = strcmp(r->workers[i]->zone, seen.zone) != 0;
+            known = r->workers[i]->is_lost ? known : r->workers[i];
+            at = r->workers[i]->is_lost ? at : i;
+        }
+    }
+    if (known != NULL) {
+        known->seen_ns = seen.seen_ns;
+        known->facts = seen.facts;
+        memcpy(known->name, seen.name, known->requests == 0 ? sizeof(seen.name) : 0);
+        known->models_len = seen.models_len;
+        known->refused_len = seen.refused_len;
+        memcpy(known->models, seen.models, sizeof(seen.models));
+        rc = report(r, at);
+        known->is_lost = rc != SHOAL_OK;
+        warn_of_shared_name(r, known);
+    } else if (!is_remote || seen.models_len + seen.refused_len > 0) {
+        rc = add_worker(r, &seen, why);
+    }
+    model_router__count_requests(r);
+    cond_broadcast(&r->changed);
+    mutex_unlock(&r->mutex);
+    return rc;
+}
+
+enum shoal_err model_router_register(struct model_router *router, struct json_value arg,
+                                     struct errbuf *why)
+{
+    return take_registration(router->registry, arg, false, why);
+}
+
+enum shoal_err model_router_register_remote(struct model_router *router, struct json_value arg,
+                                            struct errbuf *why)
+{
+    const enum shoal_err rc = take_registration(router->registry, arg, true, why);
+    return rc == SHOAL_OK ? provider_registry_take(router->providers, arg) : rc;
+}
+
+/* --- live workers ----------------------------------------------------------------------------- */
+
+static bool is_usable(const struct model_router *router, const struct worker_entry *worker,
+                      uint64_t now_ns)
+{
+    return !worker->is_lost && now_ns <= worker->seen_ns + MODEL_ROUTER_STALE_NS &&
+           !(router->reach == REACH_FORWARDED && worker->is_remote) &&
+           zone_set_allows(&router->zones, worker->zone);
+}
+
+uint64_t model_router__usable(const struct model_router *router, uint64_t now_ns)
+{
+    const struct worker_registry *r = router->registry;
+    uint64_t set = 0;
+    assert(mutex_is_held(&r->mutex));
+    for (size_t i = 0; i < r->len; i++) {
+        set |= (uint64_t)is_usable(router, r->workers[i], now_ns) << i;
+    }
+    return set;
+}
+
+bool model_router__is_awaited(const struct worker_registry *r)
+{
+    const uint64_t now_ns = clock_mono_ns(r->clock);
+    assert(mutex_is_held(&r->mutex));
+    for (size_t i = 0; i < r->len; i++) {
+        if (strcmp(r->workers[i]->name, r->expected) == 0 &&
+            is_usable(&r->views[REACH_WORKERS], r->workers[i], now_ns)) {
+            return false;
+        }
+    }
+    return r->expected[0] != '\0';
+}

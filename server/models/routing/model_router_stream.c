@@ -1,0 +1,362 @@
+/* The inference call "generate": the router opens a stream at a worker and asks for its pieces
+ * until the text ends. If the worker is lost, the next one is told what has been said so far. */
+#include "base/json/json_members.h"
+#include "server/models/generate_json.h"
+#include "server/models/providers/provider_private.h"
+#include "server/models/routing/model_router_private.h"
+
+#include <assert.h>
+#include <stdio.h>
+
+/* The longest wait for pieces. After each wait the listener is asked whether it is still there. */
+#define NEXT_WAIT_MS 1000
+#define CANCEL_WAIT_MS 1000
+/* This bounds the scratch of one reply, and the text that can go on at another worker. */
+#define STREAM_BYTES_MAX (8u << 20)
+
+struct generation_stream {
+    const struct generate_request *request;
+    const struct generate_listener *listener;
+    struct generate_stats *stats;
+    uint64_t begun_ns;
+    struct arena scratch;
+    struct buf said;  /* the text of all workers so far */
+    uint32_t earlier; /* how many pieces came from workers that were lost */
+    bool is_canceled;
+    /* The rest describes the present worker's stream. */
+    struct model_route *route;
+    uint64_t id;
+    uint32_t pieces; /* how many were handed out */
+    bool is_open;
+    bool has_ended;
+};
+
+/* Returns how many tokens the text may still have after a lost worker has generated some. */
+static uint64_t tokens_left(uint64_t max, uint32_t generated)
+{
+    if (max == 0) {
+        return 0;
+    }
+    return max > generated ? max - generated : 1;
+}
+
+/* Prints the request behind the members that the router adds. When two members have one name, the
+ * worker reads the first. */
+static enum shoal_err print_request(const struct generation_stream *s,
+                                    const struct model_route *route, struct buf *out)
+{
+    struct json_writer w;
+    const struct slice json = s->request->json;
+    assert(json.len > 2 && json.data[0] == '{'); /* It is an object with members. */
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    if (!route->is_default) {
+        json_member_str(&w, "model", route->name);
+    }
+    if (s->request->flow != 0) {
+        json_member_u64(&w, "flow", s->request->flow);
+    }
+    if (s->said.len > 0) {
+        json_member_string(&w, "begun", buf_slice(&s->said));
+        json_member_u64(&w, "max_tokens", tokens_left(s->request->max_tokens, s->earlier));
+    }
+    json_end_object(&w);
+    if (out->failed == SHOAL_OK) {
+        out->len--; /* The request's own members follow in place of the brace. */
+        (void)buf_append_str(out, out->len > 1 ? "," : "");
+    }
+    return buf_append_slice(out, slice_make(json.data + 1, json.len - 1));
+}
+
+static enum shoal_err open_stream(struct generation_stream *s, struct model_route *route,
+                                  struct errbuf *why)
+{
+    struct buf json;
+    struct slice reply = { 0 };
+    buf_init(&json, WIRE_MESSAGE_MAX);
+    enum shoal_err rc = print_request(s, route, &json);
+    if (rc == SHOAL_OK) {
+        const struct wire_meta meta = model_route__meta(route);
+        const struct wire_call call = { .op = SLICE_LIT("generate"),
+                                        .json = buf_slice(&json),
+                                        .flow = s->request->flow,
+                                        .zones = route->zones };
+        rc = wire_encode_call(&route->request, WIRE_STREAM_OPEN, &meta, &call);
+    }
+    buf_release(&json);
+    rc = model_route__send(route, rc, &reply, why);
+    return rc == SHOAL_OK ? wire_read_stream_id(reply, &s->scratch, &s->id, why) : rc;
+}
+
+/* Notes the time of a first piece, and returns who gets the piece. */
+static const struct generate_listener *begin_piece(struct generation_stream *s)
+{
+    model_meter_piece(&s->route->meter);
+    if (s->pieces == 0) {
+        model_route__first_token(s->route);
+    }
+    if (s->stats->first_token_ns == 0) {
+        s->stats->first_token_ns = clock_mono_ns(s->route->clock) - s->begun_ns;
+    }
+    return s->listener;
+}
+
+/* Takes the last piece, in which the worker tells how the generation has ended. */
+static enum shoal_err take_end(struct generation_stream *s, const struct model_route *route,
+                               struct json_value v, struct errbuf *why)
+{
+    struct slice error;
+    s->has_ended = true;
+    s->stats->prompt_tokens = json_u64_or(v, "prompt_tokens", 0);
+    s->stats->cached_tokens = json_u64_or(v, "cached_tokens", 0);
+    s->stats->generated_tokens = json_u64_or(v, "generated_tokens", 0);
+    s->stats->accepted_tokens = json_u64_or(v, "accepted_tokens", 0);
+    s->stats->queued_ns = json_u64_or(v, "queued_ns", 0);
+    (void)json_copy_string(v, "finish", s->stats->finish, sizeof(s->stats->finish));
+    if (json_get_string(v, "error", &error)) {
+        const enum shoal_err rc = err_set(why, err_from_number(json_u32_or(v, "code", 0)), "%.*s",
+                                          (int)error.len, error.data);
+        return s->stats->is_at_provider ? rc : err_prefix(why, rc, "generator %s", route->worker);
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_piece(struct generation_stream *s, const struct model_route *route,
+                                 struct slice json, struct errbuf *why)
+{
+    struct json_doc *doc = NULL;
+    struct slice text;
+    struct tool_call_delta delta;
+    struct json_value logprobs;
+    enum shoal_err rc = json_parse(json, &doc, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (!json_get_string(json_root(doc), "finish", &text)) {
+        (void)begin_piece(s);
+    }
+    if (json_get_string(json_root(doc), "text", &text)) {
+        (void)buf_append_slice(&s->said, text); /* A failure only rules out failing over. */
+        s->is_canceled = !s->listener->piece(s->listener->arg, text);
+    } else if (generate_json_parse_call(json_root(doc), &delta)) {
+        s->is_canceled = s->listener->call != NULL && !s->listener->call(s->listener->arg, &delta);
+    } else if (json_get(json_root(doc), "logprobs", &logprobs)) {
+        struct token_logprobs token;
+        rc = generate_json_parse_logprobs(logprobs, &s->scratch, &token);
+        s->is_canceled = rc == SHOAL_OK && s->listener->logprobs != NULL &&
+                         !s->listener->logprobs(s->listener->arg, &token);
+    } else {
+        rc = take_end(s, route, json_root(doc), why);
+    }
+    json_free(doc);
+    return rc;
+}
+
+static enum shoal_err fetch_pieces(struct generation_stream *s, struct model_route *route,
+                                   struct errbuf *why)
+{
+    struct wire_stream_pieces got;
+    struct slice reply = { 0 };
+    const struct wire_meta meta = model_route__meta(route);
+    const uint32_t half_ms = meta.timeout_ms / 2;
+    const struct wire_stream_ref ref = {
+        .stream = s->id,
+        .from = s->pieces,
+        .wait_ms = half_ms < NEXT_WAIT_MS ? half_ms : NEXT_WAIT_MS,
+    };
+    enum shoal_err rc = model_route__send(
+        route, wire_encode_stream_ref(&route->request, WIRE_STREAM_NEXT, &meta, &ref), &reply, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    arena_reset(&s->scratch);
+    rc = wire_read_stream_pieces(reply, &s->scratch, &got, why);
+    for (uint32_t i = 0; rc == SHOAL_OK && i < got.pieces_len && !s->is_canceled; i++) {
+        rc = take_piece(s, route, got.pieces[i], why);
+        s->pieces++;
+    }
+    if (rc == SHOAL_OK && got.done && !s->has_ended && !s->is_canceled) {
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "generator %s gave the answer up: it is stopping, or the answer was read "
+                       "too slowly",
+                       route->worker);
+    }
+    return rc;
+}
+
+/* --- at a provider ---------------------------------------------------------------------------- */
+
+static bool note_piece(struct generation_stream *s, bool is_wanted)
+{
+    s->pieces++;
+    s->is_canceled = !is_wanted;
+    return is_wanted;
+}
+
+static bool pass_text(void *s, struct slice text)
+{
+    const struct generate_listener *to = begin_piece(s);
+    return note_piece(s, to->piece(to->arg, text));
+}
+
+static bool pass_call(void *s, const struct tool_call_delta *delta)
+{
+    const struct generate_listener *to = begin_piece(s);
+    return note_piece(s, to->call == NULL || to->call(to->arg, delta));
+}
+
+static bool pass_logprobs(void *s, const struct token_logprobs *token)
+{
+    const struct generate_listener *to = begin_piece(s);
+    return note_piece(s, to->logprobs == NULL || to->logprobs(to->arg, token));
+}
+
+static bool pass_is_gone(void *arg)
+{
+    struct generation_stream *s = arg;
+    s->is_canceled = s->is_canceled || s->listener->is_gone(s->listener->arg);
+    return s->is_canceled;
+}
+
+static enum shoal_err generate_at_provider(struct generation_stream *s, struct provider_call *call,
+                                           struct errbuf *why)
+{
+    const struct generate_listener listener = { .piece = pass_text,
+                                                .call = pass_call,
+                                                .logprobs = pass_logprobs,
+                                                .is_gone = pass_is_gone,
+                                                .arg = s };
+    struct generator_request request = { .messages_len = 0 };
+    struct json_doc *doc = NULL;
+    enum shoal_err rc = json_parse(s->request->json, &doc, why);
+    rc = rc == SHOAL_OK ? generate_json_parse(json_root(doc), &s->scratch, &request, why) : rc;
+    rc = rc == SHOAL_OK ? provider_generate(call, &request, &listener, s->stats, why) : rc;
+    s->has_ended = true;
+    json_free(doc);
+    return rc;
+}
+
+/* --- the call --------------------------------------------------------------------------------- */
+
+/* Lets one worker or provider generate the rest of the text. */
+static enum shoal_err attempt_generate(struct model_route *route, void *arg, struct errbuf *why)
+{
+    struct generation_stream *s = arg;
+    s->route = route;
+    s->earlier += s->pieces;
+    s->pieces = 0;
+    s->has_ended = false;
+    (void)snprintf(s->stats->model, sizeof(s->stats->model), "%s", route->model.name);
+    (void)snprintf(s->stats->place, sizeof(s->stats->place), "%s", route->worker);
+    s->stats->is_at_provider = route->model.provider[0] != '\0';
+    enum shoal_err rc = route->provider != NULL ? generate_at_provider(s, route->provider, why)
+                                                : open_stream(s, route, why);
+    s->is_open = rc == SHOAL_OK && route->provider == NULL;
+    while (rc == SHOAL_OK && !s->has_ended && !s->is_canceled) {
+        rc = fetch_pieces(s, route, why);
+        s->is_canceled = s->is_canceled ||
+                         (!s->has_ended && s->listener->is_gone(s->listener->arg));
+    }
+    const struct generate_stats so_far = { .generated_tokens = s->pieces };
+    model_meter_answer(&route->meter, s->has_ended ? s->stats : &so_far);
+    route->written_tokens = rc == SHOAL_OK && s->has_ended ? s->stats->generated_tokens : 0;
+    route->is_last = s->is_canceled || s->said.failed != SHOAL_OK;
+    /* OpenAI's API has no way to go on with a text, and a provider's is not that of a worker. */
+    route->needs_worker = s->earlier + s->pieces > 0;
+    if (rc == SHOAL_EUNAVAILABLE && s->pieces > 0 && s->stats->is_at_provider) {
+        route->is_last = true;
+    } else if (rc == SHOAL_EUNAVAILABLE && s->pieces > 0 &&
+               !generate_json_can_resume(s->request->json)) {
+        route->is_last = true;
+        (void)err_prefix(why, rc,
+                         "an answer with tools, JSON or logprobs has broken off, and cannot "
+                         "go on elsewhere; repeat the request");
+    }
+    return rc;
+}
+
+/* Cancels a stream that has not ended, also after the request's deadline. A worker that does not
+ * hear this gives up by itself when nobody asks for pieces. */
+static void cancel_stream(struct model_route *route, void *arg)
+{
+    const struct generation_stream *s = arg;
+    const struct wire_meta meta = { .timeout_ms = CANCEL_WAIT_MS };
+    const struct wire_stream_ref ref = { .stream = s->id };
+    struct transport_reply *reply = NULL;
+    buf_reset(&route->request);
+    if (s->is_open && !s->has_ended &&
+        wire_encode_stream_ref(&route->request, WIRE_STREAM_CANCEL, &meta, &ref) == SHOAL_OK &&
+        transport_call_wait(route->peer, buf_slice(&route->request), CANCEL_WAIT_MS, &reply,
+                            NULL) == SHOAL_OK) {
+        transport_reply_free(reply);
+    }
+}
+
+/* A request that cannot be parsed counts by its length. The worker will say what is wrong. */
+static void digest_prompt(uint64_t secret, struct slice json, struct prompt_digest *out)
+{
+    struct json_doc *doc = NULL;
+    struct json_value v;
+    if (json_parse(json, &doc, NULL) != SHOAL_OK) {
+        *out = (struct prompt_digest){ .bytes = json.len };
+        return;
+    }
+    const struct json_value root = json_root(doc);
+    prompt_digest_init(out, secret, json_string_or(root, "tenant", ""));
+    if (json_get(root, "tools", &v)) {
+        for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
+            prompt_digest_add(out, json_string_or(v, "description", ""));
+            prompt_digest_add(out, json_string_or(v, "parameters", ""));
+        }
+    }
+    if (json_get(root, "messages", &v) || json_get(root, "chat", &v)) {
+        for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
+            (json_has_string(v, "role", "assistant")
+                 ? prompt_digest_add_answer
+                 : prompt_digest_add)(out, json_string_or(v, "content", ""));
+        }
+    }
+    prompt_digest_add(out, json_string_or(root, "prompt", ""));
+    json_free(doc);
+}
+
+enum shoal_err model_router_generate(struct model_router *router,
+                                     const struct generate_request *request,
+                                     const struct generate_listener *listener,
+                                     struct generate_stats *stats, struct errbuf *why)
+{
+    const struct clock *clock = model_router__clock(router);
+    struct generation_stream s = {
+        .request = request, .listener = listener, .stats = stats, .begun_ns = clock_mono_ns(clock)
+    };
+    struct prompt_digest prompt;
+    digest_prompt(model_router__secret(router), request->json, &prompt);
+    const struct model_call call = { .wanted = { .kind = MODEL_GENERATOR,
+                                                 .prompt = &prompt,
+                                                 .max_tokens = request->max_tokens,
+                                                 .model = request->model,
+                                                 .version = request->version > 1 ? request->version
+                                                                                 : 0 },
+                                     .deadline_ns = request->deadline_ns,
+                                     .attempt = attempt_generate,
+                                     .finish = cancel_stream,
+                                     .arg = &s };
+    *stats = (struct generate_stats){ 0 };
+    arena_init(&s.scratch, STREAM_BYTES_MAX);
+    buf_init(&s.said, STREAM_BYTES_MAX);
+    const enum shoal_err rc = model_router__run(router, &call, why);
+    if (s.is_canceled) {
+        (void)snprintf(stats->finish, sizeof(stats->finish), "canceled");
+    }
+    if (!s.has_ended) { /* The worker has told no count, but each piece is at least one token. */
+        stats->generated_tokens = s.pieces;
+    }
+    if (s.pieces > 0 && stats->prompt_tokens == 0) { /* It has read the prompt all the same. */
+        stats->prompt_tokens = provider__estimate_tokens(request->json.len);
+    }
+    stats->generated_tokens += s.earlier;
+    stats->total_ns = clock_mono_ns(clock) - s.begun_ns;
+    buf_release(&s.said);
+    arena_release(&s.scratch);
+    return rc;
+}

@@ -1,0 +1,157 @@
+#include "server/models/routing/rollout.h"
+
+#include "base/json/json_members.h"
+#include "server/directory/record_change.h"
+#include "server/models/routing/model_price.h"
+
+#define RECORD_BYTES_MAX 8192
+
+static const char *const state_words[] = { "running", "complete", "rolled_back", NULL };
+static const char *const measure_words[] = { "errors", "speed", "verified", NULL };
+static const struct json_type state_type = { JSON_WORD_TYPE(state_words) };
+static const struct json_type measure_type = { JSON_WORD_TYPE(measure_words) };
+
+static const struct json_key pairs_keys[] = {
+    { JSON_OUT("worse", struct rollout_pairs, worse),
+      .description = "Pairs of requests of this stage in which the new model did worse." },
+    { JSON_OUT("better", struct rollout_pairs, better),
+      .description = "Pairs in which it did better." },
+    { JSON_OUT("tied", struct rollout_pairs, tied), .description = "Pairs in which neither did." },
+};
+static const struct json_type pairs_type = { .name = "RolloutPairs",
+                                             JSON_OBJECT_TYPE(struct rollout_pairs, pairs_keys) };
+
+static void write_share(struct json_writer *w, const void *rollout)
+{
+    json_put_u64(w, rollout_rule_share(&((const struct rollout *)rollout)->machine));
+}
+
+static const struct json_type share_type = { .schema = "{\"type\":\"integer\"}",
+                                             .write = write_share };
+
+static bool is_rolled_back(const void *rollout)
+{
+    return ((const struct rollout *)rollout)->machine.state == ROLLOUT_ROLLED_BACK;
+}
+
+static const struct json_key rollout_keys[] = {
+    { JSON_OUT("model", struct rollout, model), .description = "The new language model." },
+    { JSON_OUT("replaces", struct rollout, replaces), .description = "The old one." },
+    { JSON_OUT("id", struct rollout, id),
+      .description = "It tells the rollout from earlier ones of the same models." },
+    { JSON_OUT_AS("state", struct rollout, machine.state, state_type),
+      .description = "How far it has come." },
+    { JSON_OUT_AS("cause", struct rollout, machine.cause, measure_type), .if_empty = JSON_LEFT_OUT,
+      .is_there = is_rolled_back, .description = "The measure for which it was rolled back." },
+    { JSON_OUT("stage", struct rollout, machine.stage),
+      .description = "Its stage, from 0. Each has a larger share." },
+    { JSON_OUT_BY("share", share_type),
+      .description = "The percentage of the requests that the new model gets now." },
+    { JSON_OUT("first_share", struct rollout, machine.first_share),
+      .description = "The percentage with which it began." },
+    { JSON_OUT("slower", struct rollout, slower),
+      .description = "The new model may take so many times as long." },
+    { JSON_OUT("max_wait_s", struct rollout, max_wait_s),
+      .description = "After so long without a word the old model is asked." },
+    { JSON_OUT("old_requests", struct rollout, machine.counts.old_requests),
+      .description = "The requests that the old model got, in all stages." },
+    { JSON_OUT("new_requests", struct rollout, machine.counts.new_requests),
+      .description = "Those that the new model got." },
+    { JSON_OUT_AS("errors", struct rollout, machine.counts.pairs[ROLLOUT_ERRORS], pairs_type),
+      .description = "The comparison by failures." },
+    { JSON_OUT_AS("speed", struct rollout, machine.counts.pairs[ROLLOUT_SPEED], pairs_type),
+      .description = "The comparison by time." },
+    { JSON_OUT_AS("verified", struct rollout, machine.counts.pairs[ROLLOUT_VERIFIED], pairs_type),
+      .description = "The comparison by answers that pass their checks." },
+};
+const struct json_type rollout_type = { .name = "Rollout",
+                                        JSON_OBJECT_TYPE(struct rollout, rollout_keys) };
+
+static bool get_word(struct json_value v, const char *key, const char *const *words, unsigned *out)
+{
+    struct slice word;
+    for (*out = 0; json_get_string(v, key, &word) && words[*out] != NULL; ++*out) {
+        if (slice_is(word, words[*out])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool get_counts(struct json_value v, struct rollout_counts *out)
+{
+    for (size_t i = 0; i < ROLLOUT_MEASURES; i++) {
+        struct json_value pairs;
+        if (!json_get(v, measure_words[i], &pairs) ||
+            !json_get_u64(pairs, "worse", &out->pairs[i].worse) ||
+            !json_get_u64(pairs, "better", &out->pairs[i].better) ||
+            !json_get_u64(pairs, "tied", &out->pairs[i].tied)) {
+            return false;
+        }
+    }
+    return json_get_u64(v, "old_requests", &out->old_requests) &&
+           json_get_u64(v, "new_requests", &out->new_requests);
+}
+
+static bool get_rollout(struct json_value v, struct rollout *out)
+{
+    struct rollout_machine *m = &out->machine;
+    struct slice model;
+    struct json_value member;
+    double slower = 0;
+    if (!json_get_string(v, "model", &model) || !json_get(v, "slower", &member) ||
+        !json_f64(member, &slower)) {
+        return false;
+    }
+    (void)slice_put(out->model, sizeof(out->model), 0, model);
+    out->slower = (float)slower;
+    return json_get_u64(v, "id", &out->id) && json_get_u32(v, "max_wait_s", &out->max_wait_s) &&
+           get_word(v, "state", state_words, &m->state) &&
+           (m->state != ROLLOUT_ROLLED_BACK || get_word(v, "cause", measure_words, &m->cause)) &&
+           json_get_u32(v, "stage", &m->stage) && m->stage < ROLLOUT_STAGES &&
+           json_get_u32(v, "first_share", &m->first_share) && get_counts(v, &m->counts);
+}
+
+enum shoal_err rollout_parse(const struct catalog_record *record, struct rollout *out,
+                             struct errbuf *why)
+{
+    struct json_doc *doc = NULL;
+    *out = (struct rollout){ .id = 0 };
+    (void)slice_put(out->replaces, sizeof(out->replaces), 0, slice_from_str(record->name));
+    enum shoal_err rc = json_parse(record->value, &doc, why);
+    if (rc == SHOAL_OK && !get_rollout(json_root(doc), out)) {
+        rc = err_set(why, SHOAL_ECORRUPT, "the rollout that replaces %s cannot be read",
+                     record->name);
+    }
+    json_free(doc);
+    return rc;
+}
+
+const struct catalog_record *rollout_find(const struct catalog_map *m, const char *model)
+{
+    size_t len = 0;
+    struct catalog_record *const *list = m == NULL ? NULL
+                                                   : catalog_records_list(m, ROLLOUT_KIND, &len);
+    for (size_t i = 0; i < len; i++) {
+        if (model_names_match(list[i]->name, model)) {
+            return list[i];
+        }
+    }
+    return NULL;
+}
+
+enum shoal_err rollout_put(struct directory *d, const struct rollout *r, uint64_t revision,
+                           uint64_t deadline_ns, struct errbuf *why)
+{
+    struct buf text;
+    struct json_writer w;
+    buf_init(&text, RECORD_BYTES_MAX);
+    json_writer_init(&w, &text);
+    json_type_write(&w, &rollout_type, r);
+    const enum shoal_err rc = text.failed != SHOAL_OK
+                                  ? text.failed
+                                  : record_put(d, ROLLOUT_KIND, slice_from_str(r->replaces),
+                                               buf_slice(&text), revision, deadline_ns, why);
+    buf_release(&text);
+    return rc;
+}

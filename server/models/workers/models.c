@@ -1,0 +1,95 @@
+#include "server/models/workers/models.h"
+
+#include "slm/hub/pull.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+/* The name of a file that is on no list: its own, without .gguf. A directory with a publisher's
+ * files is converted first, as one of the hub. */
+static enum shoal_err take_file(const char *path, bool is_dir, struct listed_model *out,
+                                struct errbuf *why)
+{
+    const char *slash = strrchr(path, '/');
+    const char *name = slash == NULL ? path : slash + 1;
+    size_t len = strlen(name);
+    if (len > strlen(".gguf") && strcmp(name + len - strlen(".gguf"), ".gguf") == 0) {
+        len -= strlen(".gguf");
+    }
+    if (len == 0 || len >= sizeof(out->name) || strlen(path) >= sizeof(out->source)) {
+        return err_set(why, SHOAL_EINVAL, "--model: %s is no file or has too long a name", path);
+    }
+    memcpy(out->name, name, len);
+    memcpy(is_dir ? out->source : out->path, path, strlen(path));
+    return SHOAL_OK;
+}
+
+static enum shoal_err put_generator(const char *given, struct models *out, struct errbuf *why)
+{
+    struct listed_model own = { .kind = MODEL_GENERATOR };
+    struct stat st;
+    enum shoal_err rc = SHOAL_OK;
+    const struct listed_model *listed = store_find(out, MODEL_GENERATOR, slice_from_str(given));
+    if (stat(given, &st) == 0) {
+        rc = take_file(given, S_ISDIR(st.st_mode), &own, why);
+    } else if (listed != NULL) {
+        own = *listed;
+    } else if (strlen(given) < sizeof(own.source) && pull_name(given, own.name)) {
+        memcpy(own.source, given, strlen(given));
+    } else {
+        rc = err_set(why, SHOAL_ENOTFOUND,
+                     "%s is neither a file nor a model that is here, nor a name like ORG/NAME",
+                     given);
+    }
+    if (rc != SHOAL_OK) {
+        return err_prefix(why, rc, "--model");
+    }
+    /* The first of a kind is the one that is meant when no name is given. */
+    size_t at = listed == NULL ? out->len : (size_t)(listed - out->files);
+    if (at == MODELS_MAX) {
+        return err_set(why, SHOAL_EFULL, "--model: over %d models", MODELS_MAX);
+    }
+    out->len += at == out->len;
+    memmove(out->files + 1, out->files, at * sizeof(own));
+    out->files[0] = own;
+    return SHOAL_OK;
+}
+
+static enum shoal_err read_own(struct models *out, struct errbuf *why)
+{
+    char own[DISK_PATH_MAX];
+    const enum shoal_err rc = store_own_dir(own, NULL) == SHOAL_OK ? store_read(own, out, why)
+                                                                   : SHOAL_ENOTFOUND;
+    if (rc != SHOAL_ENOTFOUND) {
+        return rc;
+    }
+    err_clear(why); /* Later steps of the start would take the text for their own. */
+    return SHOAL_OK;
+}
+
+enum shoal_err models_load(const char *dir, const char *generator, struct models *out,
+                           struct errbuf *why)
+{
+    *out = (struct models){ .len = 0 };
+    const bool off = dir != NULL && strcmp(dir, "off") == 0;
+    enum shoal_err rc = SHOAL_OK;
+    if (dir == NULL) {
+        rc = store_read_beside_program(out, why);
+    } else if (!off) {
+        rc = store_read(dir, out, why);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (!off || generator != NULL) {
+        rc = read_own(out, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    if (generator != NULL) {
+        rc = put_generator(generator, out, why);
+        out->len = off && rc == SHOAL_OK ? 1 : out->len;
+    }
+    return rc;
+}
