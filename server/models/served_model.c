@@ -150,6 +150,9 @@ void served_model_put(struct json_writer *w, const struct served_model *model)
         json_member_str(w, "provider", model->provider);
         json_member_bool(w, "default", model->is_default);
     }
+    if (model->is_relayed) {
+        json_member_bool(w, "relayed", true);
+    }
     if (model->prefixes.query[0] != '\0' || model->prefixes.passage[0] != '\0') {
         json_member_str(w, "query_prefix", model->prefixes.query);
         json_member_str(w, "passage_prefix", model->prefixes.passage);
@@ -178,6 +181,7 @@ bool served_model_parse(struct json_value v, struct served_model *out)
     (void)json_copy_string(v, "zones", out->zones, sizeof(out->zones));
     (void)json_copy_string(v, "provider", out->provider, sizeof(out->provider));
     out->is_default = json_is_true(v, "default");
+    out->is_relayed = json_is_true(v, "relayed");
     (void)json_copy_string(v, "query_prefix", out->prefixes.query, sizeof(out->prefixes.query));
     (void)json_copy_string(v, "passage_prefix", out->prefixes.passage,
                            sizeof(out->prefixes.passage));

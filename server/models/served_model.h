@@ -47,6 +47,7 @@ struct served_model {
      * dimension and its context, which means that they are not known. */
     char provider[PROVIDER_NAME_MAX + 1];
     bool is_default; /* The provider's spec names it as the default of its kind. */
+    bool is_relayed; /* Its provider passes requests on to another host, so it is in no zone. */
     struct embedder_prefixes prefixes; /* what an embedder wants before its texts */
     char zones[ZONE_LIST_MAX + 1];     /* of the workers that have it, as a zone_set lists them */
     /* The fingerprints of the keys that have signed its copies. A worker has checked the signature,
