@@ -31,6 +31,9 @@ struct chat_message {
      * that has no result yet. */
     struct slice tool_call_id;
     struct slice tool_name;
+    /* A message with pictures has its whole content here, as a JSON list in OpenAI's form. Only
+     * another server can read it. */
+    struct slice parts;
 };
 
 struct chat_tool {

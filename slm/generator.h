@@ -38,6 +38,7 @@
 
 struct generator;
 struct layer_split;
+struct provider_terms;
 
 struct generator_config {
     struct model_file model;
@@ -107,6 +108,8 @@ struct generator_request {
     const struct slice *stops; /* the text ends before the first of these that appears */
     size_t stops_len;
     uint64_t deadline_ns; /* 0: none */
+    /* For a request that may go to another server instead. No generator reads it. May be NULL. */
+    const struct provider_terms *terms;
 
     /* A piece of text: whole UTF-8 characters, never empty, borrowed during the call. What could
      * be the beginning of a stop string is held back until it is known. False cancels. */

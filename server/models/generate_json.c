@@ -1,6 +1,7 @@
 #include "server/models/generate_json.h"
 
 #include "base/json/json_members.h"
+#include "server/models/provider_terms.h"
 
 static bool has_options(const struct sampling_options *o)
 {
@@ -36,6 +37,7 @@ static void put_message(struct json_writer *w, const struct chat_message *m)
     json_member_string(w, "content", m->content);
     put_text(w, "tool_call_id", m->tool_call_id);
     put_text(w, "tool_name", m->tool_name);
+    put_text(w, "parts", m->parts);
     if (m->tool_calls_len > 0) {
         json_key(w, "tool_calls");
         json_begin_array(w);
@@ -145,6 +147,9 @@ void generate_json_print(const struct generator_request *request, struct buf *ou
     if (!is_first) {
         put_version_2(&w, request);
     }
+    if (request->terms != NULL) {
+        provider_terms_put(&w, request->terms);
+    }
     json_end_object(&w);
 }
 
@@ -205,7 +210,8 @@ static bool parse_message(struct request_reader *r, struct json_value v, void *o
                                             parse_call };
     struct chat_message *m = out;
     *m = (struct chat_message){ .tool_call_id = json_string_or(v, "tool_call_id", ""),
-                                .tool_name = json_string_or(v, "tool_name", "") };
+                                .tool_name = json_string_or(v, "tool_name", ""),
+                                .parts = json_string_or(v, "parts", "") };
     m->tool_calls = parse_list(r, v, "tool_calls", &calls, &m->tool_calls_len);
     return json_get_string(v, "role", &m->role) && json_get_string(v, "content", &m->content);
 }
@@ -270,7 +276,7 @@ static void parse_version_2(struct request_reader *r, struct json_value v,
 enum shoal_err generate_json_parse(struct json_value v, struct arena *arena,
                                    struct generator_request *out, struct errbuf *why)
 {
-    static const struct list_form messages = { GENERATOR_MESSAGES_MAX, sizeof(struct chat_message),
+    static const struct list_form messages = { PROVIDER_MESSAGES_MAX, sizeof(struct chat_message),
                                                parse_message };
     static const struct list_form stops = { GENERATOR_STOPS_MAX, sizeof(struct slice), parse_stop };
     struct request_reader r = { .arena = arena, .why = why };
@@ -297,7 +303,8 @@ enum shoal_err generate_json_parse(struct json_value v, struct arena *arena,
     if (version >= 2) {
         parse_version_2(&r, v, out);
     }
-    return r.rc;
+    out->terms = provider_terms_parse(v, arena);
+    return out->terms == NULL ? SHOAL_ENOMEM : r.rc;
 }
 
 bool generate_json_can_resume(struct slice json)

@@ -23,6 +23,11 @@
  *     pieces    {"call": INDEX, "id", "name", "arguments"}
  *               {"logprobs": [HEX, LOGPROB, ...]}, the chosen token and then the likeliest
  *
+ * A request that may reach a provider also has "provider" (provider_terms.h), and its messages may
+ * have "parts". Workers and earlier releases skip both. Such a request may get these pieces:
+ *
+ *     pieces    {"reply"}, {"thought"}
+ *
  * Schemas and arguments travel as strings. "tool_choice" and "format" are the numbers of their
  * enums. "top_logprobs" asks for logprobs, also when it is 0.
  *

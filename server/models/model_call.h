@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "server/gateway/peers.h"
 #include "server/models/embedder_fingerprint.h"
+#include "server/models/provider_terms.h"
 #include "server/models/served_model.h"
 #include "slm/chat_types.h"
 #include "slm/entailment.h"
@@ -33,6 +34,9 @@ struct embed_request {
     struct model_wait wait;
     const char *fingerprint; /* which the embedder must have; NULL or empty: any */
     bool is_stored; /* The vectors will be kept, so the fingerprint is checked more often. */
+    /* A client's request in OpenAI's API, which a provider gets in the place of the texts. The
+     * result then has only `reply` and `tokens`. May be empty. */
+    struct slice body;
 };
 
 struct embed_result {
@@ -42,6 +46,7 @@ struct embed_result {
     /* A byte for each text, which is 1 if its end was cut off. It is empty if that is not known:
      * providers and workers of earlier versions do not tell. */
     struct slice truncated;
+    struct slice reply; /* the provider's JSON for a request with a body, in the arena */
 };
 
 /* Returns whether text i is known to have been cut. */
@@ -75,7 +80,8 @@ struct generate_request {
     /* As in `json`, for the rest of a text that fails over; 0: none is given. */
     uint64_t max_tokens;
     uint64_t deadline_ns;
-    uint64_t flow; /* its fair queue (base/flows.h); 0: the common one */
+    uint64_t flow;                       /* its fair queue (base/flows.h); 0: the common one */
+    const struct errbuf *worker_refusal; /* as in provider_terms.h */
 };
 
 struct generate_stats {
@@ -86,12 +92,18 @@ struct generate_stats {
     uint64_t queued_ns;       /* how long it waited for a slot; 0: not told */
     uint64_t first_token_ns;  /* measured at the gateway */
     uint64_t total_ns;
-    char finish[16]; /* "stop", "length", "tool_calls", "canceled" */
+    char finish[16]; /* "stop", "length", "tool_calls", "canceled", "content_filter" */
     /* The model that has written the text, or its end, and the name of its worker or provider. They
      * are set before the listener is called for the first time. */
     char model[MODEL_NAME_MAX + 1];
     char place[MODEL_ROUTER_NAME_MAX + 1];
     bool is_at_provider;
+};
+
+/* What only a provider tells, and only if the request's terms ask for it (provider_terms.h). */
+enum generate_extra {
+    GENERATE_REPLY,   /* a chunk or the whole reply to a verbatim request, before its text */
+    GENERATE_THOUGHT, /* a piece of the model's thoughts */
 };
 
 /* The receiver of the text. Its functions run on the thread that calls model_router_generate. */
@@ -104,6 +116,7 @@ struct generate_listener {
      * The logprobs of a token come before the piece that has its text. */
     bool (*call)(void *arg, const struct tool_call_delta *delta);
     bool (*logprobs)(void *arg, const struct token_logprobs *token);
+    bool (*extra)(void *arg, enum generate_extra kind, struct slice text); /* may be NULL */
 };
 
 #endif

@@ -123,6 +123,11 @@ static bool on_logprobs(void *stream, const struct token_logprobs *token)
     return generation_push_logprobs(stream, token);
 }
 
+static bool on_extra(void *stream, enum generate_extra kind, struct slice text)
+{
+    return generation_push_extra(stream, kind, text);
+}
+
 static bool is_gone(void *stream)
 {
     return stream_is_canceled(stream);
@@ -138,7 +143,8 @@ static void run(void *arg)
                                                 .is_gone = is_gone,
                                                 .arg = p->stream,
                                                 .call = on_call,
-                                                .logprobs = on_logprobs };
+                                                .logprobs = on_logprobs,
+                                                .extra = on_extra };
     struct generate_request request = { .json = slice_make(p->json, p->len),
                                         .deadline_ns = p->deadline_ns };
     enum shoal_err rc = json_parse(request.json, &doc, &why);

@@ -52,6 +52,12 @@ static bool pass_logprobs(void *run, const struct token_logprobs *token)
     return to->logprobs == NULL || to->logprobs(to->arg, token);
 }
 
+static bool pass_extra(void *run, enum generate_extra kind, struct slice text)
+{
+    const struct generate_listener *to = begin(run);
+    return to->extra == NULL || to->extra(to->arg, kind, text);
+}
+
 static bool is_gone(void *arg)
 {
     struct alias_run *run = arg;
@@ -119,7 +125,9 @@ void alias_chat_count(const struct model_router *router, const struct alias_plan
 
 static uint64_t prompt_tokens(const struct generator_request *chat)
 {
-    uint64_t bytes = chat->prompt.len;
+    uint64_t bytes = chat->messages_len + chat->prompt.len > 0
+                         ? chat->prompt.len
+                         : provider_terms_of(chat).prompt_bytes;
     for (size_t i = 0; i < chat->messages_len; i++) {
         bytes += chat->messages[i].content.len;
     }
@@ -174,12 +182,17 @@ static enum shoal_err call_target(struct alias_run *run, const struct alias_targ
                                                 .is_gone = is_gone,
                                                 .arg = run,
                                                 .call = pass_call,
-                                                .logprobs = pass_logprobs };
+                                                .logprobs = pass_logprobs,
+                                                .extra = pass_extra };
+    struct generator_request chat = *run->chat;
+    struct provider_terms terms = provider_terms_of(&chat);
+    terms.needs_stream = t->max_wait_s > 0;
+    chat.terms = &terms;
     run->is_late = false;
     run->begin_by_ns = t->max_wait_s == 0
                            ? UINT64_MAX
                            : clock_mono_ns(run->ctx->clock) + (t->max_wait_s * NS_PER_S);
-    enum shoal_err rc = metered_chat(run->router, run->ctx, slice_from_str(t->model), run->chat,
+    enum shoal_err rc = metered_chat(run->router, run->ctx, slice_from_str(t->model), &chat,
                                      &listener, stats, why);
     if (run->is_late) {
         err_clear(why);

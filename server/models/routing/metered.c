@@ -4,6 +4,7 @@
 #include "server/models/generate_json.h"
 #include "server/models/providers/provider.h"
 #include "server/models/routing/model_bill.h"
+#include "wire/frame.h"
 
 static void count(const struct query_context *ctx, const struct limit_cost *used)
 {
@@ -93,6 +94,7 @@ enum shoal_err metered_embed(struct model_router *router, const struct query_con
         .wait = { ctx->deadline_ns, ctx->flow },
         .fingerprint = c != NULL && is_own_embedder(c, texts->model) ? c->fingerprint : NULL,
         .is_stored = texts->use == TEXT_PASSAGE,
+        .body = texts->body,
     };
     struct limit_reservation guess;
     *out = (struct embed_result){ .tokens = 0 };
@@ -150,6 +152,39 @@ enum shoal_err metered_rank(struct model_router *router, const struct query_cont
     return rc;
 }
 
+/* Returns how many tokens may be generated beyond those that the request has reserved. */
+static uint64_t tokens_unreserved(const struct budget *budget)
+{
+    uint64_t left = UINT32_MAX;
+    for (size_t i = 0; budget != NULL && i < budget->told.statuses_len; i++) {
+        const struct limit_status *s = &budget->told.statuses[i];
+        const bool counts = s->rule->unit == LIMIT_GENERATED_TOKENS ||
+                            s->rule->unit == LIMIT_TOKENS;
+        left = counts && !s->rule->dry_run && s->remaining < left ? s->remaining : left;
+    }
+    return left;
+}
+
+/* Reserves the price of an answer, and lowers the bounds in *granted to what the budgets allow. A
+ * provider may write more than the caller has reserved, so it gets a bound of its own. */
+static enum shoal_err grant(struct model_bill *bill, struct slice model, uint64_t bytes,
+                            struct generator_request *granted, struct provider_terms *terms,
+                            struct errbuf *why)
+{
+    const bool may_leave = model_router_provider_may_have(bill->router, MODEL_GENERATOR, model);
+    const uint32_t each = granted->max_tokens > 0 ? granted->max_tokens : GENERATOR_TOKENS_DEFAULT;
+    const uint32_t wanted = may_leave ? provider_terms_tokens_wanted(granted) : each;
+    uint32_t affordable = wanted;
+    const enum shoal_err rc = model_bill_open(bill, model, bytes, &affordable, why);
+    const uint64_t left = (uint64_t)each * (terms->answers > 0 ? terms->answers : 1) +
+                          tokens_unreserved(bill->ctx->budget);
+    const uint32_t allowed = left < affordable ? (uint32_t)left : affordable;
+    granted->max_tokens = affordable < each ? affordable : granted->max_tokens;
+    terms->tokens_max = allowed < wanted ? allowed : 0;
+    granted->terms = may_leave ? terms : NULL;
+    return rc;
+}
+
 enum shoal_err metered_chat(struct model_router *router, const struct query_context *ctx,
                             struct slice model, const struct generator_request *chat,
                             const struct generate_listener *listener, struct generate_stats *stats,
@@ -158,17 +193,17 @@ enum shoal_err metered_chat(struct model_router *router, const struct query_cont
     struct limit_reservation guess;
     struct model_bill bill = { .router = router, .ctx = ctx, .kind = MODEL_GENERATOR };
     struct generator_request granted = *chat;
-    const uint32_t wanted = chat->max_tokens > 0 ? chat->max_tokens : GENERATOR_TOKENS_DEFAULT;
-    uint32_t affordable = wanted;
+    struct provider_terms terms = provider_terms_of(chat);
     struct buf json;
-    buf_init(&json, (size_t)4 * GENERATOR_PROMPT_BYTES_MAX);
-    generate_json_print(chat, &json);
-    const size_t bytes = json.len - chat->tenant.len;
-    enum shoal_err rc = json.failed != SHOAL_OK
-                            ? json.failed
-                            : model_bill_open(&bill, model, bytes, &affordable, why);
-    if (rc == SHOAL_OK && affordable < wanted) {
-        granted.max_tokens = affordable;
+    buf_init(&json, WIRE_MESSAGE_MAX);
+    granted.terms = NULL;
+    generate_json_print(&granted, &json);
+    granted.terms = &terms;
+    const uint64_t bytes = terms.prompt_bytes > 0 ? terms.prompt_bytes
+                                                  : json.len - chat->tenant.len;
+    enum shoal_err rc = json.failed != SHOAL_OK ? json.failed
+                                                : grant(&bill, model, bytes, &granted, &terms, why);
+    if (rc == SHOAL_OK) {
         buf_reset(&json);
         generate_json_print(&granted, &json);
         rc = json.failed;
@@ -186,7 +221,8 @@ enum shoal_err metered_chat(struct model_router *router, const struct query_cont
                                               .version = generate_json_version(chat),
                                               .max_tokens = granted.max_tokens,
                                               .deadline_ns = ctx->deadline_ns,
-                                              .flow = ctx->flow };
+                                              .flow = ctx->flow,
+                                              .worker_refusal = terms.worker_refusal };
     rc = model_router_generate(router, &request, listener, stats, why);
     const struct limit_cost used = { .amount = { [LIMIT_PROMPT_TOKENS] = stats->prompt_tokens } };
     count(ctx, &used);

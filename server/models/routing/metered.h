@@ -21,6 +21,7 @@ struct metered_texts {
     struct slice model; /* empty: the collection's embedder, or else the default */
     const struct slice *list;
     size_t len;
+    struct slice body; /* as in struct embed_request; the list then only stands for its size */
 };
 
 /* As model_router_embed, and SHOAL_ELIMITED. Any view of the router will do: the collection decides

@@ -27,6 +27,7 @@ struct generation_stream {
     struct model_route *route;
     uint64_t id;
     uint32_t pieces; /* how many were handed out */
+    uint32_t extras; /* how many of them were no tokens (enum generate_extra) */
     bool is_open;
     bool has_ended;
 };
@@ -101,6 +102,12 @@ static const struct generate_listener *begin_piece(struct generation_stream *s)
     return s->listener;
 }
 
+static bool hand_on_extra(struct generation_stream *s, enum generate_extra kind, struct slice text)
+{
+    s->extras++;
+    return s->listener->extra == NULL || s->listener->extra(s->listener->arg, kind, text);
+}
+
 /* Takes the last piece, in which the worker tells how the generation has ended. */
 static enum shoal_err take_end(struct generation_stream *s, const struct model_route *route,
                                struct json_value v, struct errbuf *why)
@@ -132,10 +139,16 @@ static enum shoal_err take_piece(struct generation_stream *s, const struct model
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (!json_get_string(json_root(doc), "finish", &text)) {
+    struct slice reply;
+    const bool is_reply = json_get_string(json_root(doc), "reply", &reply);
+    if (!is_reply && !json_get_string(json_root(doc), "finish", &text)) {
         (void)begin_piece(s);
     }
-    if (json_get_string(json_root(doc), "text", &text)) {
+    if (is_reply) {
+        s->is_canceled = !hand_on_extra(s, GENERATE_REPLY, reply);
+    } else if (json_get_string(json_root(doc), "thought", &text)) {
+        s->is_canceled = !hand_on_extra(s, GENERATE_THOUGHT, text);
+    } else if (json_get_string(json_root(doc), "text", &text)) {
         (void)buf_append_slice(&s->said, text); /* A failure only rules out failing over. */
         s->is_canceled = !s->listener->piece(s->listener->arg, text);
     } else if (generate_json_parse_call(json_root(doc), &delta)) {
@@ -211,6 +224,11 @@ static bool pass_logprobs(void *s, const struct token_logprobs *token)
     return note_piece(s, to->logprobs == NULL || to->logprobs(to->arg, token));
 }
 
+static bool pass_extra(void *s, enum generate_extra kind, struct slice text)
+{
+    return note_piece(s, hand_on_extra(s, kind, text));
+}
+
 static bool pass_is_gone(void *arg)
 {
     struct generation_stream *s = arg;
@@ -224,6 +242,7 @@ static enum shoal_err generate_at_provider(struct generation_stream *s, struct p
     const struct generate_listener listener = { .piece = pass_text,
                                                 .call = pass_call,
                                                 .logprobs = pass_logprobs,
+                                                .extra = pass_extra,
                                                 .is_gone = pass_is_gone,
                                                 .arg = s };
     struct generator_request request = { .messages_len = 0 };
@@ -242,9 +261,13 @@ static enum shoal_err generate_at_provider(struct generation_stream *s, struct p
 static enum shoal_err attempt_generate(struct model_route *route, void *arg, struct errbuf *why)
 {
     struct generation_stream *s = arg;
+    if (s->request->worker_refusal != NULL &&
+        (route->model.provider[0] == '\0' || route->model.version < PROVIDER_TERMS_VERSION)) {
+        return err_pass(why, s->request->worker_refusal);
+    }
     s->route = route;
     s->earlier += s->pieces;
-    s->pieces = 0;
+    s->pieces = s->extras = 0;
     s->has_ended = false;
     (void)snprintf(s->stats->model, sizeof(s->stats->model), "%s", route->model.name);
     (void)snprintf(s->stats->place, sizeof(s->stats->place), "%s", route->worker);
@@ -257,7 +280,7 @@ static enum shoal_err attempt_generate(struct model_route *route, void *arg, str
         s->is_canceled = s->is_canceled ||
                          (!s->has_ended && s->listener->is_gone(s->listener->arg));
     }
-    const struct generate_stats so_far = { .generated_tokens = s->pieces };
+    const struct generate_stats so_far = { .generated_tokens = s->pieces - s->extras };
     model_meter_answer(&route->meter, s->has_ended ? s->stats : &so_far);
     route->written_tokens = rc == SHOAL_OK && s->has_ended ? s->stats->generated_tokens : 0;
     route->is_last = s->is_canceled || s->said.failed != SHOAL_OK;
@@ -349,7 +372,7 @@ enum shoal_err model_router_generate(struct model_router *router,
         (void)snprintf(stats->finish, sizeof(stats->finish), "canceled");
     }
     if (!s.has_ended) { /* The worker has told no count, but each piece is at least one token. */
-        stats->generated_tokens = s.pieces;
+        stats->generated_tokens = s.pieces - s.extras;
     }
     if (s.pieces > 0 && stats->prompt_tokens == 0) { /* It has read the prompt all the same. */
         stats->prompt_tokens = provider__estimate_tokens(request->json.len);

@@ -7,8 +7,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define PIECE_BYTES_MAX (1u << 20)
-
 /* What the callbacks of one generation need. */
 struct generation_run {
     struct model_cache *model_cache;
@@ -21,7 +19,7 @@ struct generation_run {
 
 static void begin_piece(struct json_writer *w, struct buf *json)
 {
-    buf_init(json, PIECE_BYTES_MAX);
+    buf_init(json, STREAM_BYTES_MAX);
     json_writer_init(w, json);
     json_begin_object(w);
 }
@@ -59,6 +57,15 @@ bool generation_push_logprobs(struct stream *stream, const struct token_logprobs
     struct json_writer w;
     begin_piece(&w, &json);
     generate_json_put_logprobs(&w, token);
+    return push_piece(stream, &w);
+}
+
+bool generation_push_extra(struct stream *stream, enum generate_extra kind, struct slice text)
+{
+    struct buf json;
+    struct json_writer w;
+    begin_piece(&w, &json);
+    json_member_string(&w, kind == GENERATE_REPLY ? "reply" : "thought", text);
     return push_piece(stream, &w);
 }
 

@@ -31,6 +31,7 @@ SHOAL_MUST_CHECK enum shoal_err generation_open(const struct generation_config *
 bool generation_push_text(struct stream *stream, struct slice text);
 bool generation_push_call(struct stream *stream, const struct tool_call_delta *delta);
 bool generation_push_logprobs(struct stream *stream, const struct token_logprobs *token);
+bool generation_push_extra(struct stream *stream, enum generate_extra kind, struct slice text);
 /* Sends the last piece and finishes the stream. */
 void generation_push_end(struct stream *stream, const struct generate_stats *stats,
                          enum shoal_err rc, const char *error);
