@@ -57,7 +57,7 @@ spec:
             - name: SHOALD_ADVERTISE
               value: tcp://$(POD_NAME).shoal-workers:6334
             - name: SHOALD_JOIN
-              value: tcp://shoal-0.shoal-nodes:6334
+              value: tcp://shoal-0.shoal-nodes:6334,tcp://shoal-1.shoal-nodes:6334,tcp://shoal-2.shoal-nodes:6334
             - name: SHOALD_TLS_CERT
               value: /tls/tls.crt
             - name: SHOALD_TLS_KEY

@@ -19,12 +19,11 @@ enum shoal_err process__open_generator(struct process *p, struct errbuf *why)
     const bool follows = (o->models == NULL || strcmp(o->models, "off") != 0) &&
                          store_own_dir(store, NULL) == SHOAL_OK;
     snprintf(p->name, sizeof(p->name), "%s", o->name == NULL ? "generator" : o->name);
-    snprintf(p->gateway_url, sizeof(p->gateway_url), "%.*s", (int)strcspn(o->join, ","), o->join);
     struct model_worker_config config = {
         .transport = p->transport,
         .url = o->nng,
         .advertise = o->advertise,
-        .join = p->gateway_url,
+        .join = o->join,
         .has_authenticated_links = exposure_has_authenticated_links(o),
         .name = p->name,
         .models = &p->models,

@@ -38,7 +38,6 @@ struct process {
     struct model_fit fit;
     char name[MODEL_ROUTER_NAME_MAX + 1];
     char roles[64];
-    char gateway_url[ADDRESS_MAX]; /* of a generator: the first one of --join */
 };
 
 /* After a failure of these, process_close frees what they have opened. */

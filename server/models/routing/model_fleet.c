@@ -1,6 +1,8 @@
 #include "server/models/routing/model_fleet.h"
 
 #include "base/json/json_members.h"
+#include "server/catalog/catalog_group.h"
+#include "server/models/routing/alias_plan.h"
 #include "server/models/routing/model_router_registry.h"
 #include "wire/json_call.h"
 
@@ -11,6 +13,25 @@
 
 /* --- orders ----------------------------------------------------------------------------------- */
 
+/* Tells a worker where else it can register (worker_gateways.h). */
+static void put_gateways(const struct model_router *router, struct json_writer *w)
+{
+    struct catalog_map *m = alias_plan_map(router);
+    json_key(w, "gateways");
+    json_begin_array(w);
+    for (size_t i = 0; m != NULL && i < m->nodes_len; i++) {
+        const struct catalog_node *n = &m->nodes[i];
+        if (!n->is_lost && catalog_url_is_open(n->url)) {
+            json_begin_object(w);
+            json_member_str(w, "url", n->url);
+            json_member_str(w, "zone", n->zone);
+            json_end_object(w);
+        }
+    }
+    json_end_array(w);
+    catalog_map_unref(m);
+}
+
 void model_fleet_print_orders(struct model_router *router, struct json_value registration,
                               struct json_writer *w)
 {
@@ -18,6 +39,7 @@ void model_fleet_print_orders(struct model_router *router, struct json_value reg
     const struct slice url = json_string_or(registration, "url", "");
     const uint64_t now_ns = clock_mono_ns(r->clock);
     json_begin_object(w);
+    put_gateways(router, w);
     mutex_lock(&r->mutex);
     const uint64_t live = model_router__usable(&r->views[REACH_WORKERS], now_ns);
     scheduler_step(r->scheduler, live, now_ns);

@@ -14,6 +14,7 @@
 #include "server/models/workers/model_worker_generate.h"
 #include "server/models/workers/model_worker_orders.h"
 #include "server/models/workers/model_worker_peer_calls.h"
+#include "server/models/workers/worker_gateways.h"
 #include "server/models/workers/worker_peers.h"
 #include "slm/embedder.h"
 #include "wire/json_call.h"
@@ -34,7 +35,8 @@ struct model_worker {
     const struct clock *clock;
     const struct rand_source *rand;
     struct transport_listener *listener;
-    struct transport_peer *gateway;
+    struct worker_gateways gateways;
+    struct worker_link *gateway; /* to the present one; NULL: it is not dialled yet */
     const char *name;
     const char *advertise; /* NULL: the listener's address */
     struct worker_peers *peers;
@@ -321,21 +323,68 @@ static void print_registration(struct model_worker *r, struct buf *out)
     json_end_object(&w);
 }
 
-static enum shoal_err register_once(struct model_worker *r, struct errbuf *why)
+static enum shoal_err dial_gateway(struct model_worker *r, size_t at, struct worker_link **out,
+                                   struct errbuf *why)
+{
+    struct worker_address address = { .relay = "" };
+    memcpy(address.url, r->gateways.urls[at], sizeof(address.url));
+    return worker_link_open(r->peers, &address, "", out, why);
+}
+
+/* Registers at the gateway in this place of the list. If that succeeds, it is the present one. */
+static enum shoal_err register_at(struct model_worker *r, size_t at, struct errbuf *why)
 {
     struct buf json;
     struct json_doc *reply = NULL;
-    buf_init(&json, 1u << 16);
+    struct worker_link *link = at == r->gateways.at ? r->gateway : NULL;
+    buf_init(&json, 1U << 16);
     print_registration(r, &json);
-    const enum shoal_err rc = json.failed != SHOAL_OK
-                                  ? json.failed
-                                  : json_call_wait(r->gateway, "generator.register",
-                                                   buf_slice(&json), REGISTER_MS, &reply, why);
-    if (rc == SHOAL_OK) {
-        worker_orders_take(&r->orders, json_root(reply));
+    enum shoal_err rc = json.failed;
+    if (rc == SHOAL_OK && link == NULL) {
+        rc = dial_gateway(r, at, &link, why);
     }
-    json_free(reply);
+    if (rc == SHOAL_OK) {
+        rc = json_call_wait(worker_link_peer(link), "generator.register", buf_slice(&json),
+                            REGISTER_MS, &reply, why);
+    }
     buf_release(&json);
+    if (rc != SHOAL_OK) {
+        worker_link_close(link == r->gateway ? NULL : link);
+        return rc;
+    }
+    if (link != r->gateway) {
+        log_info("generator registered at another gateway", LOG_STR("url", r->gateways.urls[at]));
+        worker_link_close(r->gateway);
+        r->gateway = link;
+        r->gateways.at = at;
+        worker_peers_set_gateway(r->peers, r->gateways.urls[at]);
+    }
+    /* A gateway's own worker listens on a socket file, which the others cannot reach. */
+    if (r->advertise != NULL || strncmp(model_worker_url(r), "ipc://", strlen("ipc://")) != 0) {
+        worker_gateways_learn(&r->gateways, json_root(reply), r->listener->transport->zone);
+    }
+    worker_orders_take(&r->orders, json_root(reply));
+    json_free(reply);
+    return SHOAL_OK;
+}
+
+/* Fails, with the present gateway's reason, if no gateway takes the worker. */
+static enum shoal_err register_once(struct model_worker *r, struct errbuf *why)
+{
+    struct worker_gateways *g = &r->gateways;
+    const enum shoal_err rc = register_at(r, g->at, why);
+    if (rc == SHOAL_OK) {
+        const size_t preferred = worker_gateways_preferred(g);
+        if (preferred != g->at) {
+            (void)register_at(r, preferred, NULL); /* While that one is away, nothing changes. */
+        }
+        return SHOAL_OK;
+    }
+    for (size_t i = 1; i < g->len; i++) {
+        if (register_at(r, (g->at + i) % g->len, NULL) == SHOAL_OK) {
+            return SHOAL_OK;
+        }
+    }
     return rc;
 }
 
@@ -462,7 +511,7 @@ static enum shoal_err open_parts(struct model_worker *r, const struct model_work
         return rc;
     }
     worker_peers_set_own_url(r->peers, r->advertise != NULL ? r->advertise : model_worker_url(r));
-    rc = transport_dial(config->transport, config->join, &r->gateway, why);
+    rc = dial_gateway(r, 0, &r->gateway, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -491,7 +540,9 @@ enum shoal_err model_worker_open(const struct model_worker_config *config,
     r->advertise = config->advertise;
     mutex_init(&r->mutex);
     cond_init(&r->stop);
-    enum shoal_err rc = worker_peers_new(config->transport, config->rand, config->join, &r->peers);
+    worker_gateways_init(&r->gateways, config->join);
+    enum shoal_err rc = worker_peers_new(config->transport, config->rand, r->gateways.urls[0],
+                                         &r->peers);
     rc = rc == SHOAL_OK ? open_parts(r, config, why) : rc;
     if (rc != SHOAL_OK) {
         model_worker_close(r);
@@ -519,7 +570,6 @@ void model_worker_close(struct model_worker *r)
         model_cache_stop(r->cache);
     }
     worker_peers_stop(r->peers);
-    transport_peer_close(r->gateway);
     thread_join(&r->registers);
     thread_join(&r->loads);
     worker_orders_release(&r->orders);
@@ -536,8 +586,8 @@ void model_worker_close(struct model_worker *r)
     }
     lent_parts_free(r->lent);
     model_cache_close(r->cache);
+    worker_link_close(r->gateway);
     worker_peers_free(r->peers);
-    transport_peer_free(r->gateway);
     streams_free(r->streams);
     transport_listener_free(r->listener);
     pool_free(r->pool);

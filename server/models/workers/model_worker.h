@@ -1,6 +1,7 @@
 /* Model worker: the process that runs inference for gateways. Users know it as the role
- * "generator". It registers with one gateway's router (model_router.h) at once and then every
- * second. A request waits until the model cache has loaded its model.
+ * "generator". It registers with a gateway's router (model_router.h) at once and then every
+ * second, and with another when that one is gone (worker_gateways.h). A request waits until the
+ * model cache has loaded its model.
  *
  *     EMBED                     texts to vectors
  *     CALL "read"               {"question", "text", "model"} -> {"begin", "end", "score"}
@@ -26,7 +27,7 @@ struct model_worker_config {
     struct transport *transport;
     const char *url;       /* to listen on */
     const char *advertise; /* where the gateway reaches the worker; NULL: at `url` */
-    const char *join;      /* the gateway's address */
+    const char *join;      /* addresses of gateways, with commas between them */
     const char *name;
     const struct models *models;       /* This and the next outlive the worker. */
     const char *store;                 /* as in model_cache.h; may be NULL */

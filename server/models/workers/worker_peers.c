@@ -21,10 +21,10 @@ struct worker_link {
 struct worker_peers {
     struct transport *transport;
     const struct rand_source *rand;
-    struct worker_address gateway;
     char own_url[WIRE_URL_MAX + 1];
     struct mutex lock;
     /* guarded by lock */
+    struct worker_address gateway;
     struct worker_link *links;
     bool stopped;
 };
@@ -46,6 +46,13 @@ enum shoal_err worker_peers_new(struct transport *transport, const struct rand_s
 void worker_peers_set_own_url(struct worker_peers *peers, const char *url)
 {
     (void)snprintf(peers->own_url, sizeof(peers->own_url), "%s", url);
+}
+
+void worker_peers_set_gateway(struct worker_peers *peers, const char *url)
+{
+    mutex_lock(&peers->lock);
+    (void)snprintf(peers->gateway.url, sizeof(peers->gateway.url), "%s", url);
+    mutex_unlock(&peers->lock);
 }
 
 void worker_peers_stop(struct worker_peers *peers)
@@ -115,6 +122,11 @@ void worker_link_close(struct worker_link *link)
     mutex_unlock(&peers->lock);
     transport_peer_free(link->peer);
     mem_free(link);
+}
+
+struct transport_peer *worker_link_peer(const struct worker_link *link)
+{
+    return link->peer;
 }
 
 enum shoal_err worker_link_call(struct worker_link *link, struct wire_worker_call call,
@@ -228,11 +240,14 @@ enum shoal_err worker_peers_list(struct worker_peers *peers, const char *model,
 {
     struct json_doc *own = NULL;
     out->len = 0;
-    const enum shoal_err rc = ask_gateway(peers, &peers->gateway, model, &own, why);
+    mutex_lock(&peers->lock);
+    const struct worker_address first = peers->gateway;
+    mutex_unlock(&peers->lock);
+    const enum shoal_err rc = ask_gateway(peers, &first, model, &own, why);
     if (rc != SHOAL_OK) {
         return err_prefix(why, rc, "the gateway lists no workers");
     }
-    take_workers(json_root(own), peers->gateway.url, peers->own_url, out);
+    take_workers(json_root(own), first.url, peers->own_url, out);
     struct json_value v;
     for (struct json_iter it = json_iter(json_root(own)); json_next(&it, NULL, &v);) {
         struct worker_address gateway;

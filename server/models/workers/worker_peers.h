@@ -41,6 +41,8 @@ SHOAL_MUST_CHECK enum shoal_err worker_peers_new(struct transport *transport,
                                                  const char *gateway, struct worker_peers **out);
 /* Says what this worker registers as its URL. Call it before the first list. */
 void worker_peers_set_own_url(struct worker_peers *peers, const char *url);
+/* Says at which gateway this worker is registered now. */
+void worker_peers_set_gateway(struct worker_peers *peers, const char *url);
 /* Ends the calls under way, and all later ones, with SHOAL_ECANCELED. NULL is fine. */
 void worker_peers_stop(struct worker_peers *peers);
 /* Every link was closed before. NULL is fine. */
@@ -59,6 +61,9 @@ SHOAL_MUST_CHECK enum shoal_err worker_link_open(struct worker_peers *peers,
                                                  struct errbuf *why);
 /* No call may be under way. NULL is fine. */
 void worker_link_close(struct worker_link *link);
+
+/* Returns the link's connection, for calls of other kinds. It lives as long as the link. */
+struct transport_peer *worker_link_peer(const struct worker_link *link);
 
 /* Sends the call, whose `to` it sets, and appends the bytes of the reply to `out`. It returns the
  * other side's error, or one of transport_call_wait. */
