@@ -171,6 +171,12 @@ static bool knows_nothing(struct directory *d)
     return nothing;
 }
 
+static void answer_zone(struct transport_exchange *x, const struct frame *f)
+{
+    const bool has_zone = x->zone != NULL && x->zone[0] != '\0';
+    answer_json(x, f->trace_id, has_zone ? SLICE_LIT("true") : SLICE_LIT("false"));
+}
+
 void directory_answer(struct directory *d, struct transport_exchange *x, const struct frame *f,
                       const struct wire_call *call)
 {
@@ -186,6 +192,8 @@ void directory_answer(struct directory *d, struct transport_exchange *x, const s
         answer_change(x, f, rc, &answer, &why);
     } else if (slice_is(call->op, "catalog.gossip")) {
         answer_gossip(d, x, f, call->json);
+    } else if (slice_is(call->op, "catalog.believes_zone")) {
+        answer_zone(x, f);
     } else if (!slice_is(call->op, "catalog.watch") || !read_watch(call->json, &asked)) {
         answer_error(x, f, err_set(&why, SHOAL_EPROTO, "unknown catalog call"), &why);
     } else if (knows_nothing(d)) {

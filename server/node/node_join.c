@@ -11,6 +11,8 @@
 #define ROOM_MIN (INT64_C(256) << 20)
 /* For the first map. A catalog that nobody has joined yet sends none. */
 #define MAP_WAIT_NS UINT64_C(500000000)
+#define ZONE_ASK_NS UINT64_C(1000000000)
+#define ZONE_CHECK_EVERY_NS UINT64_C(5000000000)
 
 /* The map is a late one now: shards that it does not have yet never had a log here. */
 static void bound_loss(struct node *n)
@@ -57,15 +59,64 @@ static void note_outcome(struct node *n, enum membership_step step, enum shoal_e
     }
 }
 
+/* A node that is away, or of an earlier version, has no doubt to tell. */
+static bool doubts_zone(struct node *n, const struct catalog_node *other)
+{
+    struct directory *d = n->config.directory;
+    struct buf reply;
+    if (other->is_lost || strcmp(other->identity, n->config.identity) == 0) {
+        return false;
+    }
+    buf_init(&reply, sizeof("false"));
+    const bool doubts = directory_call(d, directory_address(d, other->url, other->identity).text,
+                                       "catalog.believes_zone", SLICE_LIT("{}"),
+                                       clock_mono_ns(n->config.clock) + ZONE_ASK_NS, &reply,
+                                       NULL) == SHOAL_OK &&
+                        slice_is(buf_slice(&reply), "false");
+    buf_release(&reply);
+    return doubts;
+}
+
+/* A node whose certificate names a zone believes no --zone, and calls nobody who is listed in a
+ * zone by that alone. A replica here would then keep its shard from taking writes. So all nodes are
+ * asked before this one joins, and later one at a time. */
+static void check_zone(struct node *n, const struct catalog_map *m)
+{
+    const struct transport *t = n->config.transport;
+    const uint64_t now_ns = clock_mono_ns(n->config.clock);
+    if (t->is_zone_certified || n->is_zone_unproved || m->nodes_len == 0 ||
+        now_ns < n->zone_check_ns) {
+        return;
+    }
+    const size_t asks = n->zone_checks == 0 ? m->nodes_len : 1;
+    n->zone_check_ns = now_ns + ZONE_CHECK_EVERY_NS;
+    for (size_t i = 0; i < asks && !n->is_zone_unproved; i++) {
+        const struct catalog_node *other = &m->nodes[n->zone_checks++ % m->nodes_len];
+        n->is_zone_unproved = doubts_zone(n, other);
+        if (n->is_zone_unproved) {
+            log_warn("another node believes only certificates, and this node's names no zone. It "
+                     "counts as in none, once it holds no replica that needs one; give it a "
+                     "certificate with its zone",
+                     LOG_STR("zone", t->zone), LOG_STR("other", other->name));
+        }
+    }
+}
+
 /* Copies of the catalog in an earlier version would drop a zone, so the cluster gets its first one
  * only after the upgrade. */
-static const char *zone_to_tell(const struct node *n, const struct catalog_map *m)
+static const char *zone_to_tell(struct node *n, const struct catalog_map *m)
 {
     const char *zone = n->config.transport == NULL ? "" : n->config.transport->zone;
-    return zone[0] != '\0' && (catalog_zones_in_use(m) || m->epoch == 0 ||
-                               !directory_has_earlier_nodes(n->config.directory))
-               ? zone
-               : NULL;
+    if (zone[0] == '\0' || (!catalog_zones_in_use(m) && m->epoch != 0 &&
+                            directory_has_earlier_nodes(n->config.directory))) {
+        return NULL;
+    }
+    check_zone(n, m);
+    const struct catalog_node *self = catalog_map_identity(m, n->config.identity);
+    const bool gives_up = n->is_zone_unproved &&
+                          (self == NULL ||
+                           catalog_zones_check_change(m, self, "", NULL) == SHOAL_OK);
+    return gives_up ? "" : zone;
 }
 
 /* Does what the membership asks for next. After a join, *id is the node's. */

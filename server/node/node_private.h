@@ -42,6 +42,9 @@ struct node {
     struct membership membership; /* the thread's */
     atomic_bool is_refilling;     /* as the membership says */
     bool is_told;                 /* the thread's: that it cannot replace a node yet */
+    bool is_zone_unproved;        /* the thread's: another node does not believe its --zone */
+    uint64_t zone_check_ns;       /* the thread's: when it next asks one */
+    size_t zone_checks;           /* the thread's: how many it has asked */
     bool has_removed_marked;      /* the thread's: node__remove_leftovers has done that */
     _Atomic uint64_t lost_below;  /* as log_loss_read says */
     _Atomic uint64_t used_ms;     /* of the monotonic clock: when any shard was last used */

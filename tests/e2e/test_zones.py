@@ -226,3 +226,9 @@ def test_a_certificate_gives_a_process_its_zone(tmp_path):
         with process("plain", "--zone", "home", roles="gateway", join=home.nng) as unproved:
             answer = unproved.call("POST", "/collections/c/points/scroll", {})
             assert answer[0] != 200 and "outside them" in json.dumps(answer), answer
+        with process("plain", "--zone", "home", roles="node", join=home.nng) as unproved:
+            nodes = until(lambda: home.ok("GET", "/v1/cluster")["nodes"][1:], [home, unproved])
+            assert not nodes[0].get("zone") and unproved.times_logged("believes only certificates")
+            home.ok("PUT", "/collections/d", {**VECTORS, "zones": ["home"], "shard_number": 2})
+            home.ok("PUT", "/collections/d/points?wait=true", POINT)
+            assert holders(home, "d") == {"home"}
