@@ -75,6 +75,8 @@ struct provider_call {
     struct provider *provider;
     struct provider_model *model;
     uint64_t deadline_ns;
+    bool is_tried_once;    /* The caller has somewhere else to go after 429 or 5xx. */
+    uint64_t probe_tokens; /* A call adds those of fixed texts of its own. */
     /* A call adds the tokens that the provider has read, also when it fails. They are estimated if
      * the provider tells none. */
     uint64_t tokens;

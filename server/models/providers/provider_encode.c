@@ -60,7 +60,7 @@ static enum shoal_err send_batch(struct provider_call *call, struct text_batch *
     struct provider_exchange x = { .route = ranks ? "/rerank" : "/embeddings",
                                    .body = buf_slice(&body),
                                    .deadline_ns = call->deadline_ns,
-                                   .is_tried_once = b->is_probe };
+                                   .is_tried_once = b->is_probe || call->is_tried_once };
     const enum shoal_err rc = body.failed != SHOAL_OK
                                   ? body.failed
                                   : provider__exchange_json(call->provider, &x, reply, why);
@@ -242,6 +242,7 @@ static enum shoal_err learn_scale(struct provider_call *call, struct text_batch 
     b->texts = texts;
     b->len = 2;
     const enum shoal_err rc = rank_batch(&unpaid, b, scores, why);
+    call->probe_tokens += unpaid.tokens - call->tokens;
     if (rc != SHOAL_OK) {
         return rc;
     }

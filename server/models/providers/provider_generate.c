@@ -408,6 +408,7 @@ enum shoal_err provider_generate(struct provider_call *call,
     struct provider_exchange x = {
         .route = request->messages_len > 0 ? "/chat/completions" : "/completions",
         .deadline_ns = call->deadline_ns,
+        .is_tried_once = call->is_tried_once,
         .take = take_bytes,
         .is_gone = is_gone,
         .arg = &s,
