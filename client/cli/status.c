@@ -93,6 +93,7 @@ static void put_model(struct cli_table *t, struct json_value v)
     buf_init(&text, STATUS_BYTES_MAX);
     (void)buf_append_slice(&text, kind);
     append_part(&text, " at ", provider);
+    (void)buf_append_str(&text, json_is_true(v, "relayed") ? ", relayed to another host" : "");
     append_part(&text, ", on ", device);
     (void)buf_append_str(&text, json_is_true(v, "asleep") ? ", asleep" : "");
     append_part(&text, ", not here: ", fetch);

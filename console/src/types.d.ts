@@ -112,7 +112,6 @@ interface Passage {
 
 interface Citation extends Passage {
   document: string;
-  tenant?: string;
   number?: number;
   id?: string;
   quote?: string;
@@ -121,7 +120,6 @@ interface Citation extends Passage {
 
 interface DocumentInfo {
   id: string;
-  tenant?: string;
   title?: string;
   pages?: number;
   size?: number;

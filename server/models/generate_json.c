@@ -3,6 +3,10 @@
 #include "base/json/json_members.h"
 #include "server/models/provider_terms.h"
 
+/* These stand for the tokens that a chat template puts around a request, and around each part. */
+#define REQUEST_BYTES 48
+#define PART_BYTES 32
+
 static bool has_options(const struct sampling_options *o)
 {
     return o->min_p != 0 || o->presence_penalty != 0 || o->frequency_penalty != 0 ||
@@ -19,6 +23,26 @@ uint32_t generate_json_version(const struct generator_request *request)
         is_later = is_later || m->tool_calls_len > 0 || slice_is(m->role, "tool");
     }
     return is_later ? 2 : 1;
+}
+
+size_t generate_json_bytes(const struct generator_request *request)
+{
+    if (request->terms != NULL && request->terms->prompt_bytes > 0) {
+        return request->terms->prompt_bytes;
+    }
+    size_t bytes = REQUEST_BYTES + request->prompt.len + request->schema.len;
+    for (size_t i = 0; i < request->messages_len; i++) {
+        const struct chat_message *m = &request->messages[i];
+        bytes += PART_BYTES + m->content.len;
+        for (size_t k = 0; k < m->tool_calls_len; k++) {
+            bytes += PART_BYTES + m->tool_calls[k].name.len + m->tool_calls[k].arguments.len;
+        }
+    }
+    for (size_t i = 0; i < request->tools.len; i++) {
+        const struct chat_tool *t = &request->tools.list[i];
+        bytes += PART_BYTES + t->name.len + t->description.len + t->parameters.len;
+    }
+    return bytes;
 }
 
 /* --- printing a request ----------------------------------------------------------------------- */
@@ -109,48 +133,45 @@ static void put_version_2(struct json_writer *w, const struct generator_request 
     }
 }
 
-void generate_json_print(const struct generator_request *request, struct buf *out)
+void generate_json_put(struct json_writer *w, const struct generator_request *request)
 {
     const bool is_first = generate_json_version(request) == 1;
-    struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_key(&w, is_first ? "messages" : "chat");
-    json_begin_array(&w);
+    json_key(w, is_first ? "messages" : "chat");
+    json_begin_array(w);
     for (size_t i = 0; i < request->messages_len; i++) {
-        put_message(&w, &request->messages[i]);
+        put_message(w, &request->messages[i]);
     }
-    json_end_array(&w);
+    json_end_array(w);
     if (request->messages_constant > 0) {
-        json_member_u64(&w, "messages_constant", request->messages_constant);
+        json_member_u64(w, "messages_constant", request->messages_constant);
     }
-    put_text(&w, "tenant", request->tenant);
+    put_text(w, "tenant", request->tenant);
+    put_text(w, "begun", request->begun);
     if (request->stops != NULL) {
-        json_key(&w, "stop");
-        json_begin_array(&w);
+        json_key(w, "stop");
+        json_begin_array(w);
         for (size_t i = 0; i < request->stops_len; i++) {
-            json_put_string(&w, request->stops[i]);
+            json_put_string(w, request->stops[i]);
         }
-        json_end_array(&w);
+        json_end_array(w);
     }
-    json_member_u64(&w, "max_tokens", request->max_tokens);
+    json_member_u64(w, "max_tokens", request->max_tokens);
     if (request->temperature >= 0) {
-        json_member_f32(&w, "temperature", request->temperature);
+        json_member_f32(w, "temperature", request->temperature);
     }
     if (request->top_p > 0) {
-        json_member_f32(&w, "top_p", request->top_p);
+        json_member_f32(w, "top_p", request->top_p);
     }
     if (request->top_k > 0) {
-        json_member_u64(&w, "top_k", request->top_k);
+        json_member_u64(w, "top_k", request->top_k);
     }
-    json_member_u64(&w, "seed", request->seed);
+    json_member_u64(w, "seed", request->seed);
     if (!is_first) {
-        put_version_2(&w, request);
+        put_version_2(w, request);
     }
     if (request->terms != NULL) {
-        provider_terms_put(&w, request->terms);
+        provider_terms_put(w, request->terms);
     }
-    json_end_object(&w);
 }
 
 /* --- parsing a request ------------------------------------------------------------------------ */
@@ -307,20 +328,10 @@ enum shoal_err generate_json_parse(struct json_value v, struct arena *arena,
     return out->terms == NULL ? SHOAL_ENOMEM : r.rc;
 }
 
-bool generate_json_can_resume(struct slice json)
+bool generate_json_can_resume(const struct generator_request *request)
 {
-    struct json_doc *doc = NULL;
-    struct json_value v;
-    if (json_parse(json, &doc, NULL) != SHOAL_OK) {
-        return false;
-    }
-    const struct json_value request = json_root(doc);
-    const bool may_call = json_get(request, "tools", &v) && json_len(v) > 0 &&
-                          json_u32_or(request, "tool_choice", TOOL_CHOICE_AUTO) != TOOL_CHOICE_NONE;
-    const bool can = !may_call && json_u32_or(request, "format", OUTPUT_TEXT) == OUTPUT_TEXT &&
-                     !json_get(request, "top_logprobs", &v);
-    json_free(doc);
-    return can;
+    const bool may_call = request->tools.len > 0 && request->tools.choice != TOOL_CHOICE_NONE;
+    return !may_call && request->format == OUTPUT_TEXT && !request->wants_logprobs;
 }
 
 /* --- pieces ----------------------------------------------------------------------------------- */

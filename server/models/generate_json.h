@@ -1,7 +1,8 @@
 /* The JSON of the call "generate", which gateways and workers exchange.
  *
  *     request   {"messages": [{"role", "content"}], "messages_constant", "max_tokens", "stop",
- *                "temperature", "top_k", "top_p", "seed", "model", "flow", "begun", "tenant"}
+ *                "temperature", "top_k", "top_p", "seed", "model", "flow", "begun", "tenant",
+ *                "has_fallback"}
  *     pieces    {"text"}
  *     the last  {"finish": "stop" | "length" | "tool_calls" | "canceled" | "deadline" | "failed",
  *                "prompt_tokens", "cached_tokens", "generated_tokens", "accepted_tokens",
@@ -9,7 +10,8 @@
  *
  * "begun" is the text that a lost worker has already generated. Without "model" the default model
  * generates. Where temperature, top_k or top_p is missing, the model's own advice is used.
- * Without "tenant" the worker keeps nothing of the conversation.
+ * Without "tenant" the worker keeps nothing of the conversation. With "has_fallback" a gateway
+ * does not repeat the request to its provider.
  *
  * A request that needs more has "version": 2, and goes only to workers that have told this version
  * (served_model.h). It has no "messages", so that a worker of version 1 would refuse it:
@@ -43,8 +45,11 @@
 
 /* Returns the earliest version that has all that the request uses. */
 uint32_t generate_json_version(const struct generator_request *request);
-/* Prints all but "model", "flow" and "begun", which the router adds. Check out->failed. */
-void generate_json_print(const struct generator_request *request, struct buf *out);
+/* Returns about how long the request is, from which its tokens are estimated. */
+size_t generate_json_bytes(const struct generator_request *request);
+/* Puts the members into an object that the writer has begun. The router adds "model", "flow" and
+ * "has_fallback". */
+void generate_json_put(struct json_writer *w, const struct generator_request *request);
 /* Fills in all but the deadline and the callbacks. *out borrows from the document and the arena.
  * SHOAL_EINVAL; SHOAL_EUNSUPPORTED: a later version; SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err generate_json_parse(struct json_value v, struct arena *arena,
@@ -53,7 +58,7 @@ SHOAL_MUST_CHECK enum shoal_err generate_json_parse(struct json_value v, struct 
 
 /* Returns whether another worker can go on with the answer to this request from "begun". It could
  * not know the state of a grammar, or which logprobs have been told. */
-bool generate_json_can_resume(struct slice json);
+bool generate_json_can_resume(const struct generator_request *request);
 
 /* These put the members of a piece into an object that the writer has begun. */
 void generate_json_put_call(struct json_writer *w, const struct tool_call_delta *delta);

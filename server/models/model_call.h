@@ -73,12 +73,12 @@ struct rank_stats {
     bool is_at_provider;
 };
 
+struct generator_request;
+
 struct generate_request {
-    struct slice model; /* empty: the default */
-    struct slice json;  /* an object with the members that generate_json.h lists */
-    uint32_t version;   /* as in `json`; workers that know only earlier ones are passed over */
-    /* As in `json`, for the rest of a text that fails over; 0: none is given. */
-    uint64_t max_tokens;
+    struct slice model;                   /* empty: the default */
+    const struct generator_request *chat; /* Its callbacks, flow and deadline are not read. */
+    bool has_fallback; /* The gateway that forwards it has another model to ask. */
     uint64_t deadline_ns;
     uint64_t flow;                       /* its fair queue (base/flows.h); 0: the common one */
     const struct errbuf *worker_refusal; /* as in provider_terms.h */

@@ -230,6 +230,9 @@ void process_close(struct process *p)
     service_free(p->service);
     request_log_free(p->request_log);
     model_discovery_free(p->finder);
+    if (p->model_router != NULL) { /* The engine's threads still call models. */
+        model_router_set_costs(p->model_router, NULL);
+    }
     cost_tally_free(p->costs);
     quota_client_free(p->quota_client);
     lease_client_free(p->lease_client);

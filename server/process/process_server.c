@@ -266,8 +266,9 @@ static enum shoal_err open_lease_client(struct process *p, struct errbuf *why)
         return rc == SHOAL_EINVAL ? err_prefix(why, rc, "--limits-store") : rc;
     }
     struct directory *directory = engine_directory(p->engine);
-    model_router_set_directory(p->model_router, directory);
     rc = cost_tally_new(directory, p->clock, &p->costs, why);
+    model_router_set_costs(p->model_router, p->costs);
+    model_router_set_directory(p->model_router, directory);
     return rc != SHOAL_OK
                ? rc
                : quota_client_new(p->limiter, directory, p->clock, &p->quota_client, why);

@@ -1,6 +1,7 @@
 #include "server/service/embeddings.h"
 
 #include "server/catalog/refusals.h"
+#include "server/models/routing/alias_plan.h"
 #include "server/models/routing/metered.h"
 
 #include <inttypes.h>
@@ -71,10 +72,15 @@ enum shoal_err embeddings_create(struct call *call, const struct embeddings_requ
     if (out->list == NULL) {
         return SHOAL_ENOMEM;
     }
+    /* The targets of an alias are all one model, so each batch may go to any of them. */
+    struct served_model asked = out->model;
+    if (alias_plan_exists(models_router(call), MODEL_EMBEDDER, request->model)) {
+        (void)slice_put(asked.name, sizeof(asked.name), 0, request->model);
+    }
     for (size_t at = 0; at < out->len; at += CREATE_BATCH_LEN) {
         const size_t len = out->len - at < CREATE_BATCH_LEN ? out->len - at : CREATE_BATCH_LEN;
         struct embed_result got;
-        rc = embed_batch(call, &out->model, request->inputs + at, len, &got);
+        rc = embed_batch(call, &asked, request->inputs + at, len, &got);
         out->tokens += got.tokens;
         out->cost = call->ctx.used->money;
         rc = rc == SHOAL_OK && request->refuses_cuts ? refuse_cuts(call, &out->model, &got, at)

@@ -29,12 +29,6 @@ struct model_router *models_router(struct call *call)
     return model_router_for(gateway_model_router(call->gateway), &call->ctx, call->collection);
 }
 
-static bool is_alias(struct model_router *router, enum model_kind kind, struct slice name)
-{
-    struct alias_plan plan;
-    return alias_plan_peek(router, kind, name, &plan, NULL) == SHOAL_OK && plan.alias[0] != '\0';
-}
-
 enum shoal_err models_choose(struct call *call, enum model_kind kind, struct slice name,
                              struct served_model *out)
 {
@@ -45,7 +39,7 @@ enum shoal_err models_choose(struct call *call, enum model_kind kind, struct sli
     const enum shoal_err rc = kind == MODEL_GENERATOR
                                   ? alias_plan_find(router, name, out, &call->why)
                                   : model_router_find(router, kind, name, out, &call->why);
-    if (rc != SHOAL_EUNAVAILABLE || name.len == 0 || is_alias(router, kind, name) ||
+    if (rc != SHOAL_EUNAVAILABLE || name.len == 0 || alias_plan_exists(router, kind, name) ||
         model_router_provider_may_have(router, kind, name) ||
         model_router_withholds(router, kind, name, NULL) ||
         model_router_find(router, kind, any, &other, NULL) != SHOAL_OK) {
@@ -212,7 +206,7 @@ static const struct model_entry *find_default(const struct model_list *list)
         }
         local = local == NULL && e->provider[0] == '\0' ? e : local;
     }
-    return local == NULL && len == 1 ? list->entries : local;
+    return local == NULL && len == 1 && !list->entries->served->is_relayed ? list->entries : local;
 }
 
 static const struct model_entry *find_by_other_name(const struct model_list *list,

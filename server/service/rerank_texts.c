@@ -1,5 +1,6 @@
 #include "server/service/rerank_texts.h"
 
+#include "server/models/routing/alias_plan.h"
 #include "server/models/routing/metered.h"
 #include "server/rag/retrieve/ranking.h"
 
@@ -23,8 +24,11 @@ static enum shoal_err rank_batch(struct call *call, const struct rerank_texts_re
     float logits[BATCH_LEN];
     bool truncated[BATCH_LEN] = { false };
     struct rank_stats stats = { 0 };
+    /* Scores of two models cannot be compared, so only the first batch may go on to another. */
+    const bool asks_alias = out->len == 0 &&
+                            alias_plan_exists(models_router(call), MODEL_RERANKER, r->model);
     const struct rank_request batch = {
-        .model = slice_from_str(out->model.name),
+        .model = asks_alias ? r->model : slice_from_str(out->model.name),
         .question = r->question,
         .texts = r->texts + out->len,
         .len = r->len - out->len < BATCH_LEN ? r->len - out->len : BATCH_LEN,
@@ -36,6 +40,9 @@ static enum shoal_err rank_batch(struct call *call, const struct rerank_texts_re
                                            &call->why);
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    if (asks_alias) {
+        memcpy(out->model.name, stats.model, sizeof(out->model.name));
     }
     out->tokens += stats.tokens;
     memcpy(out->place, stats.place, sizeof(out->place));

@@ -49,6 +49,8 @@ static const struct json_key model_keys[] = {
     { JSON_OUT("default", struct served_model, is_default), .if_empty = JSON_LEFT_OUT,
       .is_there = is_at_provider,
       .description = "Whether the provider's settings make it the default of its kind." },
+    { JSON_OUT("relayed", struct served_model, is_relayed), .if_empty = JSON_LEFT_OUT,
+      .description = "The provider passes its requests on to another host, so it has no zone." },
 };
 static const struct json_type model_type = { JSON_OBJECT_TYPE(struct served_model, model_keys) };
 

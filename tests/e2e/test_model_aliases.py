@@ -259,7 +259,7 @@ def test_costs_are_exact_over_gateways_restarts_and_backups(running, tmp_path):
         a.start()
         month = time.strftime("%Y-%m", time.gmtime())
         assert a.ok("GET", "/v1/costs")["costs"] == [
-            {"tenant": None, "month": month, "cost": 0.00000014},
+            {"tenant": None, "month": month, "cost": 0.00000056},  # with three probes
             {"tenant": "bob", "month": month, "cost": float(4 * COST)},
         ]
         own = a.ok("GET", "/v1/caller/costs", headers={"api-key": key})["costs"]

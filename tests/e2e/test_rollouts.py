@@ -118,6 +118,22 @@ def test_a_failing_model_is_rolled_back_and_no_request_fails(server, provider):
     server.ok("DELETE", "/v1/model-aliases/talk")
 
 
+@pytest.mark.parametrize("reply", [
+    stream(chunk("stop"), b"data: [DONE]\n\n"),
+    stream(chunk("length", content="The answer is"), b"data: [DONE]\n\n"),
+    says("the " * 30),
+], ids=["empty", "cut", "looping"])
+def test_a_model_with_useless_replies_is_rolled_back(server, provider, reply):
+    start(server, slower=1000)
+    provider.faults["new-chat"] = reply
+    provider.requests.clear()
+    for _ in range(60):
+        body = {"model": "old-chat", "messages": [{"role": "user", "content": "Hi"}]}
+        assert server.ok("POST", "/v1/chat/completions", body)["choices"][0]["message"]["content"]
+    # The gateway stops offering by its own counts, seconds before they reach the record.
+    assert sum(sent["model"] == "new-chat" for sent in provider.sent("chat/completions")) < 20
+
+
 def test_a_slow_model_is_rolled_back(server, provider):
     start(server, slower=1)
     provider.faults["new-chat"] = says("Hello", after_s=0.05)

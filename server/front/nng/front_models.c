@@ -3,6 +3,7 @@
 #include "base/json/json_members.h"
 #include "base/mem.h"
 #include "query/query.h"
+#include "server/models/generate_json.h"
 #include "server/models/routing/model_trail.h"
 #include "server/models/workers/model_worker_generate.h"
 #include "server/service/service.h"
@@ -12,6 +13,7 @@
 
 /* This is room for a view of the router. */
 #define FORWARDING_ARENA_MAX (1u << 20)
+#define REQUEST_ARENA_MAX (64u << 20)
 
 /* A call of another gateway, while it is under way. */
 struct forwarding {
@@ -145,13 +147,19 @@ static void run(void *arg)
                                                 .call = on_call,
                                                 .logprobs = on_logprobs,
                                                 .extra = on_extra };
-    struct generate_request request = { .json = slice_make(p->json, p->len),
-                                        .deadline_ns = p->deadline_ns };
-    enum shoal_err rc = json_parse(request.json, &doc, &why);
+    struct generator_request chat = { .messages_len = 0 };
+    struct arena arena;
+    arena_init(&arena, REQUEST_ARENA_MAX);
+    enum shoal_err rc = json_parse(slice_make(p->json, p->len), &doc, &why);
+    rc = rc == SHOAL_OK ? generate_json_parse(json_root(doc), &arena, &chat, &why) : rc;
     if (rc == SHOAL_OK) {
-        (void)json_get_string(json_root(doc), "model", &request.model);
-        (void)json_get_u64(json_root(doc), "max_tokens", &request.max_tokens);
-        (void)json_get_u32(json_root(doc), "version", &request.version);
+        const struct generate_request request = {
+            .model = json_string_or(json_root(doc), "model", ""),
+            .chat = &chat,
+            .has_fallback = json_is_true(json_root(doc), "has_fallback"),
+            .deadline_ns = p->deadline_ns,
+            .flow = chat.flow,
+        };
         struct forwarding forwarding;
         struct model_router *own = forwarding_begin(&forwarding, p->parts, p->zones);
         rc = model_router_generate(own, &request, &listener, &stats, &why);
@@ -161,6 +169,7 @@ static void run(void *arg)
         (void)snprintf(stats.finish, sizeof(stats.finish), "failed");
     }
     generation_push_end(p->stream, &stats, rc, err_why(&why, rc));
+    arena_release(&arena);
     json_free(doc);
     mem_free(p);
 }

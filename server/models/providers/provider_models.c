@@ -1,6 +1,8 @@
 /* Which models a provider has. OpenAI's list tells only names, so the kind of a model is taken from
  * the first of these that says it: the user's spec, further members of the list, Ollama's
  * /api/show, a probe if the server has just this model, and the words in its name. */
+#include "server/models/providers/provider_models.h"
+
 #include "base/json/json_members.h"
 #include "base/mem.h"
 #include "server/models/generate_json.h"
@@ -21,6 +23,7 @@ struct model_survey {
     struct provider *provider;
     const struct provider_spec *spec;
     bool has_one_model;
+    bool is_ollama;  /* It has shown one of its models as Ollama does. */
     bool lacks_show; /* /api/show has failed, so the server is no Ollama. */
 };
 
@@ -112,6 +115,15 @@ static uint32_t num_ctx_of(struct json_value shown)
     return at == NULL ? 0 : (uint32_t)strtoul(at + strlen("num_ctx "), NULL, 10);
 }
 
+/* Ollama sends a request to its cloud if the model's tag is "cloud" or ends in "-cloud", also for a
+ * model that it does not list (its internal/modelref/modelref.go). */
+static bool has_cloud_tag(const char *name)
+{
+    const char *tag = strrchr(name, ':');
+    const char *dash = tag == NULL ? NULL : strrchr(tag, '-');
+    return tag != NULL && strcasecmp((dash != NULL ? dash : tag) + 1, "cloud") == 0;
+}
+
 static void take_shown(struct json_value shown, struct provider_model *m)
 {
     struct json_value info;
@@ -152,17 +164,34 @@ static enum shoal_err ask_ollama(struct model_survey *s, struct provider_model *
                                   ? body.failed
                                   : provider__exchange_json(s->provider, &x, &reply, why);
     buf_release(&body);
-    if (rc == SHOAL_OK &&
-        (can(json_root(reply), "completion") || can(json_root(reply), "embedding"))) {
-        take_shown(json_root(reply), m);
+    if (rc == SHOAL_OK) {
+        const struct json_value shown = json_root(reply);
+        m->served.is_relayed |= json_string_or(shown, "remote_host", "").len > 0;
+        if (can(shown, "completion") || can(shown, "embedding")) {
+            take_shown(shown, m);
+            s->is_ollama = true;
+        }
     }
     json_free(reply);
     if (rc != SHOAL_OK && x.status == 0) {
         return rc;
     }
-    s->lacks_show = rc != SHOAL_OK && x.status != 500; /* Ollama answers 500 for a broken file. */
+    /* Where an Ollama does not tell, the model may run anywhere. */
+    m->served.is_relayed |= rc != SHOAL_OK && s->is_ollama;
+    /* Ollama answers 500 for a broken file. */
+    s->lacks_show = rc != SHOAL_OK && !s->is_ollama && x.status != 500;
     err_clear(why);
     return SHOAL_OK;
+}
+
+enum shoal_err provider_model_locate(struct provider *p, struct provider_model *model,
+                                     struct errbuf *why)
+{
+    struct model_survey s = { .provider = p };
+    struct provider_model shown = *model;
+    const enum shoal_err rc = ask_ollama(&s, &shown, why);
+    model->served.is_relayed = shown.served.is_relayed;
+    return rc;
 }
 
 /* --- the list --------------------------------------------------------------------------------- */
@@ -179,6 +208,7 @@ static bool begin_model(const struct provider_spec *spec, struct slice name,
     }
     (void)slice_put(out->served.name, sizeof(out->served.name), 0, name);
     (void)snprintf(out->served.provider, sizeof(out->served.provider), "%s", spec->name);
+    out->served.is_relayed = has_cloud_tag(out->served.name);
     return name.len > 0 && name.len + 1 + strlen(spec->name) <= MODEL_NAME_MAX;
 }
 
@@ -233,6 +263,8 @@ static enum shoal_err examine(struct model_survey *s, struct json_value entry,
                              strcmp(told, "model") != 0 && strcmp(told, "base") != 0);
     enum shoal_err rc = SHOAL_OK;
     m->served.kind = kind_by_words(tells_kind ? told : m->served.name);
+    s->is_ollama = s->is_ollama || json_has_string(entry, "owned_by", "library");
+    s->lacks_show = s->lacks_show && !s->is_ollama;
     if (!tells_kind && m->dialect == DIALECT_OPENAI && !s->lacks_show) {
         rc = ask_ollama(s, m, why);
     }
@@ -255,7 +287,8 @@ static bool is_usable(struct json_value entry)
 }
 
 /* Finds a model that seems not to have changed. Only Ollama's "created" is a sign of that: other
- * servers tell the time of the request. */
+ * servers tell the time of the request. A model that Ollama has failed to show is asked for again.
+ */
 static const struct provider_model *find_known(const struct provider_models *known,
                                                const struct provider_model *listed)
 {
@@ -263,6 +296,7 @@ static const struct provider_model *find_known(const struct provider_models *kno
         const struct provider_model *m = &known->list[i];
         if (strcmp(m->served.name, listed->served.name) == 0 &&
             m->is_assumed == listed->is_assumed &&
+            (m->dialect == DIALECT_OLLAMA || m->served.is_relayed == listed->served.is_relayed) &&
             (m->dialect == DIALECT_OLLAMA ? m->created == listed->created
                                           : m->served.parameters == listed->served.parameters)) {
             return m;
@@ -327,6 +361,7 @@ static enum shoal_err take_list(struct provider *p, struct json_value list,
             return rc;
         }
         *m = before != NULL ? *before : *m;
+        s.is_ollama = s.is_ollama || m->dialect == DIALECT_OLLAMA;
         m->served.context = context > 0 ? context : m->served.context;
         take_sizes(s.spec, &m->served);
         out->len++;

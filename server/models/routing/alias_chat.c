@@ -3,6 +3,7 @@
 #include "limit/budget.h"
 #include "server/models/routing/model_price.h"
 #include "server/models/routing/model_router_private.h"
+#include "server/models/routing/reply_check.h"
 #include "server/models/routing/rollout_trial.h"
 
 #include <inttypes.h>
@@ -21,8 +22,9 @@ struct alias_run {
     bool has_begun; /* A piece was handed out. */
     /* These are of the present target. */
     const char *outcome;
-    uint64_t begin_by_ns;
+    struct model_fallback fallback;
     bool is_late;
+    struct reply_check reply;
 };
 
 /* --- the listener ----------------------------------------------------------------------------- */
@@ -34,15 +36,19 @@ static const struct generate_listener *begin(void *arg)
     return run->listener;
 }
 
-static bool pass_piece(void *run, struct slice text)
+static bool pass_piece(void *arg, struct slice text)
 {
+    struct alias_run *run = arg;
     const struct generate_listener *to = begin(run);
+    reply_check_add(&run->reply, text);
     return to->piece(to->arg, text);
 }
 
-static bool pass_call(void *run, const struct tool_call_delta *delta)
+static bool pass_call(void *arg, const struct tool_call_delta *delta)
 {
+    struct alias_run *run = arg;
     const struct generate_listener *to = begin(run);
+    run->reply.has_content = true;
     return to->call == NULL || to->call(to->arg, delta);
 }
 
@@ -64,7 +70,8 @@ static bool is_gone(void *arg)
     if (run->listener->is_gone(run->listener->arg)) {
         return true;
     }
-    run->is_late = !run->has_begun && clock_mono_ns(run->ctx->clock) >= run->begin_by_ns;
+    run->is_late = !run->has_begun && run->fallback.begin_by_ns != 0 &&
+                   clock_mono_ns(run->ctx->clock) >= run->fallback.begin_by_ns;
     return run->is_late;
 }
 
@@ -170,6 +177,8 @@ static void note_outcome(struct alias_run *run, enum shoal_err rc)
         run->outcome = "budget";
     } else if (run->is_late) {
         run->outcome = "wait";
+    } else if (rc == SHOAL_EUNAVAILABLE && run->fallback.is_deferred) {
+        run->outcome = "paused";
     } else {
         run->outcome = rc == SHOAL_ETOOBIG ? "length" : "failure";
     }
@@ -188,20 +197,31 @@ static enum shoal_err call_target(struct alias_run *run, const struct alias_targ
     struct provider_terms terms = provider_terms_of(&chat);
     terms.needs_stream = t->max_wait_s > 0;
     chat.terms = &terms;
+    struct model_router view = *run->router;
+    view.fallback = &run->fallback;
     run->is_late = false;
-    run->begin_by_ns = t->max_wait_s == 0
-                           ? UINT64_MAX
-                           : clock_mono_ns(run->ctx->clock) + (t->max_wait_s * NS_PER_S);
-    enum shoal_err rc = metered_chat(run->router, run->ctx, slice_from_str(t->model), &chat,
-                                     &listener, stats, why);
+    run->reply = (struct reply_check){ .len = 0 };
+    if (t->max_wait_s > 0) {
+        run->fallback.begin_by_ns = clock_mono_ns(run->ctx->clock) + (t->max_wait_s * NS_PER_S);
+    }
+    enum shoal_err rc = metered_chat(&view, run->ctx, slice_from_str(t->model), &chat, &listener,
+                                     stats, why);
     if (run->is_late) {
         err_clear(why);
         rc = err_set(why, SHOAL_EUNAVAILABLE, "it has written nothing within %" PRIu32 " s",
                      t->max_wait_s);
     }
     note_outcome(run, rc);
-    if (strcmp(run->outcome, "budget") != 0 && rc != SHOAL_ECANCELED) {
-        rollout_trial_note(run->router, t, rc == SHOAL_OK ? stats : NULL);
+    if (t->trial == 0 || rc == SHOAL_ECANCELED || strcmp(run->outcome, "budget") == 0 ||
+        strcmp(run->outcome, "paused") == 0) {
+        return rc;
+    }
+    const enum reply_fault fault = rc == SHOAL_OK ? reply_check_end(&run->reply, stats->finish)
+                                                  : REPLY_FAILED;
+    rollout_trial_note(run->router, t, fault, stats);
+    if (fault == REPLY_EMPTY && t->is_offered && !run->has_begun) { /* The old model steps in. */
+        run->outcome = "failure";
+        return err_set(why, SHOAL_EUNAVAILABLE, "it has ended its reply without a word");
     }
     return rc;
 }
@@ -257,15 +277,19 @@ enum shoal_err alias_chat(struct model_router *router, const struct query_contex
     };
     char reasons[ERRBUF_TEXT_MAX] = "";
     size_t len = 0;
-    for (;; plan->at++) {
+    for (struct alias_walk walk = { .deferred = 0 };;) {
         const struct alias_target *t = &plan->targets[plan->at];
         *stats = (struct generate_stats){ .prompt_tokens = 0 };
+        alias_plan_fallback(router, MODEL_GENERATOR, plan, &walk, &run.fallback);
         const enum shoal_err rc = try_target(&run, t, stats, why);
         alias_chat_count(router, plan, run.outcome);
+        if (rc == SHOAL_OK) {
+            plan->answered_len = plan->at + 1;
+        }
         const bool is_last = rc == SHOAL_OK || run.has_begun ||
-                             !(is_models_fault(rc) || t->is_offered) || plan->at + 1 == plan->len ||
+                             !(is_models_fault(rc) || t->is_offered) ||
                              clock_mono_ns(ctx->clock) >= ctx->deadline_ns;
-        if (is_last) {
+        if (is_last || !alias_plan_next(plan, &walk, &run.fallback)) {
             return rc == SHOAL_OK || plan->alias[0] == '\0'
                        ? rc
                        : err_prefix(why, rc, "alias %s: %s%s", plan->alias, reasons, t->model);

@@ -93,6 +93,51 @@ enum shoal_err alias_plan_make(struct model_router *router, enum model_kind kind
     return make_plan(router, kind, name, true, out, why);
 }
 
+bool alias_plan_exists(struct model_router *router, enum model_kind kind, struct slice name)
+{
+    struct alias_plan plan;
+    return alias_plan_peek(router, kind, name, &plan, NULL) == SHOAL_OK && plan.alias[0] != '\0';
+}
+
+/* A target that is asked to improve on an answer has that answer to fall back on. */
+static bool has_answer(const struct alias_plan *plan)
+{
+    return plan->answered_len > 0 && plan->at >= plan->answered_len;
+}
+
+void alias_plan_fallback(struct model_router *router, enum model_kind kind,
+                         const struct alias_plan *plan, const struct alias_walk *walk,
+                         struct model_fallback *out)
+{
+    /* A rollout compares two models, so the new one gets the same repeats as the old one behind it.
+     * It is never paused, since its failures are what rolls it back. */
+    const bool is_offered = plan->targets[plan->at].is_offered;
+    *out = (struct model_fallback){ .exists = has_answer(plan), .ignores_pauses = is_offered };
+    for (size_t i = plan->at + 1 + is_offered;
+         i < plan->len && !out->exists && !walk->is_last_resort; i++) {
+        out->exists = model_router__serves(router, kind, slice_from_str(plan->targets[i].model));
+    }
+}
+
+bool alias_plan_next(struct alias_plan *plan, struct alias_walk *walk,
+                     const struct model_fallback *fallback)
+{
+    if (fallback->is_deferred && !has_answer(plan) && !plan->targets[plan->at].is_offered) {
+        walk->deferred |= 1U << plan->at;
+    }
+    if (!walk->is_last_resort && plan->at + 1 < plan->len) {
+        plan->at++;
+        return true;
+    }
+    if (walk->deferred == 0) {
+        return false;
+    }
+    walk->is_last_resort = true;
+    plan->at = (size_t)__builtin_ctz(walk->deferred);
+    walk->deferred &= walk->deferred - 1;
+    return true;
+}
+
 bool alias_plan_takes(const struct alias_plan *plan, const struct served_model *model)
 {
     return plan->alias[0] == '\0' || served_model_size(model) >= plan->parameters_min;
@@ -142,11 +187,16 @@ enum shoal_err model_router__run(struct model_router *router, const struct model
         return rc != SHOAL_OK ? rc : model_router__run_model(router, call, why);
     }
     struct model_call next = *call;
-    rc = SHOAL_EUNAVAILABLE;
-    for (size_t i = 0; i < plan.len && (rc == SHOAL_EUNAVAILABLE || rc == SHOAL_EDENIED); i++) {
+    struct alias_walk walk = { .deferred = 0 };
+    struct model_fallback fallback;
+    struct model_router view = *router;
+    view.fallback = &fallback;
+    do {
         err_clear(why);
-        next.wanted.model = slice_from_str(plan.targets[i].model);
-        rc = model_router__run_model(router, &next, why);
-    }
+        alias_plan_fallback(router, call->wanted.kind, &plan, &walk, &fallback);
+        next.wanted.model = slice_from_str(plan.targets[plan.at].model);
+        rc = model_router__run_model(&view, &next, why);
+    } while ((rc == SHOAL_EUNAVAILABLE || rc == SHOAL_EDENIED || rc == SHOAL_ELIMITED) &&
+             alias_plan_next(&plan, &walk, &fallback));
     return rc;
 }

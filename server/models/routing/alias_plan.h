@@ -17,6 +17,16 @@ struct alias_plan {
     size_t len;
     size_t at;               /* the target whose turn it is */
     uint64_t parameters_min; /* Smaller models of an alias are passed over. */
+    size_t answered_len;     /* The target before this place has answered; 0: none has. */
+};
+
+struct model_fallback;
+
+/* One request's way through a plan. Targets that are paused or rate limited are deferred, and asked
+ * as a last resort after the others. A zeroed walk is at its beginning. */
+struct alias_walk {
+    uint32_t deferred; /* a bit for each target */
+    bool is_last_resort;
 };
 
 /* Returns the catalog's map with a reference for the caller, or NULL if the view has none. */
@@ -37,6 +47,15 @@ void alias_plan_draw(const struct model_alias *alias, const struct rand_source *
 /* Puts a model before the target `before`, under that one's conditions. Returns false if the plan
  * is full. */
 bool alias_plan_offer(struct alias_plan *plan, size_t before, const char *model);
+/* Returns whether the name is that of an alias of this kind. */
+bool alias_plan_exists(struct model_router *router, enum model_kind kind, struct slice name);
+/* Says what the router has to know for the call of the present target. Never waits. */
+void alias_plan_fallback(struct model_router *router, enum model_kind kind,
+                         const struct alias_plan *plan, const struct alias_walk *walk,
+                         struct model_fallback *out);
+/* Moves on after the present target has failed. Returns false if no target is left. */
+bool alias_plan_next(struct alias_plan *plan, struct alias_walk *walk,
+                     const struct model_fallback *fallback);
 /* Returns whether the model is large enough. One of a provider that tells no size is. */
 bool alias_plan_takes(const struct alias_plan *plan, const struct served_model *model);
 

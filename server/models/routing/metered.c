@@ -4,7 +4,7 @@
 #include "server/models/generate_json.h"
 #include "server/models/providers/provider.h"
 #include "server/models/routing/model_bill.h"
-#include "wire/frame.h"
+#include "server/models/routing/model_router_private.h"
 
 static void count(const struct query_context *ctx, const struct limit_cost *used)
 {
@@ -22,6 +22,14 @@ static uint64_t bytes_of(const struct slice *texts, size_t len)
     return bytes;
 }
 
+/* Returns the view whose calls go on the bill. */
+static struct model_router view_of(struct model_bill *bill)
+{
+    struct model_router view = *bill->router;
+    view.bill = bill;
+    return view;
+}
+
 static enum shoal_err reserve_texts(struct model_bill *bill, struct slice model, uint64_t bytes,
                                     struct limit_reservation *guess, struct errbuf *why)
 {
@@ -31,7 +39,7 @@ static enum shoal_err reserve_texts(struct model_bill *bill, struct slice model,
         rc = budget_take_texts(bill->ctx->budget, LIMIT_EMBEDDED_TOKENS, bytes, guess, why);
     }
     if (rc != SHOAL_OK) {
-        model_bill_close(bill, 0, 0, 0);
+        model_bill_close(bill);
     }
     return rc;
 }
@@ -109,9 +117,10 @@ enum shoal_err metered_embed(struct model_router *router, const struct query_con
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = model_router_embed(bill.router, &request, ctx->arena, out, why);
+    struct model_router view = view_of(&bill);
+    rc = model_router_embed(&view, &request, ctx->arena, out, why);
     settle_embedded(ctx, &guess, out->tokens);
-    model_bill_close(&bill, out->tokens, 0, 0);
+    model_bill_close(&bill);
     return rc;
 }
 
@@ -145,10 +154,10 @@ enum shoal_err metered_rank(struct model_router *router, const struct query_cont
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = model_router_rank(router, request, wait, scores, stats, why);
+    struct model_router view = view_of(&bill);
+    rc = model_router_rank(&view, request, wait, scores, stats, why);
     settle_embedded(ctx, &guess, stats->tokens);
-    model_bill_set_model(&bill, stats->model, stats->is_at_provider ? stats->place : "");
-    model_bill_close(&bill, stats->tokens, 0, 0);
+    model_bill_close(&bill);
     return rc;
 }
 
@@ -194,41 +203,26 @@ enum shoal_err metered_chat(struct model_router *router, const struct query_cont
     struct model_bill bill = { .router = router, .ctx = ctx, .kind = MODEL_GENERATOR };
     struct generator_request granted = *chat;
     struct provider_terms terms = provider_terms_of(chat);
-    struct buf json;
-    buf_init(&json, WIRE_MESSAGE_MAX);
-    granted.terms = NULL;
-    generate_json_print(&granted, &json);
     granted.terms = &terms;
-    const uint64_t bytes = terms.prompt_bytes > 0 ? terms.prompt_bytes
-                                                  : json.len - chat->tenant.len;
-    enum shoal_err rc = json.failed != SHOAL_OK ? json.failed
-                                                : grant(&bill, model, bytes, &granted, &terms, why);
-    if (rc == SHOAL_OK) {
-        buf_reset(&json);
-        generate_json_print(&granted, &json);
-        rc = json.failed;
-    }
+    const uint64_t bytes = generate_json_bytes(chat);
+    enum shoal_err rc = grant(&bill, model, bytes, &granted, &terms, why);
     if (rc == SHOAL_OK) {
         rc = budget_take_texts(ctx->budget, LIMIT_PROMPT_TOKENS, bytes, &guess, why);
     }
     if (rc != SHOAL_OK) {
-        model_bill_close(&bill, 0, 0, 0);
-        buf_release(&json);
+        model_bill_close(&bill);
         return rc;
     }
     const struct generate_request request = { .model = model,
-                                              .json = buf_slice(&json),
-                                              .version = generate_json_version(chat),
-                                              .max_tokens = granted.max_tokens,
+                                              .chat = &granted,
                                               .deadline_ns = ctx->deadline_ns,
                                               .flow = ctx->flow,
                                               .worker_refusal = terms.worker_refusal };
-    rc = model_router_generate(router, &request, listener, stats, why);
+    struct model_router view = view_of(&bill);
+    rc = model_router_generate(&view, &request, listener, stats, why);
     const struct limit_cost used = { .amount = { [LIMIT_PROMPT_TOKENS] = stats->prompt_tokens } };
     count(ctx, &used);
     budget_settle(ctx->budget, &guess, &used);
-    model_bill_set_model(&bill, stats->model, stats->is_at_provider ? stats->place : "");
-    model_bill_close(&bill, stats->prompt_tokens, stats->cached_tokens, stats->generated_tokens);
-    buf_release(&json);
+    model_bill_close(&bill);
     return rc;
 }

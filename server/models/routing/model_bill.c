@@ -2,14 +2,14 @@
 
 #include "base/log.h"
 #include "limit/budget.h"
+#include "server/limits/cost_tally.h"
 #include "server/models/routing/alias_plan.h"
-#include "server/models/routing/model_router_private.h"
-
-#include <stdio.h>
+#include "server/models/routing/model_router_registry.h"
 
 #define BYTES_PER_TOKEN 4
 /* Fewer tokens are no answer. */
 #define OUTPUT_MIN 16U
+#define RESERVED_RETRY_MS 1000U
 
 static enum shoal_err reserve(struct model_bill *b, uint64_t input, uint32_t *output_max,
                               struct errbuf *why)
@@ -39,23 +39,101 @@ static enum shoal_err reserve(struct model_bill *b, uint64_t input, uint32_t *ou
     return SHOAL_OK;
 }
 
+/* --- open bills ------------------------------------------------------------------------------- */
+
+static const struct limit_level *level_of(const struct budget *budget, size_t kind)
+{
+    for (size_t i = 0; budget != NULL && i < budget->who->len; i++) {
+        if (budget->who->levels[i].kind == kind) {
+            return &budget->who->levels[i];
+        }
+    }
+    return NULL;
+}
+
+/* Returns a bit for each kind of level at which an open bill has the same payer. The caller holds
+ * the mutex. */
+static unsigned shared_levels(const struct model_bill *bill)
+{
+    unsigned kinds = 0;
+    for (const struct model_bill *b = bill->router->registry->bills; b != NULL; b = b->next) {
+        for (size_t kind = 0; b != bill && kind < LIMIT_KINDS_LEN; kind++) {
+            const struct limit_level *own = level_of(bill->ctx->budget, kind);
+            const struct limit_level *other = level_of(b->ctx->budget, kind);
+            if (own != NULL && other != NULL && slice_equal(own->name, other->name)) {
+                kinds |= 1U << kind;
+            }
+        }
+    }
+    return kinds;
+}
+
+static void unlist(const struct model_bill *bill)
+{
+    struct worker_registry *r = bill->router->registry;
+    mutex_lock(&r->mutex);
+    struct model_bill **link = &r->bills;
+    while (*link != NULL && *link != bill) {
+        link = &(*link)->next;
+    }
+    if (*link != NULL) {
+        *link = bill->next;
+    }
+    mutex_unlock(&r->mutex);
+}
+
+/* The limiter takes reserved money for spent, and would send the client away until the end of the
+ * month. But calls under way give most of theirs back. They are looked for before and after, since
+ * one may end or begin meanwhile. */
+static enum shoal_err reserve_beside_others(struct model_bill *bill, uint64_t input,
+                                            uint32_t *output_max, struct errbuf *why)
+{
+    struct worker_registry *r = bill->router->registry;
+    mutex_lock(&r->mutex);
+    unsigned shared = shared_levels(bill);
+    bill->next = r->bills;
+    r->bills = bill;
+    mutex_unlock(&r->mutex);
+    const enum shoal_err rc = reserve(bill, input, output_max, why);
+    if (rc != SHOAL_ELIMITED) {
+        return rc;
+    }
+    mutex_lock(&r->mutex);
+    shared |= shared_levels(bill);
+    mutex_unlock(&r->mutex);
+    struct limit_decision *told = &bill->ctx->budget->told;
+    if (told->allowed || told->retry_after_ms == LIMIT_NEVER ||
+        told->retry_after_ms <= RESERVED_RETRY_MS ||
+        (shared >> told->statuses[told->refused_at].kind & 1) == 0) {
+        return rc;
+    }
+    told->retry_after_ms = RESERVED_RETRY_MS;
+    err_clear(why);
+    return err_set(why, rc,
+                   "what the limit \"%s\" has left is reserved for requests under way; repeat when "
+                   "they have ended",
+                   told->refused_by->name);
+}
+
 enum shoal_err model_bill_open(struct model_bill *bill, struct slice model, uint64_t input_bytes,
                                uint32_t *output_max, struct errbuf *why)
 {
     size_t prices = 0;
+    struct served_model served;
     struct catalog_map *m = alias_plan_map(bill->router);
     if (m == NULL || catalog_records_list(m, MODEL_PRICE_KIND, &prices) == NULL) {
         catalog_map_unref(m);
         return SHOAL_OK;
     }
-    enum shoal_err rc = model_router_find(bill->router, bill->kind, model, &bill->model, why);
+    enum shoal_err rc = model_router_find(bill->router, bill->kind, model, &served, why);
     if (rc == SHOAL_OK) {
-        rc = model_price_find(m, bill->model.name, bill->model.provider, &bill->price, why);
+        rc = model_price_find(m, served.name, served.provider, &bill->price, why);
     }
-    if (rc == SHOAL_OK) {
-        rc = reserve(bill, 1 + (input_bytes / BYTES_PER_TOKEN), output_max, why);
+    if (rc == SHOAL_OK && (bill->price.input > 0 || bill->price.output > 0)) {
+        rc = reserve_beside_others(bill, 1 + (input_bytes / BYTES_PER_TOKEN), output_max, why);
     }
     if (rc != SHOAL_OK) {
+        unlist(bill);
         catalog_map_unref(m);
         return rc;
     }
@@ -63,57 +141,83 @@ enum shoal_err model_bill_open(struct model_bill *bill, struct slice model, uint
     return SHOAL_OK;
 }
 
-void model_bill_set_model(struct model_bill *bill, const char *model, const char *provider)
+/* --- charging --------------------------------------------------------------------------------- */
+
+/* Returns what the tokens cost, and counts that in the metrics. */
+static uint64_t cost_of(const struct model_router *view, const struct catalog_map *m,
+                        const struct served_model *model, const struct model_usage *usage)
 {
     struct errbuf why = { 0 };
     struct model_price price;
-    if (bill->map == NULL || model[0] == '\0') {
-        return;
+    const enum shoal_err rc = model_price_find(m, model->name, model->provider, &price, &why);
+    if (rc != SHOAL_OK) {
+        log_warn("a call is not charged, since its price cannot be read",
+                 LOG_STR("model", model->name), LOG_ERR(rc, &why));
+        return 0;
     }
-    (void)slice_put(bill->model.name, sizeof(bill->model.name), 0, slice_from_str(model));
-    const enum shoal_err rc = model_price_find(bill->map, model, provider, &price, &why);
-    if (rc == SHOAL_OK) {
-        bill->price = price;
-    } else {
-        log_warn("a call is charged at the price of the place that it was meant for",
-                 LOG_ERR(rc, &why));
-    }
-}
-
-static void count(const struct model_bill *b, uint64_t cost)
-{
-    const struct metric_label labels[] = { { "model", b->model.name },
-                                           { "kind", model_kind_word(b->kind) } };
+    const uint64_t cost = model_price_cost(&price, usage->input, usage->cached, usage->output);
+    const struct metric_label labels[] = { { "model", model->name },
+                                           { "kind", model_kind_word(model->kind) } };
     const struct metric_desc desc = { "shoal_model_cost_nanos_total",
                                       "What calls of a model have cost, in billionths.", labels,
                                       2 };
     struct metric_counter *counter = NULL;
-    if (b->router->metrics != NULL) {
-        (void)metrics_counter(b->router->metrics, &desc, &counter); /* NULL counts nothing. */
+    if (cost > 0 && view->metrics != NULL) {
+        (void)metrics_counter(view->metrics, &desc, &counter); /* NULL counts nothing. */
         metric_add(counter, cost / 1000);
     }
-    if (b->ctx->used != NULL) {
-        b->ctx->used->money = money_add(b->ctx->used->money, 1, cost);
+    return cost;
+}
+
+static void charge_no_tenant(struct worker_registry *r, uint64_t cost)
+{
+    mutex_lock(&r->mutex);
+    if (cost > 0 && r->costs != NULL) {
+        cost_tally_add(r->costs, SLICE_LIT(""), cost);
+    }
+    mutex_unlock(&r->mutex);
+}
+
+void model_bill_add(const struct model_router *view, const struct model_route *route)
+{
+    struct model_bill *bill = view->bill;
+    if (bill != NULL && bill->map != NULL) {
+        bill->cost = money_add(bill->cost, 1,
+                               cost_of(view, bill->map, &route->model, &route->usage));
+    }
+    /* A call without a bill was meant for a worker, or is paid at the gateway that forwards it. */
+    const bool has_payer = bill != NULL || view->reach == REACH_FORWARDED;
+    struct model_usage unpaid = has_payer ? (struct model_usage){ .input = 0 } : route->usage;
+    unpaid.input += route->probe_tokens;
+    if (unpaid.input > 0 && route->model.provider[0] != '\0') {
+        const struct model_router *plain = &view->registry->views[REACH_WORKERS];
+        struct catalog_map *m = alias_plan_map(plain);
+        charge_no_tenant(view->registry, cost_of(plain, m, &route->model, &unpaid));
+        catalog_map_unref(m);
     }
 }
 
-void model_bill_close(struct model_bill *bill, uint64_t input, uint64_t cached, uint64_t output)
+void model_bill_close(struct model_bill *bill)
 {
     if (bill->map == NULL) {
         return;
     }
-    const uint64_t cost = model_price_cost(&bill->price, input, cached, output);
-    const struct limit_cost actual = { .amount = { [LIMIT_MONEY] = money_to_millionths(cost) } };
-    if (cost > 0 && bill->reserved.cost.amount[LIMIT_MONEY] == 0) {
+    const struct query_context *ctx = bill->ctx;
+    const struct limit_cost actual = { .amount = {
+                                           [LIMIT_MONEY] = money_to_millionths(bill->cost) } };
+    if (bill->cost > 0 && bill->reserved.cost.amount[LIMIT_MONEY] == 0) {
         /* A free call has failed over to a place with a price. The budget pays while it has any. */
         const struct limit_cost token = { .amount = { [LIMIT_MONEY] = 1 } };
-        if (budget_take(bill->ctx->budget, &token, &bill->reserved, NULL) != SHOAL_OK) {
-            budget_forget_refusal(bill->ctx->budget);
+        if (budget_take(ctx->budget, &token, &bill->reserved, NULL) != SHOAL_OK) {
+            budget_forget_refusal(ctx->budget);
         }
     }
-    budget_settle(bill->ctx->budget, &bill->reserved, &actual);
-    if (cost > 0) {
-        count(bill, cost);
+    budget_settle(ctx->budget, &bill->reserved, &actual);
+    unlist(bill);
+    if (ctx->used != NULL) {
+        ctx->used->money = money_add(ctx->used->money, 1, bill->cost);
+    } else {
+        charge_no_tenant(bill->router->registry, bill->cost);
     }
     catalog_map_unref(bill->map);
     bill->map = NULL;

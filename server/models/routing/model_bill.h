@@ -1,6 +1,9 @@
 /* Model bill: the money side of one call of a model. Before the call, the most that it may cost is
- * reserved from the request's budget. Afterwards the tokens are charged at the price of the model
- * and the place that have served it.
+ * reserved from the request's budget. The tokens of each attempt are then charged at the price of
+ * its model and place, also if the attempt fails.
+ *
+ * What no request pays counts in the costs under no tenant: work in the background, and the fixed
+ * texts by which the router examines a provider's models.
  *
  * Threads: the request's thread. */
 #ifndef SHOAL_SERVER_MODELS_ROUTING_MODEL_BILL_H
@@ -11,15 +14,18 @@
 #include "server/models/routing/model_price.h"
 #include "server/models/routing/model_router.h"
 
+struct model_route;
+
 struct model_bill {
     struct model_router *router;
     const struct query_context *ctx;
     enum model_kind kind;
     /* model_bill_open sets the rest. */
-    struct catalog_map *map;   /* NULL: there are no prices */
-    struct served_model model; /* The caller corrects it if another one has served. */
-    struct model_price price;
+    struct catalog_map *map;  /* NULL: there are no prices */
+    struct model_price price; /* of the place that the call is meant for */
     struct limit_reservation reserved;
+    uint64_t cost;           /* of the attempts so far */
+    struct model_bill *next; /* among the router's open bills */
 };
 
 /* Reserves the cost of so many bytes of input and *output_max tokens. If the budget has less, it
@@ -28,9 +34,9 @@ struct model_bill {
 SHOAL_MUST_CHECK enum shoal_err model_bill_open(struct model_bill *bill, struct slice model,
                                                 uint64_t input_bytes, uint32_t *output_max,
                                                 struct errbuf *why);
-/* Tells which model has served, if any. `provider` is empty for a worker. */
-void model_bill_set_model(struct model_bill *bill, const char *model, const char *provider);
-/* Charges the tokens to the budget, to ctx->used and to the metrics. */
-void model_bill_close(struct model_bill *bill, uint64_t input, uint64_t cached, uint64_t output);
+/* Adds the tokens of an attempt to the view's bill. */
+void model_bill_add(const struct model_router *view, const struct model_route *route);
+/* Charges the cost to the budget and to ctx->used. A bill whose opening has failed is fine. */
+void model_bill_close(struct model_bill *bill);
 
 #endif

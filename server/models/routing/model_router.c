@@ -41,6 +41,7 @@ enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
     mutex_init(&r->fingerprints.mutex);
     mutex_init(&r->generations.mutex);
     mutex_init(&r->trials.mutex);
+    mutex_init(&r->breaker.mutex);
     *out = &r->views[REACH_WORKERS];
     return SHOAL_OK;
 }
@@ -57,6 +58,7 @@ void model_router_free(struct model_router *router)
     mutex_release(&r->fingerprints.mutex);
     mutex_release(&r->generations.mutex);
     mutex_release(&r->trials.mutex);
+    mutex_release(&r->breaker.mutex);
     cond_release(&r->changed);
     mutex_release(&r->mutex);
     mem_free(r);
@@ -133,6 +135,13 @@ void model_router_set_directory(struct model_router *router, struct directory *d
             router->registry->views[i].directory = directory;
         }
     }
+}
+
+void model_router_set_costs(struct model_router *router, struct cost_tally *costs)
+{
+    mutex_lock(&router->registry->mutex);
+    router->registry->costs = costs;
+    mutex_unlock(&router->registry->mutex);
 }
 
 void model_router_expect(struct model_router *router, const char *name)

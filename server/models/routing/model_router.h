@@ -2,6 +2,7 @@
  * them.
  *
  *     model_router_place.c     decides between workers and providers
+ *     circuit_breaker.h        remembers which of them fail
  *     model_router_withheld.c  tells when a pin or a signature leaves a call without a worker
  *     provider_registry.h      keeps the list of providers; provider.h calls one
  *     model_router_registry.c  keeps the list of workers
@@ -31,6 +32,7 @@
 #include "server/models/model_call.h"
 
 struct collection;
+struct cost_tally;
 struct directory;
 struct metrics;
 struct model_router;
@@ -93,6 +95,9 @@ void model_router_set_metrics(struct model_router *router, struct metrics *metri
 
 /* Has aliases and prices read from there. Call this before the first request. */
 void model_router_set_directory(struct model_router *router, struct directory *directory);
+
+/* Has the costs that no request pays added there, under no tenant. NULL ends that, at any time. */
+void model_router_set_costs(struct model_router *router, struct cost_tally *costs);
 
 /* From now on requests wait for the worker of this name while it is missing. */
 void model_router_expect(struct model_router *router, const char *name);

@@ -122,6 +122,9 @@ static enum shoal_err rank_at_worker(struct model_route *route, const struct ran
     }
     json_end_array(&w);
     json_member_u64(&w, "within_ms", r->within_ms);
+    if (route->has_fallback) {
+        json_member_bool(&w, "has_fallback", true);
+    }
     const enum shoal_err rc = model_route__call(route, SLICE_LIT("rank"), &w, call->flow, &reply,
                                                 why);
     if (rc != SHOAL_OK) {
@@ -157,8 +160,10 @@ static enum shoal_err attempt_rank(struct model_route *route, void *arg, struct 
                                   ? rank_at_worker(route, call, why)
                                   : provider_rank(route->provider, r, call->scores, why);
     call->stats->tokens += route->provider == NULL ? 0 : route->provider->tokens;
+    route->usage.input = call->stats->tokens - before;
+    route->probe_tokens = route->provider == NULL ? 0 : route->provider->probe_tokens;
     if (rc == SHOAL_OK) {
-        model_meter_texts(&route->meter, r->len, call->stats->tokens - before);
+        model_meter_texts(&route->meter, r->len, route->usage.input);
     }
     return rc;
 }
@@ -212,6 +217,10 @@ static enum shoal_err forward_rank(struct model_router *router, struct json_valu
                                     .question = json_string_or(v, "question", ""),
                                     .within_ms = json_u32_or(v, "within_ms", 0) };
     struct rank_stats stats;
+    struct model_fallback fallback = { .exists = json_is_true(v, "has_fallback"),
+                                       .ignores_pauses = true };
+    struct model_router view = *router;
+    view.fallback = &fallback;
     if (!json_get(v, "texts", &v) || json_len(v) > WIRE_TEXTS_MAX) {
         return err_set(why, SHOAL_EPROTO, "rank: there are no texts, or too many");
     }
@@ -224,7 +233,7 @@ static enum shoal_err forward_rank(struct model_router *router, struct json_valu
                  : err_set(why, SHOAL_EPROTO, "rank: a text is no string");
     }
     request.texts = texts;
-    rc = rc == SHOAL_OK ? model_router_rank(router, &request, wait, scores, &stats, why) : rc;
+    rc = rc == SHOAL_OK ? model_router_rank(&view, &request, wait, scores, &stats, why) : rc;
     if (rc == SHOAL_OK) {
         json_key(w, "scores");
         json_put_floats(w, scores, request.len);

@@ -77,6 +77,7 @@ static enum shoal_err probe(struct model_route *route, uint64_t flow,
     struct arena arena;
     arena_init(&arena, PROBE_ARENA_MAX);
     const enum shoal_err rc = embed_on(route, &request, &arena, &result, why);
+    route->probe_tokens += result.tokens;
     if (rc == SHOAL_OK) {
         fingerprint_make(result.vectors, result.dim, out);
     }
@@ -173,8 +174,9 @@ static enum shoal_err attempt_embed(struct model_route *route, void *arg, struct
     const char *expected = e->request->fingerprint;
     const uint64_t before = e->out->tokens;
     const enum shoal_err rc = embed_on(route, e->request, e->arena, e->out, why);
+    route->usage.input = e->out->tokens - before;
     if (rc == SHOAL_OK) {
-        model_meter_texts(&route->meter, e->request->len, e->out->tokens - before);
+        model_meter_texts(&route->meter, e->request->len, route->usage.input);
     }
     return rc == SHOAL_OK && expected != NULL && expected[0] != '\0'
                ? check(route, e->cache, e->request, why)

@@ -7,14 +7,24 @@
  * A call that fails goes on down this list, and only ever to a model of the same name. This file is
  * the only way to a provider, and takes it only for a view of the router that allows it.
  *
+ * While a call has somewhere else to go, it asks each place once and defers one that is paused or
+ * rate limited. It comes back to those last.
+ *
  * A place outside the view's zones is never on the list. Every attempt passes through this file,
  * which checks that once more and notes the place in the request's trail. */
+#include "base/hash.h"
 #include "base/log.h"
 #include "query/query.h"
+#include "server/models/providers/provider_models.h"
+#include "server/models/routing/model_bill.h"
 #include "server/models/routing/model_router_private.h"
 #include "server/models/routing/model_router_registry.h"
 #include "server/models/routing/model_trail.h"
 #include "wire/handshake.h"
+
+/* Callers often give up before a provider's own timeout. A shorter wait is not held against the
+ * model, or one impatient client could have it paused for all. */
+#define SILENCE_NS UINT64_C(20000000000)
 
 /* --- views ------------------------------------------------------------------------------------ */
 
@@ -55,6 +65,79 @@ struct model_router *model_router_forwarded(struct model_router *router,
     return view_for(router, REACH_FORWARDED, ctx, NULL);
 }
 
+/* --- failures --------------------------------------------------------------------------------- */
+
+/* The workers of the view's zones count as one place, since the scheduler chooses among them.
+ * Failures of a provider that is down are kept apart, so that their pause ends when it is up. */
+static uint64_t circuit_of(const struct model_router *router, const struct served_model *model,
+                           bool is_down)
+{
+    const bool is_provider = model->provider[0] != '\0';
+    const char *place = is_provider ? model->provider : router->zones.list;
+    return hash64_seeded(model->name, strlen(model->name),
+                         hash64_seeded(place, strlen(place), is_provider + is_down));
+}
+
+static void note_outcome(const struct model_router *router, const struct model_call *call,
+                         const struct model_route *route, enum shoal_err rc,
+                         const struct errbuf *why)
+{
+    struct circuit_outcome outcome = { .begun_ns = route->meter.begun_ns,
+                                       .ended_ns = clock_mono_ns(router->clock) };
+    const uint64_t begin_by_ns = router->fallback == NULL ? 0 : router->fallback->begin_by_ns;
+    const bool is_silent = route->is_abandoned || (rc == SHOAL_ETIMEOUT && !route->has_begun);
+    outcome.has_failed = is_silent ? outcome.ended_ns - outcome.begun_ns >= SILENCE_NS ||
+                                         (begin_by_ns != 0 && outcome.ended_ns >= begin_by_ns)
+                                   : rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ELIMITED ||
+                                         rc == SHOAL_EPROTO || rc == SHOAL_EIO;
+    outcome.retry_after_s = rc == SHOAL_ELIMITED && why != NULL ? provider_retry_after_s(why) : 0;
+    /* A refusal of the request shows a working model too. A lookup has not asked the model. */
+    const bool works = !is_silent && !call->is_lookup &&
+                       (rc == SHOAL_OK || rc == SHOAL_EINVAL || rc == SHOAL_ETOOBIG);
+    if ((outcome.has_failed || works) &&
+        circuit_breaker_note(&router->registry->breaker,
+                             circuit_of(router, &route->model, route->is_down), &outcome)) {
+        log_warn("a model is paused for requests that have another to go to",
+                 LOG_STR("model", route->model.name), LOG_STR("place", route->worker),
+                 LOG_STR("reason", rc == SHOAL_OK ? "it is silent" : err_why(why, rc)));
+    }
+}
+
+static bool has_fallback(const struct model_router *router)
+{
+    return router->fallback != NULL && router->fallback->exists;
+}
+
+/* From here on the call goes only to models of this name. */
+static void keep_name(struct model_run *run, const struct served_model *model)
+{
+    if (run->wanted.model.len == 0) {
+        memcpy(run->name, model->name, sizeof(run->name));
+        run->wanted.model = slice_from_str(run->name);
+    }
+}
+
+/* Returns whether the model is paused, and then lets that stand for a failed attempt. */
+static bool skip_if_paused(const struct model_router *router, const struct model_call *call,
+                           const struct served_model *model, bool is_down, struct model_run *run,
+                           struct errbuf *why)
+{
+    struct circuit_breaker *breaker = &router->registry->breaker;
+    const uint64_t key = circuit_of(router, model, is_down);
+    const uint64_t now_ns = clock_mono_ns(router->clock);
+    if ((router->fallback != NULL && router->fallback->ignores_pauses) ||
+        (call->is_lookup ? !circuit_breaker_is_paused(breaker, key, now_ns)
+                         : circuit_breaker_admit(breaker, key, now_ns))) {
+        return false;
+    }
+    if (!run->was_tried) {
+        run->rc = err_set(why, SHOAL_EUNAVAILABLE, "%s is paused after failures", model->name);
+    }
+    run->was_tried = true;
+    keep_name(run, model);
+    return true;
+}
+
 /* --- attempts --------------------------------------------------------------------------------- */
 
 static void pin(struct served_model *model)
@@ -86,26 +169,101 @@ void model_router__attempt(const struct model_router *router, const struct model
                       &route->model);
     const enum shoal_err rc = call->attempt(route, call->arg, why);
     model_meter_end(&route->meter, rc);
+    note_outcome(router, call, route, rc, why);
+    model_bill_add(router, route);
     run->rc = rc;
     run->was_tried = true;
     run->is_over = (rc != SHOAL_EUNAVAILABLE && rc != SHOAL_ECONFLICT) || route->is_last;
     run->needs_worker = route->needs_worker;
-    if (run->wanted.model.len == 0) {
-        memcpy(run->name, route->model.name, sizeof(run->name));
-        run->wanted.model = slice_from_str(run->name);
+    keep_name(run, &route->model);
+}
+
+/* --- who has the model ------------------------------------------------------------------------ */
+
+static bool find_at_workers(struct model_router *router, enum model_kind kind, struct slice name,
+                            struct served_model *out)
+{
+    struct worker_registry *r = router->registry;
+    bool is_found = false;
+    mutex_lock(&r->mutex);
+    const uint64_t usable = model_router__usable(router, clock_mono_ns(r->clock));
+    for (size_t i = 0; i < r->len; i++) {
+        for (size_t k = 0; !is_found && (usable >> i & 1) != 0 && k < r->workers[i]->models_len;
+             k++) {
+            const struct served_model *m = &r->workers[i]->models[k];
+            is_found = m->kind == kind && scheduler_is_named(name, m->name);
+            if (is_found) {
+                *out = *m;
+            }
+        }
     }
+    mutex_unlock(&r->mutex);
+    return is_found;
+}
+
+/* As provider_registry_open. A model that its provider relays to another host is in no zone, and is
+ * a default only if the operator has made it one. */
+static bool open_provider(struct model_router *router, struct provider_search *search,
+                          struct provider_route *out)
+{
+    while (provider_registry_open(router->providers, search, out)) {
+        const struct served_model *m = &out->model.served;
+        if (!m->is_relayed ||
+            (!router->zones.is_limited && (m->is_default || search->wanted.model.len > 0))) {
+            return true;
+        }
+        provider_registry_close(router->providers, out, false);
+    }
+    return false;
+}
+
+/* Returns whether the search would go on to a provider of another name. Never waits. */
+static bool has_other_provider(struct model_router *router, struct provider_search search,
+                               const char *name)
+{
+    struct provider_route other;
+    bool is_found = false;
+    search.only_defaults = false;
+    search.deadline_ns = 0;
+    while (!is_found && open_provider(router, &search, &other)) {
+        is_found = strcmp(other.status.name, name) != 0;
+        provider_registry_close(router->providers, &other, false);
+    }
+    return is_found;
+}
+
+bool model_router__serves(struct model_router *router, enum model_kind kind, struct slice name)
+{
+    struct served_model model;
+    const struct provider_search search = { .wanted = { .kind = kind, .model = name },
+                                            .zones = &router->zones,
+                                            .policy = model_router__policy(router) };
+    /* A search for a name that no provider has would have them all asked for their lists. */
+    return find_at_workers(router, kind, name, &model) ||
+           (router->reach == REACH_PROVIDERS &&
+            provider_registry_has(router->providers, &search.wanted, &model) &&
+            has_other_provider(router, search, ""));
 }
 
 /* --- at providers ----------------------------------------------------------------------------- */
 
-/* A relayed call is a worker's call, to the gateway that has the provider. */
+/* How far a call has come among the providers. */
+struct provider_walk {
+    struct provider_search search;
+    uint64_t deferred; /* a bit for each one that is paused or rate limited, as in `tried` */
+    bool is_last_resort;
+};
+
+/* A call through another gateway is a worker's call, to the gateway that has the provider. */
 static void attempt_at(struct model_router *router, const struct model_call *call,
-                       struct provider_route *found, struct model_run *run, struct errbuf *why)
+                       struct provider_route *found, bool is_tried_once, struct model_run *run,
+                       struct errbuf *why)
 {
     struct served_model pinned = found->model.served;
     struct provider_call direct = { .provider = found->provider,
                                     .model = &found->model,
-                                    .deadline_ns = call->deadline_ns };
+                                    .deadline_ns = call->deadline_ns,
+                                    .is_tried_once = is_tried_once };
     struct channel_peer gateway = { .peer = NULL };
     if (found->provider == NULL) {
         run->rc = peers_get(router->peers,
@@ -118,14 +276,26 @@ static void attempt_at(struct model_router *router, const struct model_call *cal
         model_trail_add(call->is_query ? NULL : router->trail, "gateway", found->status.gateway,
                         found->status.gateway_zone);
     }
+    /* A provider that has just come up has not told yet where its models run. */
+    if (router->zones.is_limited && found->provider != NULL && found->model.is_assumed &&
+        !found->status.is_up && !call->is_query) {
+        run->rc = provider_model_locate(found->provider, &found->model, why);
+        run->was_tried = true;
+        keep_name(run, &found->model.served);
+        if (run->rc != SHOAL_OK) {
+            return;
+        }
+    }
     pin(&pinned);
     struct model_route route = { .worker = pinned.provider,
                                  .provider = found->provider != NULL ? &direct : NULL,
                                  .peer = gateway.peer,
-                                 .zone = found->status.zone,
+                                 .zone = found->model.served.is_relayed ? "" : found->status.zone,
                                  .model = found->model.served,
                                  .name = pinned.name,
                                  .is_pinned = found->is_pinned,
+                                 .has_fallback = is_tried_once,
+                                 .is_down = !found->status.is_up,
                                  .clock = router->clock,
                                  .deadline_ns = call->deadline_ns };
     buf_init(&route.request, WIRE_MESSAGE_MAX);
@@ -141,21 +311,42 @@ static void attempt_at(struct model_router *router, const struct model_call *cal
     }
 }
 
+static bool can_go_on(struct model_router *router, const struct provider_walk *walk,
+                      const struct provider_route *from)
+{
+    struct provider_search search = walk->search;
+    struct served_model model;
+    if (has_fallback(router) || walk->is_last_resort || from->is_pinned) {
+        return has_fallback(router);
+    }
+    search.wanted.model = slice_from_str(from->model.served.name);
+    return (search.only_defaults &&
+            find_at_workers(router, search.wanted.kind, search.wanted.model, &model)) ||
+           has_other_provider(router, search, from->status.name);
+}
+
 static void run_at_providers(struct model_router *router, const struct model_call *call,
-                             struct provider_search *search, struct model_run *run,
-                             struct errbuf *why)
+                             struct provider_walk *walk, struct model_run *run, struct errbuf *why)
 {
     struct provider_route found;
-    search->wanted = run->wanted;
-    while (!run->is_over && !run->needs_worker &&
-           provider_registry_open(router->providers, search, &found)) {
-        attempt_at(router, call, &found, run, why);
-        const bool has_failed = run->rc == SHOAL_EUNAVAILABLE;
+    walk->search.wanted = run->wanted;
+    while (!run->is_over && !run->needs_worker && open_provider(router, &walk->search, &found)) {
+        const bool goes_on = can_go_on(router, walk, &found);
+        const bool is_paused = goes_on && skip_if_paused(router, call, &found.model.served,
+                                                         !found.status.is_up, run, why);
+        if (!is_paused) {
+            attempt_at(router, call, &found, goes_on, run, why);
+        }
+        if (is_paused || (goes_on && run->rc == SHOAL_ELIMITED && !run->needs_worker)) {
+            walk->deferred |= UINT64_C(1) << found.at;
+            run->is_over = false;
+        }
+        const bool has_failed = !is_paused && run->rc == SHOAL_EUNAVAILABLE;
         provider_registry_close(router->providers, &found, has_failed);
         if (has_failed) { /* A search goes on without its reranker, and tells nobody else. */
             log_warn("a call to a provider has failed", LOG_ERR(run->rc, why));
         }
-        search->wanted = run->wanted;
+        walk->search.wanted = run->wanted;
     }
 }
 
@@ -172,21 +363,11 @@ bool model_router_provider_may_have(struct model_router *router, enum model_kind
 
 static bool has_named(struct model_router *router, enum model_kind kind, struct slice name)
 {
-    struct worker_registry *r = router->registry;
     const struct placement_request wanted = { .kind = kind, .model = name };
     struct served_model model;
-    bool is_found = router->reach == REACH_PROVIDERS &&
-                    provider_registry_has(router->providers, &wanted, &model);
-    mutex_lock(&r->mutex);
-    const uint64_t usable = model_router__usable(router, clock_mono_ns(r->clock));
-    for (size_t i = 0; i < r->len; i++) {
-        for (size_t k = 0; (usable >> i & 1) != 0 && k < r->workers[i]->models_len; k++) {
-            const struct served_model *m = &r->workers[i]->models[k];
-            is_found = is_found || (m->kind == kind && scheduler_is_named(name, m->name));
-        }
-    }
-    mutex_unlock(&r->mutex);
-    return is_found;
+    return (router->reach == REACH_PROVIDERS &&
+            provider_registry_has(router->providers, &wanted, &model)) ||
+           find_at_workers(router, kind, name, &model);
 }
 
 /* Returns whether the name is that of a model of another kind, and then says so. */
@@ -228,6 +409,12 @@ static enum shoal_err explain(struct model_router *router, const struct placemen
     if (model_router_withholds(router, wanted->kind, name, why)) {
         return SHOAL_EUNAVAILABLE;
     }
+    if (is_at_provider && model.is_relayed && router->zones.is_limited) {
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "provider %s relays %s to another host, so it is outside the zones [%s], "
+                       "and the texts may not leave them",
+                       model.provider, model.name, router->zones.list);
+    }
     if (router->zones.is_limited) {
         return err_set(why, SHOAL_EUNAVAILABLE,
                        "no %s%s%.*s is running in the zones [%s], and the texts may not leave "
@@ -238,6 +425,12 @@ static enum shoal_err explain(struct model_router *router, const struct placemen
     }
     if ((!is_at_provider && blame_kind(router, wanted, why)) || router->reach != REACH_PROVIDERS) {
         return SHOAL_EUNAVAILABLE;
+    }
+    if (is_at_provider && name.len == 0 && model.is_relayed) {
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "provider %s relays %s to another host, so it is the default only if you "
+                       "name it, as in --provider URL,%s=%s",
+                       model.provider, model.name, kind, model.name);
     }
     if (is_at_provider && name.len == 0) {
         return err_set(why, SHOAL_EUNAVAILABLE,
@@ -266,21 +459,35 @@ enum shoal_err model_router__run_model(struct model_router *router, const struct
                              memchr(call->wanted.model.data, '@', call->wanted.model.len) != NULL;
     const bool may_leave = call->wanted.kind != MODEL_READER &&
                            (router->reach == REACH_PROVIDERS || (is_forwarded && names_place));
-    struct provider_search search = { .only_defaults = !names_place,
-                                      .is_forwarded = is_forwarded,
-                                      .zones = &router->zones,
-                                      .policy = model_router__policy(router),
-                                      .deadline_ns = call->deadline_ns };
+    struct provider_walk walk = { .search = { .only_defaults = !names_place,
+                                              .is_forwarded = is_forwarded,
+                                              .zones = &router->zones,
+                                              .policy = model_router__policy(router),
+                                              .deadline_ns = call->deadline_ns } };
     struct model_run run = { .wanted = call->wanted, .rc = SHOAL_EUNAVAILABLE };
+    struct served_model model;
     if (may_leave) {
-        run_at_providers(router, call, &search, &run, why);
+        run_at_providers(router, call, &walk, &run, why);
     }
-    if (!run.is_over) {
+    const bool skips_workers = !run.is_over && has_fallback(router) &&
+                               find_at_workers(router, run.wanted.kind, run.wanted.model, &model) &&
+                               skip_if_paused(router, call, &model, false, &run, why);
+    /* Workers that may yet come are not waited for while a provider is deferred. */
+    const bool awaits_workers = walk.deferred == 0 ||
+                                find_at_workers(router, run.wanted.kind, run.wanted.model, &model);
+    if (!run.is_over && !skips_workers && awaits_workers) {
         model_router__run_at_workers(router, call, &run, why);
     }
-    if (may_leave && search.only_defaults) {
-        search.only_defaults = false;
-        run_at_providers(router, call, &search, &run, why);
+    if (may_leave && walk.search.only_defaults) {
+        walk.search.only_defaults = false;
+        run_at_providers(router, call, &walk, &run, why);
+    }
+    if (has_fallback(router)) {
+        router->fallback->is_deferred = !run.is_over && (skips_workers || walk.deferred != 0);
+    } else if (walk.deferred != 0) {
+        walk.search.tried = ~walk.deferred;
+        walk.is_last_resort = true;
+        run_at_providers(router, call, &walk, &run, why);
     }
     if (run.was_tried && !run.is_over && run.rc == SHOAL_EUNAVAILABLE && router->zones.is_limited &&
         !is_forwarded) {
@@ -301,16 +508,29 @@ size_t model_router_list_max(struct model_router *router)
            provider_registry_models(router->providers, &router->zones, false, NULL, SIZE_MAX);
 }
 
+static size_t list_providers(struct model_router *router, bool defaults, struct served_model *out,
+                             size_t max)
+{
+    const size_t all = provider_registry_models(router->providers, &router->zones, defaults, out,
+                                                max);
+    size_t len = 0;
+    for (size_t i = 0; i < all; i++) {
+        if (!out[i].is_relayed || !router->zones.is_limited) {
+            out[len++] = out[i];
+        }
+    }
+    return len;
+}
+
 size_t model_router_list(struct model_router *router, struct served_model *out, size_t max)
 {
     if (router->reach != REACH_PROVIDERS) {
         return model_router__list_workers(router, out, max);
     }
-    const size_t defaults = provider_registry_models(router->providers, &router->zones, true, out,
-                                                     max);
+    const size_t defaults = list_providers(router, true, out, max);
     const size_t workers = model_router__list_workers(router, out + defaults, max - defaults);
     size_t len = defaults + workers;
-    len += provider_registry_models(router->providers, &router->zones, false, out + len, max - len);
+    len += list_providers(router, false, out + len, max - len);
     for (size_t i = 0; i < len; i++) {
         for (size_t k = 0; out[i].provider[0] != '\0' && (k < i || k < defaults + workers); k++) {
             if (k != i && strcmp(out[k].name, out[i].name) == 0) {

@@ -41,6 +41,22 @@ enum router_reach {
     REACHES_LEN
 };
 
+/* Tells the router that the caller can turn to another model if a call fails. */
+struct model_fallback {
+    /* No place is then asked twice, and a paused one (circuit_breaker.h) is not asked at all. */
+    bool exists;
+    bool ignores_pauses;
+    uint64_t begin_by_ns; /* when the caller gives up on a model that is silent; 0: never */
+    bool is_deferred;     /* The router sets this if a paused or rate limited place is left. */
+};
+
+/* What a place has read and written. */
+struct model_usage {
+    uint64_t input;
+    uint64_t cached; /* those of the input that were not read again */
+    uint64_t output;
+};
+
 /* A router is one of the views of a registry, which owns what it points to. */
 struct model_router {
     enum router_reach reach;
@@ -56,6 +72,9 @@ struct model_router {
     struct zone_set zones;     /* where its calls may go */
     struct model_trail *trail; /* may be NULL */
     atomic_bool *has_waited;   /* that of its request (query_stats); may be NULL */
+    /* A caller sets these in a copy of its view, for one call. Both may be NULL. */
+    struct model_fallback *fallback;
+    struct model_bill *bill;
 };
 
 /* The way to the place that was chosen for one attempt. It is valid during that attempt. */
@@ -81,7 +100,13 @@ struct model_route {
     struct transport_reply *reply;    /* the reply to the last frame */
     struct worker_registry *registry; /* whose scheduler has the ticket; NULL: there is none */
     struct scheduler_ticket ticket;
-    uint64_t written_tokens; /* An attempt sets this after a whole answer. */
+    bool has_fallback;        /* A gateway that relays the call shall try its provider only once. */
+    bool is_down;             /* The provider has failed to tell its models. */
+    bool has_begun;           /* An attempt sets this with the first piece of an answer. */
+    bool is_abandoned;        /* An attempt sets this if the caller has left before that. */
+    struct model_usage usage; /* An attempt sets this, also when it fails. */
+    uint64_t probe_tokens;    /* And this, for fixed texts of its own. */
+    uint64_t written_tokens;  /* An attempt sets this after a whole answer. */
 };
 
 struct model_call {
@@ -113,6 +138,8 @@ void model_router__attempt(const struct model_router *router, const struct model
  * before, `why` says how to get one. */
 void model_router__run_at_workers(struct model_router *router, const struct model_call *call,
                                   struct model_run *run, struct errbuf *why);
+/* Returns whether the view has a place with the model. Never waits. */
+bool model_router__serves(struct model_router *router, enum model_kind kind, struct slice name);
 size_t model_router__list_workers(struct model_router *router, struct served_model *out,
                                   size_t max);
 /* Returns the view of this reach that has no zones and no trail. */

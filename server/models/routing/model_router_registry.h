@@ -2,6 +2,7 @@
 #ifndef SHOAL_SERVER_MODELS_ROUTING_MODEL_ROUTER_REGISTRY_H
 #define SHOAL_SERVER_MODELS_ROUTING_MODEL_ROUTER_REGISTRY_H
 
+#include "server/models/routing/circuit_breaker.h"
 #include "server/models/routing/model_router_private.h"
 #include "server/models/routing/rollout_trial.h"
 
@@ -32,6 +33,7 @@ struct worker_registry {
     struct fingerprint_cache fingerprints;
     struct generation_list generations;
     struct rollout_trials trials;
+    struct circuit_breaker breaker;
     struct peers *peers;
     const struct clock *clock;
     enum shoal_err (*start)(void *arg, struct errbuf *why); /* may be NULL */
@@ -48,6 +50,8 @@ struct worker_registry {
     size_t len;
     char expected[MODEL_ROUTER_NAME_MAX + 1]; /* empty: none */
     uint64_t wait_ns;                         /* as in model_scheduling */
+    struct cost_tally *costs;                 /* NULL: none */
+    struct model_bill *bills;                 /* a list of those that are open */
     uint32_t held;                            /* requests that wait for a worker */
     bool is_stopped;
 };

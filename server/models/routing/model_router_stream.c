@@ -5,7 +5,6 @@
 #include "server/models/providers/provider_private.h"
 #include "server/models/routing/model_router_private.h"
 
-#include <assert.h>
 #include <stdio.h>
 
 /* The longest wait for pieces. After each wait the listener is asked whether it is still there. */
@@ -33,7 +32,7 @@ struct generation_stream {
 };
 
 /* Returns how many tokens the text may still have after a lost worker has generated some. */
-static uint64_t tokens_left(uint64_t max, uint32_t generated)
+static uint32_t tokens_left(uint32_t max, uint32_t generated)
 {
     if (max == 0) {
         return 0;
@@ -41,14 +40,13 @@ static uint64_t tokens_left(uint64_t max, uint32_t generated)
     return max > generated ? max - generated : 1;
 }
 
-/* Prints the request behind the members that the router adds. When two members have one name, the
- * worker reads the first. */
 static enum shoal_err print_request(const struct generation_stream *s,
                                     const struct model_route *route, struct buf *out)
 {
     struct json_writer w;
-    const struct slice json = s->request->json;
-    assert(json.len > 2 && json.data[0] == '{'); /* It is an object with members. */
+    struct generator_request rest = *s->request->chat;
+    rest.begun = buf_slice(&s->said);
+    rest.max_tokens = tokens_left(rest.max_tokens, s->earlier);
     json_writer_init(&w, out);
     json_begin_object(&w);
     if (!route->is_default) {
@@ -57,16 +55,12 @@ static enum shoal_err print_request(const struct generation_stream *s,
     if (s->request->flow != 0) {
         json_member_u64(&w, "flow", s->request->flow);
     }
-    if (s->said.len > 0) {
-        json_member_string(&w, "begun", buf_slice(&s->said));
-        json_member_u64(&w, "max_tokens", tokens_left(s->request->max_tokens, s->earlier));
+    if (route->has_fallback) {
+        json_member_bool(&w, "has_fallback", true);
     }
+    generate_json_put(&w, &rest);
     json_end_object(&w);
-    if (out->failed == SHOAL_OK) {
-        out->len--; /* The request's own members follow in place of the brace. */
-        (void)buf_append_str(out, out->len > 1 ? "," : "");
-    }
-    return buf_append_slice(out, slice_make(json.data + 1, json.len - 1));
+    return out->failed;
 }
 
 static enum shoal_err open_stream(struct generation_stream *s, struct model_route *route,
@@ -93,6 +87,7 @@ static enum shoal_err open_stream(struct generation_stream *s, struct model_rout
 static const struct generate_listener *begin_piece(struct generation_stream *s)
 {
     model_meter_piece(&s->route->meter);
+    s->route->has_begun = true;
     if (s->pieces == 0) {
         model_route__first_token(s->route);
     }
@@ -245,17 +240,28 @@ static enum shoal_err generate_at_provider(struct generation_stream *s, struct p
                                                 .extra = pass_extra,
                                                 .is_gone = pass_is_gone,
                                                 .arg = s };
-    struct generator_request request = { .messages_len = 0 };
-    struct json_doc *doc = NULL;
-    enum shoal_err rc = json_parse(s->request->json, &doc, why);
-    rc = rc == SHOAL_OK ? generate_json_parse(json_root(doc), &s->scratch, &request, why) : rc;
-    rc = rc == SHOAL_OK ? provider_generate(call, &request, &listener, s->stats, why) : rc;
     s->has_ended = true;
-    json_free(doc);
-    return rc;
+    return provider_generate(call, s->request->chat, &listener, s->stats, why);
 }
 
 /* --- the call --------------------------------------------------------------------------------- */
+
+/* A place that has told no counts is paid all the same. Each piece is at least one token, and a
+ * provider reads a prompt also for a caller that leaves. */
+static void count_usage(struct generation_stream *s, struct model_route *route)
+{
+    struct generate_stats *stats = s->stats;
+    const bool has_read = s->pieces > 0 || (s->is_open && !s->has_ended && stats->is_at_provider);
+    if (!s->has_ended) {
+        stats->generated_tokens = s->pieces - s->extras;
+    }
+    if (has_read && stats->prompt_tokens == 0) {
+        stats->prompt_tokens = provider__estimate_tokens(generate_json_bytes(s->request->chat));
+    }
+    route->usage = (struct model_usage){ .input = stats->prompt_tokens,
+                                         .cached = stats->cached_tokens,
+                                         .output = stats->generated_tokens };
+}
 
 /* Lets one worker or provider generate the rest of the text. */
 static enum shoal_err attempt_generate(struct model_route *route, void *arg, struct errbuf *why)
@@ -269,6 +275,7 @@ static enum shoal_err attempt_generate(struct model_route *route, void *arg, str
     s->earlier += s->pieces;
     s->pieces = s->extras = 0;
     s->has_ended = false;
+    s->stats->prompt_tokens = s->stats->cached_tokens = s->stats->generated_tokens = 0;
     (void)snprintf(s->stats->model, sizeof(s->stats->model), "%s", route->model.name);
     (void)snprintf(s->stats->place, sizeof(s->stats->place), "%s", route->worker);
     s->stats->is_at_provider = route->model.provider[0] != '\0';
@@ -282,6 +289,8 @@ static enum shoal_err attempt_generate(struct model_route *route, void *arg, str
     }
     const struct generate_stats so_far = { .generated_tokens = s->pieces - s->extras };
     model_meter_answer(&route->meter, s->has_ended ? s->stats : &so_far);
+    count_usage(s, route);
+    route->is_abandoned = s->is_canceled && !route->has_begun;
     route->written_tokens = rc == SHOAL_OK && s->has_ended ? s->stats->generated_tokens : 0;
     route->is_last = s->is_canceled || s->said.failed != SHOAL_OK;
     /* OpenAI's API has no way to go on with a text, and a provider's is not that of a worker. */
@@ -289,7 +298,7 @@ static enum shoal_err attempt_generate(struct model_route *route, void *arg, str
     if (rc == SHOAL_EUNAVAILABLE && s->pieces > 0 && s->stats->is_at_provider) {
         route->is_last = true;
     } else if (rc == SHOAL_EUNAVAILABLE && s->pieces > 0 &&
-               !generate_json_can_resume(s->request->json)) {
+               !generate_json_can_resume(s->request->chat)) {
         route->is_last = true;
         (void)err_prefix(why, rc,
                          "an answer with tools, JSON or logprobs has broken off, and cannot "
@@ -315,32 +324,20 @@ static void cancel_stream(struct model_route *route, void *arg)
     }
 }
 
-/* A request that cannot be parsed counts by its length. The worker will say what is wrong. */
-static void digest_prompt(uint64_t secret, struct slice json, struct prompt_digest *out)
+static void digest_prompt(uint64_t secret, const struct generator_request *chat,
+                          struct prompt_digest *out)
 {
-    struct json_doc *doc = NULL;
-    struct json_value v;
-    if (json_parse(json, &doc, NULL) != SHOAL_OK) {
-        *out = (struct prompt_digest){ .bytes = json.len };
-        return;
+    prompt_digest_init(out, secret, chat->tenant);
+    for (size_t i = 0; i < chat->tools.len; i++) {
+        prompt_digest_add(out, chat->tools.list[i].description);
+        prompt_digest_add(out, chat->tools.list[i].parameters);
     }
-    const struct json_value root = json_root(doc);
-    prompt_digest_init(out, secret, json_string_or(root, "tenant", ""));
-    if (json_get(root, "tools", &v)) {
-        for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
-            prompt_digest_add(out, json_string_or(v, "description", ""));
-            prompt_digest_add(out, json_string_or(v, "parameters", ""));
-        }
+    for (size_t i = 0; i < chat->messages_len; i++) {
+        const struct chat_message *m = &chat->messages[i];
+        (slice_is(m->role, "assistant") ? prompt_digest_add_answer : prompt_digest_add)(out,
+                                                                                        m->content);
     }
-    if (json_get(root, "messages", &v) || json_get(root, "chat", &v)) {
-        for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
-            (json_has_string(v, "role", "assistant")
-                 ? prompt_digest_add_answer
-                 : prompt_digest_add)(out, json_string_or(v, "content", ""));
-        }
-    }
-    prompt_digest_add(out, json_string_or(root, "prompt", ""));
-    json_free(doc);
+    prompt_digest_add(out, chat->prompt);
 }
 
 enum shoal_err model_router_generate(struct model_router *router,
@@ -353,29 +350,28 @@ enum shoal_err model_router_generate(struct model_router *router,
         .request = request, .listener = listener, .stats = stats, .begun_ns = clock_mono_ns(clock)
     };
     struct prompt_digest prompt;
-    digest_prompt(model_router__secret(router), request->json, &prompt);
+    digest_prompt(model_router__secret(router), request->chat, &prompt);
+    const uint32_t version = generate_json_version(request->chat);
     const struct model_call call = { .wanted = { .kind = MODEL_GENERATOR,
                                                  .prompt = &prompt,
-                                                 .max_tokens = request->max_tokens,
+                                                 .max_tokens = request->chat->max_tokens,
                                                  .model = request->model,
-                                                 .version = request->version > 1 ? request->version
-                                                                                 : 0 },
+                                                 .version = version > 1 ? version : 0 },
                                      .deadline_ns = request->deadline_ns,
                                      .attempt = attempt_generate,
                                      .finish = cancel_stream,
                                      .arg = &s };
+    /* The gateway that forwards a call keeps the pauses itself. */
+    struct model_fallback forwarded = { .exists = true, .ignores_pauses = true };
+    struct model_router view = *router;
+    view.fallback = request->has_fallback ? &forwarded : view.fallback;
     *stats = (struct generate_stats){ 0 };
     arena_init(&s.scratch, STREAM_BYTES_MAX);
     buf_init(&s.said, STREAM_BYTES_MAX);
-    const enum shoal_err rc = model_router__run(router, &call, why);
+    enum shoal_err rc = buf_append_slice(&s.said, request->chat->begun);
+    rc = rc == SHOAL_OK ? model_router__run(&view, &call, why) : rc;
     if (s.is_canceled) {
         (void)snprintf(stats->finish, sizeof(stats->finish), "canceled");
-    }
-    if (!s.has_ended) { /* The worker has told no count, but each piece is at least one token. */
-        stats->generated_tokens = s.pieces - s.extras;
-    }
-    if (s.pieces > 0 && stats->prompt_tokens == 0) { /* It has read the prompt all the same. */
-        stats->prompt_tokens = provider__estimate_tokens(request->json.len);
     }
     stats->generated_tokens += s.earlier;
     stats->total_ns = clock_mono_ns(clock) - s.begun_ns;

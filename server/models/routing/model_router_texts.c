@@ -3,20 +3,52 @@
 #include "server/models/routing/model_router_private.h"
 #include "server/models/workers/model_worker_calls.h"
 
+/* Sends the texts under the names `first` and `list`, and finds the reply's list `results`, which
+ * has an entry for each. */
+struct texts_call {
+    const char *op, *first, *list, *results;
+    const struct worker_texts *texts;
+};
+
 /* A call in the form of model_worker_calls.h. Its "model" is that of the route. */
 struct worker_request {
     struct slice op;
-    struct json_value arg;
-    uint64_t flow;
+    const struct texts_call *own; /* NULL: another gateway has sent `forwarded` */
+    struct json_value forwarded;
+    struct model_wait wait;
     struct json_doc *reply;
 };
+
+static void put_texts(struct json_writer *w, const struct texts_call *call)
+{
+    if (call->first != NULL) {
+        json_member_string(w, call->first, call->texts->first);
+    }
+    json_key(w, call->list);
+    json_begin_array(w);
+    for (size_t i = 0; i < call->texts->len; i++) {
+        json_put_string(w, call->texts->list[i]);
+    }
+    json_end_array(w);
+}
+
+static void put_forwarded(struct json_writer *w, struct json_value arg)
+{
+    struct slice key;
+    struct json_value v;
+    for (struct json_iter it = json_iter(arg); json_next(&it, &key, &v);) {
+        if (!slice_is(key, "model")) {
+            json_key_slice(w, key);
+            json_put_value(w, v);
+        }
+    }
+}
 
 static enum shoal_err attempt_request(struct model_route *route, void *arg, struct errbuf *why)
 {
     struct worker_request *r = arg;
     struct buf json;
     struct json_writer w;
-    struct slice key;
     struct json_value v;
     if (!served_model_knows_calls(&route->model)) {
         return err_set(why, SHOAL_EUNSUPPORTED, "%s does not know the call \"%.*s\"", route->worker,
@@ -26,13 +58,12 @@ static enum shoal_err attempt_request(struct model_route *route, void *arg, stru
     json_writer_init(&w, &json);
     json_begin_object(&w);
     json_member_str(&w, "model", route->name);
-    for (struct json_iter it = json_iter(r->arg); json_next(&it, &key, &v);) {
-        if (!slice_is(key, "model")) {
-            json_key_slice(&w, key);
-            json_put_value(&w, v);
-        }
+    if (r->own != NULL) {
+        put_texts(&w, r->own);
+    } else {
+        put_forwarded(&w, r->forwarded);
     }
-    const enum shoal_err rc = model_route__call(route, r->op, &w, r->flow, &r->reply, why);
+    const enum shoal_err rc = model_route__call(route, r->op, &w, r->wait.flow, &r->reply, why);
     if (rc == SHOAL_OK && (json_get(json_root(r->reply), "probabilities", &v) ||
                            json_get(json_root(r->reply), "locations", &v))) {
         model_meter_texts(&route->meter, json_len(v),
@@ -41,66 +72,43 @@ static enum shoal_err attempt_request(struct model_route *route, void *arg, stru
     return rc;
 }
 
+static enum shoal_err run_request(struct model_router *router, struct slice model,
+                                  struct worker_request *r, struct json_doc **reply,
+                                  struct errbuf *why)
+{
+    struct model_call call = { .wanted.model = model,
+                               .deadline_ns = r->wait.deadline_ns,
+                               .is_lookup = slice_is(r->op, "count"),
+                               .attempt = attempt_request,
+                               .arg = r };
+    const enum shoal_err rc = worker_call_kind(r->op, &call.wanted.kind)
+                                  ? model_router__run(router, &call, why)
+                                  : err_set(why, SHOAL_EPROTO, "unknown call of a model");
+    *reply = r->reply;
+    return rc;
+}
+
 enum shoal_err model_router__call_worker(struct model_router *router, struct slice op,
                                          struct json_value arg, struct model_wait wait,
                                          struct json_doc **reply, struct errbuf *why)
 {
-    struct worker_request r = { .op = op, .arg = arg, .flow = wait.flow };
-    struct model_call call = { .wanted.model = json_string_or(arg, "model", ""),
-                               .deadline_ns = wait.deadline_ns,
-                               .is_lookup = slice_is(op, "count"),
-                               .attempt = attempt_request,
-                               .arg = &r };
-    const enum shoal_err rc = worker_call_kind(op, &call.wanted.kind)
-                                  ? model_router__run(router, &call, why)
-                                  : err_set(why, SHOAL_EPROTO, "unknown call of a model");
-    *reply = r.reply;
-    return rc;
+    struct worker_request r = { .op = op, .forwarded = arg, .wait = wait };
+    return run_request(router, json_string_or(arg, "model", ""), &r, reply, why);
 }
 
-/* Sends the texts under the names `first` and `list`, and finds the reply's list `results`, which
- * has an entry for each. The caller frees *reply, after a failure too. */
-struct texts_call {
-    const char *op, *first, *list, *results;
-    const struct worker_texts *texts;
-};
-
+/* The caller frees *reply, after a failure too. */
 static enum shoal_err call_with_texts(struct model_router *router, const struct texts_call *call,
                                       struct json_doc **reply, struct json_value *results,
                                       struct errbuf *why)
 {
     const struct worker_texts *t = call->texts;
-    struct json_doc *arg = NULL;
-    struct buf json;
-    struct json_writer w;
+    struct worker_request r = { .op = slice_from_str(call->op), .own = call, .wait = t->wait };
     *reply = NULL;
     if (t->len > WORKER_TEXTS_MAX) {
         return err_set(why, SHOAL_EINVAL, "%zu %s; at most %d", t->len, call->list,
                        WORKER_TEXTS_MAX);
     }
-    buf_init(&json, WIRE_MESSAGE_MAX);
-    json_writer_init(&w, &json);
-    json_begin_object(&w);
-    json_member_string(&w, "model", t->model);
-    if (call->first != NULL) {
-        json_member_string(&w, call->first, t->first);
-    }
-    json_key(&w, call->list);
-    json_begin_array(&w);
-    for (size_t i = 0; i < t->len; i++) {
-        json_put_string(&w, t->list[i]);
-    }
-    json_end_array(&w);
-    json_end_object(&w);
-    enum shoal_err rc = json.failed != SHOAL_OK ? json.failed
-                                                : json_parse(buf_slice(&json), &arg, why);
-    buf_release(&json);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = model_router__call_worker(router, slice_from_str(call->op), json_root(arg), t->wait, reply,
-                                   why);
-    json_free(arg);
+    const enum shoal_err rc = run_request(router, t->model, &r, reply, why);
     if (rc == SHOAL_OK &&
         (!json_get(json_root(*reply), call->results, results) || json_len(*results) != t->len)) {
         return err_set(why, SHOAL_EPROTO, "%s: the generator's reply does not fit", call->op);

@@ -66,7 +66,7 @@ struct rollout_tally {
     } waiting[ROLLOUT_MEASURES][2]; /* the old and the new model's, without a partner so far */
 };
 
-/* Notes a loss, of which less is better: 0 or 1, or a time. For ROLLOUT_SPEED the caller has
+/* Notes a loss, of which less is better: a rank, or a time. For ROLLOUT_SPEED the caller has
  * multiplied the old model's time by the factor that the new one may be slower. */
 void rollout_tally_add(struct rollout_tally *t, enum rollout_measure measure, bool is_new,
                        double loss);

@@ -129,10 +129,11 @@ static void add_loss(struct model_router *router, const struct alias_target *tar
 }
 
 void rollout_trial_note(struct model_router *router, const struct alias_target *target,
-                        const struct generate_stats *stats)
+                        enum reply_fault fault, const struct generate_stats *stats)
 {
-    add_loss(router, target, ROLLOUT_ERRORS, stats == NULL);
-    if (stats == NULL || stats->first_token_ns == 0 || stats->first_token_ns > stats->total_ns) {
+    add_loss(router, target, ROLLOUT_ERRORS, fault);
+    if (fault == REPLY_FAILED || stats->first_token_ns == 0 ||
+        stats->first_token_ns > stats->total_ns) {
         return;
     }
     const double writing_ns = (double)(stats->total_ns - stats->first_token_ns);

@@ -10,6 +10,7 @@
 #define SHOAL_SERVER_MODELS_ROUTING_ROLLOUT_TRIAL_H
 
 #include "base/thread.h"
+#include "server/models/routing/reply_check.h"
 #include "server/models/routing/rollout.h"
 
 struct alias_plan;
@@ -36,9 +37,9 @@ struct rollout_trials {
  * model_router_find. */
 void rollout_trial_plan(struct model_router *router, const struct catalog_map *m, bool is_request,
                         struct alias_plan *plan);
-/* Notes how a target's generation has ended. `stats` is NULL if it has failed. */
+/* Notes how a target's generation has ended. */
 void rollout_trial_note(struct model_router *router, const struct alias_target *target,
-                        const struct generate_stats *stats);
+                        enum reply_fault fault, const struct generate_stats *stats);
 /* Notes whether the target's answer to a question was verified. */
 void rollout_trial_note_answer(struct model_router *router, const struct alias_target *target,
                                bool is_verified);

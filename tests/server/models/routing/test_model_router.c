@@ -246,11 +246,13 @@ static void test_an_earlier_generator_gets_no_request_that_it_would_misread(void
     assert_int_equal(generate_json_version(&chat), 1);
     chat.sampling.presence_penalty = 1;
     buf_init(&json, 1u << 16);
-    generate_json_print(&chat, &json);
+    struct json_writer w;
+    json_writer_init(&w, &json);
+    json_begin_object(&w);
+    generate_json_put(&w, &chat);
+    json_end_object(&w);
     assert_null(strstr(buf_cstr(&json), "\"messages\"")); /* Without them it would refuse. */
-    const struct generate_request request = { .json = buf_slice(&json),
-                                              .version = generate_json_version(&chat),
-                                              .deadline_ns = UINT64_MAX };
+    const struct generate_request request = { .chat = &chat, .deadline_ns = UINT64_MAX };
     const struct generate_listener listener = { .arg = NULL };
     assert_int_equal(register_models(f, MODEL), SHOAL_OK);
     assert_int_equal(model_router_generate(f->model_router, &request, &listener, &stats, &why),
@@ -271,11 +273,7 @@ static void test_only_plain_text_goes_on_at_another_generator(void **state)
     };
     (void)state;
     for (size_t i = 0; i < sizeof(requests) / sizeof(*requests); i++) {
-        struct buf json;
-        buf_init(&json, 1u << 16);
-        generate_json_print(&requests[i], &json);
-        assert_int_equal(generate_json_can_resume(buf_slice(&json)), i < 2);
-        buf_release(&json);
+        assert_int_equal(generate_json_can_resume(&requests[i]), i < 2);
     }
 }
 
