@@ -61,6 +61,9 @@ struct snapshot_source {
     void *arg;
     const struct snapshot_member *members;
     size_t members_len;
+    /* It becomes no replica of the snapshot's shard, so it takes writes even if that was closed.
+     * The ids do not tell, since another cluster or an older disk gives the same ones again. */
+    bool is_new_shard;
 };
 
 /* Makes the directory of a shard, config->dir, which must not exist, and checks its content as

@@ -51,7 +51,8 @@ static enum shoal_err install_state(struct installing *in, struct errbuf *why)
                                      .arg = in,
                                      .bytes = in->source->members[0].bytes,
                                      .path = path,
-                                     .cancel = in->cancel };
+                                     .cancel = in->cancel,
+                                     .is_new_shard = in->source->is_new_shard };
     return state_load(&load, why);
 }
 

@@ -277,6 +277,7 @@ static enum shoal_err make(struct node_restores *r, const struct shard_config *c
     const struct disk *disk = disk_of(r);
     struct piece_source pieces = { .r = r, .shard = config->id, .fd = -1 };
     struct snapshot_source from = *source;
+    from.is_new_shard = true;
     if (from.read == NULL) {
         from.read = read_piece;
         from.arg = &pieces;

@@ -21,7 +21,6 @@
 #define META_KEY "shard"
 #define META_LEN 56
 #define SCHEMA_KEY "schema"
-#define CLOSING_KEY "closing"
 #define SCHEMA_HEAD_LEN 8
 #define SPACE_HEAD_LEN 28
 #define SCHEMA_SPACE_LEN (SPACE_HEAD_LEN + SPACE_NAME_MAX)
@@ -265,7 +264,7 @@ enum shoal_err state_closing_get(const struct state *s, struct store_txn *txn, u
 {
     struct slice v;
     *out = (struct closing){ .turn = 0 };
-    const enum shoal_err rc = state__get(s, txn, STATE_META, SLICE_LIT(CLOSING_KEY), &v, why);
+    const enum shoal_err rc = state__get(s, txn, STATE_META, SLICE_LIT(STATE_CLOSING_KEY), &v, why);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
     }
@@ -288,7 +287,8 @@ enum shoal_err state_closing_put(const struct state *s, struct store_txn *txn, u
     bytes_put_le64(b + 8, c->turn);
     bytes_put_le64(b + 16, c->closed_at);
     bytes_put_le64(b + 24, c->opened_at);
-    return state__put(s, txn, STATE_META, SLICE_LIT(CLOSING_KEY), slice_make(b, sizeof(b)), why);
+    return state__put(s, txn, STATE_META, SLICE_LIT(STATE_CLOSING_KEY), slice_make(b, sizeof(b)),
+                      why);
 }
 
 static const char *const kind_names[VECTOR_KINDS] = {

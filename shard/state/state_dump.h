@@ -38,6 +38,7 @@ struct state_load {
     uint64_t bytes;            /* of the stream */
     const char *path;          /* of the state.mdb to be: a new file */
     const atomic_bool *cancel; /* may be NULL */
+    bool is_new_shard;         /* as in struct snapshot_source */
 };
 
 /* Makes a state.mdb, synced; its content is what state_open and shard_verify still have to judge.

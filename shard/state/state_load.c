@@ -123,6 +123,9 @@ static enum entry_is entry_at(const struct dump_loading *l, size_t at, struct sl
 static enum shoal_err take_entry(struct dump_loading *l, struct store_txn *txn, struct slice key,
                                  struct slice value, struct errbuf *why)
 {
+    if (l->load->is_new_shard && l->table == STATE_META && slice_is(key, STATE_CLOSING_KEY)) {
+        return SHOAL_OK;
+    }
     if (state__is_sealed(l->table)) {
         struct slice inner;
         const enum shoal_err rc = state__open(l->table, key, value, &inner, why);

@@ -68,4 +68,7 @@ enum shoal_err state__get(const struct state *s, struct store_txn *txn, enum sta
 /* The bytes of the pages that attachments fill. SHOAL_EIO. */
 enum shoal_err state__attachment_bytes(const struct state *s, struct store_txn *txn, uint64_t *out);
 
+/* The entry of STATE_META that says whether the shard takes writes. */
+#define STATE_CLOSING_KEY "closing"
+
 #endif
