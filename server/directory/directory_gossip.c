@@ -1,7 +1,8 @@
 /* What processes tell each other without the catalog's help. In the call "catalog.gossip" both
  * sides send the same object:
  *
- *     {"epoch": of the sender's map, "is_blank": it has never been of a cluster, "addresses": [..]}
+ *     {"epoch": of the sender's map, "is_blank": it has never been of a cluster, "addresses": [..],
+ *      "notices": [..] as directory_notices.h explains them}
  *
  * So the copies of the catalog find each other after their addresses have changed (address_book.h),
  * a process whose own way to the catalog is cut gets the map from another one, nodes that a
@@ -17,7 +18,7 @@
 
 #define GOSSIP_MS 500u
 #define FETCH_MS 5000u
-#define GOSSIP_BYTES_MAX (64u << 10)
+#define GOSSIP_BYTES_MAX (1u << 20)
 #define PARTNERS_MAX (CATALOG_NODES_MAX + 1 + CATALOG_SEEDS_MAX)
 
 struct partner {
@@ -44,6 +45,7 @@ enum shoal_err directory__print_gossip(struct directory *d, struct buf *out)
     json_member_u64(&w, "epoch", d->map->epoch);
     json_member_bool(&w, "is_blank", directory__is_blank(d));
     address_book_print(&d->book, now_ns, &w);
+    directory__print_notices(d, now_ns, &w);
     mutex_unlock(&d->mutex);
     json_end_object(&w);
     return out->failed;
@@ -59,6 +61,7 @@ static enum shoal_err read_gossip(struct directory *d, struct slice json, struct
     (void)json_get_bool(json_root(doc), "is_blank", &from->is_blank);
     mutex_lock(&d->mutex);
     address_book_merge(&d->book, json_root(doc), clock_mono_ns(d->config.clock));
+    directory__merge_notices(d, json_root(doc), clock_mono_ns(d->config.clock));
     mutex_unlock(&d->mutex);
     json_free(doc);
     return SHOAL_OK;

@@ -8,6 +8,7 @@
 #include "server/catalog/catalog_group.h"
 #include "server/directory/catalog_route.h"
 #include "server/directory/directory.h"
+#include "server/directory/directory_notices.h"
 #include "server/directory/turns.h"
 
 /* Parked watches; one per process of the cluster is what is needed. */
@@ -67,6 +68,9 @@ struct directory {
     /* The data directories whose processes have refused the last gossip that reached them. */
     uint64_t earlier[CATALOG_NODES_MAX + 1];
     size_t earlier_len;
+    char own_notice[NOTICE_TEXT_MAX];
+    struct notice notices[NOTICES_MAX]; /* of other processes */
+    size_t notices_len;
     uint64_t reader;         /* the member that answered the last read; 0: none */
     struct catalog *catalog; /* the copy here; NULL: none */
     unsigned catalog_users;
@@ -110,6 +114,10 @@ void directory__forget_map(const struct directory *d);
 void directory__gossip(struct directory *d, size_t turn);
 enum shoal_err directory__print_gossip(struct directory *d, struct buf *out);
 enum shoal_err directory__take_gossip(struct directory *d, struct slice json);
+
+/* directory_notices.c; the mutex is held: */
+void directory__print_notices(struct directory *d, uint64_t now_ns, struct json_writer *w);
+void directory__merge_notices(struct directory *d, struct json_value gossip, uint64_t now_ns);
 
 /* directory_heartbeat.c: */
 void directory__run_heartbeat(void *arg);

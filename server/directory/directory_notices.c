@@ -1,0 +1,129 @@
+#include "server/directory/directory_notices.h"
+
+#include "base/json/json_members.h"
+#include "base/mem.h"
+#include "server/directory/directory_private.h"
+
+#include <assert.h>
+
+#define NS_PER_MS UINT64_C(1000000)
+
+uint64_t directory_own_number(const struct directory *d)
+{
+    return d->config.identity == NULL ? 0 : identity_number(d->config.identity);
+}
+
+static void drop_expired(struct directory *d, uint64_t now_ns)
+{
+    for (size_t i = d->notices_len; i-- > 0;) {
+        if (now_ns - d->notices[i].heard_ns > NOTICE_LIFE_MS * NS_PER_MS) {
+            d->notices[i] = d->notices[--d->notices_len];
+        }
+    }
+}
+
+static struct notice *find(struct directory *d, uint64_t from)
+{
+    for (size_t i = 0; i < d->notices_len; i++) {
+        if (d->notices[i].from == from) {
+            return &d->notices[i];
+        }
+    }
+    return NULL;
+}
+
+/* --- gossip ----------------------------------------------------------------------------------- */
+
+static void print_notice(struct json_writer *w, uint64_t from, uint64_t age_ns, const char *text)
+{
+    json_begin_object(w);
+    json_member_u64(w, "from", from);
+    json_member_u64(w, "age_ms", age_ns / NS_PER_MS);
+    json_member_str(w, "text", text);
+    json_end_object(w);
+}
+
+void directory__print_notices(struct directory *d, uint64_t now_ns, struct json_writer *w)
+{
+    assert(mutex_is_held(&d->mutex));
+    drop_expired(d, now_ns);
+    json_key(w, "notices");
+    json_begin_array(w);
+    print_notice(w, directory_own_number(d), 0, d->own_notice);
+    for (size_t i = 0; i < d->notices_len; i++) {
+        print_notice(w, d->notices[i].from, now_ns - d->notices[i].heard_ns, d->notices[i].text);
+    }
+    json_end_array(w);
+}
+
+void directory__merge_notices(struct directory *d, struct json_value gossip, uint64_t now_ns)
+{
+    struct json_value list;
+    struct json_value v;
+    assert(mutex_is_held(&d->mutex));
+    if (!json_get(gossip, "notices", &list)) {
+        return;
+    }
+    drop_expired(d, now_ns);
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+        const uint64_t from = json_u64_or(v, "from", 0);
+        const uint64_t age_ms = json_u64_or(v, "age_ms", UINT64_MAX);
+        if (from == 0 || from == directory_own_number(d) || age_ms > NOTICE_LIFE_MS ||
+            age_ms * NS_PER_MS > now_ns) {
+            continue;
+        }
+        const uint64_t heard_ns = now_ns - (age_ms * NS_PER_MS);
+        struct notice *n = find(d, from);
+        if (n == NULL && d->notices_len < NOTICES_MAX) {
+            n = &d->notices[d->notices_len++];
+            n->from = from;
+            n->heard_ns = 0;
+        }
+        if (n != NULL && n->heard_ns <= heard_ns) {
+            n->heard_ns = heard_ns;
+            (void)slice_put(n->text, sizeof(n->text), 0, json_string_or(v, "text", ""));
+        }
+    }
+}
+
+/* --- this process ----------------------------------------------------------------------------- */
+
+void directory_post_notice(struct directory *d, struct slice text)
+{
+    assert(text.len < NOTICE_TEXT_MAX);
+    mutex_lock(&d->mutex);
+    (void)slice_put(d->own_notice, sizeof(d->own_notice), 0, text);
+    mutex_unlock(&d->mutex);
+}
+
+enum shoal_err directory_read_notices(struct directory *d, struct notice **out, size_t *len)
+{
+    mutex_lock(&d->mutex);
+    drop_expired(d, clock_mono_ns(d->config.clock));
+    *out = mem_array(d->notices_len + 1, sizeof(**out));
+    *len = *out == NULL ? 0 : d->notices_len;
+    for (size_t i = 0; i < *len; i++) {
+        (*out)[i] = d->notices[i];
+    }
+    mutex_unlock(&d->mutex);
+    return *out == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+static bool has_notice(struct directory *d, const char *identity)
+{
+    const uint64_t from = identity_number(identity);
+    return from == directory_own_number(d) || find(d, from) != NULL;
+}
+
+bool directory_has_notices_of_all(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    drop_expired(d, clock_mono_ns(d->config.clock));
+    const struct catalog_map *m = d->map;
+    bool has_all = m->group.home_identity == NULL || has_notice(d, m->group.home_identity);
+    for (size_t i = 0; i < m->nodes_len && has_all; i++) {
+        has_all = has_notice(d, m->nodes[i].identity);
+    }
+    mutex_unlock(&d->mutex);
+    return has_all;
+}
