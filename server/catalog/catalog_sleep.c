@@ -5,7 +5,9 @@
 #include "server/catalog/catalog_keys.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/catalog/catalog_schema.h"
 #include "server/catalog/refusals.h"
+#include "server/catalog/settings_member.h"
 
 #include <string.h>
 
@@ -51,6 +53,19 @@ enum shoal_err catalog_command_forget(struct buf *out, uint64_t object)
     struct json_writer w;
     catalog_command_begin(&w, out, "forget");
     json_member_u64(&w, "object", object);
+    json_end_object(&w);
+    return out->failed;
+}
+
+enum shoal_err catalog_command_adopt(struct buf *out, struct slice text,
+                                     const struct catalog_sleep *sleep)
+{
+    struct json_writer w;
+    catalog_command_begin(&w, out, "adopt");
+    json_member_raw(&w, "collection", text);
+    json_member_u64(&w, "object", sleep->object);
+    json_member_u64(&w, "points", sleep->points);
+    json_member_str(&w, "sha256", sleep->sha256);
     json_end_object(&w);
     return out->failed;
 }
@@ -210,6 +225,42 @@ static enum shoal_err apply_step(struct catalog_map *m, struct slice what, struc
     return slice_is(what, "close") ? apply_close(m, c, v, why) : apply_sleep(c, v, why);
 }
 
+static enum shoal_err apply_adopt(struct catalog_map *m, struct json_value v, struct errbuf *why)
+{
+    struct catalog_sleep sleep = { .state = CATALOG_ASLEEP };
+    struct catalog_create create = { .shards_len = 0 };
+    struct json_value was;
+    if (!json_get_u64(v, "object", &sleep.object) || sleep.object == 0 ||
+        !read_snapshot(v, &sleep) || !json_get(v, "collection", &was) ||
+        !json_get_string(was, "name", &create.name) ||
+        !json_get_bool(was, "keyed", &create.keyed) ||
+        !catalog_parse_shape(was, &create.schema, &create.options) ||
+        catalog_check_name(create.name, NULL) != SHOAL_OK) {
+        return err_set(why, SHOAL_ECORRUPT, "the description of the collection is damaged");
+    }
+    if (catalog_map_resolve(m, create.name) != NULL) {
+        return refuse_collection_taken(why, create.name);
+    }
+    if (m->collections_len >= CATALOG_COLLECTIONS_MAX) {
+        return err_set(why, SHOAL_EFULL, "there are %d collections already; delete one first",
+                       CATALOG_COLLECTIONS_MAX);
+    }
+    struct buf settings;
+    const struct catalog_shard first = { .id = m->next_shard++ };
+    buf_init(&settings, CATALOG_COMMAND_MAX);
+    enum shoal_err rc = settings_member_get(was, &settings, why);
+    if (rc == SHOAL_OK) {
+        create.settings = buf_slice(&settings);
+        rc = catalog_map_add_collection(m, &create, m->epoch + 1, &first);
+    }
+    buf_release(&settings);
+    if (rc == SHOAL_OK) {
+        m->collections[catalog_map_place(m, create.name)]->sleep = sleep;
+        forget(m, sleep.object); /* It may have been this cluster's before. */
+    }
+    return rc;
+}
+
 bool catalog_sleep_apply(struct catalog_map *m, struct slice what, struct json_value v,
                          uint64_t *value, enum shoal_err *rc, struct errbuf *why)
 {
@@ -219,6 +270,10 @@ bool catalog_sleep_apply(struct catalog_map *m, struct slice what, struct json_v
     if (slice_is(what, "forget") && json_get_u64(v, "object", &object)) {
         forget(m, object);
         *rc = SHOAL_OK;
+        return true;
+    }
+    if (slice_is(what, "adopt")) {
+        *rc = apply_adopt(m, v, why);
         return true;
     }
     if (slice_is(what, "close") || slice_is(what, "sleep") || slice_is(what, "reopen")) {

@@ -11,6 +11,8 @@
  * Waking is a restore. Its shards begin with one replica, so the collection is WAKING until a
  * majority of the replicas exists. Until then writes wait, and the snapshot is kept.
  *
+ * "adopt" makes a collection that is ASLEEP from the start, of a snapshot that the store has.
+ *
  * The map lists each snapshot that no collection needs any more, until "forget" says that it was
  * removed from the store.
  *
@@ -32,6 +34,11 @@ enum shoal_err catalog_command_sleep(struct buf *out, struct slice name, uint64_
 /* It is refused with SHOAL_ECONFLICT unless the collection is closing for this object. */
 enum shoal_err catalog_command_reopen(struct buf *out, struct slice name, uint64_t object);
 enum shoal_err catalog_command_forget(struct buf *out, uint64_t object);
+/* `text` is that of the collection which fell asleep, and `sleep` has the object, the points and
+ * the sum. It is refused with SHOAL_EEXISTS if the name is taken. Versions up to 0.3.0 do not know
+ * this command. */
+enum shoal_err catalog_command_adopt(struct buf *out, struct slice text,
+                                     const struct catalog_sleep *sleep);
 
 /* The rest is private to the catalog. */
 

@@ -104,11 +104,35 @@ static void test_it_wakes_in_a_full_catalog(void **state)
     assert_int_equal(get(f, "s")->sleep.state, CATALOG_AWAKE);
 }
 
+static void test_an_adopted_collection_sleeps_from_the_start_and_wakes(void **state)
+{
+    struct fixture *f = *state;
+    struct buf text;
+    const struct catalog_sleep sleep = { .object = 7, .points = 5, .sha256 = SUM };
+    fall_asleep(f);
+    buf_init(&text, CATALOG_COMMAND_MAX);
+    assert_int_equal(buf_append(&text, get(f, "s")->text, get(f, "s")->text_len), SHOAL_OK);
+    assert_int_equal(run(f, catalog_command_adopt(fresh(), buf_slice(&text), &sleep)),
+                     SHOAL_EEXISTS);
+    assert_int_equal(run(f, catalog_command_delete(fresh(), NAME, 0)), SHOAL_OK);
+    assert_int_equal(run(f, catalog_command_adopt(fresh(), SLICE_LIT("{}"), &sleep)),
+                     SHOAL_ECORRUPT);
+    assert_int_equal(run(f, catalog_command_adopt(fresh(), buf_slice(&text), &sleep)), SHOAL_OK);
+    buf_release(&text);
+    assert_true(catalog_is_asleep(get(f, "s")));
+    assert_int_equal(get(f, "s")->sleep.points, 5);
+    assert_int_equal(f->map->discarded_len, 0);
+    assert_kept(f);
+    assert_int_equal(wake(f, get(f, "s")->shards[0].id, 1), SHOAL_OK);
+    assert_int_equal(get(f, "s")->sleep.state, CATALOG_AWAKE);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         CASE(test_a_write_before_the_last_step_wins),
+        CASE(test_an_adopted_collection_sleeps_from_the_start_and_wakes),
         CASE(test_the_snapshot_stays_until_there_are_replicas),
         CASE(test_it_wakes_in_a_full_catalog),
     };
