@@ -66,6 +66,86 @@ static void put_line(struct cli_table *t, struct json_value backup)
     buf_release(&names);
 }
 
+static void put_copy(struct cli_table *t, struct json_value copy)
+{
+    const struct slice state = cli_text(copy, "state", "?");
+    const struct slice slept = cli_text(copy, "slept", "?");
+    const struct slice cluster = cli_text(copy, "cluster", "?");
+    struct buf text;
+    table_put(t, cli_text(copy, "name", "?"));
+    table_put_bytes(t, cli_number(copy, "bytes"));
+    buf_init(&text, LIST_BYTES_MAX);
+    (void)buf_append_slice(&text, cli_text(copy, "collection", "?"));
+    (void)buf_printf(&text, " (%.*s; %.0f points of %.*s", (int)state.len, state.data,
+                     cli_number(copy, "points"), (int)slept.len, slept.data);
+    if (!json_is_true(copy, "own")) {
+        (void)buf_printf(&text, "; cluster %.*s", (int)cluster.len, cluster.data);
+    }
+    (void)buf_append_char(&text, ')');
+    table_put(t, buf_slice(&text));
+    buf_release(&text);
+}
+
+static void put_each(struct cli_table *t, struct json_value parent, const char *key,
+                     void (*put)(struct cli_table *t, struct json_value v))
+{
+    struct json_value list;
+    struct json_value v;
+    if (json_get(parent, key, &list)) {
+        for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+            put(t, v);
+        }
+    }
+}
+
+/* Returns how many collections the backup could not save, and tells of each unless it is quiet. */
+static size_t note_missing(struct json_value backup, bool is_quiet)
+{
+    struct json_value list;
+    struct json_value v;
+    if (!json_get(backup, "missing", &list)) {
+        return 0;
+    }
+    for (struct json_iter it = json_iter(list); !is_quiet && json_next(&it, NULL, &v);) {
+        fputs("note: ", stdout);
+        cli_put_line(cli_text(backup, "name", "?"));
+        fputs(" could not save ", stdout);
+        cli_put_line(cli_text(v, "name", "?"));
+        fputs(cli_text(v, "kept", "").len > 0 ? ", and has its copy of " : ", and has no copy",
+              stdout);
+        cli_put_line(cli_text(v, "kept", ""));
+        fputs(": ", stdout);
+        cli_put_line(cli_text(v, "reason", "?"));
+        putchar('\n');
+    }
+    return json_len(list);
+}
+
+/* A script must not take an incomplete backup for a good one, so the command then fails. */
+static int print_created(struct json_value result, bool as_json)
+{
+    struct json_value others;
+    struct json_value v;
+    struct cli_table t;
+    int code = as_json ? cli_print_json(result, LIST_BYTES_MAX) : CLI_OK;
+    if (!as_json) {
+        table_init(&t, columns, 3);
+        put_line(&t, result);
+        put_each(&t, result, "other_stores", put_line);
+        code = table_print(&t);
+        if (cli_text(result, "note", "").len > 0) {
+            put_note(cli_text(result, "note", ""));
+        }
+    }
+    size_t missing = note_missing(result, as_json);
+    if (json_get(result, "other_stores", &others)) {
+        for (struct json_iter it = json_iter(others); json_next(&it, NULL, &v);) {
+            missing += note_missing(v, as_json);
+        }
+    }
+    return missing > 0 ? CLI_FAILED : code;
+}
+
 static int create(struct cli *cli, const char *name, const char *flag)
 {
     struct buf body;
@@ -75,30 +155,45 @@ static int create(struct cli *cli, const char *name, const char *flag)
     int code = text == NULL ? cli_fail(err_text(body.failed))
                             : cli_call(cli, "POST", "/v1/snapshots", text, &doc, &result);
     buf_release(&body);
-    if (code == CLI_OK && config_bool(cli->options, "json")) {
-        code = cli_print_json(result, LIST_BYTES_MAX);
-    } else if (code == CLI_OK) {
-        struct cli_table t;
-        table_init(&t, columns, 3);
-        put_line(&t, result);
-        code = table_print(&t);
-        if (cli_text(result, "note", "").len > 0) {
-            put_note(cli_text(result, "note", ""));
-        }
-    }
+    code = code == CLI_OK ? print_created(result, config_bool(cli->options, "json")) : code;
     json_free(doc);
     return code;
 }
 
-static int print_list(struct json_value result)
+static int print_list(struct json_value answer, struct json_value result)
 {
     struct json_value backup;
     struct cli_table t;
     table_init(&t, columns, 3);
+    put_each(&t, answer, "result", put_line);
+    put_each(&t, answer, "sleeping", put_copy);
+    const int code = table_print(&t);
     for (struct json_iter it = json_iter(result); json_next(&it, NULL, &backup);) {
-        put_line(&t, backup);
+        (void)note_missing(backup, false);
     }
-    return table_print(&t);
+    return code;
+}
+
+/* Scripts expect `list --json` to be the array of backups, so `sleeping` has the other array. */
+static int show_list(struct cli *cli, bool is_of_sleepers)
+{
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    struct cli_table t;
+    int code = cli_call(cli, "GET", "/v1/snapshots", NULL, &doc, &result);
+    if (code == CLI_OK && is_of_sleepers && !json_get(json_root(doc), "sleeping", &result)) {
+        code = cli_fail("the server is of a version that does not list them");
+    } else if (code == CLI_OK && config_bool(cli->options, "json")) {
+        code = cli_print_json(result, LIST_BYTES_MAX);
+    } else if (code == CLI_OK && is_of_sleepers) {
+        table_init(&t, columns, 3);
+        put_each(&t, json_root(doc), "sleeping", put_copy);
+        code = table_print(&t);
+    } else if (code == CLI_OK) {
+        code = print_list(json_root(doc), result);
+    }
+    json_free(doc);
+    return code;
 }
 
 /* Names are of digits, letters and '-': they need no escapes. The caller frees *doc. */
@@ -127,7 +222,8 @@ static void put_report(struct json_value report)
     const size_t collections = json_get(report, "collections", &list) ? json_len(list) : 0;
     const double short_of_copies = cli_number(report, "shards_short_of_copies");
     fputs("restored from ", stdout);
-    cli_put_line(cli_text(report, "backup", "?"));
+    cli_put_line(cli_text(report, "backup", "").len > 0 ? cli_text(report, "backup", "")
+                                                        : SLICE_LIT("the sleeping collections"));
     fputs(": ", stdout);
     put_count((double)collections, "collection", "collections", ", ");
     put_count(cli_number(report, "aliases"), "alias", "aliases", ", ");
@@ -138,6 +234,16 @@ static void put_report(struct json_value report)
                   " still short of copies; `shoal cluster status` tells when they are there\n");
     } else if (collections > 0) {
         puts("all copies are there");
+    }
+    if (json_get(report, "revived_keys", &list) && json_len(list) > 0) {
+        puts("these keys work again, also if they were revoked after the backup:");
+        for (struct json_iter it = json_iter(list); json_next(&it, NULL, &item);) {
+            fputs("  ", stdout);
+            cli_put_line(cli_text(item, "tenant", "?"));
+            putchar(' ');
+            cli_put_line(cli_text(item, "id", "?"));
+            putchar('\n');
+        }
     }
     if (!json_get(report, "notes", &list)) {
         return;
@@ -194,8 +300,8 @@ static int run_snapshot(struct cli *cli)
     if (strcmp(what, "adopt") == 0 && n == 1) {
         return create(cli, NULL, "adopt");
     }
-    if (strcmp(what, "list") == 0 && n == 1) {
-        return cli_show(cli, "/v1/snapshots", print_list);
+    if ((strcmp(what, "list") == 0 || strcmp(what, "sleeping") == 0) && n == 1) {
+        return show_list(cli, strcmp(what, "sleeping") == 0);
     }
     if (strcmp(what, "restore") == 0 && (n == 2 || n == 3)) {
         return restore(cli, words[1], n == 3 ? words[2] : NULL, NULL);
@@ -206,13 +312,14 @@ static int run_snapshot(struct cli *cli)
     if (strcmp(what, "delete") == 0 && n == 2) {
         return remove_backup(cli, words[1]);
     }
-    return cli_usage("snapshot create [NAME] | list | restore ID [NAME] | restore-tenants ID | "
-                     "delete ID | adopt");
+    return cli_usage("snapshot create [NAME] | list | sleeping | restore ID [NAME] | "
+                     "restore-tenants ID | delete ID | adopt");
 }
 
 static const struct command_usage usages[] = {
     { "snapshot create [NAME]", "backs up a collection, or all, where the server keeps backups" },
-    { "snapshot list", "names the backups" },
+    { "snapshot list", "names the backups, and the collections that sleep in the store" },
+    { "snapshot sleeping", "names only those collections" },
     { "snapshot restore ID [NAME]", "brings back a collection, or all, as they were" },
     { "snapshot restore-tenants ID", "brings back the tenants that are missing, with their keys" },
     { "snapshot delete ID", "removes one" },

@@ -51,7 +51,8 @@ static void put_collection(struct cli_table *t, struct json_value v)
                  terminal_plural(cli_number(v, "points")));
     bool is_asleep = false;
     if (json_get_bool(v, "asleep", &is_asleep) && is_asleep) {
-        table_put(t, SLICE_LIT("asleep"));
+        table_put(t, trouble.len > 0 ? SLICE_LIT("asleep, red: its snapshot is lost or damaged")
+                                     : SLICE_LIT("asleep"));
         return;
     }
     buf_init(&text, STATUS_BYTES_MAX);
@@ -119,6 +120,23 @@ static void put_provider(struct cli_table *t, struct json_value v)
     buf_release(&text);
 }
 
+static void put_backups(struct cli_table *t, struct json_value v)
+{
+    const struct slice trouble = cli_text(v, "trouble", "");
+    struct buf text;
+    table_put(t, SLICE_LIT("backups"));
+    buf_init(&text, STATUS_BYTES_MAX);
+    append_part(&text, "", cli_text(v, "store", ""));
+    append_part(&text, "at ", cli_text(v, "gateway", ""));
+    table_put(t, buf_slice(&text));
+    table_put(t, cli_text(v, "state", "?"));
+    buf_reset(&text);
+    append_part(&text, "last ", cli_text(v, "last_backup", ""));
+    append_part(&text, text.len > 0 ? "; " : "", trouble);
+    table_put(t, buf_slice(&text));
+    buf_release(&text);
+}
+
 static size_t put_each(struct cli_table *t, struct json_value result, const char *key,
                        void (*put)(struct cli_table *t, struct json_value v))
 {
@@ -144,6 +162,7 @@ static int print_status(struct json_value result)
     table_init(&t, columns, 4);
     (void)put_each(&t, result, "nodes", put_node);
     (void)put_each(&t, result, "collections", put_collection);
+    (void)put_each(&t, result, "backups", put_backups);
     (void)put_each(&t, result, "providers", put_provider);
     const size_t models = put_each(&t, result, "models", put_model);
     const int code = table_print(&t);

@@ -1,4 +1,4 @@
-// Lists, makes, restores and deletes backups.
+// Lists, makes, restores and deletes backups, and tells what is wrong with them.
 import { call, path, send } from "./api.js";
 import { h, icon } from "./dom.js";
 import { bytes, count, date } from "./format.js";
@@ -9,22 +9,45 @@ import {
   card,
   dialog,
   empty,
+  failure,
   field,
   iconButton,
   jsonView,
+  notice,
   select,
   table,
   toast,
 } from "./widgets.js";
 
+/**
+ * Returns a notice for each store whose backups cannot be counted on.
+ * @param {Status} status
+ */
+export function backupNotices({ backups }) {
+  return backups
+    .filter(({ trouble }) => trouble)
+    .map(({ store, gateway, state, trouble }) =>
+      notice(
+        state === "warning" ? "warn" : "bad",
+        h("strong", {}, `Backups ${store ? `in ${store}` : `at ${gateway}`}: ${state}`),
+        h("small.line", {}, trouble),
+      ),
+    );
+}
+
 async function create() {
-  /** @type {Backup & { sent_bytes: number, note?: string }} */
-  const { sent_bytes, note } = await call("POST", "/v1/snapshots", { body: {} });
-  toast(note ? "warn" : "good", `The backup is made; ${bytes(sent_bytes)} were new. ${note ?? ""}`);
+  /** @type {Backup & { other_stores: Backup[], sent_bytes: number, note?: string }} */
+  const made = await call("POST", "/v1/snapshots", { body: {} });
+  const missing = [made, ...made.other_stores].flatMap((backup) => backup.missing.map(({ name }) => name));
+  const notes = [missing.length > 0 && `It could not save ${missing.join(", ")}.`, made.note].filter(Boolean);
+  toast(
+    notes.length > 0 ? "warn" : "good",
+    `The backup is made; ${bytes(made.sent_bytes)} were new. ${notes.join(" ")}`,
+  );
   refresh();
 }
 
-/** @param {Backup} backup */
+/** @param {Pick<Backup, "name" | "collections">} backup */
 function restore({ name, collections }) {
   /** @type {[string, string][]} */
   const single = collections.map((collection) => [collection, `Only the collection ${collection}`]);
@@ -47,18 +70,50 @@ function restore({ name, collections }) {
   );
 }
 
-/** @param {Backup} backup */
+/** @param {{ name: string }} backup */
 async function remove({ name }) {
   const action = () => call("DELETE", path`/v1/snapshots/${name}`);
   const text = h("p", {}, "The other backups stay whole.");
   if (await dialog({ title: `Delete ${name}?`, verb: "Delete", danger: true, action }, text)) refresh();
 }
 
-/** @param {View} view */
-export async function backupsTab({ caller, signal }) {
-  const mayChange = caller.role === "operator";
-  /** @type {Backup[]} */
-  const backups = await call("GET", "/v1/snapshots", { signal });
+/**
+ * @param {Pick<Backup, "name" | "collections">} backup
+ * @param {boolean} mayChange
+ */
+function actions(backup, mayChange) {
+  return (
+    mayChange && [
+      button("Restore", () => restore(backup), { "aria-label": `Restore ${backup.name}` }),
+      iconButton("trash", `Delete ${backup.name}`, () => remove(backup)),
+    ]
+  );
+}
+
+/**
+ * @param {SleepingSnapshot[]} snapshots
+ * @param {boolean} mayChange
+ */
+function sleepingCard(snapshots, mayChange) {
+  const rows = snapshots.map(({ name, collection, state, slept, points, own, bytes: size }) => [
+    [
+      collection,
+      badge(state === "stray" ? "warn" : "plain", state),
+      !own && badge("plain", "another cluster"),
+    ],
+    date(slept),
+    count(points, "point"),
+    bytes(size),
+    actions({ name, collections: [collection] }, mayChange && !(own && state === "asleep")),
+  ]);
+  return card("Sleeping collections", null, table(["Collection", "Fell asleep", "Holds", "#Size", ""], rows));
+}
+
+/**
+ * @param {Backup[]} backups
+ * @param {boolean} mayChange
+ */
+function backupsCard(backups, mayChange) {
   const add = mayChange && button([icon("plus"), "Back up now"], create, { class: "primary" });
   if (backups.length === 0) {
     const schedule = h("code", {}, "--backup-every 24h");
@@ -76,16 +131,39 @@ export async function backupsTab({ caller, signal }) {
         backup.name,
         backup.latest && badge("good", "latest"),
         backup.scheduled && badge("plain", "scheduled"),
+        backup.zone && badge("plain", backup.zone),
+        ...backup.missing.map(({ name, reason, kept }) =>
+          h(
+            "small.line",
+            {},
+            `Could not save ${name}${kept ? `, and has its copy of ${date(kept)}` : ""}: ${reason}`,
+          ),
+        ),
       ],
       date(backup.created),
       backup.whole
         ? `${count(backup.collections.length, "collection")}, ${count(backup.tenants, "tenant")}`
         : backup.collections.join(", "),
       bytes(backup.bytes),
-      mayChange && [
-        button("Restore", () => restore(backup), { "aria-label": `Restore ${backup.name}` }),
-        iconButton("trash", `Delete ${backup.name}`, () => remove(backup)),
-      ],
+      actions(backup, mayChange),
     ]);
   return card(count(backups.length, "backup"), add, table(["Backup", "Made", "Holds", "#Size", ""], rows));
+}
+
+/** @param {View} view */
+export async function backupsTab({ caller, signal }) {
+  const mayChange = caller.role === "operator";
+  const notices = backupNotices(await call("GET", "/v1/status", { signal }));
+  try {
+    /** @type {{ result: Backup[], sleeping: SleepingSnapshot[] }} */
+    const { result, sleeping } = await (await send("GET", "/v1/snapshots", { signal })).json();
+    return [
+      ...notices,
+      backupsCard(result, mayChange),
+      sleeping.length > 0 && sleepingCard(sleeping, mayChange),
+    ];
+  } catch (error) {
+    if (notices.length === 0) throw error;
+    return [...notices, failure(error)];
+  }
 }

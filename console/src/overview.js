@@ -1,5 +1,6 @@
 // How the server is doing now: its requests, their latency, and the health and recall of each collection.
 import { call } from "./api.js";
+import { backupNotices } from "./backups.js";
 import { chart } from "./chart.js";
 import { h } from "./dom.js";
 import { count, duration, number, percent } from "./format.js";
@@ -131,6 +132,7 @@ function draw({ status, metrics, latencies }) {
   ]);
   const collections = status.collections.map((collection) => collectionRow(collection, metrics));
   return [
+    ...backupNotices(status),
     h(
       "div.figures",
       {},

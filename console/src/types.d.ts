@@ -208,6 +208,12 @@ interface Status {
     shards_short_of_copies: number;
     trouble?: string;
   }[];
+  backups: {
+    store?: string;
+    gateway?: string;
+    state: "ok" | "none" | "warning" | "incomplete" | "late" | "failed";
+    trouble?: string;
+  }[];
 }
 
 interface Model {
@@ -296,8 +302,20 @@ interface Backup {
   whole: boolean;
   latest: boolean;
   collections: string[];
+  missing: { name: string; reason: string; kept: string | null }[];
+  zone?: string;
   tenants: number;
   bytes: number;
+}
+
+interface SleepingSnapshot {
+  name: string;
+  collection: string;
+  state: "asleep" | "woken" | "stray";
+  slept: string;
+  points: number;
+  bytes: number;
+  own: boolean;
 }
 
 interface Metric {

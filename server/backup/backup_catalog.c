@@ -10,7 +10,8 @@
 
 /* --- saving ----------------------------------------------------------------------------------- */
 
-/* Adds the aliases of a map that lead to a collection of the backup and are not there yet. */
+/* Adds the aliases of a map that lead to a collection of the backup and are not there yet. One that
+ * could not be saved counts, since the backup may get it later. */
 static enum shoal_err add_aliases(struct catalog_map *saved, const struct catalog_map *m,
                                   const struct backup *backup)
 {
@@ -18,8 +19,8 @@ static enum shoal_err add_aliases(struct catalog_map *saved, const struct catalo
     for (size_t i = 0; i < m->aliases_len && rc == SHOAL_OK; i++) {
         const struct slice alias = slice_from_str(m->aliases[i].name);
         const struct slice collection = slice_from_str(m->aliases[i].collection);
-        if (backup_has(backup, collection) && !backup_has(backup, alias) &&
-            catalog_aliases_find(saved, alias) == NULL) {
+        if ((backup_has(backup, collection) || backup_find_gap(backup, collection) != NULL) &&
+            !backup_has(backup, alias) && catalog_aliases_find(saved, alias) == NULL) {
             rc = catalog_aliases_set(saved, alias, collection);
         }
     }

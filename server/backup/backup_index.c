@@ -1,6 +1,6 @@
 #include "server/backup/backup_index.h"
 
-#include "base/json/json.h"
+#include "base/json/json_members.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -32,14 +32,29 @@ void backup_catalog_object(const struct backup *backup, char out[BACKUP_OBJECT_N
     (void)snprintf(out, BACKUP_OBJECT_NAME_MAX, "backups/%s/catalog.json", backup->name);
 }
 
-bool backup_has(const struct backup *backup, struct slice collection)
+const struct backup_collection *backup_find(const struct backup *backup, struct slice collection)
 {
     for (size_t i = 0; i < backup->collections_len; i++) {
         if (backup->collections[i].bytes > 0 && slice_is(collection, backup->collections[i].name)) {
-            return true;
+            return &backup->collections[i];
         }
     }
-    return false;
+    return NULL;
+}
+
+bool backup_has(const struct backup *backup, struct slice collection)
+{
+    return backup_find(backup, collection) != NULL;
+}
+
+struct backup_gap *backup_find_gap(const struct backup *backup, struct slice collection)
+{
+    for (size_t i = 0; i < backup->gaps_len; i++) {
+        if (slice_is(collection, backup->gaps[i].name)) {
+            return &backup->gaps[i];
+        }
+    }
+    return NULL;
 }
 
 size_t backup_stored_len(const struct backup *backup)
@@ -69,13 +84,43 @@ static enum shoal_err read_collections(struct json_value v, struct arena *arena,
     }
     for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item);) {
         struct backup_collection *c = &out->collections[out->collections_len++];
-        *c = (struct backup_collection){ .name = NULL };
+        *c = (struct backup_collection){
+            .saved_ms = json_u64_or(item, "saved_ms", out->created_s * 1000),
+            .object = json_u64_or(item, "object", 0),
+        };
         if (!json_get(item, "name", &name) || !json_string(name, &text) ||
             !json_get_u64(item, "bytes", &c->bytes)) {
             return SHOAL_ECORRUPT;
         }
         c->name = arena_strndup(arena, text.data, text.len);
-        if (c->name == NULL) {
+        const bool has_zones = json_get_string(item, "zones", &text);
+        c->zones = has_zones ? arena_strndup(arena, text.data, text.len) : NULL;
+        if (c->name == NULL || (has_zones && c->zones == NULL)) {
+            return SHOAL_ENOMEM;
+        }
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err read_gaps(struct json_value backup, struct arena *arena, struct backup *out)
+{
+    struct json_value list;
+    struct json_value item;
+    if (!json_get(backup, "missing", &list)) {
+        return SHOAL_OK;
+    }
+    out->gaps = arena_array(arena, json_len(list) + 1, sizeof(*out->gaps));
+    if (out->gaps == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &item);) {
+        const struct slice name = json_string_or(item, "name", "");
+        const struct slice reason = json_string_or(item, "reason", "");
+        struct backup_gap *gap = &out->gaps[out->gaps_len++];
+        gap->name = arena_strndup(arena, name.data, name.len);
+        gap->reason = arena_strndup(arena, reason.data, reason.len);
+        gap->is_denied = json_is_true(item, "denied");
+        if (gap->name == NULL || gap->reason == NULL) {
             return SHOAL_ENOMEM;
         }
     }
@@ -130,7 +175,7 @@ static enum shoal_err read_backup(struct json_value v, struct arena *arena, stru
     /* Without the member, which earlier versions do not write, it is a guess. */
     out->is_of_all = out->is_scheduled || out->collections_len > 1;
     (void)(json_get(v, "of_all", &member) && json_bool(member, &out->is_of_all));
-    return rc;
+    return rc != SHOAL_OK ? rc : read_gaps(v, arena, out);
 }
 
 static enum shoal_err read_index(struct json_value root, struct arena *arena,
@@ -192,6 +237,20 @@ done:
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
+static void put_gaps(struct json_writer *w, const struct backup *b)
+{
+    json_key(w, "missing");
+    json_begin_array(w);
+    for (size_t i = 0; i < b->gaps_len; i++) {
+        json_begin_object(w);
+        json_member_str(w, "name", b->gaps[i].name);
+        json_member_str(w, "reason", b->gaps[i].reason);
+        json_member_bool(w, "denied", b->gaps[i].is_denied);
+        json_end_object(w);
+    }
+    json_end_array(w);
+}
+
 static void put_backup(struct json_writer *w, const struct backup *b)
 {
     char cluster[CLUSTER_HEX_LEN + 1];
@@ -215,9 +274,17 @@ static void put_backup(struct json_writer *w, const struct backup *b)
         json_begin_object(w);
         json_member_str(w, "name", b->collections[i].name);
         json_member_u64(w, "bytes", b->collections[i].bytes);
+        json_member_u64(w, "saved_ms", b->collections[i].saved_ms);
+        if (b->collections[i].zones != NULL) {
+            json_member_str(w, "zones", b->collections[i].zones);
+        }
+        if (b->collections[i].object != 0) {
+            json_member_u64(w, "object", b->collections[i].object);
+        }
         json_end_object(w);
     }
     json_end_array(w);
+    put_gaps(w, b);
     json_end_object(w);
 }
 

@@ -26,6 +26,8 @@ void backup_catalog_object(const struct backup *backup, char out[BACKUP_OBJECT_N
 /* These two count only collections that are stored. */
 bool backup_has(const struct backup *backup, struct slice collection);
 size_t backup_stored_len(const struct backup *backup);
+/* Returns NULL unless the backup names the collection as not saved. */
+struct backup_gap *backup_find_gap(const struct backup *backup, struct slice collection);
 /* Tells whether it has neither a collection nor a tenant. */
 bool backup_is_empty(const struct backup *backup);
 

@@ -1,5 +1,7 @@
 #include "server/backup/backup_owner.h"
 
+#include "server/backup/sleep_index.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -44,6 +46,27 @@ static bool seems_own(const struct backups_config *config, const struct backup *
     return seems;
 }
 
+static enum shoal_err find_by_sleepers(struct backup_store *store, struct backup_owner *out,
+                                       struct errbuf *why)
+{
+    struct arena arena;
+    struct sleep_index index;
+    bool has_own = false;
+    bool has_foreign = false;
+    arena_init(&arena, BACKUP_ARENA_MAX);
+    const enum shoal_err rc = sleep_index_load(store, &arena, &index, why);
+    for (size_t i = 0; i < index.len; i++) {
+        const struct sleep_copy *copy = &index.list[i];
+        if (!copy->is_detached && copy->state != COPY_REMOVING) {
+            has_own = has_own || copy->cluster == out->cluster;
+            has_foreign = has_foreign || copy->cluster != out->cluster;
+        }
+    }
+    out->is_owner = has_own || !has_foreign || index.owner == out->cluster;
+    arena_release(&arena);
+    return rc;
+}
+
 enum shoal_err backup_owner_find(const struct backups_config *config, struct backup_store *store,
                                  const struct backup_index *index, struct backup_owner *out,
                                  struct errbuf *why)
@@ -51,14 +74,15 @@ enum shoal_err backup_owner_find(const struct backups_config *config, struct bac
     char heir[MARK_NAME_MAX];
     const struct backup *head = find_head(index);
     *out = (struct backup_owner){ .cluster = directory_cluster(config->directory) };
-    out->is_owner = head == NULL ||
+    out->is_owner = head != NULL &&
                     (head->cluster == 0 || out->cluster == 0 ? seems_own(config, head)
                                                              : head->cluster == out->cluster);
-    if (out->is_owner) {
-        return SHOAL_OK;
+    enum shoal_err rc = head == NULL ? find_by_sleepers(store, out, why) : SHOAL_OK;
+    if (rc != SHOAL_OK || out->is_owner) {
+        return rc;
     }
     name_heir(out->cluster, heir);
-    const enum shoal_err rc = store->ops->look(store, heir, why);
+    rc = store->ops->look(store, heir, why);
     out->is_owner = out->is_heir = rc == SHOAL_OK;
     if (rc != SHOAL_ENOTFOUND) {
         return rc;
@@ -143,22 +167,24 @@ const struct backup *backup_owner_latest(const struct backup_index *index, uint6
     return latest;
 }
 
-/* Tells whether a backup is of the kind that this cluster's schedule makes now. */
-static bool is_of_schedule(const struct backup_owner *owner, const struct backup *backup)
+/* Tells whether a backup is of the kind that this cluster makes now. */
+static bool is_current(const struct backup_owner *owner, const struct backup *backup)
 {
-    return backup->is_scheduled && backup->is_whole && backup_owner_may_prune(owner, backup) &&
+    return backup->is_whole && backup_owner_may_prune(owner, backup) &&
            backup->is_detached != owner->is_owner;
 }
 
-uint64_t backup_owner_last_scheduled_s(const struct backup_owner *owner,
-                                       const struct backup_index *index)
+struct backup *backup_owner_last(const struct backup_owner *owner, const struct backup_index *index,
+                                 bool is_scheduled)
 {
     for (size_t i = index->len; i-- > 0;) {
-        if (is_of_schedule(owner, &index->list[i])) {
-            return index->list[i].created_s;
+        struct backup *backup = &index->list[i];
+        if (is_current(owner, backup) &&
+            (is_scheduled ? backup->is_scheduled : backup->is_of_all)) {
+            return backup;
         }
     }
-    return 0;
+    return NULL;
 }
 
 bool backup_owner_may_prune(const struct backup_owner *owner, const struct backup *backup)
@@ -177,7 +203,7 @@ void backup_owner_expire(const struct backup_owner *owner, struct backup_index *
         if (backup->is_scheduled && backup_owner_may_prune(owner, backup) &&
             (is_empty ? newer : newer_filled) >= keep) {
             backup->is_whole = false;
-        } else if (is_of_schedule(owner, backup)) {
+        } else if (backup->is_scheduled && is_current(owner, backup)) {
             newer++;
             newer_filled += !is_empty;
         }

@@ -6,6 +6,8 @@
  * too. It says so by an object of its own, heirs/<cluster>, until its first backup does: a restore
  * never writes the index, which a cluster that still lives may be writing.
  *
+ * While a store has no such backup, it belongs to the cluster whose collections sleep in it.
+ *
  * Every other cluster makes detached backups. They can be restored by their names, and that cluster
  * prunes nothing but these. So a successor that has not restored yet does no harm, and is not left
  * without backups either.
@@ -46,9 +48,9 @@ bool backup_owner_note_keys(const struct backup_owner *owner, struct backup_stor
 /* Returns the backup that "latest" stands for, or NULL. `collection` is empty for all. */
 const struct backup *backup_owner_latest(const struct backup_index *index, uint64_t cluster,
                                          struct slice collection);
-/* Returns when the last backup of this cluster's schedule was made, or 0. */
-uint64_t backup_owner_last_scheduled_s(const struct backup_owner *owner,
-                                       const struct backup_index *index);
+/* Returns this cluster's last whole backup of everything, or of its schedule, or NULL. */
+struct backup *backup_owner_last(const struct backup_owner *owner, const struct backup_index *index,
+                                 bool is_scheduled);
 /* Tells whether this cluster may prune the backup, or remove it when it was given up. */
 bool backup_owner_may_prune(const struct backup_owner *owner, const struct backup *backup);
 /* Marks as not whole the scheduled backups that are older than the last `keep`; 0 keeps all. An

@@ -1,6 +1,7 @@
 #include "server/backup/backup_report.h"
 
-#include <assert.h>
+#include "base/log.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -20,11 +21,17 @@ void name_list_add(struct name_list *list, const char *name)
 
 void backup_report_note(struct backup_report *report, const char *format, ...)
 {
+    char note[BACKUP_NOTE_MAX];
     va_list args;
-    assert(report->notes_len < BACKUP_NOTES_MAX);
     va_start(args, format);
-    (void)vsnprintf(report->notes[report->notes_len++], BACKUP_NOTE_MAX, format, args);
+    (void)vsnprintf(note, sizeof(note), format, args);
     va_end(args);
+    log_info("a note of the restore", LOG_STR("note", note));
+    if (report->notes_len < BACKUP_NOTES_MAX) {
+        const bool is_last = report->notes_len == BACKUP_NOTES_MAX - 1;
+        (void)snprintf(report->notes[report->notes_len++], BACKUP_NOTE_MAX, "%s",
+                       is_last ? "the server's log has further notes" : note);
+    }
 }
 
 void backup_report_names(struct backup_report *report, const char *what,

@@ -6,14 +6,23 @@
 
 #include "base/buf.h"
 
-/* This is more than there are kinds of notes. */
-#define BACKUP_NOTES_MAX 12
+/* Further notes go to the log, and the last one says so. */
+#define BACKUP_NOTES_MAX 32
 #define BACKUP_NOTE_MAX 768
 
+/* A key that did not work before the restore. */
+struct revived_key {
+    const char *tenant;
+    const char *id;
+};
+
 struct backup_report {
-    const char *backup;        /* its name; in the caller's arena, as is the next */
+    const char *backup;        /* its name, or empty; in the caller's arena, as are the lists */
     struct slice *collections; /* their names */
     size_t collections_len;
+    struct slice *asleep; /* those of them that sleep */
+    size_t asleep_len;
+    struct revived_key *revived; /* It has `keys` members. */
     size_t aliases;
     size_t tenants;
     size_t keys;

@@ -46,6 +46,8 @@ struct backup_store_config {
     const struct clock *clock;
     const struct rand_source *rand;
     const atomic_bool *cancel; /* once it is true, calls that wait end with SHOAL_ECANCELED */
+    /* After this time a call is not repeated, and one that falls silent is given up. */
+    const _Atomic uint64_t *deadline_ns;
 };
 
 /* Opens /DIR, file:///DIR, or s3://BUCKET/PREFIX (s3_config.h). SHOAL_EINVAL. */

@@ -1,48 +1,47 @@
 #include "server/backup/backups.h"
 
-#include "base/log.h"
 #include "base/mem.h"
 #include "server/backup/backups_private.h"
+#include "server/backup/sleep_index.h"
+#include "server/backup/sleep_sync.h"
 #include "server/backup/sleeper.h"
+#include "server/backup/store_sharing.h"
 #include "server/backup/waker.h"
+#include "server/catalog/refusals.h"
 
-#include <assert.h>
-
-#define ARENA_MAX (64u << 20)
 #define NS_PER_MS UINT64_C(1000000)
 #define NS_PER_S UINT64_C(1000000000)
-/* One that the schedule makes may take so long. */
-#define SCHEDULED_NS (UINT64_C(24) * 3600 * NS_PER_S)
-/* After a failure the schedule tries again, at the latest after this. */
-#define RETRY_MS_MAX (UINT64_C(5) * 60 * 1000)
+/* A store has so long to show its lists. That is enough for all tries of a request to S3. */
+#define READ_NS (15 * NS_PER_S)
+/* It has less if the process has other stores, which would wait for it. */
+#define SHORT_READ_NS (5 * NS_PER_S)
 
-/* --- one at a time ---------------------------------------------------------------------------- */
-
-static enum shoal_err enter(struct backups *b, uint64_t deadline_ns, struct errbuf *why)
+uint64_t backups__now_s(const struct backups *b)
 {
-    mutex_lock(&b->mutex);
+    return clock_wall_ns(b->config.clock) / NS_PER_S;
+}
+
+bool backups__pause(struct backups *b, uint64_t ms)
+{
+    const uint64_t until_ns = clock_mono_ns(b->config.clock) + (ms * NS_PER_MS);
     bool in_time = true;
-    while (b->working && in_time && !atomic_load(&b->stopping)) {
-        in_time = clock_wait_until(b->config.clock, &b->changed, &b->mutex, deadline_ns);
+    mutex_lock(&b->mutex);
+    while (!atomic_load(&b->targets.stopping) && in_time) {
+        in_time = clock_wait_until(b->config.clock, &b->stopped, &b->mutex, until_ns);
     }
-    const bool may = !b->working && !atomic_load(&b->stopping);
-    b->working = b->working || may;
     mutex_unlock(&b->mutex);
-    if (may) {
-        return SHOAL_OK;
-    }
-    return in_time ? SHOAL_ECANCELED
-                   : err_set(why, SHOAL_ETIMEOUT, "another backup is still being made");
+    return !atomic_load(&b->targets.stopping);
 }
 
-static void leave(struct backups *b)
+enum shoal_err backups__name_store(const struct backup_site *site, enum shoal_err rc,
+                                   struct errbuf *why)
 {
-    mutex_lock(&b->mutex);
-    assert(b->working);
-    b->working = false;
-    cond_broadcast(&b->changed);
-    mutex_unlock(&b->mutex);
+    return rc == SHOAL_OK || site->backups->targets.len == 1
+               ? rc
+               : err_prefix(why, rc, "%s", site->target->url);
 }
+
+/* --- reading a store -------------------------------------------------------------------------- */
 
 /* A process that has just started may not know yet which cluster it is of, and what that has. */
 static enum shoal_err await_catalog(struct backups *b, uint64_t deadline_ns, struct errbuf *why)
@@ -51,301 +50,307 @@ static enum shoal_err await_catalog(struct backups *b, uint64_t deadline_ns, str
     return rc == SHOAL_OK ? rc : err_set(why, rc, "the catalog has not answered yet");
 }
 
-static enum shoal_err read_store(struct backups *b, struct backups_work *work, struct errbuf *why)
+static enum shoal_err lock_for_reading(struct backup_site *site, uint64_t deadline_ns,
+                                       struct errbuf *why)
 {
-    enum shoal_err rc = backup_index_load(b->store, work->arena, &work->index, why);
+    const struct backups *b = site->backups;
+    const uint64_t until_ns = clock_mono_ns(b->config.clock) +
+                              (b->targets.len > 1 ? SHORT_READ_NS : READ_NS);
+    return backup_target_lock(site->target, CHANNEL_READ,
+                              until_ns < deadline_ns ? until_ns : deadline_ns, why);
+}
+
+static enum shoal_err read_store(struct backups_work *work, struct errbuf *why)
+{
+    enum shoal_err rc = backup_index_load(work->store, work->arena, &work->index, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = backup_owner_find(&b->config, b->store, &work->index, &work->owner, why);
-    if (rc == SHOAL_OK) {
-        metric_set(b->detached_gauge, !work->owner.is_owner);
+    rc = backup_owner_find(&work->site->backups->config, work->store, &work->index, &work->owner,
+                           why);
+    return rc != SHOAL_OK ? rc : backups__remember(work);
+}
+
+enum shoal_err backups__look(struct backup_site *site, uint64_t deadline_ns, struct arena *arena,
+                             struct backups_work *out, struct errbuf *why)
+{
+    *out = (struct backups_work){ .site = site,
+                                  .store = backup_target_store(site->target, CHANNEL_READ),
+                                  .arena = arena };
+    enum shoal_err rc = await_catalog(site->backups, deadline_ns, why);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
+    rc = lock_for_reading(site, deadline_ns, why);
+    if (rc == SHOAL_OK) {
+        mutex_lock(&site->backups->mutex);
+        out->writes = site->writes;
+        mutex_unlock(&site->backups->mutex);
+        rc = read_store(out, why);
+        backup_target_unlock(site->target, CHANNEL_READ);
+    }
+    backup_target_set_trouble(site->target, TROUBLE_READ, rc == SHOAL_OK ? "" : err_why(why, rc));
     return rc;
 }
 
-void backups__end(struct backups *b)
+void backups__end(struct backups_work *work)
 {
-    backup_turn_end(b->turn);
-    leave(b);
+    backup_target_end(work->site->target, CHANNEL_BACKUPS);
 }
 
-enum shoal_err backups__begin(struct backups *b, uint64_t deadline_ns, struct arena *arena,
+enum shoal_err backups__begin(struct backup_site *site, uint64_t deadline_ns, struct arena *arena,
                               struct backups_work *out, struct errbuf *why)
 {
-    *out = (struct backups_work){ .arena = arena, .deadline_ns = deadline_ns };
-    enum shoal_err rc = await_catalog(b, deadline_ns, why);
+    /* Work at several stores must not wait for the turn of one that hangs. */
+    enum shoal_err rc = site->backups->targets.len > 1
+                            ? backups__look(site, deadline_ns, arena, out, why)
+                            : await_catalog(site->backups, deadline_ns, why);
+    *out = (struct backups_work){ .site = site,
+                                  .store = backup_target_store(site->target, CHANNEL_BACKUPS),
+                                  .arena = arena,
+                                  .deadline_ns = deadline_ns,
+                                  .has_turn = true };
+    rc = rc != SHOAL_OK ? rc : backup_target_begin(site->target, CHANNEL_BACKUPS, deadline_ns, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = enter(b, deadline_ns, why);
+    rc = read_store(out, why);
     if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = backup_turn_begin(b->turn, deadline_ns, why);
-    if (rc != SHOAL_OK) {
-        leave(b);
-        return rc;
-    }
-    rc = read_store(b, out, why);
-    if (rc != SHOAL_OK) {
-        backups__end(b);
+        backups__end(out);
     }
     return rc;
 }
 
-/* --- listing and removing --------------------------------------------------------------------- */
+/* --- listing ---------------------------------------------------------------------------------- */
 
 enum shoal_err backups__refuse_missing(struct errbuf *why, struct slice name)
 {
     return err_set(why, SHOAL_ENOTFOUND, "there is no backup %.*s", (int)name.len, name.data);
 }
 
-enum shoal_err backups_list(struct backups *b, struct arena *arena, struct backup **out,
-                            size_t *len, struct errbuf *why)
+static enum shoal_err extend_listing(const struct backup_target *t,
+                                     const struct backup_index *index,
+                                     const struct sleep_index *sleepers, struct backup_listing *out)
 {
-    struct backup_index index;
-    const enum shoal_err rc = backup_index_load(b->store, arena, &index, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
     const struct backup *latest = backup_owner_latest(
-        &index, directory_cluster(b->config.directory), SLICE_LIT(""));
-    for (size_t i = 0; i < index.len; i++) {
-        index.list[i].is_latest = &index.list[i] == latest;
+        index, directory_cluster(t->config->directory), SLICE_LIT(""));
+    struct backup *backups = arena_array(sleepers->arena, out->backups_len + index->len + 1,
+                                         sizeof(*backups));
+    struct sleep_copy *copies = arena_array(sleepers->arena, out->copies_len + sleepers->len + 1,
+                                            sizeof(*copies));
+    if (backups == NULL || copies == NULL) {
+        return SHOAL_ENOMEM;
     }
-    *out = index.list;
-    *len = index.len;
+    for (size_t i = 0; i < out->backups_len; i++) {
+        backups[i] = out->backups[i];
+    }
+    for (size_t i = 0; i < out->copies_len; i++) {
+        copies[i] = out->copies[i];
+    }
+    for (size_t i = 0; i < index->len; i++) {
+        backups[out->backups_len] = index->list[i];
+        backups[out->backups_len].zone = t->zone;
+        backups[out->backups_len++].is_latest = &index->list[i] == latest;
+    }
+    for (size_t i = 0; i < sleepers->len; i++) {
+        if (sleepers->list[i].state != COPY_REMOVING) {
+            copies[out->copies_len] = sleepers->list[i];
+            copies[out->copies_len++].zone = t->zone;
+        }
+    }
+    out->backups = backups;
+    out->copies = copies;
     return SHOAL_OK;
 }
 
+static enum shoal_err list_store(struct backup_site *site, uint64_t deadline_ns,
+                                 struct arena *arena, struct backup_listing *out,
+                                 struct errbuf *why)
+{
+    struct backup_store *store = backup_target_store(site->target, CHANNEL_READ);
+    struct backup_index index;
+    struct sleep_index sleepers;
+    enum shoal_err rc = lock_for_reading(site, deadline_ns, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = backup_index_load(store, arena, &index, why);
+    rc = rc != SHOAL_OK ? rc : sleep_index_load(store, arena, &sleepers, why);
+    backup_target_unlock(site->target, CHANNEL_READ);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (sleepers.is_damaged) {
+        (void)err_set(&out->warning, SHOAL_ECORRUPT, SLEEP_INDEX " in %s is damaged",
+                      site->target->url);
+    }
+    return extend_listing(site->target, &index, &sleepers, out);
+}
+
+enum shoal_err backups_list(struct backups *b, uint64_t deadline_ns, struct arena *arena,
+                            struct backup_listing *out, struct errbuf *why)
+{
+    size_t failures = 0;
+    *out = (struct backup_listing){ .backups = NULL };
+    for (size_t i = 0; i < b->targets.len; i++) {
+        struct errbuf cause = { 0 };
+        const enum shoal_err rc = list_store(&b->sites[i], deadline_ns, arena, out, &cause);
+        if (backups__name_store(&b->sites[i], rc, &cause) != SHOAL_OK) {
+            (void)err_set(&out->warning, rc, "%s", err_why(&cause, rc));
+            failures++;
+        }
+    }
+    return failures == b->targets.len ? err_pass(why, &out->warning) : SHOAL_OK;
+}
+
+/* --- removing --------------------------------------------------------------------------------- */
+
 /* The owner stays the owner when it removes its last backup before those of a predecessor. */
-static enum shoal_err remove_backup(struct backups *b, struct backups_work *work,
-                                    struct backup *gone, struct errbuf *why)
+static enum shoal_err remove_backup(struct backups_work *work, struct backup *gone,
+                                    struct errbuf *why)
 {
     const bool was_owner = work->owner.is_owner && !work->owner.is_heir;
-    enum shoal_err rc = backup_remove(&work->index, b->store, gone, why);
+    enum shoal_err rc = backup_remove(&work->index, work->store, gone, why);
+    rc = rc != SHOAL_OK ? rc : backups__remember(work);
     if (rc != SHOAL_OK) {
         return rc;
     }
     if (!was_owner || work->owner.cluster == 0) {
-        return backup_owner_tidy(&work->owner, b->store, &work->index, why);
+        return backup_owner_tidy(&work->owner, work->store, &work->index, why);
     }
-    rc = backup_owner_find(&b->config, b->store, &work->index, &work->owner, why);
-    return rc == SHOAL_OK ? backup_owner_inherit(&work->owner, b->store, why) : rc;
+    rc = backup_owner_find(&work->site->backups->config, work->store, &work->index, &work->owner,
+                           why);
+    return rc == SHOAL_OK ? backup_owner_inherit(&work->owner, work->store, why) : rc;
+}
+
+static enum shoal_err remove_from(struct backup_site *site, struct slice name, uint64_t deadline_ns,
+                                  struct errbuf *why)
+{
+    struct arena arena;
+    struct backups_work work;
+    if (backups_names_a_copy(name)) {
+        return sleep_sync_delete(site->target, name, deadline_ns, why);
+    }
+    arena_init(&arena, BACKUP_ARENA_MAX);
+    enum shoal_err rc = backups__begin(site, deadline_ns, &arena, &work, why);
+    if (rc == SHOAL_OK) {
+        struct backup *gone = backup_index_find(&work.index, name);
+        rc = gone == NULL ? SHOAL_ENOTFOUND : remove_backup(&work, gone, why);
+        backups__end(&work);
+    }
+    arena_release(&arena);
+    return rc;
 }
 
 enum shoal_err backups_remove(struct backups *b, struct slice name, uint64_t deadline_ns,
                               struct errbuf *why)
 {
-    struct arena arena;
-    struct backups_work work;
-    arena_init(&arena, ARENA_MAX);
-    enum shoal_err rc = backups__begin(b, deadline_ns, &arena, &work, why);
-    if (rc != SHOAL_OK) {
-        goto done;
+    enum shoal_err failure = SHOAL_OK;
+    bool was_found = false;
+    for (size_t i = 0; i < b->targets.len; i++) {
+        struct errbuf cause = { 0 };
+        const enum shoal_err rc = remove_from(&b->sites[i], name, deadline_ns, &cause);
+        was_found = was_found || rc == SHOAL_OK;
+        if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
+            failure = backups__name_store(&b->sites[i], err_set(why, rc, "%s", err_why(&cause, rc)),
+                                          why);
+        }
     }
-    struct backup *gone = backup_index_find(&work.index, name);
-    rc = gone == NULL ? backups__refuse_missing(why, name) : remove_backup(b, &work, gone, why);
-    backups__end(b);
-done:
-    arena_release(&arena);
-    return rc;
+    return failure != SHOAL_OK || was_found ? failure : backups__refuse_missing(why, name);
 }
 
-/* --- the schedule ----------------------------------------------------------------------------- */
+/* --- sleep ------------------------------------------------------------------------------------ */
 
-static uint64_t retry_ms(const struct backups *b)
-{
-    return b->config.every_ms < RETRY_MS_MAX ? b->config.every_ms : RETRY_MS_MAX;
-}
-
-static bool has_nothing(struct backups *b)
-{
-    struct catalog_map *m = directory_map(b->config.directory);
-    const bool is_empty = m->collections_len == 0 && m->tenants_len == 0 && m->records_len == 0;
-    catalog_map_unref(m);
-    return is_empty;
-}
-
-/* Returns the milliseconds until the schedule is to look again; 0: a backup is due. An empty
- * successor leaves the store alone. */
-static uint64_t due_in(struct backups *b, const struct backups_work *work)
-{
-    const uint64_t last_s = backup_owner_last_scheduled_s(&work->owner, &work->index);
-    metric_set(b->last_gauge, (double)last_s);
-    if (!work->owner.is_owner && has_nothing(b)) {
-        log_warn("this cluster is empty and makes no backups: " BACKUP_DETACHED_ADVICE);
-        return retry_ms(b);
-    }
-    const uint64_t now_ms = clock_wall_ns(b->config.clock) / NS_PER_MS;
-    const uint64_t due_ms = last_s * 1000 + b->config.every_ms;
-    const uint64_t ms = due_ms <= now_ms ? 0 : due_ms - now_ms;
-    return ms > b->config.every_ms ? b->config.every_ms : ms; /* the clock was set back */
-}
-
-/* It looks without the turn first, and again with it: another process may have been faster. */
-static enum shoal_err make_when_due(struct backups *b, struct arena *arena, uint64_t *pause_ms,
+enum shoal_err backups_put_to_sleep(struct backups *b, struct slice name, uint64_t deadline_ns,
                                     struct errbuf *why)
 {
-    const uint64_t deadline_ns = clock_mono_ns(b->config.clock) + SCHEDULED_NS;
-    struct backups_work work = { .arena = arena };
-    struct backup made;
-    uint64_t sent = 0;
-    enum shoal_err rc = await_catalog(b, deadline_ns, why);
+    if (!b->config.takes_sleepers) {
+        return err_set(why, SHOAL_EINVAL,
+                       "collections sleep only in a store that --backup-to names");
+    }
+    const enum shoal_err rc = directory_confirm(b->config.directory, deadline_ns, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = read_store(b, &work, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    *pause_ms = due_in(b, &work);
-    if (*pause_ms > 0) {
-        return SHOAL_OK;
-    }
-    rc = backups__begin(b, deadline_ns, arena, &work, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    *pause_ms = due_in(b, &work);
-    if (*pause_ms == 0) {
-        rc = backups__make(b, &work, SLICE_LIT(""), true, &made, &sent, why);
-        *pause_ms = b->config.every_ms;
-    }
-    backups__end(b);
-    return rc;
-}
-
-static void run_schedule(void *arg)
-{
-    struct backups *b = arg;
-    while (!atomic_load(&b->stopping)) {
-        uint64_t pause_ms = 0;
-        struct errbuf why = { 0 };
-        struct arena arena;
-        arena_init(&arena, ARENA_MAX);
-        atomic_store(&b->is_looking, true);
-        const enum shoal_err rc = make_when_due(b, &arena, &pause_ms, &why);
-        atomic_store(&b->is_looking, false);
-        arena_release(&arena);
-        if (rc != SHOAL_OK && rc != SHOAL_ECANCELED) {
-            pause_ms = retry_ms(b);
-            log_error("no backup was made on schedule; it is tried again", LOG_ERR(rc, &why),
-                      LOG_U64("after_ms", pause_ms));
-        }
-        const uint64_t until_ns = clock_mono_ns(b->config.clock) + pause_ms * NS_PER_MS;
-        mutex_lock(&b->mutex);
-        bool in_time = true;
-        while (!atomic_load(&b->stopping) && in_time) {
-            in_time = clock_wait_until(b->config.clock, &b->changed, &b->mutex, until_ns);
-        }
-        mutex_unlock(&b->mutex);
-    }
+    struct catalog_map *m = directory_map(b->config.directory);
+    const struct catalog_collection *c = catalog_map_resolve(m, name);
+    const bool exists = c != NULL;
+    const struct backup_target *t = exists ? backup_targets_choose(&b->targets, &c->zones) : NULL;
+    catalog_map_unref(m);
+    /* The main store refuses a collection that has none, and says why. */
+    struct sleeper *sleeper = b->sites[t == NULL ? 0 : t - b->targets.list].sleeper;
+    return exists ? sleeper_put_to_sleep(sleeper, name, deadline_ns, why)
+                  : refuse_no_collection(why, name);
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-static enum shoal_err open_turn(struct backups *b, const char *url, const char *name,
-                                struct backup_turn **out, struct errbuf *why)
+static enum shoal_err start_site(struct backup_site *site, struct errbuf *why)
 {
-    const struct backup_turn_config turn = { .url = name,
-                                             .directory = b->config.directory,
-                                             .clock = b->config.clock,
-                                             .rand = b->config.rand };
-    const struct backup_store_config config = { .disk = b->config.disk,
-                                                .clock = b->config.clock,
-                                                .rand = b->config.rand,
-                                                .cancel = &b->stopping };
-    struct backup_store *store = NULL;
-    enum shoal_err rc = backup_store_open(url, &config, &store, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    const struct backups_config *config = &site->backups->config;
+    enum shoal_err rc = config->takes_sleepers ? sleeper_new(site->target, &site->sleeper, why)
+                                               : SHOAL_OK;
+    backups__count_failures(site);
+    if (rc == SHOAL_OK && (config->takes_sleepers || config->every_ms > 0)) {
+        rc = thread_start(&site->watch, "backup-watch", backups__run_watch, site, why);
     }
-    rc = backup_turn_new(&turn, store, out);
-    if (rc != SHOAL_OK) {
-        store->ops->free(store);
+    if (rc == SHOAL_OK && config->every_ms > 0) {
+        rc = thread_start(&site->schedule, "backup", backups__run_schedule, site, why);
     }
     return rc;
-}
-
-static enum shoal_err open_store(struct backups *b, const char *url, struct errbuf *why)
-{
-    enum shoal_err rc = open_turn(b, url, url, &b->turn, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    b->store = backup_turn_store(b->turn);
-    rc = waker_new(&b->config, b->store, &b->stopping, &b->waker, why);
-    if (rc != SHOAL_OK || !b->config.takes_sleepers) {
-        return rc;
-    }
-    rc = open_turn(b, url, "sleeping", &b->sleep_turn, why);
-    return rc != SHOAL_OK ? rc
-                          : sleeper_new(&b->config, b->sleep_turn, &b->stopping, &b->sleeper, why);
 }
 
 enum shoal_err backups_new(const struct backups_config *config, struct backups **out,
                            struct errbuf *why)
 {
-    static const struct metric_desc last = { .name = "shoal_backup_timestamp_seconds",
-                                             .help =
-                                                 "When the last backup was made; 0 without one." };
-    static const struct metric_desc detached = {
-        .name = "shoal_backup_detached",
-        .help = "1 while the store of the backups belongs to another cluster."
-    };
     *out = NULL;
     struct backups *b = mem_calloc(1, sizeof(*b));
     if (b == NULL) {
         return SHOAL_ENOMEM;
     }
     b->config = *config;
-    b->config.url = NULL; /* not kept: the caller's */
+    b->started_s = backups__now_s(b);
     mutex_init(&b->mutex);
-    cond_init(&b->changed);
-    enum shoal_err rc = open_store(b, config->url, why);
-    if (rc != SHOAL_OK) {
-        goto fail;
+    cond_init(&b->stopped);
+    for (size_t i = 0; i < BACKUP_STORES_MAX; i++) {
+        b->sites[i].backups = b;
+        b->sites[i].target = &b->targets.list[i];
+        arena_init(&b->sites[i].arena, BACKUP_ARENA_MAX);
     }
-    if (config->every_ms > 0) {
-        (void)metrics_gauge(config->metrics, &last, &b->last_gauge); /* NULL does nothing */
-        (void)metrics_gauge(config->metrics, &detached, &b->detached_gauge);
-        rc = thread_start(&b->thread, "backup", run_schedule, b, why);
-        if (rc != SHOAL_OK) {
-            goto fail;
-        }
+    enum shoal_err rc = backup_targets_open(&b->targets, &b->config, why);
+    b->config.url = NULL; /* It is the caller's. */
+    rc = rc != SHOAL_OK ? rc : waker_new(&b->targets, &b->waker, why);
+    if (rc == SHOAL_OK) {
+        store_sharing_post(&b->targets, 0, "");
+    }
+    for (size_t i = 0; i < b->targets.len && rc == SHOAL_OK; i++) {
+        rc = start_site(&b->sites[i], why);
+    }
+    if (rc != SHOAL_OK) {
+        backups_free(b);
+        return rc;
     }
     *out = b;
     return SHOAL_OK;
-fail:
-    backups_free(b);
-    return rc;
 }
 
 bool backups_are_busy(struct backups *b)
 {
-    return atomic_load(&b->is_looking) || waker_is_busy(b->waker) ||
-           (b->sleeper != NULL && sleeper_is_busy(b->sleeper));
-}
-
-struct sleeper *backups_sleeper(struct backups *b)
-{
-    return b->sleeper;
+    bool is_busy = waker_is_busy(b->waker);
+    for (size_t i = 0; i < b->targets.len; i++) {
+        struct backup_site *site = &b->sites[i];
+        is_busy = is_busy || atomic_load(&site->is_working) ||
+                  (site->sleeper != NULL && sleeper_is_busy(site->sleeper));
+    }
+    return is_busy;
 }
 
 void backups_stop(struct backups *b)
 {
+    backup_targets_stop(&b->targets);
     mutex_lock(&b->mutex);
-    atomic_store(&b->stopping, true);
-    cond_broadcast(&b->changed);
+    cond_broadcast(&b->stopped);
     mutex_unlock(&b->mutex);
-    if (b->turn != NULL) {
-        backup_turn_stop(b->turn);
-    }
-    if (b->sleep_turn != NULL) {
-        backup_turn_stop(b->sleep_turn);
-    }
 }
 
 void backups_free(struct backups *b)
@@ -354,12 +359,17 @@ void backups_free(struct backups *b)
         return;
     }
     backups_stop(b);
-    thread_join(&b->thread);
-    sleeper_free(b->sleeper);
+    for (size_t i = 0; i < b->targets.len; i++) {
+        thread_join(&b->sites[i].schedule);
+        thread_join(&b->sites[i].watch);
+        sleeper_free(b->sites[i].sleeper);
+    }
+    for (size_t i = 0; i < b->targets.len; i++) { /* Each watch has read all sites. */
+        arena_release(&b->sites[i].arena);
+    }
     waker_free(b->waker);
-    backup_turn_free(b->sleep_turn);
-    backup_turn_free(b->turn);
-    cond_release(&b->changed);
+    backup_targets_release(&b->targets);
+    cond_release(&b->stopped);
     mutex_release(&b->mutex);
     mem_free(b);
 }

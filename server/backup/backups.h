@@ -5,13 +5,18 @@
  *     backups/<name>/<n>.json       of one collection: the parts of its snapshot, in order
  *     backups/<name>/catalog.json   aliases, tenants and quotas (backup_catalog.h)
  *     parts/<xx>/<sha256>           a part, by the sum of its bytes
- *     sleeping/...                  collections that sleep (sleep_store.h)
+ *     sleeping.json, sleeping/...   collections that sleep (sleep_index.h, sleep_store.h)
+ *     gateways/<process>            shows that a gateway shares the store (store_sharing.h)
  *     heirs/<cluster>               a cluster that takes the store over (backup_owner.h)
  *     restored/<cluster>            a cluster that has got keys from the store (backup_owner.h)
  *
  * A snapshot is cut where its members begin, and each segment lies in parts of its own. Segments
  * never change: so a backup sends only what no earlier one has. A backup is begun in the index
  * before its first part is sent. One that did not come to its end is removed by the next.
+ *
+ * A collection that cannot be saved is named in the backup, which takes over its last good copy. A
+ * process may have a store for each zone (backup_target.h). Each has its own index and schedule,
+ * and all the tenants.
  *
  * One process of a cluster at a time writes to a store (backup_turn.h). All that have a schedule
  * for it keep it together: whoever is there when a backup is due makes it, and the others see it in
@@ -26,16 +31,24 @@
 struct backups;
 
 #define BACKUP_NAME_MAX 40
+#define BACKUP_STORES_MAX 8
+/* Bytes of an arena for the lists of one store. */
+#define BACKUP_ARENA_MAX (64u << 20)
+/* The name of a sleep_copy is this, and its object in 16 hexadecimal digits. */
+#define SLEEP_COPY_PREFIX "sleep-"
 /* An operator gets this advice while the cluster's backups are detached. */
 #define BACKUP_DETACHED_ADVICE                                                                    \
     "the store has the backups of another cluster, which stay \"latest\" and are not pruned. Go " \
     "on from them by `shoal snapshot restore latest`, take the store over by `shoal snapshot "    \
     "adopt`, or give this cluster another --backup-to"
 
+#define BACKUP_LOST_ADVICE "`shoal snapshot restore latest NAME` brings back its latest other copy"
+
 /* All outlive it. */
 struct backups_config {
-    const char *url;         /* of the store; copied */
-    const char *zone;        /* of the store; NULL: none */
+    const char *url;         /* a line for each store, as --backup-to takes it; copied */
+    const char *zone;        /* of the store whose line names none; NULL: none */
+    const char *name;        /* of this process; NULL: it tells other processes nothing */
     uint64_t every_ms;       /* of all collections; 0: only when asked */
     uint32_t keep;           /* of those made on schedule; 0: all */
     bool takes_sleepers;     /* the operator has named the store, so collections may sleep there */
@@ -52,6 +65,38 @@ struct backups_config {
 struct backup_collection {
     const char *name;
     uint64_t bytes; /* of its snapshot; 0: it is not stored yet, or was dropped before its turn */
+    uint64_t
+        saved_ms;    /* since 1970; it is earlier than the backup for a copy that was taken over */
+    uint64_t object; /* of the snapshot in which it slept then; 0: it was awake */
+    const char *zones; /* as a zone_set lists them; NULL: it had none, or they are not known */
+};
+
+/* A collection that a backup could not save. */
+struct backup_gap {
+    const char *name;
+    const char *reason;
+    bool is_denied; /* by its zones */
+};
+
+/* sleep_sync.h explains them. */
+enum sleep_copy_state { COPY_ASLEEP, COPY_WOKEN, COPY_STRAY, COPY_REMOVING };
+extern const char *const sleep_copy_states[];
+
+/* The snapshot with which a collection fell asleep. */
+struct sleep_copy {
+    const char *name;    /* of the collection */
+    const char *aliases; /* their names, as a JSON array */
+    const char *zone;    /* of its store; only backups_list tells it */
+    uint64_t object;
+    uint64_t cluster;  /* whose entry this is */
+    uint64_t slept_ms; /* since 1970 */
+    uint64_t points;
+    uint64_t bytes;
+    uint64_t epoch; /* of the map in which it was first seen awake, as is the next */
+    uint64_t first_shard;
+    enum sleep_copy_state state;
+    bool is_detached; /* the store is another cluster's */
+    char sha256[DIGEST_HEX_LEN + 1];
 };
 
 struct backup {
@@ -65,9 +110,27 @@ struct backup {
     bool is_of_all; /* collections; false: one was asked for */
     struct backup_collection *collections;
     size_t collections_len;
+    struct backup_gap *gaps;
+    size_t gaps_len;
+    const char *zone; /* of its store; not kept there */
     uint64_t aliases;
     uint64_t tenants;
     char catalog_sha256[DIGEST_HEX_LEN + 1]; /* empty: it has no catalog.json */
+};
+
+/* All of it lies in an arena. */
+struct backup_listing {
+    struct backup *backups; /* store by store, and in each the oldest first */
+    size_t backups_len;
+    struct sleep_copy *copies;
+    size_t copies_len;
+    struct errbuf warning; /* tells of a store that could not be read; its code is 0 otherwise */
+};
+
+struct made_backups {
+    struct backup list[BACKUP_STORES_MAX]; /* one for each store that it went to */
+    size_t len;
+    uint64_t sent; /* bytes that the stores did not have */
 };
 
 struct backup_request {
@@ -77,7 +140,7 @@ struct backup_request {
 };
 
 struct restore_request {
-    struct slice name;       /* of a backup, or "latest" */
+    struct slice name;       /* of a backup or a sleep_copy, or "latest" */
     struct slice collection; /* empty: all, with the tenants */
     bool tenants_only;       /* no collections and aliases; `collection` is empty */
     uint64_t deadline_ns;
@@ -85,31 +148,43 @@ struct restore_request {
 
 SHOAL_MUST_CHECK enum shoal_err backups_new(const struct backups_config *config,
                                             struct backups **out, struct errbuf *why);
-/* Returns NULL if no collection may fall asleep through this process (sleeper.h). */
-struct sleeper *backups_sleeper(struct backups *b);
+/* Returns when the collection of this name or alias sleeps. SHOAL_EINVAL (no store takes sleepers),
+ * and as sleeper_put_to_sleep. */
+SHOAL_MUST_CHECK enum shoal_err backups_put_to_sleep(struct backups *b, struct slice name,
+                                                     uint64_t deadline_ns, struct errbuf *why);
 /* Tells whether the schedule is at work, or a collection falls asleep or wakes. */
 bool backups_are_busy(struct backups *b);
 /* Ends the schedule; what is under way ends with the snapshots (snapshots_stop). Idempotent. */
 void backups_stop(struct backups *b);
 void backups_free(struct backups *b); /* NULL is fine */
 
-/* Makes a backup, after waiting for one that any process is making. *out lies in the arena, and
- * *sent counts the bytes that the store did not have. */
+/* Makes a backup in each store, after waiting for one that any process is making. What *out points
+ * to lies in the arena. If a store fails, the others still get their backups. */
 SHOAL_MUST_CHECK enum shoal_err backups_create(struct backups *b,
                                                const struct backup_request *request,
-                                               struct arena *arena, struct backup *out,
-                                               uint64_t *sent, struct errbuf *why);
-/* Oldest first. */
-SHOAL_MUST_CHECK enum shoal_err backups_list(struct backups *b, struct arena *arena,
-                                             struct backup **out, size_t *len, struct errbuf *why);
+                                               struct arena *arena, struct made_backups *out,
+                                               struct errbuf *why);
+/* It fails only if no store can be read. */
+SHOAL_MUST_CHECK enum shoal_err backups_list(struct backups *b, uint64_t deadline_ns,
+                                             struct arena *arena, struct backup_listing *out,
+                                             struct errbuf *why);
+/* Tells whether a name is that of a sleep_copy, and not of a backup. */
+static inline bool backups_names_a_copy(struct slice name)
+{
+    const size_t len = strlen(SLEEP_COPY_PREFIX);
+    return name.len > len && memcmp(name.data, SLEEP_COPY_PREFIX, len) == 0;
+}
+/* Returns the backup's copy of a collection, or NULL. */
+const struct backup_collection *backup_find(const struct backup *backup, struct slice collection);
 /* Puts one collection, or all of the backup, in the place of those of the same names, each in one
- * step, and then aliases and tenants (catalog_restore.h). Waits for the replicas of the shards as
- * snapshots_await_replicas does. SHOAL_ENOTFOUND, SHOAL_ECORRUPT (the store has other bytes). */
+ * step, and then aliases and tenants (catalog_restore.h). "latest" also brings the collections that
+ * sleep in the stores (restore_plan.h). Waits for the replicas as snapshots_await_replicas does.
+ * SHOAL_ENOTFOUND, SHOAL_ECORRUPT (the store has other bytes). */
 SHOAL_MUST_CHECK enum shoal_err backups_restore(struct backups *b,
                                                 const struct restore_request *request,
                                                 struct arena *arena, struct backup_report *out,
                                                 struct errbuf *why);
-/* With the parts that no other backup has. SHOAL_ENOTFOUND. */
+/* Removes a backup with the parts that no other one has, or a sleep_copy. SHOAL_ENOTFOUND. */
 SHOAL_MUST_CHECK enum shoal_err backups_remove(struct backups *b, struct slice name,
                                                uint64_t deadline_ns, struct errbuf *why);
 

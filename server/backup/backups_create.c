@@ -1,14 +1,30 @@
 #include "base/log.h"
+#include "base/mem.h"
 #include "server/backup/backup_catalog.h"
 #include "server/backup/backup_parts.h"
 #include "server/backup/backups_private.h"
 #include "server/backup/sleep_store.h"
+#include "server/backup/store_sharing.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
-#define NS_PER_S UINT64_C(1000000000)
+#define NS_PER_MS UINT64_C(1000000)
+/* When the store refuses so many collections in a row, the fault is not theirs. */
+#define REFUSALS_MAX 3u
+
+/* A backup while it is made or completed. */
+struct backup_job {
+    struct backups_work *work;
+    struct backup_target *target;
+    const struct backups_config *config;
+    struct backup *backup;
+    uint64_t sent;
+    bool is_store_at_fault; /* for the last collection's failure */
+    unsigned refusals;      /* by the store, since a collection was last saved */
+    struct errbuf refusal;  /* the last of them */
+};
 
 /* The time, and a number when it is taken. */
 static void name_backup(const struct backup_index *index, uint64_t now_s, char out[BACKUP_NAME_MAX])
@@ -25,279 +41,512 @@ static void name_backup(const struct backup_index *index, uint64_t now_s, char o
     }
 }
 
-/* Removes what was given up or has expired. Another cluster's may be under way, and stays. */
-static enum shoal_err prune(struct backups *b, struct backups_work *work, struct errbuf *why)
+/* Removes what was given up or has expired. Another cluster's may be under way, and stays. A
+ * failure goes to the status, and keeps no backup from being made. */
+static void prune(struct backups_work *work)
 {
+    struct errbuf why = { 0 };
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = work->index.len; i-- > 0 && rc == SHOAL_OK;) {
         struct backup *backup = &work->index.list[i];
         if (!backup->is_whole && backup_owner_may_prune(&work->owner, backup)) {
-            rc = backup_remove(&work->index, b->store, backup, why);
+            rc = backup_remove(&work->index, work->store, backup, &why);
         }
     }
-    return rc;
+    if (rc != SHOAL_OK) {
+        log_warn("old backups stay in the store", LOG_ERR(rc, &why));
+        (void)err_prefix(&why, rc, "old backups cannot be removed");
+    }
+    backup_target_set_trouble(work->site->target, TROUBLE_PRUNING, rc == SHOAL_OK ? "" : why.text);
 }
 
-/* --- collections ------------------------------------------------------------------------------ */
+/* --- the lists of a backup -------------------------------------------------------------------- */
 
-/* Adds the map's collections that the backup has not stored, or the one that is named. */
-static enum shoal_err add_collections(const struct catalog_map *m, struct slice collection,
-                                      struct arena *arena, struct backup *backup,
-                                      struct errbuf *why)
+/* Makes room for `more` further collections, and for as many gaps as there can be then. */
+static enum shoal_err make_room(struct backup_job *job, size_t more)
+{
+    struct backup *backup = job->backup;
+    const size_t len = backup->collections_len + more + 1;
+    struct backup_collection *list = arena_array(job->work->arena, len, sizeof(*list));
+    struct backup_gap *gaps = arena_array(job->work->arena, backup->gaps_len + len, sizeof(*gaps));
+    if (list == NULL || gaps == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < backup->collections_len; i++) {
+        list[i] = backup->collections[i];
+    }
+    for (size_t i = 0; i < backup->gaps_len; i++) {
+        gaps[i] = backup->gaps[i];
+    }
+    backup->collections = list;
+    backup->gaps = gaps;
+    return SHOAL_OK;
+}
+
+static enum shoal_err add_collection(struct backup_job *job, const char *name)
+{
+    const char *kept = arena_strndup(job->work->arena, name, strlen(name));
+    if (kept == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    job->backup->collections[job->backup->collections_len++] =
+        (struct backup_collection){ .name = kept };
+    return SHOAL_OK;
+}
+
+/* The main store also lists the collections that have no store, so that they are named. */
+static bool belongs_here(struct backup_target *t, const struct catalog_collection *c)
+{
+    const struct backup_target *chosen = backup_targets_choose(t->all, &c->zones);
+    return !catalog_is_pending(c) && t == (chosen == NULL ? &t->all->list[0] : chosen);
+}
+
+/* Adds the map's collections that the backup has not tried, or the one that is named. */
+static enum shoal_err add_collections(struct backup_job *job, const struct catalog_map *m,
+                                      struct slice collection, struct errbuf *why)
 {
     const struct catalog_collection *one = catalog_map_resolve(m, collection);
     if (collection.len > 0 && one == NULL) {
         return err_set(why, SHOAL_ENOTFOUND, "there is no collection %.*s", (int)collection.len,
                        collection.data);
     }
-    size_t len = backup->collections_len;
-    struct backup_collection *list = arena_array(arena, len + m->collections_len + 1,
-                                                 sizeof(*list));
-    if (list == NULL) {
+    enum shoal_err rc = make_room(job, m->collections_len);
+    for (size_t i = 0; i < m->collections_len && rc == SHOAL_OK; i++) {
+        const struct catalog_collection *c = m->collections[i];
+        const struct slice name = slice_from_str(c->name);
+        if ((collection.len > 0 ? c == one : belongs_here(job->target, c)) &&
+            !backup_has(job->backup, name) && backup_find_gap(job->backup, name) == NULL) {
+            rc = add_collection(job, c->name);
+        }
+    }
+    return rc;
+}
+
+static enum shoal_err open_gap(struct backup_job *job, const char *name, enum shoal_err rc,
+                               const struct errbuf *why)
+{
+    const char *reason = err_why(why, rc);
+    const struct backup_gap gap = { .name = name,
+                                    .reason = arena_strndup(job->work->arena, reason,
+                                                            strlen(reason)),
+                                    .is_denied = rc == SHOAL_EDENIED };
+    if (gap.reason == NULL) {
         return SHOAL_ENOMEM;
     }
-    for (size_t i = 0; i < len; i++) {
-        list[i] = backup->collections[i];
-    }
-    for (size_t i = 0; i < m->collections_len; i++) {
-        const struct catalog_collection *c = m->collections[i];
-        if (catalog_is_pending(c) || (collection.len > 0 && c != one) ||
-            backup_has(backup, slice_from_str(c->name))) {
-            continue;
-        }
-        const char *name = arena_strndup(arena, c->name, strlen(c->name));
-        if (name == NULL) {
-            return SHOAL_ENOMEM;
-        }
-        list[len++] = (struct backup_collection){ .name = name };
-    }
-    backup->collections = list;
-    backup->collections_len = len;
+    /* Zones are no failure if another gateway saves the collection. The status knows that. */
+    LOG_AT(gap.is_denied ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "a backup goes on without a collection",
+           LOG_STR("collection", name), LOG_ERR(rc, why), LOG_END);
+    struct backup_gap *known = backup_find_gap(job->backup, slice_from_str(name));
+    *(known != NULL ? known : &job->backup->gaps[job->backup->gaps_len++]) = gap;
     return SHOAL_OK;
 }
 
-static enum shoal_err send_collection(struct backups *b, const struct backup *backup, size_t i,
-                                      const char *path, const char *sha256, uint64_t *sent,
-                                      struct errbuf *why)
+/* The n-th collection is saved, and takes the place of a copy that was taken over. */
+static void close_gap(struct backup *backup, size_t n)
+{
+    struct backup_gap *gap = backup_find_gap(backup, slice_from_str(backup->collections[n].name));
+    if (gap == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(backup->collections[i].name, gap->name) == 0) {
+            backup->collections[i].bytes = 0;
+        }
+    }
+    *gap = backup->gaps[--backup->gaps_len];
+}
+
+/* --- one collection --------------------------------------------------------------------------- */
+
+static enum shoal_err send_collection(struct backup_job *job, size_t i, const char *path,
+                                      const char *sha256, struct errbuf *why)
 {
     char object[BACKUP_OBJECT_NAME_MAX];
     struct backup_parts parts;
-    backup_object(backup, i, object);
+    backup_object(job->backup, i, object);
     enum shoal_err rc = backup_parts_cut(path, sha256, &parts, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = backup_parts_save(&parts, b->store, object, why);
+    rc = backup_parts_save(&parts, job->work->store, object, why);
     if (rc == SHOAL_OK) {
-        rc = backup_parts_send(&parts, path, b->store, &b->stopping, sent, why);
+        rc = backup_parts_send(&parts, path, job->work->store, &job->target->all->stopping,
+                               &job->sent, why);
     }
+    job->is_store_at_fault = rc != SHOAL_OK;
+    job->backup->collections[i].bytes = rc == SHOAL_OK ? parts.bytes : 0;
     backup_parts_release(&parts);
     return rc;
 }
 
-/* SHOAL_EDENIED: the collection may not go to the store. */
-static enum shoal_err check_zones(struct backups *b, struct slice name, struct errbuf *why)
-{
-    struct catalog_map *m = directory_map(b->config.directory);
-    const struct catalog_collection *c = catalog_map_find(m, name);
-    const enum shoal_err rc =
-        c == NULL || zone_set_allows(&c->zones, b->config.zone == NULL ? "" : b->config.zone)
-            ? SHOAL_OK
-            : err_set(why, SHOAL_EDENIED,
-                      "collection %s must stay in the zones [%s], and the store of backups is "
-                      "outside them; if it is inside, say so by --backup-zone",
-                      c->name, c->zones.list);
-    catalog_map_unref(m);
-    return rc;
-}
-
-static enum shoal_err copy_sleeper(struct backups *b, const struct backup *backup, size_t i,
-                                   const struct catalog_collection *asleep, uint64_t *sent,
-                                   struct errbuf *why)
+/* Copies a sleeping collection without waking it. */
+static enum shoal_err copy_sleeper(struct backup_job *job, size_t i,
+                                   const struct catalog_collection *asleep, struct errbuf *why)
 {
     char object[BACKUP_OBJECT_NAME_MAX];
-    struct sleep_store from = sleep_store_make(b->store, asleep->sleep.object);
+    struct backup_target *home = backup_targets_locate(job->target->all, asleep);
+    struct sleep_store from = sleep_store_make(
+        home == job->target ? job->work->store : backup_target_store(home, CHANNEL_WAKE),
+        asleep->sleep.object);
     struct backup_parts parts;
-    backup_object(backup, i, object);
-    enum shoal_err rc = sleep_store_load(&from, asleep, &parts, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = backup_parts_save(&parts, b->store, object, why);
+    backup_object(job->backup, i, object);
+    enum shoal_err rc = sleep_store_load(&from, asleep->sleep.sha256, &parts, why);
+    rc = rc != SHOAL_OK ? rc : backup_parts_save(&parts, job->work->store, object, why);
     if (rc == SHOAL_OK) {
-        rc = backup_parts_copy(&parts, &from.base, b->store, &b->stopping, sent, why);
+        rc = backup_parts_copy(&parts, &from.base, job->work->store, &job->target->all->stopping,
+                               &job->sent, why);
     }
-    backup->collections[i].bytes = rc == SHOAL_OK ? parts.bytes : 0;
+    if (rc == SHOAL_OK) {
+        job->backup->collections[i].bytes = parts.bytes;
+        job->backup->collections[i].object = asleep->sleep.object;
+    }
+    job->is_store_at_fault = rc != SHOAL_OK && rc != SHOAL_ECORRUPT;
     backup_parts_release(&parts);
     return rc;
 }
 
-/* Copies a sleeping collection within the store, and returns false if that was not done. The caller
- * then takes a snapshot, which finds out whether it has woken meanwhile, or is damaged. */
-static bool back_up_sleeper(struct backups *b, const struct backup *backup, size_t i,
-                            uint64_t *sent)
+static bool is_dropped(const struct backup_job *job, const char *name)
 {
-    struct catalog_map *m = directory_map(b->config.directory);
-    const struct catalog_collection *c = catalog_map_find(
-        m, slice_from_str(backup->collections[i].name));
-    const bool is_copied = c != NULL && catalog_is_asleep(c) &&
-                           gateway_check_zones(b->config.gateway, &c->zones, NULL) == SHOAL_OK &&
-                           copy_sleeper(b, backup, i, c, sent, NULL) == SHOAL_OK;
-    catalog_map_unref(m);
-    return is_copied;
-}
-
-static bool is_dropped(struct backups *b, struct slice name)
-{
-    struct catalog_map *m = directory_map(b->config.directory);
-    const bool is_gone = catalog_map_find(m, name) == NULL;
+    struct catalog_map *m = directory_map(job->config->directory);
+    const bool is_gone = catalog_map_find(m, slice_from_str(name)) == NULL;
     catalog_map_unref(m);
     return is_gone;
 }
 
-/* A backup of all goes on without a collection that was dropped; its size stays 0. */
-static enum shoal_err back_up_collection(struct backups *b, const struct backup *backup, size_t i,
-                                         uint64_t deadline_ns, uint64_t *sent, struct errbuf *why)
+static enum shoal_err take_and_send(struct backup_job *job, size_t i, struct errbuf *why)
 {
-    const struct disk *disk = b->config.disk;
-    struct backup_collection *c = &backup->collections[i];
-    const struct slice name = slice_from_str(c->name);
+    const struct backups_config *config = job->config;
+    const struct slice name = slice_from_str(job->backup->collections[i].name);
+    const uint64_t deadline_ns = job->work->deadline_ns;
     struct snapshot_file file;
     char path[DISK_PATH_MAX];
-    if (check_zones(b, name, why) != SHOAL_OK) {
-        return SHOAL_EDENIED;
-    }
-    if (back_up_sleeper(b, backup, i, sent)) {
-        return SHOAL_OK;
-    }
-    enum shoal_err rc = snapshots_take(b->config.snapshots, name, deadline_ns, path, &file, why);
-    if (rc == SHOAL_ENOTFOUND && !is_dropped(b, name)) { /* It was made anew just now. */
-        rc = snapshots_take(b->config.snapshots, name, deadline_ns, path, &file, why);
-    }
-    if (rc != SHOAL_OK && backup->is_of_all && is_dropped(b, name)) {
-        log_info("a collection was dropped during a backup", LOG_STR("collection", c->name));
-        err_clear(why);
-        return SHOAL_OK;
+    enum shoal_err rc = snapshots_take(config->snapshots, name, deadline_ns, path, &file, why);
+    if (rc == SHOAL_ENOTFOUND && !is_dropped(job, name.data)) { /* It was made anew just now. */
+        rc = snapshots_take(config->snapshots, name, deadline_ns, path, &file, why);
     }
     if (rc != SHOAL_OK) {
-        return err_prefix(why, rc, "collection %s", c->name);
+        return rc;
     }
-    c->bytes = file.bytes;
-    rc = send_collection(b, backup, i, path, file.sha256, sent, why);
-    (void)disk->remove_file(disk->arg, path, NULL); /* at the latest with the next start */
+    rc = send_collection(job, i, path, file.sha256, why);
+    (void)config->disk->remove_file(config->disk->arg, path, NULL); /* A start removes it too. */
     return rc;
 }
 
-/* Names the collections from `from` on in the index, and then stores them. */
-static enum shoal_err back_up_from(struct backups *b, struct backups_work *work,
-                                   const struct backup *backup, size_t from, uint64_t *sent,
-                                   struct errbuf *why)
+static enum shoal_err save_collection(struct backup_job *job, size_t i, struct errbuf *why)
 {
-    enum shoal_err rc = backup_index_save(&work->index, b->store, why);
+    struct backup_collection *saved = &job->backup->collections[i];
+    struct catalog_map *m = directory_map(job->config->directory);
+    const struct catalog_collection *c = catalog_map_find(m, slice_from_str(saved->name));
+    enum shoal_err rc = c == NULL ? SHOAL_OK : backup_target_admit(job->target, c, why);
+    bool is_done = rc != SHOAL_OK;
+    job->is_store_at_fault = false;
+    saved->saved_ms = clock_wall_ns(job->config->clock) / NS_PER_MS;
+    if (!is_done && c != NULL && c->zones.is_limited) {
+        saved->zones = arena_strndup(job->work->arena, c->zones.list, strlen(c->zones.list));
+        is_done = saved->zones == NULL;
+        rc = is_done ? SHOAL_ENOMEM : rc;
+    }
+    if (!is_done && c != NULL && catalog_is_asleep(c)) {
+        rc = copy_sleeper(job, i, c, why);
+        /* Taking a snapshot finds out whether it has woken meanwhile, or is damaged. */
+        is_done = rc != SHOAL_ECORRUPT;
+    }
+    catalog_map_unref(m);
+    return is_done ? rc : take_and_send(job, i, why);
+}
+
+/* Names the collections from `from` on in the index, and then stores them. A backup of all goes on
+ * without one that was dropped or cannot be saved; its size stays 0. */
+static enum shoal_err save_from(struct backup_job *job, size_t from, struct errbuf *why)
+{
+    struct backup *backup = job->backup;
+    enum shoal_err rc = backup_index_save(&job->work->index, job->work->store, why);
     for (size_t i = from; i < backup->collections_len && rc == SHOAL_OK; i++) {
-        rc = back_up_collection(b, backup, i, work->deadline_ns, sent, why);
+        const char *name = backup->collections[i].name;
+        struct errbuf cause = { 0 };
+        const enum shoal_err failure = save_collection(job, i, &cause);
+        if (failure == SHOAL_OK) {
+            job->refusals = 0;
+            close_gap(backup, i);
+            continue;
+        }
+        if (job->is_store_at_fault) {
+            job->refusals++;
+            (void)err_set(&job->refusal, failure, "%s", err_why(&cause, failure));
+        }
+        if (!backup->is_of_all || job->refusals == REFUSALS_MAX ||
+            atomic_load(&job->target->all->stopping)) {
+            return err_set(why, failure, "collection %s: %s", name, err_why(&cause, failure));
+        }
+        if (is_dropped(job, name)) {
+            log_info("a collection was dropped during a backup", LOG_STR("collection", name));
+        } else {
+            rc = open_gap(job, name, failure, &cause);
+        }
     }
     return rc;
 }
 
 /* A job that replaces a collection makes the new one before it drops the old one. So if one was
  * dropped before its turn, those that were made since the backup began are stored as well. */
-static enum shoal_err back_up_successors(struct backups *b, struct backups_work *work,
-                                         struct backup *backup, uint64_t *sent, struct errbuf *why)
+static enum shoal_err save_successors(struct backup_job *job, struct errbuf *why)
 {
-    const size_t had = backup->collections_len;
-    if (backup_stored_len(backup) == had) {
+    const size_t had = job->backup->collections_len;
+    if (backup_stored_len(job->backup) + job->backup->gaps_len == had) {
         return SHOAL_OK;
     }
-    struct catalog_map *m = directory_map(b->config.directory);
-    const enum shoal_err rc = add_collections(m, SLICE_LIT(""), work->arena, backup, why);
+    struct catalog_map *m = directory_map(job->config->directory);
+    const enum shoal_err rc = add_collections(job, m, SLICE_LIT(""), why);
     catalog_map_unref(m);
-    return rc != SHOAL_OK || backup->collections_len == had
-               ? rc
-               : back_up_from(b, work, backup, had, sent, why);
+    return rc != SHOAL_OK || job->backup->collections_len == had ? rc : save_from(job, had, why);
+}
+
+/* --- last good copies ------------------------------------------------------------------------- */
+
+/* Gives the n-th collection the parts that it has in the latest earlier backup of the same line. */
+static enum shoal_err take_over(struct backup_job *job, size_t n, struct errbuf *why)
+{
+    const struct backups_work *work = job->work;
+    struct backup_collection *kept = &job->backup->collections[n];
+    for (size_t i = work->index.len - 1; i-- > 0;) {
+        const struct backup *earlier = &work->index.list[i];
+        const struct backup_collection *c = backup_find(earlier, slice_from_str(kept->name));
+        char object[BACKUP_OBJECT_NAME_MAX];
+        struct backup_parts parts;
+        if (c == NULL || !earlier->is_whole || !backup_owner_may_prune(&work->owner, earlier)) {
+            continue;
+        }
+        backup_object(earlier, (size_t)(c - earlier->collections), object);
+        enum shoal_err rc = backup_parts_load(work->store, object, &parts, why);
+        if (rc == SHOAL_ENOTFOUND || rc == SHOAL_ECORRUPT) {
+            continue;
+        }
+        backup_object(job->backup, n, object);
+        rc = rc != SHOAL_OK ? rc : backup_parts_save(&parts, work->store, object, why);
+        backup_parts_release(&parts);
+        *kept = rc == SHOAL_OK ? *c : *kept;
+        return rc;
+    }
+    return SHOAL_OK;
+}
+
+/* A collection that has moved to the store of another gateway leaves this one with the old backups.
+ */
+static bool is_kept_elsewhere(const struct backup_job *job, const struct gateway_notices *others,
+                              const char *name)
+{
+    struct catalog_map *m = directory_map(job->config->directory);
+    const struct catalog_collection *c = catalog_map_find(m, slice_from_str(name));
+    const bool is_kept = c != NULL && !zone_set_allows(&c->zones, job->target->zone) &&
+                         store_sharing_covers(job->config, others, &c->zones);
+    catalog_map_unref(m);
+    return is_kept;
+}
+
+static enum shoal_err keep_last_copies(struct backup_job *job, struct errbuf *why)
+{
+    struct backup *backup = job->backup;
+    struct gateway_notices others;
+    const size_t had = backup->collections_len;
+    enum shoal_err rc = store_sharing_read(job->config, &others);
+    rc = rc != SHOAL_OK ? rc : make_room(job, backup->gaps_len);
+    for (size_t i = 0; i < backup->gaps_len && rc == SHOAL_OK; i++) {
+        if (!is_kept_elsewhere(job, &others, backup->gaps[i].name)) {
+            rc = add_collection(job, backup->gaps[i].name);
+        }
+    }
+    mem_free(others.list);
+    if (rc == SHOAL_OK && backup->collections_len > had) {
+        rc = backup_index_save(&job->work->index, job->work->store, why);
+    }
+    for (size_t i = had; i < backup->collections_len && rc == SHOAL_OK; i++) {
+        rc = take_over(job, i, why);
+    }
+    return rc;
 }
 
 /* --- a backup --------------------------------------------------------------------------------- */
 
-/* Fills in the backup, which lies just behind the index's list, and stores all that it holds. */
-static enum shoal_err store_all(struct backups *b, struct backups_work *work, struct backup *backup,
-                                struct slice collection, uint64_t *sent, struct errbuf *why)
+static struct backup_job begin_job(struct backups_work *work, struct backup *backup)
 {
-    struct catalog_map *first = directory_map(b->config.directory);
-    enum shoal_err rc = add_collections(first, collection, work->arena, backup, why);
-    if (rc != SHOAL_OK) {
-        goto done;
+    struct backup_target *t = work->site->target;
+    return (struct backup_job){ .work = work, .target = t, .config = t->config, .backup = backup };
+}
+
+/* Fills in the backup, which lies just behind the index's list, and stores all that it holds. */
+static enum shoal_err store_all(struct backup_job *job, struct slice collection, struct errbuf *why)
+{
+    struct backups_work *work = job->work;
+    struct catalog_map *first = directory_map(job->config->directory);
+    enum shoal_err rc = add_collections(job, first, collection, why);
+    work->index.len += rc == SHOAL_OK;
+    rc = rc != SHOAL_OK ? rc : save_from(job, 0, why);
+    rc = rc != SHOAL_OK ? rc : save_successors(job, why);
+    if (rc == SHOAL_OK && job->refusals > 0 && backup_stored_len(job->backup) == 0) {
+        rc = err_pass(why, &job->refusal);
     }
-    work->index.len++;
-    rc = back_up_from(b, work, backup, 0, sent, why);
-    if (rc != SHOAL_OK) {
-        goto done;
+    rc = rc != SHOAL_OK ? rc : keep_last_copies(job, why);
+    if (rc == SHOAL_OK) {
+        rc = backup_catalog_save(job->config, work->store, first, work->deadline_ns, job->backup,
+                                 why);
     }
-    rc = back_up_successors(b, work, backup, sent, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = backup_catalog_save(&b->config, b->store, first, work->deadline_ns, backup, why);
-done:
     catalog_map_unref(first);
     return rc;
 }
 
-enum shoal_err backups__make(struct backups *b, struct backups_work *work, struct slice collection,
-                             bool is_scheduled, struct backup *out, uint64_t *sent,
-                             struct errbuf *why)
+enum shoal_err backups__make(struct backups_work *work, const struct backup_order *order,
+                             struct backup *out, uint64_t *sent, struct errbuf *why)
 {
-    enum shoal_err rc = prune(b, work, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    prune(work);
     struct backup *backup = &work->index.list[work->index.len];
-    *backup = (struct backup){ .created_s = clock_wall_ns(b->config.clock) / NS_PER_S,
+    struct backup_job job = begin_job(work, backup);
+    *backup = (struct backup){ .created_s = order->created_s,
                                .cluster = work->owner.cluster,
+                               .zone = job.target->zone,
                                .is_detached = !work->owner.is_owner,
-                               .is_scheduled = is_scheduled,
-                               .is_of_all = collection.len == 0 };
+                               .is_scheduled = order->is_scheduled,
+                               .is_of_all = order->collection.len == 0 };
     name_backup(&work->index, backup->created_s, backup->name);
-    rc = store_all(b, work, backup, collection, sent, why);
+    enum shoal_err rc = store_all(&job, order->collection, why);
+    *sent += job.sent;
     if (rc != SHOAL_OK) {
         return rc;
     }
     backup->is_whole = true;
-    backup_owner_expire(&work->owner, &work->index, is_scheduled ? b->config.keep : 0);
-    rc = backup_index_save(&work->index, b->store, why);
+    backup_owner_expire(&work->owner, &work->index, order->is_scheduled ? job.config->keep : 0);
+    rc = backup_index_save(&work->index, work->store, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     backup->is_latest = backup == backup_owner_latest(&work->index, backup->cluster, SLICE_LIT(""));
     *out = *backup;
-    metric_set(b->last_gauge, (double)out->created_s);
-    log_info("backup made", LOG_STR("name", out->name),
-             LOG_U64("collections", backup_stored_len(out)), LOG_U64("tenants", out->tenants),
-             LOG_U64("sent_bytes", *sent));
+    log_info("backup made", LOG_STR("name", out->name), LOG_STR("store", job.target->url),
+             LOG_U64("collections", backup_stored_len(out)), LOG_U64("missing", out->gaps_len),
+             LOG_U64("tenants", out->tenants), LOG_U64("sent_bytes", job.sent));
     if (out->is_detached) {
         log_warn("the backup is detached: " BACKUP_DETACHED_ADVICE, LOG_STR("name", out->name));
     }
-    rc = backup_owner_tidy(&work->owner, b->store, &work->index, why);
-    return rc == SHOAL_OK ? prune(b, work, why) : rc;
+    atomic_store(&job.target->needs_sync, true);
+    rc = backup_owner_tidy(&work->owner, work->store, &work->index, why);
+    prune(work);
+    return rc != SHOAL_OK ? rc : backups__remember(work);
 }
 
-enum shoal_err backups_create(struct backups *b, const struct backup_request *request,
-                              struct arena *arena, struct backup *out, uint64_t *sent,
-                              struct errbuf *why)
+static bool may_retry(struct backup_target *t, const struct backup_gap *gap)
 {
-    struct backups_work work;
-    *sent = 0;
-    enum shoal_err rc = backups__begin(b, request->deadline_ns, arena, &work, why);
+    struct catalog_map *m = directory_map(t->config->directory);
+    const struct catalog_collection *c = catalog_map_find(m, slice_from_str(gap->name));
+    const bool may = c != NULL && belongs_here(t, c) && backup_target_admit(t, c, NULL) == SHOAL_OK;
+    catalog_map_unref(m);
+    return may;
+}
+
+bool backups__can_complete(const struct backups_work *work, const struct backup *backup)
+{
+    size_t i = 0;
+    while (i < backup->gaps_len && !may_retry(work->site->target, &backup->gaps[i])) {
+        i++;
+    }
+    return i < backup->gaps_len;
+}
+
+/* Drops the entries from `from` on that have left nothing in the store, so that a collection which
+ * fails for days does not fill the index. */
+static void drop_empty_tries(struct backup_job *job, size_t from)
+{
+    char object[BACKUP_OBJECT_NAME_MAX];
+    struct backup_store *store = job->work->store;
+    for (; job->backup->collections_len > from; job->backup->collections_len--) {
+        backup_object(job->backup, job->backup->collections_len - 1, object);
+        if (job->backup->collections[job->backup->collections_len - 1].bytes > 0 ||
+            store->ops->look(store, object, NULL) != SHOAL_ENOTFOUND) {
+            return;
+        }
+    }
+}
+
+enum shoal_err backups__complete(struct backups_work *work, struct backup *backup,
+                                 struct errbuf *why)
+{
+    struct backup_job job = begin_job(work, backup);
+    const size_t had = backup->collections_len;
+    const size_t gaps_len = backup->gaps_len;
+    enum shoal_err rc = make_room(&job, gaps_len);
+    for (size_t i = 0; i < gaps_len && rc == SHOAL_OK; i++) {
+        if (may_retry(job.target, &backup->gaps[i])) {
+            rc = add_collection(&job, backup->gaps[i].name);
+        }
+    }
+    rc = rc != SHOAL_OK ? rc : save_from(&job, had, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (request->adopts) {
-        rc = backup_owner_inherit(&work.owner, b->store, why);
+    drop_empty_tries(&job, had);
+    rc = backup_index_save(&work->index, work->store, why);
+    if (rc == SHOAL_OK && backup->gaps_len < gaps_len) {
+        log_info("a backup got collections that it lacked", LOG_STR("name", backup->name),
+                 LOG_U64("missing", backup->gaps_len));
+        atomic_store(&job.target->needs_sync, true);
     }
-    if (rc == SHOAL_OK) {
-        rc = backups__make(b, &work, request->collection, false, out, sent, why);
+    return rc != SHOAL_OK ? rc : backups__remember(work);
+}
+
+/* --- when asked ------------------------------------------------------------------------------- */
+
+static enum shoal_err create_in(struct backup_site *site, const struct backup_request *request,
+                                struct arena *arena, struct made_backups *out, struct errbuf *why)
+{
+    struct backups_work work;
+    enum shoal_err rc = backups__begin(site, request->deadline_ns, arena, &work, why);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
-    metric_set(b->detached_gauge, !work.owner.is_owner);
-    backups__end(b);
+    /* The backups of one request have one name, unless a store has a later one already. */
+    const uint64_t last_s = work.index.len == 0 ? 0 : work.index.list[work.index.len - 1].created_s;
+    const bool follows_first = out->len > 0 && out->list[0].created_s >= last_s;
+    const struct backup_order order = {
+        .collection = request->collection,
+        .created_s = follows_first ? out->list[0].created_s : backups__now_s(site->backups),
+    };
+    rc = request->adopts ? backup_owner_inherit(&work.owner, work.store, why) : SHOAL_OK;
+    rc = rc != SHOAL_OK ? rc : backups__make(&work, &order, &out->list[out->len], &out->sent, why);
+    out->len += rc == SHOAL_OK;
+    if (request->collection.len == 0) {
+        backups__note_outcome(site, rc, why);
+    }
+    backups__end(&work);
     return rc;
+}
+
+/* Returns the place of the collection's store. The main store refuses one that has none. */
+static size_t find_store(struct backups *b, struct slice collection)
+{
+    struct catalog_map *m = directory_map(b->config.directory);
+    const struct catalog_collection *c = catalog_map_resolve(m, collection);
+    const struct backup_target *t = c == NULL ? NULL
+                                              : backup_targets_choose(&b->targets, &c->zones);
+    catalog_map_unref(m);
+    return t == NULL ? 0 : (size_t)(t - b->targets.list);
+}
+
+enum shoal_err backups_create(struct backups *b, const struct backup_request *request,
+                              struct arena *arena, struct made_backups *out, struct errbuf *why)
+{
+    enum shoal_err failure = SHOAL_OK;
+    out->len = 0;
+    out->sent = 0;
+    if (request->collection.len > 0) {
+        return create_in(&b->sites[find_store(b, request->collection)], request, arena, out, why);
+    }
+    for (size_t i = 0; i < b->targets.len; i++) {
+        struct errbuf cause = { 0 };
+        const enum shoal_err rc = create_in(&b->sites[i], request, arena, out, &cause);
+        if (backups__name_store(&b->sites[i], rc, &cause) != SHOAL_OK) {
+            failure = err_set(why, rc, "%s", err_why(&cause, rc));
+        }
+    }
+    return failure == SHOAL_OK || out->len == 0
+               ? failure
+               : err_prefix(why, failure, "only %zu of %zu stores got a backup", out->len,
+                            b->targets.len);
 }

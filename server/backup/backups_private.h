@@ -1,50 +1,100 @@
 /* The inside of the backups, shared by their files:
- *     backups.c          life, turns, the list and the schedule
- *     backups_create.c   making one, and removing those that are too old
- *     backups_restore.c  restoring from one */
+ *     backups.c            life, turns, the list, and removing
+ *     backups_create.c     making one, and removing those that are too old
+ *     backups_schedule.c   the thread that makes them when they are due
+ *     backups_status.c     the thread that watches a store, and what it tells
+ *     backups_restore.c    restoring from one (restore_plan.h) */
 #ifndef SHOAL_SERVER_BACKUPS_PRIVATE_H
 #define SHOAL_SERVER_BACKUPS_PRIVATE_H
 
-#include "base/thread.h"
 #include "server/backup/backup_owner.h"
-#include "server/backup/backup_turn.h"
+#include "server/backup/backup_target.h"
+
+/* A store with the threads that work at it. */
+struct backup_site {
+    struct backups *backups;
+    struct backup_target *target;
+    struct sleeper *sleeper; /* NULL unless the store takes sleepers */
+    struct thread schedule;
+    struct thread watch;
+    struct metric_counter *failures;
+    atomic_bool is_working; /* The schedule does not pause. */
+    /* Guarded by the mutex of the backups; this is what the index said when it was last read. */
+    uint64_t writes; /* counts how often it was read or written during a turn */
+    bool is_detached;
+    uint64_t last_s;   /* when the last backup of everything was begun; 0: there is none */
+    uint64_t failed_s; /* when the last one failed here */
+    struct arena arena;
+    struct backup_gap *gaps; /* of that backup; in the arena, as is the next */
+    uint64_t *kept_s;        /* for each gap, the time of its last good copy; 0: there is none */
+    size_t gaps_len;
+};
 
 struct backups {
     struct backups_config config;
-    struct backup_turn *turn;
-    struct backup_store *store;     /* as the turn lets write to it */
-    struct backup_turn *sleep_turn; /* NULL unless the store takes sleepers, as is the next */
-    struct sleeper *sleeper;
+    struct backup_targets targets;
+    struct backup_site sites[BACKUP_STORES_MAX]; /* one for each target */
     struct waker *waker;
-    struct thread thread; /* of the schedule */
-    struct metric_gauge *last_gauge;
-    struct metric_gauge *detached_gauge;
-    atomic_bool stopping;
-    atomic_bool is_looking; /* the schedule does not pause */
+    uint64_t started_s; /* since 1970 */
     struct mutex mutex;
-    struct cond changed;
-    /* guarded by mutex */
-    bool working; /* one at a time changes the store */
+    struct cond stopped;
 };
 
-/* What a process knows of the store while it has the turn. */
+/* What a process knows of a store. */
 struct backups_work {
-    struct backup_index index; /* in the arena */
+    struct backup_site *site;
+    struct backup_store *store; /* as the turn lets write to it */
+    struct backup_index index;  /* in the arena */
     struct backup_owner owner;
     struct arena *arena;
     uint64_t deadline_ns;
+    bool has_turn;
+    uint64_t writes; /* of the site, from before a look without the turn */
 };
 
+/* Reads the store without the turn, and so finds out whether it answers. */
+SHOAL_MUST_CHECK enum shoal_err backups__look(struct backup_site *site, uint64_t deadline_ns,
+                                              struct arena *arena, struct backups_work *out,
+                                              struct errbuf *why);
 /* Waits for the turn and reads the store. Only after success does backups__end follow. */
-SHOAL_MUST_CHECK enum shoal_err backups__begin(struct backups *b, uint64_t deadline_ns,
+SHOAL_MUST_CHECK enum shoal_err backups__begin(struct backup_site *site, uint64_t deadline_ns,
                                                struct arena *arena, struct backups_work *out,
                                                struct errbuf *why);
-void backups__end(struct backups *b);
-/* Makes a backup during the turn. *sent grows by the bytes that the store did not have. */
-SHOAL_MUST_CHECK enum shoal_err backups__make(struct backups *b, struct backups_work *work,
-                                              struct slice collection, bool is_scheduled,
-                                              struct backup *out, uint64_t *sent,
-                                              struct errbuf *why);
+void backups__end(struct backups_work *work);
+/* Returns false once the process is to end. */
+bool backups__pause(struct backups *b, uint64_t ms);
+uint64_t backups__now_s(const struct backups *b);
 enum shoal_err backups__refuse_missing(struct errbuf *why, struct slice name);
+/* Puts the store's URL before the error, if the process has several. */
+enum shoal_err backups__name_store(const struct backup_site *site, enum shoal_err rc,
+                                   struct errbuf *why);
+
+/* backups_create.c; the caller has the turn. */
+struct backup_order {
+    struct slice collection; /* empty: all */
+    uint64_t created_s;
+    bool is_scheduled;
+};
+/* *sent grows by the bytes that the store did not have. */
+SHOAL_MUST_CHECK enum shoal_err backups__make(struct backups_work *work,
+                                              const struct backup_order *order, struct backup *out,
+                                              uint64_t *sent, struct errbuf *why);
+/* Tells whether this gateway may save a collection that the backup lacks. It needs no turn. */
+bool backups__can_complete(const struct backups_work *work, const struct backup *backup);
+/* Tries those collections again, and adds them to the backup. */
+SHOAL_MUST_CHECK enum shoal_err backups__complete(struct backups_work *work, struct backup *backup,
+                                                  struct errbuf *why);
+
+/* backups_schedule.c: runs for one backup_site. */
+void backups__run_schedule(void *site);
+
+/* backups_status.c: */
+void backups__run_watch(void *site);
+/* Registers the counter of failures. */
+void backups__count_failures(struct backup_site *site);
+/* Takes over what the index says. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err backups__remember(const struct backups_work *work);
+/* Notes how a backup of everything has ended. */
+void backups__note_outcome(struct backup_site *site, enum shoal_err rc, const struct errbuf *why);
 
 #endif

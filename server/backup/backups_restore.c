@@ -2,110 +2,48 @@
  * in before its data is there. A restore that failed half-way can be repeated. */
 #include "base/log.h"
 #include "server/backup/backup_catalog.h"
-#include "server/backup/backup_parts.h"
 #include "server/backup/backup_quotas.h"
-#include "server/backup/backups_private.h"
 #include "server/backup/catalog_restore.h"
+#include "server/backup/restore_plan.h"
 
 #include <string.h>
-
-struct restore {
-    struct backups *b;
-    struct backups_work work;
-    const struct restore_request *request;
-    const struct backup *backup;
-    struct catalog_map *saved;
-    struct backup_report *report;
-};
-
-/* --- collections ------------------------------------------------------------------------------ */
-
-static enum shoal_err restore_collection(struct backups *b, const struct backup *backup, size_t i,
-                                         uint64_t deadline_ns, struct errbuf *why)
-{
-    char object[BACKUP_OBJECT_NAME_MAX];
-    char path[DISK_PATH_MAX];
-    struct backup_parts parts;
-    const struct disk *disk = b->config.disk;
-    backup_object(backup, i, object);
-    enum shoal_err rc = backup_parts_load(b->store, object, &parts, why);
-    if (rc != SHOAL_OK) {
-        return rc == SHOAL_ENOTFOUND
-                   ? err_set(why, SHOAL_ECORRUPT, "the store of the backups has lost %s", object)
-                   : rc;
-    }
-    rc = snapshots_upload_path(b->config.snapshots, path, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = backup_parts_fetch(&parts, b->store, path, &b->stopping, why);
-    if (rc == SHOAL_OK) {
-        rc = snapshots_recover(b->config.snapshots, slice_from_str(backup->collections[i].name),
-                               path, slice_from_str(parts.sha256), deadline_ns, why);
-    }
-    (void)disk->remove_file(disk->arg, path, NULL); /* at the latest with the next start */
-done:
-    backup_parts_release(&parts);
-    return rc;
-}
-
-static enum shoal_err restore_collections(struct restore *r, struct errbuf *why)
-{
-    const struct slice only = r->request->collection;
-    struct backup_report *report = r->report;
-    report->collections = arena_array(r->work.arena, r->backup->collections_len + 1,
-                                      sizeof(*report->collections));
-    if (report->collections == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    for (size_t i = 0; i < r->backup->collections_len; i++) {
-        const struct backup_collection *c = &r->backup->collections[i];
-        if (c->bytes == 0 || (only.len > 0 && !slice_is(only, c->name))) {
-            continue;
-        }
-        const enum shoal_err rc = restore_collection(r->b, r->backup, i, r->work.deadline_ns, why);
-        if (rc != SHOAL_OK) {
-            return err_prefix(why, rc, "collection %s, the %zu before it are restored", c->name,
-                              report->collections_len);
-        }
-        report->collections[report->collections_len++] = slice_from_str(c->name);
-    }
-    return SHOAL_OK;
-}
 
 /* --- the store's line ------------------------------------------------------------------------- */
 
 /* A cluster that has brought back only a part must not prune the backups with the rest. */
-static bool carries_line_on(const struct restore *r)
+static bool carries_line_on(const struct restore_plan *plan, const struct restore_source *r)
 {
     const struct backup *latest = backup_owner_latest(&r->work.index, r->work.owner.cluster,
                                                       SLICE_LIT(""));
-    const bool has_all = r->report->collections_len == backup_stored_len(r->backup) &&
-                         (r->request->collection.len == 0 ||
-                          r->saved->tenants_len + r->saved->records_len == 0);
-    return has_all && !r->backup->is_detached && !backup_is_empty(r->backup) &&
-           (r->backup->is_of_all || r->backup == latest);
+    const bool has_all = !r->is_short && (plan->request->collection.len == 0 ||
+                                          r->saved->tenants_len + r->saved->records_len == 0);
+    if (r->backup != NULL && !r->backup->is_detached && !backup_is_empty(r->backup)) {
+        return has_all && (r->backup->is_of_all || r->backup == latest);
+    }
+    /* A store without a line of backups belongs to whoever has its sleeping collections. */
+    return has_all && slice_is(plan->request->name, "latest") && r->sleepers.len > 0 &&
+           (latest == NULL || latest->is_detached || backup_is_empty(latest));
 }
 
 /* The data is back also if the store cannot be written to. */
-static void inherit(struct restore *r)
+static void inherit(const struct restore_plan *plan, struct restore_source *r)
 {
     struct errbuf why = { 0 };
-    const enum shoal_err rc = carries_line_on(r)
-                                  ? backup_owner_inherit(&r->work.owner, r->b->store, &why)
-                                  : SHOAL_OK;
-    if (rc != SHOAL_OK) {
-        backup_report_note(r->report, "this cluster could not take the store over: %s",
+    enum shoal_err rc = carries_line_on(plan, r)
+                            ? backup_owner_inherit(&r->work.owner, r->work.store, &why)
+                            : SHOAL_OK;
+    rc = rc != SHOAL_OK ? rc : backups__remember(&r->work);
+    if (backups__name_store(r->work.site, rc, &why) != SHOAL_OK) {
+        backup_report_note(plan->report, "this cluster could not take the store over: %s",
                            err_why(&why, rc));
-    } else if (!r->work.owner.is_owner) {
-        backup_report_note(r->report, "this cluster's backups are detached: %s",
+    } else if (!r->work.owner.is_owner && plan->report->owns_store) {
+        backup_report_note(plan->report, "this cluster's backups are detached: %s",
                            BACKUP_DETACHED_ADVICE);
     }
-    r->report->owns_store = r->work.owner.is_owner;
-    metric_set(r->b->detached_gauge, !r->work.owner.is_owner);
+    plan->report->owns_store = plan->report->owns_store && r->work.owner.is_owner;
 }
 
-static void note_passed_over(struct restore *r)
+static void note_passed_over(const struct restore_source *r, struct backup_report *report)
 {
     struct name_list newer = { .count = 0 };
     const struct backup *last = &r->work.index.list[r->work.index.len - 1];
@@ -114,14 +52,14 @@ static void note_passed_over(struct restore *r)
             name_list_add(&newer, other->name);
         }
     }
-    backup_report_names(r->report, "these backups are newer, but detached, and not \"latest\"",
+    backup_report_names(report, "these backups are newer, but detached, and not \"latest\"",
                         &newer);
 }
 
 /* --- aliases and tenants ---------------------------------------------------------------------- */
 
 /* Returns what the last backup of the same line knows of tenants, if that is a later one. */
-static struct catalog_map *load_later(struct restore *r)
+static struct catalog_map *load_later(const struct restore_source *r, struct backup_report *report)
 {
     const struct backup *later = &r->work.index.list[r->work.index.len - 1];
     while (later > r->backup && (!later->is_whole || !later->is_of_all || backup_is_empty(later) ||
@@ -134,27 +72,27 @@ static struct catalog_map *load_later(struct restore *r)
     }
     struct catalog_map *m = NULL;
     struct errbuf why = { 0 };
-    const enum shoal_err rc = backup_catalog_load(r->b->store, later, &m, &why);
+    const enum shoal_err rc = backup_catalog_load(r->work.store, later, &m, &why);
     if (rc != SHOAL_OK) {
-        backup_report_note(r->report, "keys that were revoked before %s may work again: %s",
+        backup_report_note(report, "keys that were revoked before %s may work again: %s",
                            later->name, err_why(&why, rc));
     }
     return m;
 }
 
-static enum shoal_err restore_access(struct restore *r, struct catalog_restore *catalog,
+static enum shoal_err restore_access(struct restore_source *r, struct catalog_restore *catalog,
                                      struct errbuf *why)
 {
     /* A program may have made its tenants anew in a successor. They get their keys back, but only
      * by the first restore: after that, a key that is missing may have been revoked. */
     const bool adds_keys = r->saved->tenants_len > 0 &&
                            r->backup->cluster != r->work.owner.cluster &&
-                           backup_owner_note_keys(&r->work.owner, r->b->store, &r->work.index);
-    struct catalog_map *later = load_later(r);
+                           backup_owner_note_keys(&r->work.owner, r->work.store, &r->work.index);
+    struct catalog_map *later = load_later(r, catalog->report);
     catalog->later = later;
     enum shoal_err rc = SHOAL_OK;
     if (r->backup->cluster != r->work.owner.cluster) { /* Its own ledger knows better. */
-        rc = backup_quotas_restore(&r->b->config, later != NULL ? later : r->saved,
+        rc = backup_quotas_restore(&r->work.site->backups->config, later != NULL ? later : r->saved,
                                    r->work.deadline_ns, why);
     }
     if (rc != SHOAL_OK) {
@@ -171,100 +109,194 @@ done:
 }
 
 /* One collection can be restored also when the backup's catalog is lost. */
-static enum shoal_err load_saved(struct restore *r, struct errbuf *why)
+static enum shoal_err load_saved(const struct restore_plan *plan, struct restore_source *r,
+                                 struct errbuf *why)
 {
-    const enum shoal_err rc = backup_catalog_load(r->b->store, r->backup, &r->saved, why);
+    const enum shoal_err rc = r->backup == NULL
+                                  ? catalog_map_new(&r->saved)
+                                  : backup_catalog_load(r->work.store, r->backup, &r->saved, why);
     if (rc != SHOAL_ECORRUPT) {
         return rc;
     }
-    if (r->request->collection.len == 0) {
+    if (plan->request->collection.len == 0) {
         return err_set(why, rc, "%s; restore another backup, or each collection by its name",
                        err_why(why, rc));
     }
-    backup_report_note(r->report, "no aliases were restored: %s", err_why(why, rc));
+    backup_report_note(plan->report, "no aliases were restored: %s", err_why(why, rc));
     err_clear(why);
     return catalog_map_new(&r->saved);
 }
 
+/* Each store has all tenants. They come from the latest backup, which knows most of revoked keys.
+ */
+static struct restore_source *find_tenants(struct restore_plan *plan)
+{
+    struct restore_source *found = NULL;
+    for (size_t i = 0; i < plan->sources_len; i++) {
+        struct restore_source *r = &plan->sources[i];
+        if (r->backup != NULL &&
+            (found == NULL || (r->backup->is_of_all && !r->backup->is_detached &&
+                               (!found->backup->is_of_all || found->backup->is_detached ||
+                                r->backup->created_s > found->backup->created_s)))) {
+            found = r;
+        }
+    }
+    return found;
+}
+
+static enum shoal_err restore_catalog(struct restore_plan *plan, struct errbuf *why)
+{
+    const struct restore_request *request = plan->request;
+    struct restore_source *tenants = request->collection.len > 0 ? NULL : find_tenants(plan);
+    struct catalog_restore catalog = { .directory = plan->backups->config.directory,
+                                       .deadline_ns = request->deadline_ns,
+                                       .report = plan->report,
+                                       .arena = plan->arena };
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < plan->sources_len && rc == SHOAL_OK && !request->tenants_only; i++) {
+        catalog.saved = plan->sources[i].saved;
+        rc = catalog_restore_aliases(&catalog, request->collection, why);
+    }
+    if (rc != SHOAL_OK || tenants == NULL) {
+        return rc;
+    }
+    catalog.saved = tenants->saved;
+    /* Keys come last, so that no later failure keeps the report from naming them. */
+    rc = request->tenants_only ? SHOAL_OK : catalog_restore_records(&catalog, why);
+    return rc != SHOAL_OK ? rc : restore_access(tenants, &catalog, why);
+}
+
 /* --- all of it -------------------------------------------------------------------------------- */
 
-static enum shoal_err choose(struct restore *r, struct errbuf *why)
+/* The caller has the store's turn. */
+static enum shoal_err read_source(struct restore_plan *plan, struct restore_source *r,
+                                  struct errbuf *why)
 {
-    const struct slice collection = r->request->collection;
-    const bool wants_latest = slice_is(r->request->name, "latest");
-    r->backup = wants_latest
-                    ? backup_owner_latest(&r->work.index, r->work.owner.cluster, collection)
-                    : backup_index_find(&r->work.index, r->request->name);
-    if (r->backup == NULL || !r->backup->is_whole) {
-        return backups__refuse_missing(why, r->request->name);
+    const struct restore_request *request = plan->request;
+    const bool wants_latest = slice_is(request->name, "latest");
+    r->backup = wants_latest ? backup_owner_latest(&r->work.index, r->work.owner.cluster,
+                                                   request->collection)
+                             : backup_index_find(&r->work.index, request->name);
+    r->backup = r->backup != NULL && r->backup->is_whole ? r->backup : NULL;
+    if (r->backup != NULL && plan->report->backup[0] == '\0') {
+        plan->report->backup = r->backup->name;
     }
-    if (collection.len > 0 && !backup_has(r->backup, collection)) {
-        return err_set(why, SHOAL_ENOTFOUND, "the backup %s has no collection %.*s",
-                       r->backup->name, (int)collection.len, collection.data);
+    if (r->backup != NULL && wants_latest) {
+        note_passed_over(r, plan->report);
     }
-    r->report->backup = r->backup->name;
-    if (wants_latest) {
-        note_passed_over(r);
+    enum shoal_err rc = sleep_index_load(r->work.store, plan->arena, &r->sleepers, why);
+    rc = rc != SHOAL_OK ? rc : load_saved(plan, r, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (r->sleepers.is_damaged) {
+        backup_report_note(
+            plan->report, "no sleeping collection was adopted, as " SLEEP_INDEX " in %s is damaged",
+            r->work.site->target->url);
+    }
+    if (r->backup != NULL && r->backup->cluster == 0 && r->saved->aliases_len == 0 &&
+        r->saved->tenants_len == 0) {
+        backup_report_note(plan->report, "an earlier version made this backup, without aliases, "
+                                         "tenants and keys");
     }
     return SHOAL_OK;
 }
 
-static enum shoal_err bring_back(struct restore *r, struct errbuf *why)
+static void close_source(struct restore_source *r)
 {
-    struct catalog_restore catalog = { .directory = r->b->config.directory,
-                                       .saved = r->saved,
-                                       .deadline_ns = r->work.deadline_ns,
-                                       .report = r->report };
-    if (r->request->tenants_only) {
-        return restore_access(r, &catalog, why);
-    }
-    enum shoal_err rc = restore_collections(r, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = catalog_restore_aliases(&catalog, r->request->collection, why);
-    if (rc == SHOAL_OK && r->request->collection.len == 0) {
-        rc = restore_access(r, &catalog, why);
-    }
-    if (rc == SHOAL_OK && r->request->collection.len == 0) {
-        rc = catalog_restore_records(&catalog, why);
-    }
-    return rc == SHOAL_OK ? rc : err_prefix(why, rc, "only the collections are restored");
+    catalog_map_unref(r->saved);
+    atomic_store(&r->work.site->target->needs_sync, true);
+    backups__end(&r->work);
 }
 
-static enum shoal_err restore(struct restore *r, struct errbuf *why)
+/* A store that cannot be read keeps no other from being restored. Returns the last such failure. */
+static enum shoal_err open_sources(struct restore_plan *plan, struct errbuf *why)
 {
-    enum shoal_err rc = choose(r, why);
+    struct backups *b = plan->backups;
+    enum shoal_err failure = SHOAL_OK;
+    for (size_t i = 0; i < b->targets.len; i++) {
+        struct restore_source *r = &plan->sources[plan->sources_len];
+        struct errbuf cause = { 0 };
+        *r = (struct restore_source){ .backup = NULL };
+        enum shoal_err rc = backups__begin(&b->sites[i], plan->request->deadline_ns, plan->arena,
+                                           &r->work, &cause);
+        if (rc == SHOAL_OK) {
+            rc = read_source(plan, r, &cause);
+            plan->sources_len += rc == SHOAL_OK;
+            if (rc != SHOAL_OK) {
+                close_source(r);
+            }
+        }
+        if (backups__name_store(&b->sites[i], rc, &cause) != SHOAL_OK) {
+            failure = err_set(why, rc, "%s", err_why(&cause, rc));
+            backup_report_note(plan->report, "NOTHING was restored from %s", why->text);
+        }
+    }
+    return failure;
+}
+
+static enum shoal_err refuse_empty(const struct restore_plan *plan, struct errbuf *why)
+{
+    const struct slice collection = plan->request->collection;
+    if (plan->report->backup[0] == '\0') {
+        return backups__refuse_missing(why, plan->request->name);
+    }
+    const char *reason = "";
+    for (size_t i = 0; i < plan->sources_len; i++) {
+        const struct backup *backup = plan->sources[i].backup;
+        const struct backup_gap *gap = backup == NULL ? NULL : backup_find_gap(backup, collection);
+        reason = gap == NULL ? reason : gap->reason;
+    }
+    return err_set(why, SHOAL_ENOTFOUND, "the backup %s has no collection %.*s%s%s",
+                   plan->report->backup, (int)collection.len, collection.data,
+                   reason[0] == '\0' ? "" : ": ", reason);
+}
+
+static enum shoal_err restore(struct restore_plan *plan, struct errbuf *why)
+{
+    struct errbuf unread = { 0 };
+    const enum shoal_err failure = open_sources(plan, &unread);
+    enum shoal_err rc = restore_plan_choose(plan);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = load_saved(r, why);
+    if (plan->items_len == 0 &&
+        (plan->request->collection.len > 0 || plan->report->backup[0] == '\0')) {
+        return failure != SHOAL_OK ? err_pass(why, &unread) : refuse_empty(plan, why);
+    }
+    rc = restore_plan_run(plan, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (r->backup->cluster == 0 && r->saved->aliases_len == 0 && r->saved->tenants_len == 0) {
-        backup_report_note(r->report, "an earlier version made this backup, without aliases, "
-                                      "tenants and keys");
+    /* The tenants wait for the data of every store, as they do for that of every collection. */
+    if (failure != SHOAL_OK && plan->request->collection.len == 0 && !plan->request->tenants_only) {
+        return err_set(why, failure,
+                       "only the %zu collections of the other stores are restored: %s",
+                       plan->report->collections_len, unread.text);
     }
-    rc = bring_back(r, why);
-    if (rc == SHOAL_OK) {
-        inherit(r);
+    rc = restore_catalog(plan, why);
+    if (rc != SHOAL_OK) {
+        return plan->request->tenants_only
+                   ? rc
+                   : err_prefix(why, rc, "only the collections are restored");
     }
-    return rc;
+    plan->report->owns_store = true;
+    for (size_t i = 0; i < plan->sources_len; i++) {
+        inherit(plan, &plan->sources[i]);
+    }
+    return SHOAL_OK;
 }
 
 enum shoal_err backups_restore(struct backups *b, const struct restore_request *request,
                                struct arena *arena, struct backup_report *out, struct errbuf *why)
 {
-    struct restore r = { .b = b, .request = request, .report = out };
+    struct restore_plan plan = { .backups = b, .request = request, .arena = arena, .report = out };
     memset(out, 0, sizeof(*out));
-    enum shoal_err rc = backups__begin(b, request->deadline_ns, arena, &r.work, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    out->backup = "";
+    const enum shoal_err rc = restore(&plan, why);
+    for (size_t i = 0; i < plan.sources_len; i++) {
+        close_source(&plan.sources[i]);
     }
-    rc = restore(&r, why);
-    catalog_map_unref(r.saved);
-    backups__end(b);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -274,8 +306,5 @@ enum shoal_err backups_restore(struct backups *b, const struct restore_request *
              LOG_U64("collections", out->collections_len), LOG_U64("aliases", out->aliases),
              LOG_U64("tenants", out->tenants), LOG_U64("keys", out->keys),
              LOG_U64("shards_short_of_copies", out->shards_short_of_copies));
-    for (size_t i = 0; i < out->notes_len; i++) {
-        log_info("a note of the restore", LOG_STR("note", out->notes[i]));
-    }
     return SHOAL_OK;
 }

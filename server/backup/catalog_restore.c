@@ -1,5 +1,6 @@
 #include "server/backup/catalog_restore.h"
 
+#include "base/log.h"
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_command.h"
 #include "server/directory/record_change.h"
@@ -57,7 +58,8 @@ enum shoal_err catalog_restore_aliases(const struct catalog_restore *r, struct s
         const struct catalog_alias *a = &r->saved->aliases[i];
         const struct catalog_alias *now = catalog_aliases_find(m, slice_from_str(a->name));
         const bool leads_elsewhere = now != NULL && strcmp(now->collection, a->collection) != 0;
-        if (collection.len > 0 && !slice_is(collection, a->collection)) {
+        if ((collection.len > 0 && !slice_is(collection, a->collection)) ||
+            catalog_map_find(m, slice_from_str(a->collection)) == NULL) {
             continue;
         }
         if (catalog_map_find(m, slice_from_str(a->name)) != NULL ||
@@ -118,6 +120,19 @@ static const struct access_key *last_known(const struct catalog_restore *r,
                          : catalog_tenant_key(later, slice_from_str(t->keys[key].id));
 }
 
+static enum shoal_err report_key(const struct catalog_restore *r, const char *tenant,
+                                 const char *id)
+{
+    const struct revived_key key = { .tenant = arena_strndup(r->arena, tenant, strlen(tenant)),
+                                     .id = arena_strndup(r->arena, id, strlen(id)) };
+    log_info("a restore has made a key work again", LOG_STR("tenant", tenant), LOG_STR("key", id));
+    if (key.tenant == NULL || key.id == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    r->report->revived[r->report->keys++] = key;
+    return SHOAL_OK;
+}
+
 static enum shoal_err make_tenant(const struct catalog_restore *r, const struct catalog_tenant *t,
                                   struct errbuf *why)
 {
@@ -138,11 +153,11 @@ static enum shoal_err make_tenant(const struct catalog_restore *r, const struct 
     }
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_command_tenant(&command, &made);
-    const enum shoal_err rc = directory_propose_printed(r->directory, &command, r->deadline_ns,
-                                                        &value, why);
-    if (rc == SHOAL_OK) {
-        r->report->tenants++;
-        r->report->keys += made.keys_len;
+    enum shoal_err rc = directory_propose_printed(r->directory, &command, r->deadline_ns, &value,
+                                                  why);
+    r->report->tenants += rc == SHOAL_OK;
+    for (size_t i = 0; i < made.keys_len && rc == SHOAL_OK; i++) {
+        rc = report_key(r, t->name, keys[i].id);
     }
     return rc;
 }
@@ -152,8 +167,13 @@ enum shoal_err catalog_restore_tenants(const struct catalog_restore *r, struct e
     struct name_list made = { .count = 0 };
     struct name_list kept = { .count = 0 };
     struct name_list refused = { .count = 0 };
+    size_t keys = 0;
+    for (size_t i = 0; i < r->saved->tenants_len; i++) {
+        keys += r->saved->tenants[i]->keys_len;
+    }
+    r->report->revived = arena_array(r->arena, keys + 1, sizeof(*r->report->revived));
     struct catalog_map *m = directory_map(r->directory);
-    enum shoal_err rc = SHOAL_OK;
+    enum shoal_err rc = r->report->revived == NULL ? SHOAL_ENOMEM : SHOAL_OK;
     /* The list is gone through twice: for tenants without a parent, and then for the others. */
     const size_t len = r->saved->tenants_len;
     for (size_t i = 0; i < 2 * len && rc == SHOAL_OK; i++) {
@@ -187,6 +207,7 @@ enum shoal_err catalog_restore_tenants(const struct catalog_restore *r, struct e
 struct key_merge {
     const struct catalog_restore *r;
     const struct catalog_tenant *saved;
+    const char *ids[ACCESS_KEYS_MAX];
     size_t added;
 };
 
@@ -200,7 +221,7 @@ static enum shoal_err merge_keys(void *arg, struct catalog_tenant *t, struct err
         const struct access_key *key = last_known(merge->r, merge->saved, i);
         if (key != NULL && catalog_tenant_key(t, slice_from_str(key->id)) == NULL) {
             t->keys[t->keys_len++] = *key;
-            merge->added++;
+            merge->ids[merge->added++] = key->id;
         }
     }
     return SHOAL_OK;
@@ -229,7 +250,9 @@ enum shoal_err catalog_restore_keys(const struct catalog_restore *r, bool adds, 
             rc = tenant_change(r->directory, slice_from_str(merge.saved->name), merge_keys, &merge,
                                r->deadline_ns, why);
         }
-        r->report->keys += merge.added;
+        for (size_t k = 0; k < merge.added && rc == SHOAL_OK; k++) {
+            rc = report_key(r, merge.saved->name, merge.ids[k]);
+        }
         if (count > merge.added) {
             name_list_add(&lacking, merge.saved->name);
         }

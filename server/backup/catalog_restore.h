@@ -18,6 +18,7 @@ struct catalog_restore {
     const struct catalog_map *later;
     uint64_t deadline_ns;
     struct backup_report *report;
+    struct arena *arena; /* of the report */
 };
 
 /* With an empty `collection` all aliases lead where they led. Otherwise only the aliases of that
@@ -28,11 +29,12 @@ SHOAL_MUST_CHECK enum shoal_err catalog_restore_aliases(const struct catalog_res
 /* Makes the records that the cluster lacks. */
 SHOAL_MUST_CHECK enum shoal_err catalog_restore_records(const struct catalog_restore *r,
                                                         struct errbuf *why);
-/* Makes the tenants that the cluster lacks. */
+/* Makes the tenants that the cluster lacks, and begins the report's list of keys. */
 SHOAL_MUST_CHECK enum shoal_err catalog_restore_tenants(const struct catalog_restore *r,
                                                         struct errbuf *why);
 /* Looks at the saved keys that the cluster's tenants lack. With `adds` it gives them these keys,
- * which is safe only in a cluster that never had them. The report notes the keys left out. */
+ * which is safe only in a cluster that never had them. The report notes the keys left out. It
+ * follows catalog_restore_tenants. */
 SHOAL_MUST_CHECK enum shoal_err catalog_restore_keys(const struct catalog_restore *r, bool adds,
                                                      struct errbuf *why);
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #define PARTS "parts.json"
+#define DESCRIPTION "collection.json"
 #define OBJECT_NAME_MAX 128
 
 /* Gives the name's last component its place, and returns the store that has it. */
@@ -91,25 +92,63 @@ enum shoal_err sleep_store_send(struct sleep_store *s, const char *path, const c
     return rc != SHOAL_OK ? rc : read_back(s, cancel, why);
 }
 
-enum shoal_err sleep_store_load(struct sleep_store *s, const struct catalog_collection *asleep,
-                                struct backup_parts *out, struct errbuf *why)
+enum shoal_err sleep_store_load(struct sleep_store *s, const char *sha256, struct backup_parts *out,
+                                struct errbuf *why)
 {
     const enum shoal_err rc = backup_parts_load(&s->base, PARTS, out, why);
     if (rc == SHOAL_ENOTFOUND) {
         return err_set(why, SHOAL_ECORRUPT,
                        "the store has lost " PARTS ", or --backup-to names another store");
     }
-    if (rc == SHOAL_OK && strcmp(out->sha256, asleep->sleep.sha256) != 0) {
+    if (rc == SHOAL_OK && strcmp(out->sha256, sha256) != 0) {
         backup_parts_release(out);
         return err_set(why, SHOAL_ECORRUPT, PARTS " in the store is of another snapshot");
     }
     return rc;
 }
 
+enum shoal_err sleep_store_look(struct sleep_store *s, struct errbuf *why)
+{
+    return look_for_object(&s->base, PARTS, why);
+}
+
+enum shoal_err sleep_store_check(struct sleep_store *s, const char *sha256, struct errbuf *why)
+{
+    struct backup_parts parts;
+    enum shoal_err rc = sleep_store_load(s, sha256, &parts, why);
+    for (size_t i = 0; rc == SHOAL_OK && i < parts.len; i++) {
+        rc = look_for_object(&s->base, parts.list[i].sha256, why);
+    }
+    backup_parts_release(&parts);
+    return rc == SHOAL_ENOTFOUND ? err_set(why, SHOAL_ECORRUPT, "the store has lost a part") : rc;
+}
+
+enum shoal_err sleep_store_describe(struct sleep_store *s, const struct catalog_collection *c,
+                                    struct errbuf *why)
+{
+    return put_object(&s->base, DESCRIPTION, slice_make(c->text, c->text_len), why);
+}
+
+enum shoal_err sleep_store_read_description(struct sleep_store *s, struct buf *out,
+                                            struct errbuf *why)
+{
+    struct json_doc *doc = NULL;
+    enum shoal_err rc = get_object(&s->base, DESCRIPTION, out, why);
+    rc = rc != SHOAL_OK ? rc : json_parse(buf_slice(out), &doc, why);
+    json_free(doc);
+    return rc == SHOAL_ENOTFOUND || rc == SHOAL_EPARSE
+               ? err_set(why, SHOAL_ECORRUPT, DESCRIPTION " in the store is lost or damaged")
+               : rc;
+}
+
 enum shoal_err sleep_store_remove(struct sleep_store *s, struct errbuf *why)
 {
     struct backup_parts parts;
-    enum shoal_err rc = backup_parts_load(&s->base, PARTS, &parts, why);
+    enum shoal_err rc = remove_object(&s->base, DESCRIPTION, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = backup_parts_load(&s->base, PARTS, &parts, why);
     if (rc == SHOAL_ECORRUPT) {
         char placed[OBJECT_NAME_MAX];
         (void)place(&s->base, "*", placed);

@@ -1,7 +1,8 @@
 /* Sleep store: the snapshot of one sleeping collection, in the store of the backups.
  *
- *     sleeping/<object>.parts.json   its parts; written first and removed last
- *     sleeping/<object>.<sha256>     a part
+ *     sleeping/<object>.parts.json        its parts; written first and removed last
+ *     sleeping/<object>.collection.json   the collection as the catalog had it
+ *     sleeping/<object>.<sha256>          a part
  *
  * It may be the only copy of the data. So it shares no part with a backup or another collection,
  * and no removal of those can touch it.
@@ -25,10 +26,20 @@ struct sleep_store sleep_store_make(struct backup_store *inner, uint64_t object)
 SHOAL_MUST_CHECK enum shoal_err sleep_store_send(struct sleep_store *s, const char *path,
                                                  const char *sha256, const atomic_bool *cancel,
                                                  struct errbuf *why);
-/* Loads the list of the parts. SHOAL_ECORRUPT: it is missing, or not of the collection. */
-SHOAL_MUST_CHECK enum shoal_err sleep_store_load(struct sleep_store *s,
-                                                 const struct catalog_collection *asleep,
+/* Loads the list of the parts. SHOAL_ECORRUPT: it is missing, or has another sum. */
+SHOAL_MUST_CHECK enum shoal_err sleep_store_load(struct sleep_store *s, const char *sha256,
                                                  struct backup_parts *out, struct errbuf *why);
+/* Looks for the list of the parts. SHOAL_ENOTFOUND. */
+SHOAL_MUST_CHECK enum shoal_err sleep_store_look(struct sleep_store *s, struct errbuf *why);
+/* Looks for each part, and reads none. SHOAL_ECORRUPT. */
+SHOAL_MUST_CHECK enum shoal_err sleep_store_check(struct sleep_store *s, const char *sha256,
+                                                  struct errbuf *why);
+/* These save and append what catalog_command_adopt needs. SHOAL_ECORRUPT: it is lost. */
+SHOAL_MUST_CHECK enum shoal_err sleep_store_describe(struct sleep_store *s,
+                                                     const struct catalog_collection *c,
+                                                     struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err sleep_store_read_description(struct sleep_store *s, struct buf *out,
+                                                             struct errbuf *why);
 /* Removes as much of the snapshot as there is. */
 SHOAL_MUST_CHECK enum shoal_err sleep_store_remove(struct sleep_store *s, struct errbuf *why);
 

@@ -1,13 +1,18 @@
 #include "server/backup/sleeper.h"
 
+#include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
 #include "server/backup/idle_shards.h"
 #include "server/backup/sleep_store.h"
+#include "server/backup/sleep_sync.h"
+#include "server/backup/store_sharing.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_sleep.h"
 #include "server/catalog/refusals.h"
+
+#include <string.h>
 
 #define NS_PER_MS UINT64_C(1000000)
 #define NS_PER_S UINT64_C(1000000000)
@@ -20,18 +25,25 @@
 #define STEP_NS (10 * NS_PER_S)
 #define SEND_NS (3600 * NS_PER_S)
 #define RETRY_NS (10 * NS_PER_S)
+#define FULL_SYNC_NS (60 * NS_PER_S)
+/* A gateway that has just started has so long to show that it shares the store. */
+#define SHARING_NS (3 * NS_PER_S)
 
 struct sleeper {
     const struct backups_config *config;
-    struct backup_turn *turn;
+    struct backup_target *target;
     const atomic_bool *stopping;
     struct thread thread;
     struct metric_counter *sleeps;
     struct metric_gauge *sleeping;
-    atomic_bool is_busy; /* the thread does not pause */
+    atomic_bool is_busy; /* The thread looks for idle collections. */
     struct mutex mutex;
-    struct cond changed;
-    bool has_turn; /* guarded by mutex; a thread has the turn, or asks for it */
+    struct cond stopped;
+    /* Of the thread: */
+    struct sleep_sync_state sync;
+    uint64_t synced;  /* the fingerprint of the map that was last brought to the store */
+    uint64_t full_ns; /* when the next full sync is due */
+    uint64_t retry_ns;
 };
 
 static uint64_t after_ns(const struct sleeper *s, uint64_t ns)
@@ -39,38 +51,13 @@ static uint64_t after_ns(const struct sleeper *s, uint64_t ns)
     return clock_mono_ns(s->config->clock) + ns;
 }
 
-static void leave(struct sleeper *s)
+static void pause_a_moment(struct sleeper *s)
 {
     mutex_lock(&s->mutex);
-    s->has_turn = false;
-    cond_broadcast(&s->changed);
+    if (!atomic_load(s->stopping)) {
+        (void)clock_wait_until(s->config->clock, &s->stopped, &s->mutex, after_ns(s, LOOK_NS));
+    }
     mutex_unlock(&s->mutex);
-}
-
-static enum shoal_err begin_turn(struct sleeper *s, uint64_t deadline_ns, struct errbuf *why)
-{
-    bool in_time = true;
-    mutex_lock(&s->mutex);
-    while (s->has_turn && in_time) {
-        in_time = clock_wait_until(s->config->clock, &s->changed, &s->mutex, deadline_ns);
-    }
-    const bool was_taken = s->has_turn;
-    s->has_turn = true;
-    mutex_unlock(&s->mutex);
-    if (was_taken) {
-        return err_set(why, SHOAL_ETIMEOUT, "another collection is still falling asleep");
-    }
-    const enum shoal_err rc = backup_turn_begin(s->turn, deadline_ns, why);
-    if (rc != SHOAL_OK) {
-        leave(s);
-    }
-    return rc;
-}
-
-static void end_turn(struct sleeper *s)
-{
-    backup_turn_end(s->turn);
-    leave(s);
 }
 
 /* --- falling asleep --------------------------------------------------------------------------- */
@@ -86,12 +73,15 @@ static uint64_t revision_of(const struct sleeper *s, struct slice name)
 }
 
 /* Sends the snapshot of a collection that was closed with this revision, and gives its shards up.
- */
-static enum shoal_err send_closed(struct sleeper *s, struct slice name, uint64_t revision,
-                                  uint64_t object, uint64_t deadline_ns, struct errbuf *why)
+ * The store lists it first, so that it never has the only copy without saying so. */
+static enum shoal_err send_closed(struct sleeper *s, const struct catalog_collection *c,
+                                  uint64_t revision, uint64_t object, uint64_t deadline_ns,
+                                  struct errbuf *why)
 {
     const struct backups_config *config = s->config;
-    struct sleep_store store = sleep_store_make(backup_turn_store(s->turn), object);
+    const struct slice name = slice_from_str(c->name);
+    struct sleep_store store = sleep_store_make(backup_target_store(s->target, CHANNEL_SLEEP),
+                                                object);
     struct snapshot_file file;
     struct buf command;
     char path[DISK_PATH_MAX];
@@ -104,6 +94,9 @@ static enum shoal_err send_closed(struct sleeper *s, struct slice name, uint64_t
              : err_set(why, SHOAL_ECONFLICT,
                        "the collection was written to or changed meanwhile, and stays awake");
     (void)config->disk->remove_file(config->disk->arg, path, NULL); /* A start removes it too. */
+    struct catalog_sleep sleep = { .object = object, .points = file.points };
+    memcpy(sleep.sha256, file.sha256, sizeof(sleep.sha256));
+    rc = rc != SHOAL_OK ? rc : sleep_sync_list(s->target, c, &sleep, file.bytes, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -128,23 +121,28 @@ static void reopen(struct sleeper *s, struct slice name, uint64_t object)
     }
 }
 
+/* Every gateway that serves the collection must be able to wake it. */
+static enum shoal_err check_sharing(struct sleeper *s, const struct catalog_collection *c,
+                                    uint64_t until_ns, struct errbuf *why)
+{
+    directory_gossip(s->config->directory);
+    for (;;) {
+        const enum shoal_err rc = store_sharing_check(s->target, CHANNEL_SLEEP, &c->zones, why);
+        if (rc != SHOAL_ECONFLICT || after_ns(s, 0) >= until_ns || atomic_load(s->stopping)) {
+            return rc;
+        }
+        pause_a_moment(s);
+    }
+}
+
 /* The caller has the turn. */
 static enum shoal_err fall_asleep(struct sleeper *s, const struct catalog_collection *c,
                                   uint64_t deadline_ns, struct errbuf *why)
 {
     const struct slice name = slice_from_str(c->name);
-    const uint64_t object = rand_u64(s->config->rand) | 1u;
+    const uint64_t object = backup_target_draw_object(s->target);
     struct buf command;
     uint64_t revision = 0;
-    if (!zone_set_allows(&c->zones, s->config->zone == NULL ? "" : s->config->zone)) {
-        return err_set(why, SHOAL_EDENIED,
-                       "collection %s must stay in the zones [%s], and the store of backups is "
-                       "outside them; if it is inside, say so by --backup-zone",
-                       c->name, c->zones.list);
-    }
-    if (gateway_check_zones(s->config->gateway, &c->zones, why) != SHOAL_OK) {
-        return SHOAL_EDENIED;
-    }
     if (directory_has_earlier_nodes(s->config->directory)) {
         return err_set(why, SHOAL_EUNSUPPORTED,
                        "a node runs an earlier version; finish the upgrade first");
@@ -156,7 +154,7 @@ static enum shoal_err fall_asleep(struct sleeper *s, const struct catalog_collec
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = send_closed(s, name, revision, object, deadline_ns, why);
+    rc = send_closed(s, c, revision, object, deadline_ns, why);
     if (rc != SHOAL_OK) {
         reopen(s, name, object);
         return rc;
@@ -169,7 +167,7 @@ static enum shoal_err fall_asleep(struct sleeper *s, const struct catalog_collec
 enum shoal_err sleeper_put_to_sleep(struct sleeper *s, struct slice name, uint64_t deadline_ns,
                                     struct errbuf *why)
 {
-    enum shoal_err rc = begin_turn(s, deadline_ns, why);
+    enum shoal_err rc = backup_target_begin(s->target, CHANNEL_SLEEP, deadline_ns, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -179,16 +177,20 @@ enum shoal_err sleeper_put_to_sleep(struct sleeper *s, struct slice name, uint64
     if (rc == SHOAL_OK && c == NULL) {
         rc = refuse_no_collection(why, name);
     } else if (rc == SHOAL_OK && !catalog_is_asleep(c)) {
-        rc = fall_asleep(s, c, deadline_ns, why);
+        rc = backup_target_admit(s->target, c, why);
+        rc = rc != SHOAL_OK ? err_prefix(why, rc, "collection %s", c->name)
+                            : check_sharing(s, c, after_ns(s, SHARING_NS), why);
+        rc = rc != SHOAL_OK ? rc : fall_asleep(s, c, deadline_ns, why);
     }
     catalog_map_unref(m);
-    end_turn(s);
+    backup_target_end(s->target, CHANNEL_SLEEP);
     return rc;
 }
 
 /* --- the thread ------------------------------------------------------------------------------- */
 
-static void sleep_if_idle(struct sleeper *s, const struct catalog_collection *c,
+/* Returns false if the store has failed, and would do so for the next collection too. */
+static bool sleep_if_idle(struct sleeper *s, const struct catalog_collection *c,
                           const struct catalog_map *m, struct idle_shards *idle)
 {
     struct errbuf why = { 0 };
@@ -196,66 +198,93 @@ static void sleep_if_idle(struct sleeper *s, const struct catalog_collection *c,
         idle_shards_ask(idle, s->config, m);
     }
     if (!idle_shards_cover(idle, c)) {
-        return;
+        return true;
     }
-    enum shoal_err rc = begin_turn(s, after_ns(s, FRESH_NS), &why);
+    enum shoal_err rc = backup_target_begin(s->target, CHANNEL_SLEEP, after_ns(s, FRESH_NS), &why);
+    if (rc != SHOAL_OK) {
+        return true; /* Somebody else is at work, and the next round comes back to it. */
+    }
+    rc = check_sharing(s, c, 0, &why);
+    const bool store_answers = rc == SHOAL_OK || rc == SHOAL_ECONFLICT;
     if (rc == SHOAL_OK) {
-        rc = fall_asleep(s, c, after_ns(s, SEND_NS), &why);
-        end_turn(s);
+        const uint64_t deadline_ns = after_ns(s, SEND_NS);
+        atomic_store(&s->target->channels[CHANNEL_SLEEP].deadline_ns, deadline_ns);
+        rc = fall_asleep(s, c, deadline_ns, &why);
     }
+    backup_target_end(s->target, CHANNEL_SLEEP);
     if (rc != SHOAL_OK && rc != SHOAL_ECONFLICT && rc != SHOAL_ENOTFOUND && rc != SHOAL_ETIMEOUT &&
-        rc != SHOAL_ECANCELED && rc != SHOAL_EDENIED) {
+        rc != SHOAL_ECANCELED) {
         log_warn("an idle collection stays awake", LOG_STR("collection", c->name),
                  LOG_ERR(rc, &why));
     }
+    return store_answers;
 }
 
 static void sleep_all_idle(struct sleeper *s, const struct catalog_map *m)
 {
     struct idle_shards idle = { .asked_ns = 0 };
-    for (size_t i = 0; i < m->collections_len && !atomic_load(s->stopping); i++) {
+    bool goes_on = true;
+    for (size_t i = 0; i < m->collections_len && goes_on && !atomic_load(s->stopping); i++) {
         const struct catalog_collection *c = m->collections[i];
         if (!catalog_is_pending(c) && !catalog_is_asleep(c) &&
+            backup_targets_choose(s->target->all, &c->zones) == s->target &&
+            backup_target_admit(s->target, c, NULL) == SHOAL_OK &&
             revision_of(s, slice_from_str(c->name)) == c->revision) {
-            sleep_if_idle(s, c, m, &idle);
+            goes_on = sleep_if_idle(s, c, m, &idle);
         }
     }
     idle_shards_release(&idle);
 }
 
-static enum shoal_err remove_discarded(struct sleeper *s, uint64_t object, struct errbuf *why)
+/* Sums up all in the map that the store's list depends on. Returns 0 if nothing does. */
+static uint64_t fingerprint(const struct catalog_map *m, bool has_entries)
 {
-    struct sleep_store store = sleep_store_make(backup_turn_store(s->turn), object);
-    struct buf command;
-    uint64_t value = 0;
-    enum shoal_err rc = begin_turn(s, after_ns(s, STEP_NS), why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    bool is_used = has_entries || m->discarded_len > 0;
+    uint64_t sum = m->discarded_len == 0
+                       ? 0
+                       : hash64(m->discarded, m->discarded_len * sizeof(*m->discarded));
+    for (size_t i = 0; i < m->collections_len; i++) {
+        const struct catalog_collection *c = m->collections[i];
+        const uint64_t object = catalog_is_asleep(c) ? c->sleep.object : 0;
+        is_used = is_used || object != 0;
+        if (!catalog_is_pending(c)) {
+            sum = hash64_seeded(&object, sizeof(object), sum + c->shards[0].id);
+        }
     }
-    rc = sleep_store_remove(&store, why);
-    end_turn(s);
-    if (rc != SHOAL_OK) {
-        return rc;
+    for (size_t i = 0; i < m->aliases_len; i++) {
+        sum = hash64_seeded(m->aliases[i].name, strlen(m->aliases[i].name), sum);
+        sum = hash64_seeded(m->aliases[i].collection, strlen(m->aliases[i].collection), sum);
     }
-    buf_init(&command, CATALOG_COMMAND_MAX);
-    (void)catalog_command_forget(&command, object);
-    return directory_propose_printed(s->config->directory, &command, after_ns(s, STEP_NS), &value,
-                                     why);
+    return is_used ? sum | 1u : 0;
 }
 
-/* Returns the time before which it is not to be tried again. */
-static uint64_t remove_all_discarded(struct sleeper *s, const struct catalog_map *m)
+/* The first run is a full one, since only the store knows what an older disk has forgotten. */
+static void sync_when_due(struct sleeper *s, uint64_t wanted)
 {
     struct errbuf why = { 0 };
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < m->discarded_len && rc == SHOAL_OK; i++) {
-        rc = atomic_load(s->stopping) ? SHOAL_ECANCELED
-                                      : remove_discarded(s, m->discarded[i], &why);
+    const uint64_t now_ns = after_ns(s, 0);
+    if (now_ns < s->retry_ns) {
+        return;
     }
-    if (rc != SHOAL_OK && rc != SHOAL_ECANCELED && rc != SHOAL_ETIMEOUT) {
-        log_warn("a snapshot that is not needed stays in the store for now", LOG_ERR(rc, &why));
+    const bool is_asked = wanted != 0 && atomic_exchange(&s->target->needs_sync, false);
+    const bool is_full = s->full_ns == 0 || is_asked || (wanted != 0 && now_ns >= s->full_ns);
+    if (!is_full && (wanted == 0 || wanted == s->synced)) {
+        return;
     }
-    return rc == SHOAL_OK ? 0 : after_ns(s, RETRY_NS);
+    const enum shoal_err rc = sleep_sync_run(s->target, is_full, &s->sync, &why);
+    if (rc == SHOAL_OK) {
+        s->synced = wanted;
+        s->full_ns = is_full ? after_ns(s, FULL_SYNC_NS) : s->full_ns;
+        backup_target_set_trouble(s->target, TROUBLE_SLEEPERS, "");
+        return;
+    }
+    s->full_ns = 0;
+    if (rc != SHOAL_ECANCELED && rc != SHOAL_ETIMEOUT) { /* Otherwise another one has the turn. */
+        log_warn("the store's list of sleeping collections is behind for now", LOG_ERR(rc, &why));
+        (void)err_prefix(&why, rc, "the list of sleeping collections is behind");
+        backup_target_set_trouble(s->target, TROUBLE_SLEEPERS, wanted == 0 ? "" : why.text);
+        s->retry_ns = after_ns(s, RETRY_NS);
+    }
 }
 
 static void count_sleeping(struct sleeper *s, const struct catalog_map *m)
@@ -274,38 +303,37 @@ static void run(void *arg)
     const uint64_t every_ns = quarter_ms < ROUND_NS_MAX / NS_PER_MS ? quarter_ms * NS_PER_MS
                                                                     : ROUND_NS_MAX;
     uint64_t round_ns = after_ns(s, FRESH_NS < every_ns ? FRESH_NS : every_ns);
-    uint64_t removal_ns = 0;
-    uint64_t counted = 0;
+    uint64_t seen = 0;
+    uint64_t wanted = 0;
+    bool had_entries = false;
     while (!atomic_load(s->stopping)) {
         struct catalog_map *m = directory_map(s->config->directory);
-        if (m->epoch != counted) {
+        const bool has_entries = atomic_load(&s->target->has_entries);
+        if (m->epoch != seen || has_entries != had_entries) {
             count_sleeping(s, m);
-            counted = m->epoch;
+            wanted = fingerprint(m, has_entries);
+            seen = m->epoch;
+            had_entries = has_entries;
         }
-        if (m->discarded_len > 0 && after_ns(s, 0) >= removal_ns) {
-            atomic_store(&s->is_busy, true);
-            removal_ns = remove_all_discarded(s, m);
+        if (m->epoch > 0) {
+            sync_when_due(s, wanted);
         }
         if (s->config->sleep_after_ms > 0 && after_ns(s, 0) >= round_ns) {
             atomic_store(&s->is_busy, true);
             sleep_all_idle(s, m);
+            atomic_store(&s->is_busy, false);
             round_ns = after_ns(s, every_ns);
         }
-        atomic_store(&s->is_busy, false);
         catalog_map_unref(m);
-        mutex_lock(&s->mutex);
-        if (!atomic_load(s->stopping)) {
-            (void)clock_wait_until(s->config->clock, &s->changed, &s->mutex, after_ns(s, LOOK_NS));
-        }
-        mutex_unlock(&s->mutex);
+        pause_a_moment(s);
     }
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-enum shoal_err sleeper_new(const struct backups_config *config, struct backup_turn *turn,
-                           const atomic_bool *stopping, struct sleeper **out, struct errbuf *why)
+enum shoal_err sleeper_new(struct backup_target *target, struct sleeper **out, struct errbuf *why)
 {
+    const struct backups_config *config = target->config;
     static const struct metric_desc sleeps = {
         .name = "shoal_collection_sleeps_total",
         .help = "Collections that this process has moved to the store."
@@ -318,10 +346,10 @@ enum shoal_err sleeper_new(const struct backups_config *config, struct backup_tu
         return SHOAL_ENOMEM;
     }
     s->config = config;
-    s->turn = turn;
-    s->stopping = stopping;
+    s->target = target;
+    s->stopping = &target->all->stopping;
     mutex_init(&s->mutex);
-    cond_init(&s->changed);
+    cond_init(&s->stopped);
     (void)metrics_counter(config->metrics, &sleeps, &s->sleeps); /* NULL does nothing. */
     (void)metrics_gauge(config->metrics, &sleeping, &s->sleeping);
     const enum shoal_err rc = thread_start(&s->thread, "sleeper", run, s, why);
@@ -335,7 +363,7 @@ enum shoal_err sleeper_new(const struct backups_config *config, struct backup_tu
 
 bool sleeper_is_busy(struct sleeper *s)
 {
-    return atomic_load(&s->is_busy);
+    return atomic_load(&s->is_busy) || atomic_load(&s->sync.is_writing);
 }
 
 void sleeper_free(struct sleeper *s)
@@ -344,10 +372,10 @@ void sleeper_free(struct sleeper *s)
         return;
     }
     mutex_lock(&s->mutex);
-    cond_broadcast(&s->changed);
+    cond_broadcast(&s->stopped);
     mutex_unlock(&s->mutex);
     thread_join(&s->thread);
-    cond_release(&s->changed);
+    cond_release(&s->stopped);
     mutex_release(&s->mutex);
     mem_free(s);
 }

@@ -11,8 +11,9 @@
 #include "base/certificates.h"
 #include "base/digest.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "server/backup/backup_store.h"
-#include "server/backup/s3_config.h"
+#include "server/backup/s3_credentials.h"
 
 #include <curl/curl.h>
 #include <inttypes.h>
@@ -33,6 +34,10 @@
 #define CANCEL_POLL_MS 50u
 /* A connection that is not made, or gives less than a byte a second, is given up after this. */
 #define SILENCE_S 60L
+/* The caller's deadline shortens that silence to this. */
+#define LATE_SILENCE_MS 2000u
+/* So many handles are kept between requests, each with its connection. */
+#define IDLE_HANDLES_MAX 4
 #define OBJECT_NAME_MAX 256
 #define TOKEN_FIELD_MAX (1u << 20)
 
@@ -41,12 +46,14 @@ struct s3_store {
     const struct clock *clock;
     const struct rand_source *rand;
     const atomic_bool *cancel;
+    const _Atomic uint64_t *deadline_ns;
     char url[S3_URL_MAX];
     char signature[S3_REGION_MAX + 16]; /* libcurl's "aws:amz:REGION:s3" */
-    char *key;
-    char *secret;
-    char *ca_bundle;        /* NULL: none */
-    struct buf token_field; /* "x-amz-security-token: TOKEN"; empty: none */
+    struct s3_credentials *credentials;
+    char *ca_bundle; /* NULL: none */
+    struct mutex mutex;
+    CURL *idle[IDLE_HANDLES_MAX]; /* guarded by mutex, as is the next */
+    size_t idle_len;
     /* The index is not written before this time, which changes with each write of it. */
     _Atomic uint64_t index_ready_ns;
     /* What index_ready_ns was when a 403 was taken for a missing index; UINT64_MAX: it was not. */
@@ -60,7 +67,11 @@ struct s3_request {
     bool only_if_absent;
     struct buf *answer; /* NULL: dropped */
     /* Of the last try: */
-    long status; /* 0: no answer came */
+    const struct s3_store *store;
+    struct s3_keys keys;
+    curl_off_t moved;  /* bytes in both directions */
+    uint64_t moved_ns; /* when that number last grew */
+    long status;       /* 0: no answer came */
     curl_off_t retry_after_s;
     char said[512];                 /* the beginning of the answer's body */
     char region[S3_REGION_MAX + 1]; /* where the server says that the bucket is; may be empty */
@@ -85,12 +96,17 @@ static size_t on_bytes(const char *data, size_t size, size_t len, void *arg)
 static int on_progress(void *arg, curl_off_t to_get, curl_off_t got, curl_off_t to_send,
                        curl_off_t sent)
 {
-    const struct s3_store *s = arg;
+    struct s3_request *r = arg;
+    const struct s3_store *s = r->store;
+    const uint64_t now_ns = clock_mono_ns(s->clock);
     (void)to_get;
-    (void)got;
     (void)to_send;
-    (void)sent;
-    return atomic_load(s->cancel);
+    if (got + sent != r->moved) {
+        r->moved = got + sent;
+        r->moved_ns = now_ns;
+    }
+    return atomic_load(s->cancel) || (now_ns > atomic_load(s->deadline_ns) &&
+                                      now_ns - r->moved_ns > LATE_SILENCE_MS * NS_PER_MS);
 }
 
 /* Returns the word by which the answer's body names the error; it is empty if there is none. */
@@ -144,14 +160,13 @@ static enum shoal_err translate(const struct s3_request *r, struct errbuf *why)
 
 /* The payload's sum goes along, so that the store refuses what was changed on the way. Returns
  * NULL when memory is out. */
-static struct curl_slist *make_fields(const struct s3_store *s, const struct s3_request *r)
+static struct curl_slist *make_fields(const struct s3_request *r, const char *token_field)
 {
     char sum[DIGEST_HEX_LEN + 1];
     char sum_field[DIGEST_HEX_LEN + 32];
     digest_of(r->body.data, r->body.len, sum);
     (void)snprintf(sum_field, sizeof(sum_field), "x-amz-content-sha256: %s", sum);
-    const char *const lines[] = { sum_field, "Content-Type: application/octet-stream",
-                                  s->token_field.data,
+    const char *const lines[] = { sum_field, "Content-Type: application/octet-stream", token_field,
                                   r->only_if_absent ? "If-None-Match: *" : NULL };
     struct curl_slist *fields = NULL;
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
@@ -173,8 +188,8 @@ static void set_options(CURL *c, struct s3_store *s, struct s3_request *r)
     (void)curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
     (void)curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, "http,https");
     (void)curl_easy_setopt(c, CURLOPT_AWS_SIGV4, s->signature);
-    (void)curl_easy_setopt(c, CURLOPT_USERNAME, s->key);
-    (void)curl_easy_setopt(c, CURLOPT_PASSWORD, s->secret);
+    (void)curl_easy_setopt(c, CURLOPT_USERNAME, r->keys.key);
+    (void)curl_easy_setopt(c, CURLOPT_PASSWORD, r->keys.secret);
     (void)curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, SILENCE_S);
     (void)curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);
     (void)curl_easy_setopt(c, CURLOPT_LOW_SPEED_TIME, SILENCE_S);
@@ -182,7 +197,7 @@ static void set_options(CURL *c, struct s3_store *s, struct s3_request *r)
     (void)curl_easy_setopt(c, CURLOPT_WRITEDATA, r);
     (void)curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
     (void)curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
-    (void)curl_easy_setopt(c, CURLOPT_XFERINFODATA, s);
+    (void)curl_easy_setopt(c, CURLOPT_XFERINFODATA, r);
     const char *certificates = certificates_file(s->ca_bundle);
     if (certificates != NULL) {
         (void)curl_easy_setopt(c, CURLOPT_CAINFO, certificates);
@@ -209,29 +224,62 @@ static void read_head(CURL *c, struct s3_request *r)
     }
 }
 
-static enum shoal_err ask_once(struct s3_store *s, struct s3_request *r, struct errbuf *why)
+/* Returns NULL when memory is out. */
+static CURL *take_handle(struct s3_store *s)
+{
+    mutex_lock(&s->mutex);
+    CURL *c = s->idle_len > 0 ? s->idle[--s->idle_len] : NULL;
+    mutex_unlock(&s->mutex);
+    return c != NULL ? c : curl_easy_init();
+}
+
+static void give_handle_back(struct s3_store *s, CURL *c)
+{
+    curl_easy_reset(c); /* The connection stays. */
+    mutex_lock(&s->mutex);
+    const bool is_kept = s->idle_len < IDLE_HANDLES_MAX;
+    if (is_kept) {
+        s->idle[s->idle_len++] = c;
+    }
+    mutex_unlock(&s->mutex);
+    if (!is_kept) {
+        curl_easy_cleanup(c);
+    }
+}
+
+static enum shoal_err ask_with_keys(struct s3_store *s, struct s3_request *r, struct errbuf *why)
 {
     char url[S3_URL_MAX + OBJECT_NAME_MAX];
     char failure[CURL_ERROR_SIZE] = "";
-    CURL *c = curl_easy_init();
-    struct curl_slist *fields = make_fields(s, r);
-    if (c == NULL || fields == NULL) {
-        curl_easy_cleanup(c);
+    struct buf token;
+    buf_init(&token, TOKEN_FIELD_MAX);
+    if (r->keys.token[0] != '\0') {
+        (void)buf_printf(&token, "x-amz-security-token: %s", r->keys.token);
+    }
+    struct curl_slist *fields = buf_cstr(&token) == NULL
+                                    ? NULL
+                                    : make_fields(r, token.len > 0 ? token.data : NULL);
+    buf_release(&token);
+    CURL *c = fields == NULL ? NULL : take_handle(s);
+    if (c == NULL) {
         curl_slist_free_all(fields);
         return SHOAL_ENOMEM;
     }
     (void)snprintf(url, sizeof(url), "%s/%s", s->url, r->name);
-    r->said[0] = '\0';
+    r->store = s;
+    r->moved_ns = clock_mono_ns(s->clock);
     set_options(c, s, r);
     (void)curl_easy_setopt(c, CURLOPT_URL, url);
     (void)curl_easy_setopt(c, CURLOPT_HTTPHEADER, fields);
     (void)curl_easy_setopt(c, CURLOPT_ERRORBUFFER, failure);
     const CURLcode code = curl_easy_perform(c);
     read_head(c, r);
-    curl_easy_cleanup(c);
+    give_handle_back(s, c);
     curl_slist_free_all(fields);
     if (code == CURLE_ABORTED_BY_CALLBACK) {
-        return SHOAL_ECANCELED;
+        return atomic_load(s->cancel)
+                   ? SHOAL_ECANCELED
+                   : err_set(why, SHOAL_EUNAVAILABLE, "the store of the backups does not answer");
     }
     if (code == CURLE_SSL_CACERT_BADFILE) {
         return certificates_refuse(s->ca_bundle, SHOAL_EIO, why);
@@ -243,6 +291,30 @@ static enum shoal_err ask_once(struct s3_store *s, struct s3_request *r, struct 
                        failure[0] == '\0' ? curl_easy_strerror(code) : failure);
     }
     return translate(r, why);
+}
+
+/* Stores differ in how they name expired keys, so every refusal of a request's credentials counts.
+ * A refusal of its rights does not, since that is also the answer for a missing object. */
+static bool refuses_keys(const struct s3_request *r)
+{
+    return r->status == 400 || r->status == 401 ||
+           (r->status == 403 && error_code(r).len > 0 && !slice_is(error_code(r), "AccessDenied"));
+}
+
+static enum shoal_err ask_once(struct s3_store *s, struct s3_request *r, struct errbuf *why)
+{
+    r->said[0] = '\0';
+    r->status = 0;
+    enum shoal_err rc = s3_credentials_get(s->credentials, &r->keys, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = ask_with_keys(s, r, why);
+    if (rc == SHOAL_EIO && refuses_keys(r) && s3_credentials_renew(s->credentials, &r->keys, why)) {
+        rc = SHOAL_EUNAVAILABLE;
+    }
+    s3_keys_release(&r->keys);
+    return rc;
 }
 
 /* --- repeating -------------------------------------------------------------------------------- */
@@ -292,6 +364,9 @@ static enum shoal_err ask(struct s3_store *s, struct s3_request *r, struct errbu
             return rc;
         }
         ready_ns = now_ns + backoff_ms(s, r, i) * NS_PER_MS;
+        if (ready_ns > atomic_load(s->deadline_ns)) {
+            return rc;
+        }
     }
     return err_prefix(why, SHOAL_EIO, "tried %d times", TRIES);
 }
@@ -358,10 +433,12 @@ static enum shoal_err s3_look(struct backup_store *base, const char *name, struc
 static void s3_free(struct backup_store *base)
 {
     struct s3_store *s = (struct s3_store *)base;
-    mem_free(s->key);
-    mem_free(s->secret);
+    while (s->idle_len > 0) {
+        curl_easy_cleanup(s->idle[--s->idle_len]);
+    }
+    s3_credentials_free(s->credentials);
     mem_free(s->ca_bundle);
-    buf_release(&s->token_field);
+    mutex_release(&s->mutex);
     mem_free(s);
 }
 
@@ -383,7 +460,7 @@ enum shoal_err backup_store_s3(const char *place, const struct backup_store_conf
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     struct s3_config bucket;
-    const enum shoal_err rc = s3_config_read(place, getenv, &bucket, why);
+    enum shoal_err rc = s3_config_read(place, getenv, &bucket, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -396,20 +473,18 @@ enum shoal_err backup_store_s3(const char *place, const struct backup_store_conf
     s->clock = config->clock;
     s->rand = config->rand;
     s->cancel = config->cancel;
+    s->deadline_ns = config->deadline_ns;
+    mutex_init(&s->mutex);
     atomic_init(&s->index_missed_ns, UINT64_MAX);
     memcpy(s->url, bucket.url, sizeof(s->url));
     (void)snprintf(s->signature, sizeof(s->signature), "aws:amz:%s:s3", bucket.region);
-    s->key = mem_strdup(bucket.key);
-    s->secret = mem_strdup(bucket.secret);
     s->ca_bundle = bucket.ca_bundle == NULL ? NULL : mem_strdup(bucket.ca_bundle);
-    buf_init(&s->token_field, TOKEN_FIELD_MAX);
-    if (bucket.token != NULL) {
-        (void)buf_printf(&s->token_field, "x-amz-security-token: %s", bucket.token);
-    }
-    if (s->key == NULL || s->secret == NULL || (bucket.ca_bundle != NULL && s->ca_bundle == NULL) ||
-        (bucket.token != NULL && buf_cstr(&s->token_field) == NULL)) {
+    rc = bucket.ca_bundle != NULL && s->ca_bundle == NULL
+             ? SHOAL_ENOMEM
+             : s3_credentials_new(&bucket, config, &s->credentials);
+    if (rc != SHOAL_OK) {
         s3_free(&s->base);
-        return SHOAL_ENOMEM;
+        return rc;
     }
     *out = &s->base;
     return SHOAL_OK;

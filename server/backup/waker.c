@@ -17,6 +17,7 @@
 struct waking {
     struct pool_job job;
     struct waker *waker;
+    struct backup_target *target;
     struct catalog_collection *asleep; /* a reference */
     /* guarded by the waker's mutex */
     struct waking *next;
@@ -28,9 +29,8 @@ struct waking {
 
 struct waker {
     const struct backups_config *config;
-    struct backup_store *store;
-    const atomic_bool *stopping;
-    struct pool *pool;
+    struct backup_targets *targets;
+    struct pool *pools[BACKUP_STORES_MAX]; /* one for each target */
     struct metric_histogram *seconds;
     struct metric_counter *failures;
     struct mutex mutex;
@@ -40,22 +40,23 @@ struct waker {
 
 /* --- one restore ------------------------------------------------------------------------------ */
 
-static enum shoal_err restore(struct waker *w, const struct catalog_collection *c,
+static enum shoal_err restore(struct backup_target *t, const struct catalog_collection *c,
                               struct errbuf *why)
 {
-    const struct backups_config *config = w->config;
-    struct sleep_store store = sleep_store_make(w->store, c->sleep.object);
+    const struct backups_config *config = t->config;
+    struct sleep_store store = sleep_store_make(backup_target_store(t, CHANNEL_WAKE),
+                                                c->sleep.object);
     struct backup_parts parts;
     char path[DISK_PATH_MAX];
     enum shoal_err rc = snapshots_upload_path(config->snapshots, path, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = sleep_store_load(&store, c, &parts, why);
+    rc = sleep_store_load(&store, c->sleep.sha256, &parts, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = backup_parts_fetch(&parts, &store.base, path, w->stopping, why);
+    rc = backup_parts_fetch(&parts, &store.base, path, &t->all->stopping, why);
     backup_parts_release(&parts);
     if (rc == SHOAL_OK) {
         rc = snapshots_wake(config->snapshots, c, path, clock_mono_ns(config->clock) + RESTORE_NS,
@@ -89,7 +90,7 @@ static void run(void *arg)
     const uint64_t begun_ns = clock_mono_ns(w->config->clock);
     struct errbuf cause = { 0 };
     struct errbuf why = { 0 };
-    enum shoal_err rc = restore(w, c, &cause);
+    enum shoal_err rc = restore(waking->target, c, &cause);
     const uint64_t ended_ns = clock_mono_ns(w->config->clock);
     if (rc == SHOAL_OK) {
         metric_observe(w->seconds, (double)(ended_ns - begun_ns) / (double)NS_PER_S);
@@ -99,8 +100,12 @@ static void run(void *arg)
     } else {
         const bool lasts = rc == SHOAL_ECORRUPT || rc == SHOAL_EFULL;
         rc = err_set(&why, lasts ? rc : SHOAL_EUNAVAILABLE,
-                     "`%s` cannot wake from sleeping/%016" PRIx64 ".*: %s", c->name,
-                     c->sleep.object, err_why(&cause, rc));
+                     "`%s` cannot wake from sleeping/%016" PRIx64 ".*: %s%s", c->name,
+                     c->sleep.object, err_why(&cause, rc),
+                     rc == SHOAL_ECORRUPT ? "; " BACKUP_LOST_ADVICE : "");
+        if (rc == SHOAL_ECORRUPT) {
+            (void)backup_target_note_lost(waking->target, c->sleep.object);
+        }
         metric_add(w->failures, 1);
         log_error("a collection sleeps on", LOG_ERR(rc, &why));
     }
@@ -149,9 +154,10 @@ static struct waking *begin(struct waker *w, const struct catalog_collection *c)
     }
     waking->job = (struct pool_job){ .run = run, .arg = waking };
     waking->waker = w;
+    waking->target = backup_targets_locate(w->targets, c);
     waking->asleep = (struct catalog_collection *)c;
     catalog_collection_ref(waking->asleep);
-    if (pool_submit(w->pool, &waking->job) != SHOAL_OK) {
+    if (pool_submit(w->pools[waking->target - w->targets->list], &waking->job) != SHOAL_OK) {
         waking_free(waking);
         return NULL;
     }
@@ -163,15 +169,19 @@ static struct waking *begin(struct waker *w, const struct catalog_collection *c)
 static enum shoal_err await(struct waker *w, struct waking *waking, uint64_t deadline_ns,
                             struct errbuf *why)
 {
-    bool in_time = true;
+    struct store_wait wait = { .channel = &waking->target->channels[CHANNEL_WAKE],
+                               .deadline_ns = deadline_ns };
+    enum shoal_err rc = SHOAL_OK;
     waking->waiting++;
-    while (waking->ended_ns == 0 && in_time) {
-        in_time = clock_wait_until(w->config->clock, &w->ended, &w->mutex, deadline_ns);
+    while (waking->ended_ns == 0 && rc == SHOAL_OK) {
+        rc = store_wait_step(&wait, &w->ended, &w->mutex);
     }
     waking->waiting--;
+    store_wait_end(&wait);
     if (waking->ended_ns == 0) {
-        return err_set(why, SHOAL_EUNAVAILABLE, "`%s` is still waking; repeat the request",
-                       waking->asleep->name);
+        return err_set(why, SHOAL_EUNAVAILABLE, "`%s` is still waking%s; repeat the request",
+                       waking->asleep->name,
+                       store_channel_stalls(wait.channel) ? ", and its store is slow" : "");
     }
     return waking->rc == SHOAL_OK
                ? SHOAL_OK
@@ -198,9 +208,9 @@ static enum shoal_err wake(void *arg, const struct catalog_collection *c, uint64
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-enum shoal_err waker_new(const struct backups_config *config, struct backup_store *store,
-                         const atomic_bool *stopping, struct waker **out, struct errbuf *why)
+enum shoal_err waker_new(struct backup_targets *targets, struct waker **out, struct errbuf *why)
 {
+    const struct backups_config *config = targets->list[0].config;
     static const struct metric_desc seconds = {
         .name = "shoal_collection_wake_seconds",
         .help = "How long it took to restore a sleeping collection."
@@ -217,10 +227,13 @@ enum shoal_err waker_new(const struct backups_config *config, struct backup_stor
     if (w == NULL) {
         return SHOAL_ENOMEM;
     }
-    *w = (struct waker){ .config = config, .store = store, .stopping = stopping };
+    *w = (struct waker){ .config = config, .targets = targets };
     mutex_init(&w->mutex);
     cond_init(&w->ended);
-    const enum shoal_err rc = pool_new(&pool, &w->pool, why);
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < targets->len && rc == SHOAL_OK; i++) {
+        rc = pool_new(&pool, &w->pools[i], why);
+    }
     if (rc != SHOAL_OK) {
         waker_free(w);
         return rc;
@@ -248,7 +261,9 @@ void waker_free(struct waker *w)
     if (w == NULL) {
         return;
     }
-    pool_free(w->pool);
+    for (size_t i = 0; i < w->targets->len; i++) {
+        pool_free(w->pools[i]);
+    }
     while (w->list != NULL) {
         struct waking *waking = w->list;
         w->list = waking->next;

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum shoal_err backups_setup(const struct options *o, const char *own_zone, struct engine *engine,
-                             const struct clock *clock, struct metrics *metrics,
-                             struct backups **out, struct errbuf *why)
+enum shoal_err backups_setup(const struct options *o, const char *name, const char *own_zone,
+                             struct engine *engine, const struct clock *clock,
+                             struct metrics *metrics, struct backups **out, struct errbuf *why)
 {
     char url[PATH_MAX + 20];
     char data[PATH_MAX];
@@ -21,6 +21,7 @@ enum shoal_err backups_setup(const struct options *o, const char *own_zone, stru
     const struct backups_config config = {
         .url = o->backup_to == NULL ? url : o->backup_to,
         .zone = o->backup_to == NULL ? own_zone : o->backup_zone,
+        .name = name,
         .every_ms = o->backup_every_ms,
         .keep = (uint32_t)o->backup_keep,
         .takes_sleepers = o->backup_to != NULL,

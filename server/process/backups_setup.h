@@ -9,9 +9,9 @@
 #include "server/process/options.h"
 
 /* Leaves *out alone in a process without a gateway. Fails as backups_new does. */
-SHOAL_MUST_CHECK enum shoal_err backups_setup(const struct options *o, const char *own_zone,
-                                              struct engine *engine, const struct clock *clock,
-                                              struct metrics *metrics, struct backups **out,
-                                              struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err backups_setup(const struct options *o, const char *name,
+                                              const char *own_zone, struct engine *engine,
+                                              const struct clock *clock, struct metrics *metrics,
+                                              struct backups **out, struct errbuf *why);
 
 #endif

@@ -175,7 +175,7 @@ const struct config_option options_table[] = {
       .kind = CONFIG_STRING,
       .value = "NAME",
       .section = "Access",
-      .help = "Trust zone of the store that --backup-to names." },
+      .help = "Trust zone of the store that --backup-to names without one." },
     { .key = "limits",
       .kind = CONFIG_STRING,
       .value = "RULES",
@@ -195,7 +195,9 @@ const struct config_option options_table[] = {
       .section = "Backups",
       .help = "Where `shoal snapshot` keeps backups: /DIR or s3://BUCKET/PREFIX; by default the "
               "folder backups of the data directory. The processes of a cluster share a place "
-              "that all of them reach." },
+              "that all of them reach. Repeat it as URL,zone=NAME for the store of each zone.",
+      .repeats = true,
+      .in_lines = true },
     { .key = "backup-every",
       .kind = CONFIG_DURATION_MS,
       .fallback = "0ms",

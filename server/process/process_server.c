@@ -3,6 +3,7 @@
 #include "base/rand.h"
 #include "extract/extract.h"
 #include "limit/limit.h"
+#include "server/backup/backups_status.h"
 #include "server/cluster/cluster_view.h"
 #include "server/engine.h"
 #include "server/front/grpc/grpc.h"
@@ -173,6 +174,7 @@ static void observe(void *arg)
         http_server_observe(p->http);
     }
     cluster_view_observe(engine_gateway(p->engine));
+    backups_observe(p->backups);
 }
 
 static enum shoal_err open_rest(struct process *p, struct errbuf *why)
@@ -293,8 +295,8 @@ enum shoal_err process__open_server(struct process *p, const char *program, stru
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = backups_setup(p->options, p->transport->zone, p->engine, p->clock, p->metrics, &p->backups,
-                       why);
+    rc = backups_setup(p->options, p->name, p->transport->zone, p->engine, p->clock, p->metrics,
+                       &p->backups, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -1,5 +1,6 @@
 /* The operations on backups, which the API calls /v1/snapshots. server/backup/ does the work. */
 #include "server/backup/backups.h"
+#include "server/gateway/gateway_config.h"
 #include "server/service/service.h"
 
 #include <inttypes.h>
@@ -14,11 +15,28 @@ static enum shoal_err has_backups(struct call *call)
 
 /* --- list ------------------------------------------------------------------------------------- */
 
+struct missing_collection {
+    struct backup_gap gap;
+    uint64_t kept_s;
+};
+
+static const struct json_key missing_keys[] = {
+    { JSON_OUT("name", struct missing_collection, gap.name), .description = "Its name." },
+    { JSON_OUT("reason", struct missing_collection, gap.reason),
+      .description = "Why it could not be saved." },
+    { JSON_OUT_AS("kept", struct missing_collection, kept_s, json_time_type),
+      .if_empty = JSON_AS_NULL,
+      .description = "The time of its last good copy, if the backup has one in its place." },
+};
+static const struct json_type missing_type = { JSON_OBJECT_TYPE(struct missing_collection,
+                                                                missing_keys) };
+
 struct backup_summary {
     struct backup of;
     char cluster[17]; /* in hexadecimal; empty: not known */
     const char **collections;
     size_t collections_len;
+    struct missing_collection *missing;
     uint64_t bytes;
 };
 
@@ -39,6 +57,10 @@ static const struct json_key summary_keys[] = {
     { JSON_OUT_LIST("collections", struct backup_summary, collections, collections_len,
                     json_str_type),
       .description = "The names of its collections." },
+    { JSON_OUT_LIST("missing", struct backup_summary, missing, of.gaps_len, missing_type),
+      .description = "The collections that it could not save." },
+    { JSON_OUT("zone", struct backup_summary, of.zone), .if_empty = JSON_LEFT_OUT,
+      .description = "The zone of its store, if that has one." },
     { JSON_OUT("aliases", struct backup_summary, of.aliases),
       .description = "The number of its aliases." },
     { JSON_OUT("tenants", struct backup_summary, of.tenants),
@@ -56,8 +78,14 @@ static enum shoal_err summarise(struct arena *arena, struct backup_summary *s)
 {
     const struct backup *b = &s->of;
     s->collections = (const char **)arena_array(arena, b->collections_len, sizeof(char *));
-    if (s->collections == NULL) {
+    s->missing = arena_array(arena, b->gaps_len, sizeof(*s->missing));
+    if (s->collections == NULL || s->missing == NULL) {
         return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < b->gaps_len; i++) {
+        const struct backup_collection *kept = backup_find(b, slice_from_str(b->gaps[i].name));
+        s->missing[i].gap = b->gaps[i];
+        s->missing[i].kept_s = kept == NULL ? 0 : kept->saved_ms / 1000;
     }
     for (size_t i = 0; i < b->collections_len; i++) {
         if (b->collections[i].bytes > 0 || !b->is_whole) {
@@ -71,39 +99,104 @@ static enum shoal_err summarise(struct arena *arena, struct backup_summary *s)
     return SHOAL_OK;
 }
 
+struct copy_summary {
+    struct sleep_copy of;
+    char name[BACKUP_NAME_MAX];
+    char cluster[17];
+    uint64_t slept_s;
+    bool is_own;
+};
+
+static const struct json_type copy_state_type = {
+    JSON_WORD_TYPE(sleep_copy_states),
+    .description = "`asleep`: its collection sleeps in it. `woken`: it stays until the next backup "
+                   "or sleep. `stray`: its cluster's catalog does not know it. One that is "
+                   "`removing` is not listed."
+};
+
+static const struct json_key copy_keys[] = {
+    { JSON_OUT("name", struct copy_summary, name),
+      .description = "The name by which it is restored or deleted, as a backup is." },
+    { JSON_OUT("collection", struct copy_summary, of.name), .description = "Its collection." },
+    { JSON_OUT_AS("state", struct copy_summary, of.state, copy_state_type) },
+    { JSON_OUT_AS("slept", struct copy_summary, slept_s, json_time_type),
+      .description = "When the collection fell asleep." },
+    { JSON_OUT("points", struct copy_summary, of.points),
+      .description = "The number of its points." },
+    { JSON_OUT("bytes", struct copy_summary, of.bytes), .description = "Its size." },
+    { JSON_OUT("cluster", struct copy_summary, cluster),
+      .description = "The id of the cluster for which the store keeps it." },
+    { JSON_OUT("own", struct copy_summary, is_own),
+      .description = "Whether that is this cluster." },
+    { JSON_OUT("zone", struct copy_summary, of.zone), .if_empty = JSON_LEFT_OUT,
+      .description = "The zone of its store, if that has one." },
+};
+static const struct json_type copy_type = { .name = "SleepingSnapshot",
+                                            JSON_OBJECT_TYPE(struct copy_summary, copy_keys) };
+
+/* Programs expect the result to be the list of backups, so the other list stands beside it. */
 struct backup_list {
     struct backup_summary *list;
     size_t len;
+    struct copy_summary *copies;
+    size_t copies_len;
 };
 
 static const struct json_key list_key = { JSON_OUT_LIST(NULL, struct backup_list, list, len,
                                                         summary_type) };
 static const struct json_type list_type = { JSON_BARE_TYPE(struct backup_list, list_key) };
+static const struct json_key sleeping_keys[] = {
+    { JSON_OUT_LIST("sleeping", struct backup_list, copies, copies_len, copy_type),
+      .description = "The snapshots with which collections fell asleep." },
+};
+static const struct json_type sleeping_type = { JSON_OBJECT_TYPE(struct backup_list,
+                                                                 sleeping_keys) };
+
+static void summarise_copy(const struct sleep_copy *copy, uint64_t cluster, struct copy_summary *s)
+{
+    *s = (struct copy_summary){ .of = *copy,
+                                .slept_s = copy->slept_ms / 1000,
+                                .is_own = copy->cluster == cluster };
+    (void)snprintf(s->name, sizeof(s->name), SLEEP_COPY_PREFIX "%016" PRIx64, copy->object);
+    (void)snprintf(s->cluster, sizeof(s->cluster), "%016" PRIx64, copy->cluster);
+}
 
 static enum shoal_err list_backups(struct call *call, const void *request, void *reply)
 {
     struct backup_list *out = reply;
-    struct backup *all = NULL;
-    enum shoal_err rc = backups_list(call->service->config.backups, call->arena, &all, &out->len,
-                                     &call->why);
+    struct backup_listing all;
+    enum shoal_err rc = backups_list(call->service->config.backups, call->ctx.deadline_ns,
+                                     call->arena, &all, &call->why);
     (void)request;
     if (rc != SHOAL_OK) {
         return rc;
     }
-    out->list = arena_array(call->arena, out->len, sizeof(*out->list));
-    if (out->list == NULL) {
+    *out = (struct backup_list){
+        .list = arena_array(call->arena, all.backups_len, sizeof(*out->list)),
+        .len = all.backups_len,
+        .copies = arena_array(call->arena, all.copies_len, sizeof(*out->copies)),
+        .copies_len = all.copies_len,
+    };
+    if (out->list == NULL || out->copies == NULL) {
         return SHOAL_ENOMEM;
     }
+    const uint64_t cluster = directory_cluster(gateway_parts(call->gateway)->directory);
+    for (size_t i = 0; i < out->copies_len; i++) {
+        summarise_copy(&all.copies[i], cluster, &out->copies[i]);
+    }
     for (size_t i = 0; rc == SHOAL_OK && i < out->len; i++) {
-        out->list[i].of = all[i];
+        out->list[i].of = all.backups[i];
         rc = summarise(call->arena, &out->list[i]);
     }
-    return rc;
+    return rc != SHOAL_OK || all.warning.code == SHOAL_OK
+               ? rc
+               : call_warn(call, "the list is incomplete: %s", all.warning.text);
 }
 
 const struct handler list_backups_handler = {
-    .summary = "Lists the backups of the store, the oldest first.",
+    .summary = "Lists the backups of each store, the oldest first, and its sleeping collections.",
     .reply = &list_type,
+    .beside = &sleeping_type,
     .precondition = has_backups,
     .run = list_backups,
 };
@@ -123,12 +216,16 @@ static const struct json_type create_type = {
 
 struct created_backup {
     struct backup_summary summary;
+    struct backup_summary others[BACKUP_STORES_MAX];
+    size_t others_len;
     uint64_t sent_bytes;
     const char *note;
 };
 
 static const struct json_key created_keys[] = {
     { JSON_OUT_AS(NULL, struct created_backup, summary, summary_type) },
+    { JSON_OUT_ARRAY("other_stores", struct created_backup, others, others_len, summary_type),
+      .description = "The backups that were made with it in the stores of other zones." },
     { JSON_OUT("sent_bytes", struct created_backup, sent_bytes),
       .description = "How much had to be sent to the store." },
     { JSON_OUT("note", struct created_backup, note), .if_empty = JSON_LEFT_OUT,
@@ -141,13 +238,27 @@ static enum shoal_err create_backup(struct call *call, const void *request, void
 {
     struct backup_request in = *(const struct backup_request *)request;
     struct created_backup *out = reply;
+    struct made_backups made;
+    struct name_list missing = { .count = 0 };
     in.deadline_ns = call_patient_deadline(call);
-    const enum shoal_err rc = backups_create(call->service->config.backups, &in, call->arena,
-                                             &out->summary.of, &out->sent_bytes, &call->why);
-    if (rc == SHOAL_OK && out->summary.of.is_detached) {
-        out->note = "the backup is detached: " BACKUP_DETACHED_ADVICE;
+    enum shoal_err rc = backups_create(call->service->config.backups, &in, call->arena, &made,
+                                       &call->why);
+    for (size_t i = 0; i < made.len && rc == SHOAL_OK; i++) {
+        struct backup_summary *summary = i == 0 ? &out->summary : &out->others[out->others_len++];
+        summary->of = made.list[i];
+        rc = summarise(call->arena, summary);
+        if (summary->of.is_detached) {
+            out->note = "the backup is detached: " BACKUP_DETACHED_ADVICE;
+        }
+        for (size_t k = 0; k < summary->of.gaps_len; k++) {
+            name_list_add(&missing, summary->of.gaps[k].name);
+        }
     }
-    return rc == SHOAL_OK ? summarise(call->arena, &out->summary) : rc;
+    out->sent_bytes = made.sent;
+    return rc != SHOAL_OK || missing.count == 0
+               ? rc
+               : call_warn(call, "the backup could not save %s%s", missing.text,
+                           missing.count > missing.shown ? " and others" : "");
 }
 
 const struct handler create_backup_handler = {
@@ -181,16 +292,27 @@ static const struct json_type note_type = { .size = BACKUP_NOTE_MAX,
                                             .schema = "{\"type\":\"string\"}",
                                             .write = write_note };
 
+static const struct json_key revived_keys[] = {
+    { JSON_OUT("tenant", struct revived_key, tenant), .description = "Its tenant." },
+    { JSON_OUT("id", struct revived_key, id), .description = "Its id." },
+};
+static const struct json_type revived_type = { JSON_OBJECT_TYPE(struct revived_key, revived_keys) };
+
 static const struct json_key report_keys[] = {
-    { JSON_OUT("backup", struct backup_report, backup), .description = "The backup's name." },
+    { JSON_OUT("backup", struct backup_report, backup),
+      .description = "The backup's name; empty if only sleeping collections were restored." },
     { JSON_OUT_LIST("collections", struct backup_report, collections, collections_len,
                     json_slice_type),
       .description = "The names of the restored collections." },
+    { JSON_OUT_LIST("asleep", struct backup_report, asleep, asleep_len, json_slice_type),
+      .description = "Those of them that sleep in the store." },
     { JSON_OUT("aliases", struct backup_report, aliases),
       .description = "How many aliases were restored." },
     { JSON_OUT("tenants", struct backup_report, tenants),
       .description = "How many tenants were restored." },
     { JSON_OUT("keys", struct backup_report, keys), .description = "How many keys were restored." },
+    { JSON_OUT_LIST("revived_keys", struct backup_report, revived, keys, revived_type),
+      .description = "Those keys. They work again, also if they were revoked after the backup." },
     { JSON_OUT("shards_short_of_copies", struct backup_report, shards_short_of_copies),
       .description = "How many shards still lack replicas." },
     { JSON_OUT("owns_store", struct backup_report, owns_store),
@@ -249,7 +371,7 @@ static enum shoal_err delete_backup(struct call *call, const void *request, void
 }
 
 const struct handler delete_backup_handler = {
-    .summary = "Deletes a backup, with the parts that no other backup has.",
+    .summary = "Deletes a backup with the parts that no other one has, or a sleeping snapshot.",
     .reply = &json_bool_type,
     .precondition = has_backups,
     .run = delete_backup,

@@ -1,18 +1,17 @@
 /* The operations that move a collection to the store, and back. */
-#include "server/backup/sleeper.h"
+#include "server/backup/backups.h"
 #include "server/service/service.h"
 
 static enum shoal_err sleep_collection(struct call *call, const void *request, void *reply)
 {
     struct backups *backups = call->service->config.backups;
-    struct sleeper *sleeper = backups == NULL ? NULL : backups_sleeper(backups);
     (void)request;
-    if (sleeper == NULL) {
+    if (backups == NULL) {
         return err_set(&call->why, SHOAL_EINVAL,
                        "collections sleep only in a store that --backup-to names");
     }
     *(bool *)reply = true;
-    return sleeper_put_to_sleep(sleeper, call->names[0], call_patient_deadline(call), &call->why);
+    return backups_put_to_sleep(backups, call->names[0], call_patient_deadline(call), &call->why);
 }
 
 const struct handler sleep_collection_handler = {

@@ -1,4 +1,5 @@
 /* The operation that shows this process, with its cluster's nodes, models and collections. */
+#include "server/backup/backups_status.h"
 #include "server/cluster/cluster_view.h"
 #include "server/models/providers/provider_registry.h"
 #include "server/models/routing/model_router.h"
@@ -102,6 +103,32 @@ static const struct json_key collection_keys[] = {
 static const struct json_type collection_type = { JSON_OBJECT_TYPE(struct collection_status,
                                                                    collection_keys) };
 
+static const struct json_type backup_state_type = {
+    JSON_WORD_TYPE(backup_state_words),
+    .description = "The worst that holds. `none`: there is no backup yet. `incomplete`: a "
+                   "collection is not saved. `late`: the schedule is overdue. `failed`: the store "
+                   "or the last backup has failed. `warning`: anything else that `trouble` tells."
+};
+
+static const struct json_key backup_keys[] = {
+    { JSON_OUT("store", struct backup_status, store), .if_empty = JSON_LEFT_OUT,
+      .description = "The URL of a store of this process." },
+    { JSON_OUT("zone", struct backup_status, zone), .if_empty = JSON_LEFT_OUT,
+      .description = "Its trust zone, if it has one." },
+    { JSON_OUT("gateway", struct backup_status, gateway), .if_empty = JSON_LEFT_OUT,
+      .description = "Another gateway, which tells only its `state` and `trouble`." },
+    { JSON_OUT_AS("state", struct backup_status, state, backup_state_type) },
+    { JSON_OUT_AS("last_backup", struct backup_status, last_s, json_time_type),
+      .if_empty = JSON_LEFT_OUT, .description = "When the last backup of everything was begun." },
+    { JSON_OUT("late", struct backup_status, is_late),
+      .description = "Whether a scheduled backup is overdue." },
+    { JSON_OUT_LIST("missing", struct backup_status, missing, missing_len, json_str_type),
+      .description = "The collections that are not saved." },
+    { JSON_OUT("trouble", struct backup_status, trouble), .if_empty = JSON_LEFT_OUT,
+      .description = "All that is wrong." },
+};
+static const struct json_type backup_type = { JSON_OBJECT_TYPE(struct backup_status, backup_keys) };
+
 struct process_status {
     const char *version, *name, *roles;
     bool is_ready;
@@ -112,6 +139,8 @@ struct process_status {
     size_t providers_len;
     struct collection_status *collections;
     size_t collections_len;
+    struct backup_status *backups;
+    size_t backups_len;
 };
 
 static const struct json_key status_keys[] = {
@@ -130,6 +159,8 @@ static const struct json_key status_keys[] = {
     { JSON_OUT_LIST("collections", struct process_status, collections, collections_len,
                     collection_type),
       .description = "All collections." },
+    { JSON_OUT_LIST("backups", struct process_status, backups, backups_len, backup_type),
+      .description = "The stores of backups that are in use." },
 };
 static const struct json_type status_type = { JSON_OBJECT_TYPE(struct process_status,
                                                                status_keys) };
@@ -142,11 +173,15 @@ static enum shoal_err ask_collection(struct call *call, const struct cluster_vie
     struct query_info info;
     struct errbuf why = { 0 };
     if (catalog_is_asleep(c)) {
-        *out = (struct collection_status){ .name = c->name,
-                                           .health = SHARD_GREEN,
-                                           .points = c->sleep.points,
-                                           .is_asleep = true,
-                                           .trouble = "" };
+        struct backups *backups = call->service->config.backups;
+        const bool is_lost = backups != NULL && backups_have_lost(backups, c);
+        *out = (struct collection_status){
+            .name = c->name,
+            .health = is_lost ? SHARD_RED : SHARD_GREEN,
+            .points = c->sleep.points,
+            .is_asleep = true,
+            .trouble = is_lost ? "its snapshot is lost or damaged; " BACKUP_LOST_ADVICE : "",
+        };
         return SHOAL_OK;
     }
     const enum shoal_err rc = cluster_ask_shards(call->gateway, &call->ctx, c->name, SHARDS_WAIT_MS,
@@ -192,7 +227,10 @@ static enum shoal_err get_status(struct call *call, const void *request, void *r
                                 &out->collections[out->collections_len++]);
         }
     }
-    return rc;
+    struct backups *backups = call->service->config.backups;
+    return rc != SHOAL_OK || backups == NULL
+               ? rc
+               : backups_status(backups, call->arena, &out->backups, &out->backups_len);
 }
 
 const struct handler get_status_handler = {

@@ -14,12 +14,12 @@ def signed(key, text):
     return hmac.new(key, text.encode(), hashlib.sha256).digest()
 
 
-def signature(method, path, fields, names, scope, when, payload):
+def signature(method, path, fields, names, scope, when, payload, secret):
     heads = "".join(f"{n}:{' '.join(fields[n].split())}\n" for n in names.split(";"))
     request = f"{method}\n{path}\n\n{heads}\n{names}\n{payload}"
     text = "\n".join(["AWS4-HMAC-SHA256", when, scope,
                       hashlib.sha256(request.encode()).hexdigest()])
-    key = f"AWS4{SECRET}".encode()
+    key = f"AWS4{secret}".encode()
     for part in scope.split("/"):
         key = signed(key, part)
     return signed(key, text).hex()
@@ -29,16 +29,20 @@ class Bucket:
     """`objects` by their path; `fail(method, path)` may name a status, or a status and a code, that
     is answered instead. Without `may_list` a missing object is a 403, as it is for a key without
     s3:ListBucket. With a `token`, each request must have signed it. `writes` has the path and the
-    time of each PUT that was taken."""
+    time of each PUT that was taken. `keys` has the secret and the token of each key; one that is
+    taken out has expired. `callers` has the key and the client's port of each signed request."""
 
     def __init__(self, may_list=True, token=None):
         self.objects = {}
         self.writes = []
+        self.keys = {KEY: (SECRET, token)}
+        self.callers = []
         self.fail = lambda method, path: None
         bucket = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
             protocol_version = "HTTP/1.1"
+            disable_nagle_algorithm = True
 
             def log_message(self, *_):
                 pass
@@ -54,15 +58,20 @@ class Bucket:
             def refuse(self, status, code="SlowDown"):
                 self.answer(status, f"<Error><Code>{code}</Code></Error>".encode())
 
+            def key(self):
+                return self.headers["Authorization"].partition("Credential=")[2].partition("/")[0]
+
             def is_signed(self, body):
+                secret, token = bucket.keys[self.key()]
+                bucket.callers.append((self.key(), self.client_address[1]))
                 kind, _, rest = self.headers["Authorization"].partition(" ")
                 given = dict(part.strip().split("=", 1) for part in rest.split(","))
-                user, _, scope = given["Credential"].partition("/")
+                scope = given["Credential"].partition("/")[2]
                 payload = self.headers["x-amz-content-sha256"]
                 fields = {name.lower(): value for name, value in self.headers.items()}
                 expected = signature(self.command, self.path, fields, given["SignedHeaders"], scope,
-                                     self.headers["x-amz-date"], payload)
-                return (kind == "AWS4-HMAC-SHA256" and user == KEY
+                                     self.headers["x-amz-date"], payload, secret)
+                return (kind == "AWS4-HMAC-SHA256"
                         and scope.split("/")[1:] == [REGION, "s3", "aws4_request"]
                         and payload == hashlib.sha256(body).hexdigest()
                         and fields.get("x-amz-security-token") == token
@@ -74,6 +83,8 @@ class Bucket:
                 failure = bucket.fail(self.command, self.path)
                 if failure:
                     self.refuse(*failure if isinstance(failure, tuple) else (failure,))
+                elif self.key() not in bucket.keys:
+                    self.refuse(400, "ExpiredToken")
                 elif not self.is_signed(body):
                     self.refuse(403, "SignatureDoesNotMatch")
                 elif self.headers["If-None-Match"] == "*" and self.path in bucket.objects:

@@ -102,6 +102,7 @@ def test_the_procedure_for_having_lost_everything(tmp_path):
         assert "books-2  (latest)" in shoal(a, "snapshot", "list")
         said = shoal(a, "snapshot", "restore", "latest")
         assert "1 collection, 1 alias, 2 tenants, 1 key\nall copies are there\n" in said
+        assert f"revoked after the backup:\n  ada {shown['keys'][0]['id']}\n" in said
         assert a.ok("GET", "/v1/cluster")["short_of_copies"] == []
         until(a, lambda: sum(map(pictures, nodes)) < 6)  # Those that stay hold up later copies.
         assert a.ok("GET", "/v1/tenants/ada") == shown
@@ -145,6 +146,7 @@ def test_a_restore_takes_no_key_away_and_gives_no_revoked_one_back(tmp_path):
         assert restore(a, collection="c")["tenants"] == 0 and count(a, "c", bob["key"]) == "401"
         report = restore(a)
         assert (report["tenants"], report["keys"]) == (1, 1)
+        assert report["revived_keys"] == [{"tenant": "bob", "id": bob["id"]}]
         assert any("count as revoked" in note and note.endswith("ada") for note in report["notes"])
         assert [count(a, "c", k["key"]) for k in (good, leaked, newer, bob)] == [1, "401", 1, 0]
         a.ok("POST", "/v1/snapshots")
@@ -152,6 +154,7 @@ def test_a_restore_takes_no_key_away_and_gives_no_revoked_one_back(tmp_path):
         own, eve = tenant(b, "ada", weight=7), tenant(b, "eve")
         report = restore(b, first["name"], tenants_only=True)  # The later backup knows of the leak.
         assert report["collections"] == [] and not report["owns_store"]
+        assert {key["id"] for key in report["revived_keys"]} == {good["id"], bob["id"]}
         create(b, "c", 1)
         assert [count(b, "c", k["key"]) for k in (good, leaked, own, eve)] == [1, "401", 1, 0]
         assert b.ok("GET", "/v1/tenants/ada")["weight"] == 7

@@ -3,7 +3,7 @@
 import threading
 
 from s3 import REGION, Bucket
-from shoald import Shoald, scaled
+from shoald import Shoald, scaled, until
 
 INDEX = "/bucket/index.json"
 
@@ -38,14 +38,14 @@ def test_a_key_that_may_not_list_writes_the_index_once_a_second_and_never_blindl
         begun, ended = (when for path, when in bucket.writes if path == INDEX)
         assert ended - begun >= 1
         server.ok("POST", "/v1/snapshots/latest/restore")
-        before = dict(bucket.objects)
-        assert not any("probe" in name for name in before)
+        until(lambda: not any("probe" in name for name in list(bucket.objects)))
+        before = {name: body for name, body in dict(bucket.objects).items() if "probe" not in name}
         for denied in (lambda path: True, lambda path: path == INDEX):
             bucket.fail = lambda method, path, denied=denied: (
                 (403, "AccessDenied") if method == "GET" and denied(path) else None)
             status, answer = server.call("POST", "/v1/snapshots")
             assert status == 500 and "s3:GetObject" in answer["status"]["error"]
-            assert bucket.objects == before
+            until(lambda: bucket.objects == before)  # The watch of the store probes too.
 
 
 def test_a_wrong_bucket_or_region_is_named_and_a_busy_store_holds_up_no_stop(tmp_path):

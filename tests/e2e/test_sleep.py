@@ -171,6 +171,20 @@ def test_a_store_that_refuses_or_lies(server, bucket):
     assert (count(server, "old"), count(server, "c")) == (5, 6)
 
 
+def test_a_store_that_hangs_holds_up_only_those_who_need_it(server, bucket):
+    asleep(server, "c")
+    make(server, "awake")
+    with concurrent.futures.ThreadPoolExecutor(40) as pool:
+        with held(bucket, "GET", lambda: count(server, "c")) as first:
+            others = [pool.submit(server.call, "GET", "/collections/c") for _ in range(40)]
+            until(lambda: sum(f.done() for f in others) >= 36, [server])
+            assert all("store is slow" in f.result()[1]["status"]["error"]
+                       for f in others if f.done())
+            write(server, "awake", 5)
+            server.ok("POST", "/v1/collections/awake/optimize")  # It needs a slow thread too.
+        assert 200 in {f.result()[0] for f in others} and first.done()
+
+
 def test_lost_and_damaged_objects_are_named_and_a_backup_mends_them(tmp_path):
     store = tmp_path / "store"
     with Shoald(tmp_path / "a", args=["--backup-to", store]) as server:
@@ -189,7 +203,15 @@ def test_lost_and_damaged_objects_are_named_and_a_backup_mends_them(tmp_path):
         for name, text in (("damaged", "other bytes"), ("lost", "has lost")):
             status, answer = server.call("GET", f"/collections/{name}")
             assert status == 500 and text in answer["status"]["error"]
+        told = server.ok("GET", "/v1/status")
+        assert {c["status"] for c in told["collections"]} == {"red"}
+        assert told["backups"][0]["state"] == "failed"
+        make(server, "sound")
+        made = server.ok("POST", "/v1/snapshots")
+        assert [(m["name"], bool(m["kept"])) for m in made["missing"]] == [("lost", True)]
+        assert sorted(made["collections"]) == ["damaged", "lost", "sound"]
         server.ok("POST", "/v1/snapshots/latest/restore")
+        assert sleeping(server) == {"damaged": 5, "lost": 5}
         assert (count(server, "damaged"), count(server, "lost")) == (5, 5)
 
 

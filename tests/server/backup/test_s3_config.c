@@ -71,6 +71,35 @@ static void test_the_more_special_variable_counts(void **state)
     assert_string_equal(config.region, "auto");
 }
 
+static void test_a_store_may_have_its_own_region_endpoint_and_profile(void **state)
+{
+    (void)state;
+    assert_int_equal(READ("b/p,region=eu-west-1,endpoint=http://eu.test,profile=eu", KEYS,
+                          "AWS_REGION=auto", "AWS_ENDPOINT_URL=http://all.test", "HOME=/h"),
+                     SHOAL_OK);
+    assert_string_equal(config.url, "http://eu.test/b/p");
+    assert_string_equal(config.region, "eu-west-1");
+    assert_int_equal(config.source, S3_FROM_FILE);
+    assert_string_equal(config.origin, "/h/.aws/credentials");
+    assert_string_equal(config.profile, "eu");
+    assert_int_equal(READ("b,regoin=eu", KEYS), SHOAL_EINVAL);
+    assert_int_equal(READ("b,region", KEYS), SHOAL_EINVAL);
+}
+
+static void test_a_source_of_credentials_counts_only_if_it_is_named(void **state)
+{
+    (void)state;
+    assert_int_equal(READ("b", "HOME=/h"), SHOAL_EINVAL);
+    assert_int_equal(READ("b", "AWS_ROLE_ARN=r", "AWS_WEB_IDENTITY_TOKEN_FILE=/t", "AWS_PROFILE=p",
+                          "AWS_REGION=cn-north-1"),
+                     SHOAL_OK);
+    assert_string_equal(config.origin, "https://sts.cn-north-1.amazonaws.com.cn");
+    assert_int_equal(READ("b", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI=.other.test/"),
+                     SHOAL_EINVAL);
+    assert_int_equal(READ("b", KEYS, "AWS_PROFILE=p"), SHOAL_OK);
+    assert_int_equal(config.source, S3_FROM_VARIABLES);
+}
+
 static void test_what_cannot_work_is_refused_by_its_name(void **state)
 {
     (void)state;
@@ -91,6 +120,8 @@ int main(void)
         cmocka_unit_test(test_amazon_has_a_host_for_each_bucket_region_and_partition),
         cmocka_unit_test(test_an_empty_variable_is_not_set),
         cmocka_unit_test(test_the_more_special_variable_counts),
+        cmocka_unit_test(test_a_store_may_have_its_own_region_endpoint_and_profile),
+        cmocka_unit_test(test_a_source_of_credentials_counts_only_if_it_is_named),
         cmocka_unit_test(test_what_cannot_work_is_refused_by_its_name),
     };
     return cmocka_run_group_tests_name("s3_config", tests, NULL, NULL);

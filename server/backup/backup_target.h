@@ -1,0 +1,128 @@
+/* Backup target: one store of this process, with its zone and with what is known of its health.
+ *
+ * The main store takes every collection that may go to its zone. Each other store takes the
+ * remaining collections that may go to its own.
+ *
+ * Backups, sleep, reading and waking each have their own channel to a store, so that none waits for
+ * another. A request that waits for a channel holds a thread which other requests need. So only a
+ * few requests of a process may go on waiting while a channel stalls; the others are refused.
+ *
+ * Threads: any. */
+#ifndef SHOAL_SERVER_BACKUP_TARGET_H
+#define SHOAL_SERVER_BACKUP_TARGET_H
+
+#include "base/thread.h"
+#include "server/backup/backup_turn.h"
+#include "server/backup/backups.h"
+
+/* So many snapshots of sleeping collections are remembered as lost. */
+#define BACKUP_LOST_MAX 64
+
+/* The first two write only during a turn of the cluster. The last has no lock. */
+enum channel_use { CHANNEL_BACKUPS, CHANNEL_SLEEP, CHANNEL_READ, CHANNEL_WAKE, CHANNELS_LEN };
+
+struct store_channel {
+    struct backup_store base; /* It notes when calls end, and passes them on. */
+    struct backup_store *inner;
+    struct backup_target *target;
+    struct backup_turn *turn;     /* NULL: it needs none */
+    _Atomic uint64_t deadline_ns; /* of whoever has the lock */
+    atomic_uint calls;            /* under way */
+    _Atomic uint64_t progress_ns; /* when a call last ended, or began alone */
+    bool is_locked;               /* guarded by the target's mutex */
+};
+
+/* What can be wrong with a store, beside late and incomplete backups. */
+enum store_trouble {
+    TROUBLE_READ,
+    TROUBLE_BACKUP,
+    TROUBLE_SHARING,
+    TROUBLE_SLEEPERS, /* the list of them cannot be kept */
+    TROUBLE_STRAYS,
+    TROUBLE_PRUNING,
+    TROUBLES_LEN
+};
+
+struct backup_target {
+    const struct backups_config *config;
+    struct backup_targets *all;
+    char *url;                    /* without its zone */
+    char zone[ZONE_NAME_MAX + 1]; /* empty: none */
+    struct store_channel channels[CHANNELS_LEN];
+    atomic_bool has_failed_call; /* since the store was last looked at */
+    atomic_bool has_entries;     /* Its list of sleeping collections has some of this cluster. */
+    atomic_bool needs_sync;      /* its backups or its owner have changed (sleep_sync.h) */
+    struct mutex mutex;
+    struct cond unlocked;
+    /* guarded by mutex */
+    char troubles[TROUBLES_LEN][ERRBUF_TEXT_MAX]; /* each is a sentence, or empty */
+    uint64_t lost[BACKUP_LOST_MAX];               /* objects of sleeping collections */
+    size_t lost_len;
+};
+
+struct backup_targets {
+    struct backup_target list[BACKUP_STORES_MAX]; /* The first is the main store. */
+    size_t len;
+    uint64_t token; /* is drawn at each start (store_sharing.h) */
+    atomic_bool stopping;
+    atomic_uint stalled_waiters;
+};
+
+/* Opens the stores that config->url names, and reads none of them. `all` starts zeroed, and is
+ * released also after a failure. SHOAL_EINVAL, SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err backup_targets_open(struct backup_targets *all,
+                                                    const struct backups_config *config,
+                                                    struct errbuf *why);
+/* Ends all waits, for good. */
+void backup_targets_stop(struct backup_targets *all);
+void backup_targets_release(struct backup_targets *all);
+/* Returns the store of a collection with these zones, or NULL if it may go to none. */
+struct backup_target *backup_targets_choose(struct backup_targets *all,
+                                            const struct zone_set *zones);
+/* SHOAL_EDENIED: the collection may not go to this store, or not through this gateway. */
+SHOAL_MUST_CHECK enum shoal_err backup_target_admit(const struct backup_target *t,
+                                                    const struct catalog_collection *c,
+                                                    struct errbuf *why);
+
+/* Draws the number of a snapshot that goes to this store. It tells the store's zone, since the
+ * catalog keeps nothing else of a snapshot that is to be removed. */
+uint64_t backup_target_draw_object(const struct backup_target *t);
+bool backup_target_drew(const struct backup_target *t, uint64_t object);
+/* Returns the store in which a sleeping collection is to be looked for. */
+struct backup_target *backup_targets_locate(struct backup_targets *all,
+                                            const struct catalog_collection *asleep);
+
+struct backup_store *backup_target_store(struct backup_target *t, enum channel_use use);
+/* Takes a channel for this thread, whose calls then have the deadline. SHOAL_ETIMEOUT,
+ * SHOAL_EUNAVAILABLE (it stalls), SHOAL_ECANCELED. */
+SHOAL_MUST_CHECK enum shoal_err backup_target_lock(struct backup_target *t, enum channel_use use,
+                                                   uint64_t deadline_ns, struct errbuf *why);
+void backup_target_unlock(struct backup_target *t, enum channel_use use);
+/* These take and give back the lock together with the cluster's turn (backup_turn.h). */
+SHOAL_MUST_CHECK enum shoal_err backup_target_begin(struct backup_target *t, enum channel_use use,
+                                                    uint64_t deadline_ns, struct errbuf *why);
+void backup_target_end(struct backup_target *t, enum channel_use use);
+
+/* A request's wait for something that needs a channel. */
+struct store_wait {
+    struct store_channel *channel;
+    uint64_t deadline_ns;
+    bool is_counted; /* among the few that outlast a stall */
+};
+
+/* Waits a moment for the condition, whose mutex is held. Errors are those of backup_target_lock,
+ * without a text. store_wait_end follows the last step in any case. */
+SHOAL_MUST_CHECK enum shoal_err store_wait_step(struct store_wait *w, struct cond *cond,
+                                                struct mutex *mutex);
+void store_wait_end(struct store_wait *w);
+bool store_channel_stalls(struct store_channel *channel);
+
+/* An empty text ends the trouble. */
+void backup_target_set_trouble(struct backup_target *t, enum store_trouble kind, const char *text);
+/* Returns false if the object is new and there is no room for it. */
+bool backup_target_note_lost(struct backup_target *t, uint64_t object);
+bool backup_target_has_lost(struct backup_target *t, uint64_t object);
+/* Forgets the lost objects in which no collection of the map sleeps, and returns how many stay. */
+size_t backup_target_count_lost(struct backup_target *t, const struct catalog_map *m);
+
+#endif

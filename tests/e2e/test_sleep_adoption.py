@@ -1,0 +1,109 @@
+"""A store alone is enough: it lists its sleeping collections, and others can go on from them."""
+
+import shutil
+
+from shoald import Shoald, until
+from stores import count, health, listed, make, restore, shoal, sleep, sleeping, write
+
+
+def server(folder, name, **more):
+    return Shoald(folder / name, name=name, args=["--backup-to", folder / "store"], **more)
+
+
+def states(server):
+    return sorted((c["collection"], c["state"]) for c in listed(server) if c["own"])
+
+
+def test_a_successor_adopts_them_asleep_with_their_last_write(tmp_path):
+    with server(tmp_path, "a") as a:
+        for name in ("books", "woken", "awake", "deleted"):
+            make(a, name, 1)
+        a.ok("POST", "/v1/snapshots")
+        a.ok("DELETE", "/collections/deleted")
+        make(a, "ledgers", 7, shard_number=2)
+        for name in ("books", "woken"):
+            write(a, name, range(3))
+        for name in ("books", "woken", "ledgers"):
+            sleep(a, name)
+        a.ok("POST", "/collections/aliases", {"actions": [
+            {"create_alias": {"alias_name": "accounts", "collection_name": "ledgers"}}]})
+        count(a, "woken")
+        until(lambda: ("woken", "woken") in states(a), [a])
+        a.kill()
+    with server(tmp_path, "b") as b:
+        assert "ledgers (asleep; 7 points" in shoal(b, "snapshot", "list")[1]
+        make(b, "books", 1)  # A program makes it anew, and it falls asleep before the restore.
+        sleep(b, "books")
+        for _ in range(2):  # A second restore does not put the backup in their place.
+            report = restore(b)
+            assert sleeping(b) == {"books": 3, "ledgers": 7, "woken": 3}
+            assert sorted(report["asleep"]) == ["books", "ledgers", "woken"]
+        assert b.times_logged("collection=ledgers") == 0 and report["owns_store"]
+        assert count(b, "accounts") == 7
+        until(lambda: ("ledgers", "woken") in states(b), [b])
+        b.ok("POST", "/v1/snapshots")
+        until(lambda: "ledgers" not in dict(states(b)), [b])  # The backup has taken its place.
+        command = next(note for note in report["notes"] if "gone for good" in note).split("`")[1]
+        assert shoal(b, *command.split()[1:])[0] == 0
+        assert all(c["own"] for c in listed(b))
+        assert b.call("DELETE", f"/v1/snapshots/{listed(b)[0]['name']}")[0] == 409
+        assert count(b, "woken") == 3
+        for name in ("books", "woken"):
+            b.ok("DELETE", f"/collections/{name}")
+        until(lambda: not list(tmp_path.glob("store/sleeping/*")), [b])
+
+
+def test_no_backup_is_needed_and_a_trial_takes_nothing_from_a_cluster_that_lives(tmp_path):
+    with server(tmp_path, "a") as a:
+        make(a, "c", 5)
+        sleep(a, "c")
+        a.end()
+        (tmp_path / "store" / "sleeping.json").unlink()  # as in a store of 0.3.0
+        until(lambda: listed(a), [a.start()])
+        with server(tmp_path, "trial") as trial:
+            assert trial.ok("POST", "/v1/snapshots")["detached"]
+            assert restore(trial)["asleep"] == ["c"] and count(trial, "c") == 5
+            trial.ok("DELETE", "/collections/c")
+            until(lambda: not states(trial), [trial])
+        assert count(a, "c") == 5
+
+
+def test_an_older_disk_finds_what_has_woken_and_is_told_of_what_slept_later(tmp_path):
+    with server(tmp_path, "a") as a:
+        for name in ("woke", "again"):
+            make(a, name, 2)
+            sleep(a, name)
+        a.kill()
+        shutil.copytree(a.data, tmp_path / "image")
+        a.start()
+        count(a, "woke")
+        write(a, "again", [2])
+        sleep(a, "again")
+        until(lambda: states(a) == [("again", "asleep"), ("woke", "woken")], [a])
+        a.kill()
+        shutil.rmtree(a.data)
+        shutil.move(tmp_path / "image", a.data)
+        a.start()
+        until(lambda: "older disk" in health(a)[0].get("trouble", ""), [a])
+        assert count(a, "woke") == 2
+        status, answer = a.call("GET", "/collections/again")
+        assert status == 500 and "restore latest NAME" in answer["status"]["error"]
+        restore(a, collection="again")
+        assert count(a, "again") == 3
+        until(lambda: "trouble" not in health(a)[0], [a])
+
+
+def test_nothing_sleeps_in_a_store_that_another_gateway_does_not_share(tmp_path):
+    with server(tmp_path, "a") as a, server(tmp_path / "other", "b", roles="gateway",
+                                            join=a.nng) as b:
+        make(a, "c", 5)
+        until(lambda: list(tmp_path.glob("other/store/gateways/*")), [b])
+        status, answer = a.call("POST", "/v1/collections/c/sleep")
+        assert status == 409 and "could not wake there: b;" in answer["status"]["error"]
+        until(lambda: all("do not share" in health(n)[0].get("trouble", "") for n in (a, b)), [a])
+        b.end()
+        b.command += ["--backup-to", str(tmp_path / "store")]
+        b.start()
+        until(lambda: a.call("POST", "/v1/collections/c/sleep")[0] == 200, [a, b])
+        until(lambda: sleeping(b), [b])
+        assert count(b, "c") == 5
