@@ -253,6 +253,7 @@ set_property(TEST clients_console_first_steps APPEND PROPERTY ENVIRONMENT
 shoal_client_test(ray ray e2e/clients/ray.txt CONFIGURATIONS clients)
 shoal_client_test(scaled_workers scaled_workers e2e/clients/ray.txt CONFIGURATIONS clients)
 shoal_client_test(providers providers requirements.txt CONFIGURATIONS clients)
+shoal_client_test(seaweedfs seaweedfs requirements.txt CONFIGURATIONS clients)
 shoal_client_test(openapi_tools openapi_tools e2e/clients/openapi.txt CONFIGURATIONS clients)
 shoal_client_test(limits limits requirements.txt CONFIGURATIONS clients)
 foreach(name langchain llama_index haystack mem0 python_package)
