@@ -90,10 +90,10 @@ def test_a_gateway_in_the_zone_completes_the_backup_of_one_outside(tmp_path):
             with Shoald(tmp_path / "in", roles="gateway", join=a.nng,
                         args=["--zone", "home", *store]) as inside:
                 until(lambda: not last(a)["missing"], [inside])
-        assert last(a)["name"] == first["name"]
-        a.ok("DELETE", "/collections/secret")
-        restore(a, collection="secret")
-        assert count(a, "secret") == 3
+                assert last(a)["name"] == first["name"]
+                a.ok("DELETE", "/collections/secret")
+                restore(a, collection="secret")
+                assert count(a, "secret") == 3
 
 
 def test_failed_and_late_backups_show_until_one_is_made(tmp_path):

@@ -80,6 +80,7 @@ def test_an_older_disk_finds_what_has_woken_and_is_told_of_what_slept_later(tmp_
         write(a, "again", [2])
         sleep(a, "again")
         until(lambda: states(a) == [("again", "asleep"), ("woke", "woken")], [a])
+        until(lambda: len(list(tmp_path.glob("store/sleeping/*.parts.json"))) == 2, [a])
         a.kill()
         shutil.rmtree(a.data)
         shutil.move(tmp_path / "image", a.data)
