@@ -319,6 +319,12 @@ const struct clock *log_store_clock(const struct log_store *s)
     return s->clock;
 }
 
+struct store *log__store_file(struct log_store *s, const struct log_tables **tables)
+{
+    *tables = &s->tables;
+    return s->store;
+}
+
 /* --- groups ----------------------------------------------------------------------------------- */
 
 static enum shoal_err no_group(struct errbuf *why, uint64_t group)

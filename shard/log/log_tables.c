@@ -28,6 +28,13 @@ enum shoal_err log__tables_open(struct store *s, struct log_tables *out, struct 
 
 /* --- records and terms ------------------------------------------------------------------------ */
 
+struct slice log__history_key(char room[LOG_HISTORY_KEY_LEN], uint64_t group)
+{
+    bytes_put_be64(room, group);
+    room[8] = 0;
+    return slice_make(room, LOG_HISTORY_KEY_LEN);
+}
+
 enum shoal_err log__group_get(struct store_txn *txn, const struct log_tables *t, uint64_t group,
                               struct log_record *r, struct errbuf *why)
 {
@@ -441,5 +448,7 @@ enum shoal_err log__purge_piece(struct store_txn *txn, const struct log_tables *
         }
         *more = len == PIECE_LEN_MAX;
     }
-    return SHOAL_OK;
+    char key[LOG_HISTORY_KEY_LEN];
+    const enum shoal_err rc = store_delete(txn, t->groups, log__history_key(key, group), why);
+    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
 }

@@ -20,6 +20,13 @@ struct log_tables {
 /* Makes or finds them. As store_table_open. */
 enum shoal_err log__tables_open(struct store *s, struct log_tables *out, struct errbuf *why);
 
+/* Returns the file of a log store, and its tables. */
+struct store *log__store_file(struct log_store *s, const struct log_tables **tables);
+
+/* The key of a group's history (log_history_store.h) is that of its record, and a zero. */
+#define LOG_HISTORY_KEY_LEN 9
+struct slice log__history_key(char room[LOG_HISTORY_KEY_LEN], uint64_t group);
+
 /* A group's record, copied out of the transaction. */
 struct log_record {
     struct log_group group; /* its members point into bytes */
@@ -53,7 +60,7 @@ enum shoal_err log__cut_piece(struct store_txn *txn, const struct log_tables *t,
 /* Deletes all entries, and puts another record in the place of the one that is there. */
 enum shoal_err log__group_reset(struct store_txn *txn, const struct log_tables *t, uint64_t group,
                                 const struct log_group *g, struct errbuf *why);
-/* Deletes what there is of a group's entries and terms, right or wrong. */
+/* Deletes what there is of a group's entries, terms and history, right or wrong. */
 enum shoal_err log__purge_piece(struct store_txn *txn, const struct log_tables *t, uint64_t group,
                                 bool *more, struct errbuf *why);
 

@@ -417,6 +417,14 @@ void rlog_check_links(struct rlog *log)
     mutex_unlock(&log->mutex);
 }
 
+struct rlog_dispute rlog_dispute(struct rlog *log)
+{
+    mutex_lock(&log->mutex);
+    const struct rlog_dispute dispute = rlog_core_dispute(&log->core);
+    mutex_unlock(&log->mutex);
+    return dispute;
+}
+
 void rlog_status(struct rlog *log, struct rlog_status *out)
 {
     mutex_lock(&log->mutex);

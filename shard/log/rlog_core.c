@@ -1,13 +1,8 @@
-#include "shard/log/raft_heartbeat.h"
 #include "shard/log/rlog_core_parts.h"
 
 #include <assert.h>
 #include <inttypes.h>
 
-/* Ticks are of config.tick_ms: at 100 ms a leader is heard of every 0.2 s, and missed after one to
- * two seconds. */
-#define ELECTION_TICKS 10
-#define HEARTBEAT_TICKS 2
 /* Between two members that stand for the first election of a group. */
 #define BEGIN_TICKS 2u
 /* Data of one batch, beyond the first proposal: what one sync writes, and how long the others
@@ -156,6 +151,7 @@ enum shoal_err rlog_core_init(struct rlog_core *c, const struct rlog_core_config
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         list_init(lists[i]);
     }
+    rlog__history_init(c, stored);
     return rlog__begin_node(c, stored, why);
 }
 
@@ -233,13 +229,18 @@ enum shoal_err rlog_core_receive(struct rlog_core *c, struct slice message)
         return SHOAL_EBUSY;
     }
     const bool is_busy = c->apply_retry.due_ns != 0 || c->unapplied_bytes > RLOG_QUEUE_BYTES_MAX;
-    uint64_t commit = 0;
-    /* What is malformed is refused there. */
-    if (!is_busy && !raft_node_step(c->node, message) &&
-        raft_heartbeat_read(message, c->config.node, &commit)) {
-        c->once_had = commit > c->once_had ? commit : c->once_had;
+    struct raft_envelope m;
+    const bool is_read = raft_envelope_read(message, &m); /* Raft refuses what is malformed. */
+    if (is_read && !rlog__agrees(c, message, &m)) {
+        return SHOAL_ECONFLICT;
     }
-    if (lacks_room(c) && raft_heartbeat_read(message, c->config.node, &commit)) {
+    /* A leader tells each member no more of the commit index than that member has acknowledged. So
+     * a heartbeat that raft refuses shows a log that is older than the member once had. */
+    const bool is_heartbeat = is_read && m.type == RAFT_HEARTBEAT && m.to == c->config.node;
+    if (!is_busy && !raft_node_step(c->node, message) && is_heartbeat) {
+        c->once_had = m.commit > c->once_had ? m.commit : c->once_had;
+    }
+    if (lacks_room(c) && is_heartbeat) {
         return SHOAL_EFULL;
     }
     return is_busy ? SHOAL_EBUSY : SHOAL_OK;
@@ -327,7 +328,7 @@ void rlog_core_status(const struct rlog_core *c, struct rlog_status *out)
         .log_bytes = c->log_bytes,
         .lead_index = s.is_leader && c->leads ? c->lead_index : UINT64_MAX,
         .has_forgotten = s.last_index < c->once_had,
-        .has_diverged = s.has_diverged,
+        .has_diverged = s.has_diverged || c->rivals.is_outvoted,
         .is_quiescent = s.is_quiescent,
         .stopped = c->stopped,
     };

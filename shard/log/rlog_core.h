@@ -56,6 +56,7 @@
  *     rlog_core_write.c    writing, and what a full disk means
  *     rlog_core_apply.c    all that a worker does
  *     rlog_core_members.c  changes of the members, and handing over the lead
+ *     rlog_core_history.c  members whose logs differ, after an older disk was put back
  *     rlog_core_force.c    going on alone when the majority is lost
  *     rlog_core_quiesce.c  an idle group stops its ticks
  *     rlog_core_read.c     reads that see all that was acknowledged before */
@@ -63,8 +64,10 @@
 #define SHOAL_SHARD_RLOG_CORE_H
 
 #include "shard/log/log_store.h"
+#include "shard/log/raft_envelope.h"
 #include "shard/log/raft_face.h"
 #include "shard/log/rlog.h"
+#include "shard/log/rlog_dispute.h"
 
 #include <stdatomic.h>
 
@@ -100,6 +103,9 @@ struct rlog_stored {
     struct log_group_state state;
     struct log_term_run *runs; /* terms of the entries that are there */
     size_t runs_len;
+    /* Only rlog_core_init reads these two. Zeros will do, but then nothing is known of the past. */
+    struct log_history history;
+    uint64_t unsaved_bytes; /* of the entries that were added to it since it was saved */
 };
 
 struct rlog_core_config {
@@ -152,6 +158,8 @@ struct rlog_applying {
     struct log_entry stored[RLOG_APPLY_LEN_MAX]; /* the same, as raft has them */
     bool changes_members; /* these are to be stored and synced before the entry, the only one */
     struct raft_members members;
+    bool saves_history; /* It is to be stored before the entries are applied. */
+    struct log_history history;
 };
 
 /* What people should hear of, as bits. */
@@ -189,6 +197,23 @@ struct rlog_handover {
     uint64_t heir;          /* of the transfer under way; 0: none */
     uint64_t called_tick;   /* of the last roll call */
     uint64_t until_tick;
+};
+
+struct rlog_leader {
+    uint64_t member, term;
+};
+
+/* What a member knows of others whose logs differ from its own. */
+struct rlog_rivals {
+    struct raft_ids differing;  /* by the last history of each */
+    struct rlog_leader banned;  /* Its entries have contradicted what is committed here. */
+    struct log_term_hash claim; /* a leader's hash, to be checked when this member gets there */
+    struct rlog_leader claimant;
+    struct rlog_leader leader;      /* the rival whose heartbeats came last */
+    uint64_t first_tick, last_tick; /* of its heartbeats, since their last long pause */
+    bool is_outvoted;               /* That rival has a majority. */
+    uint64_t agreed_index;          /* with its log */
+    uint64_t quiet_tick;            /* From then on no rival was heard lately. */
 };
 
 struct rlog_core {
@@ -249,6 +274,9 @@ struct rlog_core {
     uint64_t ticks;       /* since it started */
     uint64_t grows_until; /* so many ticks new members wait for each other; 0: none is to come */
     struct rlog_handover handover;
+    struct log_history history; /* of at least what is applied; it is saved before each cut */
+    uint64_t unsaved_bytes;
+    struct rlog_rivals rivals;
     uint64_t epochs[RAFT_MEMBERS_MAX]; /* of the links to the voters, when it became quiescent */
 };
 
@@ -277,8 +305,11 @@ SHOAL_MUST_CHECK enum shoal_err rlog_core_propose(struct rlog_core *c, struct rl
 /* As rlog_read_wait. */
 SHOAL_MUST_CHECK enum shoal_err rlog_core_read(struct rlog_core *c, struct rlog_proposal *p,
                                                uint64_t now_ns);
-/* As rlog_receive. */
+/* As rlog_receive. SHOAL_ECONFLICT: it is dropped, since its sender's log differs. */
 enum shoal_err rlog_core_receive(struct rlog_core *c, struct slice message);
+/* Writes the bytes that are to be appended to a message of RLOG_SEND, and returns their number. */
+size_t rlog_core_trailer(const struct rlog_core *c, struct slice message,
+                         char out[RAFT_HISTORY_FIELD_MAX]);
 /* As rlog_check_links. */
 void rlog_core_check_links(struct rlog_core *c);
 /* As rlog_set_members. */
@@ -321,5 +352,6 @@ void rlog_core_restored(struct rlog_core *c, enum shoal_err rc, const struct err
 /* A write has lasted for longer than RLOG_HANG_MS. */
 bool rlog_core_hangs(const struct rlog_core *c, uint64_t now_ns);
 void rlog_core_status(const struct rlog_core *c, struct rlog_status *out);
+struct rlog_dispute rlog_core_dispute(const struct rlog_core *c);
 
 #endif

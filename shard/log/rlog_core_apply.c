@@ -33,9 +33,8 @@ static bool take_members(struct rlog_core *c, struct rlog_applying *a)
     return a->changes_members;
 }
 
-bool rlog_core_take(struct rlog_core *c, struct rlog_applying *a)
+static bool take_entries(struct rlog_core *c, struct rlog_applying *a)
 {
-    assert(c->work == RLOG_APPLY);
     a->changes_members = false;
     a->len = raft_node_unapplied(c->node, a->stored, c->apply_one ? 1 : RLOG_APPLY_LEN_MAX,
                                  RLOG_APPLY_BYTES_MAX);
@@ -56,6 +55,16 @@ bool rlog_core_take(struct rlog_core *c, struct rlog_applying *a)
     return true;
 }
 
+bool rlog_core_take(struct rlog_core *c, struct rlog_applying *a)
+{
+    assert(c->work == RLOG_APPLY);
+    if (!take_entries(c, a)) {
+        return false;
+    }
+    rlog__history_add(c, a);
+    return true;
+}
+
 static void apply_succeeded(struct rlog_core *c, const struct rlog_applying *a)
 {
     const uint64_t first = c->applied + 1;
@@ -65,6 +74,7 @@ static void apply_succeeded(struct rlog_core *c, const struct rlog_applying *a)
     }
     c->unapplied_bytes -= bytes < c->unapplied_bytes ? bytes : c->unapplied_bytes;
     c->applied += a->len;
+    c->unsaved_bytes = a->saves_history ? 0 : c->unsaved_bytes;
     c->apply_one = false;
     c->apply_rc = SHOAL_OK;
     retry_over(&c->apply_retry);
@@ -209,6 +219,7 @@ void rlog_core_restored(struct rlog_core *c, enum shoal_err rc, const struct err
     assert(s->index > c->applied);
     c->members = s->members;
     c->applied = s->index;
+    log_history_skip(&c->history, s->index, s->term);
     c->first_index = s->index + 1;
     c->stored_index = s->index;
     c->stored_term = s->term;

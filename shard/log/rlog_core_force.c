@@ -101,6 +101,7 @@ void rlog_core_forced(struct rlog_core *c, enum shoal_err rc, const struct errbu
     c->rests = false;
     c->leads = false;
     c->once_had = 0;
+    c->rivals = (struct rlog_rivals){ .is_outvoted = false };
     c->grows_until = 0;
     c->news |= RLOG_WAS_FORCED;
     /* A read may wait for an entry that was lost with the majority. The callers are answered like

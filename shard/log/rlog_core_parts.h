@@ -4,6 +4,11 @@
 
 #include "shard/log/rlog_core.h"
 
+/* Ticks are of config.tick_ms: at 100 ms a leader is heard of every 0.2 s, and missed after one to
+ * two seconds. */
+#define ELECTION_TICKS 10
+#define HEARTBEAT_TICKS 2
+
 /* --- lists of proposals ----------------------------------------------------------------------- */
 
 static inline void list_init(struct rlog_list *l)
@@ -114,6 +119,14 @@ bool rlog__next_of_worker(struct rlog_core *c, uint64_t now_ns, struct rlog_todo
 
 /* Takes the next step of a handover, if one was asked for. */
 void rlog__hand_over(struct rlog_core *c);
+
+/* --- rlog_core_history.c ---------------------------------------------------------------------- */
+
+void rlog__history_init(struct rlog_core *c, const struct rlog_stored *stored);
+/* Hashes the entries that are about to be applied, and says in `a` whether to save the history. */
+void rlog__history_add(struct rlog_core *c, struct rlog_applying *a);
+/* Returns whether raft may see the message: its sender's log is not known to differ. */
+bool rlog__agrees(struct rlog_core *c, struct slice message, const struct raft_envelope *m);
 
 /* --- rlog_core_force.c ------------------------------------------------------------------------ */
 

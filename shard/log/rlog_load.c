@@ -1,7 +1,10 @@
 #include "shard/log/rlog_shell.h"
 
 #include "base/bytes.h"
+#include "base/log.h"
 #include "base/mem.h"
+#include "shard/log/log_format.h"
+#include "shard/log/log_history_store.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -184,6 +187,37 @@ static enum shoal_err end_restore(const struct rlog_config *c, const struct log_
     return SHOAL_OK;
 }
 
+static bool hash_entry(void *arg, const struct log_entry *e)
+{
+    struct rlog_stored *stored = arg;
+    log_history_add(&stored->history, e);
+    stored->unsaved_bytes += log__entry_bytes(e->data.len);
+    return true;
+}
+
+/* Adds the applied entries that the saved history lacks. The state machine does not need those any
+ * more, so a damaged one only interrupts the hashing. */
+static enum shoal_err load_history(const struct rlog_config *c, const struct rlog_core_config *core,
+                                   struct rlog_stored *stored, struct errbuf *why)
+{
+    const struct raft_members *m = &core->members;
+    struct log_history *h = &stored->history;
+    enum shoal_err rc = log_history_load(c->store, c->group, h, why);
+    log_history_skip(h, stored->state.first_index - 1, stored->state.cut_term);
+    if (rc != SHOAL_OK || h->index >= core->applied ||
+        m->voters.len + m->learners.len + m->voters_before.len == 1) {
+        return rc;
+    }
+    rc = log_store_read(c->store, c->group, h->index + 1, core->applied + 1, hash_entry, stored,
+                        why);
+    if (rc == SHOAL_ECORRUPT) {
+        log_warn("an applied entry cannot be hashed", LOG_ERR(rc, why));
+        err_clear(why);
+        return SHOAL_OK;
+    }
+    return rc;
+}
+
 enum shoal_err rlog__load_again(const struct rlog_config *config, uint64_t known,
                                 struct rlog_stored *stored, struct errbuf *why)
 {
@@ -214,7 +248,11 @@ enum shoal_err rlog__load(const struct rlog_config *config, struct rlog_core_con
         return rc;
     }
     rc = end_restore(config, &stored->state, &out->applied, why);
-    return rc != SHOAL_OK ? rc : check_fit(config, out->applied, &stored->state, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = check_fit(config, out->applied, &stored->state, why);
+    return rc != SHOAL_OK ? rc : load_history(config, out, stored, why);
 }
 
 /* --- entries for raft ------------------------------------------------------------------------- */

@@ -18,6 +18,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "shard/log/log_history_store.h"
 
 #include <assert.h>
 #include <string.h>
@@ -50,11 +51,15 @@ static void keep_messages(struct rlog *log, const struct rlog_todo *todo)
 {
     for (size_t i = 0; i < todo->messages_len; i++) {
         const struct raft_message *m = &todo->messages[i];
+        char trailer[RAFT_HISTORY_FIELD_MAX];
+        const size_t more = rlog_core_trailer(&log->core, m->bytes, trailer);
         size_t size = 0;
-        struct rlog_letter *l = size_add(sizeof(*l), m->bytes.len, &size) ? mem_alloc(size) : NULL;
+        struct rlog_letter *l = size_add(sizeof(*l) + more, m->bytes.len, &size) ? mem_alloc(size)
+                                                                                 : NULL;
         if (l != NULL) {
-            *l = (struct rlog_letter){ .to = m->to, .len = m->bytes.len };
+            *l = (struct rlog_letter){ .to = m->to, .len = m->bytes.len + more };
             memcpy(l->bytes, m->bytes.data, m->bytes.len);
+            memcpy(l->bytes + m->bytes.len, trailer, more);
             *log->letters_end = l;
             log->letters_end = &l->next;
         }
@@ -289,6 +294,9 @@ static void apply(struct rlog *log)
     mutex_unlock(&log->mutex);
     enum shoal_err rc = a.changes_members ? store_members(&log->config, &a.members, &why)
                                           : SHOAL_OK;
+    if (rc == SHOAL_OK && a.saves_history) {
+        rc = log_history_save(log->config.store, log->config.group, &a.history, &why);
+    }
     if (rc == SHOAL_OK) {
         rc = m->apply(m->arg, a.entries, a.len, a.results, &why);
     }
@@ -300,6 +308,7 @@ struct log_cutting {
     uint64_t first_index; /* before */
     uint64_t through;
     uint64_t durable;
+    struct log_history history;
     struct log_group_state now; /* what is there afterwards, if it was looked at */
     bool is_cut;
 };
@@ -315,6 +324,10 @@ static enum shoal_err cut_store(const struct rlog_config *c, struct log_cutting 
     if (through < cut->first_index) {
         return SHOAL_OK;
     }
+    rc = cut->history.len > 0 ? log_history_save(c->store, c->group, &cut->history, why) : SHOAL_OK;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     rc = log_store_cut(c->store, c->group, through, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -326,7 +339,9 @@ static enum shoal_err cut_store(const struct rlog_config *c, struct log_cutting 
 
 static void cut(struct rlog *log, const struct rlog_todo *todo)
 {
-    struct log_cutting cut = { .first_index = log->core.first_index, .through = todo->cut_through };
+    struct log_cutting cut = { .first_index = log->core.first_index,
+                               .through = todo->cut_through,
+                               .history = log->core.history };
     struct errbuf why;
     err_clear(&why);
     mutex_unlock(&log->mutex);

@@ -34,6 +34,7 @@ struct write {
     uint64_t until_ns;
     enum rlog_until until;
     bool is_acknowledged;
+    bool may_be_lost; /* It was acknowledged after the image of a disk was taken. */
     bool is_over;
 };
 
@@ -47,7 +48,7 @@ struct reader {
 
 /* How often each kind of trouble came. */
 struct counts {
-    size_t kills, wipes, foreign, moved_addresses, drops, restores, recoveries;
+    size_t kills, wipes, foreign, moved_addresses, drops, restores, recoveries, older_disks;
 };
 
 struct cluster {
@@ -102,7 +103,8 @@ static void see(struct cluster *c, size_t session, size_t shard, uint64_t index)
 static void check_acknowledged(struct write *t, const struct call *call)
 {
     struct group *g = group_of(&t->cluster->world, call->group);
-    if (t->until == RLOG_APPLIED) {
+    t->may_be_lost = g->may_fork;
+    if (t->until == RLOG_APPLIED && !g->may_fork) {
         assert_true(call->value > 0 && call->value <= call->index && call->index <= g->applied_len);
         assert_int_equal(call->value, g->model.done[t->op.number].index);
     }
@@ -408,7 +410,7 @@ static void reply_read(struct read_call *call, enum shoal_err rc)
 static void read_here(struct read_call *call, const struct replica *r)
 {
     call->seen = r->state.applied;
-    assert_true(call->seen >= call->read->since);
+    assert_true(call->seen >= call->read->since || r->group->may_fork);
     reply_read(call, SHOAL_OK);
 }
 

@@ -22,6 +22,7 @@ struct process {
     char name[16], url[24];
     struct catalog_seeds seeds;
     bool is_up;
+    bool is_kept_down;
     bool is_foreign; /* it was started with an empty disk and without seeds */
     uint64_t life;
     enum disk_state disk;
@@ -185,12 +186,11 @@ static uint64_t process_number(const struct process *p)
     return p->number;
 }
 
-static struct points *process_points(struct process *p, uint64_t from, uint64_t group)
+static struct replica *process_replica(struct process *p, uint64_t from, uint64_t group)
 {
     struct process *other = &p->all[from];
     assert_true(from < PROCESSES);
-    return other->is_up && is_linked(p->world, p->number, from) ? &replica_of(other, group)->points
-                                                                : NULL;
+    return other->is_up && is_linked(p->world, p->number, from) ? replica_of(other, group) : NULL;
 }
 
 /* --- messages between replicas ---------------------------------------------------------------- */
@@ -229,9 +229,12 @@ static void process_post(struct replica *from, const struct raft_message *m)
     if (to == NULL) {
         return; /* The map does not have the member, or nobody answers for it. */
     }
-    struct letter *l = keep(w, sizeof(*l) + m->bytes.len);
-    memcpy(l + 1, m->bytes.data, m->bytes.len);
-    *l = (struct letter){ to, from->group->id, slice_make((char *)(l + 1), m->bytes.len) };
+    char trailer[RAFT_HISTORY_FIELD_MAX];
+    const size_t more = rlog_core_trailer(&from->core, m->bytes, trailer);
+    struct letter *l = keep(w, sizeof(*l) + m->bytes.len + more);
+    char *bytes = memcpy(l + 1, m->bytes.data, m->bytes.len);
+    memcpy(bytes + m->bytes.len, trailer, more);
+    *l = (struct letter){ to, from->group->id, slice_make(bytes, m->bytes.len + more) };
     send(w, p->number, to->number, deliver, l, to->life);
 }
 

@@ -113,7 +113,8 @@ static void lead_catalog(struct process *p)
     if (seat_rule_lead(&p->keeper, m, bring_members, &p->catalog, &command) == SEAT_PROPOSE) {
         propose(p, &command);
     }
-    if (catalog_watch_next(&p->keeper, m, REPLACE_AFTER_MS, &verdict)) {
+    if (!p->world->reverts_a_disk &&
+        catalog_watch_next(&p->keeper, m, REPLACE_AFTER_MS, &verdict)) {
         buf_init(&command, CATALOG_COMMAND_MAX);
         (void)catalog_command_mark(&command, verdict.node, CATALOG_MARK_LOST, verdict.is_lost);
         propose(p, &command);
@@ -194,6 +195,34 @@ static void move_replicas(struct process *p, struct replica *r, const struct cat
     }
 }
 
+static void give_up(struct process *p, const struct catalog_collection *of,
+                    const struct catalog_shard *shard, uint64_t member)
+{
+    struct buf command;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    (void)catalog_command_lose(&command, slice_from_str(of->name), shard->id, member);
+    propose(p, &command);
+}
+
+/* As node_health.c. Returns whether the replica is to be replaced. */
+static bool is_unfit(struct replica *r)
+{
+    struct rlog_status s;
+    rlog_core_status(&r->core, &s);
+    if (!s.has_diverged && !s.has_forgotten) {
+        return false;
+    }
+    assert_true(r->group->may_fork);
+    if (r->given_up.member != r->id) {
+        tell(r->world, "group %" PRIu64 ": member %" PRIu64 " has %s", r->group->id, r->id,
+             s.has_diverged ? "diverged" : "forgotten");
+    }
+    r->given_up = (struct given_up){ r->id, s.has_diverged || r->given_up.has_diverged };
+    (void)rlog_core_resign(&r->core, NULL, 0);
+    replica_run(r);
+    return true;
+}
+
 static void look_at_shard(struct process *p, const struct catalog_collection *of,
                           const struct catalog_shard *shard, uint64_t node)
 {
@@ -202,14 +231,14 @@ static void look_at_shard(struct process *p, const struct catalog_collection *of
     if (r->is_open && r->id != own->member) {
         replica_kill(r);
     }
+    if (r->given_up.member != 0 && own->member > r->given_up.member) {
+        replica_remove(r);
+    }
     const struct replica_files files = { .has_log = r->is_there, .has_dir = r->is_there };
     const enum replica_opening opening = r->is_open ? REPLICA_OPENS
                                                     : replica_rule_open(shard, node, &files);
-    if (opening == REPLICA_IS_LOST) {
-        struct buf command;
-        buf_init(&command, CATALOG_COMMAND_MAX);
-        (void)catalog_command_lose(&command, slice_from_str(of->name), shard->id, own->member);
-        propose(p, &command);
+    if (opening == REPLICA_IS_LOST || (r->is_open && is_unfit(r) && !own->is_gone)) {
+        give_up(p, of, shard, own->member);
     }
     if (opening != REPLICA_OPENS) {
         return;
@@ -359,7 +388,7 @@ static void process_start(struct process *p)
 static void start_again(void *arg, uint64_t life)
 {
     struct process *p = arg;
-    if (p->life == life && !p->is_up) {
+    if (p->life == life && !p->is_up && !p->is_kept_down) {
         process_start(p);
     }
 }

@@ -85,6 +85,7 @@ static inline void replica_run(struct replica *r)
         begin(r, &todo);
     }
     rlog_core_status(&r->core, &s);
+    assert_true(r->group->may_fork || !s.has_diverged);
     if (s.leader == r->id) {
         check_leader(r->world, r->group, s.term, r->id);
     }
@@ -129,7 +130,7 @@ static inline void open_points(struct replica *r)
     }
     r->state.applied = points_applied(&r->points);
     if (r->state.applied > 0) {
-        assert_int_equal(points_hash(&r->points), r->group->applied[r->state.applied]->state);
+        check_points(r);
     }
 }
 
@@ -164,7 +165,8 @@ static inline void replica_open(struct replica *r, uint64_t id, const struct raf
                                              .link_epoch = is_catalog(r) ? NULL
                                                                          : process_link_epoch,
                                              .link_arg = r };
-    const struct rlog_stored stored = load(r);
+    struct rlog_stored stored = load(r);
+    load_history(r, &stored);
     assert_int_equal(rlog_core_init(&r->core, &config, &stored, NULL), SHOAL_OK);
     r->id = id;
     r->is_open = true;
@@ -229,6 +231,9 @@ static inline void replica_remove(struct replica *r)
         points_remove(&r->points);
     }
     r->is_there = false;
+    r->history = (struct log_history){ .index = 0 };
+    r->world->diverged += r->given_up.has_diverged;
+    r->given_up = (struct given_up){ .member = 0 };
 }
 
 #endif

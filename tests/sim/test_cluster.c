@@ -8,7 +8,7 @@
  * SHOAL_SIM_SEEDS says how many clusters there are. Each has a seed of its own, which a failure
  * prints: with SHOAL_TEST_SEED=n SHOAL_SIM_SEEDS=1 it comes again, and SHOAL_SIM_TRACE=1 tells what
  * happened. */
-#include "tests/sim/operator.h"
+#include "tests/sim/older_disk.h"
 #include "tests/support/rounds.h"
 #include "tests/support/seed.h"
 
@@ -89,11 +89,14 @@ static void move_beside_dead(struct cluster *c, struct process *p)
     }
 }
 
+/* The first so many kinds of trouble need no operator. */
+#define FAULTS 9
+
 static void disturb(struct cluster *c)
 {
     struct world *w = &c->world;
     struct process *p = &c->processes[below(w, PROCESSES)];
-    switch (below(w, 16)) {
+    switch (below(w, w->reverts_a_disk ? FAULTS : 16)) {
     case 0:
     case 1: cut_links(c); break;
     case 2:
@@ -236,11 +239,18 @@ static const char *what_a_shard_misses(struct cluster *c, const struct catalog_m
     if (health.there < health.wanted) {
         return "a replica";
     }
+    struct replica *first = NULL;
     for (size_t i = 0; i < shard->replicas_len; i++) {
-        const struct replica *r = replica_of(
+        struct replica *r = replica_of(
             process_of(c->processes, catalog_group_identity(m, &shard->replicas[i])), shard->id);
-        if (!r->is_open || r->state.applied != r->group->applied_len) {
+        first = first == NULL ? r : first;
+        const uint64_t last = r->group->may_fork ? first->state.applied : r->group->applied_len;
+        if (!r->is_open || r->state.applied != last) {
             return "what a replica misses";
+        }
+        if (r->group->may_fork && (r->lineage[last] != first->lineage[last] ||
+                                   points_hash(&r->points) != points_hash(&first->points))) {
+            return "the repair of a replica that differs";
         }
     }
     return NULL;
@@ -279,7 +289,12 @@ static const char *what_is_missing(struct cluster *c)
 static void be_trouble(void *arg, uint64_t until_ns)
 {
     struct cluster *c = arg;
-    c->is_born = c->is_born || what_is_missing(c) == NULL;
+    if (!c->is_born && what_is_missing(c) == NULL) {
+        c->is_born = true;
+        if (c->world.reverts_a_disk) {
+            take_image(c);
+        }
+    }
     if (!c->is_born) {
         after(&c->world, 50 * MS, be_trouble, c, until_ns);
         return;
@@ -377,7 +392,8 @@ static void check_all(struct cluster *c)
         const struct write *t = &c->writes[i];
         const struct catalog_shard *shard = shard_at(&c->processes[0], t->shard);
         assert_true(i < first || t->is_acknowledged);
-        for (size_t r = 0; r < shard->replicas_len && t->is_acknowledged; r++) {
+        const bool is_owed = t->is_acknowledged && (i >= first || !t->may_be_lost);
+        for (size_t r = 0; r < shard->replicas_len && is_owed; r++) {
             const char *identity = catalog_group_identity(c->processes[0].map, &shard->replicas[r]);
             struct replica *at = replica_of(process_of(c->processes, identity), shard->id);
             assert_int_not_equal(points_find_op(&at->points, i), 0);
@@ -386,22 +402,24 @@ static void check_all(struct cluster *c)
 }
 
 struct outcome {
-    size_t acknowledged, reads, restored, alone;
+    size_t acknowledged, reads, restored, alone, diverged;
     struct counts counts;
     uint64_t trace;
 };
 
 static uint64_t running; /* the seed of the cluster under way; 0: none is */
 
-static struct outcome run(uint64_t seed)
+/* Without faults the only trouble is an older disk. Otherwise one cluster in four has that. */
+static struct outcome run(uint64_t seed, bool has_faults)
 {
     running = seed;
     struct cluster *c = cluster_new(seed);
     struct outcome out = { 0 };
+    c->world.reverts_a_disk = !has_faults || draw(&c->world, 250);
     create_collection(c, 0);
     create_collection(c, 1);
     be_client(c, 0);
-    be_trouble(c, now_ns(&c->world) + TROUBLE_NS);
+    be_trouble(c, has_faults ? now_ns(&c->world) + TROUBLE_NS : 0);
     run_for(c, TROUBLE_NS);
     heal(c);
     run_for(c, 25000 * MS); /* All are up again by then. */
@@ -420,6 +438,7 @@ static struct outcome run(uint64_t seed)
     out.counts.restores = c->backup.shard != NULL;
     out.restored = c->world.restored;
     out.alone = c->world.alone;
+    out.diverged = c->world.diverged;
     out.trace = c->world.trace;
     cluster_free(c);
     running = 0;
@@ -435,7 +454,7 @@ static void test_a_cluster_loses_nothing_whatever_happens(void **state)
     struct outcome all = { 0 };
     (void)state;
     for (uint64_t i = 0; i < seeds; i++) {
-        const struct outcome one = run(test_seed() + i);
+        const struct outcome one = run(test_seed() + i, true);
         all.acknowledged += one.acknowledged;
         all.reads += one.reads;
         all.counts.kills += one.counts.kills;
@@ -447,6 +466,8 @@ static void test_a_cluster_loses_nothing_whatever_happens(void **state)
         all.counts.restores += one.counts.restores;
         all.restored += one.restored;
         all.alone += one.alone;
+        all.counts.older_disks += one.counts.older_disks;
+        all.diverged += one.diverged;
     }
     printf("%" PRIu64 " clusters, %zu writes acknowledged, %zu reads, %zu kills, "
            "%zu whole states, %zu left alone\n",
@@ -455,13 +476,29 @@ static void test_a_cluster_loses_nothing_whatever_happens(void **state)
            "restores, %zu recoveries\n",
            all.counts.wipes, all.counts.foreign, all.counts.moved_addresses, all.counts.drops,
            all.counts.restores, all.counts.recoveries);
+    printf("%zu older disks, %zu replicas put aside\n", all.counts.older_disks, all.diverged);
     assert_true(all.acknowledged > 50 * seeds && all.reads > 50 * seeds);
+}
+
+/* The witness may return before the others have taken a write, and then no replica loses. */
+static void test_replicas_that_differ_after_an_older_disk_are_mended(void **state)
+{
+    const char *given = getenv("SHOAL_SIM_SEEDS");
+    const uint64_t seeds = given == NULL ? test_rounds(6, 40) : strtoull(given, NULL, 10);
+    size_t diverged = 0;
+    uint64_t i = 0;
+    (void)state;
+    for (; i < seeds || (diverged == 0 && i < 20); i++) {
+        diverged += run(test_seed() + i, false).diverged;
+    }
+    printf("%" PRIu64 " older disks, %zu replicas put aside\n", i, diverged);
+    assert_true(diverged > 0);
 }
 
 static void test_a_seed_repeats_itself(void **state)
 {
     (void)state;
-    assert_int_equal(run(test_seed()).trace, run(test_seed()).trace);
+    assert_int_equal(run(test_seed(), true).trace, run(test_seed(), true).trace);
 }
 
 static int open_farm(void **state)
@@ -503,6 +540,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_a_cluster_loses_nothing_whatever_happens, tell_seed),
+        cmocka_unit_test_teardown(test_replicas_that_differ_after_an_older_disk_are_mended,
+                                  tell_seed),
         cmocka_unit_test_teardown(test_a_seed_repeats_itself, tell_seed),
     };
     /* An assertion of the cores raises it in this thread, so the handler may call anything. */

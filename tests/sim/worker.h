@@ -18,6 +18,12 @@ struct state {
     struct catalog_map *map; /* the catalog's */
 };
 
+/* A member that is to be replaced, since it has forgotten entries or has diverged. */
+struct given_up {
+    uint64_t member; /* 0: none */
+    bool has_diverged;
+};
+
 struct process;
 
 struct replica {
@@ -36,6 +42,7 @@ struct replica {
     struct log_batch write;
     struct rlog_todo work;
     struct slice fetched;
+    uint64_t fetched_lineage[ENTRIES_MAX];
     uint64_t described_first;
     bool is_writing;
     /* The disk: */
@@ -43,6 +50,9 @@ struct replica {
     struct log_group_state log;
     struct raft_members members;
     struct entry *entries[ENTRIES_MAX];
+    struct log_history history;    /* as it was saved */
+    uint64_t lineage[ENTRIES_MAX]; /* of a shard: by index, a hash of all entries up to there */
+    struct given_up given_up;
     struct state state;
     struct state durable; /* of the catalog's, what a power cut leaves for certain */
     struct points points; /* a shard's */
@@ -55,7 +65,7 @@ static uint64_t process_disk_ns(struct process *p);
 static bool process_hears_others(const struct process *p);
 static uint64_t process_number(const struct process *p);
 /* What process `from` has of the group; NULL: it does not answer. */
-static struct points *process_points(struct process *p, uint64_t from, uint64_t group);
+static struct replica *process_replica(struct process *p, uint64_t from, uint64_t group);
 static void process_fail(struct process *p);
 /* An rlog_link_epoch whose argument is a replica. */
 static uint64_t process_link_epoch(void *replica, uint64_t member);
@@ -177,12 +187,19 @@ static inline void end_write(void *arg, uint64_t life)
 
 static struct rlog_applying applying;
 
+static inline void check_points(struct replica *r)
+{
+    if (!r->group->may_fork) {
+        assert_int_equal(points_hash(&r->points), r->group->applied[r->state.applied]->state);
+    }
+}
+
 static inline void end_build(void *arg, uint64_t life)
 {
     struct replica *r = arg;
     if (life == r->life) {
         points_end_build(&r->points);
-        assert_int_equal(points_hash(&r->points), r->group->applied[r->state.applied]->state);
+        check_points(r);
     }
 }
 
@@ -207,8 +224,10 @@ static inline void apply_to_shard(struct replica *r)
         const struct rlog_entry *e = &applying.entries[i];
         assert_int_equal(e->index, ++r->state.applied);
         check_result(w, r->group, e->index, r->entries[e->index], e->data, &applying.results[i]);
+        r->lineage[e->index] = hash64_seeded(e->data.data, e->data.len,
+                                             r->lineage[e->index - 1] + e->term);
     }
-    assert_int_equal(points_hash(&r->points), r->group->applied[r->state.applied]->state);
+    check_points(r);
     if (draw(w, 100) && points_begin_build(&r->points)) {
         after(w, below(w, 200 * MS), end_build, r, r->life);
     }
@@ -217,6 +236,9 @@ static inline void apply_to_shard(struct replica *r)
 /* Entries that change the members are stored first. */
 static inline void apply_entries(struct replica *r)
 {
+    if (applying.saves_history) {
+        r->history = applying.history;
+    }
     if (applying.changes_members) {
         r->members = applying.members;
         tell(r->world, "group %" PRIu64 ": member %" PRIu64 " knows %zu voters", r->group->id,
@@ -236,6 +258,7 @@ static inline void cut(struct replica *r)
     } else {
         assert_int_equal(points_sync(&r->points), r->state.applied);
     }
+    r->history = r->core.history;
     while (r->log.first_index <= r->state.applied && r->log.first_index <= r->work.cut_through) {
         const struct entry *e = r->entries[r->log.first_index++];
         r->log.cut_term = e->term;
@@ -248,7 +271,8 @@ static inline void cut(struct replica *r)
 static inline enum shoal_err restore(struct replica *r)
 {
     const struct raft_snapshot *s = &r->work.snapshot;
-    assert_true(s->index > r->state.applied && s->term == r->group->applied[s->index]->term);
+    assert_true(s->index > r->state.applied);
+    assert_true(r->group->may_fork || s->term == r->group->applied[s->index]->term);
     assert_int_equal(bytes_get_le64(r->fetched.data), s->index);
     r->log = (struct log_group_state){ .hard_state = r->work.hard_state,
                                        .first_index = s->index + 1,
@@ -258,7 +282,9 @@ static inline enum shoal_err restore(struct replica *r)
     r->world->restored++;
     tell(r->world, "group %" PRIu64 ": member %" PRIu64 " gets the state of %" PRIu64, r->group->id,
          r->id, s->index);
-    if (!is_catalog(r)) {
+    if (!is_catalog(r)) { /* The snapshot has all that it overwrites. */
+        assert_int_equal(r->lineage[r->state.applied], r->fetched_lineage[r->state.applied]);
+        memcpy(r->lineage, r->fetched_lineage, (s->index + 1) * sizeof(r->lineage[0]));
         return SHOAL_ECANCELED;
     }
     state_take(r, s->index, slice_make(r->fetched.data + 8, r->fetched.len - 8));
@@ -276,6 +302,18 @@ static inline struct rlog_stored load(const struct replica *r)
         }
     }
     return out;
+}
+
+/* As rlog__load. */
+static inline void load_history(const struct replica *r, struct rlog_stored *out)
+{
+    out->history = r->history;
+    log_history_skip(&out->history, r->log.first_index - 1, r->log.cut_term);
+    for (uint64_t i = out->history.index + 1; i <= r->state.applied; i++) {
+        const struct entry *e = r->entries[i];
+        log_history_add(&out->history,
+                        &(struct log_entry){ i, e->term, e->type, slice_make(e->data, e->len) });
+    }
 }
 
 static inline void store_forced(struct replica *r)
@@ -393,12 +431,13 @@ static inline enum shoal_err fetch_shard(struct replica *r)
 {
     const uint64_t index = bytes_get_le64(r->fetched.data);
     const uint64_t number = bytes_get_le64(r->fetched.data + 16);
-    const struct points *from = process_points(r->process, bytes_get_le64(r->fetched.data + 8),
-                                               r->group->id);
-    if (from == NULL || from->picture == NULL || from->picture_number != number) {
+    const struct replica *from = process_replica(r->process, bytes_get_le64(r->fetched.data + 8),
+                                                 r->group->id);
+    if (from == NULL || from->points.picture == NULL || from->points.picture_number != number) {
         return SHOAL_EIO;
     }
-    points_fetch(&r->points, from, r->group->id, index, &r->world->clock.clock);
+    points_fetch(&r->points, &from->points, r->group->id, index, &r->world->clock.clock);
+    memcpy(r->fetched_lineage, from->lineage, (index + 1) * sizeof(r->lineage[0]));
     return SHOAL_OK;
 }
 

@@ -6,7 +6,9 @@
  *
  *     a term has one leader
  *     two logs with an entry of the same index and term have the same entry
- *     the same entry is applied at the same index, and the state after it is the same */
+ *     the same entry is applied at the same index, and the state after it is the same
+ *
+ * None of these holds for a log that may fork, since a member has an older disk (older_disk.h). */
 #ifndef SHOAL_TESTS_SIM_WORLD_H
 #define SHOAL_TESTS_SIM_WORLD_H
 
@@ -69,6 +71,7 @@ struct group {
     struct entry *written[ENTRIES_MAX]; /* by index, of each term that has one there */
     struct entry *applied[ENTRIES_MAX];
     uint64_t applied_len;
+    bool may_fork;          /* From then on nothing is added to `leaders`, `applied` or `model`. */
     uint64_t acknowledged;  /* the last index that a client knows of */
     struct sim_model model; /* of a shard: what applied_len entries make of it */
 };
@@ -93,6 +96,8 @@ struct world {
     size_t restored;                   /* whole states that members got */
     uint64_t pictures;                 /* of shards, that others may fetch */
     size_t alone;                      /* members that went on without the other one of two */
+    bool reverts_a_disk;               /* That is its operator's only deed. */
+    size_t diverged;                   /* replicas that were put aside for that */
 };
 
 /* --- chance and time -------------------------------------------------------------------------- */
@@ -212,6 +217,9 @@ static inline struct group *group_of(struct world *w, uint64_t id)
 
 static inline void check_leader(struct world *w, struct group *g, uint64_t term, uint64_t member)
 {
+    if (g->may_fork) {
+        return;
+    }
     size_t at = g->leaders_len;
     while (at > 0 && g->leaders[at - 1].term != term) {
         at--;
@@ -232,7 +240,8 @@ static inline struct entry *check_written(struct world *w, struct group *g, uint
 {
     assert_true(index < ENTRIES_MAX);
     struct entry *e = g->written[index];
-    while (e != NULL && e->term != term) {
+    while (e != NULL &&
+           (e->term != term || (g->may_fork && !slice_equal(data, slice_make(e->data, e->len))))) {
         e = e->other;
     }
     if (e == NULL) {
@@ -278,6 +287,9 @@ static inline void check_result(const struct world *w, struct group *g, uint64_t
                                 struct entry *e, struct slice data,
                                 const struct rlog_result *result)
 {
+    if (g->may_fork) {
+        return;
+    }
     if (index > g->applied_len) {
         if (data.len > 0) {
             e->came = sim_model_apply(&g->model, index, op_of(w, data));
