@@ -34,10 +34,10 @@ void channel_each__begin(struct channel *const *list, size_t len, struct channel
 
 static void add_info(struct shard_info *sum, const struct shard_info *one)
 {
-    if (one->status > sum->status) {
-        sum->status = one->status;
+    if (one->trouble[0] != '\0' && (one->status > sum->status || sum->trouble[0] == '\0')) {
         memcpy(sum->trouble, one->trouble, sizeof(sum->trouble));
     }
+    sum->status = one->status > sum->status ? one->status : sum->status;
     sum->reads_per_hour += one->reads_per_hour;
     sum->indexed = one->indexed < sum->indexed ? one->indexed : sum->indexed;
     sum->revision = one->revision < sum->revision ? one->revision : sum->revision;

@@ -16,10 +16,10 @@ static void add_indexes(struct shard_indexes *sum, const struct shard_indexes *o
 
 static void add(struct shard_info *sum, const struct shard_info *one)
 {
-    if (one->status > sum->status) {
-        sum->status = one->status;
+    if (one->trouble[0] != '\0' && (one->status > sum->status || sum->trouble[0] == '\0')) {
         memcpy(sum->trouble, one->trouble, sizeof(sum->trouble));
     }
+    sum->status = one->status > sum->status ? one->status : sum->status;
     sum->points += one->points;
     sum->indexed += one->indexed;
     sum->segments += one->segments;

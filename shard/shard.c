@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "shard/log/log_store.h"
+#include "shard/shard_divergence.h"
 #include "shard/shard_private.h"
 #include "shard/snapshot.h"
 
@@ -394,7 +395,8 @@ enum shoal_err shard_set_members(struct shard *s, const uint64_t *voters, size_t
 enum shoal_err shard_receive(struct shard *s, struct slice message)
 {
     const enum shoal_err rc = s->rlog == NULL ? SHOAL_EUNAVAILABLE : rlog_receive(s->rlog, message);
-    if (rc == SHOAL_EFULL) { /* the others go on without it, and are read in its place */
+    /* The others go on without it, or may do so if the logs differ. They are read in its place. */
+    if (rc == SHOAL_EFULL || rc == SHOAL_ECONFLICT) {
         atomic_store(&s->has_caught_up, false);
     }
     return rc;
@@ -428,15 +430,13 @@ bool shard_is_damaged(struct shard *s, struct errbuf *why)
     if (s->rlog != NULL) {
         rlog_status(s->rlog, &status);
     }
+    if (shard_has_diverged(s, why)) {
+        shard_outvote(s);
+        return true;
+    }
     if (status.has_forgotten) {
         err_set(why, SHOAL_ECORRUPT,
                 "it lacks writes that it has acknowledged: its data directory is an older copy");
-        return true;
-    }
-    if (status.has_diverged) {
-        err_set(why, SHOAL_ECORRUPT,
-                "it has acknowledged writes that the other replicas have lost: one of them was "
-                "started from an older copy of its data directory");
         return true;
     }
     if (health_check(&s->health, NULL) == SHOAL_OK && !atomic_load(&s->health.corrupt) &&
@@ -458,6 +458,7 @@ enum shoal_err shard_force_alone(struct shard *s, uint64_t former_max, uint64_t 
     }
     const enum shoal_err rc = rlog_force_alone(s->rlog, former_max, deadline_ns, why);
     if (rc == SHOAL_OK) {
+        atomic_store(&s->is_outvoted, false);
         atomic_store(&s->has_caught_up, true);
     }
     return rc;

@@ -91,6 +91,9 @@ enum shoal_err shard_catch_up(struct shard *s, const struct shard_fresh *fresh,
 {
     atomic_fetch_add_explicit(&s->reads, 1, memory_order_relaxed);
     metric_add(s->metrics.reads, 1);
+    if (atomic_load_explicit(&s->is_outvoted, memory_order_relaxed)) {
+        return err_set(why, SHOAL_ENOTLEADER, "this replica differs from the others");
+    }
     bool asks = needs_leader(s, fresh);
     if (!asks && shard_applied(s) < fresh->since) {
         const uint64_t wait_ns = least(left_ns(s, deadline_ns), FOLLOW_MS * NS_PER_MS);

@@ -170,7 +170,8 @@ void shard__tell_metrics(struct shard *s)
     struct generation *g = shard__pin(s);
     tell_work(s, g, &info);
     generation_unref(g);
-    metric_set(s->metrics.status, health_is_red(&s->health, NULL) ? SHARD_RED : info.status);
+    const bool is_red = health_is_red(&s->health, NULL) || atomic_load(&s->is_outvoted);
+    metric_set(s->metrics.status, is_red ? SHARD_RED : info.status);
     metric_set(s->metrics.pending_rows, (double)info.pending_rows);
     metric_set(s->metrics.pending_segments, (double)info.pending_segments);
 }
@@ -203,6 +204,7 @@ void shard_info(struct shard *s, struct shard_info *out)
     out->reads_per_hour = reads_per_hour(s);
     tell_work(s, g, out);
     tell_trouble(s, out);
+    shard__tell_divergence(s, out);
     shard__leave(s, g);
 }
 

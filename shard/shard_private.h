@@ -11,7 +11,8 @@
  *     shard_publish.c   one build: gathers rows, builds a segment, publishes it
  *     shard_sample.c    the shard's side of recall_sampler.h
  *     shard_scrub.c     the shard's side of upkeep/scrubber.h
- *     shard_verify.c    full check, hash of the content
+ *     shard_verify.c    full check
+ *     shard_divergence.c  a replica that differs from the others; hash of the content
  *     shard_info.c      size, status, what there is to build
  *     shard_metrics.c   the metrics of a shard
  *     snapshot*.c       copies a shard, and makes a shard from a copy
@@ -129,6 +130,8 @@ struct shard {
     atomic_bool is_following;  /* shard_follow has asked the leader, which has not answered yet */
     _Atomic uint64_t reads;    /* since the opening, which was at the next */
     uint64_t opened_ns;
+    atomic_bool is_outvoted;        /* by shard_outvote */
+    _Atomic(const char *) aside_on; /* as shard_note_aside has it */
     struct copy_queue copying;
     atomic_uint closing_writes; /* entries that close the shard are on their way, perhaps */
 };
@@ -156,6 +159,11 @@ void shard__publish(struct shard *s, struct generation *g);
 
 /* The options in force. */
 void shard__options(struct shard *s, struct shard_options *out);
+
+/* --- shard_divergence.c ----------------------------------------------------------------------- */
+
+/* Adds to the status and the trouble what there is to tell of replicas that differ. */
+void shard__tell_divergence(struct shard *s, struct shard_info *out);
 
 /* --- shard_load.c ----------------------------------------------------------------------------- */
 

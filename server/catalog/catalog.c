@@ -10,9 +10,11 @@
 #include "server/catalog/catalog.h"
 
 #include "base/disk.h"
+#include "base/json/json_members.h"
 #include "base/mem.h"
 #include "base/thread.h"
 #include "server/catalog/catalog_command.h"
+#include "server/catalog/catalog_divergence.h"
 #include "server/catalog/catalog_done.h"
 #include "server/catalog/catalog_file.h"
 #include "server/catalog/catalog_group.h"
@@ -20,6 +22,7 @@
 #include "server/catalog/catalog_map.h"
 #include "shard/log/log_store.h"
 #include "shard/log/rlog.h"
+#include "shard/log/rlog_dispute.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -35,6 +38,8 @@
 struct catalog {
     struct catalog_file *file; /* the log's thread, as the next */
     struct rlog *log;
+    struct log_store *store;
+    uint64_t log_group;
     struct rlog_machine machine;
     size_t text_len_max;
     uint64_t member;
@@ -263,6 +268,8 @@ static enum shoal_err open_log(struct catalog *c, const struct catalog_config *c
         return err_set(why, SHOAL_ENOTFOUND, "the log of this copy of the catalog is lost");
     }
     c->member = own == NULL ? CATALOG_FIRST_MEMBER : own->member;
+    c->store = config->log;
+    c->log_group = log_group;
     voters[0] = c->member;
     c->machine = (struct rlog_machine){
         .applied_index = machine_applied,
@@ -400,11 +407,45 @@ uint64_t catalog_leader(struct catalog *c)
     return s.stopped == SHOAL_OK ? s.leader : 0;
 }
 
-bool catalog_has_diverged(struct catalog *c)
+bool catalog_is_outvoted(struct catalog *c)
 {
     struct rlog_status s;
     rlog_status(c->log, &s);
     return s.has_diverged;
+}
+
+/* An election leaves an empty entry, and a node repeats its join at each start. */
+static bool note_dispensable(void *arg, const struct log_entry *e)
+{
+    bool *is_dispensable = arg;
+    struct json_doc *doc = NULL;
+    *is_dispensable = e->data.len == 0 || (json_parse(e->data, &doc, NULL) == SHOAL_OK &&
+                                           json_has_string(json_root(doc), "do", "join"));
+    json_free(doc);
+    return *is_dispensable;
+}
+
+bool catalog_has_diverged(struct catalog *c)
+{
+    struct rlog_status s;
+    rlog_status(c->log, &s);
+    if (!s.has_diverged) {
+        return false;
+    }
+    const uint64_t agreed = rlog_dispute(c->log).agreed_index;
+    bool is_dispensable = false; /* Entries that cannot be read count as changes. */
+    return agreed == 0 || agreed >= s.applied_index ||
+           log_store_read(c->store, c->log_group, agreed + 1, s.applied_index + 1, note_dispensable,
+                          &is_dispensable, NULL) != SHOAL_OK ||
+           !is_dispensable;
+}
+
+bool catalog_doubts_map(struct catalog *c, const struct catalog_map *m)
+{
+    struct catalog_map *own = catalog_map_get(c);
+    const bool is_later = m->epoch > own->epoch;
+    catalog_map_unref(own);
+    return is_later && (rlog_dispute(c->log).is_open || catalog_is_outvoted(c));
 }
 
 uint64_t catalog_leads(struct catalog *c)

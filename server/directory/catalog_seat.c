@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "server/catalog/catalog_command.h"
+#include "server/catalog/catalog_divergence.h"
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_plan.h"
@@ -15,6 +16,8 @@
 #include "wire/raft_post.h"
 
 #include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -367,6 +370,45 @@ static bool lead(struct catalog_seat *s)
     return step != SEAT_REST || is_marked;
 }
 
+/* Drops the copy, but keeps its file. The process then gets a new one, as after a loss. */
+static void put_aside(struct catalog_seat *s)
+{
+    const struct disk *disk = disk_real();
+    struct errbuf why = { 0 };
+    char from[DISK_PATH_MAX + 16];
+    char to[DISK_PATH_MAX + 48];
+    (void)snprintf(from, sizeof(from), "%s/catalog.mdb", dir_of(s, s->is_joined));
+    (void)snprintf(to, sizeof(to), "%s/catalog-%" PRIu64 ".diverged", s->config.dir,
+                   catalog_member(s->catalog));
+    const enum shoal_err rc = disk->rename(disk->arg, from, to, &why);
+    if (rc != SHOAL_OK) { /* The next look tries again. */
+        log_error("a copy of the catalog that differs cannot be put aside", LOG_ERR(rc, &why));
+        return;
+    }
+    log_warn("the copy of the catalog differs from the others, since one of them was started from "
+             "an older copy of its data; it is put aside and copied anew",
+             LOG_STR("file", to));
+    leave(s);
+}
+
+/* A process takes only maps of a later epoch than its own. So the majority is first brought beyond
+ * the epoch of this copy, by a command that changes nothing else. */
+static void replace_outvoted(struct catalog_seat *s, const struct catalog_map *m)
+{
+    struct buf command;
+    if (catalog_map_identity(m, s->config.identity) != NULL && catalog_has_diverged(s->catalog)) {
+        return; /* The node stops. */
+    }
+    if (catalog_doubts_map(s->catalog, m)) {
+        put_aside(s);
+    } else if (m->nodes_len > 0) {
+        buf_init(&command, CATALOG_COMMAND_MAX);
+        (void)catalog_command_mark(&command, m->nodes[0].id, CATALOG_MARK_FULL,
+                                   m->nodes[0].is_full);
+        propose(s, &command);
+    }
+}
+
 /* True: to be called again soon. */
 static bool look(struct catalog_seat *s, const struct catalog_map *m)
 {
@@ -374,6 +416,10 @@ static bool look(struct catalog_seat *s, const struct catalog_map *m)
         if (directory_may_begin(s->config.directory)) {
             begin_cluster(s);
         }
+        return true;
+    }
+    if (s->catalog != NULL && catalog_is_outvoted(s->catalog)) {
+        replace_outvoted(s, m);
         return true;
     }
     struct buf command;

@@ -7,15 +7,18 @@
  * A replica whose files are damaged, or older than what it has acknowledged, is given up like one
  * that is lost (lost_replica.h). Its files stay as they are until the others have gone on without
  * it, which shows that they have all that was acknowledged. Then they are put aside, and the next
- * member on this node begins without any.
+ * member on this node begins without any. The same happens to one that has diverged
+ * (diverged_replica.h).
  *
  * The leader admits writes by the room on its own disk, and a write needs a majority. So one with
  * room leads while a majority has room. Else one without does, which refuses writes that could not
  * be committed and lets deletes through. Until the lead has moved, the one with room admits none.
  */
 #include "base/log.h"
+#include "server/node/diverged_replica.h"
 #include "server/node/lost_replica.h"
 #include "server/node/node_private.h"
+#include "shard/shard_divergence.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -31,12 +34,19 @@ enum shoal_err node__put_aside(const struct node *n, const struct shard_config *
 {
     const struct disk *disk = n->config.disk;
     char folder[DISK_PATH_MAX];
-    char place[DISK_PATH_MAX + 24];
-    enum shoal_err rc = disk_join(folder, sizeof(folder), n->config.dir, "damaged");
+    char place[DISK_PATH_MAX + 48];
+    const uint64_t diverged = diverged_replica_member(n, shard->id);
+    enum shoal_err rc = disk_join(folder, sizeof(folder), n->config.dir,
+                                  diverged != 0 ? "diverged" : "damaged");
     if (rc != SHOAL_OK) {
         return rc;
     }
-    (void)snprintf(place, sizeof(place), "%s/%" PRIu64, folder, shard->id);
+    if (diverged != 0) {
+        (void)snprintf(place, sizeof(place), "%s/%" PRIu64 "-%" PRIu64, folder, shard->id,
+                       diverged);
+    } else {
+        (void)snprintf(place, sizeof(place), "%s/%" PRIu64, folder, shard->id);
+    }
     rc = disk->make_dir(disk->arg, folder, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -52,8 +62,11 @@ enum shoal_err node__put_aside(const struct node *n, const struct shard_config *
     if (rc != SHOAL_OK) {
         return rc;
     }
-    log_warn("the files of a damaged replica are put aside; delete them when they are of no use",
-             LOG_U64("shard", shard->id), LOG_STR("dir", place));
+    log_warn(
+        diverged != 0
+            ? "the files of a replica that differed are put aside; writes may be only there"
+            : "the files of a damaged replica are put aside; delete them when they are of no use",
+        LOG_U64("shard", shard->id), LOG_STR("dir", place));
     return shard_remove(shard, why);
 }
 
@@ -106,7 +119,7 @@ static struct lead_plan plan_lead(const struct node *n, const struct catalog_sha
 }
 
 /* Mutex held, and given away meanwhile. The thread alone closes: an open shard stays. */
-static void look_at(struct node *n, struct node_shard *h)
+static void look_at(struct node *n, struct node_shard *h, const struct diverged_list *aside)
 {
     assert(mutex_is_held(&n->mutex));
     struct catalog_collection *of = h->of;
@@ -114,6 +127,7 @@ static void look_at(struct node *n, struct node_shard *h)
     struct errbuf why = { 0 };
     const bool follows = shard != NULL && !h->is_part;
     const bool begins = !h->has_begun;
+    const uint64_t member = h->opened_as;
     bool is_damaged = h->failure != NULL && h->failure->rc == SHOAL_ECORRUPT;
     if (is_damaged) {
         why = h->failure->why;
@@ -121,6 +135,7 @@ static void look_at(struct node *n, struct node_shard *h)
     const struct lead_plan plan = plan_lead(n, node__shard_of(of, h->id));
     if (shard != NULL) {
         shard_set_admitter(shard, plan.admitter);
+        shard_note_aside(shard, diverged_list_has(aside, h->id) ? n->config.name : NULL);
     }
     catalog_collection_ref(of);
     mutex_unlock(&n->mutex);
@@ -134,7 +149,9 @@ static void look_at(struct node *n, struct node_shard *h)
     } else if (shard != NULL && plan.heirs_len > 0) {
         shard_resign(shard, plan.heirs, plan.heirs_len);
     }
-    if (is_damaged) {
+    const bool has_diverged = is_damaged && shard != NULL && shard_has_diverged(shard, &why);
+    if (is_damaged &&
+        (!has_diverged || diverged_replica_mark(n, h->id, member, &why) == SHOAL_OK)) {
         give_up(n, of, h->id, &why);
     }
     mutex_lock(&n->mutex);
@@ -168,6 +185,10 @@ bool node__look_at_replicas(struct node *n)
     if (clock_mono_ns(n->config.clock) < n->looked_ns + wait_ns || n->map->nodes_len < 2) {
         return n->some_begin && n->map->nodes_len > 1;
     }
+    struct diverged_list aside;
+    mutex_unlock(&n->mutex);
+    diverged_replicas_list(n, &aside);
+    mutex_lock(&n->mutex);
     n->some_begin = false;
     struct node_shard *h = node_shards__after(&n->shards, 0);
     for (; h != NULL && !n->stopping; h = node_shards__after(&n->shards, h->id)) {
@@ -175,7 +196,7 @@ bool node__look_at_replicas(struct node *n)
             continue;
         }
         if (!h->busy && h->opened_as == h->member) {
-            look_at(n, h);
+            look_at(n, h, &aside);
         }
         n->some_begin = n->some_begin || is_to_begin(h);
     }

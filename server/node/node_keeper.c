@@ -16,7 +16,9 @@
 #include "base/mem.h"
 #include "query/info_json.h"
 #include "server/catalog/catalog_command.h"
+#include "server/catalog/catalog_divergence.h"
 #include "server/catalog/catalog_recovery.h"
+#include "server/node/diverged_replica.h"
 #include "server/node/node_pictures.h"
 #include "server/node/node_private.h"
 #include "server/node/node_restores.h"
@@ -119,12 +121,25 @@ static enum shoal_err follow_collection(void *arg, struct catalog_collection *wa
     return SHOAL_OK;
 }
 
+static bool is_doubtful(const struct node *n, const struct catalog_map *m)
+{
+    struct catalog *c = directory_borrow(n->config.directory);
+    if (c == NULL) {
+        return false;
+    }
+    const bool is_so = catalog_doubts_map(c, m);
+    directory_give_back(n->config.directory);
+    return is_so;
+}
+
 void node__follow_map(struct node *n)
 {
     assert(mutex_is_held(&n->mutex));
     struct catalog_map *m = directory_map(n->config.directory);
     /* By the map that expels this node, it would remove all its files. */
-    if (n->id != 0 && m->epoch > n->map->epoch && !catalog_is_expelled(m, n->config.identity) &&
+    const bool is_new = n->id != 0 && m->epoch > n->map->epoch;
+    n->doubted_epoch = is_new && is_doubtful(n, m) ? m->epoch : 0;
+    if (is_new && n->doubted_epoch == 0 && !catalog_is_expelled(m, n->config.identity) &&
         catalog_map_compare(n->map, m, follow_collection, n, NULL) == SHOAL_OK) {
         struct catalog_map *old = n->map;
         n->map = m;
@@ -224,7 +239,8 @@ static void remove_shard(struct node *n, struct node_shard *h)
     enum shoal_err rc = node__shard_dir(n, h->id, dir, &why);
     if (rc == SHOAL_OK) {
         const struct shard_config config = node__shard_config(n, h, of, dir);
-        rc = h->damaged_as != 0 ? node__put_aside(n, &config, &why) : shard_remove(&config, &why);
+        const bool is_kept = h->damaged_as != 0 || diverged_replica_member(n, h->id) != 0;
+        rc = is_kept ? node__put_aside(n, &config, &why) : shard_remove(&config, &why);
     }
     if (rc == SHOAL_OK) {
         rc = replica_copy_remove(n->config.disk, n->config.dir, h->id, &why);
@@ -430,7 +446,7 @@ void node__run(void *arg)
                                   : n->is_moving || some_begin        ? STEP_MS
                                                                       : NODE_REOPEN_MS;
         struct catalog_map *m = n->map;
-        const uint64_t epoch = m->epoch;
+        const uint64_t epoch = n->doubted_epoch != 0 ? n->doubted_epoch : m->epoch;
         catalog_map_ref(m);
         mutex_unlock(&n->mutex);
         is_tidy = is_tidy || (n->membership.has_joined && node__remove_leftovers(n, m));

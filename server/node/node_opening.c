@@ -1,6 +1,7 @@
 /* Opening a shard: by whoever asks for it first, or by the node's thread (node_keeper.c). */
 #include "base/log.h"
 #include "base/mem.h"
+#include "server/node/diverged_replica.h"
 #include "server/node/lost_replica.h"
 #include "server/node/node_private.h"
 #include "server/node/node_restores.h"
@@ -186,12 +187,15 @@ enum shoal_err node__open_shard(struct node *n, struct node_shard *h, struct err
     struct shard_replicas *replicas = NULL;
     struct catalog_collection *of = h->of;
     const uint64_t member = h->member;
-    const bool is_replaced = h->damaged_as != 0 && member > h->damaged_as;
+    const uint64_t damaged_as = h->damaged_as;
     catalog_collection_ref(of);
     err_clear(why);
     h->busy = true;
     h->changed = false;
     mutex_unlock(&n->mutex);
+    const uint64_t former = damaged_as != 0 || member == 0 ? damaged_as
+                                                           : diverged_replica_member(n, h->id);
+    const bool is_replaced = former != 0 && member > former;
     const enum shoal_err cleared = is_replaced ? clear_place(n, h, of, why) : SHOAL_OK;
     const enum shoal_err rc = cleared != SHOAL_OK ? cleared
                                                   : open_files(n, h, of, &shard, &replicas, why);

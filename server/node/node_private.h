@@ -54,6 +54,7 @@ struct node {
     /* guarded by mutex */
     uint64_t id;
     struct catalog_map *map; /* that the shards are of */
+    uint64_t doubted_epoch;  /* of a later map that it does not follow yet; 0: none */
     struct node_shards shards;
     bool is_moving;       /* some shard's replicas come or go: each look is a step of that */
     bool has_work;        /* some shard is to leave, to be told of a change, or out of service */
@@ -84,7 +85,7 @@ enum shoal_err node_shard__bring_schema(const struct node_shard *h,
                                         const struct catalog_collection *of, struct shard *shard);
 /* By the node's thread. Mutex held, and given away meanwhile. True: to be called again soon. */
 bool node__look_at_replicas(struct node *n);
-/* As shard_remove, but the directory goes to <data>/damaged. */
+/* As shard_remove, but the directory goes to <data>/damaged or <data>/diverged. */
 SHOAL_MUST_CHECK enum shoal_err node__put_aside(const struct node *n,
                                                 const struct shard_config *shard,
                                                 struct errbuf *why);

@@ -1,4 +1,5 @@
 /* The operations that have every shard of a collection do maintenance now. */
+#include "server/cluster/replica_comparison.h"
 #include "server/service/call.h"
 
 static enum shoal_err maintain(struct call *call, enum query_maintenance what, bool *reply)
@@ -23,11 +24,13 @@ const struct handler optimize_collection_handler = {
 static enum shoal_err verify(struct call *call, const void *request, void *reply)
 {
     (void)request;
-    return maintain(call, QUERY_VERIFY, reply);
+    const enum shoal_err rc = maintain(call, QUERY_VERIFY, reply);
+    return rc != SHOAL_OK ? rc
+                          : replicas_compare(call->gateway, call->part, &call->ctx, &call->why);
 }
 
 const struct handler verify_collection_handler = {
-    .summary = "Reads all that a collection has stored, and checks it for damage.",
+    .summary = "Reads all that a collection has stored, checks it, and compares its replicas.",
     .reply = &json_bool_type,
     .in_collection = true,
     .run = verify,
