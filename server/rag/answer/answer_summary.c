@@ -1,8 +1,8 @@
 #include "server/rag/answer/answer_summary.h"
 
-#include "server/models/routing/metered.h"
 #include "server/rag/answer/summary.h"
 #include "server/rag/calibration.h"
+#include "server/rag/embed_queries.h"
 #include "server/rag/ingest/documents_named.h"
 
 #include <ctype.h>
@@ -157,7 +157,7 @@ static enum shoal_err choose_sentences(const struct answer_search *s, struct pas
         .collection = s->collection, .use = TEXT_QUERY, .list = plain, .len = len
     };
     struct embed_result got;
-    rc = metered_embed(gateway_model_router(s->gateway), s->ctx, &all, &got, why);
+    rc = embed_queries(gateway_model_router(s->gateway), s->ctx, &all, &got, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -1,6 +1,6 @@
 #include "server/rag/answer/understand.h"
 
-#include "server/models/routing/metered.h"
+#include "server/rag/embed_queries.h"
 #include "text/words.h"
 
 #include <strings.h>
@@ -21,7 +21,7 @@ static enum shoal_err measure_likeness(void *arg, const struct slice *list, size
         .collection = call->run->collection, .use = TEXT_QUERY, .list = list, .len = len
     };
     struct embed_result got;
-    const enum shoal_err rc = metered_embed(call->run->models, call->run->ctx, &texts, &got,
+    const enum shoal_err rc = embed_queries(call->run->models, call->run->ctx, &texts, &got,
                                             call->why);
     for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
         cosines[i] = 0;

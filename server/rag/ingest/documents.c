@@ -140,6 +140,7 @@ enum shoal_err documents_put(struct gateway *g, struct document_progress *progre
         return rc;
     }
     b.dim = b.collection->schema.spaces[b.space].dim;
+    b.skips_errors = request->skip_errors;
     rc = documents_prepare(request, gateway_parsers(g), b.collection, b.ctx, &b.in, r.why);
     if (rc != SHOAL_OK) {
         return rc;

@@ -1,9 +1,11 @@
 #include "server/rag/ingest/documents_embed.h"
 
-#include "server/models/routing/metered.h"
+#include "base/json/json_read.h"
+#include "server/rag/embed_queries.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/ingest/documents_split.h"
 #include "text/chunk/condense.h"
+#include "text/utf8.h"
 
 #include <math.h>
 #include <string.h>
@@ -149,55 +151,102 @@ static enum shoal_err take_vector(struct documents_batch *b, const struct chunk_
     return SHOAL_OK;
 }
 
-/* Embeds the next parts, and moves *next behind them. */
-static enum shoal_err embed_some(struct documents_batch *b, const struct chunk_part **next,
-                                 struct chunk_sum *sum, struct errbuf *why)
+/* How far the parts are embedded. */
+struct embedding_run {
+    struct chunk_part *next;
+    struct chunk_sum sum;
+    size_t len_max; /* of the next call. A refusal halves it, and a success doubles it. */
+    size_t len;     /* of the last call */
+};
+
+static enum shoal_err embed_some(struct documents_batch *b, struct embedding_run *run,
+                                 struct embed_result *got, struct errbuf *why)
 {
     struct slice list[EMBED_BATCH];
     struct metered_texts texts = {
         .collection = b->collection, .use = TEXT_PASSAGE, .model = b->embedder, .list = list
     };
-    const struct chunk_part *part = *next;
-    for (; *next != NULL && texts.len < EMBED_BATCH; *next = (*next)->next) {
+    for (const struct chunk_part *p = run->next; p != NULL && texts.len < run->len_max;
+         p = p->next) {
         struct buf text;
         buf_init(&text, EMBED_TEXT_MAX);
-        (void)chunk_put_embedded(&(*next)->chunk, (*next)->document->title, &text);
+        (void)(p->is_bare ? buf_append_slice(&text, p->chunk.text)
+                          : chunk_put_embedded(&p->chunk, p->document->title, &text));
         const enum shoal_err rc = buf_keep(&text, b->ctx->arena, &list[texts.len++]);
+        run->len = texts.len;
         if (rc != SHOAL_OK) {
             return rc;
         }
     }
-    struct embed_result got;
-    enum shoal_err rc = metered_embed(gateway_model_router(b->gateway), b->ctx, &texts, &got, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (got.dim != b->dim) {
+    const enum shoal_err rc = metered_embed(gateway_model_router(b->gateway), b->ctx, &texts, got,
+                                            why);
+    b->tokens += got->tokens;
+    return rc;
+}
+
+static enum shoal_err take_vectors(struct documents_batch *b, struct embedding_run *run,
+                                   const struct embed_result *got, struct errbuf *why)
+{
+    enum shoal_err rc = SHOAL_OK;
+    if (got->dim != b->dim) {
         return err_set(why, SHOAL_EINVAL,
                        "the collection's vectors have %u components, the embedder's %u; make a "
                        "collection for documents",
-                       b->dim, got.dim);
+                       b->dim, got->dim);
     }
-    b->tokens += got.tokens;
-    for (size_t i = 0; rc == SHOAL_OK && part != *next; i++, part = part->next) {
-        sum->is_truncated |= embed_result_is_truncated(&got, i);
-        rc = take_vector(b, part, got.vectors + i * got.dim, sum);
+    for (size_t i = 0; rc == SHOAL_OK && i < run->len; i++, run->next = run->next->next) {
+        run->sum.is_truncated |= run->next->is_bare || embed_result_is_truncated(got, i);
+        rc = take_vector(b, run->next, got->vectors + i * got->dim, &run->sum);
     }
+    run->len_max = 2 * run->len_max < EMBED_BATCH ? 2 * run->len_max : EMBED_BATCH;
     return rc;
+}
+
+/* A provider does not say which text it refuses, and words its reasons in many ways. So the call is
+ * halved until it has one part, and then that part is. What is refused however small it is fails
+ * its document. */
+static enum shoal_err meet_refusal(struct documents_batch *b, struct embedding_run *run,
+                                   enum shoal_err refusal, struct errbuf *why)
+{
+    struct document_in *d = run->next->document;
+    run->len_max = (run->len + 1) / 2;
+    const enum shoal_err rc = run->len > 1 ? SHOAL_OK : documents_shrink(b, run->next);
+    if (rc != SHOAL_EINVAL) {
+        err_clear(why);
+        return rc;
+    }
+    if (!b->skips_errors) {
+        return err_prefix(why, refusal, "the embedder refuses the document %.*s",
+                          (int)utf8_cut(d->id, JSON_QUOTE_MAX), d->id.data);
+    }
+    struct errbuf *problem = arena_array(b->ctx->arena, 1, sizeof(*problem));
+    if (problem == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    (void)err_set(problem, refusal, "the embedder refuses it: %s", err_why(why, refusal));
+    d->problem = problem;
+    while (run->next != NULL && run->next->document == d) {
+        run->next = run->next->next;
+    }
+    run->sum = (struct chunk_sum){ .vector = NULL };
+    err_clear(why);
+    return SHOAL_OK;
 }
 
 static enum shoal_err embed_new(struct documents_batch *b, const struct served_model *model,
                                 struct errbuf *why)
 {
-    struct chunk_part *parts = NULL;
-    enum shoal_err rc = list_new(b, &parts);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = documents_split(b, model, parts, why);
-    struct chunk_sum sum = { .vector = NULL };
-    for (const struct chunk_part *next = parts; rc == SHOAL_OK && next != NULL;) {
-        rc = embed_some(b, &next, &sum, why);
+    struct embedding_run run = { .len_max = EMBED_BATCH };
+    enum shoal_err rc = list_new(b, &run.next);
+    rc = rc == SHOAL_OK ? documents_split(b, model, run.next, why) : rc;
+    while (rc == SHOAL_OK && run.next != NULL) {
+        struct embed_result got = { .tokens = 0 };
+        rc = embed_some(b, &run, &got, why);
+        if (rc == SHOAL_OK) {
+            rc = take_vectors(b, &run, &got, why);
+        } else if (embed_is_refusal(rc) && model->provider[0] != '\0') {
+            rc = meet_refusal(b, &run, rc, why);
+        }
     }
     return rc;
 }
@@ -245,6 +294,7 @@ static enum shoal_err embed_standby(struct documents_batch *b, const struct coll
     unpaid.budget = NULL;
     unpaid.used = NULL;
     copy.ctx = &unpaid;
+    copy.skips_errors = false;
     copy.collection = view;
     (void)schema_find(&view->schema, SLICE_LIT(""), &copy.space);
     copy.dim = view->schema.spaces[copy.space].dim;
@@ -275,6 +325,23 @@ static enum shoal_err embed_standby(struct documents_batch *b, const struct coll
     return SHOAL_OK;
 }
 
+static void move_refused(struct documents_in *in)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < in->len; i++) {
+        const struct document_in *d = &in->list[i];
+        if (d->problem == NULL) {
+            in->list[kept++] = *d;
+            continue;
+        }
+        in->refused[in->refused_len++] = (struct document_refused){
+            .place = d->place, .id = d->id, .code = d->problem->code, .why = d->problem->text
+        };
+        in->chunks_len -= d->chunks_len;
+    }
+    in->len = kept;
+}
+
 enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why)
 {
     struct collection view;
@@ -282,6 +349,7 @@ enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why)
         return SHOAL_OK;
     }
     const enum shoal_err rc = embed_changed(b, why);
+    move_refused(&b->in);
     return rc == SHOAL_OK && collection_view_standby(b->collection, &view)
                ? embed_standby(b, &view, why)
                : rc;

@@ -18,9 +18,8 @@ struct splitter {
     bool has_halved; /* in this round */
 };
 
-static enum shoal_err halve(struct splitter *s, struct chunk_part *c)
+static enum shoal_err halve(struct documents_batch *b, struct chunk_part *c)
 {
-    struct documents_batch *b = s->batch;
     struct text_chunk halves[2];
     struct chunk_part *second = arena_array(b->ctx->arena, 1, sizeof(*second));
     const enum shoal_err rc = second == NULL ? SHOAL_ENOMEM
@@ -28,13 +27,32 @@ static enum shoal_err halve(struct splitter *s, struct chunk_part *c)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    *second = (struct chunk_part){
-        .chunk = halves[1], .document = c->document, .whole = c->whole, .next = c->next
-    };
+    *second = (struct chunk_part){ .chunk = halves[1],
+                                   .document = c->document,
+                                   .whole = c->whole,
+                                   .is_bare = c->is_bare,
+                                   .next = c->next };
     c->chunk = halves[0];
     c->is_settled = false;
     c->next = second;
-    s->has_halved = true;
+    return SHOAL_OK;
+}
+
+enum shoal_err documents_shrink(struct documents_batch *b, struct chunk_part *part)
+{
+    struct text_chunk *chunk = &part->chunk;
+    const size_t span = chunk->end - chunk->begin;
+    const size_t own = span < chunk->text.len ? span : chunk->text.len;
+    const size_t around = chunk->text.len - own +
+                          (part->is_bare ? 0 : part->document->title.len + chunk->heading.len);
+    if (own >= CHUNK_HALVE_BYTES_MIN && around <= 3 * own) {
+        return halve(b, part);
+    }
+    if (around == 0) {
+        return SHOAL_EINVAL;
+    }
+    chunk->text = slice_make(chunk->text.data + chunk->text.len - own, own);
+    part->is_bare = true;
     return SHOAL_OK;
 }
 
@@ -53,7 +71,8 @@ static enum shoal_err count_waiting(struct splitter *s, struct errbuf *why)
     enum shoal_err rc = model_router_count(s->router, &texts, tokens, &tokens_max, why);
     for (size_t i = 0; rc == SHOAL_OK && i < s->len; i++) {
         if (tokens[i] > tokens_max) {
-            rc = halve(s, s->waiting[i]);
+            rc = halve(s->batch, s->waiting[i]);
+            s->has_halved = true;
         }
     }
     s->len = 0;

@@ -2,9 +2,9 @@
  * until its parts fit, so that all its text is in its vector. The parts are only embedded. Stored
  * as chunks of their own, they were found less often than the whole.
  *
- * Only a worker can count tokens, so the chunks for a provider's embedder stay as they are. So does
- * one whose title and headings take most of the room. The embedder then cuts them, and the reply
- * says so.
+ * A chunk whose title and headings take most of the room stays as it is. The embedder then cuts it,
+ * and the reply says so. Only a worker can count tokens, so a chunk for a provider's embedder is
+ * made smaller when that has refused it.
  *
  * Private to documents*.c. Threads: as the request; blocks while the embedder is loaded. */
 #ifndef SHOAL_SERVER_RAG_INGEST_DOCUMENTS_SPLIT_H
@@ -19,6 +19,7 @@ struct chunk_part {
     struct document_in *document;
     size_t whole;    /* the chunk's place in its document */
     bool is_settled; /* It fits, or halving would not help. */
+    bool is_bare;    /* It is embedded without its title, its headings and repeated lines. */
     struct chunk_part *next;
 };
 
@@ -26,5 +27,10 @@ struct chunk_part {
 SHOAL_MUST_CHECK enum shoal_err documents_split(struct documents_batch *b,
                                                 const struct served_model *embedder,
                                                 struct chunk_part *first, struct errbuf *why);
+
+/* Halves a part that was refused, or else makes it bare. SHOAL_EINVAL: it cannot be made smaller.
+ * SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err documents_shrink(struct documents_batch *b,
+                                                 struct chunk_part *part);
 
 #endif

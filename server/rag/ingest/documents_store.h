@@ -32,6 +32,7 @@ struct documents_batch {
     struct documents_in in;
     struct slice embedder; /* name of the model */
     uint64_t tokens;
+    bool skips_errors; /* A document that the embedder refuses goes to in.refused. */
 };
 
 /* Stores the batch, whose vectors are known. */

@@ -1,7 +1,7 @@
 #include "server/rag/retrieve/passages.h"
 
 #include "base/log.h"
-#include "server/models/routing/metered.h"
+#include "server/rag/embed_queries.h"
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/ranking.h"
 #include "server/rag/retrieve/word_index.h"
@@ -122,7 +122,7 @@ static enum shoal_err embed(struct gateway *g, const struct collection *c,
         .collection = c, .use = TEXT_QUERY, .list = &text, .len = 1
     };
     struct embed_result got;
-    const enum shoal_err rc = metered_embed(gateway_model_router(g), ctx, &texts, &got, why);
+    const enum shoal_err rc = embed_queries(gateway_model_router(g), ctx, &texts, &got, why);
     *vector = got.vectors;
     *truncated = embed_result_is_truncated(&got, 0);
     if (rc != SHOAL_OK) {
