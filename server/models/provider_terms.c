@@ -64,6 +64,7 @@ void provider_terms_put(struct json_writer *w, const struct provider_terms *term
     json_member_string(w, "body", terms->body);
     json_member_bool(w, "completion", terms->is_completion);
     json_member_bool(w, "needs_stream", terms->needs_stream);
+    json_member_bool(w, "drops_empty", terms->drops_empty);
     json_member_bool(w, "strict", terms->is_strict);
     json_member_bool(w, "shows_thoughts", terms->shows_thoughts);
     json_member_string(w, "effort", terms->effort);
@@ -93,6 +94,7 @@ const struct provider_terms *provider_terms_parse(struct json_value request, str
                                         .body = json_string_or(v, "body", ""),
                                         .is_completion = json_is_true(v, "completion"),
                                         .needs_stream = json_is_true(v, "needs_stream"),
+                                        .drops_empty = json_is_true(v, "drops_empty"),
                                         .is_strict = json_is_true(v, "strict"),
                                         .shows_thoughts = json_is_true(v, "shows_thoughts"),
                                         .effort = json_string_or(v, "effort", "") };

@@ -38,6 +38,7 @@ struct provider_terms {
     struct slice body;  /* of a verbatim request; empty otherwise */
     bool is_completion; /* The body is for /completions. */
     bool needs_stream;  /* Its first piece is waited for, so a stream is asked for in any case. */
+    bool drops_empty;   /* A reply without a word is not handed back, as another model steps in. */
 
     /* These are of a translated request. */
     bool is_strict;      /* The client has called its schema strict. */

@@ -2,6 +2,7 @@
 
 #include "server/gateway/gateway_sleep.h"
 #include "server/models/routing/alias_chat.h"
+#include "server/service/chat_relay.h"
 #include "server/service/models.h"
 #include "server/service/questions.h"
 
@@ -22,11 +23,15 @@ struct chat_run {
     struct chat_completion *out;
     enum shoal_err rc; /* of keeping a piece and passing it on */
     bool is_unheard;   /* The client has stopped listening to the stream. */
+    struct provider_terms terms;
+    struct errbuf refusal; /* The terms may point to it. */
+    struct chat_relay relay;
 
     /* The choice that is being written points into these until it ends. */
     struct chat_choice *choice;
     bool has_begun;
     struct buf text;
+    struct buf thought;
     struct buf arguments; /* of its last call */
     struct buf logprobs;  /* an array of struct token_logprobs */
     size_t logprobs_told;
@@ -53,7 +58,7 @@ static bool tell(struct chat_run *run, struct chat_event event)
     if (run->on_event == NULL || run->rc != SHOAL_OK) {
         return run->rc == SHOAL_OK;
     }
-    if (!run->has_begun) {
+    if (!run->has_begun && !run->relay.has_begun) {
         run->has_begun = true;
         if (!tell(run, (struct chat_event){ .kind = CHAT_CHOICE_BEGINS })) {
             return false;
@@ -74,11 +79,24 @@ static bool tell(struct chat_run *run, struct chat_event event)
 static bool add_text(void *arg, struct slice text)
 {
     struct chat_run *run = arg;
-    if (text.len == 0 || !check(run, buf_append_slice(&run->text, text))) {
+    if (text.len == 0 || run->relay.has_begun || !check(run, buf_append_slice(&run->text, text))) {
         return run->rc == SHOAL_OK;
     }
     run->choice->text = buf_slice(&run->text);
     return tell(run, (struct chat_event){ .kind = CHAT_TEXT, .text = text });
+}
+
+static bool add_extra(void *arg, enum generate_extra kind, struct slice text)
+{
+    struct chat_run *run = arg;
+    struct slice chunk;
+    if (kind == GENERATE_THOUGHT) {
+        return check(run, buf_append_slice(&run->thought, text)) &&
+               tell(run, (struct chat_event){ .kind = CHAT_THOUGHT, .thought = text });
+    }
+    return check(run, chat_relay_take(&run->relay, text, &chunk)) &&
+           (chunk.len == 0 ||
+            tell(run, (struct chat_event){ .kind = CHAT_RELAYED, .relayed = chunk }));
 }
 
 static bool end_call(struct chat_run *run)
@@ -108,6 +126,9 @@ static bool add_call(void *arg, const struct tool_call_delta *delta)
 {
     struct chat_run *run = arg;
     const size_t len = run->choice->calls_len;
+    if (run->relay.has_begun) {
+        return run->rc == SHOAL_OK;
+    }
     if (delta->index >= CHAT_TOOL_CALLS_MAX || delta->index > len || delta->index + 1 < len) {
         return check(run, err_set(&run->call->why, SHOAL_EPROTO,
                                   "the model went on with tool call %" PRIu32 " after %zu calls",
@@ -151,13 +172,16 @@ static void begin_choice(struct chat_run *run)
     run->has_begun = false;
     run->logprobs_told = 0;
     buf_reset(&run->text);
+    buf_reset(&run->thought);
     buf_reset(&run->logprobs);
 }
 
 static bool end_choice(struct chat_run *run, enum chat_finish finish)
 {
     struct slice logprobs = buf_slice(&run->logprobs);
-    if (!keep(run, &run->choice->text) || !keep(run, &logprobs) || !end_call(run)) {
+    run->choice->thought = buf_slice(&run->thought);
+    if (!keep(run, &run->choice->text) || !keep(run, &run->choice->thought) ||
+        !keep(run, &logprobs) || !end_call(run)) {
         return false;
     }
     run->choice->logprobs = (const struct token_logprobs *)(const void *)logprobs.data;
@@ -227,7 +251,65 @@ static enum chat_finish finish_of(const struct generate_stats *stats)
     if (strcmp(stats->finish, "tool_calls") == 0) {
         return CHAT_CALLED_TOOLS;
     }
+    if (strcmp(stats->finish, "content_filter") == 0) {
+        return CHAT_FILTERED;
+    }
     return strcmp(stats->finish, "stop") == 0 ? CHAT_STOPPED : CHAT_CUT;
+}
+
+/* The body is printed only where a provider could get it. */
+static enum shoal_err complete_terms(struct chat_run *run)
+{
+    const struct chat_request *r = run->request;
+    struct provider_terms *t = &run->terms;
+    struct json_reader keeper = { .arena = run->call->arena };
+    t->is_clients = true;
+    t->has_max_tokens = r->max_tokens > 0;
+    t->has_top_p = r->top_p > 0;
+    t->has_seed = r->has_seed;
+    if (r->sent == NULL || (!r->is_verbatim && t->worker_refusal == NULL) ||
+        !model_router_provider_may_have(run->models, MODEL_GENERATOR, SLICE_LIT(""))) {
+        return SHOAL_OK;
+    }
+    t->prompt_bytes = provider_terms_prompt_bytes(*r->sent);
+    t->answers = r->is_verbatim ? (uint32_t)answers_len(r) : 1;
+    return r->is_verbatim ? json_keep(&keeper, *r->sent, &t->body) : SHOAL_OK;
+}
+
+/* A provider writes all answers to a verbatim request at once, and a worker one after the other. */
+static enum shoal_err write_answers(struct chat_run *run, struct alias_plan *plan,
+                                    struct generator_request *chat, struct generate_stats *stats)
+{
+    struct call *call = run->call;
+    const struct chat_request *r = run->request;
+    const struct generate_listener listener = { .piece = add_text,
+                                                .call = add_call,
+                                                .logprobs = add_logprobs,
+                                                .extra = add_extra,
+                                                .is_gone = is_gone,
+                                                .arg = run };
+    for (uint32_t i = 0; i < answers_len(r) && run->rc == SHOAL_OK; i++, chat->seed++) {
+        begin_choice(run);
+        if (r->prompts_len > 0) {
+            chat->prompt = r->prompts[i / answers_each(r)];
+            run->choice->prompt = chat->prompt;
+        }
+        const enum shoal_err rc = alias_chat(run->models, &call->ctx, plan, chat, &listener, stats,
+                                             &call->why);
+        plan->len = plan->at + 1; /* The reply names one model, so that one writes all answers. */
+        count(run, stats);
+        if (rc != SHOAL_OK || run->relay.has_begun) {
+            return rc;
+        }
+        if (stats->is_at_provider && slice_is(run->out->ignored, "reasoning") &&
+            run->terms.effort.len > 0) {
+            run->out->ignored = (struct slice){ NULL, 0 };
+        }
+        (void)end_choice(run, finish_of(stats));
+        run->terms.body = SLICE_LIT(""); /* A provider that takes over writes one answer too. */
+        run->terms.answers = 1;
+    }
+    return SHOAL_OK;
 }
 
 /* The tokens of all answers are reserved at once, so that no limit refuses the second answer after
@@ -236,11 +318,6 @@ static enum shoal_err answer_by_model(struct chat_run *run)
 {
     struct call *call = run->call;
     const struct chat_request *r = run->request;
-    const struct generate_listener listener = { .piece = add_text,
-                                                .call = add_call,
-                                                .logprobs = add_logprobs,
-                                                .is_gone = is_gone,
-                                                .arg = run };
     const uint32_t len = (uint32_t)answers_len(r);
     const uint32_t wanted = r->max_tokens > 0 ? r->max_tokens : GENERATOR_TOKENS_DEFAULT;
     struct generator_request chat = model_request(call, r);
@@ -252,28 +329,23 @@ static enum shoal_err answer_by_model(struct chat_run *run)
     struct alias_plan plan;
     enum shoal_err rc = alias_plan_make(run->models, MODEL_GENERATOR,
                                         slice_from_str(run->out->model), &plan, &call->why);
+    if (rc == SHOAL_OK && run->terms.worker_refusal != NULL && plan.len == 1 &&
+        !model_router_provider_may_have(run->models, MODEL_GENERATOR,
+                                        slice_from_str(plan.targets[0].model))) {
+        return err_pass(&call->why, run->terms.worker_refusal);
+    }
+    rc = rc == SHOAL_OK ? complete_terms(run) : rc;
     rc = rc == SHOAL_OK ? call_reserve_tokens(call, wanted * len, &granted) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
     chat.max_tokens = granted >= len ? granted / len : 1;
+    chat.terms = &run->terms;
     run->out->place = stats->place;
     if (plan.alias[0] != '\0' || plan.len > 1) {
         run->out->model = stats->model;
     }
-    for (uint32_t i = 0; i < len && rc == SHOAL_OK && run->rc == SHOAL_OK; i++, chat.seed++) {
-        begin_choice(run);
-        if (r->prompts_len > 0) {
-            chat.prompt = r->prompts[i / answers_each(r)];
-            run->choice->prompt = chat.prompt;
-        }
-        rc = alias_chat(run->models, &call->ctx, &plan, &chat, &listener, stats, &call->why);
-        plan.len = plan.at + 1; /* The reply names one model, so that one writes all answers. */
-        count(run, stats);
-        if (rc == SHOAL_OK) {
-            (void)end_choice(run, finish_of(stats));
-        }
-    }
+    rc = write_answers(run, &plan, &chat, stats);
     call_settle_tokens(call, run->out->usage.completion_tokens);
     return rc;
 }
@@ -336,8 +408,7 @@ static const char *unused_by_documents(const struct chat_request *r)
                                                 : NULL;
 }
 
-/* The user's last message is the question. A bound on tokens counts only where it is below the
- * default of a chat; otherwise the prompt decides. */
+/* The user's last message is the question. */
 static enum shoal_err answer_from_documents(struct chat_run *run)
 {
     const struct chat_request *r = run->request;
@@ -345,10 +416,13 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
     struct ask_request question = {
         .history = r->messages,
         .limit = PASSAGES_DEFAULT,
-        .max_tokens = r->max_tokens < GENERATOR_TOKENS_DEFAULT ? r->max_tokens : 0,
+        .max_tokens = r->max_tokens,
         .temperature = r->temperature,
         .seed = r->seed,
     };
+    if (run->terms.worker_refusal != NULL) {
+        return err_pass(&run->call->why, run->terms.worker_refusal);
+    }
     if (beyond_documents(r) != NULL) {
         return err_set(&run->call->why, SHOAL_EUNSUPPORTED,
                        "%s with the collection `%s` as the model; name a language model",
@@ -381,19 +455,8 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
 
 /* --- the operation ---------------------------------------------------------------------------- */
 
-static enum shoal_err check_request(const struct chat_request *r, struct errbuf *why)
+static enum shoal_err check_arguments(const struct chat_request *r, struct errbuf *why)
 {
-    if (r->messages_len == 0 && r->prompts_len == 0) {
-        return err_set(why, SHOAL_EINVAL, "messages: missing");
-    }
-    if (r->messages_len > GENERATOR_MESSAGES_MAX) {
-        return err_set(why, SHOAL_ETOOBIG, "messages: %zu of them; a model is given %d at most",
-                       r->messages_len, GENERATOR_MESSAGES_MAX);
-    }
-    if (answers_len(r) > CHAT_CHOICES_MAX) {
-        return err_set(why, SHOAL_EVALIDATION, "n: %zu answers in one request; ask for at most %d",
-                       answers_len(r), CHAT_CHOICES_MAX);
-    }
     if (r->tools.choice > TOOL_CHOICE_NONE && r->tools.len == 0) {
         return err_set(why, SHOAL_EINVAL, "tool_choice: asks for a call, but there are no tools");
     }
@@ -401,6 +464,36 @@ static enum shoal_err check_request(const struct chat_request *r, struct errbuf 
         return err_set(why, SHOAL_EINVAL, "top_logprobs: needs \"logprobs\": true");
     }
     return SHOAL_OK;
+}
+
+/* What only a worker refuses is noted in the terms, and is an error at once without providers. */
+static enum shoal_err check_request(struct chat_run *run)
+{
+    const struct chat_request *r = run->request;
+    struct errbuf *why = &run->call->why;
+    if (r->messages_len == 0 && r->prompts_len == 0 && r->terms.worker_refusal == NULL) {
+        return err_set(why, SHOAL_EINVAL, "messages: missing");
+    }
+    if (answers_len(r) > CHAT_CHOICES_MAX) {
+        return err_set(why, SHOAL_EVALIDATION, "n: %zu answers in one request; ask for at most %d",
+                       answers_len(r), CHAT_CHOICES_MAX);
+    }
+    if (check_arguments(r, &run->refusal) != SHOAL_OK && !r->is_verbatim) {
+        return err_pass(why, &run->refusal);
+    }
+    if (r->messages_len > GENERATOR_MESSAGES_MAX) {
+        (void)err_set(&run->refusal, SHOAL_ETOOBIG,
+                      "messages: %zu of them; a model is given %d at most", r->messages_len,
+                      GENERATOR_MESSAGES_MAX);
+    }
+    if (run->terms.worker_refusal == NULL && run->refusal.code != SHOAL_OK) {
+        run->terms.worker_refusal = &run->refusal;
+    }
+    return run->terms.worker_refusal == NULL ||
+                   model_router_provider_may_have(models_router(run->call), MODEL_GENERATOR,
+                                                  SLICE_LIT(""))
+               ? SHOAL_OK
+               : err_pass(why, run->terms.worker_refusal);
 }
 
 /* Returns a reference to the caller's collection that the name may mean, or NULL. Ollama's clients
@@ -492,18 +585,37 @@ static enum shoal_err choose(struct chat_run *run, struct slice name, const char
     return SHOAL_OK;
 }
 
+static void end_chat(struct chat_run *run)
+{
+    struct chat_event end = { .kind = CHAT_ENDS };
+    if (run->relay.has_begun && run->rc == SHOAL_OK) {
+        (void)check(run, chat_relay_end(&run->relay, run->call->arena,
+                                        run->relay.streams ? &end.relayed : &run->out->relayed));
+        if (end.relayed.len == 0) {
+            return;
+        }
+    }
+    (void)tell(run, end);
+}
+
 enum shoal_err chat_complete(struct call *call, const struct chat_request *request,
                              chat_event_fn *on_event, void *arg, struct chat_completion *out)
 {
-    struct chat_run run = {
-        .call = call, .request = request, .on_event = on_event, .arg = arg, .out = out
-    };
+    struct chat_run run = { .call = call,
+                            .request = request,
+                            .on_event = on_event,
+                            .arg = arg,
+                            .out = out,
+                            .terms = request->terms,
+                            .relay = { .completion = out,
+                                       .is_completion = request->terms.is_completion,
+                                       .streams = on_event != NULL } };
     *out = (struct chat_completion){
         .id = rand_u64(gateway_rand(call->gateway)),
         .created_s = clock_wall_ns(call->ctx.clock) / UINT64_C(1000000000),
         .ignored = request->ignored,
     };
-    enum shoal_err rc = check_request(request, &call->why);
+    enum shoal_err rc = check_request(&run);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -513,12 +625,16 @@ enum shoal_err chat_complete(struct call *call, const struct chat_request *reque
         return rc;
     }
     buf_init(&run.text, ANSWER_BYTES_MAX);
+    buf_init(&run.thought, ANSWER_BYTES_MAX);
+    chat_relay_init(&run.relay);
     buf_init(&run.arguments, ANSWER_BYTES_MAX);
     buf_init(&run.logprobs, CHAT_TOKENS_MAX * sizeof(struct token_logprobs));
     rc = call->collection != NULL ? answer_from_documents(&run) : answer_by_model(&run);
     if (rc == SHOAL_OK) {
-        (void)tell(&run, (struct chat_event){ .kind = CHAT_ENDS });
+        end_chat(&run);
     }
+    chat_relay_release(&run.relay);
+    buf_release(&run.thought);
     buf_release(&run.text);
     buf_release(&run.arguments);
     buf_release(&run.logprobs);

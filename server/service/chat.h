@@ -2,10 +2,14 @@
  * in the place of the model's answers from its documents. Every dialect of server/front/ that has a
  * text generated decodes a chat_request, and encodes a chat_completion or its events.
  *
+ * A request in OpenAI's own API reaches a provider as it was sent, and chat_relay.h hands the reply
+ * back. The typed members then serve only workers, aliases and budgets.
+ *
  * Threads: as call.h; chat_complete blocks until the answer has ended. */
 #ifndef SHOAL_SERVER_SERVICE_CHAT_H
 #define SHOAL_SERVER_SERVICE_CHAT_H
 
+#include "server/models/provider_terms.h"
 #include "server/rag/retrieve/passages.h"
 #include "server/service/call.h"
 #include "slm/generator.h"
@@ -19,7 +23,7 @@
 struct chat_request {
     struct slice model; /* as models_choose takes it, or a collection's name */
     const struct chat_message *messages;
-    size_t messages_len; /* up to GENERATOR_MESSAGES_MAX */
+    size_t messages_len; /* A worker takes up to GENERATOR_MESSAGES_MAX. */
     /* These stand in the place of messages. Each is continued by itself, without a template, and
      * the control tokens that it spells are read as such. */
     const struct slice *prompts;
@@ -41,6 +45,12 @@ struct chat_request {
     bool wants_logprobs;
     uint32_t top_logprobs;
     struct slice ignored; /* an argument without effect, which the reply names; no data: none */
+    /* The body as it was sent, or NULL. It is passed on if `is_verbatim`. */
+    const struct json_value *sent;
+    bool is_verbatim;
+    /* A front sets the worker's refusal, `is_completion` and the members for a translated request.
+     */
+    struct provider_terms terms;
 };
 
 enum chat_finish {
@@ -48,6 +58,7 @@ enum chat_finish {
     CHAT_STOPPED,
     CHAT_CUT, /* by max_tokens, the budget or the model's context */
     CHAT_CALLED_TOOLS,
+    CHAT_FILTERED, /* by a provider's content filter */
 };
 
 /* One answer. */
@@ -55,6 +66,7 @@ struct chat_choice {
     uint32_t index;
     enum chat_finish finish;
     struct slice text;
+    struct slice thought;          /* only if the terms ask for it */
     const struct tool_call *calls; /* The arguments of the last one may be cut. */
     size_t calls_len;
     bool has_logprobs;
@@ -84,9 +96,11 @@ struct chat_completion {
     const struct passage *citations;
     size_t citations_len;
     struct slice ignored; /* the request's, or else one that a collection has no use for */
+    struct slice relayed; /* A provider's whole reply stands for the rest; empty: there is none. */
 };
 
 /* The answers come one after the other. Each begins, has any number of texts and calls, and ends.
+ * A provider's reply to a verbatim request has only CHAT_RELAYED and perhaps CHAT_ENDS.
  */
 enum chat_event_kind {
     CHAT_CHOICE_BEGINS,
@@ -94,6 +108,8 @@ enum chat_event_kind {
     CHAT_CALL,
     CHAT_CHOICE_ENDS,
     CHAT_ENDS,
+    CHAT_THOUGHT,
+    CHAT_RELAYED,
 };
 
 /* All of it is borrowed for the time of the callback. */
@@ -102,8 +118,10 @@ struct chat_event {
     const struct chat_completion *completion; /* as far as it is known */
     const struct chat_choice *choice;         /* with all that has come so far */
     struct slice text;                        /* of CHAT_TEXT */
-    const struct tool_call_delta *call;       /* of CHAT_CALL */
-    const struct token_logprobs *logprobs;    /* of the tokens since the event before */
+    struct slice thought;                     /* of CHAT_THOUGHT */
+    struct slice relayed; /* a chunk in JSON, which at CHAT_ENDS has the usage; may be empty */
+    const struct tool_call_delta *call;    /* of CHAT_CALL */
+    const struct token_logprobs *logprobs; /* of the tokens since the event before */
     size_t logprobs_len;
 };
 

@@ -1,8 +1,11 @@
 #include "server/service/embeddings.h"
 
+#include "base/json/json_members.h"
 #include "server/catalog/refusals.h"
 #include "server/models/routing/alias_plan.h"
 #include "server/models/routing/metered.h"
+#include "server/service/chat_relay.h"
+#include "wire/frame.h"
 
 #include <inttypes.h>
 #include <strings.h>
@@ -32,6 +35,131 @@ static enum shoal_err embed_batch(struct call *call, const struct served_model *
                          got->dim);
 }
 
+/* --- for the client, by a provider's own rules ------------------------------------------------ */
+
+/* The targets of an alias are all one model, so each call may go to any of them. */
+static struct slice name_to_ask(struct call *call, const struct embeddings_request *request,
+                                const struct embeddings_reply *out)
+{
+    return alias_plan_exists(models_router(call), MODEL_EMBEDDER, request->model)
+               ? request->model
+               : slice_from_str(out->model.name);
+}
+
+static void free_doc(void *doc)
+{
+    json_free(doc);
+}
+
+/* Sends the body that `text` holds, and releases that. *reply lives as long as the call. */
+static enum shoal_err send_body(struct call *call, const struct embeddings_request *request,
+                                struct buf *text, struct embeddings_reply *out,
+                                struct json_value *reply)
+{
+    struct metered_texts texts = { .model = name_to_ask(call, request, out), .len = 1 };
+    struct embed_result got = { .tokens = 0 };
+    struct json_doc *doc = NULL;
+    texts.list = &texts.body;
+    enum shoal_err rc = buf_keep(text, call->arena, &texts.body);
+    if (rc == SHOAL_OK) {
+        rc = metered_embed(gateway_model_router(call->gateway), &call->ctx, &texts, &got,
+                           &call->why);
+    }
+    out->tokens = got.tokens;
+    out->cost = call->ctx.used->money;
+    rc = rc == SHOAL_OK ? json_parse(got.reply, &doc, &call->why) : rc;
+    rc = rc == SHOAL_OK ? call_defer(call, free_doc, doc) : rc;
+    if (rc == SHOAL_OK) {
+        *reply = json_root(doc);
+    }
+    return rc;
+}
+
+static enum shoal_err relay(struct call *call, const struct embeddings_request *request,
+                            struct embeddings_reply *out)
+{
+    struct json_writer w;
+    struct json_value reply;
+    struct json_value v;
+    struct slice key;
+    struct buf text;
+    buf_init(&text, WIRE_MESSAGE_MAX);
+    (void)json_print(*request->sent, &text);
+    const enum shoal_err rc = send_body(call, request, &text, out, &reply);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct chat_usage usage = { .prompt_tokens = out->tokens,
+                                      .total_tokens = out->tokens,
+                                      .cost = out->cost };
+    buf_init(&text, WIRE_MESSAGE_MAX);
+    json_writer_init(&w, &text);
+    json_begin_object(&w);
+    for (struct json_iter it = json_iter(reply); json_next(&it, &key, &v);) {
+        if (!slice_is(key, "model") && !slice_is(key, "usage")) {
+            json_key_slice(&w, key);
+            json_put_value(&w, v);
+        }
+    }
+    chat_relay_put_model(&w, reply, out->model.name);
+    chat_relay_put_usage(&w, json_get(reply, "usage", &v) ? &v : NULL, &usage);
+    json_end_object(&w);
+    return buf_keep(&text, call->arena, &out->relayed);
+}
+
+/* Returns false unless each input has one vector of this dimension. */
+static bool take_shortened(struct json_value reply, uint32_t dim, float *rows,
+                           struct embeddings_reply *out)
+{
+    struct json_value item;
+    struct json_value v;
+    size_t taken = 0;
+    if (!json_get(reply, "data", &v) || json_len(v) != out->len) {
+        return false;
+    }
+    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item); taken++) {
+        const uint64_t at = json_u64_or(item, "index", taken);
+        if (at >= out->len || out->list[at].dim > 0 || !json_get(item, "embedding", &v) ||
+            !json_floats(v, rows + at * dim, dim)) {
+            return false;
+        }
+        out->list[at] =
+            (struct text_embedding){ .index = (uint32_t)at, .dim = dim, .vector = rows + at * dim };
+    }
+    return true;
+}
+
+/* Asks for another dimension in the name of a client of another API. */
+static enum shoal_err shorten(struct call *call, const struct embeddings_request *request,
+                              struct embeddings_reply *out)
+{
+    struct json_writer w;
+    struct json_value reply;
+    struct buf text;
+    const uint32_t dim = (uint32_t)request->dimensions;
+    float *rows = arena_array(call->arena, out->len * dim, sizeof(*rows));
+    if (rows == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    buf_init(&text, WIRE_MESSAGE_MAX);
+    json_writer_init(&w, &text);
+    json_begin_object(&w);
+    json_member_u64(&w, "dimensions", dim);
+    json_key(&w, "input");
+    json_begin_array(&w);
+    for (size_t i = 0; i < out->len; i++) {
+        json_put_string(&w, request->inputs[i]);
+    }
+    json_end_array(&w);
+    json_end_object(&w);
+    const enum shoal_err rc = send_body(call, request, &text, out, &reply);
+    return rc != SHOAL_OK || take_shortened(reply, dim, rows, out)
+               ? rc
+               : err_set(&call->why, SHOAL_EUNSUPPORTED,
+                         "dimensions: provider %s has not sent vectors of %" PRIu32 " components",
+                         out->model.provider, dim);
+}
+
 /* --- for the client --------------------------------------------------------------------------- */
 
 static enum shoal_err refuse_cuts(struct call *call, const struct served_model *model,
@@ -56,15 +184,28 @@ enum shoal_err embeddings_create(struct call *call, const struct embeddings_requ
                                  struct embeddings_reply *out)
 {
     *out = (struct embeddings_reply){ .len = request->inputs_len, .ignored = request->ignored };
-    if (out->len == 0) {
+    if (request->worker_refusal != NULL &&
+        !model_router_provider_may_have(models_router(call), MODEL_EMBEDDER, SLICE_LIT(""))) {
+        return err_pass(&call->why, request->worker_refusal);
+    }
+    if (out->len == 0 && request->worker_refusal == NULL) {
         return err_set(&call->why, SHOAL_EINVAL, "input: missing");
     }
     enum shoal_err rc = models_choose(call, MODEL_EMBEDDER, request->model, &out->model);
     if (rc != SHOAL_OK) {
         return rc;
     }
+    const bool takes_body = out->model.provider[0] != '\0' &&
+                            out->model.version >= PROVIDER_TERMS_VERSION;
+    if (takes_body && request->sent != NULL) {
+        return relay(call, request, out);
+    }
+    if (request->worker_refusal != NULL) {
+        return err_pass(&call->why, request->worker_refusal);
+    }
     const uint32_t dim = out->model.dim;
-    if (request->dimensions != 0 && request->dimensions != dim) {
+    const bool is_shortened = request->dimensions != 0 && request->dimensions != dim;
+    if (is_shortened && (!takes_body || request->dimensions > dim || request->refuses_cuts)) {
         return err_set(&call->why, SHOAL_EUNSUPPORTED,
                        "dimensions other than the model's own %" PRIu32, dim);
     }
@@ -72,11 +213,11 @@ enum shoal_err embeddings_create(struct call *call, const struct embeddings_requ
     if (out->list == NULL) {
         return SHOAL_ENOMEM;
     }
-    /* The targets of an alias are all one model, so each batch may go to any of them. */
-    struct served_model asked = out->model;
-    if (alias_plan_exists(models_router(call), MODEL_EMBEDDER, request->model)) {
-        (void)slice_put(asked.name, sizeof(asked.name), 0, request->model);
+    if (is_shortened) {
+        return shorten(call, request, out);
     }
+    struct served_model asked = out->model;
+    (void)slice_put(asked.name, sizeof(asked.name), 0, name_to_ask(call, request, out));
     for (size_t at = 0; at < out->len; at += CREATE_BATCH_LEN) {
         const size_t len = out->len - at < CREATE_BATCH_LEN ? out->len - at : CREATE_BATCH_LEN;
         struct embed_result got;

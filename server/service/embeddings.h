@@ -18,6 +18,10 @@ struct embeddings_request {
     bool as_base64;       /* It is passed on to each embedding, for whoever encodes the reply. */
     bool refuses_cuts;    /* A text that is longer than the model reads fails the request. */
     struct slice ignored; /* an argument without effect, which the reply names; no data: none */
+    /* A body in OpenAI's API that has more than texts, a model and an encoding, or NULL. A provider
+     * gets it as it is. */
+    const struct json_value *sent;
+    const struct errbuf *worker_refusal; /* why only a provider can take it; may be NULL */
 };
 
 struct text_embedding {
@@ -36,11 +40,12 @@ struct embeddings_reply {
     uint64_t cost;      /* limit/money.h */
     uint64_t truncated; /* how many of the texts */
     struct slice ignored;
+    struct slice relayed; /* The provider's reply to `sent` stands for the rest; may be empty. */
 };
 
 /* Errors are those of models_choose and metered_embed. SHOAL_EINVAL: there is no input.
- * SHOAL_EUNSUPPORTED: the model has another dimension. With refuses_cuts, SHOAL_EINVAL: a text is
- * too long; SHOAL_EUNSUPPORTED: the model does not tell. */
+ * SHOAL_EUNSUPPORTED: a worker's model has another dimension. With refuses_cuts, SHOAL_EINVAL: a
+ * text is too long; SHOAL_EUNSUPPORTED: the model does not tell. */
 SHOAL_MUST_CHECK enum shoal_err embeddings_create(struct call *call,
                                                   const struct embeddings_request *request,
                                                   struct embeddings_reply *out);

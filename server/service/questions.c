@@ -255,7 +255,8 @@ static const struct json_key ask_keys[] = {
     { TO_NUMBER("limit", ask.limit, PASSAGES_MAX), .min = 1,
       .description = "How many passages are retrieved; 5 by default." },
     { TO_NUMBER("max_tokens", ask.max_tokens, ANSWER_TOKENS_MAX),
-      .description = "The most tokens that a language model writes; 96 by default, and with 0." },
+      .description = "The most tokens that a language model writes; by default, and with 0, "
+                     "96 at a worker and 512 at a provider, whose thoughts do not count." },
     { TO_NUMBER("seed", ask.seed, UINT32_MAX),
       .description = "The seed of the language model's sampling; 0 by default." },
     { JSON_TO_BOOL("stream", struct ask_body, stream),

@@ -252,7 +252,7 @@ def test_low_scores_of_a_providers_reranker_do_not_make_shoal_abstain(server, pr
 # --- generating -----------------------------------------------------------------------------------
 
 
-def test_tools_pass_in_both_directions(gateway, provider):
+def test_tools_are_translated_in_both_directions(gateway, provider):
     def part(index, **function):
         return chunk(tool_calls=[{"index": index, "function": function}])
 
@@ -278,14 +278,14 @@ def test_tools_pass_in_both_directions(gateway, provider):
         },
         {"role": "tool", "content": "noon", "tool_call_id": "c0"},
     ]
-    asked = {"messages": HELLO["messages"] + earlier, "tools": TOOLS, "tool_choice": "required"}
-    choice = chat(gateway, **asked)[1]["choices"][0]
-    calls = choice["message"]["tool_calls"]
+    asked = {"messages": HELLO["messages"] + earlier, "tools": TOOLS}
+    reply = gateway.ok("POST", "/api/chat", {**HELLO, **asked, "stream": False})
+    calls = reply["message"]["tool_calls"]
     assert [(c["function"]["name"], c["function"]["arguments"]) for c in calls] == [
-        ("weather", '{"city":"Oslo"}'),
-        ("time", "{}"),
+        ("weather", {"city": "Oslo"}),
+        ("time", {}),
     ]
-    assert calls[0]["id"] == "c1" and calls[1]["id"] and choice["finish_reason"] == "tool_calls"
+    assert calls[0]["id"] == "c1" and calls[1]["id"]
     assert {key: provider.sent(CHAT)[0][key] for key in asked} == asked
 
 
@@ -341,14 +341,13 @@ def test_an_answer_ends_at_max_tokens_whatever_the_provider_does(server, provide
     assert (choice["message"]["content"], choice["finish_reason"]) == ("aaa", "length")
 
 
-def test_a_member_of_ours_that_is_refused_is_replaced(server, provider):
-    provider.plan(CHAT, *[whole(400, {"error": "your schema's 'seed' is wrong"})] * 2)
-    refused(chat(server), 400, "your schema")
+def test_a_member_of_ours_that_is_refused_is_left_out(server, provider):
+    provider.plan(CHAT, whole(400, {"error": "Unknown member seed"}))
+    refused(chat(server, seed=1, stream=True), 400, "Unknown member seed")
     provider.requests.clear()
     provider.plan(CHAT, whole(400, {"error": {"message": "Unknown member stream_options"}}))
-    assert chat(server)[0] == 200
+    assert server.call("POST", "/api/chat", {**HELLO, "stream": False})[0] == 200
     assert ["stream_options" in body for body in provider.sent(CHAT)] == [True, False]
-    assert all("seed" in body for body in provider.sent(CHAT))
 
 
 def test_pieces_come_at_once_and_a_client_that_leaves_ends_the_request(gateway, provider):
@@ -447,12 +446,7 @@ BROKEN = {
         503,
         "GPU lost",
     ),
-    "foreign tool": (
-        CHAT,
-        stream(chunk(tool_calls=[{"function": {"name": "x", "arguments": "{}"}}])),
-        503,
-        "tool",
-    ),
+    "no answer": (CHAT, whole(200, {"choices": []}), 503, "without an answer"),
     "echoed key": (
         CHAT,
         whole(400, {"error": {"message": f"bad {KEY}, or {KEY[4:22]}!"}}),
@@ -477,6 +471,11 @@ def test_a_bad_reply_is_an_error_without_the_key(server, provider, case):
     answer = chat(server) if route == CHAT else embed(server, ["a", "b"])
     refused(answer, status, "provider mock", words)
     assert KEY[:6] not in json.dumps(answer)
+
+
+def test_a_call_of_a_tool_that_was_not_offered_is_not_translated(server, provider):
+    provider.plan(CHAT, stream(chunk(tool_calls=[{"function": {"name": "x", "arguments": "{}"}}])))
+    refused(server.call("POST", "/api/chat", {**HELLO, "stream": False}), 503, "no tool")
 
 
 def test_a_redirect_is_not_followed(server, provider):
@@ -657,6 +656,8 @@ def test_tokens_count_in_the_budget_also_when_the_provider_tells_none(tmp_path):
         (f"http://127.0.0.1:1,key={KEY}", "key-env="),
         (f"http://127.0.0.1:1,key-env={KEY}", "is not set"),
         (f"http://127.0.0.1:1,key-file={KEY}", "cannot be read"),
+        (f"http://127.0.0.1:1/?api-version=1&key={KEY}", "without a query"),
+        (f"http://127.0.0.1:1,header={KEY}", "give NAME:VALUE"),
         ("http://127.0.0.1:1,batch=0", "batch: give a whole number"),
         ("http://127.0.0.1:1 http://127.0.0.1:1/v1", "tell them apart"),
     ],

@@ -2,6 +2,7 @@
 
 #include "server/front/http/error.h"
 #include "server/front/http/trace.h"
+#include "server/models/providers/provider.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -108,9 +109,17 @@ static enum shoal_err openai_error(struct buf *out, enum shoal_err code, const s
     json_begin_object(&w);
     put_message(&w, "message", code, why);
     json_member_str(&w, "type", openai_type(rest_form_status(ROUTE_OPENAI, code)));
+    const struct slice param = provider_error_member(why, "param");
+    const struct slice told = provider_error_member(why, "code");
     json_key(&w, "param");
-    json_put_null(&w);
-    json_member_str(&w, "code", openai_code(code));
+    if (param.len > 0) {
+        json_put_string(&w, param);
+    } else {
+        json_put_null(&w);
+    }
+    json_member_string(&w, "code",
+                       told.len > 0 && code != SHOAL_ETOOBIG ? told
+                                                             : slice_from_str(openai_code(code)));
     json_end_object(&w);
     json_end_object(&w);
     return out->failed;

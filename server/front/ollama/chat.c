@@ -10,6 +10,7 @@
 struct ollama_reply {
     const struct chat_completion *completion;
     struct slice text;
+    struct slice thought;
     struct tool_call *calls; /* Their arguments are JSON objects on one line. */
     size_t calls_len;
     const struct token_logprobs *logprobs;
@@ -41,6 +42,8 @@ static const struct json_key message_keys[] = {
     { JSON_OUT_BY("role", const_assistant) },
     { JSON_OUT("content", struct ollama_reply, text),
       .description = "The text, or in a stream its next piece." },
+    { JSON_OUT("thinking", struct ollama_reply, thought), .if_empty = JSON_LEFT_OUT,
+      .description = "With `think`: the model's thoughts, or their next piece." },
     { JSON_OUT_LIST("tool_calls", struct ollama_reply, calls, calls_len, call_type),
       .if_empty = JSON_LEFT_OUT, .description = "The calls that the model makes, each whole." },
 };
@@ -76,7 +79,8 @@ static const struct json_type counts_type = { JSON_OBJECT_TYPE(struct chat_compl
 
 static const struct json_key end_keys[] = {
     { JSON_OUT("done_reason", struct ollama_reply, done_reason),
-      .description = "`stop`, `length`, or `load` for a request without a prompt." },
+      .description =
+          "`stop`, `length`, a provider's `content_filter`, or `load` without a prompt." },
     { JSON_OUT("total_duration", struct ollama_reply, total_ns),
       .description = "Nanoseconds of the whole request." },
     { JSON_OUT_POINTER(NULL, struct ollama_reply, completion, counts_type) },
@@ -109,6 +113,8 @@ static const struct json_key generate_keys[] = {
     { JSON_OUT_POINTER(NULL, struct ollama_reply, completion, head_type) },
     { JSON_OUT("response", struct ollama_reply, text),
       .description = "The text, or in a stream its next piece." },
+    { JSON_OUT("thinking", struct ollama_reply, thought), .if_empty = JSON_LEFT_OUT,
+      .description = "With `think`: the model's thoughts, or their next piece." },
     { JSON_OUT_BY(NULL, tail_type) },
 };
 static const struct json_type generate_type = { JSON_OBJECT_TYPE(struct ollama_reply,
@@ -167,7 +173,9 @@ static void set_done(const struct call *call, const char *reason, struct ollama_
 
 static const char *reason_of(const struct chat_choice *choice)
 {
-    return choice->finish == CHAT_CUT ? "length" : "stop";
+    return choice->finish == CHAT_CUT        ? "length"
+           : choice->finish == CHAT_FILTERED ? "content_filter"
+                                             : "stop";
 }
 
 /* Calls are not sent in pieces: they come whole, when the answer has ended. */
@@ -175,6 +183,7 @@ static enum shoal_err send_line(struct call *call, const struct chat_event *even
 {
     struct ollama_reply line = { .completion = event->completion,
                                  .text = event->text,
+                                 .thought = event->thought,
                                  .logprobs = event->logprobs,
                                  .logprobs_len = event->logprobs_len };
     (void)unused;
@@ -184,7 +193,9 @@ static enum shoal_err send_line(struct call *call, const struct chat_event *even
     const enum shoal_err rc = event->kind == CHAT_CHOICE_ENDS
                                   ? set_calls(call, event->choice, &line)
                                   : SHOAL_OK;
-    const bool is_empty = line.text.len + line.calls_len + line.logprobs_len == 0 && !line.is_done;
+    const bool is_empty = line.text.len + line.thought.len + line.calls_len + line.logprobs_len ==
+                              0 &&
+                          !line.is_done;
     return rc != SHOAL_OK || is_empty ? rc : call_emit(call, &line);
 }
 
@@ -232,6 +243,7 @@ static enum shoal_err run_chat(struct call *call, const void *request, void *rep
     }
     const struct chat_choice *choice = &completion->choices[0];
     out->text = choice->text;
+    out->thought = choice->thought;
     out->logprobs = choice->logprobs;
     out->logprobs_len = choice->logprobs_len;
     set_done(call, reason_of(choice), out);

@@ -2,6 +2,7 @@
 
 #include "server/front/openai/arguments.h"
 #include "server/front/openai/conversation.h"
+#include "server/front/openai/pictures.h"
 
 /* --- options ---------------------------------------------------------------------------------- */
 
@@ -34,8 +35,9 @@ static enum shoal_err take_repeat_last_n(struct json_reader *r, struct json_valu
 static const struct json_key options_keys[] = {
     OPENAI_SAMPLING_KEYS,
     { OPENAI_INTEGER("num_predict", take_num_predict),
-      .description = "The most tokens to write; 512 by default, and if negative. For a collection, "
-                     "the default and all from 512 mean 96." },
+      .description =
+          "The most tokens to write. By default, and if negative, it is 512 at a worker "
+          "and unbounded at a provider; a collection has 96 from a worker and 512 from a provider." },
     { OPENAI_INTEGER("seed", take_seed),
       .description = "The seed of the sampling; random by default, and if negative." },
     { OPENAI_INTEGER("repeat_last_n", take_repeat_last_n),
@@ -75,13 +77,18 @@ static enum shoal_err take_format(struct json_reader *r, struct json_value v, vo
 }
 
 /* The value may also be a word for how much to think. */
-static enum shoal_err take_think(struct json_reader *r, struct json_value v, void *unused)
+static enum shoal_err take_think(struct json_reader *r, struct json_value v, void *out)
 {
-    bool is_wanted = true;
-    (void)unused;
-    (void)json_bool(v, &is_wanted);
-    return is_wanted ? openai_refuse(r, "; what a model thinks is not shown") : SHOAL_OK;
+    struct provider_terms *terms = &((struct chat_request *)out)->terms;
+    terms->shows_thoughts = true;
+    (void)json_bool(v, &terms->shows_thoughts);
+    (void)json_string(v, &terms->effort);
+    return terms->shows_thoughts && !openai_is_for_provider(r)
+               ? openai_refuse(r, "; what a model thinks is not shown")
+               : SHOAL_OK;
 }
+
+static const struct json_type think_type = { .schema = "{\"type\":[\"boolean\",\"string\"]}" };
 
 static const struct json_type format_type = {
     .schema = "{\"anyOf\":[{\"enum\":[\"\",\"json\"]},{\"type\":\"object\"}]}"
@@ -97,8 +104,8 @@ static const struct json_type format_type = {
       .description = "How tokens are drawn. Options that are not listed have no effect." },        \
     { JSON_BY("format", take_format), .type = &format_type,                                        \
       .description = "`json`, or a JSON Schema that the text must fit." },                         \
-    { JSON_BY("think", take_think), .type = &openai_false_type,                                    \
-      .description = "Thoughts are not shown, so only `false` is accepted." },                     \
+    { JSON_BY("think", take_think), .type = &think_type,                                           \
+      .description = "`true` or an effort shows a provider's thoughts. Workers refuse both." },    \
     { JSON_TO_BOOL("logprobs", struct chat_request, wants_logprobs),                               \
       .description = "With `true`, the reply has the probability of each token." },                \
     { OPENAI_TOP_LOGPROBS }
@@ -139,7 +146,7 @@ static const struct json_key chat_keys[] = {
     { OPENAI_TOOLS },
 };
 
-static enum shoal_err take_chat(struct json_reader *r, struct json_value body, void *out)
+static enum shoal_err take_chat_arguments(struct json_reader *r, struct json_value body, void *out)
 {
     struct chat_request *c = out;
     r->ignored = &c->ignored;
@@ -151,12 +158,22 @@ static enum shoal_err take_chat(struct json_reader *r, struct json_value body, v
     return rc == SHOAL_OK ? check_unloading(r, body, c) : rc;
 }
 
+static enum shoal_err take_chat(struct json_reader *r, struct json_value body, void *out)
+{
+    return openai_read_translated(r, body, take_chat_arguments, out);
+}
+
 const struct json_type ollama_chat_request_type = {
     JSON_OBJECT_TYPE(struct ollama_request, chat_keys), .manner = JSON_OF_SETTINGS,
     .defaults = &defaults, .take = take_chat
 };
 
 /* --- /api/generate ---------------------------------------------------------------------------- */
+
+static enum shoal_err take_images(struct json_reader *r, struct json_value v, void *out)
+{
+    return openai_is_for_provider(r) ? SHOAL_OK : openai_take_nothing(r, v, out);
+}
 
 static const struct json_key generate_keys[] = {
     COMMON_KEYS,
@@ -169,16 +186,25 @@ static const struct json_key generate_keys[] = {
     { OPENAI_ONLY_EMPTY("suffix") },
     { OPENAI_ONLY_EMPTY("template") },
     { OPENAI_ONLY_EMPTY("context") },
-    { OPENAI_ONLY_EMPTY("images") },
+    { JSON_BY("images", take_images), .type = &json_slice_type, .form = JSON_LIST,
+      .description = "Pictures in base64, which only a provider takes." },
 };
 
 /* Unless it is raw, the prompt is a user's message. */
-static enum shoal_err take_generate(struct json_reader *r, struct json_value body, void *out)
+static enum shoal_err take_generate_arguments(struct json_reader *r, struct json_value body,
+                                              void *out)
 {
     struct ollama_request *g = out;
     struct chat_request *c = &g->chat;
     r->ignored = &c->ignored;
-    const enum shoal_err rc = JSON_READ(r, body, generate_keys, out);
+    struct slice parts = { NULL, 0 };
+    enum shoal_err rc = JSON_READ(r, body, generate_keys, out);
+    if (rc == SHOAL_OK && openai_is_for_provider(r)) {
+        rc = openai_read_pictures(r, body, "prompt", &parts);
+    }
+    if (parts.len > 0 && (g->is_raw || g->prompt.len == 0)) {
+        return err_set(r->why, SHOAL_EINVAL, "images: they need a prompt that is not raw");
+    }
     if (rc != SHOAL_OK || g->prompt.len == 0) {
         return rc == SHOAL_OK ? check_unloading(r, body, c) : rc;
     }
@@ -189,10 +215,16 @@ static enum shoal_err take_generate(struct json_reader *r, struct json_value bod
                                   : err_set(r->why, SHOAL_EINVAL, "system: a raw prompt has none");
     }
     g->messages[0] = (struct chat_message){ .role = SLICE_LIT("system"), .content = g->system };
-    g->messages[1] = (struct chat_message){ .role = SLICE_LIT("user"), .content = g->prompt };
+    g->messages[1] =
+        (struct chat_message){ .role = SLICE_LIT("user"), .content = g->prompt, .parts = parts };
     c->messages_len = g->system.len > 0 ? 2 : 1;
     c->messages = g->messages + 2 - c->messages_len;
     return SHOAL_OK;
+}
+
+static enum shoal_err take_generate(struct json_reader *r, struct json_value body, void *out)
+{
+    return openai_read_translated(r, body, take_generate_arguments, out);
 }
 
 const struct json_type ollama_generate_request_type = {

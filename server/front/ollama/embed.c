@@ -42,7 +42,7 @@ static const struct json_key embed_keys[] = {
     { JSON_BY("input", take_input), .type = &openai_texts_type,
       .description = "A text, or up to 2,048 of them." },
     { JSON_TO_U64("dimensions", struct embeddings_request, dimensions, 0, UINT32_MAX),
-      .description = "Only the model's own dimension, or 0, is accepted." },
+      .description = "A worker accepts only its model's own, or 0; a provider may shorten." },
     { JSON_BY("options", take_options), .type = &options_type },
     { JSON_BY("truncate", take_truncate), .type = &json_bool_type,
       .description = "With `false`, a text that is too long is refused instead of cut." },

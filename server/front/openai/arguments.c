@@ -47,6 +47,97 @@ enum shoal_err openai_read_body(struct json_reader *r, struct json_value body,
                : err_set(r->why, SHOAL_EINVAL, "the body must be an object");
 }
 
+/* --- requests that only a provider takes ------------------------------------------------------ */
+
+/* Its address is the context of a reader in the second pass. */
+static const char second_pass = 0;
+
+bool openai_is_for_provider(const struct json_reader *r)
+{
+    return r->context == &second_pass;
+}
+
+enum shoal_err openai_read_twice(struct json_reader *r, struct json_value body, json_take_fn *take,
+                                 json_take_fn *take_for_provider, void *out,
+                                 const struct errbuf **refusal)
+{
+    struct errbuf unheard = { .code = SHOAL_OK };
+    struct json_reader again = *r;
+    const enum shoal_err rc = take(r, body, out);
+    again.why = &unheard;
+    again.context = &second_pass;
+    if (rc == SHOAL_OK || rc == SHOAL_ENOMEM || take_for_provider(&again, body, out) != SHOAL_OK) {
+        return rc;
+    }
+    struct errbuf *kept = arena_alloc(r->arena, sizeof(*kept));
+    if (kept == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *kept = *r->why;
+    kept->code = rc;
+    *refusal = kept;
+    err_clear(r->why);
+    return SHOAL_OK;
+}
+
+static enum shoal_err note_sent(struct json_reader *r, struct json_value body,
+                                struct chat_request *out)
+{
+    struct json_value *sent = arena_alloc(r->arena, sizeof(*sent));
+    if (sent == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *sent = body;
+    out->sent = sent;
+    return SHOAL_OK;
+}
+
+enum shoal_err openai_read_translated(struct json_reader *r, struct json_value body,
+                                      json_take_fn *take, void *out)
+{
+    struct chat_request *chat = out;
+    const enum shoal_err rc = openai_read_twice(r, body, take, take, out,
+                                                &chat->terms.worker_refusal);
+    return rc == SHOAL_OK ? note_sent(r, body, chat) : rc;
+}
+
+/* Each of several prompts has its own answers, while a list of numbers is one prompt. */
+static enum shoal_err take_for_routing(struct json_reader *r, struct json_value body, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_TO_TEXT("model", struct chat_request, model) },
+        { JSON_BY("max_tokens", openai_take_max_tokens) },
+        { JSON_BY("max_completion_tokens", openai_take_max_tokens) },
+        { JSON_BY("n_predict", openai_take_max_tokens) },
+        { JSON_TO_U32("n", struct chat_request, n, 1, CHAT_CHOICES_MAX) },
+        { JSON_TO_BOOL("stream", struct openai_request, stream) },
+        { JSON_BY("stream_options", openai_take_stream_options) },
+    };
+    struct chat_request *chat = out;
+    struct json_value v;
+    *chat = (struct chat_request){ .max_tokens = chat->max_tokens, .terms = chat->terms, .n = 1 };
+    if (!json_given(body, chat->terms.is_completion ? "prompt" : "messages", &v)) {
+        return SHOAL_EINVAL;
+    }
+    const size_t len = json_len(v);
+    struct json_iter it = json_iter(v);
+    const enum shoal_err rc = JSON_READ(r, body, keys, out);
+    if (chat->terms.is_completion && json_next(&it, NULL, &v) && json_kind(v) != JSON_U64) {
+        chat->n *= (uint32_t)(len <= CHAT_CHOICES_MAX ? len : CHAT_CHOICES_MAX + 1);
+    }
+    return chat->n <= CHAT_CHOICES_MAX ? rc : SHOAL_EINVAL;
+}
+
+enum shoal_err openai_read_verbatim(struct json_reader *r, struct json_value body,
+                                    json_take_fn *take, void *out)
+{
+    struct chat_request *chat = out;
+    const enum shoal_err rc = openai_read_twice(r, body, take, take_for_routing, out,
+                                                &chat->terms.worker_refusal);
+    chat->is_verbatim = true;
+    return rc == SHOAL_OK ? note_sent(r, body, chat) : rc;
+}
+
 /* --- arguments that ask for what does not exist ----------------------------------------------- */
 
 enum shoal_err openai_refuse(struct json_reader *r, const char *what)
@@ -331,6 +422,7 @@ enum shoal_err openai_take_format(struct json_reader *r, struct json_value v, vo
         return err_set(r->why, SHOAL_EINVAL, "wants a \"schema\" that is an object");
     }
     c->format = OUTPUT_JSON_SCHEMA;
+    c->terms.is_strict = json_is_true(v, "strict");
     return json_keep(r, inner, &c->schema);
 }
 

@@ -4,7 +4,8 @@
  *
  * Programs send the same body to every server, with arguments of OpenAI's API and of local servers.
  * An argument that asks for a kind of answer that does not exist here, such as audio, is refused by
- * name. An unknown one has no effect, and the reply names the first.
+ * name. An unknown one has no effect, and the reply names the first. Both hold for workers and
+ * collections; a provider judges for itself.
  *
  * Threads: the types are constant. */
 #ifndef SHOAL_SERVER_FRONT_OPENAI_ARGUMENTS_H
@@ -16,6 +17,23 @@
  * It is not read, because the operation itself refuses a request without that member. */
 SHOAL_MUST_CHECK enum shoal_err openai_read_body(struct json_reader *r, struct json_value body,
                                                  const struct json_type *type, void *out);
+/* Reads a request by `take`. If that refuses it, a provider may still take it: `take_for_provider`
+ * reads it again, and *refusal is then the first error, in the arena. If both fail, that error is
+ * returned. */
+SHOAL_MUST_CHECK enum shoal_err openai_read_twice(struct json_reader *r, struct json_value body,
+                                                  json_take_fn *take,
+                                                  json_take_fn *take_for_provider, void *out,
+                                                  const struct errbuf **refusal);
+/* Returns whether the reader is in that second pass, where no limit of workers holds. */
+bool openai_is_for_provider(const struct json_reader *r);
+/* Reads a struct chat_request in both passes by `take`, and notes the body in it. */
+SHOAL_MUST_CHECK enum shoal_err openai_read_translated(struct json_reader *r,
+                                                       struct json_value body, json_take_fn *take,
+                                                       void *out);
+/* The same for a struct openai_request. The second pass reads only what routing and budgets need.
+ */
+SHOAL_MUST_CHECK enum shoal_err openai_read_verbatim(struct json_reader *r, struct json_value body,
+                                                     json_take_fn *take, void *out);
 /* Refuses the argument that is being read, as "<argument><what>". */
 enum shoal_err openai_refuse(struct json_reader *r, const char *what);
 /* Has the reply name this argument as without effect, unless it names another one. */
@@ -73,7 +91,7 @@ extern const struct json_type openai_unused_type, openai_empty_type, openai_fals
       .description = "How freely tokens are drawn, from 0 to 2; by default the model's advice." }, \
     { OPENAI_NUMBER("top_p", openai_take_top_p),                                                   \
       .description = "The likeliest tokens up to this probability are kept; 0.9 with a "           \
-                     "`temperature`." },                                                           \
+                     "`temperature` at a worker." },                                               \
     { OPENAI_INTEGER("top_k", openai_take_top_k),                                                  \
       .description = "So many of the likeliest tokens are kept. 0 or less counts as not given." }, \
     { OPENAI_NUMBER("min_p", openai_take_min_p),                                                   \
@@ -96,9 +114,9 @@ extern const struct json_type openai_unused_type, openai_empty_type, openai_fals
       .description = "A language model, an alias or, in a chat, a collection; by default "         \
                      "`default`." },                                                               \
     { OPENAI_INTEGER("max_tokens", openai_take_max_tokens),                                        \
-      .description = "The most tokens of an answer, up to 1,000,000; 512 in a chat and with "      \
-                     "-1, 16 in a completion. For a collection, the default and all from 512 "     \
-                     "mean 96." },                                                                 \
+      .description = "The most tokens of an answer, up to 1,000,000. A completion has 16 by "      \
+                     "default. A chat, and -1, have 512 at a worker and no bound at a provider; "  \
+                     "a collection has 96 from a worker and 512 from a provider." },               \
     { OPENAI_INTEGER("n_predict", openai_take_max_tokens),                                         \
       .description = "Another name for `max_tokens`." },                                           \
     { JSON_TO_U32("n", struct chat_request, n, 1, CHAT_CHOICES_MAX),                               \

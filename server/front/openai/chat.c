@@ -70,7 +70,7 @@ static enum shoal_err check_functions(struct json_reader *r, struct json_value b
 
 static const struct json_type request_type;
 
-static enum shoal_err take_request(struct json_reader *r, struct json_value body, void *out)
+static enum shoal_err take_for_worker(struct json_reader *r, struct json_value body, void *out)
 {
     struct chat_request *chat = out;
     r->ignored = &chat->ignored;
@@ -81,6 +81,11 @@ static enum shoal_err take_request(struct json_reader *r, struct json_value body
     }
     rc = check_functions(r, body, &chat->tools);
     return rc == SHOAL_OK ? openai_read_tools(r, body, &chat->tools) : rc;
+}
+
+static enum shoal_err take_request(struct json_reader *r, struct json_value body, void *out)
+{
+    return openai_read_verbatim(r, body, take_for_worker, out);
 }
 
 static const struct json_type request_type = { JSON_OBJECT_TYPE(struct openai_request,
@@ -162,8 +167,7 @@ static const struct json_key completion_keys[] = {
     { JSON_OUT_BY(NULL, openai_citations_type) },
     { JSON_OUT_BY(NULL, openai_ignored_type) },
 };
-static const struct json_type completion_type = { JSON_OBJECT_TYPE(struct chat_completion,
-                                                                   completion_keys) };
+RELAYED_TYPE(completion_type, struct chat_completion, completion_keys, relayed);
 
 /* --- the stream ------------------------------------------------------------------------------- */
 
@@ -255,7 +259,7 @@ static const struct json_key chunk_keys[] = {
       .description = "A piece of one answer; empty in the event that has the usage." },
     { JSON_OUT_AS(NULL, struct chat_chunk, base, openai_chunk_tail_type) },
 };
-static const struct json_type chunk_type = { JSON_OBJECT_TYPE(struct chat_chunk, chunk_keys) };
+RELAYED_TYPE(chunk_type, struct chat_chunk, chunk_keys, base.relayed);
 
 static enum shoal_err send_chunk(struct call *call, const struct chat_event *event, void *arg)
 {
@@ -283,6 +287,7 @@ static enum shoal_err run_chat(struct call *call, const void *request, void *rep
 
 const struct handler openai_chat_handler = {
     .summary = "Continues a chat by a language model, or from the collection named as the model. "
+               "A provider gets the body as it was sent, and its reply keeps all its members. "
                "Over HTTP a stream ends with the text [DONE], or with an error as in a refusal.",
     .request = &request_type,
     .reply = &completion_type,

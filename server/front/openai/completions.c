@@ -49,16 +49,23 @@ static const struct json_key request_keys[] = {
 
 static const struct json_type request_type;
 
-static enum shoal_err take_request(struct json_reader *r, struct json_value body, void *out)
+static enum shoal_err take_for_worker(struct json_reader *r, struct json_value body, void *out)
 {
     struct chat_request *chat = out;
     struct json_value v;
     r->ignored = &chat->ignored;
-    chat->max_tokens = json_given(body, "max_tokens", &v) ? 0 : MAX_TOKENS_DEFAULT;
+    const bool has_bound = json_given(body, "max_tokens", &v) || json_given(body, "n_predict", &v);
+    chat->max_tokens = has_bound ? 0 : MAX_TOKENS_DEFAULT;
+    chat->terms.is_completion = true;
     const enum shoal_err rc = openai_read_body(r, body, &request_type, out);
     return rc != SHOAL_OK || chat->prompts_len > 0
                ? rc
                : err_set(r->why, SHOAL_EINVAL, "prompt: missing");
+}
+
+static enum shoal_err take_request(struct json_reader *r, struct json_value body, void *out)
+{
+    return openai_read_verbatim(r, body, take_for_worker, out);
 }
 
 static const struct json_type request_type = { JSON_OBJECT_TYPE(struct openai_request,
@@ -177,8 +184,7 @@ static const struct json_key completion_keys[] = {
     { JSON_OUT_AS("usage", struct text_completion, base.usage, openai_usage_type) },
     { JSON_OUT_AS(NULL, struct text_completion, base, openai_ignored_type) },
 };
-static const struct json_type completion_type = { JSON_OBJECT_TYPE(struct text_completion,
-                                                                   completion_keys) };
+RELAYED_TYPE(completion_type, struct text_completion, completion_keys, base.relayed);
 
 static const struct json_key chunk_keys[] = {
     { JSON_OUT_POINTER(NULL, struct completion_chunk, base.completion, head_type) },
@@ -186,8 +192,7 @@ static const struct json_key chunk_keys[] = {
       .description = "A piece of one answer; empty in the event that has the usage." },
     { JSON_OUT_AS(NULL, struct completion_chunk, base, openai_chunk_tail_type) },
 };
-static const struct json_type chunk_type = { JSON_OBJECT_TYPE(struct completion_chunk,
-                                                              chunk_keys) };
+RELAYED_TYPE(chunk_type, struct completion_chunk, chunk_keys, base.relayed);
 
 struct text_stream_state {
     bool include_usage;

@@ -1,6 +1,7 @@
 #include "server/front/openai/conversation.h"
 
 #include "server/front/openai/arguments.h"
+#include "server/front/openai/pictures.h"
 
 /* clang-format off */
 #define TEXT(key, text) JSON_PROPERTY(key, JSON_IS("string"), text)
@@ -9,7 +10,7 @@
 #define ONLY_FUNCTION JSON_PROPERTY("type", "\"const\":\"function\"", "Only functions are tools.")
 
 #define PART_MEMBERS                                                                               \
-    JSON_PROPERTY("type", "\"enum\":[\"text\",\"refusal\"]", "Pictures and audio are refused.")    \
+    JSON_PROPERTY("type", "\"enum\":[\"text\",\"refusal\"]", "Only a provider takes others.")      \
     "," TEXT("text", "The part's text.") "," TEXT("refusal", "A refusal, which is read as text.")
 #define CALLED_MEMBERS                                                                             \
     TEXT("name", "The function's name.") ","                                                       \
@@ -170,7 +171,7 @@ static enum shoal_err take_extras(struct json_reader *r, struct json_value messa
                                   const char *role, struct chat_message *out)
 {
     struct json_value v;
-    if (json_given(message, "images", &v) && !openai_is_empty(v)) {
+    if (out->parts.len == 0 && json_given(message, "images", &v) && !openai_is_empty(v)) {
         return json_at(r, err_set(r->why, SHOAL_EUNSUPPORTED, "send text"), SLICE_LIT(".images"));
     }
     if (strcmp(role, "tool") == 0) {
@@ -204,9 +205,15 @@ enum shoal_err openai_take_message(struct json_reader *r, struct json_value v, v
         return json_at(r, json_wrong(r, member, "system, developer, user, assistant or tool"),
                        SLICE_LIT(".role"));
     }
-    enum shoal_err rc = take_extras(r, v, role, m);
+    enum shoal_err rc = openai_is_for_provider(r) ? openai_read_pictures(r, v, "content", &m->parts)
+                                                  : SHOAL_OK;
+    rc = rc == SHOAL_OK ? take_extras(r, v, role, m) : rc;
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    if (m->parts.len > 0) {
+        m->role = slice_from_str(role);
+        return SHOAL_OK;
     }
     const bool has_content = json_given(v, "content", &member);
     if (has_content || m->tool_calls_len > 0 || slice_is(word, "tool")) {
@@ -233,7 +240,8 @@ enum shoal_err openai_take_messages(struct json_reader *r, struct json_value v, 
     if (json_kind(v) != JSON_ARRAY || json_len(v) == 0) {
         return json_wrong(r, v, "a list of at least one message");
     }
-    if (json_len(v) > GENERATOR_MESSAGES_MAX) {
+    if (json_len(v) >
+        (openai_is_for_provider(r) ? PROVIDER_MESSAGES_MAX : GENERATOR_MESSAGES_MAX)) {
         return err_set(r->why, SHOAL_ETOOBIG, "messages: %zu of them; a model is given %d at most",
                        json_len(v), GENERATOR_MESSAGES_MAX);
     }
@@ -251,7 +259,9 @@ enum shoal_err openai_take_messages(struct json_reader *r, struct json_value v, 
         }
         has_called = has_called || m->tool_calls_len > 0;
         if (!has_called && slice_is(m->role, "tool")) {
-            *m = (struct chat_message){ .role = SLICE_LIT("user"), .content = m->content };
+            *m = (struct chat_message){ .role = SLICE_LIT("user"),
+                                        .content = m->content,
+                                        .parts = m->parts };
         }
         bytes += m->content.len;
         c->messages_len += m->role.len > 0;

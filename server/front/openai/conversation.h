@@ -22,7 +22,7 @@ extern const struct json_type openai_message_type, openai_tool_type, openai_tool
 
 #define OPENAI_MESSAGES(taker)                                                   \
     JSON_BY("messages", taker), .type = &openai_message_type, .form = JSON_LIST, \
-                                .description = "The conversation; up to 256 messages."
+                                .description = "The conversation; up to 256 messages at a worker."
 /* The entry for the key that openai_read_tools reads. */
 #define OPENAI_TOOLS                                  \
     JSON_BY("tools", json_take_seen),                 \

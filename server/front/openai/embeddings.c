@@ -35,24 +35,54 @@ static const struct json_type encoding_type = { .schema = "{\"enum\":[\"float\",
 
 static const struct json_key request_keys[] = {
     { JSON_BY("input", take_input), .type = &openai_texts_type,
-      .description = "A text, or up to 2,048 of them. Numbers of tokens are refused." },
+      .description = "A text, or up to 2,048 of them. Only a provider takes numbers of tokens." },
     { JSON_TO_TEXT("model", struct embeddings_request, model),
       .description = "The embedder; by default the server's first." },
     { JSON_TO(bool, "encoding_format", struct embeddings_request, as_base64, take_encoding),
       .type = &encoding_type, .description = "How vectors are written; `float` by default." },
     { JSON_TO(uint64_t, "dimensions", struct embeddings_request, dimensions, take_dimensions),
-      .type = &json_u64_type, .description = "Only the model's own dimension is accepted." },
+      .type = &json_u64_type, .description = "A worker accepts only its model's own." },
     { OPENAI_UNUSED("user") },
     { .name = "input", .required = true },
 };
 
 static const struct json_type request_type;
 
-static enum shoal_err take_embeddings(struct json_reader *r, struct json_value body, void *out)
+static enum shoal_err take_for_worker(struct json_reader *r, struct json_value body, void *out)
 {
     struct embeddings_request *request = out;
     r->ignored = &request->ignored;
     return openai_read_body(r, body, &request_type, out);
+}
+
+static enum shoal_err take_for_routing(struct json_reader *r, struct json_value body, void *out)
+{
+    static const struct json_key keys[] = {
+        { JSON_TO_TEXT("model", struct embeddings_request, model) },
+        { JSON_BY("input", json_take_seen), .required = true },
+    };
+    return JSON_READ(r, body, keys, out);
+}
+
+/* A plain request gets the vectors that a collection would store, in batches that the provider
+ * takes. Any further member may change their form, so then the provider's reply is handed on. */
+static enum shoal_err take_embeddings(struct json_reader *r, struct json_value body, void *out)
+{
+    struct embeddings_request *request = out;
+    struct json_value v;
+    const enum shoal_err rc = openai_read_twice(r, body, take_for_worker, take_for_routing, out,
+                                                &request->worker_refusal);
+    if (rc != SHOAL_OK || (request->worker_refusal == NULL && request->ignored.data == NULL &&
+                           request->dimensions == 0 && !json_given(body, "user", &v))) {
+        return rc;
+    }
+    struct json_value *sent = arena_alloc(r->arena, sizeof(*sent));
+    if (sent == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *sent = body;
+    request->sent = sent;
+    return SHOAL_OK;
 }
 
 static const struct json_type request_type = {
@@ -120,8 +150,7 @@ static const struct json_key embeddings_keys[] = {
     { JSON_OUT("ignored", struct embeddings_reply, ignored), .if_empty = JSON_LEFT_OUT,
       .is_there = embeddings_has_ignored, .description = "The first argument that had no effect." },
 };
-static const struct json_type embeddings_type = { JSON_OBJECT_TYPE(struct embeddings_reply,
-                                                                   embeddings_keys) };
+RELAYED_TYPE(embeddings_type, struct embeddings_reply, embeddings_keys, relayed);
 
 static enum shoal_err run_embeddings(struct call *call, const void *request, void *reply)
 {

@@ -14,11 +14,24 @@ void openai_put_id(struct json_writer *w, const char *prefix, uint64_t id)
     json_put_str(w, text);
 }
 
+void openai_put_relayed(struct json_writer *w, struct slice relayed, const struct json_type *type,
+                        const void *value)
+{
+    if (relayed.len > 0) {
+        json_put_raw(w, relayed);
+        return;
+    }
+    json_begin_object(w);
+    json_type_write_members(w, type, value);
+    json_end_object(w);
+}
+
 /* --- a completion ----------------------------------------------------------------------------- */
 
 static const struct json_key origin_keys[] = {
     { JSON_OUT("model", struct chat_completion, model),
-      .description = "The model or the collection that answered." },
+      .description = "The model or the collection that answered. A reply that a provider has sent "
+                     "has `provider_model` beside it if the provider calls the model otherwise." },
     { JSON_OUT("generator", struct chat_completion, generator), .if_empty = JSON_LEFT_OUT,
       .description = "The language model that was asked for a collection." },
     { JSON_OUT("place", struct chat_completion, place), .if_empty = JSON_LEFT_OUT,
@@ -76,15 +89,16 @@ static void write_finish(struct json_writer *w, const void *finish)
     static const char *const texts[] = { [CHAT_UNFINISHED] = "null",
                                          [CHAT_STOPPED] = "\"stop\"",
                                          [CHAT_CUT] = "\"length\"",
-                                         [CHAT_CALLED_TOOLS] = "\"tool_calls\"" };
+                                         [CHAT_CALLED_TOOLS] = "\"tool_calls\"",
+                                         [CHAT_FILTERED] = "\"content_filter\"" };
     json_put_raw(w, slice_from_str(texts[*(const enum chat_finish *)finish]));
 }
 
 const struct json_type openai_finish_type = {
-    .schema = "{\"enum\":[\"stop\",\"length\",\"tool_calls\",null]}",
+    .schema = "{\"enum\":[\"stop\",\"length\",\"tool_calls\",\"content_filter\",null]}",
     .write = write_finish,
     .description = "Why the answer ended; null until then. `length`: by the bound on tokens, the "
-                   "budget or the context."
+                   "budget or the context. A provider's reason is passed on as it is."
 };
 
 /* --- logprobs --------------------------------------------------------------------------------- */
@@ -135,6 +149,7 @@ bool openai_chunk_of(const struct chat_event *event, bool include_usage, struct 
         .usage = is_last ? &event->completion->usage : NULL,
         .opening = is_first ? event->completion : NULL,
         .closing = event->kind == CHAT_CHOICE_ENDS ? event->completion : NULL,
+        .relayed = event->relayed,
     };
     return !is_last || include_usage;
 }

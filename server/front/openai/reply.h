@@ -37,7 +37,19 @@
                                            .write = write_##name,             \
                                            .description = "An id that begins with `" prefix "`." }
 
+/* Defines the type of an object, whose member `relayed` is written in its place unless it is empty:
+ * a provider's reply in JSON. */
+#define RELAYED_TYPE(name, s, keys, relayed)                                \
+    static const struct json_type name;                                     \
+    static void write_##name(struct json_writer *w, const void *value)      \
+    {                                                                       \
+        openai_put_relayed(w, ((const s *)value)->relayed, &(name), value); \
+    }                                                                       \
+    static const struct json_type name = { JSON_OBJECT_TYPE(s, keys), .write = write_##name }
+
 void openai_put_id(struct json_writer *w, const char *prefix, uint64_t id);
+void openai_put_relayed(struct json_writer *w, struct slice relayed, const struct json_type *type,
+                        const void *value);
 
 /* These are members of a struct chat_completion, to stand in an object under the key NULL. The
  * first has "model" with "generator" and "place", the second "citations", the third "ignored". */
@@ -54,6 +66,7 @@ struct openai_chunk {
     const struct chat_usage *usage;
     const struct chat_completion *opening; /* only in the first event */
     const struct chat_completion *closing; /* only in an event that ends a choice */
+    struct slice relayed;                  /* as in the event */
 };
 
 /* Makes the chunk of an event. Returns false if there is none to send. */

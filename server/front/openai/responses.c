@@ -73,7 +73,6 @@ CONSTANT_TYPE(const_output_text, "\"output_text\"");
 CONSTANT_TYPE(const_response, "\"response\"");
 CONSTANT_TYPE(const_disabled, "\"disabled\"");
 CONSTANT_TYPE(const_server_error, "\"server_error\"");
-CONSTANT_OBJECT_TYPE(const_cut, "reason", "\"max_output_tokens\"");
 ID_TYPE(response_id_type, "resp_");
 ID_TYPE(message_id_type, "msg_");
 ID_TYPE(call_id_type, "fc_");
@@ -197,6 +196,22 @@ static bool is_incomplete(const void *response)
     return ((const struct response *)response)->status == RESPONSE_INCOMPLETE;
 }
 
+static void write_cut(struct json_writer *w, const void *response)
+{
+    const struct chat_completion *c = &((const struct response *)response)->completion;
+    json_begin_object(w);
+    json_member_str(w, "reason",
+                    c->choices[0].finish == CHAT_FILTERED ? "content_filter" : "max_output_tokens");
+    json_end_object(w);
+}
+
+static const struct json_type cut_type = {
+    .schema = "{\"type\":\"object\",\"required\":[\"reason\"],\"properties\":{" JSON_PROPERTY(
+        "reason", "\"enum\":[\"max_output_tokens\",\"content_filter\"]",
+        "Only a provider filters content.") "}}",
+    .write = write_cut
+};
+
 static const struct json_key response_keys[] = {
     { JSON_OUT_AS("id", struct response, completion.id, response_id_type) },
     { JSON_OUT_BY("object", const_response) },
@@ -206,7 +221,7 @@ static const struct json_key response_keys[] = {
     { JSON_OUT_AS("status", struct response, status, status_type) },
     { JSON_OUT_POINTER("error", struct response, error, error_type), .if_empty = JSON_AS_NULL,
       .description = "Why it failed, or null." },
-    { JSON_OUT_BY("incomplete_details", const_cut), .if_empty = JSON_AS_NULL,
+    { JSON_OUT_BY("incomplete_details", cut_type), .if_empty = JSON_AS_NULL,
       .is_there = is_incomplete, .description = "It is null unless the response was cut." },
     { JSON_OUT_LIST("output", struct response, items, items_len, item_type),
       .description = "Each run of text and each call, in their order." },
@@ -346,13 +361,18 @@ static void close_message(struct response_run *run, const struct chat_event *eve
     announce(run, EVENT_PART_DONE);
 }
 
+static bool is_cut(const struct chat_choice *choice)
+{
+    return choice->finish == CHAT_CUT || choice->finish == CHAT_FILTERED;
+}
+
 static void close_item(struct response_run *run, const struct chat_event *event)
 {
     struct response_item *item = run->open;
     if (item == NULL) {
         return;
     }
-    item->status = event->choice->finish == CHAT_CUT ? RESPONSE_INCOMPLETE : RESPONSE_COMPLETED;
+    item->status = is_cut(event->choice) ? RESPONSE_INCOMPLETE : RESPONSE_COMPLETED;
     if (item->kind == ITEM_MESSAGE) {
         close_message(run, event);
     } else {
@@ -402,7 +422,6 @@ static void add_call(struct response_run *run, const struct chat_event *event)
 static enum shoal_err on_event(struct call *call, const struct chat_event *event, void *arg)
 {
     struct response_run *run = arg;
-    const bool is_cut = event->choice->finish == CHAT_CUT;
     (void)call;
     switch (event->kind) {
     case CHAT_CHOICE_BEGINS:
@@ -424,9 +443,11 @@ static enum shoal_err on_event(struct call *call, const struct chat_event *event
         close_item(run, event);
         break;
     case CHAT_ENDS:
-        run->response->status = is_cut ? RESPONSE_INCOMPLETE : RESPONSE_COMPLETED;
-        announce(run, is_cut ? EVENT_INCOMPLETE : EVENT_COMPLETED);
+        run->response->status = is_cut(event->choice) ? RESPONSE_INCOMPLETE : RESPONSE_COMPLETED;
+        announce(run, is_cut(event->choice) ? EVENT_INCOMPLETE : EVENT_COMPLETED);
         break;
+    case CHAT_THOUGHT:
+    case CHAT_RELAYED: break; /* The terms of a response ask for neither. */
     }
     return run->rc;
 }

@@ -90,7 +90,7 @@ static enum shoal_err read_input(struct json_reader *r, struct json_value v,
     if (json_kind(v) != JSON_STRING && json_kind(v) != JSON_ARRAY) {
         return json_wrong(r, v, "a string or a list of items");
     }
-    if (json_len(v) > INPUT_ITEMS_MAX) {
+    if (json_len(v) > (openai_is_for_provider(r) ? PROVIDER_MESSAGES_MAX - 2 : INPUT_ITEMS_MAX)) {
         return err_set(r->why, SHOAL_ETOOBIG, "input: %zu items; at most %d", json_len(v),
                        INPUT_ITEMS_MAX);
     }
@@ -170,6 +170,15 @@ static enum shoal_err take_truncation(struct json_reader *r, struct json_value v
     return SHOAL_OK;
 }
 
+/* Only a provider heeds the effort, and then the reply does not call it ignored. */
+static enum shoal_err take_reasoning(struct json_reader *r, struct json_value v, void *out)
+{
+    struct chat_request *c = out;
+    (void)json_get_string(v, "effort", &c->terms.effort);
+    openai_ignore(r, "reasoning");
+    return SHOAL_OK;
+}
+
 static const struct json_type object_type = { .schema = "{\"type\":\"object\"}" };
 static const struct json_type input_type = {
     /* clang-format off */
@@ -190,8 +199,11 @@ static const struct json_key request_keys[] = {
     { JSON_TO_TEXT("instructions", struct responses_request, instructions),
       .description = "The system message." },
     { OPENAI_INTEGER("max_output_tokens", openai_take_max_tokens),
-      .description = "The most tokens to write, up to 1,000,000; 512 by default. For a collection, "
-                     "the default and all from 512 mean 96." },
+      .description = "The most tokens to write, up to 1,000,000. By default it is 512 at a worker "
+                     "and unbounded at a provider; a collection has 96 from a worker and 512 from "
+                     "a provider." },
+    { JSON_BY("reasoning", take_reasoning), .type = &object_type,
+      .description = "A provider gets its `effort`. Elsewhere it has no effect." },
     OPENAI_SAMPLING_KEYS,
     { OPENAI_INTEGER("seed", openai_take_seed),
       .description = "The seed of the sampling; random by default." },
@@ -240,7 +252,7 @@ static enum shoal_err keep_repeated(struct json_reader *r, struct json_value bod
     return SHOAL_OK;
 }
 
-static enum shoal_err take_request(struct json_reader *r, struct json_value body, void *out)
+static enum shoal_err take_arguments(struct json_reader *r, struct json_value body, void *out)
 {
     struct responses_request *request = out;
     struct chat_request *chat = &request->chat;
@@ -259,6 +271,11 @@ static enum shoal_err take_request(struct json_reader *r, struct json_value body
     }
     rc = openai_read_tools(r, body, &chat->tools);
     return rc == SHOAL_OK ? keep_repeated(r, body, request) : rc;
+}
+
+static enum shoal_err take_request(struct json_reader *r, struct json_value body, void *out)
+{
+    return openai_read_translated(r, body, take_arguments, out);
 }
 
 const struct json_type responses_request_type = {

@@ -6,8 +6,11 @@
  *     provider_models.c      finds out which models there are, and of which kind
  *     provider_encode.c      embeds and reranks
  *     provider_chat.c        prints a request to generate
+ *     provider_members.h     tells which member of ours a provider has refused
  *     provider_generate.c    reads the stream that answers it
- *     provider_registry.h    knows all providers of the cluster, and chooses among them
+ *     provider_logprobs.c    reads its logprobs, and provider_thoughts.h takes thoughts off its
+ * text provider_check.h       tries all of this for a user provider_registry.h    knows all
+ * providers of the cluster, and chooses among them
  *
  * Every call blocks, and its error text names the provider. SHOAL_EUNAVAILABLE: the provider cannot
  * be reached, has failed, refuses the key, or has sent what is not understood. SHOAL_ELIMITED: it
@@ -37,10 +40,10 @@ struct provider_model {
     struct served_model served; /* An embedder's dimension is 0 until it is known. */
     uint64_t created;           /* Ollama changes it when a model is replaced. */
     enum provider_dialect dialect;
-    bool thinks;
+    bool thinks;     /* Ollama says so, or it has thought before an answer to an own request. */
     bool is_assumed; /* Only the spec names it, and no list. */
     enum provider_scores scores;
-    unsigned refused_members; /* bits of provider_private.h */
+    unsigned refused_members; /* bits of provider_members.h */
 };
 
 struct provider_models {
@@ -68,7 +71,8 @@ SHOAL_MUST_CHECK enum shoal_err provider_list_models(struct provider *p,
                                                      const struct provider_models *known,
                                                      struct provider_models *out,
                                                      struct errbuf *why);
-/* Returns whether the name means the model: in any case, and with or without Ollama's ":latest". */
+/* Returns whether the name means the model: in any case, and with or without Ollama's ":latest"
+ * and Gemini's "models/". */
 bool provider_model_is_named(const char *model, struct slice name);
 
 struct provider_call {
@@ -83,18 +87,25 @@ struct provider_call {
 };
 
 /* Sets the vectors, their dimension and `truncated` in *out. They are in the arena, and each vector
- * has unit length. `truncated` stays empty unless the provider says that it has cut a text. */
+ * has unit length. `truncated` stays empty unless the provider says that it has cut a text.
+ * SHOAL_EINVAL also stands for a 500 that these texts cause, and others do not. */
 SHOAL_MUST_CHECK enum shoal_err provider_embed(struct provider_call *call,
                                                const struct slice *texts, size_t len,
                                                struct arena *arena, struct embed_result *out,
                                                struct errbuf *why);
+/* Sends a client's request with this model's name, and sets the reply in *out. */
+SHOAL_MUST_CHECK enum shoal_err provider_embed_verbatim(struct provider_call *call,
+                                                        struct slice body, struct arena *arena,
+                                                        struct embed_result *out,
+                                                        struct errbuf *why);
 /* Gives a logit for each text, also where the provider tells probabilities. It reads the request's
  * question and texts, and sets the flags of the texts that the provider says it has cut. */
 SHOAL_MUST_CHECK enum shoal_err provider_rank(struct provider_call *call,
                                               const struct rank_request *request, float *scores,
                                               struct errbuf *why);
 /* Hands the answer to the listener, and sets the tokens and the finish in *stats. The request's
- * callbacks, deadline and `begun` are not read. */
+ * callbacks, deadline and `begun` are not read, and nor are the stops of an own request: thoughts
+ * would end at them. */
 SHOAL_MUST_CHECK enum shoal_err provider_generate(struct provider_call *call,
                                                   const struct generator_request *request,
                                                   const struct generate_listener *listener,
@@ -103,5 +114,8 @@ SHOAL_MUST_CHECK enum shoal_err provider_generate(struct provider_call *call,
 /* Returns the seconds after which a call that has failed with SHOAL_ELIMITED may be repeated, or 0.
  * They stand in the error's text, since only that passes between processes. */
 uint64_t provider_retry_after_s(const struct errbuf *why);
+/* Returns the "code" or the "param" of a provider's refusal, which stand there too, or an empty
+ * text. */
+struct slice provider_error_member(const struct errbuf *why, const char *name);
 
 #endif

@@ -15,6 +15,7 @@ struct text_batch {
     size_t len;
     bool *truncated; /* a flag for each text that is ranked, or NULL */
     bool is_probe;
+    bool ends_at_500; /* as in struct provider_exchange */
     long status;
 };
 
@@ -39,17 +40,22 @@ static enum shoal_err send_batch(struct provider_call *call, struct text_batch *
                                  struct json_doc **reply, struct errbuf *why)
 {
     const bool ranks = b->question.data != NULL;
+    const bool is_tei = ranks && (call->model->refused_members & MEMBER_DOCUMENTS) != 0;
     struct json_writer w;
     struct buf body;
     buf_init(&body, PROVIDER_REQUEST_BYTES_MAX);
     json_writer_init(&w, &body);
     json_begin_object(&w);
-    json_member_str(&w, "model", call->model->served.name);
+    if (!is_tei) {
+        json_member_str(&w, "model", call->model->served.name);
+    }
     if (ranks) {
         json_member_string(&w, "query", b->question);
+    }
+    if (ranks && !is_tei) {
         json_member_u64(&w, "top_n", b->len);
     }
-    json_key(&w, ranks ? "documents" : "input");
+    json_key(&w, is_tei ? "texts" : ranks ? "documents" : "input");
     json_begin_array(&w);
     for (size_t i = 0; i < b->len; i++) {
         /* Providers refuse an empty text, which a worker takes. */
@@ -58,6 +64,8 @@ static enum shoal_err send_batch(struct provider_call *call, struct text_batch *
     json_end_array(&w);
     json_end_object(&w);
     struct provider_exchange x = { .route = ranks ? "/rerank" : "/embeddings",
+                                   .is_at_root = is_tei,
+                                   .ends_at_500 = b->ends_at_500,
                                    .body = buf_slice(&body),
                                    .deadline_ns = call->deadline_ns,
                                    .is_tried_once = b->is_probe || call->is_tried_once };
@@ -132,6 +140,24 @@ static bool take_vectors(struct json_value reply, size_t len, size_t dim, float 
     return true;
 }
 
+/* llama-server answers 500 to a text that is too long. The texts are the cause if they fail before
+ * and after a short one succeeds. Otherwise the request is repeated as after any failure. */
+static enum shoal_err embed_batch(struct provider_call *call, struct text_batch *b,
+                                  struct json_doc **reply, struct errbuf *why)
+{
+    b->ends_at_500 = true;
+    enum shoal_err rc = send_batch(call, b, reply, why);
+    if (b->status != 500) {
+        return rc;
+    }
+    long status = 0;
+    b->ends_at_500 = provider__probe_embedder(call, &status, NULL) == SHOAL_OK;
+    err_clear(why);
+    rc = send_batch(call, b, reply, why);
+    return b->ends_at_500 && b->status == 500 ? err_set(why, SHOAL_EINVAL, "%s", err_why(why, rc))
+                                              : rc;
+}
+
 enum shoal_err provider_embed(struct provider_call *call, const struct slice *texts, size_t len,
                               struct arena *arena, struct embed_result *out, struct errbuf *why)
 {
@@ -144,7 +170,7 @@ enum shoal_err provider_embed(struct provider_call *call, const struct slice *te
     for (size_t at = 0; at < len;) {
         struct text_batch b = { .texts = texts + at, .len = batch_len(call, len - at) };
         struct json_doc *reply = NULL;
-        const enum shoal_err rc = send_batch(call, &b, &reply, why);
+        const enum shoal_err rc = embed_batch(call, &b, &reply, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -170,6 +196,61 @@ enum shoal_err provider_embed(struct provider_call *call, const struct slice *te
     out->vectors = rows;
     out->truncated = slice_make(truncated, memchr(truncated, 1, len) != NULL ? len : 0);
     return SHOAL_OK;
+}
+
+static enum shoal_err print_verbatim(const struct provider_call *call, struct slice body,
+                                     struct buf *out, struct errbuf *why)
+{
+    struct json_doc *doc = NULL;
+    struct json_writer w;
+    struct json_value v;
+    struct slice key;
+    const enum shoal_err rc = json_parse(body, &doc, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    json_writer_init(&w, out);
+    json_begin_object(&w);
+    json_member_str(&w, "model", call->model->served.name);
+    for (struct json_iter it = json_iter(json_root(doc)); json_next(&it, &key, &v);) {
+        if (!slice_is(key, "model")) {
+            json_key_slice(&w, key);
+            json_put_value(&w, v);
+        }
+    }
+    json_end_object(&w);
+    json_free(doc);
+    return out->failed;
+}
+
+enum shoal_err provider_embed_verbatim(struct provider_call *call, struct slice body,
+                                       struct arena *arena, struct embed_result *out,
+                                       struct errbuf *why)
+{
+    struct json_doc *reply = NULL;
+    struct json_value data;
+    struct buf text;
+    buf_init(&text, PROVIDER_REQUEST_BYTES_MAX);
+    enum shoal_err rc = print_verbatim(call, body, &text, why);
+    struct provider_exchange x = { .route = "/embeddings",
+                                   .body = buf_slice(&text),
+                                   .deadline_ns = call->deadline_ns };
+    rc = rc == SHOAL_OK ? provider__exchange_json(call->provider, &x, &reply, why) : rc;
+    buf_release(&text);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct text_batch estimate = { .texts = &body, .len = 1 };
+    call->tokens += tokens_of(&estimate, json_root(reply));
+    if (json_get(json_root(reply), "data", &data) && json_len(data) > 0) {
+        buf_init(&text, PROVIDER_REQUEST_BYTES_MAX);
+        (void)json_print(json_root(reply), &text);
+        rc = buf_keep(&text, arena, &out->reply);
+    } else {
+        rc = provider__broken(call->provider, "no vectors", why);
+    }
+    json_free(reply);
+    return rc;
 }
 
 enum shoal_err provider__probe_embedder(struct provider_call *call, long *status,
@@ -215,11 +296,31 @@ static bool take_scores(struct json_value reply, const struct text_batch *b, dou
     return json_len(list) == len;
 }
 
+/* TEI has its route outside of /v1, and calls the documents "texts". If that is missing too, the
+ * first refusal stands. */
+static enum shoal_err send_to_reranker(struct provider_call *call, struct text_batch *b,
+                                       struct json_doc **reply, struct errbuf *why)
+{
+    const enum shoal_err rc = send_batch(call, b, reply, why);
+    if (b->status != 404 || (call->model->refused_members & MEMBER_DOCUMENTS) != 0) {
+        return rc;
+    }
+    struct errbuf second = { .code = SHOAL_OK };
+    call->model->refused_members |= MEMBER_DOCUMENTS;
+    const enum shoal_err again = send_batch(call, b, reply, &second);
+    if (again == SHOAL_OK) {
+        err_clear(why);
+        return SHOAL_OK;
+    }
+    call->model->refused_members &= ~(unsigned)MEMBER_DOCUMENTS;
+    return b->status == 404 ? rc : err_set(why, again, "%s", err_why(&second, again));
+}
+
 static enum shoal_err rank_batch(struct provider_call *call, struct text_batch *b, double *scores,
                                  struct errbuf *why)
 {
     struct json_doc *reply = NULL;
-    const enum shoal_err rc = send_batch(call, b, &reply, why);
+    const enum shoal_err rc = send_to_reranker(call, b, &reply, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

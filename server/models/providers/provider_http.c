@@ -23,6 +23,7 @@
 #define NS_PER_S UINT64_C(1000000000)
 #define IDLE_HANDLES_MAX 16
 #define CONNECT_S 5L
+#define SILENCE_S_DEFAULT 120
 /* For providers this variable comes before the others that base/certificates.h names. */
 #define OWN_CERTIFICATES "SSL_CERT_FILE"
 #define ERROR_BODY_MAX (64u << 10)
@@ -33,8 +34,12 @@
 #define REPEATS_MAX 2
 #define TOLD_REPEATS_MAX 8
 #define PAUSE_FIRST_MS 250
+/* An impatient request is not repeated after so long. */
+#define IMPATIENT_MS 5000
 #define RETRY_AFTER_S_MAX 86400
 #define RETRY_WORDS "; retry after "
+#define REFUSAL_WORDS " answers "
+#define ERROR_MEMBER_MAX 48
 
 struct provider {
     struct provider_spec spec;
@@ -201,6 +206,14 @@ static void redact(struct provider *p, const char *sent, struct slice text, char
     }
 }
 
+/* Gemini puts an error into a list. */
+static struct json_value unwrap(struct json_value reply)
+{
+    struct json_iter it = json_iter(reply);
+    struct json_value first;
+    return json_kind(reply) == JSON_ARRAY && json_next(&it, NULL, &first) ? first : reply;
+}
+
 /* Finds the message in the forms that servers give to errors. */
 static bool find_message(struct json_value reply, struct slice *out)
 {
@@ -221,6 +234,7 @@ enum shoal_err provider__check_reply(struct provider *p, struct json_value reply
     struct json_value error;
     struct slice message = SLICE_LIT("no reason is given");
     char quote[QUOTE_MAX + 1];
+    reply = unwrap(reply);
     if (!json_get(reply, "error", &error) || json_kind(error) == JSON_NULL) {
         return SHOAL_OK;
     }
@@ -235,6 +249,19 @@ uint64_t provider_retry_after_s(const struct errbuf *why)
     return last != NULL && strncmp(last, RETRY_WORDS, strlen(RETRY_WORDS)) == 0
                ? strtoull(last + strlen(RETRY_WORDS), NULL, 10)
                : 0;
+}
+
+struct slice provider_error_member(const struct errbuf *why, const char *name)
+{
+    char words[32];
+    const char *refusal = strstr(why->text, REFUSAL_WORDS);
+    const char *value = NULL;
+    (void)snprintf(words, sizeof(words), "; %s ", name);
+    for (const char *at = refusal; at != NULL && (at = strstr(at, words)) != NULL; value = at) {
+        at += strlen(words);
+    }
+    const size_t len = value == NULL ? 0 : strcspn(value, "; ");
+    return len > 0 && value[len] != ' ' ? slice_make(value, len) : SLICE_LIT("");
 }
 
 /* --- one request ------------------------------------------------------------------------------ */
@@ -290,22 +317,36 @@ static int on_progress(void *arg, curl_off_t to_get, curl_off_t got, curl_off_t 
     const struct provider *p = t->provider;
     (void)to_get, (void)got, (void)to_send, (void)sent;
     t->rc = t->rc != SHOAL_OK ? t->rc : check_wanted(p, t->exchange, t->why);
-    if (t->rc == SHOAL_OK && clock_mono_ns(p->clock) > t->heard_ns + p->spec.silence_s * NS_PER_S) {
+    const uint32_t silence_s = p->spec.silence_s > 0 ? p->spec.silence_s : SILENCE_S_DEFAULT;
+    const bool is_bounded = p->spec.silence_s > 0 || !t->exchange->is_silent_long;
+    if (t->rc == SHOAL_OK && is_bounded &&
+        clock_mono_ns(p->clock) > t->heard_ns + silence_s * NS_PER_S) {
         t->rc = err_set(t->why, SHOAL_EUNAVAILABLE, "provider %s has been silent for %" PRIu32 " s",
-                        p->spec.name, p->spec.silence_s);
+                        p->spec.name, silence_s);
     }
     return t->rc != SHOAL_OK;
 }
 
+/* Returns NULL without memory. */
 static struct curl_slist *make_fields(const struct provider_transfer *t)
 {
-    char authorization[PROVIDER_SECRET_MAX + 32];
-    (void)snprintf(authorization, sizeof(authorization), "Authorization: %s %s",
-                   t->provider->spec.login[0] != '\0' ? "Basic" : "Bearer", t->key);
-    const char *const lines[] = { "Content-Type: application/json", "Expect:", authorization };
+    const struct provider_spec *spec = &t->provider->spec;
+    char text[PROVIDER_SECRET_MAX + sizeof(spec->headers) + 256];
+    char key[sizeof(spec->key_header) + 8];
+    if (t->exchange->is_anthropic) {
+        (void)snprintf(key, sizeof(key), "anthropic-version: 2023-06-01\nx-api-key:");
+    } else if (spec->key_header[0] != '\0') {
+        (void)snprintf(key, sizeof(key), "%s:", spec->key_header);
+    } else {
+        (void)snprintf(key, sizeof(key), "Authorization: %s",
+                       spec->login[0] != '\0' ? "Basic" : "Bearer");
+    }
+    (void)snprintf(text, sizeof(text), "Content-Type: application/json\nExpect:\n%s%s%s%s",
+                   spec->headers, t->key[0] != '\0' ? key : "", t->key[0] != '\0' ? " " : "",
+                   t->key);
     struct curl_slist *fields = NULL;
-    for (size_t i = 0; i < (t->key[0] != '\0' ? 3 : 2); i++) {
-        struct curl_slist *longer = curl_slist_append(fields, lines[i]);
+    for (char *rest = text; rest != NULL && *rest != '\0';) {
+        struct curl_slist *longer = curl_slist_append(fields, strsep(&rest, "\n"));
         if (longer == NULL) {
             curl_slist_free_all(fields);
             return NULL;
@@ -322,9 +363,10 @@ static void set_options(struct provider_transfer *t, struct curl_slist *fields)
     const uint64_t left_ms = (x->deadline_ns - t->heard_ns) / NS_PER_MS;
     const int base_len = x->is_at_root ? (int)(strrchr(spec->url, '/') - spec->url)
                                        : PROVIDER_URL_MAX;
-    char url[PROVIDER_URL_MAX + 32];
+    char url[PROVIDER_URL_MAX + 32 + sizeof(spec->query)];
     CURL *c = t->curl;
-    (void)snprintf(url, sizeof(url), "%.*s%s", base_len, spec->url, x->route);
+    (void)snprintf(url, sizeof(url), "%.*s%s%s%s", base_len, spec->url, x->route,
+                   spec->query[0] != '\0' ? "?" : "", spec->query);
     (void)curl_easy_setopt(c, CURLOPT_URL, url);
     (void)curl_easy_setopt(c, CURLOPT_HTTPHEADER, fields);
     (void)curl_easy_setopt(c, CURLOPT_USERAGENT, "shoal");
@@ -374,6 +416,24 @@ static bool is_too_long(struct json_value reply, struct slice message)
              json_has_string(error, "type", "exceed_context_size_error")));
 }
 
+/* Appends the error's code and param, on which clients branch, if each is one word. */
+static void tell_members(const struct provider_transfer *t, struct json_value reply, char *out,
+                         size_t size)
+{
+    static const char *const members[] = { "code", "param" };
+    struct json_value error = reply;
+    (void)json_get(reply, "error", &error);
+    for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+        char word[QUOTE_MAX + 1];
+        const size_t used = strlen(out);
+        redact(t->provider, t->key, json_string_or(error, members[i], ""), word);
+        if (word[0] != '\0' && strlen(word) <= ERROR_MEMBER_MAX && strpbrk(word, "; ") == NULL) {
+            (void)snprintf(out + used, size - used, "; %s %.*s", members[i], ERROR_MEMBER_MAX,
+                           word);
+        }
+    }
+}
+
 /* The body of a refused key is left out, because clouds show a part of the key in it. */
 static enum shoal_err tell_refusal(const struct provider_transfer *t, struct errbuf *why)
 {
@@ -381,6 +441,7 @@ static enum shoal_err tell_refusal(const struct provider_transfer *t, struct err
     struct json_doc *doc = NULL;
     struct slice message = buf_slice(&t->refusal);
     char quote[QUOTE_MAX + 1];
+    char members[2 * (ERROR_MEMBER_MAX + 16)] = "";
     char retry[48] = "";
     enum shoal_err rc = code_of(status);
     if (status == 401 || status == 403) {
@@ -389,8 +450,10 @@ static enum shoal_err tell_refusal(const struct provider_transfer *t, struct err
     } else if (status < 400) {
         message = SLICE_LIT("redirects are not followed; give the final URL");
     } else if (json_parse(message, &doc, NULL) == SHOAL_OK) {
-        (void)find_message(json_root(doc), &message);
-        rc = rc == SHOAL_EINVAL && is_too_long(json_root(doc), message) ? SHOAL_ETOOBIG : rc;
+        const struct json_value reply = unwrap(json_root(doc));
+        (void)find_message(reply, &message);
+        tell_members(t, reply, members, sizeof(members));
+        rc = rc == SHOAL_EINVAL && is_too_long(reply, message) ? SHOAL_ETOOBIG : rc;
     }
     redact(t->provider, t->key, message, quote);
     json_free(doc);
@@ -398,8 +461,8 @@ static enum shoal_err tell_refusal(const struct provider_transfer *t, struct err
         (void)snprintf(retry, sizeof(retry), RETRY_WORDS "%" PRIu64 " s",
                        t->retry_after_s > 0 ? t->retry_after_s : 1);
     }
-    return err_set(why, rc, "provider %s answers %ld%s%s%s", t->provider->spec.name, status,
-                   quote[0] != '\0' ? ": " : "", quote, retry);
+    return err_set(why, rc, "provider %s" REFUSAL_WORDS "%ld%s%s%s%s", t->provider->spec.name,
+                   status, quote[0] != '\0' ? ": " : "", quote, members, retry);
 }
 
 static enum shoal_err tell_outcome(struct provider_transfer *t, CURLcode code, struct errbuf *why)
@@ -470,6 +533,10 @@ static enum shoal_err send_once(struct provider *p, struct provider_exchange *x,
     set_options(&t, fields);
     rc = tell_outcome(&t, curl_easy_perform(t.curl), why);
     *retry_after_s = t.retry_after_s;
+    if (x->refusal != NULL) {
+        buf_reset(x->refusal);
+        (void)buf_append_slice(x->refusal, buf_slice(&t.refusal)); /* Without it none is blamed. */
+    }
     keep_handle(p, t.curl);
     curl_slist_free_all(fields);
     buf_release(&t.refusal);
@@ -499,17 +566,19 @@ static enum shoal_err pause_until(struct provider *p, const struct provider_exch
 enum shoal_err provider__exchange(struct provider *p, struct provider_exchange *x,
                                   struct errbuf *why)
 {
+    const uint64_t begun_ns = clock_mono_ns(p->clock);
     for (unsigned repeats = 0;; repeats++) {
         uint64_t told_s = 0;
         enum shoal_err rc = send_once(p, x, &told_s, why);
         const bool may_pass = x->status == 429 || (x->status >= 500 && x->status != 501);
-        if (!may_pass || x->is_tried_once ||
+        if (!may_pass || x->is_tried_once || (x->ends_at_500 && x->status == 500) ||
             repeats >= (told_s > 0 ? TOLD_REPEATS_MAX : REPEATS_MAX)) {
             return rc;
         }
         const uint64_t pause_ms = told_s > 0 ? told_s * 1000 : (uint64_t)PAUSE_FIRST_MS << repeats;
         const uint64_t until_ns = clock_mono_ns(p->clock) + pause_ms * NS_PER_MS;
-        if (until_ns >= x->deadline_ns) {
+        if (until_ns >= x->deadline_ns ||
+            (x->is_impatient && until_ns > begun_ns + IMPATIENT_MS * NS_PER_MS)) {
             return rc;
         }
         rc = pause_until(p, x, until_ns, why);

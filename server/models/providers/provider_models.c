@@ -5,7 +5,6 @@
 
 #include "base/json/json_members.h"
 #include "base/mem.h"
-#include "server/models/generate_json.h"
 #include "server/models/providers/provider_private.h"
 
 #include <ctype.h>
@@ -17,6 +16,7 @@
 /* Ollama gives a model so many tokens on a small machine, unless the model sets num_ctx. */
 #define OLLAMA_CONTEXT_DEFAULT 4096
 #define LATEST ":latest"
+#define GEMINI_PREFIX "models/"
 #define LEN(array) (sizeof(array) / sizeof((array)[0]))
 
 struct model_survey {
@@ -27,11 +27,17 @@ struct model_survey {
     bool lacks_show; /* /api/show has failed, so the server is no Ollama. */
 };
 
-bool provider_model_is_named(const char *model, struct slice name)
+static bool is_spelled(const char *model, struct slice name)
 {
     return name.len > 0 && strlen(model) >= name.len &&
            strncasecmp(model, name.data, name.len) == 0 &&
            (model[name.len] == '\0' || strcmp(model + name.len, LATEST) == 0);
+}
+
+bool provider_model_is_named(const char *model, struct slice name)
+{
+    return is_spelled(model, name) || (strncmp(model, GEMINI_PREFIX, strlen(GEMINI_PREFIX)) == 0 &&
+                                       is_spelled(model + strlen(GEMINI_PREFIX), name));
 }
 
 static uint64_t soon_ns(const struct provider *p)
@@ -65,6 +71,15 @@ static enum model_kind kind_by_words(const char *text)
         return MODEL_RERANKER;
     }
     return has_any(text, embeds, LEN(embeds)) ? MODEL_EMBEDDER : MODEL_GENERATOR;
+}
+
+/* OpenAI's list does not tell its models for speech, pictures and moderation from the others. */
+static bool is_of_no_kind(const struct provider_model *m)
+{
+    static const char *const others[] = { "tts-",   "-tts",      "whisper",   "transcribe",
+                                          "dall-e", "gpt-image", "moderation" };
+    return m->served.kind == MODEL_GENERATOR && m->dialect == DIALECT_OPENAI &&
+           !m->served.is_default && has_any(m->served.name, others, LEN(others));
 }
 
 /* llama-server's reranker also gives vectors, and vLLM's embedder also ranks. So each is first
@@ -200,7 +215,7 @@ enum shoal_err provider_model_locate(struct provider *p, struct provider_model *
 static bool begin_model(const struct provider_spec *spec, struct slice name,
                         struct provider_model *out)
 {
-    *out = (struct provider_model){ .served.version = GENERATE_VERSION };
+    *out = (struct provider_model){ .served.version = PROVIDER_TERMS_VERSION };
     for (size_t i = 0; i < name.len; i++) {
         if (iscntrl((unsigned char)name.data[i])) {
             return false;
@@ -224,7 +239,7 @@ static void take_sizes(const struct provider_spec *spec, struct served_model *m)
 static void take_listed(struct json_value entry, struct provider_model *m)
 {
     static const char *const contexts[] = { "max_model_len", "context_length", "context_window",
-                                            "max_context_length" };
+                                            "max_context_length", "max_input_tokens" };
     struct json_value meta;
     m->created = json_u64_or(entry, "created", 0);
     m->served.parameters = json_u64_or(entry, "parameter_count", 0);
@@ -364,7 +379,7 @@ static enum shoal_err take_list(struct provider *p, struct json_value list,
         s.is_ollama = s.is_ollama || m->dialect == DIALECT_OLLAMA;
         m->served.context = context > 0 ? context : m->served.context;
         take_sizes(s.spec, &m->served);
-        out->len++;
+        out->len += !is_of_no_kind(m);
     }
     if (left_out > 0) {
         (void)snprintf(out->remark, sizeof(out->remark),
@@ -406,6 +421,26 @@ static enum shoal_err do_without_list(struct provider *p, const struct provider_
                    provider__spec(p)->name, provider__spec(p)->url);
 }
 
+/* Anthropic takes a bearer key for chats, but not for its list. If its own way fails too, the first
+ * refusal stands. */
+static enum shoal_err ask_for_list(struct provider *p, struct provider_exchange *x,
+                                   struct json_doc **reply, struct errbuf *why)
+{
+    const struct provider_spec *spec = provider__spec(p);
+    const enum shoal_err rc = provider__exchange_json(p, x, reply, why);
+    const bool has_bearer = (spec->key_env[0] != '\0' || spec->key_file[0] != '\0') &&
+                            spec->key_header[0] == '\0';
+    struct provider_exchange again = *x;
+    again.is_anthropic = true;
+    if ((x->status != 400 && x->status != 401) || !has_bearer ||
+        provider__exchange_json(p, &again, reply, NULL) != SHOAL_OK) {
+        return rc;
+    }
+    *x = again;
+    err_clear(why);
+    return SHOAL_OK;
+}
+
 enum shoal_err provider_list_models(struct provider *p, const struct provider_models *known,
                                     struct provider_models *out, struct errbuf *why)
 {
@@ -416,7 +451,7 @@ enum shoal_err provider_list_models(struct provider *p, const struct provider_mo
     *out = (struct provider_models){ .len = 0 };
     enum shoal_err rc = provider__spec(p)->key_file[0] != '\0' ? provider__load_key(p, why)
                                                                : SHOAL_OK;
-    rc = rc == SHOAL_OK ? provider__exchange_json(p, &x, &reply, why) : rc;
+    rc = rc == SHOAL_OK ? ask_for_list(p, &x, &reply, why) : rc;
     if (x.status == 404 || x.status == 405) {
         rc = do_without_list(p, known, out, why);
     } else if (rc == SHOAL_OK) {

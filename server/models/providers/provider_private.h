@@ -3,6 +3,7 @@
 #define SHOAL_SERVER_MODELS_PROVIDERS_PROVIDER_PRIVATE_H
 
 #include "server/models/providers/provider.h"
+#include "server/models/providers/provider_members.h"
 
 #define PROVIDER_REQUEST_BYTES_MAX (64u << 20)
 #define PROVIDER_REPLY_BYTES_MAX (32u << 20)
@@ -17,7 +18,13 @@ struct provider_exchange {
     bool is_at_root;   /* The route does not lie below /v1. */
     struct slice body; /* empty: GET */
     uint64_t deadline_ns;
-    bool is_tried_once; /* Otherwise it is repeated after 429 and 5xx. */
+    bool is_tried_once;  /* Otherwise it is repeated after 429 and 5xx. */
+    bool is_impatient;   /* It is not repeated if the provider asks for a long pause. */
+    bool ends_at_500;    /* The caller finds out whether its request is the cause. */
+    bool is_silent_long; /* Nothing comes until a whole answer is written. */
+    bool is_anthropic;   /* The key is sent as Anthropic's own API wants it. */
+    struct buf
+        *refusal; /* gets the body of a reply that is no success, secrets and all; may be NULL */
     /* Takes the body of a successful reply as it comes. An error ends the exchange with it. */
     enum shoal_err (*take)(void *arg, struct slice bytes, struct errbuf *why);
     /* Runs about once a second; true ends the exchange with SHOAL_ECANCELED. May be NULL. */
@@ -46,11 +53,29 @@ SHOAL_MUST_CHECK enum shoal_err provider__probe_embedder(struct provider_call *c
 SHOAL_MUST_CHECK enum shoal_err provider__probe_reranker(struct provider_call *call, long *status,
                                                          struct errbuf *why);
 
-/* Shoal adds these members to every request, and some providers refuse one by name. */
-enum { REFUSES_MAX_TOKENS = 1, REFUSES_STREAM_OPTIONS = 2, REFUSES_SEED = 4 };
-/* Prints the body for /chat/completions, or for /completions if the request has no messages. */
-void provider__print_request(const struct provider_model *model,
-                             const struct generator_request *request, struct buf *out);
+struct provider_printing {
+    const struct provider_model *model;
+    const struct generator_request *request;
+    struct provider_terms terms;
+    unsigned left_out; /* bits of provider_members.h */
+    /* provider__print_request sets these. */
+    unsigned added;
+    bool streams;
+};
+
+/* Prints the body for /chat/completions or for /completions. SHOAL_EPARSE: a verbatim body or the
+ * parts of a message are no JSON. Otherwise it returns out->failed. */
+SHOAL_MUST_CHECK enum shoal_err provider__print_request(struct provider_printing *p,
+                                                        struct buf *out);
+
+/* Hands each token of a choice's "logprobs" to the listener, with up to `wanted` alternatives.
+ * Returns false if the listener cancels. */
+bool provider__hand_on_logprobs(const struct generate_listener *to, size_t wanted,
+                                struct json_value logprobs);
+
+/* A client of another API than OpenAI's chats has no place for the signature of a tool call, and
+ * gets it in base64 behind this mark in the call's id. */
+#define CALL_SIGNATURE_MARK "__signed__"
 
 /* This is the usual size of a token of English. */
 static inline uint64_t provider__estimate_tokens(uint64_t bytes)

@@ -529,6 +529,7 @@ void provider_registry_close(struct provider_registry *r, const struct provider_
     if (m != NULL && m->created == learned->created) {
         m->served.dim = learned->served.dim > 0 ? learned->served.dim : m->served.dim;
         m->scores = learned->scores != SCORES_UNKNOWN ? learned->scores : m->scores;
+        m->thinks = m->thinks || learned->thinks;
         m->refused_members |= learned->refused_members;
     }
     assert(e->requests > 0);

@@ -8,7 +8,7 @@
 
 #define SPACES " \t\r\n"
 #define BATCH_LEN_DEFAULT 32
-#define SILENCE_S_DEFAULT 120
+#define API_VERSION "api-version="
 #define SPEC_TEXT_MAX 4096
 
 const enum model_kind provider_kinds[PROVIDER_KINDS_LEN] = { MODEL_GENERATOR, MODEL_EMBEDDER,
@@ -28,6 +28,7 @@ static bool copy_part(CURLU *url, CURLUPart part, unsigned flags, char *out, siz
 
 struct url_parts {
     char scheme[8], host[128], port[8], path[PROVIDER_URL_MAX], user[255], password[255];
+    char query[64];
 };
 
 static bool split_url(const char *text, struct url_parts *out)
@@ -39,6 +40,7 @@ static bool split_url(const char *text, struct url_parts *out)
         copy_part(url, CURLUPART_HOST, 0, out->host, sizeof(out->host)) &&
         copy_part(url, CURLUPART_PORT, 0, out->port, sizeof(out->port)) &&
         copy_part(url, CURLUPART_PATH, 0, out->path, sizeof(out->path)) &&
+        copy_part(url, CURLUPART_QUERY, 0, out->query, sizeof(out->query)) &&
         copy_part(url, CURLUPART_USER, CURLU_URLDECODE, out->user, sizeof(out->user)) &&
         copy_part(url, CURLUPART_PASSWORD, CURLU_URLDECODE, out->password, sizeof(out->password));
     curl_url_cleanup(url);
@@ -56,19 +58,29 @@ static bool has_version(const char *path)
     return false;
 }
 
+/* Any other query may be a key, which does not belong on a command line. */
+static bool is_api_version(const char *query)
+{
+    return strncmp(query, API_VERSION, strlen(API_VERSION)) == 0 && strchr(query, '&') == NULL;
+}
+
 static enum shoal_err take_url(const char *text, struct provider_spec *out, struct errbuf *why)
 {
     struct url_parts u;
-    if (strpbrk(text, "?#") != NULL || !split_url(text, &u) || strchr(u.path, '@') != NULL) {
+    if (strchr(text, '#') != NULL || !split_url(text, &u) || strchr(u.path, '@') != NULL ||
+        (strchr(text, '?') != NULL && !is_api_version(u.query))) {
         return err_set(why, SHOAL_EINVAL,
-                       "it must begin with a URL such as http://localhost:11434, without a query");
+                       "it must begin with a URL such as http://localhost:11434, without a query "
+                       "other than api-version");
     }
+    memcpy(out->query, u.query, strlen(u.query) + 1);
     for (size_t len = strlen(u.path); len > 0 && u.path[len - 1] == '/'; len--) {
         u.path[len - 1] = '\0';
     }
+    const bool is_whole = has_version(u.path) || (u.query[0] != '\0' && u.path[0] != '\0');
     const char *colon = u.port[0] != '\0' ? ":" : "";
     const int len = snprintf(out->url, sizeof(out->url), "%s://%s%s%s%s%s", u.scheme, u.host, colon,
-                             u.port, u.path, has_version(u.path) ? "" : "/v1");
+                             u.port, u.path, is_whole ? "" : "/v1");
     if (len < 0 || (size_t)len >= sizeof(out->url)) {
         return err_set(why, SHOAL_EINVAL, "the URL is longer than %d bytes", PROVIDER_URL_MAX);
     }
@@ -111,6 +123,30 @@ static enum shoal_err take_value(const struct spec_setting *s, const char *value
     return SHOAL_OK;
 }
 
+static bool is_field_name(const char *text, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        if (!isalnum((unsigned char)text[i]) && text[i] != '-' && text[i] != '_') {
+            return false;
+        }
+    }
+    return len > 0;
+}
+
+static enum shoal_err take_header(const char *field, struct provider_spec *out, struct errbuf *why)
+{
+    const size_t name_len = strcspn(field, ":");
+    const size_t used = strlen(out->headers);
+    if (!is_field_name(field, name_len) || strlen(field) < name_len + 2 ||
+        used + strlen(field) + 2 > sizeof(out->headers)) {
+        return err_set(why, SHOAL_EINVAL, "header: give NAME:VALUE, and less than %zu bytes in all",
+                       sizeof(out->headers));
+    }
+    const size_t len = slice_put(out->headers, sizeof(out->headers), used, slice_from_str(field));
+    (void)slice_put(out->headers, sizeof(out->headers), len, SLICE_LIT("\n"));
+    return SHOAL_OK;
+}
+
 static enum shoal_err take_setting(const char *text, struct provider_spec *out, struct errbuf *why)
 {
     const struct spec_setting settings[] = {
@@ -118,6 +154,8 @@ static enum shoal_err take_setting(const char *text, struct provider_spec *out, 
         { "zone", out->zone, NULL, sizeof(out->zone) },
         { "key-env", out->key_env, NULL, sizeof(out->key_env) },
         { "key-file", out->key_file, NULL, sizeof(out->key_file) },
+        { "key-header", out->key_header, NULL, sizeof(out->key_header) },
+        { "query", out->query, NULL, sizeof(out->query) },
         { "generator", out->defaults[0], NULL, sizeof(out->defaults[0]) },
         { "embedder", out->defaults[1], NULL, sizeof(out->defaults[1]) },
         { "reranker", out->defaults[2], NULL, sizeof(out->defaults[2]) },
@@ -127,6 +165,9 @@ static enum shoal_err take_setting(const char *text, struct provider_spec *out, 
         { "timeout", NULL, &out->silence_s, 3600 },
     };
     const struct slice key = slice_make(text, strcspn(text, "="));
+    if (text[key.len] == '=' && slice_is(key, "header")) {
+        return take_header(text + key.len + 1, out, why);
+    }
     for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
         if (text[key.len] == '=' && slice_is(key, settings[i].key)) {
             return take_value(&settings[i], text + key.len + 1, why);
@@ -134,7 +175,8 @@ static enum shoal_err take_setting(const char *text, struct provider_spec *out, 
     }
     return err_set(why, SHOAL_EINVAL,
                    "a setting is not known; there are name=, zone=, key-env=, key-file=, "
-                   "generator=, embedder=, reranker=, context=, billions=, batch= and timeout=");
+                   "key-header=, header=, query=, generator=, embedder=, reranker=, context=, "
+                   "billions=, batch= and timeout=");
 }
 
 static enum shoal_err parse_spec(struct slice spec, struct provider_spec *out, struct errbuf *why)
@@ -145,7 +187,7 @@ static enum shoal_err parse_spec(struct slice spec, struct provider_spec *out, s
         return err_set(why, SHOAL_EINVAL, "it is longer than %d bytes", SPEC_TEXT_MAX - 1);
     }
     (void)slice_put(text, sizeof(text), 0, spec);
-    *out = (struct provider_spec){ .batch_len = BATCH_LEN_DEFAULT, .silence_s = SILENCE_S_DEFAULT };
+    *out = (struct provider_spec){ .batch_len = BATCH_LEN_DEFAULT };
     enum shoal_err rc = take_url(strsep(&rest, ","), out, why);
     while (rc == SHOAL_OK && rest != NULL) {
         rc = take_setting(strsep(&rest, ","), out, why);
@@ -156,6 +198,11 @@ static enum shoal_err parse_spec(struct slice spec, struct provider_spec *out, s
     if ((out->login[0] != '\0') + (out->key_env[0] != '\0') + (out->key_file[0] != '\0') > 1) {
         return err_set(why, SHOAL_EINVAL,
                        "give only one of key-env, key-file and a password in the URL");
+    }
+    if (out->key_header[0] != '\0' && (!is_field_name(out->key_header, strlen(out->key_header)) ||
+                                       (out->key_env[0] == '\0' && out->key_file[0] == '\0'))) {
+        return err_set(why, SHOAL_EINVAL,
+                       "key-header: give the name of a header field, and key-env or key-file");
     }
     if (out->zone[0] != '\0' && zone_check_name(slice_from_str(out->zone), why) != SHOAL_OK) {
         return err_prefix(why, SHOAL_EINVAL, "zone");

@@ -28,11 +28,15 @@ struct provider_spec {
     char login[512]; /* "USER:PASSWORD" from the URL, decoded; may be empty, as are the next */
     char key_env[128];
     char key_file[1024];
+    char key_header[64]; /* the header field for the key; empty: it is a bearer token */
+    char headers[1024];  /* further fields, each as "NAME:VALUE\n" */
+    char query[256];     /* of every request, without the "?" */
     char defaults[PROVIDER_KINDS_LEN][MODEL_NAME_MAX + 1]; /* in the order of provider_kinds */
     uint32_t context;   /* of its language models, in tokens; 0: as the provider tells */
     uint32_t billions;  /* of their parameters; 0: as the provider tells */
     uint32_t batch_len; /* texts of one request */
-    uint32_t silence_s; /* A request fails when the provider sends nothing for so long. */
+    uint32_t
+        silence_s; /* A request fails when the provider sends nothing for so long; 0: default */
 };
 
 /* Fills up to PROVIDER_SPECS_MAX specs. NULL, "" and "off" name none. SHOAL_EINVAL. */

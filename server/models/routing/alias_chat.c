@@ -196,6 +196,7 @@ static enum shoal_err call_target(struct alias_run *run, const struct alias_targ
     struct generator_request chat = *run->chat;
     struct provider_terms terms = provider_terms_of(&chat);
     terms.needs_stream = t->max_wait_s > 0;
+    terms.drops_empty = t->is_offered;
     chat.terms = &terms;
     struct model_router view = *run->router;
     view.fallback = &run->fallback;

@@ -173,6 +173,9 @@ static enum shoal_err attempt_embed(struct model_route *route, void *arg, struct
     const struct embedding *e = arg;
     const char *expected = e->request->fingerprint;
     const uint64_t before = e->out->tokens;
+    if (e->request->body.len > 0) {
+        return model_route__embed_verbatim(route, e->request, e->arena, e->out, why);
+    }
     const enum shoal_err rc = embed_on(route, e->request, e->arena, e->out, why);
     route->usage.input = e->out->tokens - before;
     if (rc == SHOAL_OK) {

@@ -41,6 +41,8 @@ struct answer_run {
     struct alias_plan *plan;     /* the models that may write; see escalate.c */
     float draft_min;             /* A draft needs this confidence. A model's refusal raises it. */
     struct errbuf model_trouble; /* why a provider has not written the answer; may be empty */
+    struct errbuf text_trouble;  /* why a text that it has ended is of no use; may be empty */
+    struct errbuf table_trouble; /* why no model has queried a table; may be empty */
     struct errbuf translation_trouble; /* why the question was not translated; may be empty */
     struct buf text;                   /* of the answer so far */
     uint64_t start_ns;

@@ -195,6 +195,21 @@ static enum shoal_err note_written(struct answer_run *a)
                : rc;
 }
 
+/* Tells what has kept a language model from its work. One cause is enough. */
+static enum shoal_err note_trouble(struct answer_run *a)
+{
+    char text[ERRBUF_TEXT_MAX + 64];
+    const struct errbuf *trouble = a->model_trouble.code != SHOAL_OK  ? &a->model_trouble
+                                   : a->text_trouble.code != SHOAL_OK ? &a->text_trouble
+                                                                      : &a->table_trouble;
+    (void)snprintf(text, sizeof(text), "(%s: %s.)",
+                   trouble == &a->table_trouble ? "No language model has queried the table"
+                   : a->out->is_generated       ? "The language model's text is incomplete"
+                                                : "No language model has written this",
+                   trouble->text);
+    return trouble->code == SHOAL_OK ? SHOAL_OK : note(a, text);
+}
+
 static enum shoal_err note_successor(struct answer_run *a)
 {
     const struct slice name = a->draft.successor;
@@ -228,13 +243,9 @@ static enum shoal_err add_notes(struct answer_run *a)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (a->model_trouble.code != SHOAL_OK) {
-        snprintf(text, sizeof(text), "(No language model has written this: %s.)",
-                 a->model_trouble.text);
-        rc = note(a, text);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+    rc = note_trouble(a);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     if (a->translation_trouble.code != SHOAL_OK && a->out->abstained) {
         snprintf(text, sizeof(text), "(The question was not searched for in English: %s.)",

@@ -260,16 +260,20 @@ static uint32_t bearable_tokens(const struct prompt_config *config)
     return (uint32_t)(tokens < READ_TOKENS_MAX ? tokens : READ_TOKENS_MAX);
 }
 
-/* What the passages may take: what the context leaves, and not more than the time bears. */
+/* What the passages may take: what the context leaves, and not more than the time bears. An answer
+ * that may be long takes up to half of what is free, or else what the passages do not need. */
 static enum shoal_err plan_tokens(struct prompt_builder *b, struct errbuf *why)
 {
     const struct prompt_config *config = b->config;
-    uint32_t context = config->model.context_tokens == 0 ? CONTEXT_TOKENS_UNKNOWN
-                                                         : config->model.context_tokens;
-    uint64_t taken = (uint64_t)prompt_estimate_tokens(config->question) +
-                     prompt_estimate_tokens(config->form) + prompt_estimate_tokens(b->history) +
-                     prompt_estimate_tokens(SLICE_LIT(instruction)) + TEMPLATE_TOKENS +
-                     b->out->max_tokens;
+    const uint32_t context = config->model.context_tokens == 0 ? CONTEXT_TOKENS_UNKNOWN
+                                                               : config->model.context_tokens;
+    const uint64_t fixed = (uint64_t)prompt_estimate_tokens(config->question) +
+                           prompt_estimate_tokens(config->form) +
+                           prompt_estimate_tokens(b->history) +
+                           prompt_estimate_tokens(SLICE_LIT(instruction)) + TEMPLATE_TOKENS;
+    const uint64_t half = fixed < context ? (context - fixed) / 2 : 0;
+    const uint64_t most = half > PROMPT_ANSWER_TOKENS_DEFAULT ? half : PROMPT_ANSWER_TOKENS_DEFAULT;
+    const uint64_t taken = fixed + (b->out->max_tokens < most ? b->out->max_tokens : most);
     const uint32_t bearable = bearable_tokens(config);
     if (taken + LABEL_TOKENS + TITLE_TOKENS_MAX + PASSAGE_TOKENS_MIN > context) {
         return err_set(why, SHOAL_ETOOBIG,
@@ -279,7 +283,7 @@ static enum shoal_err plan_tokens(struct prompt_builder *b, struct errbuf *why)
     }
     uint32_t left = context - (uint32_t)taken;
     b->tokens_left = left < bearable ? left : bearable;
-    b->out->tokens = (uint32_t)taken - b->out->max_tokens;
+    b->out->tokens = (uint32_t)fixed;
     return SHOAL_OK;
 }
 
@@ -337,6 +341,10 @@ enum shoal_err prompt_build(const struct prompt_config *config, struct arena *ar
     buf_init(&b.user, PROMPT_BYTES_MAX);
     rc = put_messages(&b);
     buf_release(&b.user);
+    const uint32_t context = config->model.context_tokens;
+    if (context > 0 && out->max_tokens > context - out->tokens) {
+        out->max_tokens = context - out->tokens;
+    }
     assert(rc != SHOAL_OK || out->used_len > 0);
     return rc;
 }

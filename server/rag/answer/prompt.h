@@ -22,6 +22,8 @@
 #define PROMPT_PASSAGES_MAX 64
 #define PROMPT_QUESTION_BYTES_MAX 8192
 #define PROMPT_ANSWER_TOKENS_DEFAULT 96
+/* A provider's model ends by itself, and is only kept from running away. */
+#define PROMPT_PROVIDER_TOKENS_DEFAULT 512
 #define PROMPT_REFUSAL "The documents do not say."
 
 struct prompt_model {
@@ -46,7 +48,7 @@ struct prompt_config {
     size_t passages_len;
     struct prompt_model model;
     uint32_t read_ms;           /* The passages are what the model reads in so long. */
-    uint32_t answer_tokens_max; /* kept free for the answer; 0: the default */
+    uint32_t answer_tokens_max; /* kept free for the answer, as far as passages allow; 0: default */
 };
 
 struct prompt {

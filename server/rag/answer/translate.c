@@ -65,6 +65,10 @@ enum shoal_err translate_to_english(struct model_router *models, const struct qu
     buf_init(&said, TEXT_BYTES_MAX);
     enum shoal_err rc = put_messages(question, ctx->arena, messages);
     rc = rc == SHOAL_OK ? alias_chat_text(models, ctx, &chat, 0, &said, generated_tokens, why) : rc;
+    const char *line_end = said.len > 0 ? memchr(said.data, '\n', said.len) : NULL;
+    if (line_end != NULL) { /* A provider is not sent the stop, which would end its thoughts. */
+        said.len = (size_t)(line_end - said.data);
+    }
     const enum shoal_err kept = buf_keep(&said, ctx->arena, out);
     rc = rc == SHOAL_OK ? kept : rc;
     if (rc != SHOAL_OK || !english_is(*out)) {

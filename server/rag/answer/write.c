@@ -10,12 +10,17 @@
 #include "text/sentence.h"
 #include "text/utf8.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 /* The model gets what this machine reads in so long. */
 #define AUTO_READ_MS 5000u
 #define THOROUGH_READ_MS 20000u
 #define PASSAGES_MIN 2
+/* A provider leaves this share of the time, but no more than so long, to give an answer without it.
+ */
+#define SPARED_SHARE 4u
+#define SPARED_NS_MAX UINT64_C(5000000000)
 #define REFUSAL_BYTES_MAX 160 /* A refusal is told by its beginning. */
 #define APOLOGY_WORDS_MAX 4   /* "I am sorry," has so many, with its comma. */
 #define CHECK_ARENA_MAX (16u << 20)
@@ -285,20 +290,74 @@ static enum shoal_err build_prompt(const struct model_writing *w, const struct s
         .model = { .context_tokens = model->context,
                    .read_tokens_per_s = model->read_tokens_per_s },
         .read_ms = is_thorough ? THOROUGH_READ_MS : AUTO_READ_MS,
-        .answer_tokens_max = a->request->max_tokens,
+        .answer_tokens_max = a->request->max_tokens == 0 && model->provider[0] != '\0'
+                                 ? PROMPT_PROVIDER_TOKENS_DEFAULT
+                                 : a->request->max_tokens,
     };
     return prompt_build(&config, a->ctx->arena, out, why);
+}
+
+/* Says the sentences of a text that has broken off. Its last one is whole only if the splitter
+ * would let another begin behind it. */
+static enum shoal_err judge_broken(struct model_writing *w)
+{
+    const size_t len = w->written.len;
+    enum shoal_err rc = buf_append_str(&w->written, " The");
+    rc = rc == SHOAL_OK ? judge_written(w, false) : rc;
+    w->written.len = len;
+    return rc;
+}
+
+/* Whatever a provider has done, the draft and the sentences that were said stand, and a note tells
+ * the cause. `rc` is the result of its call. */
+static enum shoal_err end_at_provider(struct model_writing *w, enum shoal_err rc)
+{
+    struct answer_run *a = w->run;
+    struct generate_stats *g = &a->out->generation;
+    const bool is_cut = strcmp(g->finish, "length") == 0;
+    const bool is_filtered = strcmp(g->finish, "content_filter") == 0;
+    if (rc != SHOAL_OK) {
+        (void)err_set(&a->model_trouble, rc, "%s", err_why(w->why, rc));
+        err_clear(w->why);
+    }
+    if (rc != SHOAL_OK || is_filtered) {
+        memcpy(g->finish, "stop", sizeof("stop"));
+    }
+    const enum shoal_err judged = rc != SHOAL_OK          ? SHOAL_OK
+                                  : is_cut || is_filtered ? judge_broken(w)
+                                                          : judge_written(w, true);
+    if (is_filtered) {
+        (void)err_set(&a->text_trouble, SHOAL_EDENIED,
+                      "the content filter of provider %s has stopped %s", g->place, g->model);
+    } else if (is_cut && !w->is_over && a->out->sentences_len == 0) {
+        (void)err_set(&a->text_trouble, SHOAL_ETOOBIG,
+                      "%s at provider %s has reached its limit after %" PRIu64
+                      " tokens, thoughts included, without a whole sentence",
+                      g->model, g->place, g->generated_tokens);
+    } else if (w->written.len == 0) {
+        (void)err_set(&a->text_trouble, SHOAL_EPROTO, "%s at provider %s has sent an empty text",
+                      g->model, g->place);
+    }
+    return judged;
 }
 
 static enum shoal_err generate(struct model_writing *w, const struct served_model *model)
 {
     struct answer_run *a = w->run;
     struct prompt prompt;
+    struct query_context ctx = *a->ctx;
     const uint64_t begun_ns = answer__now_ns(a);
     enum shoal_err rc = build_prompt(w, model, &prompt, w->why);
     a->out->prompt_ns = answer__now_ns(a) - begun_ns;
+    if (rc == SHOAL_ETOOBIG && model->provider[0] != '\0') {
+        return end_at_provider(w, rc);
+    }
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    if (model->provider[0] != '\0' && begun_ns < ctx.deadline_ns) {
+        const uint64_t spared_ns = (ctx.deadline_ns - begun_ns) / SPARED_SHARE;
+        ctx.deadline_ns -= spared_ns < SPARED_NS_MAX ? spared_ns : SPARED_NS_MAX;
     }
     w->passages_len = prompt.used_len;
     const struct generator_request chat = { .messages = prompt.messages,
@@ -308,20 +367,19 @@ static enum shoal_err generate(struct model_writing *w, const struct served_mode
                                             .temperature = a->request->temperature,
                                             .seed = a->request->seed };
     const struct generate_listener listener = { .piece = on_piece, .is_gone = is_gone, .arg = w };
-    rc = alias_chat(a->models, a->ctx, a->plan, &chat, &listener, &a->out->generation, w->why);
+    rc = alias_chat(a->models, &ctx, a->plan, &chat, &listener, &a->out->generation, w->why);
     if (w->is_over) { /* The model was stopped here, and not canceled by the caller. */
         memcpy(a->out->generation.finish, "stop", sizeof("stop"));
     }
-    if (rc == SHOAL_EUNAVAILABLE && a->out->generation.is_at_provider &&
-        a->out->sentences_len == 0) {
-        (void)err_set(&a->model_trouble, rc, "%s", err_why(w->why, rc));
-        err_clear(w->why);
-        return w->rc; /* The passages speak for themselves, and a note says why. */
-    }
-    if (w->rc != SHOAL_OK || rc != SHOAL_OK || a->stopped) {
+    if (w->rc != SHOAL_OK || a->stopped) {
         return w->rc != SHOAL_OK ? w->rc : rc;
     }
-    return judge_written(w, true);
+    const bool is_unreached = model->provider[0] != '\0' && rc == SHOAL_EUNAVAILABLE;
+    if ((a->out->generation.is_at_provider || is_unreached) && rc != SHOAL_ENOMEM &&
+        rc != SHOAL_ECANCELED) {
+        return end_at_provider(w, rc);
+    }
+    return rc == SHOAL_OK ? judge_written(w, true) : rc;
 }
 
 enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)

@@ -21,8 +21,9 @@ struct compute_request {
     const struct query_context *ctx;
     const struct filter *filter; /* NULL: none */
     struct slice question;
-    bool may_generate;          /* A language model may be asked to choose the query. */
-    uint64_t *generated_tokens; /* Its generated tokens are added to this. */
+    bool may_generate;            /* A language model may be asked to choose the query. */
+    uint64_t *generated_tokens;   /* Its generated tokens are added to this. */
+    struct errbuf *model_trouble; /* gets the reason if it fails; may be NULL */
 };
 
 #define COMPUTED_SENTENCES_MAX 64 /* Further ones are in the text alone. */

@@ -2,6 +2,7 @@
 
 #include "base/json/json.h"
 #include "base/scan.h"
+#include "limit/budget.h"
 #include "server/models/routing/alias_chat.h"
 #include "text/utf8.h"
 
@@ -312,6 +313,14 @@ static enum shoal_err take_query(const struct table *t, const struct question_te
     return SHOAL_OK;
 }
 
+/* A model that was only told the schema may put a fence or words around its JSON. */
+static struct slice object_in(struct slice text)
+{
+    const char *begin = text.len > 0 ? memchr(text.data, '{', text.len) : NULL;
+    const char *end = begin != NULL ? memrchr(text.data, '}', text.len) : NULL;
+    return end != NULL && begin < end ? slice_make(begin, (size_t)(end - begin) + 1) : text;
+}
+
 /* A few rows of words are as often a menu as a table, and can be read without a query. */
 static bool is_worth_a_query(const struct table *t)
 {
@@ -343,7 +352,14 @@ enum shoal_err model_query_answer(const struct compute_request *r, const struct 
     buf_init(&said, TEXT_BYTES_MAX);
     if (rc == SHOAL_OK && served_model_size(&model) >= PARAMETERS_MIN) {
         rc = generate(r, t, &said, why);
-        rc = rc != SHOAL_OK ? rc : take_query(t, question, buf_slice(&said), answer, why);
+        if (rc == SHOAL_OK) {
+            rc = take_query(t, question, object_in(buf_slice(&said)), answer, why);
+        } else if (rc != SHOAL_ENOMEM && rc != SHOAL_ECANCELED) { /* The rules' answer stands. */
+            (void)err_set(r->model_trouble, rc, "%s", err_why(why, rc));
+            budget_forget_refusal(r->ctx->budget);
+            err_clear(why);
+            rc = SHOAL_OK;
+        }
     }
     buf_release(&said);
     if (rc == SHOAL_EUNAVAILABLE || rc == SHOAL_EUNSUPPORTED) { /* The later steps tell of that. */

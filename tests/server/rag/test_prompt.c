@@ -278,8 +278,11 @@ static void test_what_cannot_be_a_prompt_is_refused(void **state)
     config.model.context_tokens = 32768;
     assert_int_equal(prompt_build(&config, &arena, &p, &why), SHOAL_OK);
     config = config_of(&passage, 1, 1);
-    config.answer_tokens_max = UINT32_MAX;
-    assert_int_equal(prompt_build(&config, &arena, &p, &why), SHOAL_ETOOBIG);
+    config.answer_tokens_max = UINT32_MAX; /* A high bound is no refusal, and gets what is left. */
+    config.model.context_tokens = 4096;
+    assert_int_equal(prompt_build(&config, &arena, &p, &why), SHOAL_OK);
+    assert_int_equal(p.tokens + p.max_tokens, 4096);
+    assert_int_equal(p.used_len, 1);
 }
 
 static void test_many_passages_stop_at_the_limit(void **state)
