@@ -172,7 +172,7 @@ extern const struct cli_command cli_collection_command, cli_ingest_command, cli_
     cli_snapshot_command, cli_model_command, cli_status_command, cli_cluster_command,
     cli_limits_command, cli_tenant_command, cli_key_command, cli_chat_command, cli_ui_command,
     cli_mcp_command;
-extern const struct cli_command cli_examples_command, cli_embedder_command;
+extern const struct cli_command cli_examples_command, cli_embedder_command, cli_provider_command;
 
 const struct cli_command *const cli_commands[] = {
     &cli_ask_command,      &cli_chat_command,       &cli_ui_command,        &cli_mcp_command,
@@ -180,6 +180,7 @@ const struct cli_command *const cli_commands[] = {
     &cli_examples_command, &cli_collection_command, &cli_export_command,    &cli_import_command,
     &cli_snapshot_command, &cli_model_command,      &cli_status_command,    &cli_cluster_command,
     &cli_limits_command,   &cli_tenant_command,     &cli_key_command,       &cli_embedder_command,
+    &cli_provider_command,
 };
 const size_t cli_commands_len = sizeof(cli_commands) / sizeof(cli_commands[0]);
 
@@ -486,6 +487,9 @@ static int run_command(const struct config *options)
         cli.timeout_ms = command->timeout_ms;
     }
     if (command == &cli_model_command && !cli_model_asks_server(&cli)) { /* files, and no server */
+        return command->run(&cli);
+    }
+    if (command == &cli_provider_command) {
         return command->run(&cli);
     }
     if (!take_consistency(&cli)) {

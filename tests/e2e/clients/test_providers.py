@@ -10,7 +10,7 @@ import subprocess
 import urllib.request
 
 import pytest
-from shoald import ALL_ROLES, MODELS, Shoald, scaled, until
+from shoald import ALL_ROLES, BIN, MODELS, Shoald, scaled, until
 
 ROOT = pathlib.Path(__file__).parents[3]
 INSTALLED = pathlib.Path(
@@ -21,6 +21,8 @@ NOTES = {
     "harbour": "The harbour opens at six. Boats longer than forty metres need a pilot.",
     "bread": "Bake the rye bread for fifty minutes at 210 degrees.",
 }
+# The small model may call no tool.
+GENERATES = {"models", "chat", "stream", "schema", "context"}
 HELLO = [{"role": "user", "content": "Say hello."}]
 
 pytestmark = pytest.mark.skipif(
@@ -104,6 +106,17 @@ def store(server, notes=NOTES):
     return server.call("PUT", "/v1/collections/notes/documents", {"documents": documents})
 
 
+def check_provider(spec):
+    """Returns the findings of `shoal provider check` that it has not skipped."""
+    command = [BIN / "shoal", "provider", "check", spec, "--json"]
+    lines = subprocess.run(command, capture_output=True, check=False).stdout.splitlines()
+    return {f["check"]: f for f in map(json.loads, lines) if f["outcome"] != "skipped"}
+
+
+def working(findings):
+    return {name for name, finding in findings.items() if finding["outcome"] == "works"}
+
+
 def check_answers(server, place):
     server.ok("PUT", "/v1/collections/notes")
     assert store(server)[0] == 200
@@ -111,6 +124,11 @@ def check_answers(server, place):
         "POST", "/v1/collections/notes/ask", {"question": "When does the harbour open?"}
     )
     assert "six" in answer["answer"] and answer["citations"][0]["document"] == "harbour"
+
+    question = {"question": "When does the harbour open?", "effort": "thorough", "max_tokens": 4000}
+    answer = server.ok("POST", "/v1/collections/notes/ask", question)
+    assert "six" in answer["answer"] and answer["place"] == place
+    assert "No language model" not in answer["answer"]
 
     reply = chat(server, logprobs=True, top_logprobs=2)
     choice = reply["choices"][0]
@@ -159,6 +177,19 @@ def test_three_llama_servers_do_all_that_shoal_needs(tmp_path):
             city = {"type": "object", "properties": {"city": {"type": "string"}}}
             tools = [{"type": "function", "function": {"name": "weather", "parameters": city}}]
             assert chat(server, tools=tools)["usage"]["completion_tokens"] > 0
+            assert "timings" in chat(server)  # This member is llama-server's own.
+
+            # The first has over 256 tokens, which get 400, and the second over 512, which get 500.
+            notes = {
+                "russian": "Паром на остров отходит в девять часов от северного причала. " * 6,
+                "sums": "\n".join(f"{n} {n**30:x}" for n in range(700, 714)),
+            }
+            status, reply = store(server, notes)
+            assert status == 200 and "truncated" not in json.dumps(reply), reply
+
+        found = check_provider(specs)
+        assert working(found) >= GENERATES | {"embeddings", "reranking"}, found
+        assert "refuses a long text" in found["embeddings"]["detail"]
 
 
 def test_a_collection_moves_to_another_runtime_but_not_to_another_pooling(tmp_path):
@@ -190,3 +221,10 @@ def test_ollama_that_starts_late_and_gets_its_models_later(tmp_path):
                 "second:latest": ("generator", 1024),
             }
             check_answers(server, "ollama")
+            body = {"model": "first", "input": "Hello", "dimensions": 8}
+            assert len(server.ok("POST", "/v1/embeddings", body)["data"][0]["embedding"]) == 8
+            found = check_provider(ollama.url)
+            assert working(found) >= GENERATES | {"embeddings"}, found
+            assert found["chat"]["setting"] == "generator=second:latest"
+            cut = check_provider(ollama.url + ",context=1500")["context"]
+            assert cut["outcome"] == "fails" and "cut the rest" in cut["detail"], cut
