@@ -74,6 +74,21 @@ def test_replace_a_disk(site):
     site.assert_bears_a_death()
 
 
+def test_a_shard_whose_only_copy_was_on_the_replaced_disk_is_red(site):
+    a = site.nodes[0]
+    create(a, "single", shard_number=3, replication_factor=1)
+    site.wipe(2)
+    a.ok("PATCH", "/collections/single", {"params": {"replication_factor": 2}})
+    site.start_all()
+
+    def trouble():
+        found = next(c for c in a.ok("GET", "/v1/status")["collections"] if c["name"] == "single")
+        return found["shards_answered"] == 3 and found
+
+    found = until(trouble, site.nodes, 15)  # A new replica answers, and waits to be filled.
+    assert found["status"] == "red" and "no copy but on lost nodes" in found["trouble"]
+
+
 def test_replace_a_node(site):
     site.lose("c")
     site.follow("Replace a node")
