@@ -179,9 +179,15 @@ struct tenant_edit {
     void *reply;
 };
 
+/* Another gateway may just have made the tenant or the key that is meant. */
 static enum shoal_err edit_tenant(struct call *call, tenant_edit_fn *edit, const void *request,
                                   void *reply)
 {
+    const enum shoal_err rc = directory_confirm(gateway_parts(call->gateway)->directory,
+                                                call->ctx.deadline_ns, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     return gateway_change_tenant(call->gateway, call->names[0], edit,
                                  &(struct tenant_edit){ call, request, reply },
                                  call->ctx.deadline_ns, &call->why);
