@@ -86,7 +86,7 @@ SHOAL_MUST_CHECK enum shoal_err backups__complete(struct backups_work *work, str
                                                   struct errbuf *why);
 
 /* backups_schedule.c: runs for one backup_site. */
-void backups__run_schedule(void *site);
+void backups__run_schedule(void *arg);
 
 /* backups_status.c: */
 void backups__run_watch(void *site);

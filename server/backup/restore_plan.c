@@ -98,11 +98,11 @@ static bool is_wanted(const struct restore_plan *plan, const struct restore_sour
     if (!slice_is(plan->request->name, "latest") || !is_of_the_line(source, m, copy)) {
         return false;
     }
-    /* No clock is needed for a collection that slept until the end, and a detached backup counts
-     * for less than anything of the line. */
+    /* The list may lag behind, so even an entry that is asleep may be older than the backup. A
+     * detached backup counts for less than anything of the line. */
     const struct backup *backup = saved == NULL ? NULL : item->backup_source->backup;
     return saved == NULL || copy->slept_ms > saved->saved_ms ||
-           (copy->cluster == backup->cluster ? copy->state == COPY_ASLEEP : backup->is_detached);
+           (backup->is_detached && copy->cluster != backup->cluster);
 }
 
 static void offer_backup(struct restore_plan *plan, struct restore_source *source)
@@ -467,8 +467,12 @@ static bool is_left_behind(const struct restore_source *source, const struct sle
     if (copy->cluster == source->work.owner.cluster || copy->state == COPY_REMOVING) {
         return copy->state == COPY_STRAY;
     }
-    return item == NULL ||
-           copy->slept_ms > (item->copy != NULL ? item->copy->slept_ms : item->saved->saved_ms);
+    if (item == NULL || item->copy != NULL) {
+        return item == NULL || copy->slept_ms > item->copy->slept_ms;
+    }
+    /* One that slept until the end is the later one if the clocks have erred. */
+    return copy->slept_ms > item->saved->saved_ms ||
+           (copy->state == COPY_ASLEEP && copy->cluster == item->backup_source->backup->cluster);
 }
 
 /* Names what a store has or knows of, and the restore has not brought. */

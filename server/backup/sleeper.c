@@ -24,7 +24,8 @@
 #define FRESH_NS (2 * NS_PER_S)
 #define STEP_NS (10 * NS_PER_S)
 #define SEND_NS (3600 * NS_PER_S)
-#define RETRY_NS (10 * NS_PER_S)
+/* The pause after a sync that failed doubles up to this. */
+#define RETRY_NS_MAX (10 * NS_PER_S)
 #define FULL_SYNC_NS (60 * NS_PER_S)
 /* A gateway that has just started has so long to show that it shares the store. */
 #define SHARING_NS (3 * NS_PER_S)
@@ -44,6 +45,7 @@ struct sleeper {
     uint64_t synced;  /* the fingerprint of the map that was last brought to the store */
     uint64_t full_ns; /* when the next full sync is due */
     uint64_t retry_ns;
+    uint64_t backoff_ns; /* 0: the last sync did not fail */
 };
 
 static uint64_t after_ns(const struct sleeper *s, uint64_t ns)
@@ -177,9 +179,11 @@ enum shoal_err sleeper_put_to_sleep(struct sleeper *s, struct slice name, uint64
     if (rc == SHOAL_OK && c == NULL) {
         rc = refuse_no_collection(why, name);
     } else if (rc == SHOAL_OK && !catalog_is_asleep(c)) {
+        const uint64_t until_ns = after_ns(s, SHARING_NS);
         rc = backup_target_admit(s->target, c, why);
-        rc = rc != SHOAL_OK ? err_prefix(why, rc, "collection %s", c->name)
-                            : check_sharing(s, c, after_ns(s, SHARING_NS), why);
+        rc = rc != SHOAL_OK
+                 ? err_prefix(why, rc, "collection %s", c->name)
+                 : check_sharing(s, c, until_ns < deadline_ns ? until_ns : deadline_ns, why);
         rc = rc != SHOAL_OK ? rc : fall_asleep(s, c, deadline_ns, why);
     }
     catalog_map_unref(m);
@@ -274,6 +278,7 @@ static void sync_when_due(struct sleeper *s, uint64_t wanted)
     const enum shoal_err rc = sleep_sync_run(s->target, is_full, &s->sync, &why);
     if (rc == SHOAL_OK) {
         s->synced = wanted;
+        s->backoff_ns = 0;
         s->full_ns = is_full ? after_ns(s, FULL_SYNC_NS) : s->full_ns;
         backup_target_set_trouble(s->target, TROUBLE_SLEEPERS, "");
         return;
@@ -283,7 +288,9 @@ static void sync_when_due(struct sleeper *s, uint64_t wanted)
         log_warn("the store's list of sleeping collections is behind for now", LOG_ERR(rc, &why));
         (void)err_prefix(&why, rc, "the list of sleeping collections is behind");
         backup_target_set_trouble(s->target, TROUBLE_SLEEPERS, wanted == 0 ? "" : why.text);
-        s->retry_ns = after_ns(s, RETRY_NS);
+        s->backoff_ns = s->backoff_ns < RETRY_NS_MAX / 2 ? (2 * s->backoff_ns) + LOOK_NS
+                                                         : RETRY_NS_MAX;
+        s->retry_ns = after_ns(s, s->backoff_ns);
     }
 }
 

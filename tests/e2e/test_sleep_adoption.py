@@ -53,6 +53,20 @@ def test_a_successor_adopts_them_asleep_with_their_last_write(tmp_path):
         until(lambda: not list(tmp_path.glob("store/sleeping/*")), [b])
 
 
+def test_a_list_that_lags_behind_does_not_push_out_a_later_backup(tmp_path):
+    with server(tmp_path, "a") as a:
+        make(a, "c", 1)
+        sleep(a, "c")
+        shutil.copytree(tmp_path / "store", tmp_path / "lagging")
+        write(a, "c", [1])
+        a.ok("POST", "/v1/snapshots")
+    shutil.copytree(tmp_path / "lagging", tmp_path / "store", dirs_exist_ok=True)
+    with server(tmp_path, "b") as b:
+        assert any("other snapshots" in note and note.endswith(": c")
+                   for note in restore(b)["notes"])
+        assert count(b, "c") == 2
+
+
 def test_no_backup_is_needed_and_a_trial_takes_nothing_from_a_cluster_that_lives(tmp_path):
     with server(tmp_path, "a") as a:
         make(a, "c", 5)
@@ -99,7 +113,7 @@ def test_nothing_sleeps_in_a_store_that_another_gateway_does_not_share(tmp_path)
                                             join=a.nng) as b:
         make(a, "c", 5)
         until(lambda: list(tmp_path.glob("other/store/gateways/*")), [b])
-        status, answer = a.call("POST", "/v1/collections/c/sleep")
+        status, answer = a.call("POST", "/v1/collections/c/sleep?timeout=1")
         assert status == 409 and "could not wake there: b;" in answer["status"]["error"]
         until(lambda: all("do not share" in health(n)[0].get("trouble", "") for n in (a, b)), [a])
         b.end()

@@ -448,6 +448,21 @@ def test_a_backup_brings_a_deleted_collection_back(server: Shoald, visit: Visit)
     expect(button(page, "fuel.md")).to_be_visible()
 
 
+def test_a_backup_that_lacks_a_collection_is_told(tmp_path: pathlib.Path, visit: Visit) -> None:
+    with Shoald(tmp_path / "a", args=["--zone", "home", "--backup-to", tmp_path / "store"]) as a:
+        vectors = {"vectors": {"size": 2, "distance": "Dot"}}
+        a.ok("PUT", "/collections/secret", {**vectors, "zones": ["home"]})
+        a.ok("PUT", "/collections/idle", vectors)
+        a.ok("POST", "/v1/collections/idle/sleep")
+        a.ok("POST", "/v1/snapshots")
+        page = visit(a, "collection=secret&screen=operate")
+        expect(page.get_by_role("alert")).to_contain_text("not saved: secret")
+        follow(page, "Backups")
+        expect(page.get_by_text("Could not save secret")).to_be_visible()
+        expect(page.get_by_role("heading", name="Sleeping collections")).to_be_visible()
+        page.close()
+
+
 def test_a_shard_moves_in_the_picture_of_the_cluster(tmp_path: pathlib.Path, visit: Visit) -> None:
     with processes(tmp_path, 2) as (a, _):
         until(lambda: len(a.ok("GET", "/v1/cluster")["nodes"]) == 2)
