@@ -25,10 +25,15 @@ struct point_id own_id_make(struct slice owner, struct slice name)
     return id;
 }
 
+bool own_id_is_owned(const struct point_id *id)
+{
+    return id->kind == POINT_ID_UUID && memcmp(id->value.uuid + MARK_AT, mark, sizeof(mark)) == 0;
+}
+
 bool own_id_is_foreign(struct slice owner, const struct point_id *id)
 {
     uint8_t digest[DIGEST_LEN];
-    if (id->kind != POINT_ID_UUID || memcmp(id->value.uuid + MARK_AT, mark, sizeof(mark)) != 0) {
+    if (!own_id_is_owned(id)) {
         return false;
     }
     digest_keyed(owner, slice_make(id->value.uuid, BODY_LEN), digest);

@@ -20,6 +20,7 @@ enum shoal_err ask_send(const struct cli *cli, struct json_writer *request,
         json_member_str(request, "effort", config_string(cli->options, "effort"));
     }
     cli_put_shard_key(request, cli);
+    cli_put_tenant_filter(request, cli);
     json_end_object(request);
     const char *body = buf_cstr(request->out);
     if (body == NULL) {

@@ -117,6 +117,9 @@ void cli_put_error(struct slice text);
 /* "shard_key": that of --shard-key, where it is given; a whole number is one, all else a text. */
 void cli_put_shard_key(struct json_writer *w, const struct cli *cli);
 
+/* "filter": the points of --tenant, where it is given. */
+void cli_put_tenant_filter(struct json_writer *w, const struct cli *cli);
+
 /* --distance, as the server spells it. */
 const char *cli_distance(const struct cli *cli);
 

@@ -2,7 +2,7 @@
  * some away.
  *
  * On the command line a document may be called by its id or, where its file is still there, by any
- * path that leads to the file. */
+ * path that leads to the file. A tenant's document is named together with --tenant. */
 #include "base/mem.h"
 #include "client/cli/cli.h"
 #include "client/cli/table.h"
@@ -19,6 +19,17 @@
 
 /* --- requests ------------------------------------------------------------------------------- */
 
+/* Appends the query argument of --tenant, if that is given. False: the path has no room. */
+static bool append_tenant(const struct cli *cli, char path[CLI_PATH_MAX])
+{
+    char name[CLI_PATH_MAX] = "";
+    const char *tenant = config_string(cli->options, "tenant");
+    const size_t len = strlen(path);
+    return tenant == NULL || ((tenant[0] == '\0' || cli_escape(name, sizeof(name), tenant)) &&
+                              (size_t)snprintf(path + len, CLI_PATH_MAX - len, "?tenant=%s", name) <
+                                  CLI_PATH_MAX - len);
+}
+
 /* Ends the body, sends it, and releases it. */
 static int send(struct cli *cli, const char *route, struct json_writer *w, struct buf *body,
                 struct json_doc **doc, struct json_value *result)
@@ -30,6 +41,9 @@ static int send(struct cli *cli, const char *route, struct json_writer *w, struc
     int code = text == NULL ? cli_fail(err_text(body->failed)) : CLI_OK;
     if (code == CLI_OK && !cli_path(path, sizeof(path), "/v1", cli->words[0], route)) {
         code = cli_fail("the collection's name is too long");
+    }
+    if (code == CLI_OK && !append_tenant(cli, path)) {
+        code = cli_fail("the tenant's name is too long");
     }
     code = code == CLI_OK ? cli_call(cli, "POST", path, text, doc, result) : code;
     buf_release(body);
@@ -105,8 +119,10 @@ static int fetch_all(struct cli *cli, struct document_list *out)
 
 static int compare_ids(const void *a, const void *b)
 {
-    return slice_compare(cli_text(*(const struct json_value *)a, "id", ""),
-                         cli_text(*(const struct json_value *)b, "id", ""));
+    const struct json_value x = *(const struct json_value *)a;
+    const struct json_value y = *(const struct json_value *)b;
+    const int tenants = slice_compare(cli_text(x, "tenant", ""), cli_text(y, "tenant", ""));
+    return tenants != 0 ? tenants : slice_compare(cli_text(x, "id", ""), cli_text(y, "id", ""));
 }
 
 static void put_size(struct cli_table *t, struct json_value document)
@@ -163,14 +179,17 @@ static int print_table(const struct document_list *l)
 {
     static const struct table_column columns[] = {
         { "DOCUMENT", TABLE_WHOLE }, { "TITLE", TABLE_CUT_END }, { "SIZE", TABLE_WHOLE },
-        { "PAGES", TABLE_WHOLE },    { "CHUNKS", TABLE_WHOLE },  { "STORED", TABLE_WHOLE }
+        { "PAGES", TABLE_WHOLE },    { "CHUNKS", TABLE_WHOLE },  { "STORED", TABLE_WHOLE },
+        { "TENANT", TABLE_WHOLE }
     };
     struct cli_table t;
     if (l->len == 0) {
         printf("No documents.\n");
         return CLI_OK;
     }
-    table_init(&t, columns, 6);
+    /* The documents of tenants are sorted behind the others. */
+    const bool has_tenants = cli_text(l->documents[l->len - 1], "tenant", "").len > 0;
+    table_init(&t, columns, has_tenants ? 7 : 6);
     for (size_t i = 0; i < l->len; i++) {
         const struct json_value d = l->documents[i];
         table_put(&t, cli_text(d, "id", ""));
@@ -180,6 +199,9 @@ static int print_table(const struct document_list *l)
         put_number(&t, d, "chunks");
         table_put(&t, is_whole(d) ? cli_text(d, "stored", "")
                                   : SLICE_LIT("not whole; ingest it again"));
+        if (has_tenants) {
+            table_put(&t, cli_text(d, "tenant", "-"));
+        }
     }
     const int code = table_print(&t);
     for (size_t i = 0; i < l->len; i++) {
@@ -230,6 +252,24 @@ static int list_documents(struct cli *cli)
 
 /* --- which one ------------------------------------------------------------------------------ */
 
+/* Says that only the documents of tenants have the name. */
+static int refuse_for_tenants(const char *word, struct json_value list)
+{
+    struct buf text;
+    struct json_value document;
+    const char *separator = " ";
+    buf_init(&text, BODY_MAX);
+    (void)buf_printf(&text, "only tenants have a document \"%s\"; name one with --tenant:", word);
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &document); separator = ", ") {
+        (void)buf_append_str(&text, separator);
+        (void)buf_append_slice(&text, cli_text(document, "tenant", ""));
+    }
+    const char *message = buf_cstr(&text);
+    const int code = cli_fail(message != NULL ? message : err_text(text.failed));
+    buf_release(&text);
+    return code;
+}
+
 /* The id of the document that a word means, by mem_alloc. */
 static int find_id(struct cli *cli, const char *word, char **id)
 {
@@ -250,23 +290,27 @@ static int find_id(struct cli *cli, const char *word, char **id)
     }
     json_end_array(&w);
     json_end_object(&w);
+    json_member_u64(&w, "limit", PAGE);
     mem_free(address);
     int code = send(cli, "/documents/list", &w, &body, &doc, &result);
     if (code != CLI_OK) {
         return code;
     }
     struct slice found = { NULL, 0 };
-    if (json_get(result, "documents", &list)) {
+    if (json_get(result, "documents", &list) && json_len(list) > 0) {
         for (struct json_iter it = json_iter(list); json_next(&it, NULL, &document);) {
             const struct slice its = cli_text(document, "id", "");
-            found = found.len == 0 || slice_is(its, word) ? its : found;
+            if (cli_text(document, "tenant", "").len == 0) {
+                found = found.len == 0 || slice_is(its, word) ? its : found;
+            }
         }
+        code = found.len == 0 ? refuse_for_tenants(word, list) : CLI_OK;
     }
     *id = found.len == 0 ? NULL : mem_strndup(found.data, found.len);
     json_free(doc);
     (void)snprintf(text, sizeof(text), "no document \"%s\" is stored; `documents %s` lists them",
                    word, cli->words[0]);
-    return *id != NULL ? CLI_OK : cli_fail(text);
+    return *id != NULL || code != CLI_OK ? code : cli_fail(text);
 }
 
 /* --- one document --------------------------------------------------------------------------- */
@@ -372,8 +416,15 @@ static int delete_document(struct cli *cli, const char *id)
     json_open_array(&w, "documents");
     json_put_str(&w, id);
     json_end_array(&w);
-    const int code = send(cli, "/documents/delete", &w, &body, &doc, &result);
-    if (code == CLI_OK) {
+    int code = send(cli, "/documents/delete", &w, &body, &doc, &result);
+    if (code == CLI_OK && cli_number(result, "deleted") == 0) {
+        char text[SHOAL_WHY_MAX];
+        (void)snprintf(text, sizeof(text),
+                       "nothing was removed: \"%s\" is gone already, or has another owner or "
+                       "shard key",
+                       id);
+        code = cli_fail(text);
+    } else if (code == CLI_OK) {
         printf("deleted ");
         cli_put_line(slice_from_str(id));
         printf("\n");

@@ -130,6 +130,12 @@ static const struct config_option table[] = {
       .help = "tenant: another tenant, whose limits it shares with others." },
     { OPTION("weight", CONFIG_U64, "N", "1"), .min = 1, .max = FLOW_WEIGHT_MAX,
       .help = "tenant: how many of its requests begin in one turn, where requests wait." },
+    { FLAG("with-data"),
+      .help = "tenant delete: also deletes its points and documents in all collections." },
+    { FLAG("inherit"),
+      .help = "tenant create: it gets the points, quotas and costs of a deleted one of its name." },
+    { OPTION("tenant", CONFIG_STRING, "NAME", NULL),
+      .help = "documents, search, ask, chat, eval: only the documents of this tenant." },
     { FLAG("read"), .help = "key create: the key changes nothing." },
     { FLAG("manage"), .help = "key create: the key also makes, changes and deletes collections." },
     { OPTION("collections", CONFIG_STRING, "NAMES", NULL),
@@ -290,6 +296,18 @@ struct slice cli_text(struct json_value v, const char *key, const char *fallback
 void cli_put_shard_key(struct json_writer *w, const struct cli *cli)
 {
     shard_key_put(w, config_string(cli->options, "shard-key"));
+}
+
+void cli_put_tenant_filter(struct json_writer *w, const struct cli *cli)
+{
+    const char *tenant = config_string(cli->options, "tenant");
+    if (tenant != NULL) {
+        json_open_object(w, "filter");
+        json_open_array(w, "must");
+        json_put_match(w, "tenant", "value", tenant);
+        json_end_array(w);
+        json_end_object(w);
+    }
 }
 
 const char *cli_distance(const struct cli *cli)
@@ -462,6 +480,14 @@ static bool takes_zones(const struct cli_command *command, const char *what)
            (command == &cli_collection_command && strcmp(what, "create") == 0);
 }
 
+/* Elsewhere the command would act on the data of all tenants. */
+static bool takes_tenant(const struct cli_command *command)
+{
+    return command == &cli_documents_command || command == &cli_search_command ||
+           command == &cli_ask_command || command == &cli_chat_command ||
+           command == &cli_eval_command;
+}
+
 static int run_command(const struct config *options)
 {
     const char *const *words = NULL;
@@ -501,6 +527,9 @@ static int run_command(const struct config *options)
     }
     if (config_is_set(options, "zones") && !takes_zones(command, n > 1 ? words[1] : "")) {
         return cli_fail("--zones is for `shoal collection create` and `shoal tenant`");
+    }
+    if (config_is_set(options, "tenant") && !takes_tenant(command)) {
+        return cli_fail("--tenant is for `shoal documents`, `search`, `ask`, `chat` and `eval`");
     }
     const bool may_be_folder = command->takes_folder && n > 1;
     if (may_be_folder && folder_is_path(words[1])) {

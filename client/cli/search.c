@@ -24,6 +24,7 @@ static void print_text_query(struct cli *cli, struct json_writer *w)
         json_member_bool(w, "rerank", config_bool(cli->options, "rerank"));
     }
     cli_put_shard_key(w, cli);
+    cli_put_tenant_filter(w, cli);
     json_end_object(w);
 }
 
@@ -63,6 +64,7 @@ static bool print_vector_query(struct cli *cli, struct json_writer *w)
     put_limit(w, cli);
     json_member_bool(w, "with_payload", true);
     cli_put_shard_key(w, cli);
+    cli_put_tenant_filter(w, cli);
     json_end_object(w);
     json_free(doc);
     return true;

@@ -1,6 +1,7 @@
 /* shoal tenant ... and shoal key ... */
 #include "client/cli/cli.h"
 #include "client/cli/table.h"
+#include "client/cli/terminal.h"
 #include "client/cli/zones.h"
 
 #include <stdio.h>
@@ -69,6 +70,9 @@ static int send_tenant(struct cli *cli, const char *method, const char *done)
     if (config_is_set(cli->options, "weight")) {
         json_member_u64(&w, "weight", config_u64(cli->options, "weight"));
     }
+    if (config_bool(cli->options, "inherit")) {
+        json_member_bool(&w, "inherit", true);
+    }
     json_end_object(&w);
     const int code = call_and_tell(cli, method, path, &body, NULL);
     if (code == CLI_OK && !config_bool(cli->options, "json")) {
@@ -78,16 +82,38 @@ static int send_tenant(struct cli *cli, const char *method, const char *done)
     return code;
 }
 
+static void tell_erasure(struct json_value result)
+{
+    struct json_value list;
+    struct json_value v;
+    printf(json_is_true(result, "tenant_deleted") ? "deleted the tenant with its keys\n"
+                                                  : "the tenant itself was gone already\n");
+    if (!json_get(result, "collections", &list) || json_len(list) == 0) {
+        printf("no collection has points of it\n");
+        return;
+    }
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+        const double points = cli_number(v, "points");
+        printf("deleted %.0f point%s in ", points, plural(points));
+        cli_put_line(cli_text(v, "name", "?"));
+        printf("\n");
+    }
+}
+
 static int delete_tenant(struct cli *cli)
 {
     char path[CLI_PATH_MAX];
     const char *name = cli->words[1];
-    if (!cli_tenant_path(path, name, strlen(name), "")) {
+    const bool with_data = config_bool(cli->options, "with-data");
+    if (!cli_tenant_path(path, name, strlen(name), with_data ? "/erase" : "")) {
         return cli_refuse_tenant_name();
+    }
+    if (with_data) {
+        return call_and_tell(cli, "POST", path, NULL, tell_erasure);
     }
     const int code = call_and_tell(cli, "DELETE", path, NULL, NULL);
     if (code == CLI_OK && !config_bool(cli->options, "json")) {
-        printf("deleted %s; its points are still there\n", name);
+        printf("deleted %s; its points stay until you repeat this with --with-data\n", name);
     }
     return code;
 }
@@ -243,13 +269,14 @@ static const struct command_usage tenant_usages[] = {
     { "tenant create NAME", "begins a tenant: who has keys, limits and points of its own" },
     { "tenant update NAME", "changes its --limits, --parent, --weight or --zones" },
     { "tenant list", "names all tenants" },
-    { "tenant delete NAME", "ends its keys; its points stay" },
+    { "tenant delete NAME", "ends its keys; --with-data also deletes its points" },
 };
 
 const struct cli_command cli_tenant_command = {
     .name = "tenant",
     .run = run_tenant,
     COMMAND_USAGES(tenant_usages),
+    .timeout_ms = 300000, /* Sleeping collections may have to be searched. */
 };
 
 /* --- keys ------------------------------------------------------------------------------------- */

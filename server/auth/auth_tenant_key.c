@@ -1,27 +1,18 @@
 /* Authentication by a tenant's key, which the catalog keeps (server/catalog/access.h). */
 #include "server/auth/auth_method.h"
 
-#include <assert.h>
 #include <stdio.h>
 #include <string.h>
-
-/* Returns {"tenant": NAME}. Names need no escapes. */
-static struct slice name_own(struct arena *arena, const char *tenant, bool *ok)
-{
-    char text[CATALOG_TENANT_MAX + sizeof("{\"\":\"\"}" TENANT_MEMBER)];
-    const int len = snprintf(text, sizeof(text), "{\"" TENANT_MEMBER "\":\"%s\"}", tenant);
-    assert(len > 0 && (size_t)len < sizeof(text));
-    return auth__copy(arena, slice_make(text, (size_t)len), ok);
-}
 
 /* Makes a grant for each pattern. A key without patterns is for all collections. */
 static void grant_patterns(const struct catalog_tenant *t, const struct access_key *k,
                            struct arena *arena, struct caller *out, bool *ok)
 {
     struct caller_grant *grants = arena_array(arena, ACCESS_PATTERNS_MAX, sizeof(*grants));
-    const struct slice own = k->all_points ? (struct slice){ 0 } : name_own(arena, t->name, ok);
+    const struct slice own = k->all_points ? (struct slice){ 0 }
+                                           : caller_tenant_members(slice_from_str(t->name), arena);
     const char *pattern = k->patterns[0] == '\0' ? "*" : k->patterns;
-    if (grants == NULL) {
+    if (grants == NULL || (!k->all_points && own.len == 0)) {
         *ok = false;
         return;
     }
@@ -47,7 +38,7 @@ static enum shoal_err identify(const struct auth_request *request, struct caller
         return rc;
     }
     const struct access_key *k = found.key;
-    *out = (struct caller){ .kind = CALLER_TENANT };
+    *out = (struct caller){ .kind = CALLER_TENANT, .has_tenant_key = true };
     (void)snprintf(out->name, sizeof(out->name), "%s/%s", found.tenant->name, k->id);
     grant_patterns(found.tenant, k, request->arena, out, &ok);
     auth__set_tenant(out, request, slice_from_str(found.tenant->name), &ok);

@@ -97,6 +97,39 @@ enum shoal_err caller_collection(const struct caller *c, struct gateway *g, stru
     return rc;
 }
 
+struct slice caller_tenant_members(struct slice tenant, struct arena *arena)
+{
+    struct buf text;
+    struct json_writer w;
+    struct slice members;
+    buf_init(&text, arena->max);
+    json_writer_init(&w, &text);
+    json_begin_object(&w);
+    json_member_string(&w, TENANT_MEMBER, tenant);
+    json_end_object(&w);
+    return buf_keep(&text, arena, &members) == SHOAL_OK ? members : (struct slice){ 0 };
+}
+
+enum shoal_err caller_narrow(struct slice tenant, struct arena *arena, struct collection **c,
+                             struct errbuf *why)
+{
+    struct collection *given = *c;
+    const struct slice members = caller_tenant_members(tenant, arena);
+    const struct slice owner = collection_owner(given);
+    enum shoal_err rc = members.len == 0 ? SHOAL_ENOMEM : SHOAL_OK;
+    if (rc == SHOAL_OK && owner.len == 0) {
+        rc = collection_confine(given, members, c, why);
+    } else if (rc == SHOAL_OK && !slice_equal(owner, members)) {
+        rc = err_set(why, SHOAL_EDENIED,
+                     "this key is for its own points, and cannot name a tenant");
+    }
+    if (rc != SHOAL_OK) {
+        collection_unref(given);
+        *c = NULL;
+    }
+    return rc;
+}
+
 enum shoal_err caller_confirm(const struct caller *c, struct gateway *g,
                               const struct query_context *ctx, struct errbuf *why)
 {

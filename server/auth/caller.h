@@ -61,6 +61,7 @@ struct caller {
     enum caller_kind kind;
     struct slice tenant;            /* whose budget and operations these are; never a key's text */
     char name[CALLER_NAME_MAX + 1]; /* for logs: "ada/3f9a1c2b" */
+    bool has_tenant_key;            /* It was made from a key of the catalog. */
     const struct caller_grant *grants; /* of a tenant; the first that fits counts */
     size_t grants_len;
     /* The credential is good only while the collection has a point that the filter lets through;
@@ -94,6 +95,12 @@ struct gateway;
 SHOAL_MUST_CHECK enum shoal_err caller_collection(const struct caller *c, struct gateway *g,
                                                   struct slice name, struct collection **out,
                                                   struct errbuf *why);
+/* Replaces what caller_collection gave by a tenant's part of it. On failure the reference is given
+ * back, and *c is NULL. SHOAL_EDENIED: the caller has another part. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err caller_narrow(struct slice tenant, struct arena *arena,
+                                              struct collection **c, struct errbuf *why);
+/* Returns {"tenant": NAME} in the arena, as collection_confine takes it; empty without memory. */
+struct slice caller_tenant_members(struct slice tenant, struct arena *arena);
 /* Before anything is done for the caller, where shards can be asked. SHOAL_ENOKEY, and what keeps
  * the shards from answering. */
 SHOAL_MUST_CHECK enum shoal_err caller_confirm(const struct caller *c, struct gateway *g,

@@ -55,6 +55,9 @@ enum shoal_err call_collection(struct call *call, struct collection **out)
                            name.len, CATALOG_NAME_MAX);
     } else if (call->collection == NULL) {
         rc = caller_collection(call->caller, call->gateway, name, &call->collection, &call->why);
+        if (rc == SHOAL_OK && call->options.tenant.len > 0) {
+            rc = caller_narrow(call->options.tenant, call->arena, &call->collection, &call->why);
+        }
     }
     *out = call->collection;
     return rc;

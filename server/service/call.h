@@ -30,6 +30,7 @@ struct call_options {
     struct slice checksum;
     struct slice with;
     struct slice offset;
+    struct slice tenant; /* The request is about this tenant's part of the collection. */
     uint32_t timeout_s;
     uint32_t details_level;
     uint32_t limit;

@@ -417,6 +417,8 @@ const struct json_type documents_deleted_type = { JSON_OBJECT_TYPE(uint64_t, del
 
 static const struct json_key info_keys[] = {
     { JSON_OUT("id", struct document_info, id), .description = "The document's id." },
+    { KEPT(struct document_info, tenant, kept_text),
+      .description = "The tenant that has stored it, if the caller sees all points." },
     { KEPT(struct document_info, title, kept_text), .description = "Its title." },
     { KEPT(struct document_info, pages, kept_number),
       .description = "The number of the file's pages." },

@@ -38,9 +38,11 @@ enum option_flag {
     OPTION_PER_COLLECTION = 512,
     OPTION_LIMIT = 1024,
     OPTION_OFFSET = 2048,
-    OPTION_FORCE = 4096
+    OPTION_FORCE = 4096,
+    /* Only routes under /v1 may take it. An earlier version ignores it on the others. */
+    OPTION_TENANT = 8192
 };
-#define OPTIONS_LEN 13
+#define OPTIONS_LEN 14
 #define OPTIONS_WRITE (OPTION_WAIT | OPTION_ORDERING | OPTION_TIMEOUT)
 #define OPTIONS_READ (OPTION_TIMEOUT | OPTION_CONSISTENCY)
 #define OPTIONS_SEARCH (OPTIONS_READ | OPTION_TRACE)

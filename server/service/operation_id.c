@@ -20,7 +20,7 @@ void operation_id_bind(const struct caller *caller, const struct collection *c,
     static const uint8_t none[OP_ID_LEN];
     /* A JWT with all rights has a flow if it names a tenant. */
     const bool is_tenant = caller->kind == CALLER_TENANT || caller->flow != 0;
-    if (is_tenant && memcmp(id, none, OP_ID_LEN) != 0) {
+    if ((is_tenant || collection_owner(c).len > 0) && memcmp(id, none, OP_ID_LEN) != 0) {
         mix(caller->tenant, id);
         mix(collection_owner(c), id);
     }

@@ -8,7 +8,8 @@
 #include "server/auth/caller.h"
 
 /* Replaces the id by one that no other tenant can make, nor the same tenant for another owner's
- * points. `c` is what caller_collection gave. The operator's ids and the id of zeros stay. */
+ * points. `c` is what caller_collection gave. The id of zeros stays, and so do the operator's
+ * unless it acts for a tenant. */
 void operation_id_bind(const struct caller *caller, const struct collection *c,
                        uint8_t id[OP_ID_LEN]);
 /* Returns whether ids are made as versions up to commit 60f6744 make them. They are while the

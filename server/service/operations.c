@@ -23,7 +23,7 @@
 
 extern const struct handler list_tenants_handler, get_tenant_handler, create_tenant_handler,
     change_tenant_handler, delete_tenant_handler, create_key_handler, rotate_key_handler,
-    revoke_key_handler;
+    revoke_key_handler, erase_tenant_handler;
 extern const struct handler get_caller_handler, list_own_limits_handler;
 extern const struct handler list_limits_handler, check_limits_handler, settle_limits_handler;
 extern const struct handler list_model_aliases_handler, put_model_alias_handler,
@@ -46,7 +46,7 @@ extern const struct handler search_passages_handler, ask_handler;
 
 const char *const option_names[OPTIONS_LEN] = {
     "wait", "ordering",      "timeout",        "consistency", "priority", "checksum", "trace",
-    "with", "details_level", "per_collection", "limit",       "offset",   "force"
+    "with", "details_level", "per_collection", "limit",       "offset",   "force",    "tenant"
 };
 
 static const struct handler no_cluster_telemetry = {
@@ -273,6 +273,8 @@ const struct operation operation_table[] = {
       &change_tenant_handler },
     { "delete_tenant", "DELETE", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
       &delete_tenant_handler },
+    { "erase_tenant", "POST", "/v1/tenants/{t}/erase", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
+      &erase_tenant_handler },
     { "create_key", "POST", "/v1/tenants/{t}/keys", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
       &create_key_handler },
     { "rotate_key", "POST", "/v1/tenants/{t}/keys/{k}/rotate", NEEDS_OPERATOR, OPTION_TIMEOUT,
@@ -304,28 +306,28 @@ const struct operation operation_table[] = {
     { "check_documents", "POST", "/v1/collections/{c}/documents/check", NEEDS_READ, OPTION_TIMEOUT,
       READS, &check_documents_handler },
     { "delete_documents", "POST", "/v1/collections/{c}/documents/delete", NEEDS_WRITE,
-      OPTION_TIMEOUT, REPEATABLE, &delete_documents_handler },
+      OPTION_TIMEOUT | OPTION_TENANT, REPEATABLE, &delete_documents_handler },
     { "get_documents", "GET", "/v1/collections/{c}/documents", NEEDS_READ,
-      OPTIONS_PAGE | OPTION_CONSISTENCY, READS, &get_documents_handler },
-    { "list_documents", "POST", "/v1/collections/{c}/documents/list", NEEDS_READ, OPTIONS_READ,
-      READS, &list_documents_handler },
+      OPTIONS_PAGE | OPTION_CONSISTENCY | OPTION_TENANT, READS, &get_documents_handler },
+    { "list_documents", "POST", "/v1/collections/{c}/documents/list", NEEDS_READ,
+      OPTIONS_READ | OPTION_TENANT, READS, &list_documents_handler },
     { "get_document", "GET", "/v1/collections/{c}/documents/{id}", NEEDS_READ,
-      OPTIONS_READ | OPTION_OFFSET, READS, &get_document_handler },
-    { "show_document", "POST", "/v1/collections/{c}/documents/show", NEEDS_READ, OPTIONS_READ,
-      READS, &show_document_handler },
+      OPTIONS_READ | OPTION_OFFSET | OPTION_TENANT, READS, &get_document_handler },
+    { "show_document", "POST", "/v1/collections/{c}/documents/show", NEEDS_READ,
+      OPTIONS_READ | OPTION_TENANT, READS, &show_document_handler },
     { "put_file", "PUT", "/v1/collections/{c}/files/{id}", NEEDS_WRITE, OPTION_TIMEOUT,
       SLOW | REPEATABLE, NULL },
-    { "get_file", "GET", "/v1/collections/{c}/files/{id}", NEEDS_READ, OPTIONS_READ, READS | SLOW,
-      NULL },
-    { "get_page", "GET", "/v1/collections/{c}/files/{id}/pages/{page}", NEEDS_READ, OPTIONS_READ,
+    { "get_file", "GET", "/v1/collections/{c}/files/{id}", NEEDS_READ, OPTIONS_READ | OPTION_TENANT,
       READS | SLOW, NULL },
+    { "get_page", "GET", "/v1/collections/{c}/files/{id}/pages/{page}", NEEDS_READ,
+      OPTIONS_READ | OPTION_TENANT, READS | SLOW, NULL },
     { "get_embedder", "GET", "/v1/collections/{c}/embedder", NEEDS_WHOLE, OPTION_TIMEOUT,
       READS | WAITS, &get_embedder_handler },
     { "change_embedder", "POST", "/v1/collections/{c}/embedder", NEEDS_OPERATOR, OPTION_TIMEOUT,
       SLOW, &change_embedder_handler },
-    { "search_passages", "POST", "/v1/collections/{c}/search", NEEDS_READ, OPTIONS_READ,
-      READS | SLOW, &search_passages_handler },
-    { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_SEARCH,
+    { "search_passages", "POST", "/v1/collections/{c}/search", NEEDS_READ,
+      OPTIONS_READ | OPTION_TENANT, READS | SLOW, &search_passages_handler },
+    { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_SEARCH | OPTION_TENANT,
       READS | SLOW | GENERATES, &ask_handler },
 
     /* rollouts of language models */

@@ -9,6 +9,7 @@
 #include "server/service/call_zones.h"
 #include "server/service/collection_counters.h"
 #include "server/service/operation_counters.h"
+#include "server/service/tenant_deletion.h"
 
 #include <assert.h>
 #include <string.h>
@@ -268,6 +269,11 @@ static enum shoal_err run_work(struct call *call, service_work_fn *work)
         rc = wake(call);
         rc = rc != SHOAL_OK ? rc : work(call);
     } while (retries(call, rc));
+    if (call->caller->has_tenant_key && call->operation->right == NEEDS_WRITE &&
+        !call->is_deferred) {
+        const enum shoal_err undone = tenant_undo_late_write(call);
+        rc = undone != SHOAL_OK ? undone : rc;
+    }
     if (rc == SHOAL_ESCHEMA) { /* To a client it is one more reason to repeat the request. */
         return err_set(&call->why, SHOAL_EUNAVAILABLE, "%s", err_why(&call->why, rc));
     }

@@ -7,6 +7,7 @@
 #include "server/gateway/gateway_config.h"
 #include "server/service/call.h"
 #include "server/service/call_zones.h"
+#include "server/service/tenant_deletion.h"
 
 /* A page lists so many tenants. */
 #define PAGE_DEFAULT 100U
@@ -156,20 +157,34 @@ struct tenant_request {
     struct slice parent;
     struct slice zones;
     uint32_t weight;
+    bool inherits;
 };
 
-static const struct json_key tenant_request_keys[] = {
-    { JSON_TO_TEXT("limits", struct tenant_request, limits),
-      .description = "Rate limits, as `api=requests:10/s`; by default those of `--limits`." },
-    { JSON_TO_TEXT("parent", struct tenant_request, parent),
-      .description = "Another tenant, whose limits its children share." },
-    { JSON_TO(struct slice, "zones", struct tenant_request, zones, zones_json_take),
-      .type = &zones_json_type },
-    { JSON_TO_U32("weight", struct tenant_request, weight, 1, FLOW_WEIGHT_MAX),
-      .description = "So many of its waiting requests begin in one turn; 1 by default." },
-};
+/* clang-format off */
+#define TENANT_KEYS                                                                            \
+    { JSON_TO_TEXT("limits", struct tenant_request, limits),                                   \
+      .description = "Rate limits, as `api=requests:10/s`; by default those of `--limits`." }, \
+    { JSON_TO_TEXT("parent", struct tenant_request, parent),                                   \
+      .description = "Another tenant, whose limits its children share." },                     \
+    { JSON_TO(struct slice, "zones", struct tenant_request, zones, zones_json_take),           \
+      .type = &zones_json_type },                                                              \
+    { JSON_TO_U32("weight", struct tenant_request, weight, 1, FLOW_WEIGHT_MAX),                \
+      .description = "So many of its waiting requests begin in one turn; 1 by default." }
+/* clang-format on */
+
+static const struct json_key tenant_request_keys[] = { TENANT_KEYS };
 static const struct json_type tenant_request_type = {
     JSON_OBJECT_TYPE(struct tenant_request, tenant_request_keys), .manner = JSON_OF_SETTINGS
+};
+
+static const struct json_key new_tenant_keys[] = {
+    TENANT_KEYS,
+    { JSON_TO_BOOL("inherit", struct tenant_request, inherits),
+      .description = "With `true`, it gets the points, quotas and costs of a deleted tenant of its "
+                     "name. Otherwise such points make the request fail." },
+};
+static const struct json_type new_tenant_type = {
+    JSON_OBJECT_TYPE(struct tenant_request, new_tenant_keys), .manner = JSON_OF_SETTINGS
 };
 
 /* A tenant_edit_fn gets this as its argument. The edit is repeated if another one came first. */
@@ -237,6 +252,7 @@ static enum shoal_err set_members(void *arg, struct catalog_tenant *t, struct er
 
 static enum shoal_err create_tenant(struct call *call, const void *request, void *reply)
 {
+    const struct tenant_request *in = request;
     const struct slice name = call->names[0];
     struct catalog_tenant t = { .parent = "", .limits = "" };
     enum shoal_err rc = catalog_tenant_check_name(name, &call->why);
@@ -252,13 +268,13 @@ static enum shoal_err create_tenant(struct call *call, const void *request, void
     struct buf command;
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_command_tenant(&command, &t);
-    rc = gateway_change_cluster(call->gateway, &command, call->ctx.deadline_ns, &call->why);
+    rc = tenant_create_after_deletion(call, name, in->inherits, &command);
     return rc == SHOAL_OK ? get_tenant(call, NULL, reply) : rc;
 }
 
 const struct handler create_tenant_handler = {
     .summary = "Creates a tenant.",
-    .request = &tenant_request_type,
+    .request = &new_tenant_type,
     .body_is_optional = true,
     .reply = &reply_type,
     .run = create_tenant,
@@ -277,22 +293,6 @@ const struct handler change_tenant_handler = {
     .body_is_optional = true,
     .reply = &reply_type,
     .run = change_tenant,
-};
-
-static enum shoal_err delete_tenant(struct call *call, const void *request, void *reply)
-{
-    struct buf command;
-    (void)request;
-    *(bool *)reply = true;
-    buf_init(&command, CATALOG_COMMAND_MAX);
-    (void)catalog_command_drop_tenant(&command, call->names[0]);
-    return gateway_change_cluster(call->gateway, &command, call->ctx.deadline_ns, &call->why);
-}
-
-const struct handler delete_tenant_handler = {
-    .summary = "Deletes a tenant with its keys.",
-    .reply = &json_bool_type,
-    .run = delete_tenant,
 };
 
 /* --- creating keys ---------------------------------------------------------------------------- */

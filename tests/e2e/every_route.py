@@ -297,6 +297,7 @@ REQUESTS = {
         "access": "read", "collections": ["victim", "d*"], "all_points": True, "limits": "",
         "expires_in_s": 60}),
     "DELETE /v1/tenants/{t}": ("/v1/tenants/made", None),
+    "POST /v1/tenants/{t}/erase": ("/v1/tenants/made/erase", None),
 
     "GET /collections/{c}/optimizations": (f"{C}/optimizations", None),
     "GET /issues": ("/issues", None), "DELETE /issues": ("/issues", None),

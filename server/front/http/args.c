@@ -109,6 +109,11 @@ static enum shoal_err take_option(size_t index, struct slice v, struct call_opti
     case OPTION_CONSISTENCY: return take_consistency(v, out, why);
     case OPTION_DETAILS: return take_details(v, out, why);
     case OPTION_LIMIT: return take_limit(v, out, why);
+    case OPTION_TENANT:
+        out->tenant = v;
+        return v.len > 0 && v.len <= LIMIT_TENANT_MAX && json_is_utf8(v)
+                   ? SHOAL_OK
+                   : err_refuse(why, "query argument tenant: must be a tenant's name");
     case OPTION_CHECKSUM: out->checksum = v; break;
     case OPTION_WITH: out->with = v; break;
     case OPTION_OFFSET: out->offset = v; break;

@@ -153,6 +153,8 @@ static const struct parameter options[] = {
     { .type = &from_1_type, .description = "The length of a page; 100 by default, 1,000 at most." },
     { .type = &json_slice_type, .description = "The `next_offset` of the page before." },
     { .type = &json_bool_type, .description = "Removes the node even if it still has shards." },
+    { .type = &json_slice_type,
+      .description = "Narrows the request to the documents of this tenant, as its key would." },
 };
 static_assert(sizeof(options) / sizeof(options[0]) == OPTIONS_LEN, "each option is described");
 

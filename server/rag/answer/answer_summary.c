@@ -46,7 +46,8 @@ static enum shoal_err find_by_subject(const struct answer_search *s, struct pass
     }
     if (found->len > 0 && found->list[0].relevance >= calibration.summary.subject_min) {
         *out = (struct document_name){ .id = found->list[0].document,
-                                       .title = found->list[0].title };
+                                       .title = found->list[0].title,
+                                       .tenant = found->list[0].tenant };
     }
     return SHOAL_OK;
 }
@@ -109,8 +110,8 @@ static enum shoal_err read_document(const struct answer_search *s, const struct 
     struct point_id ids[PASSAGES_MAX];
     size_t len = 0;
     found->len = 0;
-    const enum shoal_err rc = documents_sample(s->collection, s->ctx, name->id, PASSAGES_MAX, ids,
-                                               &len, why);
+    const enum shoal_err rc = documents_sample(s->collection, s->ctx, name, PASSAGES_MAX, ids, &len,
+                                               why);
     return rc == SHOAL_OK && len > 0 ? answer_search_fetch(s, ids, len, found, why) : rc;
 }
 

@@ -5,11 +5,11 @@
 enum shoal_err neighbours_find(const struct answer_search *s, const struct passage *p,
                                struct neighbours **out, struct errbuf *why)
 {
+    const struct document_name name = { .id = p->document, .tenant = p->tenant };
     struct document_points points;
     struct neighbours *n = *out = arena_array(s->ctx->arena, 1, sizeof(*n));
-    enum shoal_err rc = n == NULL
-                            ? SHOAL_ENOMEM
-                            : documents_points(s->collection, s->ctx, p->document, &points, why);
+    enum shoal_err rc = n == NULL ? SHOAL_ENOMEM
+                                  : documents_points(s->collection, s->ctx, &name, &points, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -57,7 +57,7 @@ static enum shoal_err read_context(const struct table_search *s, const struct ta
     (void)buf_append_slice(&text, is_short ? source->text : SLICE_LIT(""));
     for (size_t i = 0; i < s->found->len; i++) {
         const struct passage *other = &s->found->list[i];
-        if (slice_equal(other->document, p->document) &&
+        if (passages_share_document(other, p) &&
             !(is_short && table_source_has(source, other, &own))) {
             (void)buf_append_str(&text, "\n\n");
             (void)buf_append_slice(&text, other->text);
@@ -84,7 +84,7 @@ static enum shoal_err ask_tables(struct table_search *s, const struct table_sour
 {
     struct table_context context;
     struct table_extent extent;
-    const bool is_first = slice_equal(source->passage.document, s->found->list[0].document);
+    const bool is_first = passages_share_document(&source->passage, &s->found->list[0]);
     enum shoal_err rc = read_context(s, source, &context);
     for (size_t at = 0;
          rc == SHOAL_OK && s->len < CANDIDATES_MAX && table_find(source->text, at, &extent);) {
@@ -392,7 +392,7 @@ enum shoal_err compute_answer(const struct compute_request *r, struct passages *
     /* No model can add to an answer that only its cap keeps from being verified. */
     if (best->confidence < calibration_unverified_max() && r->may_generate &&
         best->answer.is_linked &&
-        slice_equal(best->source->passage.document, found->list[0].document)) {
+        passages_share_document(&best->source->passage, &found->list[0])) {
         rc = model_query_answer(r, &best->table, &s->terms, &best->answer, why);
         best->confidence = best->answer.confidence;
     }

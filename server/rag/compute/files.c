@@ -2,6 +2,8 @@
 
 #include "base/json/json.h"
 #include "base/scan.h"
+#include "query/own.h"
+#include "server/auth/caller.h"
 #include "server/rag/calibration_tables.h"
 #include "server/rag/compute/citing.h"
 #include "server/rag/compute/file_question.h"
@@ -30,14 +32,14 @@ struct found_files {
     bool is_cut; /* There are more than `max`. */
 };
 
-static enum shoal_err keep_file(const struct shard_record *record, struct json_value payload,
-                                struct arena *arena, struct found_files *f)
+static enum shoal_err keep_file(const struct compute_request *r, const struct shard_record *record,
+                                struct json_value payload, struct found_files *f)
 {
+    struct arena *arena = r->ctx->arena;
     static const char *const keys[] = { "document", "title", "section", "source", "text" };
     struct passage *p = &f->list[f->len];
     struct slice *const texts[] = { &p->document, &p->title, &p->section, &p->source, &p->text };
     struct json_value metadata;
-    enum shoal_err rc = SHOAL_OK;
     *p = (struct passage){ .id = record->id,
                            .relevance = 1,
                            .is_ocr = json_is_true(payload, "ocr") };
@@ -45,6 +47,7 @@ static enum shoal_err keep_file(const struct shard_record *record, struct json_v
     (void)json_get_u64(payload, "end", &p->end);
     (void)json_get_u64(payload, "page", &p->page);
     (void)json_get_u64(payload, "line", &p->line);
+    enum shoal_err rc = passage_keep_tenant(r->collection, &p->id, payload, arena, &p->tenant);
     for (size_t i = 0; i < (f->with_text ? 5u : 2u) && rc == SHOAL_OK; i++) {
         rc = passage_keep_text(payload, keys[i], arena, texts[i]);
     }
@@ -55,21 +58,23 @@ static enum shoal_err keep_file(const struct shard_record *record, struct json_v
     return rc;
 }
 
-static enum shoal_err take_record(const struct shard_record *record, size_t page_begin,
-                                  struct arena *arena, struct found_files *f)
+static enum shoal_err take_record(const struct compute_request *r,
+                                  const struct shard_record *record, struct arena *scratch,
+                                  struct found_files *f)
 {
     struct json_doc *doc = NULL;
-    struct slice id = { NULL, 0 };
+    struct passage file = { .id = record->id };
     enum shoal_err rc = json_parse(record->payload, &doc, NULL);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
     }
-    bool is_new = json_get_string(json_root(doc), "document", &id);
-    for (size_t i = page_begin; i < f->len && is_new; i++) {
-        is_new = !slice_equal(f->list[i].document, id);
+    rc = passage_keep_tenant(r->collection, &record->id, json_root(doc), scratch, &file.tenant);
+    bool is_new = rc == SHOAL_OK && json_get_string(json_root(doc), "document", &file.document);
+    for (size_t i = 0; f->with_text && i < f->len && is_new; i++) {
+        is_new = !passages_share_document(&f->list[i], &file);
     }
     f->is_cut = f->is_cut || (is_new && f->len == f->max);
-    rc = is_new && !f->is_cut ? keep_file(record, json_root(doc), arena, f) : SHOAL_OK;
+    rc = is_new && !f->is_cut ? keep_file(r, record, json_root(doc), f) : rc;
     json_free(doc);
     return rc;
 }
@@ -87,14 +92,21 @@ static enum shoal_err filter_documents(const struct passage *list, size_t len, s
     return filter_has_value(SLICE_LIT("document"), ids, len, false, arena, out, NULL);
 }
 
-/* Narrows a filter to the documents that have not been found yet. */
-static enum shoal_err without_found(const struct found_files *f, struct arena *arena,
-                                    const struct filter **filter)
+/* Narrows a filter to the documents that have not been found yet. A caller who sees all points gets
+ * those of tenants again, since another tenant may have a document with the same id. */
+static enum shoal_err without_found(const struct collection *c, const struct found_files *f,
+                                    struct arena *arena, const struct filter **filter)
 {
+    static const char no_tenant[] = "{\"must\":[{\"is_empty\":{\"key\":\"" TENANT_MEMBER "\"}}]}";
+    const struct filter *conditions[2] = { NULL };
     const struct filter *known = NULL;
     const struct filter **parts = arena_array(arena, 2, sizeof(*parts));
     enum shoal_err rc = parts == NULL ? SHOAL_ENOMEM
-                                      : filter_documents(f->list, f->len, arena, &known);
+                                      : filter_documents(f->list, f->len, arena, &conditions[0]);
+    if (rc == SHOAL_OK && collection_owner(c).len == 0) {
+        rc = filter_parse_text(SLICE_LIT(no_tenant), arena, &conditions[1], NULL);
+    }
+    rc = rc == SHOAL_OK ? filter_all(conditions, 2, arena, &known) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -117,16 +129,16 @@ static enum shoal_err find_files(const struct compute_request *r, const struct f
     arena_init(&scratch, SCRATCH_BYTES_MAX);
     ctx.arena = &scratch;
     for (bool is_first = true; rc == SHOAL_OK && page.has_next && !f->is_cut; is_first = false) {
-        const size_t page_begin = f->len;
         struct shard_scroll q = { .offset = is_first ? NULL : &offset,
                                   .limit = PAGE_POINTS,
                                   .filter = filter,
                                   .what = { .with_payload = true } };
         arena_reset(&scratch);
-        rc = f->with_text && f->len > 0 ? without_found(f, &scratch, &q.filter) : SHOAL_OK;
+        rc = f->with_text && f->len > 0 ? without_found(r->collection, f, &scratch, &q.filter)
+                                        : SHOAL_OK;
         rc = rc != SHOAL_OK ? rc : query_scroll(r->collection, &ctx, &q, &page, why);
         for (size_t i = 0; rc == SHOAL_OK && i < page.len; i++) {
-            rc = take_record(&page.records[i], page_begin, r->ctx->arena, f);
+            rc = take_record(r, &page.records[i], &scratch, f);
         }
         offset = page.next;
     }
@@ -201,8 +213,10 @@ static struct slice find_mention(struct slice text, const struct word_token *wor
 
 static int compare_names(const void *a, const void *b)
 {
-    return slice_compare(((const struct passage *)a)->document,
-                         ((const struct passage *)b)->document);
+    const struct passage *x = a;
+    const struct passage *y = b;
+    const int order = slice_compare(x->document, y->document);
+    return order != 0 ? order : slice_compare(x->tenant, y->tenant);
 }
 
 static void put_files(const struct question_terms *q, const struct file_question *asked,
@@ -220,6 +234,9 @@ static void put_files(const struct question_terms *q, const struct file_question
         (void)buf_append_str(text, "\n- ");
         const size_t begin = text->len;
         (void)buf_append_slice(text, p->document);
+        if (p->tenant.len > 0) {
+            (void)buf_printf(text, " (%.*s)", (int)p->tenant.len, p->tenant.data);
+        }
         if (asked->subject != 0) {
             const struct slice quote = find_mention(p->text,
                                                     &q->tokens[terms_first(asked->subject)]);

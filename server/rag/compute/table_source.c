@@ -190,10 +190,11 @@ static void append_chunk(struct buf *text, const struct source_chunk *before,
 enum shoal_err table_source_fetch(const struct compute_request *r, const struct passage *p,
                                   struct table_source *out, struct errbuf *why)
 {
+    const struct document_name name = { .id = p->document, .tenant = p->tenant };
     struct source_reader s = { .request = r, .passage = p, .why = why };
     size_t first = 0;
     enum shoal_err rc = table_source_of(p, r->ctx->arena, out);
-    rc = rc != SHOAL_OK ? rc : documents_points(r->collection, r->ctx, p->document, &s.points, why);
+    rc = rc != SHOAL_OK ? rc : documents_points(r->collection, r->ctx, &name, &s.points, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

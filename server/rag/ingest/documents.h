@@ -90,6 +90,7 @@ SHOAL_MUST_CHECK enum shoal_err documents_check(struct strict_request r,
 struct document_info {
     struct slice id; /* the text itself, not JSON */
     struct slice title, pages, size, stored, hash, source, metadata, chunks, reader, warnings, file;
+    struct slice tenant;   /* that has stored it; set only for a caller who sees all points */
     bool is_whole;         /* All its parts have come. */
     struct slice original; /* only documents_show() sets it */
 };

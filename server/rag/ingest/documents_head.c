@@ -5,6 +5,7 @@
 #include "base/json/json_read.h"
 #include "query/own.h"
 #include "query/own_id.h"
+#include "server/auth/caller.h"
 #include "server/rag/retrieve/passages.h"
 
 #include <inttypes.h>
@@ -40,9 +41,13 @@ static struct point_id uuid_of(uint64_t high, uint64_t low)
     return id;
 }
 
-struct point_id documents_former_id(const struct collection *c, struct point_id id)
+static struct slice owner_of(const struct collection *c)
 {
-    const struct slice owner = c == NULL ? (struct slice){ 0 } : collection_owner(c);
+    return c == NULL ? (struct slice){ 0 } : collection_owner(c);
+}
+
+static struct point_id former_id(struct slice owner, struct point_id id)
+{
     if (owner.len == 0) {
         return id;
     }
@@ -52,19 +57,30 @@ struct point_id documents_former_id(const struct collection *c, struct point_id 
                    hash64_seeded(owner.data, owner.len, ~low));
 }
 
+struct point_id documents_former_id(const struct collection *c, struct point_id id)
+{
+    return former_id(owner_of(c), id);
+}
+
+static struct point_id head_id(struct slice owner, enum documents_head_place place,
+                               struct slice key)
+{
+    if (owner.len > 0 && place == DOCUMENTS_HEAD_PRESENT) {
+        return own_id_make(owner, key);
+    }
+    return former_id(
+        owner, uuid_of(hash64_seeded(key.data, key.len, 1), hash64_seeded(key.data, key.len, 2)));
+}
+
 struct point_id documents_head_id(const struct collection *c, struct slice key)
 {
-    if (c != NULL && collection_owner(c).len > 0) {
-        return own_id_make(collection_owner(c), key);
-    }
-    return uuid_of(hash64_seeded(key.data, key.len, 1), hash64_seeded(key.data, key.len, 2));
+    return head_id(owner_of(c), DOCUMENTS_HEAD_PRESENT, key);
 }
 
 struct point_id documents_head_id_at(const struct collection *c, enum documents_head_place place,
                                      struct slice key)
 {
-    return place == DOCUMENTS_HEAD_FORMER ? documents_former_id(c, documents_head_id(NULL, key))
-                                          : documents_head_id(c, key);
+    return head_id(owner_of(c), place, key);
 }
 
 /* Tries all values of the last two bytes. One id in nine million has none that fits. */
@@ -185,32 +201,26 @@ static enum shoal_err read_other(const struct shard_record *r, struct arena *are
     return rc;
 }
 
-enum shoal_err documents_head_fetch(const struct collection *c, const struct query_context *ctx,
-                                    const struct slice *keys, size_t len,
-                                    struct documents_head *out, struct errbuf *why)
-{
-    return documents_head_fetch_at(c, DOCUMENTS_HEAD_PRESENT, ctx, keys, len, out, why);
-}
-
-enum shoal_err documents_head_fetch_at(const struct collection *c, enum documents_head_place place,
-                                       const struct query_context *ctx, const struct slice *keys,
-                                       size_t len, struct documents_head *out, struct errbuf *why)
+static enum shoal_err fetch(const struct collection *c, struct slice owner,
+                            enum documents_head_place place, const struct query_context *ctx,
+                            const struct slice *keys, size_t len, struct documents_head *out,
+                            struct errbuf *why)
 {
     const enum documents_head_place other = place == DOCUMENTS_HEAD_FORMER ? DOCUMENTS_HEAD_PRESENT
                                                                            : DOCUMENTS_HEAD_FORMER;
     const struct shard_fetch what = { .with_payload = true };
-    const size_t ids_len = collection_owner(c).len > 0 ? 2 * len : len;
+    const size_t ids_len = owner.len > 0 ? 2 * len : len;
     struct query_records found = { 0 };
     struct point_id *ids = arena_array(ctx->arena, ids_len, sizeof(*ids));
     if (ids == NULL) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {
-        ids[i] = documents_head_id_at(c, place, keys[i]);
+        ids[i] = head_id(owner, place, keys[i]);
         out[i] = (struct documents_head){ .id = ids[i], .parts = 1 };
     }
     for (size_t i = len; i < ids_len; i++) {
-        ids[i] = documents_head_id_at(c, other, keys[i - len]);
+        ids[i] = head_id(owner, other, keys[i - len]);
     }
     enum shoal_err rc = len == 0 ? SHOAL_OK : query_fetch(c, ctx, ids, ids_len, &what, &found, why);
     /* Found are those that are there, in the order asked; of a key that comes again, the first. */
@@ -228,4 +238,29 @@ enum shoal_err documents_head_fetch_at(const struct collection *c, enum document
         }
     }
     return rc;
+}
+
+enum shoal_err documents_head_fetch(const struct collection *c, const struct query_context *ctx,
+                                    const struct slice *keys, size_t len,
+                                    struct documents_head *out, struct errbuf *why)
+{
+    return fetch(c, owner_of(c), DOCUMENTS_HEAD_PRESENT, ctx, keys, len, out, why);
+}
+
+enum shoal_err documents_head_fetch_at(const struct collection *c, enum documents_head_place place,
+                                       const struct query_context *ctx, const struct slice *keys,
+                                       size_t len, struct documents_head *out, struct errbuf *why)
+{
+    return fetch(c, owner_of(c), place, ctx, keys, len, out, why);
+}
+
+enum shoal_err documents_head_fetch_of(const struct collection *c, struct slice tenant,
+                                       const struct query_context *ctx, const struct slice *keys,
+                                       size_t len, struct documents_head *out, struct errbuf *why)
+{
+    const struct slice owner = tenant.len > 0 ? caller_tenant_members(tenant, ctx->arena)
+                                              : owner_of(c);
+    return tenant.len > 0 && owner.len == 0
+               ? SHOAL_ENOMEM
+               : fetch(c, owner, DOCUMENTS_HEAD_PRESENT, ctx, keys, len, out, why);
 }

@@ -86,6 +86,11 @@ SHOAL_MUST_CHECK enum shoal_err documents_head_fetch(const struct collection *c,
                                                      const struct slice *keys, size_t len,
                                                      struct documents_head *out,
                                                      struct errbuf *why);
+/* Fetches the heads of a tenant's documents for a caller who sees all points. Without a tenant it
+ * is documents_head_fetch. */
+SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_of(
+    const struct collection *c, struct slice tenant, const struct query_context *ctx,
+    const struct slice *keys, size_t len, struct documents_head *out, struct errbuf *why);
 /* Fetches heads for a writer. If a document has two heads, the one at `place` hides the other. */
 SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_at(
     const struct collection *c, enum documents_head_place place, const struct query_context *ctx,

@@ -1,5 +1,7 @@
 /* Reading stored documents: the list reads only heads, and one document is read with its chunks. */
 #include "base/json/json_read.h"
+#include "query/own.h"
+#include "server/auth/caller.h"
 #include "server/rag/ingest/documents.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/ingest/documents_named.h"
@@ -36,17 +38,24 @@ static enum shoal_err read_payload(struct slice payload, const struct kept_membe
     return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
 }
 
-static enum shoal_err read_info(struct slice payload, bool with_original, struct arena *arena,
-                                struct document_info *out)
+static enum shoal_err read_info(const struct collection *c, const struct shard_record *head,
+                                bool with_original, struct arena *arena, struct document_info *out)
 {
     const struct kept_member members[] = {
         { "title", &out->title },       { "pages", &out->pages },   { "size", &out->size },
         { "stored", &out->stored },     { "hash", &out->hash },     { "source", &out->source },
         { "metadata", &out->metadata }, { "chunks", &out->chunks }, { "reader", &out->reader },
-        { "warnings", &out->warnings }, { "file", &out->file },     { "original", &out->original },
+        { "warnings", &out->warnings }, { "file", &out->file },     { TENANT_MEMBER, &out->tenant },
+        { "original", &out->original },
     };
     const size_t len = sizeof(members) / sizeof(members[0]) - !with_original;
-    const enum shoal_err rc = read_payload(payload, members, len, arena, &out->id);
+    const enum shoal_err rc = read_payload(head->payload, members, len, arena, &out->id);
+    /* The operator may have stored the document, and written a tenant into its payload later. */
+    const struct point_id unowned = documents_head_id(NULL, out->id);
+    if (collection_owner(c).len > 0 || point_id_compare(&head->id, &unowned) == 0 ||
+        (out->tenant.len > 0 && out->tenant.data[0] != '"')) {
+        out->tenant = slice_make(NULL, 0);
+    }
     out->is_whole = out->hash.len > 0 && out->hash.data[0] == '"';
     if (slice_is(out->reader, "\"\"")) {
         out->reader = slice_make(NULL, 0);
@@ -109,7 +118,7 @@ enum shoal_err documents_list(struct strict_request r, const struct documents_qu
     out->list = arena_array(r.ctx->arena, found.len, sizeof(*out->list));
     rc = out->list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
     for (size_t i = 0; i < found.len && rc == SHOAL_OK; i++) {
-        rc = read_info(found.records[i].payload, false, r.ctx->arena, &out->list[out->len]);
+        rc = read_info(r.collection, &found.records[i], false, r.ctx->arena, &out->list[out->len]);
         out->len += out->list[out->len].id.data != NULL;
     }
     return rc;
@@ -165,8 +174,8 @@ enum shoal_err documents_show(struct strict_request r, struct slice id, uint32_t
         return rc;
     }
     struct document_info *info = arena_array(r.ctx->arena, 1, sizeof(*info));
-    if (info == NULL || (head.len > 0 && read_info(head.records[0].payload, true, r.ctx->arena,
-                                                   info) != SHOAL_OK)) {
+    if (info == NULL || (head.len > 0 && read_info(r.collection, &head.records[0], true,
+                                                   r.ctx->arena, info) != SHOAL_OK)) {
         return SHOAL_ENOMEM;
     }
     *out = (struct document_view){ .info = info->id.data != NULL ? info : NULL,

@@ -73,8 +73,8 @@ static enum shoal_err make_filter(struct slice name, const struct filter *filter
     return filter_all(parts, 2, arena, out);
 }
 
-static enum shoal_err read_names(const struct query_records *found, struct arena *arena,
-                                 struct document_name *out, size_t *len)
+static enum shoal_err read_names(const struct collection *c, const struct query_records *found,
+                                 struct arena *arena, struct document_name *out, size_t *len)
 {
     *len = 0;
     for (size_t i = 0; i < found->len; i++) {
@@ -86,6 +86,10 @@ static enum shoal_err read_names(const struct query_records *found, struct arena
         rc = passage_keep_text(json_root(doc), "document", arena, &out[*len].id);
         rc = rc == SHOAL_OK ? passage_keep_text(json_root(doc), "title", arena, &out[*len].title)
                             : rc;
+        if (rc == SHOAL_OK) {
+            rc = passage_keep_tenant(c, &found->records[i].id, json_root(doc), arena,
+                                     &out[*len].tenant);
+        }
         json_free(doc);
         if (rc != SHOAL_OK) {
             return rc;
@@ -182,7 +186,7 @@ enum shoal_err documents_named(const struct collection *c, const struct query_co
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = read_names(&found, ctx->arena, out, len);
+    rc = read_names(c, &found, ctx->arena, out, len);
     if (rc != SHOAL_OK || name.len == 0) {
         *equal = *len;
         return rc;
@@ -199,26 +203,26 @@ static size_t spread_place(size_t i, size_t n, size_t len)
 }
 
 enum shoal_err documents_sample(const struct collection *c, const struct query_context *ctx,
-                                struct slice document, size_t max, struct point_id *out,
-                                size_t *len, struct errbuf *why)
+                                const struct document_name *document, size_t max,
+                                struct point_id *out, size_t *len, struct errbuf *why)
 {
-    struct slice keys[SAMPLED_PARTS] = { document };
+    struct slice keys[SAMPLED_PARTS] = { document->id };
     struct documents_head heads[SAMPLED_PARTS] = { { .parts = 1 } };
     *len = 0;
-    enum shoal_err rc = documents_head_fetch(c, ctx, keys, 1, heads, why);
+    enum shoal_err rc = documents_head_fetch_of(c, document->tenant, ctx, keys, 1, heads, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     const size_t parts = heads[0].parts < SAMPLED_PARTS ? heads[0].parts : SAMPLED_PARTS;
     for (size_t i = 1; i < parts; i++) {
-        keys[i] = documents_key(document, (uint32_t)spread_place(i, parts, heads[0].parts),
+        keys[i] = documents_key(document->id, (uint32_t)spread_place(i, parts, heads[0].parts),
                                 ctx->arena);
         if (keys[i].data == NULL) {
             return SHOAL_ENOMEM;
         }
     }
     if (parts > 1) {
-        rc = documents_head_fetch(c, ctx, keys, parts, heads, why);
+        rc = documents_head_fetch_of(c, document->tenant, ctx, keys, parts, heads, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -234,11 +238,12 @@ enum shoal_err documents_sample(const struct collection *c, const struct query_c
 }
 
 enum shoal_err documents_points(const struct collection *c, const struct query_context *ctx,
-                                struct slice document, struct document_points *out,
+                                const struct document_name *document, struct document_points *out,
                                 struct errbuf *why)
 {
     struct documents_head first = { .parts = 1 };
-    enum shoal_err rc = documents_head_fetch(c, ctx, &document, 1, &first, why);
+    enum shoal_err rc = documents_head_fetch_of(c, document->tenant, ctx, &document->id, 1, &first,
+                                                why);
     *out = (struct document_points){ .is_whole = first.hash.len > 0 && first.revision.len == 0,
                                      .is_cut = first.parts > DOCUMENT_POINTS_PARTS_MAX };
     if (rc != SHOAL_OK || first.parts <= 1) {
@@ -250,12 +255,12 @@ enum shoal_err documents_points(const struct collection *c, const struct query_c
     struct slice keys[DOCUMENT_POINTS_PARTS_MAX];
     struct documents_head *heads = arena_array(ctx->arena, parts, sizeof(*heads));
     for (size_t i = 0; i < parts; i++) {
-        keys[i] = documents_key(document, (uint32_t)i, ctx->arena);
+        keys[i] = documents_key(document->id, (uint32_t)i, ctx->arena);
         if (heads == NULL || keys[i].data == NULL) {
             return SHOAL_ENOMEM;
         }
     }
-    rc = documents_head_fetch(c, ctx, keys, parts, heads, why);
+    rc = documents_head_fetch_of(c, document->tenant, ctx, keys, parts, heads, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

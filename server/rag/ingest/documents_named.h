@@ -17,7 +17,8 @@
 
 struct document_name {
     struct slice id;
-    struct slice title; /* may be empty */
+    struct slice title;  /* may be empty */
+    struct slice tenant; /* as in struct passage */
 };
 
 /* The id without the folders that it may begin with. */
@@ -45,7 +46,7 @@ SHOAL_MUST_CHECK enum shoal_err documents_only(struct slice document, const stru
  * in many parts some parts are looked at, so that no document takes longer than another. */
 SHOAL_MUST_CHECK enum shoal_err documents_sample(const struct collection *c,
                                                  const struct query_context *ctx,
-                                                 struct slice document, size_t max,
+                                                 const struct document_name *document, size_t max,
                                                  struct point_id *out, size_t *len,
                                                  struct errbuf *why);
 
@@ -62,7 +63,7 @@ struct document_points {
 /* Lists the points of a document; none if it is not there. Errors as query_fetch's. */
 SHOAL_MUST_CHECK enum shoal_err documents_points(const struct collection *c,
                                                  const struct query_context *ctx,
-                                                 struct slice document, struct document_points *out,
-                                                 struct errbuf *why);
+                                                 const struct document_name *document,
+                                                 struct document_points *out, struct errbuf *why);
 
 #endif

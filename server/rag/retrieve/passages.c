@@ -1,6 +1,9 @@
 #include "server/rag/retrieve/passages.h"
 
 #include "base/log.h"
+#include "query/own.h"
+#include "query/own_id.h"
+#include "server/auth/caller.h"
 #include "server/rag/embed_queries.h"
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/ranking.h"
@@ -78,9 +81,19 @@ enum shoal_err passage_set_place(struct passage *p, struct arena *arena)
     return buf_keep(&place, arena, &p->place);
 }
 
+enum shoal_err passage_keep_tenant(const struct collection *c, const struct point_id *id,
+                                   struct json_value payload, struct arena *arena,
+                                   struct slice *out)
+{
+    *out = (struct slice){ 0 };
+    return collection_owner(c).len == 0 && own_id_is_owned(id)
+               ? passage_keep_text(payload, TENANT_MEMBER, arena, out)
+               : SHOAL_OK;
+}
+
 /* False when the hit is no chunk of a document. */
-static enum shoal_err read_hit(const struct query_hit *hit, struct arena *arena,
-                               struct passage *out, bool *is_passage)
+static enum shoal_err read_hit(const struct collection *c, const struct query_hit *hit,
+                               struct arena *arena, struct passage *out, bool *is_passage)
 {
     struct json_doc *doc = NULL;
     *is_passage = false;
@@ -99,6 +112,7 @@ static enum shoal_err read_hit(const struct query_hit *hit, struct arena *arena,
     (void)json_get_u64(payload, "line", &out->line);
     out->is_ocr = json_is_true(payload, "ocr");
     rc = read_boxes(payload, arena, out);
+    rc = rc == SHOAL_OK ? passage_keep_tenant(c, &hit->id, payload, arena, &out->tenant) : rc;
     static const char *const keys[] = { "document", "title", "section", "text", "source", "spans" };
     struct slice *const texts[] = { &out->document, &out->title,  &out->section,
                                     &out->text,     &out->source, &out->spans };
@@ -298,7 +312,7 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     }
     for (size_t i = 0; i < answer.len; i++) {
         bool is_passage = false;
-        rc = read_hit(&answer.hits[i], ctx->arena, &list[len], &is_passage);
+        rc = read_hit(c, &answer.hits[i], ctx->arena, &list[len], &is_passage);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -350,7 +364,8 @@ static int compare_places(const void *a, const void *b)
 {
     const struct passage *x = a;
     const struct passage *y = b;
-    const int documents = slice_compare(x->document, y->document);
+    const int ids = slice_compare(x->document, y->document);
+    const int documents = ids != 0 ? ids : slice_compare(x->tenant, y->tenant);
     return documents != 0 ? documents : (x->begin > y->begin) - (x->begin < y->begin);
 }
 
@@ -402,6 +417,8 @@ static const struct json_key place_keys[] = {
     { JSON_OUT("number", struct passage, number),
       .description = "Its place in this list, from 1." },
     { JSON_OUT("document", struct passage, document), .description = "The id of its document." },
+    { JSON_OUT("tenant", struct passage, tenant), .if_empty = JSON_LEFT_OUT,
+      .description = "The tenant that has stored the document, if the caller sees all points." },
     { JSON_OUT("title", struct passage, title), .description = "The document's title." },
     { JSON_OUT("section", struct passage, section), .description = "The headings above it." },
     { JSON_OUT("score", struct passage, score),

@@ -30,6 +30,7 @@ struct passage {
     float score;           /* cosine of its vector and the question's */
     float relevance;       /* 0..1: how likely it answers the question; falls along the list */
     struct slice document; /* the document's id */
+    struct slice tenant;   /* whose document it is; set only for a caller who sees all points */
     struct slice title;
     struct slice section;
     struct slice text;
@@ -61,6 +62,19 @@ struct passages {
     size_t shards_len;
     uint64_t embed_ns, search_ns, merge_ns, fetch_ns, rank_ns;
 };
+
+/* Tenants may have documents with the same id. */
+static inline bool passages_share_document(const struct passage *a, const struct passage *b)
+{
+    return slice_equal(a->document, b->document) && slice_equal(a->tenant, b->tenant);
+}
+
+/* Keeps the name of the tenant that has stored a point as a chunk of its own document. It is empty
+ * for other points, and if the collection is one owner's part. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err passage_keep_tenant(const struct collection *c,
+                                                    const struct point_id *id,
+                                                    struct json_value payload, struct arena *arena,
+                                                    struct slice *out);
 
 /* Whether a reranking model reads the best ones. */
 enum passages_rerank {
