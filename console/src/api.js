@@ -50,6 +50,14 @@ export function path(parts, ...values) {
 }
 
 /**
+ * Returns the query by which a request names the tenant of a document, if that has one.
+ * @param {{ tenant?: string }} document
+ */
+export function tenantQuery({ tenant }) {
+  return tenant ? path`?tenant=${tenant}` : "";
+}
+
+/**
  * Parses JSON. Integers that a double cannot hold, such as ids, keep their digits.
  * @param {string} text
  */

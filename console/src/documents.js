@@ -1,5 +1,5 @@
 // The screen Documents: adds files to a collection, lists what it has, and deletes.
-import { call, path } from "./api.js";
+import { call, path, tenantQuery } from "./api.js";
 import { forgetConversation } from "./ask.js";
 import { deleteCollection, may, noDocuments } from "./collections.js";
 import { fill, h, icon } from "./dom.js";
@@ -75,9 +75,10 @@ function dropZone(collection, area) {
  * @param {DocumentInfo} info
  * @param {() => void} open
  */
-function nameCell({ id, title, whole, warnings = [] }, open) {
+function nameCell({ id, tenant, title, whole, warnings = [] }, open) {
   return [
     h("button.link", { onclick: open }, h("bdi", {}, id)),
+    tenant && badge("plain", tenant),
     warnings.length > 0 && badge("warn", count(warnings.length, "warning")),
     !whole && badge("warn", "not whole"),
     title && !id.includes(title) && h("small.line", { dir: "auto" }, title),
@@ -113,31 +114,38 @@ function documentList(view, split) {
       )
     : noDocuments(view);
 
-  /** @param {string} id */
-  function open(id) {
-    remember({ document: id });
-    split.open({ document: id });
+  /** @param {DocumentInfo} info */
+  function open({ id, tenant }) {
+    remember({ document: id, tenant: tenant ?? "" });
+    split.open({ document: id, tenant });
   }
-  /** @param {string} id */
-  async function remove(id) {
-    const action = () =>
-      call("POST", path`/v1/collections/${name}/documents/delete`, { body: { documents: [id] } });
+  /** @param {DocumentInfo} info */
+  async function remove(info) {
+    const { id, tenant } = info;
+    async function action() {
+      const target = path`/v1/collections/${name}/documents/delete` + tenantQuery(info);
+      /** @type {{ deleted: number }} */
+      const { deleted } = await call("POST", target, { body: { documents: [id] } });
+      if (deleted === 0) throw new Error("Nothing was deleted: it is gone already, or has another owner.");
+    }
     const text = h("p", {}, h("bdi", {}, id), " is deleted with its passages and its original.");
     if (!(await dialog({ title: "Delete this document?", verb: "Delete", danger: true, action }, text)))
       return;
-    documents = documents.filter((other) => other.id !== id);
+    documents = documents.filter((other) => other.id !== id || other.tenant !== tenant);
     split.close();
     draw();
   }
   function draw() {
     const wanted = search.value.toLowerCase();
-    const found = documents.filter(({ id, title }) => `${id} ${title ?? ""}`.toLowerCase().includes(wanted));
+    const found = documents.filter(({ id, title, tenant }) =>
+      [id, title, tenant].join(" ").toLowerCase().includes(wanted),
+    );
     const cells = found.map((info) => [
-      nameCell(info, () => open(info.id)),
+      nameCell(info, () => open(info)),
       info.chunks !== undefined && number(info.chunks),
       info.size !== undefined && bytes(info.size),
       date(info.stored),
-      mayWrite && iconButton("trash", `Delete ${info.id}`, () => remove(info.id)),
+      mayWrite && iconButton("trash", `Delete ${info.id}`, () => remove(info)),
     ]);
     list.hidden = documents.length === 0;
     none.hidden = !list.hidden;
@@ -170,7 +178,7 @@ function documentList(view, split) {
 export async function documentsScreen(view) {
   const { caller, collection, signal } = view;
   const content = h("div.page");
-  const split = splitWithReader(view, content, () => remember({ document: "" }));
+  const split = splitWithReader(view, content, () => remember({ document: "", tenant: "" }));
   const list = documentList(view, split);
   const isOfVectors = (await list.load(null)) === 0 && !collection.embedder && collection.points > 0;
   async function remove() {
@@ -186,6 +194,6 @@ export async function documentsScreen(view) {
   const onStored = () => list.load(null).catch((error) => signal.aborted || toast("bad", messageOf(error)));
   uploadsOf(collection.name).events.addEventListener("stored", onStored, { signal });
   const wanted = view.params.get("document");
-  if (wanted) split.open({ document: wanted });
+  if (wanted) split.open({ document: wanted, tenant: view.params.get("tenant") ?? undefined });
   return split.element;
 }

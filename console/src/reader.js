@@ -1,6 +1,6 @@
 // The reader beside a screen: a document's text as it was read, or the pages of its PDF file, with a cited
 // place marked.
-import { call, path, send } from "./api.js";
+import { call, path, send, tenantQuery } from "./api.js";
 import { fill, h } from "./dom.js";
 import { bytes, count, date, place } from "./format.js";
 import { button, download, failure, iconButton, later, notice, waiting } from "./widgets.js";
@@ -19,7 +19,8 @@ import { button, download, failure, iconButton, later, notice, waiting } from ".
  */
 function loadPart({ collection, citation, signal }, offset) {
   const body = { document: citation.document, offset };
-  return call("POST", path`/v1/collections/${collection}/documents/show`, { body, signal });
+  const target = path`/v1/collections/${collection}/documents/show` + tenantQuery(citation);
+  return call("POST", target, { body, signal });
 }
 
 /**
@@ -129,7 +130,7 @@ function pagesView({ collection, citation, signal }, pages) {
   let current = citation.page ?? boxes[0]?.page ?? 1;
   /** @param {number} page */
   async function show(page) {
-    const target = path`/v1/collections/${collection}/files/${id}/pages/${page}`;
+    const target = path`/v1/collections/${collection}/files/${id}/pages/${page}` + tenantQuery(citation);
     const src = URL.createObjectURL(await (await send("GET", target, { signal })).blob());
     const picture = h("img", { src, alt: `Page ${page} of ${id}` });
     await picture.decode().finally(() => URL.revokeObjectURL(src));
@@ -166,9 +167,8 @@ async function documentView(reading, tools) {
     fill(body, views[name]());
   }
   async function save() {
-    const response = await send("GET", path`/v1/collections/${collection}/files/${citation.document}`, {
-      signal,
-    });
+    const target = path`/v1/collections/${collection}/files/${citation.document}` + tenantQuery(citation);
+    const response = await send("GET", target, { signal });
     download(citation.document.split("/").at(-1) ?? "", await response.blob());
   }
   const switches = /** @type {const} */ (["Pages", "Text"]).map((name) => button(name, () => choose(name)));

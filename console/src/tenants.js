@@ -1,7 +1,7 @@
 // Tenants and their keys: for the operator all of them, and for a tenant what its own key may do.
-import { call, path } from "./api.js";
+import { call, path, send } from "./api.js";
 import { fill, h, icon } from "./dom.js";
-import { date } from "./format.js";
+import { count, date } from "./format.js";
 import { refresh } from "./route.js";
 import {
   badge,
@@ -14,6 +14,7 @@ import {
   iconButton,
   select,
   table,
+  toast,
 } from "./widgets.js";
 
 const RULES = "search=requests:100/s; plan=tokens:1000000/month";
@@ -25,8 +26,10 @@ async function editTenant(tenant) {
   const limits = h("input", { value: tenant?.limits, placeholder: RULES });
   const weight = h("input", { type: "number", required: true, min: 1, max: 100, value: tenant?.weight ?? 1 });
   const parent = h("input", { value: tenant?.parent ?? "", autocapitalize: "none" });
+  const inherits = h("input", { type: "checkbox" });
   function action() {
-    const body = { limits: limits.value, weight: weight.valueAsNumber, parent: parent.value };
+    const inherit = inherits.checked || undefined;
+    const body = { limits: limits.value, weight: weight.valueAsNumber, parent: parent.value, inherit };
     return call(tenant ? "PATCH" : "PUT", path`/v1/tenants/${name.value}`, { body });
   }
   const isDone = await dialog(
@@ -35,6 +38,7 @@ async function editTenant(tenant) {
     field("Limits", limits, "Without rules of its own it gets those of the server."),
     field("Weight", weight, "So many of its requests begin in each turn while the server is busy."),
     field("Parent", parent, "Optional: a tenant whose limits its children share."),
+    !tenant && h("label.check", {}, inherits, "It inherits what a deleted tenant has left."),
   );
   if (isDone) refresh();
 }
@@ -94,17 +98,21 @@ function createKey({ name }) {
   );
 }
 
-/**
- * @param {string} title
- * @param {string} verb
- * @param {string} consequence
- * @param {string} target
- */
-async function remove(title, verb, consequence, target) {
-  if (
-    await dialog({ title, verb, danger: true, action: () => call("DELETE", target) }, h("p", {}, consequence))
-  )
-    refresh();
+/** @param {string} name */
+async function deleteTenant(name) {
+  const withData = h("input", { type: "checkbox" });
+  const target = path`/v1/tenants/${name}`;
+  async function action() {
+    if (!withData.checked) return call("DELETE", target);
+    const { result, warning } = await (await send("POST", `${target}/erase`)).json();
+    toast(warning ? "bad" : "good", [`Deleted ${count(result.points, "point")}.`, warning].join(" "));
+  }
+  await dialog(
+    { title: `Delete ${name}?`, verb: "Delete", danger: true, action },
+    h("p", {}, "Its keys stop working at once."),
+    h("label.check", {}, withData, "Also delete its documents and points in all collections."),
+  );
+  refresh();
 }
 
 /**
@@ -119,7 +127,12 @@ function keyRow(tenant, { id, access, collections, all_points, limits, expires }
       { title: `Rotate ${tenant}/${id}?`, verb: "Rotate", action: () => issueKey(`${target}/rotate`, {}) },
       h("p", {}, "You get a new key with the same rights. The old one works for seven more days."),
     );
-  const revoke = () => remove(`Revoke ${tenant}/${id}?`, "Revoke", "The key stops working at once.", target);
+  async function revoke() {
+    const action = () => call("DELETE", target);
+    const text = h("p", {}, "The key stops working at once.");
+    if (await dialog({ title: `Revoke ${tenant}/${id}?`, verb: "Revoke", danger: true, action }, text))
+      refresh();
+  }
   return [
     h("code", {}, id),
     [access, all_points && badge("warn", "all points")],
@@ -139,15 +152,12 @@ function keyRow(tenant, { id, access, collections, all_points, limits, expires }
  */
 function tenantView(tenant, mayChange) {
   const { name, parent, limits, weight, keys } = tenant;
-  const consequence = "Its keys stop working at once. Its documents and points stay.";
   return card(
     name,
     mayChange && [
       button([icon("key"), "New key"], () => createKey(tenant), { "aria-label": `New key for ${name}` }),
       button("Change", () => editTenant(tenant), { "aria-label": `Change ${name}` }),
-      iconButton("trash", `Delete ${name}`, () =>
-        remove(`Delete ${name}?`, "Delete", consequence, path`/v1/tenants/${name}`),
-      ),
+      iconButton("trash", `Delete ${name}`, () => deleteTenant(name)),
     ],
     h(
       "small",

@@ -112,6 +112,7 @@ interface Passage {
 
 interface Citation extends Passage {
   document: string;
+  tenant?: string;
   number?: number;
   id?: string;
   quote?: string;
@@ -120,6 +121,7 @@ interface Citation extends Passage {
 
 interface DocumentInfo {
   id: string;
+  tenant?: string;
   title?: string;
   pages?: number;
   size?: number;

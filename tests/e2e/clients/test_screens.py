@@ -428,6 +428,29 @@ def test_a_tenant_is_made_with_a_key_whose_use_shows(server: Shoald, visit: Visi
     assert server.call("GET", "/collections", headers=key)[0] == 401
 
 
+def test_the_operator_deletes_a_tenants_document_and_then_the_tenant(server: Shoald,
+                                                                     visit: Visit) -> None:
+    operate(server, "PUT", "/v1/collections/leaving")
+    for tenant in ("gina", "hugo"):
+        store(server, "leaving", {"plan.md": f"The plan of {tenant}."},
+              new_key(server, tenant)["key"])
+    page = visit(server, "collection=leaving&screen=documents")
+    row = page.get_by_role("row", name="gina")
+    row.get_by_role("button", name="plan.md", exact=True).click()
+    expect(page.get_by_text("The plan of gina.")).to_be_visible()
+    row.get_by_role("button", name="Delete plan.md").click()
+    confirm(page, "Delete")
+    expect(row).to_have_count(0)
+    expect(page.get_by_role("row", name="hugo")).to_be_visible()
+    follow(page, "Operate", "Tenants")
+    button(page, "Delete hugo").click()
+    page.get_by_label("Also delete its documents").check()
+    confirm(page, "Delete")
+    expect(page.get_by_text("Deleted 1 point.")).to_be_visible()
+    assert operate(server, "GET", "/v1/collections/leaving/documents")["documents"] == []
+    operate(server, "DELETE", "/collections/leaving")
+
+
 def test_a_backup_brings_a_deleted_collection_back(server: Shoald, visit: Visit) -> None:
     operate(server, "PUT", "/v1/collections/saved")
     store(server, "saved", {"fuel.md": DOCUMENTS["fuel.md"]})
