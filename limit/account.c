@@ -165,6 +165,9 @@ static void charge(const struct asked *asked, uint64_t now_ns, struct limit_deci
                 out->wait_ns = wait_ns > out->wait_ns ? wait_ns : out->wait_ns;
             }
             a->algorithm->take(a->rule, a->state, a->amount, now_ns);
+            if (out->reservation.cost.least > 0 && a->algorithm->estimate != NULL) {
+                a->algorithm->estimate(a->state, a->amount, false, now_ns);
+            }
             out->reservation.charged |= UINT64_C(1) << a->bit;
         }
     }
@@ -274,6 +277,9 @@ void account__settle(const struct account *account, size_t level,
         const uint64_t used = limit__amount_of(rule, actual);
         const struct limit_algorithm *algorithm = account__algorithm(account, rule);
         const bool was_charged = (charged >> i & 1) != 0 && !algorithm->is_held;
+        if (was_charged && reservation->cost.least > 0 && algorithm->estimate != NULL) {
+            algorithm->estimate(state, reserved, true, now_ns);
+        }
         if (was_charged && used > reserved) {
             algorithm->take(rule, state, used - reserved, now_ns);
         } else if (was_charged && used < reserved && give_back) {

@@ -31,6 +31,9 @@ struct limit_algorithm {
     /* Gives back, up to the brim, some of what was taken at taken_ns, which was `now_ns` then. */
     void (*give)(const struct limit_rule *rule, void *state, uint64_t amount, uint64_t taken_ns,
                  uint64_t now_ns);
+    /* Notes that `amount` of what was taken is an estimate, or with `is_settled` that it no longer
+     * is. NULL: it makes no difference. */
+    void (*estimate)(void *state, uint64_t amount, bool is_settled, uint64_t now_ns);
     /* Whole tokens that could be taken now. */
     uint64_t (*left)(const struct limit_rule *rule, const void *state, uint64_t now_ns);
     /* From here on the state answers as one that is all zero, if nothing more is taken;

@@ -15,6 +15,8 @@
 #define NONE_NS (60 * NS_PER_S)
 /* Without any use and with nothing borrowed a state may be forgotten. */
 #define FORGET_NS (5 * NS_PER_S)
+/* An estimate that is not settled within this time is taken to be the cost. */
+#define ESTIMATE_NS (300 * NS_PER_S)
 
 struct calendar {
     uint64_t ends_s;    /* of the period that all below is about; 0: none is known yet */
@@ -31,6 +33,8 @@ struct calendar {
     uint64_t none_from; /* so much is not there before none_before_ns */
     uint64_t none_before_ns;
     uint64_t last_ns; /* of any use */
+    uint64_t estimated; /* taken by requests under way, which may give it back */
+    uint64_t estimated_until_ns;
     bool some;
     bool is_asked;
 };
@@ -113,7 +117,8 @@ static uint64_t calendar_ready_at_ns(const struct limit_rule *rule, const void *
     if (amount <= calendar_left(rule, state, now_ns)) {
         return now_ns;
     }
-    const bool is_used_up = !is_over(c, now_ns) && amount > c->held + c->left;
+    const uint64_t may_come = now_ns < c->estimated_until_ns ? c->estimated : 0;
+    const bool is_used_up = !is_over(c, now_ns) && amount > c->held + c->left + may_come;
     return is_used_up ? c->ends_ns : now_ns + AWAY_NS;
 }
 
@@ -145,6 +150,18 @@ static void calendar_give(const struct limit_rule *rule, void *state, uint64_t a
     c->owed -= owed;
     c->held = limit__least(c->held + limit__least(amount - owed, rule->quota), rule->quota);
     c->last_ns = now_ns;
+}
+
+static void calendar_estimate(void *state, uint64_t amount, bool is_settled, uint64_t now_ns)
+{
+    struct calendar *c = state;
+    const uint64_t before = now_ns < c->estimated_until_ns ? c->estimated : 0;
+    if (is_settled) {
+        c->estimated = limit__less(before, amount);
+        return;
+    }
+    c->estimated = limit__least(before + limit__least(amount, LIMIT_AMOUNT_MAX), LIMIT_AMOUNT_MAX);
+    c->estimated_until_ns = now_ns + ESTIMATE_NS;
 }
 
 static uint64_t calendar_full_at_ns(const struct limit_rule *rule, const void *state)
@@ -193,6 +210,7 @@ const struct limit_algorithm limit_calendar = {
     .ready_at_ns = calendar_ready_at_ns,
     .take = calendar_take,
     .give = calendar_give,
+    .estimate = calendar_estimate,
     .left = calendar_left,
     .full_at_ns = calendar_full_at_ns,
     .wants = calendar_wants,

@@ -222,6 +222,40 @@ static void test_a_quota_that_is_used_up_tells_when_it_ends(void **state)
     end(&w);
 }
 
+static struct limit_decision reserve(struct world *w, uint64_t amount, uint64_t least)
+{
+    const struct limit_who who = limit_who_tenant(SLICE_LIT("ada"));
+    const struct limit_cost cost = { .amount = { [LIMIT_REQUESTS] = amount },
+                                     .some = LIMIT_REQUESTS,
+                                     .least = least };
+    struct limit_decision d = { .is_pending = true };
+    for (size_t i = 0; i < 2 && d.is_pending; i++) {
+        answer(w, 0, false);
+        assert_int_equal(limiter_check(w->processes[0].limiter, &who, &cost, w->now_ns, &d),
+                         SHOAL_OK);
+    }
+    assert_false(d.is_pending);
+    return d;
+}
+
+static void test_what_is_only_reserved_is_worth_waiting_for(void **state)
+{
+    (void)state;
+    static struct world w;
+    begin(&w, 0);
+    struct limit_decision first = reserve(&w, QUOTA, 1);
+    assert_true(first.allowed);
+    assert_int_equal(reserve(&w, 20, 20).retry_after_ms, 1000);
+    settle(w.processes[0].limiter, "ada", &first, QUOTA - 30, 0, w.now_ns);
+    assert_true(reserve(&w, 40, 40).retry_after_ms > 1000);
+    /* This one is never settled, so in the end it counts as used. */
+    assert_true(reserve(&w, 20, 20).allowed);
+    assert_int_equal(reserve(&w, 20, 20).retry_after_ms, 1000);
+    w.now_ns += 3600 * NS_PER_S;
+    assert_true(reserve(&w, 20, 20).retry_after_ms > 1000);
+    end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -230,6 +264,7 @@ int main(void)
         cmocka_unit_test_teardown(test_nothing_of_a_quota_is_lost_when_processes_end, teardown),
         cmocka_unit_test_teardown(test_what_nobody_uses_goes_back, teardown),
         cmocka_unit_test_teardown(test_a_quota_that_is_used_up_tells_when_it_ends, teardown),
+        cmocka_unit_test_teardown(test_what_is_only_reserved_is_worth_waiting_for, teardown),
     };
     return cmocka_run_group_tests_name("calendar", tests, NULL, NULL);
 }
