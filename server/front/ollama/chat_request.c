@@ -37,7 +37,8 @@ static const struct json_key options_keys[] = {
     { OPENAI_INTEGER("num_predict", take_num_predict),
       .description =
           "The most tokens to write. By default, and if negative, it is 512 at a worker "
-          "and unbounded at a provider; a collection has 96 from a worker and 512 from a provider." },
+          "and unbounded at a provider; a collection has 96 from a worker and 512 from a "
+          "provider." },
     { OPENAI_INTEGER("seed", take_seed),
       .description = "The seed of the sampling; random by default, and if negative." },
     { OPENAI_INTEGER("repeat_last_n", take_repeat_last_n),
