@@ -13,7 +13,7 @@ from shoald import scaled
 # Rounding decides in which of these tests it does. SmolLM3-3B passes them all.
 RAMBLES = {"test_structured_output[typeddict]", "test_structured_output[json_schema]",
            "test_structured_output_async[typeddict]", "test_structured_output_async[json_schema]",
-           "test_structured_output_optional_param"}
+           "test_structured_output_optional_param", "test_structured_output_pydantic_2_v1"}
 
 # The suite has both kinds of tests in one class.
 pytestmark = [pytest.mark.asyncio,
