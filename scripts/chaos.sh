@@ -9,7 +9,8 @@
 # that are split while processes die (default 20). A million requests are limited by each algorithm
 # and by a slow oracle, and 300 clusters of gateways that die keep limits together. Then bugs are
 # planted in the code, which tests have to notice. Failures print their seed, which SHOAL_TEST_SEED
-# repeats.
+# repeats. FEATURES events (default 300) draw zones, tenants, sleep, backups, lost and older disks
+# and changes of the embedder together.
 #
 #   chaos.sh kills    only the kills in a cluster, and 1,000 of them unless KILLS says otherwise
 set -uo pipefail
@@ -49,6 +50,7 @@ fi
 run tests/requirements.txt tests/e2e/test_{crash,power_cut,system_calls,histories,limits_cluster}.py
 SHOAL_TEST_PROCESSES=5 run tests/requirements.txt tests/e2e/test_histories.py
 SHOAL_TEST_EVENTS=${EVENTS:-200} run tests/requirements.txt tests/e2e/test_repairs.py
+SHOAL_TEST_EVENTS=${FEATURES:-300} run tests/requirements.txt tests/e2e/chaos_features.py
 SHOAL_TEST_ROUNDS=100 "$SHOAL_TEST_DIR/test_server" catalog_check || failed=1
 SHOAL_SIM_SEEDS=${SEEDS:-10000} "$SHOAL_TEST_DIR/test_sim" cluster || failed=1
 SHOAL_TEST_ROUNDS=${ROUNDS:-20} run tests/requirements.txt tests/e2e/test_{isolation,split}.py
