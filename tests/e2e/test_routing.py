@@ -114,6 +114,13 @@ def test_another_gateways_provider_is_asked_once_too(rig):
     first.faults["remote"] = LIMITED
     assert {place(chat(b, "far")) for _ in range(3)} == {"second"}
     assert first.asked("remote") == 1
+    alias(b, "far-embed", "word-embed@first", "word-embed@second")
+    body = {"model": "far-embed", "input": ["Hi"], "user": "ada"}
+    assert b.call("POST", "/v1/embeddings", body)[0] == 200
+    first.plan("embeddings", whole(503, {}))
+    first.requests.clear()
+    assert b.call("POST", "/v1/embeddings", body)[0] == 200
+    assert first.sent("embeddings") == [{**body, "model": "word-embed"}]
 
 
 def test_a_model_of_the_same_name_takes_over_without_an_alias(rig):
@@ -183,6 +190,8 @@ def test_every_token_of_a_provider_is_in_the_costs(rig):
     store("sheds")
     body = {"model": "paid-rerank", "query": "Hi", "documents": ["Hello"]}
     assert a.call("POST", "/v1/rerank", body)[0] == 200
+    body = {"model": "paid-embed", "input": ["Hi"], "dimensions": 8}
+    assert a.call("POST", "/v1/embeddings", body)[0] == 200
     assert len(second.sent("rerank")) == 2  # The first finds the scale of its scores.
     until(lambda: costs(a) == owed(), [a], 10)
 
@@ -224,7 +233,7 @@ def test_a_worker_moves_to_a_gateway_that_it_was_not_told_of(tmp_path):
     with processes(tmp_path, 2) as (a, b), \
             Shoald(tmp_path / "w", name="w", roles="generator", join=b.nng, http="off",
                    args=["--models", "off"]) as worker:
-        until(lambda: b.ok("GET", "/v1/fleet")["workers"], [b, worker])
+        until(lambda: worker.times_logged("generator registered"), [b, worker])
         b.kill()
         until(lambda: worker.times_logged("at another gateway"), [a, worker])
         assert has_worker(a)

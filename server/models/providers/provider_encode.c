@@ -234,7 +234,8 @@ enum shoal_err provider_embed_verbatim(struct provider_call *call, struct slice 
     enum shoal_err rc = print_verbatim(call, body, &text, why);
     struct provider_exchange x = { .route = "/embeddings",
                                    .body = buf_slice(&text),
-                                   .deadline_ns = call->deadline_ns };
+                                   .deadline_ns = call->deadline_ns,
+                                   .is_tried_once = call->is_tried_once };
     rc = rc == SHOAL_OK ? provider__exchange_json(call->provider, &x, &reply, why) : rc;
     buf_release(&text);
     if (rc != SHOAL_OK) {

@@ -1,5 +1,6 @@
 /* A client's request to embed, on its way to a provider. Between gateways it is the call
- * "embed.verbatim" {"model", "body"}, whose reply is {"reply", "tokens"}. Both texts are JSON. */
+ * "embed.verbatim" {"model", "body", "has_fallback"}, whose reply is {"reply", "tokens"}. Both
+ * texts are JSON. */
 #include "base/json/json_members.h"
 #include "server/models/routing/model_router_private.h"
 
@@ -15,6 +16,7 @@ static enum shoal_err call_gateway(struct model_route *route, const struct embed
     json_begin_object(&w);
     json_member_str(&w, "model", route->name);
     json_member_string(&w, "body", request->body);
+    json_member_bool(&w, "has_fallback", route->has_fallback);
     const enum shoal_err rc = model_route__call(route, SLICE_LIT(EMBED_VERBATIM_CALL), &w,
                                                 request->wait.flow, &doc, why);
     if (rc != SHOAL_OK) {
@@ -43,8 +45,9 @@ enum shoal_err model_route__embed_verbatim(struct model_route *route,
                                                             out, why)
                                   : call_gateway(route, request, arena, out, why);
     out->tokens += route->provider != NULL ? route->provider->tokens : 0;
+    route->usage.input = out->tokens - before;
     if (rc == SHOAL_OK) {
-        model_meter_texts(&route->meter, request->len, out->tokens - before);
+        model_meter_texts(&route->meter, request->len, route->usage.input);
     }
     return rc;
 }
@@ -59,6 +62,10 @@ enum shoal_err model_router__forward_verbatim(struct model_router *router, struc
                                            .len = 1,
                                            .wait = wait,
                                            .body = body };
+    struct model_fallback fallback = { .exists = json_is_true(arg, "has_fallback"),
+                                       .ignores_pauses = true };
+    struct model_router view = *router;
+    view.fallback = &fallback;
     struct embed_result got;
     struct json_writer w;
     struct arena arena;
@@ -66,7 +73,7 @@ enum shoal_err model_router__forward_verbatim(struct model_router *router, struc
         return err_set(why, SHOAL_EPROTO, EMBED_VERBATIM_CALL ": there is no body");
     }
     arena_init(&arena, WIRE_MESSAGE_MAX);
-    const enum shoal_err rc = model_router_embed(router, &request, &arena, &got, why);
+    const enum shoal_err rc = model_router_embed(&view, &request, &arena, &got, why);
     if (rc == SHOAL_OK) {
         json_writer_init(&w, out);
         json_begin_object(&w);
