@@ -444,7 +444,8 @@ def test_the_tokens_of_a_translation_are_counted(running, ask):
 
 def test_a_refusal_tells_that_the_translation_has_failed(running, ask):
     failure = whole(400, {"error": {"message": "no such luck"}})
-    running[1].plan("chat/completions", failure, reply(REFUSAL))
+    # A refusal without a cause is tried once more, without the members that Shoal has added.
+    running[1].plan("chat/completions", failure, failure, reply(REFUSAL))
     answer = ask(IN_RUSSIAN, effort="auto")
     assert answer["abstained"] and "not searched for in English" in answer["notes"][0]
 
@@ -656,7 +657,8 @@ def test_a_sentence_that_is_left_out_or_cut_is_told_of(running, ask, model_says)
     assert "77" not in answer["answer"] and "left out" in answer["notes"][0]
     said = [chunk(content="Westfjord Marine built Selma in"), chunk("length")]
     running[1].plan("chat/completions", stream(*said, b"data: [DONE]\n\n"))
-    assert "limit of tokens" in ask("Who built Selma?", effort="thorough")["notes"][0]
+    note = ask("Who built Selma?", effort="thorough")["notes"][0]
+    assert "has reached its limit after 8 tokens" in note and "without a whole sentence" in note
 
 
 @pytest.mark.parametrize(
