@@ -220,7 +220,7 @@ def test_money_that_is_only_reserved_sends_nobody_away_for_long(rig):
     finally:
         go_on.set()
         holder.join()
-    assert status == 429 and "reserved for requests under way" in json.dumps(reply)
+    assert status == 429 and reply["error"]["message"].endswith("repeat in 1 s")
     assert {name.lower(): value for name, value in fields.items()}["retry-after"] == "1"
     assert chat(a, "dear", key)[0] == 200
 

@@ -9,7 +9,6 @@
 #define BYTES_PER_TOKEN 4
 /* Fewer tokens are no answer. */
 #define OUTPUT_MIN 16U
-#define RESERVED_RETRY_MS 1000U
 
 static enum shoal_err reserve(struct model_bill *b, uint64_t input, uint32_t *output_max,
                               struct errbuf *why)
@@ -39,82 +38,6 @@ static enum shoal_err reserve(struct model_bill *b, uint64_t input, uint32_t *ou
     return SHOAL_OK;
 }
 
-/* --- open bills ------------------------------------------------------------------------------- */
-
-static const struct limit_level *level_of(const struct budget *budget, size_t kind)
-{
-    for (size_t i = 0; budget != NULL && i < budget->who->len; i++) {
-        if (budget->who->levels[i].kind == kind) {
-            return &budget->who->levels[i];
-        }
-    }
-    return NULL;
-}
-
-/* Returns a bit for each kind of level at which an open bill has the same payer. The caller holds
- * the mutex. */
-static unsigned shared_levels(const struct model_bill *bill)
-{
-    unsigned kinds = 0;
-    for (const struct model_bill *b = bill->router->registry->bills; b != NULL; b = b->next) {
-        for (size_t kind = 0; b != bill && kind < LIMIT_KINDS_LEN; kind++) {
-            const struct limit_level *own = level_of(bill->ctx->budget, kind);
-            const struct limit_level *other = level_of(b->ctx->budget, kind);
-            if (own != NULL && other != NULL && slice_equal(own->name, other->name)) {
-                kinds |= 1U << kind;
-            }
-        }
-    }
-    return kinds;
-}
-
-static void unlist(const struct model_bill *bill)
-{
-    struct worker_registry *r = bill->router->registry;
-    mutex_lock(&r->mutex);
-    struct model_bill **link = &r->bills;
-    while (*link != NULL && *link != bill) {
-        link = &(*link)->next;
-    }
-    if (*link != NULL) {
-        *link = bill->next;
-    }
-    mutex_unlock(&r->mutex);
-}
-
-/* The limiter takes reserved money for spent, and would send the client away until the end of the
- * month. But calls under way give most of theirs back. They are looked for before and after, since
- * one may end or begin meanwhile. */
-static enum shoal_err reserve_beside_others(struct model_bill *bill, uint64_t input,
-                                            uint32_t *output_max, struct errbuf *why)
-{
-    struct worker_registry *r = bill->router->registry;
-    mutex_lock(&r->mutex);
-    unsigned shared = shared_levels(bill);
-    bill->next = r->bills;
-    r->bills = bill;
-    mutex_unlock(&r->mutex);
-    const enum shoal_err rc = reserve(bill, input, output_max, why);
-    if (rc != SHOAL_ELIMITED) {
-        return rc;
-    }
-    mutex_lock(&r->mutex);
-    shared |= shared_levels(bill);
-    mutex_unlock(&r->mutex);
-    struct limit_decision *told = &bill->ctx->budget->told;
-    if (told->allowed || told->retry_after_ms == LIMIT_NEVER ||
-        told->retry_after_ms <= RESERVED_RETRY_MS ||
-        (shared >> told->statuses[told->refused_at].kind & 1) == 0) {
-        return rc;
-    }
-    told->retry_after_ms = RESERVED_RETRY_MS;
-    err_clear(why);
-    return err_set(why, rc,
-                   "what the limit \"%s\" has left is reserved for requests under way; repeat when "
-                   "they have ended",
-                   told->refused_by->name);
-}
-
 enum shoal_err model_bill_open(struct model_bill *bill, struct slice model, uint64_t input_bytes,
                                uint32_t *output_max, struct errbuf *why)
 {
@@ -130,10 +53,9 @@ enum shoal_err model_bill_open(struct model_bill *bill, struct slice model, uint
         rc = model_price_find(m, served.name, served.provider, &bill->price, why);
     }
     if (rc == SHOAL_OK && (bill->price.input > 0 || bill->price.output > 0)) {
-        rc = reserve_beside_others(bill, 1 + (input_bytes / BYTES_PER_TOKEN), output_max, why);
+        rc = reserve(bill, 1 + (input_bytes / BYTES_PER_TOKEN), output_max, why);
     }
     if (rc != SHOAL_OK) {
-        unlist(bill);
         catalog_map_unref(m);
         return rc;
     }
@@ -213,7 +135,6 @@ void model_bill_close(struct model_bill *bill)
         }
     }
     budget_settle(ctx->budget, &bill->reserved, &actual);
-    unlist(bill);
     if (ctx->used != NULL) {
         ctx->used->money = money_add(ctx->used->money, 1, bill->cost);
     } else {

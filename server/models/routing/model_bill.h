@@ -24,8 +24,7 @@ struct model_bill {
     struct catalog_map *map;  /* NULL: there are no prices */
     struct model_price price; /* of the place that the call is meant for */
     struct limit_reservation reserved;
-    uint64_t cost;           /* of the attempts so far */
-    struct model_bill *next; /* among the router's open bills */
+    uint64_t cost; /* of the attempts so far */
 };
 
 /* Reserves the cost of so many bytes of input and *output_max tokens. If the budget has less, it

@@ -51,7 +51,6 @@ struct worker_registry {
     char expected[MODEL_ROUTER_NAME_MAX + 1]; /* empty: none */
     uint64_t wait_ns;                         /* as in model_scheduling */
     struct cost_tally *costs;                 /* NULL: none */
-    struct model_bill *bills;                 /* a list of those that are open */
     uint32_t held;                            /* requests that wait for a worker */
     bool is_stopped;
 };
