@@ -312,7 +312,7 @@ class World:
     def await_pruning(self, node):
         def backups():
             return {(b.get("zone"), b["name"]) for b in self.insist(node, "GET", "/v1/snapshots")[1]
-                    if b.get("zone") == "eu"}
+                    if b["scheduled"]}
 
         before = backups()
         until(lambda: not before & backups(), self.site.running())
