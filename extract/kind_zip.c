@@ -71,6 +71,7 @@ static enum shoal_err write_files(struct zip *zip, struct markup *out, struct er
     struct buf name;
     size_t read = 0;
     bool is_locked = false;
+    struct errbuf method = { .code = SHOAL_OK }; /* the refusal of a file's method of packing */
     enum shoal_err rc = SHOAL_OK;
     buf_init(&name, NAME_BYTES_MAX);
     for (size_t i = 0; zip__name(zip, i) != NULL && markup_is_wanted(out); i++) {
@@ -87,6 +88,9 @@ static enum shoal_err write_files(struct zip *zip, struct markup *out, struct er
                  : write_file(zip, i, name.data, out, &reason);
         read += rc == SHOAL_OK;
         is_locked = is_locked || rc == SHOAL_EDENIED;
+        if (reason.code == SHOAL_EUNSUPPORTED) {
+            method = reason;
+        }
         if (rc == SHOAL_ETOOBIG || rc == SHOAL_ENOMEM) {
             break;
         }
@@ -97,6 +101,9 @@ static enum shoal_err write_files(struct zip *zip, struct markup *out, struct er
     }
     if (read == 0 && is_locked) {
         return err_set(why, SHOAL_EDENIED, "it needs a password: unpack it first");
+    }
+    if (read == 0 && method.code != SHOAL_OK) {
+        return err_set(why, method.code, "%s", method.text);
     }
     return read > 0 ? SHOAL_OK
                     : err_set(why, SHOAL_EUNSUPPORTED, "this is a ZIP archive without a document");

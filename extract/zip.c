@@ -1,8 +1,11 @@
 #include "extract/zip.h"
 
 #include "base/arena.h"
+#include "base/bytes.h"
 #include "base/mem.h"
+#include "text/utf8.h"
 
+#include <libdeflate.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -12,6 +15,12 @@
 #define NAMES_BYTES_MAX (64u << 20)
 #define PIECE_BYTES (64u << 10)
 #define IS_ENCRYPTED 1u /* of a file's flags */
+/* The extra field with a file's name in UTF-8 (APPNOTE.TXT 4.6.9). Its head is a version, which is
+ * 1, and the CRC of the name that it stands for. */
+#define UNICODE_PATH 0x7075u
+#define UNICODE_PATH_HEAD_BYTES 5
+#define UNICODE_PATH_BYTES_MAX (4 * (size_t)NAME_BYTES_MAX)
+#define METHOD_STORED 0
 
 struct member {
     const char *name;
@@ -65,11 +74,12 @@ static long seek_bytes(voidpf opaque, voidpf stream, ZPOS64_T offset, int origin
     size_t from = origin == ZLIB_FILEFUNC_SEEK_SET   ? 0
                   : origin == ZLIB_FILEFUNC_SEEK_CUR ? zip->at
                                                      : zip->bytes.len;
-    size_t at;
-    if (!size_add(from, offset, &at) || at > zip->bytes.len) {
+    /* The sum wraps on purpose: minizip steps back over extra fields by a negative offset. */
+    const uint64_t at = from + offset;
+    if (at > zip->bytes.len) {
         return -1;
     }
-    zip->at = at;
+    zip->at = (size_t)at;
     return 0;
 }
 
@@ -96,6 +106,38 @@ static enum shoal_err damaged(struct errbuf *why)
                    "program that made it");
 }
 
+/* Returns the data of an extra field, which are empty if the file has no such field. */
+static struct slice find_extra_field(struct slice extra, uint32_t id)
+{
+    while (extra.len >= 4) {
+        const size_t len = bytes_get_le16(extra.data + 2);
+        if (len > extra.len - 4) {
+            break;
+        }
+        if (bytes_get_le16(extra.data) == id) {
+            return slice_make(extra.data + 4, len);
+        }
+        extra = slice_make(extra.data + 4 + len, extra.len - 4 - len);
+    }
+    return SLICE_LIT("");
+}
+
+/* Returns the Unicode path if the file has a valid one, and otherwise `name`. The CRC differs if a
+ * program that does not know the field has renamed the file. */
+static struct slice choose_name(struct slice name, struct slice extra)
+{
+    const struct slice field = find_extra_field(extra, UNICODE_PATH);
+    if (field.len <= UNICODE_PATH_HEAD_BYTES || field.data[0] != 1 ||
+        bytes_get_le32(field.data + 1) != libdeflate_crc32(0, name.data, name.len)) {
+        return name;
+    }
+    const struct slice path = slice_make(field.data + UNICODE_PATH_HEAD_BYTES,
+                                         field.len - UNICODE_PATH_HEAD_BYTES);
+    const bool is_valid = path.len <= UNICODE_PATH_BYTES_MAX && utf8_valid(path) &&
+                          memchr(path.data, '\0', path.len) == NULL;
+    return is_valid ? path : name;
+}
+
 static enum shoal_err list_members(struct zip *zip, struct errbuf *why)
 {
     unz_global_info64 info;
@@ -112,20 +154,24 @@ static enum shoal_err list_members(struct zip *zip, struct errbuf *why)
     int rc = unzGoToFirstFile(zip->file);
     while (rc == UNZ_OK && zip->members_len < info.number_entry) {
         char name[NAME_BYTES_MAX] = "";
+        char extra[UINT16_MAX];
         unz_file_info64 file;
         struct member *m = &zip->members[zip->members_len];
-        if (unzGetCurrentFileInfo64(zip->file, &file, name, sizeof(name) - 1, NULL, 0, NULL, 0) !=
-                UNZ_OK ||
+        if (unzGetCurrentFileInfo64(zip->file, &file, name, sizeof(name) - 1, extra, sizeof(extra),
+                                    NULL, 0) != UNZ_OK ||
             unzGetFilePos64(zip->file, &m->place) != UNZ_OK) {
             return damaged(why);
         }
-        for (char *c = name; *c != '\0'; c++) {
-            *c = *c == '\\' ? '/' : *c; /* written by some programs for Windows */
-        }
-        m->name = arena_strndup(&zip->arena, name, strlen(name));
-        if (m->name == NULL) {
+        const struct slice chosen = choose_name(slice_from_str(name),
+                                                slice_make(extra, file.size_file_extra));
+        char *path = arena_strndup(&zip->arena, chosen.data, chosen.len);
+        if (path == NULL) {
             return SHOAL_ENOMEM;
         }
+        for (char *c = path; *c != '\0'; c++) {
+            *c = *c == '\\' ? '/' : *c; /* written by some programs for Windows */
+        }
+        m->name = path;
         m->size = file.uncompressed_size;
         zip->members_len++;
         rc = unzGoToNextFile(zip->file);
@@ -211,6 +257,19 @@ bool zip__has(const struct zip *zip, const char *name)
 
 /* --- unpacking -------------------------------------------------------------------------------- */
 
+/* The numbers are those of APPNOTE.TXT 4.4.5. */
+static enum shoal_err refuse_method(unsigned long method, struct errbuf *why)
+{
+    static const char *const names[] = {
+        [1] = "Shrink",     [6] = "Implode", [9] = "Deflate64", [12] = "bzip2",   [14] = "LZMA",
+        [93] = "Zstandard", [95] = "XZ",     [96] = "JPEG",     [97] = "WavPack", [98] = "PPMd",
+    };
+    const char *name = method < sizeof(names) / sizeof(names[0]) ? names[method] : NULL;
+    return err_set(why, SHOAL_EUNSUPPORTED,
+                   "it is packed by %s (ZIP method %lu): unpack it, or pack it again by Deflate",
+                   name != NULL ? name : "an unknown method", method);
+}
+
 static enum shoal_err open_member(struct zip *zip, const struct member *m, struct errbuf *why)
 {
     unz_file_info64 info;
@@ -221,6 +280,9 @@ static enum shoal_err open_member(struct zip *zip, const struct member *m, struc
     }
     if ((info.flag & IS_ENCRYPTED) != 0) {
         return err_set(why, SHOAL_EDENIED, "it needs a password: save a copy without one");
+    }
+    if (info.compression_method != METHOD_STORED && info.compression_method != Z_DEFLATED) {
+        return refuse_method(info.compression_method, why);
     }
     return unzOpenCurrentFile(zip->file) == UNZ_OK ? SHOAL_OK : damaged(why);
 }

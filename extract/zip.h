@@ -36,7 +36,8 @@ uint64_t zip__size(const struct zip *zip, size_t number);
 
 bool zip__has(const struct zip *zip, const char *name);
 /* Appends the file to `out`. SHOAL_ENOTFOUND; SHOAL_EDENIED it has a password; SHOAL_EPARSE
- * damaged; SHOAL_ETOOBIG, SHOAL_ENOMEM. */
+ * damaged; SHOAL_EUNSUPPORTED another method than Deflate packed it; SHOAL_ETOOBIG,
+ * SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err zip__read(struct zip *zip, const char *name, struct buf *out,
                                           struct errbuf *why);
 /* The same by its number, since two files may have one name. */

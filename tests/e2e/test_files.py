@@ -122,6 +122,38 @@ def shoal(server: Shoald, *words: str, cwd: pathlib.Path | None = None) -> str:
     return done.stdout + done.stderr
 
 
+def test_a_zip_file_has_its_unicode_names_and_tells_its_methods(server: Shoald) -> None:
+    def entry(name: str, path: bytes, crc_of: str | None = None) -> zipfile.ZipInfo:
+        info = zipfile.ZipInfo(name)
+        field = struct.pack("<BI", 1, zlib.crc32((crc_of or name).encode())) + path
+        info.extra = struct.pack("<HHBHH", 0x5455, 1, 0, 0x7075, len(field)) + field
+        return info
+
+    def packed(method: int, *entries: str | zipfile.ZipInfo) -> bytes:
+        out = io.BytesIO()
+        with zipfile.ZipFile(out, "w", method) as z:
+            for one in entries:
+                z.writestr(one, "Apples.")
+        return out.getvalue()
+
+    result = put(server, "names.zip", packed(
+        zipfile.ZIP_BZIP2, "tight.txt", entry("a\\_.txt", "a\\Договор.txt".encode()),
+        entry("renamed.txt", b"stale.txt", "old.txt"), entry("bad.txt", b"\xff.txt"),
+        entry("empty.txt", b"")))
+    assert [p["section"] for p in show(server, "names.zip")["passages"]] == [
+        "a/Договор.txt", "bad.txt", "empty.txt", "renamed.txt"]
+    assert "tight.txt is not read: it is packed by bzip2" in result["warnings"][0]
+    for name, content, told in [
+            ("a.zip", packed(zipfile.ZIP_BZIP2, "a.txt"), "bzip2"),
+            ("a.zip", packed(zipfile.ZIP_LZMA, "a.txt"), "LZMA"),
+            ("a.docx", packed(zipfile.ZIP_LZMA, "[Content_Types].xml", "_rels/.rels",
+                              "word/document.xml"), "LZMA"),
+            ("a.zip", packed(zipfile.ZIP_LZMA, "a.txt").replace(b"\2\0\16\0", b"\2\0\310\0"),
+             "an unknown method (ZIP method 200)")]:
+        status, refusal = server.call("PUT", f"{API}/files/{name}", content)
+        assert status >= 400 and f"packed by {told}" in str(refusal)
+
+
 def test_an_upload_gives_what_ingest_gives(server: Shoald, tmp_path: pathlib.Path) -> None:
     mail = b"From ada Mon May  1 10:00:00 2023\nFrom: a@example.org\nSubject: %b\n\n%b\n\n"
     files = {"d/lease.pdf": LEASE, "d/t.csv": b"name,age\nAda,36\n", "d/n.md": b"# N\n\nNuts.",
