@@ -64,6 +64,29 @@ def test_the_filter_of_the_description_works(server):
         {key: HARBOUR[key] for key in ("id", "title", "metadata")}]
 
 
+def test_a_number_without_a_fraction_is_an_integer(server):
+    def result(name, **arguments):
+        return call_tool(server, name, arguments, "/mcp?write=true&collection=notes")
+
+    def listed(value):
+        only = {"must": [{"key": "metadata.year", "match": {"any": [value]}}]}
+        return result("list_documents", filter=only)["structuredContent"]["documents"]
+
+    assert len(result("search", text="rye", limit=1.0)["structuredContent"]["passages"]) == 1
+    assert result("get_document", document="bread", skip=1.0)["structuredContent"]["passages"] == []
+    assert all(result("search", text="rye", limit=wrong)["isError"] for wrong in (1.5, -1.0, 1e300))
+    assert [d["id"] for d in listed(2024.0)] == ["harbour"]
+    result("put_documents", documents=[{"id": "tide", "text": "Low.", "metadata": {"year": 5.0}},
+                                       {"id": "ebb", "text": "Low.", "metadata": {"year": 5.5}}])
+    stored = result("get_document", document="ebb")["structuredContent"]["metadata"]
+    found = listed(5.0)
+    result("delete_documents", documents=["tide", "ebb"])
+    assert stored["year"] == 5.5 and [d["id"] for d in found] == ["tide"]
+    assert post(server, {**message("tools/list"), "id": 7.0})[1]["id"] == 7
+    assert post(server, {**message("tools/list"), "id": 7.5})[0] == 400
+    assert server.call("POST", "/collections/notes/points/scroll", {"limit": 1.0})[0] == 400
+
+
 def test_a_long_document_is_stored_read_in_pieces_and_deleted(server):
     text = "".join(f"# Berth {i}\n\nBerth {i} is free.\n\n" for i in range(50))
     stored = use(server, "put_documents",

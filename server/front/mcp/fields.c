@@ -4,6 +4,10 @@
 #include "base/json/json_read.h"
 
 #include <assert.h>
+#include <math.h>
+
+/* From here on, a double stands for more than one integer. */
+#define EXACT_INTEGERS_END 0x1p53
 
 /* --- schemas ---------------------------------------------------------------------------------- */
 
@@ -156,6 +160,39 @@ static enum shoal_err check_names(const struct mcp_field *fields, struct json_va
     return SHOAL_OK;
 }
 
+bool mcp_is_whole_float(struct json_value v)
+{
+    double number = 0;
+    return json_kind(v) == JSON_F64 && json_f64(v, &number) && fabs(number) < EXACT_INTEGERS_END &&
+           number == trunc(number);
+}
+
+/* Metadata are written so too, or a filter for 5.0 would miss the document that was given 5.0. */
+static void put_with_integers(struct json_writer *w, struct json_value v)
+{
+    struct slice key;
+    struct json_value member;
+    double number = 0;
+    if (json_kind(v) == JSON_OBJECT) {
+        json_begin_object(w);
+        for (struct json_iter it = json_iter(v); json_next(&it, &key, &member);) {
+            json_key_slice(w, key);
+            put_with_integers(w, member);
+        }
+        json_end_object(w);
+    } else if (json_kind(v) == JSON_ARRAY) {
+        json_begin_array(w);
+        for (struct json_iter it = json_iter(v); json_next(&it, NULL, &member);) {
+            put_with_integers(w, member);
+        }
+        json_end_array(w);
+    } else if (mcp_is_whole_float(v) && json_f64(v, &number)) {
+        json_put_i64(w, (int64_t)number);
+    } else {
+        json_put_value(w, v);
+    }
+}
+
 /* A value of the wrong kind is passed on, since the operation says best what is wrong with it. */
 static enum shoal_err take_value(struct json_writer *w, const struct mcp_field *fields,
                                  struct json_value v, struct errbuf *why)
@@ -165,7 +202,7 @@ static enum shoal_err take_value(struct json_writer *w, const struct mcp_field *
         return mcp_fields_take(w, fields, v, NULL, why);
     }
     if (fields == NULL || json_kind(v) != JSON_ARRAY) {
-        json_put_value(w, v);
+        put_with_integers(w, v);
         return SHOAL_OK;
     }
     json_begin_array(w);

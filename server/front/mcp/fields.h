@@ -27,8 +27,13 @@ void mcp_fields_describe(struct json_writer *w, const struct mcp_field *fields,
 /* Writes the value with these fields alone. */
 void mcp_fields_write(struct json_writer *w, const struct mcp_field *fields, struct json_value v);
 
+/* JSON Schema counts 5.0 as an integer. Returns whether `v` is such a number, with a fraction or an
+ * exponent, and small enough to be exact. */
+bool mcp_is_whole_float(struct json_value v);
+
 /* Writes arguments as the body of a request, without `also`. A member that is null counts as not
- * given. SHOAL_EINVAL: a member is unknown, or a required one is missing. */
+ * given, and 5.0 becomes 5, since the operations take no other form of an integer.
+ * SHOAL_EINVAL: a member is unknown, or a required one is missing. */
 SHOAL_MUST_CHECK enum shoal_err mcp_fields_take(struct json_writer *w,
                                                 const struct mcp_field *fields,
                                                 struct json_value arguments,

@@ -94,7 +94,8 @@ static enum rpc_code read_envelope(struct rpc_request *r, struct json_value mess
     }
     if (json_get(message, "id", &r->id)) {
         const enum json_kind kind = json_kind(r->id);
-        r->has_id = kind == JSON_STRING || kind == JSON_U64 || kind == JSON_I64;
+        r->has_id = kind == JSON_STRING || kind == JSON_U64 || kind == JSON_I64 ||
+                    mcp_is_whole_float(r->id);
         if (!r->has_id) {
             return refuse(r, RPC_INVALID_REQUEST, "id: must be a string or an integer");
         }
