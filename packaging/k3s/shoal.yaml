@@ -39,6 +39,18 @@ spec:
     - name: nng
       port: 6334
 ---
+# A drain takes one pod at a time, so that the others keep their majority.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: shoal
+  labels: &labels
+    app.kubernetes.io/name: shoal
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: *labels
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -56,6 +68,15 @@ spec:
       labels: *labels
     spec:
       terminationGracePeriodSeconds: 30
+      # The pods prefer machines of their own. It is not required, so that one machine can run all.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: *labels
       securityContext:
         runAsNonRoot: true
         runAsUser: 6333
@@ -125,6 +146,10 @@ spec:
             requests:
               cpu: 500m
               memory: 2Gi
+            # Shoal sizes its threads, index builds and models by these, or else by the machine.
+            limits:
+              cpu: "2"
+              memory: 4Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -2,8 +2,8 @@
 #
 #   kubectl apply -f packaging/k3s/workers.yaml
 #
-# It needs KEDA, and a Prometheus that scrapes /metrics of the pods of shoal.yaml. Put its address
-# below. docs/scale-to-zero.md tells how to run all models here.
+# It needs KEDA, and a Prometheus with the job of prometheus.yaml. Put its address below, and the
+# cluster's namespace into the query. docs/scale-to-zero.md tells how to run all models here.
 apiVersion: v1
 kind: Service
 metadata:
@@ -71,6 +71,10 @@ spec:
             requests:
               cpu: "1"
               memory: 2Gi
+            # Shoal sizes its threads and models by these, or else by the machine.
+            limits:
+              cpu: "4"
+              memory: 4Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -108,6 +112,10 @@ spec:
     - type: prometheus
       metadata:
         serverAddress: http://prometheus.monitoring:9090
-        query: sum(shoal_scheduler_requests_waiting) + sum(shoal_scheduler_requests_running)
+        query: >-
+          sum(shoal_scheduler_requests_waiting{namespace="default"})
+          + sum(shoal_scheduler_requests_running{namespace="default"})
+        # An empty result means that no pod is scraped. KEDA would take it for 0 without an error.
+        ignoreNullValues: "false"
         # Requests for each worker.
         threshold: "4"

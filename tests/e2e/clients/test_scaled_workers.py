@@ -24,6 +24,29 @@ WORKERS = {
 }
 
 
+def test_the_query_has_the_namespace_that_is_scraped():
+    job, = yaml.safe_load((PACKAGING / "k3s/prometheus.yaml").read_text())["scrape_configs"]
+    namespace, = job["kubernetes_sd_configs"][0]["namespaces"]["names"]
+    trigger = SCALER["spec"]["triggers"][0]["metadata"]
+    selectors = re.findall(r"shoal_\w+({.*?})?", trigger["query"])
+    assert selectors == [f'{{namespace="{namespace}"}}'] * 2
+    assert "namespace" in [rule.get("target_label") for rule in job["relabel_configs"]]
+    assert job["authorization"]["credentials_file"].endswith("/shoal/api-key")
+    assert trigger["ignoreNullValues"] == "false"
+
+
+def test_the_pods_are_spread_limited_and_evicted_one_at_a_time():
+    kinds = {one["kind"]: one["spec"]
+             for one in yaml.safe_load_all((PACKAGING / "k3s/shoal.yaml").read_text())}
+    pod = kinds["StatefulSet"]["template"]
+    own = {"matchLabels": pod["metadata"]["labels"]}
+    assert kinds["PodDisruptionBudget"] == {"maxUnavailable": 1, "selector": own}
+    (strength, (rule,)), = pod["spec"]["affinity"]["podAntiAffinity"].items()
+    assert strength.startswith("preferred") and rule["podAffinityTerm"]["labelSelector"] == own
+    for template in (pod, PODS["spec"]["template"]):
+        assert set(template["spec"]["containers"][0]["resources"]["limits"]) == {"cpu", "memory"}
+
+
 def start_worker(kind, folder, gateway):
     with socket.create_server(("127.0.0.1", 0)) as free:
         own = f"tcp://localhost:{free.getsockname()[1]}"
