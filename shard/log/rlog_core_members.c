@@ -119,20 +119,25 @@ static bool same_members(const struct raft_members *a, const struct raft_members
 /* The next members on the way: new voters only follow until they have caught up, and nobody leaves
  * before they vote. Several new ones vote at the same time, since two of three to be would need
  * each other; but not for ever, or one that is away would keep the rest from holding what is
- * acknowledged. */
+ * acknowledged. Nobody leaves either until a majority of the wanted voters keeps up, since the one
+ * that leaves may have the only other copy of an entry. */
 static void step_members(const struct rlog_core *c, const struct raft_members *wanted,
                          struct raft_members *out)
 {
     const bool is_patient = c->ticks < c->grows_until;
     const struct raft_ids *now = &c->members.voters;
+    size_t keeping_up = 0;
     *out = (struct raft_members){ .index = 0 };
     for (size_t i = 0; i < wanted->voters.len; i++) {
         const uint64_t id = wanted->voters.ids[i];
-        if (raft_ids_have(now, id) || raft_node_keeps_up(c->node, id)) {
+        const bool keeps_up = id == c->config.node || raft_node_keeps_up(c->node, id);
+        keeping_up += keeps_up;
+        if (raft_ids_have(now, id) || keeps_up) {
             (void)raft_ids_add(&out->voters, id);
         }
     }
-    const bool is_last = out->voters.len == wanted->voters.len;
+    const bool is_last = out->voters.len == wanted->voters.len &&
+                         keeping_up * 2 > wanted->voters.len;
     if (is_patient && !is_last) {
         out->voters.len = 0;
     }

@@ -177,6 +177,23 @@ static void test_a_group_of_one_becomes_one_of_three_at_once(void **state)
     }
 }
 
+/* Otherwise the leader would be left with the only copy of what the two have acknowledged. */
+static void test_no_voter_leaves_while_the_only_other_one_is_away(void **state)
+{
+    (void)state;
+    struct sim *s = sim_new(test_seed(), 3);
+    const struct member *away = &s->members[1];
+    size_t least = 0;
+    run_beside(s, NULL, 500);
+    assert_ptr_equal(leader_of(s), &s->members[0]);
+    propose(&s->members[0], RLOG_COMMITTED);
+    run_without(s, away, NULL, 3000);
+    s->wanted.voters = ids_of(2 | 4);
+    assert_int_equal(grow(s, away, 5000, &least), 3);
+    assert_int_equal(grow(s, NULL, 5000, &least), 2);
+    sim_free(s);
+}
+
 /* Whoever follows may know less of them than the leader. */
 static void test_only_the_leader_says_that_the_members_are_there(void **state)
 {
@@ -247,6 +264,7 @@ int main(void)
         cmocka_unit_test(test_a_seed_repeats_itself),
         cmocka_unit_test(test_a_new_group_has_a_leader_soon),
         cmocka_unit_test(test_a_group_of_one_becomes_one_of_three_at_once),
+        cmocka_unit_test(test_no_voter_leaves_while_the_only_other_one_is_away),
         cmocka_unit_test(test_only_the_leader_says_that_the_members_are_there),
         cmocka_unit_test(test_a_slow_state_machine_costs_no_leader_its_place),
         cmocka_unit_test(test_one_member_writes_nothing_before_the_first_proposal),
