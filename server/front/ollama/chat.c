@@ -230,7 +230,7 @@ static enum shoal_err run_chat(struct call *call, const void *request, void *rep
     }
     out->completion = completion;
     chat.model = ollama_model_name(call, chat.model);
-    if (chat.messages_len == 0 && chat.prompts_len == 0) {
+    if (chat.messages_len == 0 && chat.prompts_len == 0 && chat.terms.worker_refusal == NULL) {
         const enum shoal_err rc = load(call, chat.model, completion);
         completion->ignored = chat.ignored;
         set_done(call, "load", out);
