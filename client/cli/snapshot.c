@@ -86,18 +86,6 @@ static void put_copy(struct cli_table *t, struct json_value copy)
     buf_release(&text);
 }
 
-static void put_each(struct cli_table *t, struct json_value parent, const char *key,
-                     void (*put)(struct cli_table *t, struct json_value v))
-{
-    struct json_value list;
-    struct json_value v;
-    if (json_get(parent, key, &list)) {
-        for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
-            put(t, v);
-        }
-    }
-}
-
 /* Returns how many collections the backup could not save, and tells of each unless it is quiet. */
 static size_t note_missing(struct json_value backup, bool is_quiet)
 {
@@ -131,7 +119,7 @@ static int print_created(struct json_value result, bool as_json)
     if (!as_json) {
         table_init(&t, columns, 3);
         put_line(&t, result);
-        put_each(&t, result, "other_stores", put_line);
+        (void)table_put_each(&t, result, "other_stores", put_line);
         code = table_print(&t);
         if (cli_text(result, "note", "").len > 0) {
             put_note(cli_text(result, "note", ""));
@@ -165,8 +153,8 @@ static int print_list(struct json_value answer, struct json_value result)
     struct json_value backup;
     struct cli_table t;
     table_init(&t, columns, 3);
-    put_each(&t, answer, "result", put_line);
-    put_each(&t, answer, "sleeping", put_copy);
+    (void)table_put_each(&t, answer, "result", put_line);
+    (void)table_put_each(&t, answer, "sleeping", put_copy);
     const int code = table_print(&t);
     for (struct json_iter it = json_iter(result); json_next(&it, NULL, &backup);) {
         (void)note_missing(backup, false);
@@ -187,7 +175,7 @@ static int show_list(struct cli *cli, bool is_of_sleepers)
         code = cli_print_json(result, LIST_BYTES_MAX);
     } else if (code == CLI_OK && is_of_sleepers) {
         table_init(&t, columns, 3);
-        put_each(&t, json_root(doc), "sleeping", put_copy);
+        (void)table_put_each(&t, json_root(doc), "sleeping", put_copy);
         code = table_print(&t);
     } else if (code == CLI_OK) {
         code = print_list(json_root(doc), result);

@@ -137,20 +137,6 @@ static void put_backups(struct cli_table *t, struct json_value v)
     buf_release(&text);
 }
 
-static size_t put_each(struct cli_table *t, struct json_value result, const char *key,
-                       void (*put)(struct cli_table *t, struct json_value v))
-{
-    struct json_value list;
-    struct json_value v;
-    if (!json_get(result, key, &list)) {
-        return 0;
-    }
-    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
-        put(t, v);
-    }
-    return json_len(list);
-}
-
 static int print_status(struct json_value result)
 {
     static const struct table_column columns[] = { { NULL, TABLE_WHOLE },
@@ -160,11 +146,11 @@ static int print_status(struct json_value result)
     struct cli_table t;
     print_server(result);
     table_init(&t, columns, 4);
-    (void)put_each(&t, result, "nodes", put_node);
-    (void)put_each(&t, result, "collections", put_collection);
-    (void)put_each(&t, result, "backups", put_backups);
-    (void)put_each(&t, result, "providers", put_provider);
-    const size_t models = put_each(&t, result, "models", put_model);
+    (void)table_put_each(&t, result, "nodes", put_node);
+    (void)table_put_each(&t, result, "collections", put_collection);
+    (void)table_put_each(&t, result, "backups", put_backups);
+    (void)table_put_each(&t, result, "providers", put_provider);
+    const size_t models = table_put_each(&t, result, "models", put_model);
     const int code = table_print(&t);
     if (models == 0) {
         printf("no generator: texts are neither embedded nor generated\n");

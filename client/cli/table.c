@@ -261,3 +261,17 @@ done:
     table_release(t);
     return rc == SHOAL_OK ? CLI_OK : cli_fail(err_text(rc));
 }
+
+size_t table_put_each(struct cli_table *t, struct json_value parent, const char *key,
+                      void (*put)(struct cli_table *t, struct json_value v))
+{
+    struct json_value list;
+    struct json_value v;
+    if (!json_get(parent, key, &list)) {
+        return 0;
+    }
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+        put(t, v);
+    }
+    return json_len(list);
+}

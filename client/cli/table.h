@@ -9,6 +9,7 @@
 #define SHOAL_CLIENT_CLI_TABLE_H
 
 #include "base/buf.h"
+#include "base/json/json.h"
 #include "base/slice.h"
 
 #include <stddef.h>
@@ -49,5 +50,9 @@ void table_put_link(struct cli_table *t, struct slice text, struct slice address
 int table_print(struct cli_table *t);
 /* Without printing it. */
 void table_release(struct cli_table *t);
+
+/* Calls `put` for each item of the array under `key`, and returns their number. */
+size_t table_put_each(struct cli_table *t, struct json_value parent, const char *key,
+                      void (*put)(struct cli_table *t, struct json_value v));
 
 #endif
