@@ -33,6 +33,13 @@ bool backups__pause(struct backups *b, uint64_t ms)
     return !atomic_load(&b->targets.stopping);
 }
 
+struct backup_site *backups__site_of(struct backups *b, const struct catalog_collection *c)
+{
+    const struct backup_target *t = c == NULL ? NULL
+                                              : backup_targets_choose(&b->targets, &c->zones);
+    return &b->sites[t == NULL ? 0 : t - b->targets.list];
+}
+
 enum shoal_err backups__name_store(const struct backup_site *site, enum shoal_err rc,
                                    struct errbuf *why)
 {
@@ -275,10 +282,8 @@ enum shoal_err backups_put_to_sleep(struct backups *b, struct slice name, uint64
     struct catalog_map *m = directory_map(b->config.directory);
     const struct catalog_collection *c = catalog_map_resolve(m, name);
     const bool exists = c != NULL;
-    const struct backup_target *t = exists ? backup_targets_choose(&b->targets, &c->zones) : NULL;
+    struct sleeper *sleeper = backups__site_of(b, c)->sleeper;
     catalog_map_unref(m);
-    /* The main store refuses a collection that has none, and says why. */
-    struct sleeper *sleeper = b->sites[t == NULL ? 0 : t - b->targets.list].sleeper;
     return exists ? sleeper_put_to_sleep(sleeper, name, deadline_ns, why)
                   : refuse_no_collection(why, name);
 }

@@ -518,17 +518,6 @@ static enum shoal_err create_in(struct backup_site *site, const struct backup_re
     return rc;
 }
 
-/* Returns the place of the collection's store. The main store refuses one that has none. */
-static size_t find_store(struct backups *b, struct slice collection)
-{
-    struct catalog_map *m = directory_map(b->config.directory);
-    const struct catalog_collection *c = catalog_map_resolve(m, collection);
-    const struct backup_target *t = c == NULL ? NULL
-                                              : backup_targets_choose(&b->targets, &c->zones);
-    catalog_map_unref(m);
-    return t == NULL ? 0 : (size_t)(t - b->targets.list);
-}
-
 enum shoal_err backups_create(struct backups *b, const struct backup_request *request,
                               struct arena *arena, struct made_backups *out, struct errbuf *why)
 {
@@ -536,7 +525,10 @@ enum shoal_err backups_create(struct backups *b, const struct backup_request *re
     out->len = 0;
     out->sent = 0;
     if (request->collection.len > 0) {
-        return create_in(&b->sites[find_store(b, request->collection)], request, arena, out, why);
+        struct catalog_map *m = directory_map(b->config.directory);
+        struct backup_site *site = backups__site_of(b, catalog_map_resolve(m, request->collection));
+        catalog_map_unref(m);
+        return create_in(site, request, arena, out, why);
     }
     for (size_t i = 0; i < b->targets.len; i++) {
         struct errbuf cause = { 0 };

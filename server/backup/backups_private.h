@@ -65,6 +65,9 @@ void backups__end(struct backups_work *work);
 bool backups__pause(struct backups *b, uint64_t ms);
 uint64_t backups__now_s(const struct backups *b);
 enum shoal_err backups__refuse_missing(struct errbuf *why, struct slice name);
+/* Returns the site of a collection's store. For NULL, or one without a store, it is the main one,
+ * which refuses the work and says why. */
+struct backup_site *backups__site_of(struct backups *b, const struct catalog_collection *c);
 /* Puts the store's URL before the error, if the process has several. */
 enum shoal_err backups__name_store(const struct backup_site *site, enum shoal_err rc,
                                    struct errbuf *why);
