@@ -3,8 +3,8 @@
  *
  *     own          Shoal asks for itself. `max_tokens` bounds the text, and thoughts get further
  *                  room. Any member that the provider refuses is left out.
- *     verbatim     A client has spoken OpenAI's API. Its body is sent, and the reply is handed
- * back. translated   A client has spoken another API. Only what it has given is sent.
+ *     verbatim     A client has spoken OpenAI's API. Body and reply pass unchanged.
+ *     translated   A client has spoken another API. Only what it has given is sent.
  *
  * A request without terms is an own one.
  *

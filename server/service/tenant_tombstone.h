@@ -8,7 +8,7 @@
  * With "left", a sweep need not wake the other collections again, and gateways in different zones
  * can each do their part. A tombstone means nothing while a tenant has its name.
  *
- * Threads: as call.h. What is read lives as long as the call. */
+ * Threads: as call.h. The results live as long as the call. */
 #ifndef SHOAL_SERVER_SERVICE_TENANT_TOMBSTONE_H
 #define SHOAL_SERVER_SERVICE_TENANT_TOMBSTONE_H
 

@@ -8,9 +8,10 @@
  *     provider_chat.c        prints a request to generate
  *     provider_members.h     tells which member of ours a provider has refused
  *     provider_generate.c    reads the stream that answers it
- *     provider_logprobs.c    reads its logprobs, and provider_thoughts.h takes thoughts off its
- * text provider_check.h       tries all of this for a user provider_registry.h    knows all
- * providers of the cluster, and chooses among them
+ *     provider_logprobs.c    reads its logprobs
+ *     provider_thoughts.h    takes thoughts off its text
+ *     provider_check.h       tries all of this for a user
+ *     provider_registry.h    knows all providers of the cluster, and chooses among them
  *
  * Every call blocks, and its error text names the provider. SHOAL_EUNAVAILABLE: the provider cannot
  * be reached, has failed, refuses the key, or has sent what is not understood. SHOAL_ELIMITED: it

@@ -1,7 +1,7 @@
 /* Worker gateways: the gateways at which a worker may register, and whose turn it is.
  *
  * Those that the operator has named come first. The reply to each registration adds the cluster's
- * nodes under "gateways", as [{"url", "zone"}]. Of these, the nodes of the worker's own zone come
+ * nodes under "gateways", as [{"url", "zone"}]. Those in the worker's own zone come
  * first, since texts of a zone reach a worker only through a gateway there.
  *
  * After a failure the next gateway is asked. A worker that has moved on keeps trying those before

@@ -203,8 +203,8 @@ static enum shoal_err take_vectors(struct documents_batch *b, struct embedding_r
 }
 
 /* A provider does not say which text it refuses, and words its reasons in many ways. So the call is
- * halved until it has one part, and then that part is. What is refused however small it is fails
- * its document. */
+ * halved until it has one part, and then that part is halved. A text that is refused at every size
+ * fails its document. */
 static enum shoal_err meet_refusal(struct documents_batch *b, struct embedding_run *run,
                                    enum shoal_err refusal, struct errbuf *why)
 {
