@@ -195,6 +195,8 @@ def test_a_new_tenant_under_an_old_name_inherits_only_if_asked(server):
 
     cli(server, "tenant", "delete", "kim")
     assert "deleted 1 point" in cli(server, "tenant", "delete", "kim", "--with-data")
+    server.end()  # It may still hold a part of the old tenant's quota, which it would let pass.
+    server.start()
     assert costs()
     assert "0.007, were reset" in cli(server, "tenant", "create", "kim", "--limits", limits)
     key = key_of(server, "kim")
