@@ -1,5 +1,6 @@
 /* The calls of a provider that have one reply: embed and rank. Both send their texts in batches.
- * OpenAI's API has no word for a text that was cut, but another Shoal marks it as "truncated". */
+ * OpenAI's API has no word for a text that was cut, but another Shoal marks it as "truncated", and
+ * Ollama's own API can be told to refuse it. */
 #include "base/json/json_members.h"
 #include "server/models/providers/provider_private.h"
 
@@ -16,13 +17,15 @@ struct text_batch {
     bool *truncated; /* a flag for each text that is ranked, or NULL */
     bool is_probe;
     bool ends_at_500; /* as in struct provider_exchange */
+    bool must_fit;    /* It goes to Ollama's own API, which is told to cut no text. */
+    bool is_cut;      /* Ollama has refused its one text, and has then cut it. */
     long status;
 };
 
 static uint64_t tokens_of(const struct text_batch *b, struct json_value reply)
 {
     struct json_value usage;
-    uint64_t tokens = 0;
+    uint64_t tokens = json_u32_or(reply, "prompt_eval_count", 0);
     if (json_get(reply, "usage", &usage)) {
         tokens = json_u32_or(usage, "prompt_tokens", 0);
         tokens = tokens > 0 ? tokens : json_u32_or(usage, "total_tokens", 0);
@@ -55,6 +58,9 @@ static enum shoal_err send_batch(struct provider_call *call, struct text_batch *
     if (ranks && !is_tei) {
         json_member_u64(&w, "top_n", b->len);
     }
+    if (b->must_fit) {
+        json_member_bool(&w, "truncate", false);
+    }
     json_key(&w, is_tei ? "texts" : ranks ? "documents" : "input");
     json_begin_array(&w);
     for (size_t i = 0; i < b->len; i++) {
@@ -63,8 +69,9 @@ static enum shoal_err send_batch(struct provider_call *call, struct text_batch *
     }
     json_end_array(&w);
     json_end_object(&w);
-    struct provider_exchange x = { .route = ranks ? "/rerank" : "/embeddings",
-                                   .is_at_root = is_tei,
+    const char *embed_route = b->must_fit ? "/api/embed" : "/embeddings";
+    struct provider_exchange x = { .route = ranks ? "/rerank" : embed_route,
+                                   .is_at_root = is_tei || b->must_fit,
                                    .ends_at_500 = b->ends_at_500,
                                    .body = buf_slice(&body),
                                    .deadline_ns = call->deadline_ns,
@@ -102,17 +109,31 @@ static bool normalize(float *vector, size_t dim)
     return true;
 }
 
+static bool get_items(struct json_value reply, struct json_value *list)
+{
+    return json_get(reply, "data", list) || json_get(reply, "embeddings", list);
+}
+
+/* An item of Ollama's own API is the vector itself. */
+static struct json_value vector_of(struct json_value item)
+{
+    struct json_value v;
+    return json_get(item, "embedding", &v) ? v : item;
+}
+
 /* Returns the length of the first vector of a reply, or 0. */
 static uint32_t dim_of(struct json_value reply)
 {
     struct json_value v;
-    if (!json_get(reply, "data", &v)) {
+    if (!get_items(reply, &v)) {
         return 0;
     }
     struct json_iter it = json_iter(v);
-    return json_next(&it, NULL, &v) && json_get(v, "embedding", &v) && json_len(v) <= DIM_MAX
-               ? (uint32_t)json_len(v)
-               : 0;
+    if (!json_next(&it, NULL, &v)) {
+        return 0;
+    }
+    v = vector_of(v);
+    return json_kind(v) == JSON_ARRAY && json_len(v) <= DIM_MAX ? (uint32_t)json_len(v) : 0;
 }
 
 /* Vectors may come in any order. A row that is not filled yet begins with NaN. */
@@ -121,9 +142,8 @@ static bool take_vectors(struct json_value reply, size_t len, size_t dim, float 
 {
     struct json_value list;
     struct json_value item;
-    struct json_value v;
     size_t taken = 0;
-    if (!json_get(reply, "data", &list) || json_len(list) != len) {
+    if (!get_items(reply, &list) || json_len(list) != len) {
         return false;
     }
     for (size_t i = 0; i < len; i++) {
@@ -131,8 +151,9 @@ static bool take_vectors(struct json_value reply, size_t len, size_t dim, float 
     }
     for (struct json_iter it = json_iter(list); json_next(&it, NULL, &item); taken++) {
         const uint64_t at = json_u64_or(item, "index", taken);
-        if (at >= len || !isnan(rows[at * dim]) || !json_get(item, "embedding", &v) ||
-            !json_floats(v, rows + at * dim, dim) || !normalize(rows + at * dim, dim)) {
+        if (at >= len || !isnan(rows[at * dim]) ||
+            !json_floats(vector_of(item), rows + at * dim, dim) ||
+            !normalize(rows + at * dim, dim)) {
             return false;
         }
         truncated[at] = json_is_true(item, "truncated") ? 1 : 0;
@@ -158,6 +179,27 @@ static enum shoal_err embed_batch(struct provider_call *call, struct text_batch 
                                               : rc;
 }
 
+/* Ollama does not tell which text is too long. So after a refusal the batch shrinks to its first
+ * text, and one that is refused alone is sent again to be cut. A proxy may pass on only /v1. */
+static enum shoal_err embed_at_ollama(struct provider_call *call, struct text_batch *b,
+                                      struct json_doc **reply, struct errbuf *why)
+{
+    b->must_fit = true;
+    enum shoal_err rc = send_batch(call, b, reply, why);
+    if (b->status == 400 && b->len > 1) {
+        b->len = 1;
+        err_clear(why);
+        rc = send_batch(call, b, reply, why);
+    }
+    if (b->status != 400 && b->status != 404) {
+        return rc;
+    }
+    b->must_fit = false;
+    b->is_cut = b->status == 400;
+    err_clear(why);
+    return embed_batch(call, b, reply, why);
+}
+
 enum shoal_err provider_embed(struct provider_call *call, const struct slice *texts, size_t len,
                               struct arena *arena, struct embed_result *out, struct errbuf *why)
 {
@@ -167,10 +209,14 @@ enum shoal_err provider_embed(struct provider_call *call, const struct slice *te
     }
     float *rows = NULL;
     uint32_t dim = 0;
+    size_t singles_end = 0; /* The rest of a batch that has shrunk goes text by text. */
     for (size_t at = 0; at < len;) {
-        struct text_batch b = { .texts = texts + at, .len = batch_len(call, len - at) };
+        const size_t wanted = at < singles_end ? 1 : batch_len(call, len - at);
+        struct text_batch b = { .texts = texts + at, .len = wanted };
         struct json_doc *reply = NULL;
-        const enum shoal_err rc = embed_batch(call, &b, &reply, why);
+        const enum shoal_err rc = call->model->dialect == DIALECT_OLLAMA
+                                      ? embed_at_ollama(call, &b, &reply, why)
+                                      : embed_batch(call, &b, &reply, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -189,6 +235,8 @@ enum shoal_err provider_embed(struct provider_call *call, const struct slice *te
                                                    "length",
                                                    why);
         }
+        truncated[at] = (char)(truncated[at] || b.is_cut);
+        singles_end = b.len < wanted ? at + wanted : singles_end;
         at += b.len;
     }
     call->model->served.dim = dim;

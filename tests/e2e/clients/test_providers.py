@@ -223,6 +223,9 @@ def test_ollama_that_starts_late_and_gets_its_models_later(tmp_path):
             check_answers(server, "ollama")
             body = {"model": "first", "input": "Hello", "dimensions": 8}
             assert len(server.ok("POST", "/v1/embeddings", body)["data"][0]["embedding"]) == 8
+            body = {"model": "first", "input": ["Hello", "The harbour opens. " * 100, "Bye"]}
+            items = server.ok("POST", "/v1/embeddings", body)["data"]
+            assert [item.get("truncated", False) for item in items] == [False, True, False]
             found = check_provider(ollama.url)
             assert working(found) >= GENERATES | {"embeddings"}, found
             assert found["chat"]["setting"] == "generator=second:latest"
