@@ -1,6 +1,5 @@
 #include "server/cluster/replica_comparison.h"
 
-#include "base/log.h"
 #include "base/thread.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/gateway_config.h"
@@ -130,7 +129,7 @@ static bool some_differ(const struct shard_comparison *c)
     return found;
 }
 
-static enum shoal_err compare_shard(struct shard_comparison *c, struct errbuf *why)
+static enum shoal_err compare_shard(struct shard_comparison *c, size_t *unmet, struct errbuf *why)
 {
     enum shoal_err rc = SHOAL_OK;
     bool have_differed = false;
@@ -156,9 +155,7 @@ static enum shoal_err compare_shard(struct shard_comparison *c, struct errbuf *w
                        "without writes, when all nodes have this version",
                        c->shard);
     }
-    log_warn("verify could not compare the points of all replicas, because of writes or of a node "
-             "of an earlier version",
-             LOG_U64("shard", c->shard));
+    (*unmet)++;
     return SHOAL_OK;
 }
 
@@ -194,17 +191,18 @@ static bool has_shard(const struct collection *c, uint64_t id)
 }
 
 enum shoal_err replicas_compare(struct gateway *g, const struct collection *c,
-                                const struct query_context *ctx, struct errbuf *why)
+                                const struct query_context *ctx, size_t *unmet, struct errbuf *why)
 {
     const struct gateway_config *config = gateway_parts(g);
     struct catalog_map *m = directory_map(config->directory);
     const struct catalog_collection *of = catalog_map_find(m, slice_from_str(c->name));
     enum shoal_err rc = SHOAL_OK;
+    *unmet = 0;
     for (size_t i = 0; of != NULL && i < of->shards_len && rc == SHOAL_OK; i++) {
         struct shard_comparison comparison;
         list_replicas(config, m, &of->shards[i], ctx->deadline_ns, &comparison);
         if (comparison.len > 1 && has_shard(c, comparison.shard)) {
-            rc = compare_shard(&comparison, why);
+            rc = compare_shard(&comparison, unmet, why);
         }
     }
     catalog_map_unref(m);

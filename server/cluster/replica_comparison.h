@@ -5,7 +5,7 @@
  * and replicas with another one are told to have themselves replaced.
  *
  * Under a stream of writes the replicas may never be met at one entry. Then only their logs are
- * compared, and the process logs that. Nodes of an earlier version are left out in the same way.
+ * compared. Nodes of an earlier version are left out in the same way.
  *
  * Threads: any. It blocks until all points are read. */
 #ifndef SHOAL_SERVER_REPLICA_COMPARISON_H
@@ -16,9 +16,9 @@
 struct gateway;
 
 /* SHOAL_ECORRUPT names the shard and the nodes that differ. Other errors are those of a replica
- * that could not be compared. */
+ * that could not be compared. *unmet counts the shards in which a replica was left out. */
 SHOAL_MUST_CHECK enum shoal_err replicas_compare(struct gateway *g, const struct collection *c,
-                                                 const struct query_context *ctx,
+                                                 const struct query_context *ctx, size_t *unmet,
                                                  struct errbuf *why);
 
 #endif

@@ -24,9 +24,18 @@ const struct handler optimize_collection_handler = {
 static enum shoal_err verify(struct call *call, const void *request, void *reply)
 {
     (void)request;
-    const enum shoal_err rc = maintain(call, QUERY_VERIFY, reply);
-    return rc != SHOAL_OK ? rc
-                          : replicas_compare(call->gateway, call->part, &call->ctx, &call->why);
+    size_t unmet = 0;
+    enum shoal_err rc = maintain(call, QUERY_VERIFY, reply);
+    if (rc == SHOAL_OK) {
+        rc = replicas_compare(call->gateway, call->part, &call->ctx, &unmet, &call->why);
+    }
+    if (rc != SHOAL_OK || unmet == 0) {
+        return rc;
+    }
+    return call_warn(call,
+                     "the replicas were not all compared in %zu of %zu shards: verify again "
+                     "without writes, when all nodes have this version",
+                     unmet, (size_t)call->part->shards_len);
 }
 
 const struct handler verify_collection_handler = {

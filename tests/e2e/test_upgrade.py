@@ -226,6 +226,9 @@ def upgrade(cluster: Cluster, order: str, end: Callable[[Shoald], None]) -> None
         cluster.replace(first, program, end)
         if program == PRESENT:
             cluster.copy_between_versions(first)
+    if not IS_SHORT:
+        status, answer = first.call("POST", f"/v1/collections/{cluster.collections[-1]}/verify")
+        assert status == 200 and "not all compared" in answer["warning"], answer
     for node in others:
         if node is others[-1]:
             cluster.finish(cluster.mixed_clients)
