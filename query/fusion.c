@@ -89,8 +89,8 @@ enum shoal_err fusion_rrf(const struct merge_list *lists, size_t lists_len, uint
 }
 
 struct spread {
-    double low; /* three deviations below the mean */
-    double width;
+    double low;   /* three deviations on the worse side of the mean */
+    double width; /* It is negative for distances, of which the lowest is the best. */
 };
 
 /* width 0: there is none. The variance is the sample's (divided by n - 1). */
@@ -106,7 +106,10 @@ static struct spread spread_of(const struct merge_list *list)
         const double off = (double)list->hits[i].score - mean;
         squares += off * off;
     }
-    const double deviation = list->len > 1 ? sqrt(squares / (double)(list->len - 1)) : 0;
+    double deviation = list->len > 1 ? sqrt(squares / (double)(list->len - 1)) : 0;
+    if (list->len > 1 && list->hits[0].score < list->hits[list->len - 1].score) {
+        deviation = -deviation;
+    }
     return (struct spread){ .low = mean - 3 * deviation, .width = 6 * deviation };
 }
 
@@ -123,7 +126,7 @@ enum shoal_err fusion_dbsf(const struct merge_list *lists, size_t lists_len, str
             bool is_new;
             const double score = (double)lists[i].hits[j].score;
             struct shard_hit *hit = points_at(&p, &lists[i].hits[j], &is_new);
-            hit->score += s.width > 0 ? (float)((score - s.low) / s.width) : 0.5f;
+            hit->score += s.width != 0 ? (float)((score - s.low) / s.width) : 0.5f;
         }
     }
     points_give(&p, out, len);

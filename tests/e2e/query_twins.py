@@ -281,10 +281,12 @@ class Draw:
         """Points of equal scores stand in any order, so nothing may be built upon an order in which
         there may be some: without weights, or where a list has one point."""
         k = self.r.choice([None, 1, 60])
-        weights = [self.r.uniform(0.1, 3) for _ in range(sources)]
+        weights = [self.r.uniform(0.1, 3) for _ in sources]
         kinds = [models.RrfQuery(rrf=models.Rrf(k=k, weights=weights))]
         if not inner:
-            kinds.append(models.FusionQuery(fusion=models.Fusion.DBSF))
+            # Local mode's dbsf puts the farthest point first (qdrant/qdrant-client#1455).
+            has_distances = any(source.using in ("text", "grid") for source in sources)
+            kinds.append(models.FusionQuery(fusion="rrf" if has_distances else "dbsf"))
             kinds.append(models.FusionQuery(fusion=models.Fusion.RRF))
             kinds.append(models.RrfQuery(rrf=models.Rrf(k=k)))
         return self.r.choice(kinds)
@@ -298,7 +300,7 @@ class Draw:
             )
         inner = [self.prefetch(depth - 1) for _ in range(self.r.randint(1, 3))]
         query, using = (
-            (self.fusion(len(inner), True), None) if self.r.random() < 0.5 else self.scoring()
+            (self.fusion(inner, True), None) if self.r.random() < 0.5 else self.scoring()
         )
         return models.Prefetch(
             prefetch=inner, query=query, using=using, filter=self.filter(), limit=limit

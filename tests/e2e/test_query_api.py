@@ -166,7 +166,7 @@ def test_prefetches_that_nest(twins):
     for _ in range(3 * ROUNDS):
         prefetch = [draw.prefetch(2) for _ in range(draw.r.randint(1, 3))]
         query, using = (
-            (draw.fusion(len(prefetch)), None) if draw.r.random() < 0.5 else draw.scoring()
+            (draw.fusion(prefetch), None) if draw.r.random() < 0.5 else draw.scoring()
         )
         outer = draw.filter()
         more = dict(query=query, using=using, limit=draw.r.choice([5, 20]))

@@ -199,10 +199,10 @@ def test_scores_are_those_of_the_engine(engines, kind, using):
 # --- several stages -----------------------------------------------------------------------------
 
 
-def prefetches(draw):
+def prefetches(draw, names=ALL):
     drawn = []
     for _ in range(draw.randint(1, 3)):
-        using, limit = draw.choice(ALL), draw.choice([1, 7, 40])
+        using, limit = draw.choice(names), draw.choice([1, 7, 40])
         query = nearest(draw, using)
         api = {"query": query.api, "using": using, "limit": limit, "params": {"exact": True}}
         drawn.append(Both(api, edge.Prefetch(limit=limit, query=query.engine, params=EXACT)))
@@ -221,8 +221,10 @@ def stage(draw, kind, sources):
 @pytest.mark.parametrize("kind", ["rrf", "weighted rrf", "dbsf"])
 def test_fusions_are_those_of_the_engine(engines, kind):
     draw = Draw(f"{SEED}{kind}")
+    # The engine's dbsf puts the farthest point first (qdrant/qdrant#10611).
+    names = [n for n in ALL if kind != "dbsf" or not n.endswith(("Euclid", "Manhattan"))]
     for _ in range(5 * ROUNDS):
-        sources = prefetches(draw)
+        sources = prefetches(draw, names)
         query = stage(draw, kind, len(sources.api))
         more = draw.choice([{}, {"score_threshold": draw.choice([0.1, 0.25, 0.5])}])
         body = {"prefetch": sources.api, "query": query.api, **more}

@@ -91,6 +91,19 @@ static void test_dbsf_places_scores_by_their_spread(void **state)
     assert_hit(&out[3], 9, 0.5);
 }
 
+static void test_dbsf_gives_most_to_the_least_distance(void **state)
+{
+    (void)state;
+    const struct shard_hit distances[] = { hit(1, 0), hit(2, 1), hit(3, 2) };
+    const struct merge_list list = { distances, LEN(distances) };
+    struct shard_hit *out = NULL;
+    size_t len = 0;
+    assert_int_equal(fusion_dbsf(&list, 1, &arena, &out, &len), SHOAL_OK);
+    assert_int_equal(len, 3);
+    assert_hit(&out[0], 1, 4.0 / 6);
+    assert_hit(&out[2], 3, 2.0 / 6);
+}
+
 static void test_union_has_each_point_once(void **state)
 {
     (void)state;
@@ -146,9 +159,13 @@ static void test_a_full_arena_is_told(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_rrf_sums_reciprocal_ranks),          TEST(test_rrf_weighs_lists),
-        TEST(test_dbsf_places_scores_by_their_spread), TEST(test_union_has_each_point_once),
-        TEST(test_nothing_fuses_to_nothing),           TEST(test_a_full_arena_is_told),
+        TEST(test_rrf_sums_reciprocal_ranks),
+        TEST(test_rrf_weighs_lists),
+        TEST(test_dbsf_places_scores_by_their_spread),
+        TEST(test_dbsf_gives_most_to_the_least_distance),
+        TEST(test_union_has_each_point_once),
+        TEST(test_nothing_fuses_to_nothing),
+        TEST(test_a_full_arena_is_told),
     };
     return cmocka_run_group_tests_name("query/fusion", tests, NULL, NULL);
 }

@@ -105,9 +105,12 @@ class Queries:
         return {"query": getattr(self, kind)(name), "using": name, "params": {"exact": True}}
 
     def fusion(self, sources, inner):
-        weights = [round(self.r.uniform(0.1, 3), 4) for _ in range(sources)]
+        weights = [round(self.r.uniform(0.1, 3), 4) for _ in sources]
         weighted = {"rrf": {"k": 5, "weights": weights}}
-        others = [{"fusion": "rrf"}, {"fusion": "dbsf"}, {"rrf": {"k": self.r.choice([1, 60])}}]
+        # Local mode's dbsf puts the farthest point first (qdrant/qdrant-client#1455).
+        has_distances = any(source.get("using") in ("euclid", "manhattan") for source in sources)
+        by_scores = {"fusion": "rrf" if has_distances else "dbsf"}
+        others = [{"fusion": "rrf"}, by_scores, {"rrf": {"k": self.r.choice([1, 60])}}]
         return weighted if inner else self.r.choice([weighted, *others])
 
     def over(self, sources, inner):
@@ -115,7 +118,7 @@ class Queries:
         for all of them, where it cannot work on every point."""
         if self.r.random() < 0.5:
             return {"query": self.fusion(sources, inner)}, None
-        formula = Formula(self.r, sources)
+        formula = Formula(self.r, len(sources))
         return {"query": formula.query()}, formula.filter()
 
     def stage(self, depth, inner=False):
@@ -127,7 +130,7 @@ class Queries:
                 for _ in range(self.r.randint(1, 3))
             ]
             if self.r.random() < 0.75:
-                made, wanted = self.over(len(sources), inner)
+                made, wanted = self.over(sources, inner)
             made["prefetch"] = sources
         filters = [f for f in (self.filter(), wanted) if f is not None]
         return {**made, "filter": {"must": filters}} if filters else made
