@@ -35,12 +35,13 @@ static const struct json_key hnsw_keys[] = {
       .description =
           "Links of each point, kept within 4 to 128; 16 by default. 0 builds no graph." },
     { JSON_KEEP_U64("ef_construct", struct graph_settings, build_effort, 4, UINT64_MAX),
-      .description = "Candidates that a build keeps; 100 by default, 4,096 at most." },
+      .description =
+          "Candidates that a build keeps; 100 by default. More than 4,096 count as that." },
     { JSON_KEEP_COUNT("full_scan_threshold", struct graph_settings, scan_below_kb),
       .description = "It has no effect." },
     { JSON_KEEP_COUNT("max_indexing_threads", struct graph_settings, build_threads),
-      .description =
-          "Threads of one build, up to 64; 1 by default. It counts only for a whole collection." },
+      .description = "Threads of one build, up to 64. The default 0 counts as 1. Only a whole "
+                     "collection has it." },
     { JSON_KEEP_BOOL("on_disk", struct graph_settings, on_disk),
       .description = "It has no effect." },
     { REST_KEEP_MEMORY(struct graph_settings) },

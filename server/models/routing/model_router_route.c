@@ -36,7 +36,7 @@ static enum shoal_err refuse(const struct placement_request *wanted, bool is_sta
     return err_set(why, SHOAL_EUNAVAILABLE,
                    "no generator with %s%s%.*s is running; %sstart one with "
                    "`shoald --roles generator --join URL`, or give shoald a model directory "
-                   "(--models)",
+                   "(--models), as the package shoal-models does",
                    kinds[wanted->kind], name.len > 0 ? " " : "", (int)name.len,
                    name.data == NULL ? "" : name.data,
                    name.len > 0 ? "check the name with `shoal status`, or " : "");
