@@ -21,6 +21,9 @@ export SHOAL_TEST_SEED=${SHOAL_TEST_SEED:-1}
 IN_ONE_PROCESS='^(unit|sim|fuzz-smoke)$'
 # Those that a sanitizer is in the way of, or only makes slow; tests/CMakeLists.txt lists them.
 PLAIN='^plain$'
+# These spend minutes on arithmetic under TSan. The threads of an index's build and search also run
+# in test_index_concurrent and in the tests of shards.
+ARITHMETIC='^test_index_(choose|codec|codec_bytes|faults|hnsw|recall)$'
 
 passed=0
 failed=0
@@ -168,9 +171,13 @@ asan)
     must "build: asan" compile asan
     run_tests asan '.*'
     ;;
-ubsan | tsan)
-    must "build: $1" compile "$1"
-    run_tests "$1" "$IN_ONE_PROCESS"
+ubsan)
+    must "build: ubsan" compile ubsan programs_unit
+    run_tests ubsan "$IN_ONE_PROCESS"
+    ;;
+tsan)
+    must "build: tsan" compile tsan programs_unit
+    run_tests tsan "$IN_ONE_PROCESS" -E "$ARITHMETIC"
     ;;
 clients)
     must "Python packages" \
