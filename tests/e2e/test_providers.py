@@ -467,7 +467,8 @@ BROKEN = {
 def test_a_bad_reply_is_an_error_without_the_key(server, provider, case):
     route, reply, status, words = BROKEN[case]
     assert embed(server, ["a"])[0] == 200
-    provider.plan(route, reply)
+    # Zeros are the model's fault, and not the texts', if a short text gets them too.
+    provider.plan(route, reply, *[whole(200, {"data": [{"embedding": [0]}]})] * (case == "zeros"))
     answer = chat(server) if route == CHAT else embed(server, ["a", "b"])
     refused(answer, status, "provider mock", words)
     assert KEY[:6] not in json.dumps(answer)

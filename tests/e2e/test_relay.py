@@ -40,6 +40,10 @@ class Strict(Provider):
             return whole(500, {"error": {"message": "input is too large to process"}})
         if any("plague" in text for text in body["input"]):
             return whole(400, {"error": {"message": "The filter objects."}})
+        if any("firewall" in text for text in body["input"]):
+            return whole(403, b"<html>blocked</html>")
+        if any("nought" in text for text in body["input"]):
+            return whole(200, {"data": [{"embedding": [0, None]} for _ in body["input"]]})
         self.embedded += body["input"]
         return super().embeddings(body)
 
@@ -247,6 +251,12 @@ def test_a_chunk_that_is_refused_is_split_and_stops_no_other_document(gateway, p
     assert set(words) <= set(" ".join(provider.embedded).split())
     found = gateway.ok("POST", f"/v1/collections/{name}/search", {"text": "ladder shed " * 50})
     assert found["truncated"] and found["passages"][0]["document"] == "short"
+
+
+def test_a_text_that_is_blocked_or_has_no_vector_stops_no_other_document(server):
+    server.ok("PUT", "/v1/collections/odd")
+    reply = store(server, "odd", skip_errors=True, a="firewall", b=LADDER, c="nought")[1]
+    assert [d["id"] for d in reply["result"]["documents"] if "error" in d] == ["a", "c"]
 
 
 def test_an_embedder_that_fails_on_everything_is_no_fault_of_a_document(server, provider):

@@ -71,7 +71,8 @@ def costs(server, name=None):
 @pytest.fixture(scope="module")
 def rig(tmp_path_factory):
     folder = tmp_path_factory.mktemp("routing")
-    with Models(["limited", "broken", "resting", "remote", "half", "dear", *SHARED]) as first, \
+    with Models(["limited", "broken", "resting", "remote", "half", "dear", "unpaid",
+                 *SHARED]) as first, \
             Models(["spare", "paid-embed", "next-embed", "paid-rerank", *SHARED]) as second, \
             Ollama(["own:latest", *RELAYED]) as ollama:
         args = ["--zone", "home", "--provider", f"{first.url},name=first", "--provider",
@@ -80,7 +81,7 @@ def rig(tmp_path_factory):
                 Shoald(folder / "b", name="b", roles="gateway", join=a.nng,
                        args=args[:2]) as b:
             for server in (a, b):
-                until(lambda s=server: len(s.ok("GET", "/v1/status")["models"]) == 20, [a, b])
+                until(lambda s=server: len(s.ok("GET", "/v1/status")["models"]) == 21, [a, b])
             yield a, b, first, second, ollama
 
 
@@ -93,6 +94,19 @@ def test_an_alias_goes_on_at_once_and_pauses_what_fails(rig, model, fault, asked
     assert {place(chat(a, f"via-{model}")) for _ in range(6)} == {"second"}
     assert first.asked(model) == asked
     assert f'model="{model}",outcome="paused"}} {6 - asked}' in a.call("GET", "/metrics")[1]
+
+
+def test_a_dead_account_is_told_from_a_bad_request(rig):
+    a, _, first, _, _ = rig
+    refusal = whole(400, {"error": {"message": "The balance is too low."}})
+    alias(a, "via-unpaid", "unpaid", "spare")
+    first.plan(CHAT, refusal)
+    assert chat(a, "via-unpaid")[0] == 400
+    first.plan(CHAT, whole(200, {"choices": [{"message": {}, "finish_reason": "error"}]}))
+    assert place(chat(a, "via-unpaid")) == "second"
+    first.faults["unpaid"] = refusal
+    assert {place(chat(a, "via-unpaid")) for _ in range(4)} == {"second"}
+    assert 'model="unpaid",outcome="paused"} 2' in a.call("GET", "/metrics")[1]
 
 
 def test_a_pause_refuses_no_request(rig):

@@ -89,7 +89,7 @@ struct provider_call {
 
 /* Sets the vectors, their dimension and `truncated` in *out. They are in the arena, and each vector
  * has unit length. `truncated` stays empty unless the provider says that it has cut a text.
- * SHOAL_EINVAL also stands for a 500 that these texts cause, and others do not. */
+ * SHOAL_EINVAL also stands for a failure that these texts cause, and others do not. */
 SHOAL_MUST_CHECK enum shoal_err provider_embed(struct provider_call *call,
                                                const struct slice *texts, size_t len,
                                                struct arena *arena, struct embed_result *out,

@@ -7,6 +7,7 @@
 #include <math.h>
 
 #define DIM_MAX 65536
+#define BAD_VECTORS "vectors that are missing, empty or of unequal length"
 /* A probability of 0 or 1 becomes a logit of about -16 or 16. */
 #define PROBABILITY_MIN 1e-7
 
@@ -161,22 +162,62 @@ static bool take_vectors(struct json_value reply, size_t len, size_t dim, float 
     return true;
 }
 
-/* llama-server answers 500 to a text that is too long. The texts are the cause if they fail before
- * and after a short one succeeds. Otherwise the request is repeated as after any failure. */
+/* Tells whether the reply has an item for each text, but one of them without a direction. */
+static bool has_void_vector(struct json_value reply, size_t len)
+{
+    struct json_value list;
+    struct json_value item;
+    struct json_value v;
+    if (!get_items(reply, &list) || json_len(list) != len) {
+        return false;
+    }
+    for (struct json_iter items = json_iter(list); json_next(&items, NULL, &item);) {
+        struct json_iter it = json_iter(vector_of(item));
+        double x = 0;
+        while (x == 0 && json_next(&it, NULL, &v)) {
+            (void)json_f64(v, &x);
+        }
+        if (x == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether the texts may be why the batch has failed, although the reply blames the server:
+ * llama-server answers 500 to a long text, a firewall 403, and a model may compute only zeros. */
+static bool send_and_doubt(struct provider_call *call, struct text_batch *b,
+                           struct json_doc **reply, enum shoal_err *rc, struct errbuf *why)
+{
+    *rc = send_batch(call, b, reply, why);
+    if (*rc != SHOAL_OK || !has_void_vector(json_root(*reply), b->len)) {
+        return b->status == 500 || b->status == 403;
+    }
+    json_free(*reply);
+    *reply = NULL;
+    *rc = provider__broken(call->provider, BAD_VECTORS, why);
+    return true;
+}
+
+/* The texts are the cause if they fail before and after a short one succeeds. Otherwise the request
+ * is repeated as after any failure. */
 static enum shoal_err embed_batch(struct provider_call *call, struct text_batch *b,
                                   struct json_doc **reply, struct errbuf *why)
 {
+    enum shoal_err rc = SHOAL_OK;
     b->ends_at_500 = true;
-    enum shoal_err rc = send_batch(call, b, reply, why);
-    if (b->status != 500) {
+    if (!send_and_doubt(call, b, reply, &rc, why)) {
         return rc;
     }
     long status = 0;
     b->ends_at_500 = provider__probe_embedder(call, &status, NULL) == SHOAL_OK;
+    if (!b->ends_at_500 && b->status != 500) {
+        return rc;
+    }
     err_clear(why);
-    rc = send_batch(call, b, reply, why);
-    return b->ends_at_500 && b->status == 500 ? err_set(why, SHOAL_EINVAL, "%s", err_why(why, rc))
-                                              : rc;
+    return send_and_doubt(call, b, reply, &rc, why) && b->ends_at_500
+               ? err_set(why, SHOAL_EINVAL, "%s", err_why(why, rc))
+               : rc;
 }
 
 /* Ollama does not tell which text is too long. So after a refusal the batch shrinks to its first
@@ -229,11 +270,7 @@ enum shoal_err provider_embed(struct provider_call *call, const struct slice *te
                                            truncated + at);
         json_free(reply);
         if (!is_whole) {
-            return rows == NULL ? SHOAL_ENOMEM
-                                : provider__broken(call->provider,
-                                                   "vectors that are missing, empty or of unequal "
-                                                   "length",
-                                                   why);
+            return rows == NULL ? SHOAL_ENOMEM : provider__broken(call->provider, BAD_VECTORS, why);
         }
         truncated[at] = (char)(truncated[at] || b.is_cut);
         singles_end = b.len < wanted ? at + wanted : singles_end;
@@ -313,9 +350,9 @@ enum shoal_err provider__probe_embedder(struct provider_call *call, long *status
         return rc;
     }
     call->model->served.dim = dim_of(json_root(reply));
+    const bool has_vector = call->model->served.dim > 0 && !has_void_vector(json_root(reply), 1);
     json_free(reply);
-    return call->model->served.dim > 0 ? SHOAL_OK
-                                       : provider__broken(call->provider, "no vector", why);
+    return has_vector ? SHOAL_OK : provider__broken(call->provider, "no vector", why);
 }
 
 /* --- rank ------------------------------------------------------------------------------------- */

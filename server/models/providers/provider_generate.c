@@ -210,6 +210,16 @@ static void note_finish(struct provider_stream *s, struct slice finish)
     }
 }
 
+static enum shoal_err check_finish(const struct provider_stream *s, struct json_value choice,
+                                   struct errbuf *why)
+{
+    const struct slice finish = json_string_or(choice, "finish_reason", "");
+    return slice_is(finish, "error") || slice_is(finish, "abort")
+               ? err_set(why, SHOAL_EUNAVAILABLE, "provider %s has ended the answer: %.*s",
+                         provider__spec(s->call->provider)->name, (int)finish.len, finish.data)
+               : SHOAL_OK;
+}
+
 static enum shoal_err hand_on_extra(struct provider_stream *s, enum generate_extra kind,
                                     struct slice text)
 {
@@ -253,13 +263,11 @@ static enum shoal_err take_choice(struct provider_stream *s, struct json_value c
     if (rc != SHOAL_OK || s->is_left) {
         return rc;
     }
-    const struct slice finish = json_string_or(choice, "finish_reason", "");
-    if (slice_is(finish, "error") || slice_is(finish, "abort")) {
-        return err_set(why, SHOAL_EUNAVAILABLE, "provider %s has ended the answer: %.*s",
-                       provider__spec(s->call->provider)->name, (int)finish.len, finish.data);
+    rc = check_finish(s, choice, why);
+    if (rc == SHOAL_OK) {
+        note_finish(s, json_string_or(choice, "finish_reason", ""));
     }
-    note_finish(s, finish);
-    return SHOAL_OK;
+    return rc;
 }
 
 /* --- verbatim replies ------------------------------------------------------------------------- */
@@ -333,6 +341,11 @@ static enum shoal_err take_verbatim(struct provider_stream *s, struct json_value
         }
         text = index == 0 ? d.text : text;
         s->has_word = s->has_word || has_word(&d);
+        const bool may_go_on = s->call->is_tried_once && !s->has_word;
+        const enum shoal_err rc = may_go_on ? check_finish(s, choice, why) : SHOAL_OK;
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
         count_calls(s, d.members);
         note_finish(s, json_string_or(choice, "finish_reason", ""));
     }
@@ -551,10 +564,9 @@ static enum shoal_err send_request(struct provider_stream *s, struct provider_pr
     return rc;
 }
 
-enum shoal_err provider_generate(struct provider_call *call,
-                                 const struct generator_request *request,
-                                 const struct generate_listener *listener,
-                                 struct generate_stats *stats, struct errbuf *why)
+static enum shoal_err generate(struct provider_call *call, const struct generator_request *request,
+                               const struct generate_listener *listener,
+                               struct generate_stats *stats, struct errbuf *why)
 {
     const struct provider_terms terms = provider_terms_of(request);
     struct provider_stream s = {
@@ -591,4 +603,44 @@ enum shoal_err provider_generate(struct provider_call *call,
     buf_release(&s.event);
     buf_release(&s.line);
     return rc == SHOAL_OK || s.is_left ? SHOAL_OK : err_set(why, rc, "%s", err_why(&failure, rc));
+}
+
+static bool take_no_piece(void *arg, struct slice text)
+{
+    (void)arg;
+    (void)text;
+    return false;
+}
+
+static bool is_never_gone(void *arg)
+{
+    (void)arg;
+    return false;
+}
+
+static bool refuses_a_greeting(struct provider_call *call)
+{
+    const struct chat_message hello = { .role = SLICE_LIT("user"), .content = SLICE_LIT("Hello") };
+    const struct generator_request request = { .messages = &hello,
+                                               .messages_len = 1,
+                                               .max_tokens = 1 };
+    const struct generate_listener listener = { .piece = take_no_piece, .is_gone = is_never_gone };
+    struct generate_stats stats = { .prompt_tokens = 0 };
+    struct provider_call probe = *call;
+    const enum shoal_err rc = generate(&probe, &request, &listener, &stats, NULL);
+    call->probe_tokens += stats.prompt_tokens + stats.generated_tokens;
+    return rc == SHOAL_EINVAL;
+}
+
+/* Some providers answer 400 also to a dead key or an empty account. A greeting tells that from a
+ * bad request, which no other model is asked with. */
+enum shoal_err provider_generate(struct provider_call *call,
+                                 const struct generator_request *request,
+                                 const struct generate_listener *listener,
+                                 struct generate_stats *stats, struct errbuf *why)
+{
+    const enum shoal_err rc = generate(call, request, listener, stats, why);
+    return rc == SHOAL_EINVAL && call->is_tried_once && refuses_a_greeting(call)
+               ? err_prefix(why, SHOAL_EUNAVAILABLE, "every request is refused")
+               : rc;
 }
