@@ -343,6 +343,35 @@ static bool is_kept_elsewhere(const struct backup_job *job, const struct gateway
     return is_kept;
 }
 
+/* New zones have given the collection another store of this gateway, which has no copy yet. */
+static bool is_in_transit(const struct backup_job *job, const struct catalog_map *m,
+                          const char *name)
+{
+    const struct catalog_collection *c = catalog_map_find(m, slice_from_str(name));
+    return c != NULL && !belongs_here(job->target, c) &&
+           !backups__has_saved(backups__site_of(job->work->site->backups, c), name) &&
+           !backup_has(job->backup, slice_from_str(name)) &&
+           backup_find_gap(job->backup, slice_from_str(name)) == NULL;
+}
+
+/* Only the schedule prunes, so only its backups need these. */
+static enum shoal_err add_those_in_transit(struct backup_job *job)
+{
+    const struct backup *last = backup_owner_last(&job->work->owner, &job->work->index, true);
+    if (last == NULL || !job->backup->is_scheduled) {
+        return SHOAL_OK;
+    }
+    struct catalog_map *m = directory_map(job->config->directory);
+    enum shoal_err rc = make_room(job, last->collections_len);
+    for (size_t i = 0; i < last->collections_len && rc == SHOAL_OK; i++) {
+        if (last->collections[i].bytes > 0 && is_in_transit(job, m, last->collections[i].name)) {
+            rc = add_collection(job, last->collections[i].name);
+        }
+    }
+    catalog_map_unref(m);
+    return rc;
+}
+
 static enum shoal_err keep_last_copies(struct backup_job *job, struct errbuf *why)
 {
     struct backup *backup = job->backup;
@@ -356,6 +385,7 @@ static enum shoal_err keep_last_copies(struct backup_job *job, struct errbuf *wh
         }
     }
     mem_free(others.list);
+    rc = rc != SHOAL_OK ? rc : add_those_in_transit(job);
     if (rc == SHOAL_OK && backup->collections_len > had) {
         rc = backup_index_save(&job->work->index, job->work->store, why);
     }

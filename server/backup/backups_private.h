@@ -28,6 +28,9 @@ struct backup_site {
     struct backup_gap *gaps; /* of that backup; in the arena, as is the next */
     uint64_t *kept_s;        /* for each gap, the time of its last good copy; 0: there is none */
     size_t gaps_len;
+    uint64_t *saved; /* the hashes of the names that it has a copy of; in the arena */
+    size_t saved_len;
+    atomic_bool has_lost_last; /* That backup has vanished, and the schedule does not know yet. */
 };
 
 struct backups {
@@ -97,6 +100,8 @@ void backups__run_watch(void *site);
 void backups__count_failures(struct backup_site *site);
 /* Takes over what the index says. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err backups__remember(const struct backups_work *work);
+/* Tells whether the last backup of everything is known to have a copy of the collection. */
+bool backups__has_saved(struct backup_site *site, const char *name);
 /* Notes how a backup of everything has ended. */
 void backups__note_outcome(struct backup_site *site, enum shoal_err rc, const struct errbuf *why);
 

@@ -157,6 +157,12 @@ static enum shoal_err restore_catalog(struct restore_plan *plan, struct errbuf *
         catalog.saved = plan->sources[i].saved;
         rc = catalog_restore_aliases(&catalog, request->collection, why);
     }
+    const struct restore_source *latest = find_tenants(plan);
+    if (latest != NULL && latest->backup->cluster == latest->work.owner.cluster &&
+        !request->tenants_only) {
+        catalog.saved = latest->saved;
+        catalog_restore_note_deleted(&catalog);
+    }
     if (rc != SHOAL_OK || tenants == NULL) {
         return rc;
     }

@@ -9,6 +9,7 @@
 #define SCHEDULED_NS (UINT64_C(24) * 3600 * 1000 * NS_PER_MS)
 /* After a failure the schedule tries again, at the latest after this. */
 #define RETRY_MS_MAX (UINT64_C(5) * 60 * 1000)
+#define TICK_MS 1000u
 
 static uint64_t least(uint64_t a, uint64_t b)
 {
@@ -100,11 +101,26 @@ static enum shoal_err work_when_due(struct backup_site *site, struct arena *aren
     return rc;
 }
 
+/* Ends early when the store has lost the last backup. Returns false once the process is to end. */
+static bool pause_schedule(struct backup_site *site, uint64_t ms)
+{
+    const struct clock *clock = site->backups->config.clock;
+    const uint64_t end_ms = clock_mono_ms(clock) + ms;
+    for (uint64_t left_ms = ms; backups__pause(site->backups, least(left_ms, TICK_MS));) {
+        const uint64_t now_ms = clock_mono_ms(clock);
+        if (atomic_exchange(&site->has_lost_last, false) || now_ms >= end_ms) {
+            return true;
+        }
+        left_ms = end_ms - now_ms;
+    }
+    return false;
+}
+
 void backups__run_schedule(void *arg)
 {
     struct backup_site *site = arg;
     uint64_t pause_ms = 0;
-    while (backups__pause(site->backups, pause_ms)) {
+    while (pause_schedule(site, pause_ms)) {
         struct errbuf why = { 0 };
         struct arena arena;
         arena_init(&arena, BACKUP_ARENA_MAX);

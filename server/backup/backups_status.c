@@ -1,5 +1,6 @@
 #include "server/backup/backups_status.h"
 
+#include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "server/backup/backups_private.h"
@@ -30,6 +31,7 @@ static enum shoal_err remember_gaps(struct backup_site *site, const struct backu
     const size_t len = last == NULL ? 0 : last->gaps_len;
     arena_reset(&site->arena);
     site->gaps_len = 0;
+    site->saved_len = 0;
     site->gaps = arena_array(&site->arena, len + 1, sizeof(*site->gaps));
     site->kept_s = arena_array(&site->arena, len + 1, sizeof(*site->kept_s));
     if (site->gaps == NULL || site->kept_s == NULL) {
@@ -49,6 +51,31 @@ static enum shoal_err remember_gaps(struct backup_site *site, const struct backu
     return SHOAL_OK;
 }
 
+static enum shoal_err remember_names(struct backup_site *site, const struct backup *last)
+{
+    const size_t len = last == NULL ? 0 : last->collections_len;
+    site->saved = arena_array(&site->arena, len + 1, sizeof(*site->saved));
+    for (size_t i = 0; site->saved != NULL && i < len; i++) {
+        const struct backup_collection *c = &last->collections[i];
+        if (c->bytes > 0) {
+            site->saved[site->saved_len++] = hash64(c->name, strlen(c->name));
+        }
+    }
+    return site->saved == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+bool backups__has_saved(struct backup_site *site, const char *name)
+{
+    const uint64_t hash = hash64(name, strlen(name));
+    bool has = false;
+    mutex_lock(&site->backups->mutex);
+    for (size_t i = 0; i < site->saved_len && !has; i++) {
+        has = site->saved[i] == hash;
+    }
+    mutex_unlock(&site->backups->mutex);
+    return has;
+}
+
 enum shoal_err backups__remember(const struct backups_work *work)
 {
     struct backup_site *site = work->site;
@@ -60,11 +87,17 @@ enum shoal_err backups__remember(const struct backups_work *work)
     }
     site->writes += work->has_turn;
     site->is_detached = !work->owner.is_owner;
-    site->last_s = last == NULL ? 0 : last->created_s;
+    const uint64_t last_s = last == NULL ? 0 : last->created_s;
+    if (!work->has_turn && last_s < site->last_s) {
+        log_warn("the last backup is no longer in the store", LOG_STR("store", site->target->url));
+        atomic_store(&site->has_lost_last, true);
+    }
+    site->last_s = last_s;
     if (site->last_s > site->failed_s) { /* Another gateway may have made it. */
         backup_target_set_trouble(site->target, TROUBLE_BACKUP, "");
     }
-    const enum shoal_err rc = remember_gaps(site, last);
+    enum shoal_err rc = remember_gaps(site, last);
+    rc = rc != SHOAL_OK ? rc : remember_names(site, last);
     mutex_unlock(&site->backups->mutex);
     return rc;
 }

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_command.h"
+#include "server/catalog/catalog_records.h"
 #include "server/directory/record_change.h"
 #include "server/directory/tenant_change.h"
 
@@ -84,6 +85,31 @@ enum shoal_err catalog_restore_aliases(const struct catalog_restore *r, struct s
 }
 
 /* --- records ---------------------------------------------------------------------------------- */
+
+void catalog_restore_note_deleted(const struct catalog_restore *r)
+{
+    struct name_list free_names = { .count = 0 };
+    struct name_list taken_names = { .count = 0 };
+    struct catalog_map *m = directory_map(r->directory);
+    for (size_t i = 0; i < r->saved->tenants_len; i++) {
+        const struct slice name = slice_from_str(r->saved->tenants[i]->name);
+        const struct catalog_record *now = catalog_records_find(m, TENANT_TOMBSTONE_KIND, name);
+        if (now != NULL && now->revision > r->saved->tenants[i]->revision) {
+            name_list_add(catalog_tenants_find(m, name) != NULL ? &taken_names : &free_names,
+                          name.data);
+        }
+    }
+    catalog_map_unref(m);
+    backup_report_names(r->report,
+                        "these tenants were deleted after the backup, and NEW TENANTS of their "
+                        "names can now read the points that it has of them",
+                        &taken_names);
+    backup_report_names(
+        r->report,
+        "these tenants were deleted after the backup, and the points that it has of "
+        "them are back",
+        &free_names);
+}
 
 enum shoal_err catalog_restore_records(const struct catalog_restore *r, struct errbuf *why)
 {

@@ -11,6 +11,9 @@
 #include "server/backup/backup_report.h"
 #include "server/directory/directory.h"
 
+/* The catalog has a record of this kind for each deleted tenant. */
+#define TENANT_TOMBSTONE_KIND "deleted_tenant"
+
 struct catalog_restore {
     struct directory *directory;
     const struct catalog_map *saved;
@@ -26,6 +29,9 @@ struct catalog_restore {
 SHOAL_MUST_CHECK enum shoal_err catalog_restore_aliases(const struct catalog_restore *r,
                                                         struct slice collection,
                                                         struct errbuf *why);
+/* Notes the saved tenants that this cluster has deleted since, whose points a restore brings back.
+ * `saved` is of this cluster. */
+void catalog_restore_note_deleted(const struct catalog_restore *r);
 /* Makes the records that the cluster lacks. */
 SHOAL_MUST_CHECK enum shoal_err catalog_restore_records(const struct catalog_restore *r,
                                                         struct errbuf *why);

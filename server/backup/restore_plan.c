@@ -464,7 +464,8 @@ static void report_items(const struct run *r)
 static bool is_left_behind(const struct restore_source *source, const struct sleep_copy *copy,
                            const struct restore_item *item)
 {
-    if (copy->cluster == source->work.owner.cluster || copy->state == COPY_REMOVING) {
+    if (copy->cluster == source->work.owner.cluster || copy->state == COPY_REMOVING ||
+        copy->state == COPY_STRAY) {
         return copy->state == COPY_STRAY;
     }
     if (item == NULL || item->copy != NULL) {
@@ -473,6 +474,37 @@ static bool is_left_behind(const struct restore_source *source, const struct sle
     /* One that slept until the end is the later one if the clocks have erred. */
     return copy->slept_ms > item->saved->saved_ms ||
            (copy->state == COPY_ASLEEP && copy->cluster == item->backup_source->backup->cluster);
+}
+
+/* The delete is advised only if this cluster has all that it would remove. */
+static void report_predecessor(const struct restore_plan *plan, const struct restore_source *source,
+                               uint64_t predecessor)
+{
+    struct name_list only_there = { .count = 0 };
+    for (size_t i = 0; i < source->sleepers.len; i++) {
+        const struct sleep_copy *copy = &source->sleepers.list[i];
+        if (copy->cluster != predecessor ||
+            sleep_index_find(&source->sleepers, source->work.owner.cluster, copy->object) != NULL) {
+            continue;
+        }
+        const struct restore_item *item = find_item(plan, copy->name);
+        if (is_left_behind(source, copy,
+                           item != NULL && item->outcome != NOT_RESTORED ? item : NULL)) {
+            name_list_add(&only_there, copy->name);
+        }
+    }
+    backup_report_names(plan->report,
+                        "the store keeps the snapshots of the cluster that they came from, and may "
+                        "have the only copies of these",
+                        &only_there);
+    if (only_there.count == 0) {
+        backup_report_note(
+            plan->report,
+            "the store also keeps the snapshots for the cluster that they came from. "
+            "If that is gone for good, run `shoal snapshot delete " SLEEP_COPY_PREFIX "%016" PRIx64
+            "`",
+            predecessor);
+    }
 }
 
 /* Names what a store has or knows of, and the restore has not brought. */
@@ -506,12 +538,7 @@ static void report_rest(const struct run *r, const struct restore_source *source
                         "snapshot list` has the names by which to restore them",
                         &left);
     if (predecessor != 0) {
-        backup_report_note(
-            plan->report,
-            "the store also keeps the snapshots for the cluster that they came from. "
-            "If that is gone for good, run `shoal snapshot delete " SLEEP_COPY_PREFIX "%016" PRIx64
-            "`",
-            predecessor);
+        report_predecessor(plan, source, predecessor);
     }
 }
 

@@ -319,7 +319,7 @@ enum shoal_err tenant_create_after_deletion(struct call *call, struct slice tena
         return rc;
     }
     rc = gateway_change_cluster(call->gateway, command, call->ctx.deadline_ns, &call->why);
-    if (rc != SHOAL_OK || tombstone.revision == 0) {
+    if (rc != SHOAL_OK || tombstone.revision == 0 || !inherits) {
         return rc;
     }
     rc = record_delete(directory_of(call), TENANT_TOMBSTONE_KIND, tenant, tombstone.revision,

@@ -1,20 +1,19 @@
-/* Tenant tombstone: the record that the catalog keeps of a deleted tenant, until its name is used
- * again. Points, quotas and costs are stored under the name, so a new tenant would get them.
+/* Tenant tombstone: the record that the catalog keeps of a deleted tenant, until a new one inherits
+ * from it. Points, quotas and costs are stored under the name, so a new tenant would get them.
  *
  *     "erases"  its points are to be deleted
  *     "limits"  its rules, which name its quotas in the ledger
  *     "left"    the collections in which the last sweep left points, or which it did not reach
  *
  * With "left", a sweep need not wake the other collections again, and gateways in different zones
- * can each do their part. A tombstone means nothing while a tenant has its name.
+ * can each do their part. While a tenant has its name, only restores read a tombstone.
  *
  * Threads: as call.h. The results live as long as the call. */
 #ifndef SHOAL_SERVER_SERVICE_TENANT_TOMBSTONE_H
 #define SHOAL_SERVER_SERVICE_TENANT_TOMBSTONE_H
 
+#include "server/backup/catalog_restore.h"
 #include "server/service/call.h"
-
-#define TENANT_TOMBSTONE_KIND "deleted_tenant"
 
 struct tenant_tombstone {
     uint64_t revision; /* of the record; 0: there is none */

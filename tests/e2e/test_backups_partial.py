@@ -75,6 +75,35 @@ def test_each_zone_has_its_store_and_one_that_fails_stops_no_other(tmp_path):
             assert (count(b, "open"), count(b, "kept")) == (3, 4)
 
 
+def test_the_former_store_keeps_a_collection_until_the_new_one_has_it(tmp_path):
+    with Bucket() as bucket, Shoald(tmp_path / "a", env=bucket.environment(), args=[
+            "--zone", "eu", "--backup-to", "s3://bucket", "--backup-to", f"{tmp_path}/eu,zone=eu",
+            "--backup-every", "100ms", "--backup-keep", "1"]) as a:
+        make(a, "stays", 1, zones=["eu"])
+        make(a, "widened", 2, zones=["eu"])
+        until(lambda: holds(tmp_path / "eu", "widened"), [a])
+        bucket.fail = lambda method, path: (403, "AccessDenied")
+        made = f"store={tmp_path}/eu collections"
+        for change in ({"zones": ["eu"]}, {"zones": []}):
+            a.ok("PATCH", "/collections/widened", change)
+            goal = a.times_logged(made) + 3
+            until(lambda goal=goal: a.times_logged(made) >= goal, [a])
+        assert a.times_logged(made + "=2") > 0 and last(a)["collections"] == ["stays", "widened"]
+        bucket.fail = lambda method, path: None
+        until(lambda: [b["collections"] for b in a.ok("GET", "/v1/snapshots")
+                       if b.get("zone")] == [["stays"]], [a])
+
+
+def test_a_store_that_comes_back_empty_gets_a_backup_at_once(tmp_path):
+    args = ["--backup-to", tmp_path / "store", "--backup-every", "24h"]
+    with Shoald(tmp_path / "a", args=args) as a:
+        until(lambda: a.times_logged("backup made") and health(a)[0]["state"] == "ok", [a])
+        make(a, "books", 1)
+        (tmp_path / "store" / "index.json").unlink()
+        until(lambda: [b["collections"] for b in a.ok("GET", "/v1/snapshots")] == [["books"]], [a])
+        assert a.times_logged("no longer in the store")
+
+
 def test_a_gateway_in_the_zone_completes_the_backup_of_one_outside(tmp_path):
     store = ["--backup-to", tmp_path / "store", "--backup-zone", "home"]
     with Shoald(tmp_path / "a", args=["--zone", "home", *store]) as a:

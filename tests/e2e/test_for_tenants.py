@@ -205,6 +205,22 @@ def test_a_new_tenant_under_an_old_name_inherits_only_if_asked(server):
     assert statuses == [200, 200, 200, 429] or month != time.gmtime().tm_mon
 
 
+def test_a_restore_names_the_new_tenant_that_gets_the_points_of_a_deleted_one(server):
+    def notes():
+        answer = server.call("POST", "/v1/snapshots/latest/restore", {"collection": "shared"})[1]
+        return str(answer["restored"]["notes"])
+
+    upload(server, tenant(server, "max"), "old.txt", "Some words.")
+    server.ok("POST", "/v1/snapshots")
+    cli(server, "tenant", "delete", "max", "--with-data")
+    assert "are back: max" in notes()
+    cli(server, "tenant", "delete", "max", "--with-data")
+    tenant(server, "max")
+    assert "NEW TENANTS" in notes()
+    server.ok("POST", "/v1/snapshots")
+    assert "max" not in notes()
+
+
 def test_gateways_in_different_zones_each_delete_their_part(server, tmp_path):
     key = tenant(server, "lou")
     create(server, "near", shard_number=1, zones=["eu"])

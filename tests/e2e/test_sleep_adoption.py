@@ -53,6 +53,18 @@ def test_a_successor_adopts_them_asleep_with_their_last_write(tmp_path):
         until(lambda: not list(tmp_path.glob("store/sleeping/*")), [b])
 
 
+def test_no_delete_is_advised_while_it_would_take_an_only_copy(tmp_path):
+    with server(tmp_path, "a") as a:
+        for name in ("one", "two"):
+            make(a, name, 1)
+            sleep(a, name)
+        a.kill()
+    with server(tmp_path, "b") as b:
+        notes = "\n".join(restore(b, collection="one")["notes"])
+        assert "only copies of these: two" in notes and "snapshot delete" not in notes
+        assert "snapshot delete" in "\n".join(restore(b, collection="two")["notes"])
+
+
 def test_a_list_that_lags_behind_does_not_push_out_a_later_backup(tmp_path):
     with server(tmp_path, "a") as a:
         make(a, "c", 1)
