@@ -238,7 +238,7 @@ enum shoal_err rlog_core_receive(struct rlog_core *c, struct slice message)
      * a heartbeat that raft refuses shows a log that is older than the member once had. */
     const bool is_heartbeat = is_read && m.type == RAFT_HEARTBEAT && m.to == c->config.node;
     if (!is_busy && !raft_node_step(c->node, message) && is_heartbeat) {
-        c->once_had = m.commit > c->once_had ? m.commit : c->once_had;
+        rlog__note_forgotten(c, &m);
     }
     if (lacks_room(c) && is_heartbeat) {
         return SHOAL_EFULL;

@@ -213,7 +213,9 @@ struct rlog_rivals {
     uint64_t first_tick, last_tick; /* of its heartbeats, since their last long pause */
     bool is_outvoted;               /* That rival has a majority. */
     uint64_t agreed_index;          /* with its log */
-    uint64_t quiet_tick;            /* From then on no rival was heard lately. */
+    struct rlog_leader accuser; /* It says that this member has acknowledged more than it has, */
+    uint64_t accused_tick;      /* since then. */
+    uint64_t quiet_tick;        /* From then on no rival was heard lately. */
 };
 
 struct rlog_core {

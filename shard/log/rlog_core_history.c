@@ -141,6 +141,20 @@ static void hear_rival_leader(struct rlog_core *c, const struct raft_envelope *m
     r->is_outvoted = r->is_outvoted || c->ticks - r->first_tick >= OUTVOTED_TICKS;
 }
 
+/* The member is replaced only if that leader keeps a majority without it. Otherwise the group may
+ * need its vote, and the next leader sends it what it lacks. */
+void rlog__note_forgotten(struct rlog_core *c, const struct raft_envelope *m)
+{
+    struct rlog_rivals *r = &c->rivals;
+    if (!is_sender(r->accuser, m)) {
+        r->accuser = (struct rlog_leader){ .member = m->from, .term = m->term };
+        r->accused_tick = c->ticks;
+    }
+    if (c->ticks - r->accused_tick >= OUTVOTED_TICKS && m->commit > c->once_had) {
+        c->once_had = m->commit;
+    }
+}
+
 bool rlog__agrees(struct rlog_core *c, struct slice message, const struct raft_envelope *m)
 {
     struct raft_node_status s;

@@ -127,6 +127,8 @@ void rlog__history_init(struct rlog_core *c, const struct rlog_stored *stored);
 void rlog__history_add(struct rlog_core *c, struct rlog_applying *a);
 /* Returns whether raft may see the message: its sender's log is not known to differ. */
 bool rlog__agrees(struct rlog_core *c, struct slice message, const struct raft_envelope *m);
+/* Takes a heartbeat that counts on entries which this member lacks. */
+void rlog__note_forgotten(struct rlog_core *c, const struct raft_envelope *m);
 
 /* --- rlog_core_force.c ------------------------------------------------------------------------ */
 

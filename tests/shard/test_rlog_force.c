@@ -169,6 +169,39 @@ static void test_a_second_call_changes_nothing(void **state)
     sim_free(s);
 }
 
+/* Member 3 comes back with the disk that it had before a write which it has acknowledged. */
+static struct sim *group_with_an_older_disk(bool has_all_members)
+{
+    static struct member image;
+    struct sim *s = group_new(3);
+    struct member *m = &s->members[2];
+    image = *m;
+    s->members[1].is_cut_off = !has_all_members;
+    assert_true(takes_write(s, 500));
+    m->log = image.log;
+    m->applied = image.applied;
+    m->durable = image.durable;
+    member_kill(m);
+    return s;
+}
+
+static void test_a_forgetful_member_is_given_up_only_if_the_others_can_go_on(void **state)
+{
+    (void)state;
+    struct sim *s = group_with_an_older_disk(true);
+    run_beside(s, NULL, 10000);
+    assert_true(status_of(&s->members[2]).has_forgotten);
+    sim_free(s);
+
+    s = group_with_an_older_disk(false);
+    for (int i = 0; i < 100; i++) {
+        run_beside(s, NULL, 100);
+        assert_false(status_of(&s->members[2]).has_forgotten);
+    }
+    assert_true(takes_write(s, 500));
+    sim_free(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -176,6 +209,7 @@ int main(void)
         cmocka_unit_test(test_an_entry_that_was_not_committed_is_kept),
         cmocka_unit_test(test_former_members_do_not_disturb_the_new_group),
         cmocka_unit_test(test_a_second_call_changes_nothing),
+        cmocka_unit_test(test_a_forgetful_member_is_given_up_only_if_the_others_can_go_on),
     };
     return cmocka_run_group_tests_name("rlog_force", tests, NULL, NULL);
 }
