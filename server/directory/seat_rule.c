@@ -42,7 +42,8 @@ enum seat_step seat_rule_own(const struct catalog_map *m, const struct catalog_n
 
 /* A move that is cancelled calls its old replica back, also to a node that is lost. The state
  * machine leaves out only new replicas there, and copies of all versions must apply a log alike. So
- * the leader gives the old one up by a command; else no other shard would be mended. */
+ * the leader gives the old one up by a command; else no other shard would be mended. It does not
+ * while the others are lost too, since the old one may be the only one that returns. */
 static bool give_up_return(const struct catalog_map *m, const struct catalog_collection *c,
                            const struct catalog_shard *shard, struct buf *command)
 {
@@ -54,7 +55,7 @@ static bool give_up_return(const struct catalog_map *m, const struct catalog_col
         const bool is_lost = catalog_map_node(m, r->node)->is_lost;
         awaited = r->comes && is_lost ? r : awaited;
         back.to = r->leaves && !r->is_gone && !is_lost ? r->node : back.to;
-        voters += !r->comes && !r->leaves;
+        voters += !r->comes && !r->leaves && !is_lost;
     }
     if (awaited == NULL || (back.to == 0 && voters == 0)) {
         return false;
