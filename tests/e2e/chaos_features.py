@@ -87,7 +87,7 @@ class World:
         self.dead_keys = []
         self.image = None  # of a node's disk, with the node's place
         self.last_status = None
-        self.writes = self.told_losses = 0
+        self.writes = self.told_losses = self.adoptions = 0
 
     # --- requests ---
 
@@ -413,7 +413,10 @@ class World:
                                                    {"collection": "us1"}))
             self.call("us", "POST", "/v1/snapshots", {"adopt": True})
         assert all(status == 200 for status, _ in reports), reports
-        until(lambda: self.sleepers().keys() >= asleep.keys(), self.site.running())
+        # A backup that began as a collection fell asleep wakes it, and has its last write.
+        adopted = {name for _, report in reports for name in report["restored"]["asleep"]}
+        until(lambda: self.sleepers().keys() >= adopted, self.site.running())
+        self.adoptions += len(adopted)
         for collection in COLLECTIONS:
             if collection in asleep:
                 assert self.read(collection) == self.model[collection].texts
@@ -542,4 +545,4 @@ def test_features_together_lose_nothing_without_a_word(tmp_path):
             for collection, model in world.model.items():
                 world.check_collection(collection, model)
     print(f"{done.total()} events, {world.writes} acknowledged writes, {world.told_losses} lost "
-          f"with a word, 0 without: {dict(done)}")
+          f"with a word, 0 without, {world.adoptions} restored asleep: {dict(done)}")
