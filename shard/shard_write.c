@@ -170,14 +170,19 @@ static enum shoal_err answer_again(const struct state_outcome *o, uint64_t index
     return SHOAL_OK;
 }
 
-/* Whether the shard was closed when the entry came: then it did not take it. */
-static bool is_refused(struct shard *s, uint64_t index)
+/* Only the last closing and the last opening are kept. If both came later, an earlier closing may
+ * have refused the entry. */
+enum shoal_err shard__check_open_at(struct shard *s, uint64_t index, struct errbuf *why)
 {
     struct generation *g = shard__pin(s);
     const struct closing c = g->closing;
     generation_unref(g);
-    return c.closed_at != 0 && c.closed_at < index &&
-           (c.opened_at < c.closed_at || index < c.opened_at);
+    if (c.closed_at > index && c.opened_at > index) {
+        return err_set(why, SHOAL_ETIMEOUT, "the shard was closed for a while; repeat the write");
+    }
+    const bool was_closed = c.closed_at != 0 && c.closed_at < index &&
+                            (c.opened_at < c.closed_at || index < c.opened_at);
+    return was_closed ? err_set(why, SHOAL_ECONFLICT, "%s", SHARD_CLOSED_TEXT) : SHOAL_OK;
 }
 
 /* A committed entry is taken, unless one before it has closed the shard. What this replica has
@@ -194,7 +199,7 @@ static enum shoal_err check_taken(const struct shard_write *w, uint64_t index, s
             return err_set(why, SHOAL_ETIMEOUT, "the write is not applied yet; repeat it");
         }
     }
-    return is_refused(s, index) ? err_set(why, SHOAL_ECONFLICT, "%s", SHARD_CLOSED_TEXT) : SHOAL_OK;
+    return shard__check_open_at(s, index, why);
 }
 
 /* The entry is durable. */

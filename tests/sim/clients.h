@@ -156,7 +156,7 @@ static void end_write_call(struct call *call, struct replica *by, enum shoal_err
 
 static void say_taken(struct call *call, struct replica *r)
 {
-    end_write_call(call, r, points_refused(&r->points, call->index) ? SHOAL_ECONFLICT : SHOAL_OK);
+    end_write_call(call, r, shard__check_open_at(r->points.shard, call->index, NULL));
 }
 
 static void await_applied(void *arg, uint64_t life)

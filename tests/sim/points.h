@@ -14,6 +14,7 @@
 #include "shard/log/log_store.h"
 #include "shard/shard_copy.h"
 #include "shard/shard_private.h"
+#include "shard/shard_write.h"
 #include "shard/snapshot.h"
 #include "shard/store/store_reserve.h"
 
@@ -259,17 +260,6 @@ static inline uint64_t points_find_op(struct points *p, uint32_t number)
     (void)state_op_get(p->shard->state, txn, id, &outcome, NULL);
     store_read_end(txn);
     return outcome.index;
-}
-
-/* Whether the shard was closed when the entry came, as far as is applied here: then it did not take
- * it. As shard_write.c. */
-static inline bool points_refused(struct points *p, uint64_t index)
-{
-    struct generation *g = shard__pin(p->shard);
-    const struct closing c = g->closing;
-    generation_unref(g);
-    return c.closed_at != 0 && c.closed_at < index &&
-           (c.opened_at < c.closed_at || index < c.opened_at);
 }
 
 /* --- segments --------------------------------------------------------------------------------- */

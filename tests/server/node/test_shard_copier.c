@@ -3,6 +3,7 @@
 
 #include "query/channel.h"
 #include "server/node/shard_copier.h"
+#include "shard/shard_write.h"
 
 #define PARTS 2
 /* More than two pages, so that writes come while some of them are copied. */
@@ -338,6 +339,18 @@ static void test_what_is_acknowledged_was_taken(void **state)
     }
 }
 
+static void test_an_entry_is_not_called_taken_once_its_closing_is_forgotten(void **state)
+{
+    struct shard *s = ((struct fixture *)*state)->from.shard;
+    assert_int_equal(shard_set_closed(s, 1, true, rig_deadline(), NULL), SHOAL_OK);
+    assert_int_equal(shard_set_closed(s, 2, true, rig_deadline(), NULL), SHOAL_OK);
+    const uint64_t while_closed = shard_applied(s);
+    assert_int_equal(shard_set_closed(s, 2, false, rig_deadline(), NULL), SHOAL_OK);
+    assert_int_equal(shard__check_open_at(s, while_closed, NULL), SHOAL_ECONFLICT);
+    assert_int_equal(shard_set_closed(s, 3, true, rig_deadline(), NULL), SHOAL_OK);
+    assert_int_equal(shard__check_open_at(s, while_closed, NULL), SHOAL_ETIMEOUT);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -347,6 +360,7 @@ int main(void)
         CASE(test_a_closed_shard_takes_no_writes),
         CASE(test_a_request_that_meets_a_closed_shard_is_to_be_repeated),
         CASE(test_what_is_acknowledged_was_taken),
+        CASE(test_an_entry_is_not_called_taken_once_its_closing_is_forgotten),
     };
 #undef CASE
     return cmocka_run_group_tests_name("shard copier", tests, NULL, NULL);
