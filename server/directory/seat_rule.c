@@ -40,24 +40,40 @@ enum seat_step seat_rule_own(const struct catalog_map *m, const struct catalog_n
     return SEAT_REST;
 }
 
+static bool hears_a_voter(struct catalog_keeper *k, const struct catalog_map *m,
+                          const struct catalog_shard *shard)
+{
+    for (size_t i = 0; i < shard->replicas_len; i++) {
+        const struct catalog_replica *r = &shard->replicas[i];
+        const struct catalog_node *n = catalog_map_node(m, r->node);
+        uint64_t away_ns = 0;
+        if (!r->comes && !r->leaves && !n->is_lost) {
+            catalog_keeper_doubt(k, n);
+            if (catalog_keeper_hears(k, n, &away_ns)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* A move that is cancelled calls its old replica back, also to a node that is lost. The state
  * machine leaves out only new replicas there, and copies of all versions must apply a log alike. So
  * the leader gives the old one up by a command; else no other shard would be mended. It does not
- * while the others are lost too, since the old one may be the only one that returns. */
-static bool give_up_return(const struct catalog_map *m, const struct catalog_collection *c,
-                           const struct catalog_shard *shard, struct buf *command)
+ * while the others are silent too, since the old one may be the only one that returns. */
+static bool give_up_return(struct catalog_keeper *k, const struct catalog_map *m,
+                           const struct catalog_collection *c, const struct catalog_shard *shard,
+                           struct buf *command)
 {
     const struct catalog_replica *awaited = NULL;
     struct catalog_move back = { .collection = slice_from_str(c->name), .shard = shard->id };
-    size_t voters = 0;
     for (size_t i = 0; i < shard->replicas_len; i++) {
         const struct catalog_replica *r = &shard->replicas[i];
         const bool is_lost = catalog_map_node(m, r->node)->is_lost;
         awaited = r->comes && is_lost ? r : awaited;
         back.to = r->leaves && !r->is_gone && !is_lost ? r->node : back.to;
-        voters += !r->comes && !r->leaves && !is_lost;
     }
-    if (awaited == NULL || (back.to == 0 && voters == 0)) {
+    if (awaited == NULL || (back.to == 0 && !hears_a_voter(k, m, shard))) {
         return false;
     }
     back.from = awaited->node;
@@ -69,13 +85,14 @@ static bool give_up_return(const struct catalog_map *m, const struct catalog_col
     return true;
 }
 
-static enum seat_step look_at_shards(const struct catalog_map *m, struct buf *command)
+static enum seat_step look_at_shards(struct catalog_keeper *k, const struct catalog_map *m,
+                                     struct buf *command)
 {
     for (size_t i = 0; i < m->collections_len; i++) {
         const struct catalog_collection *c = m->collections[i];
         for (size_t s = 0; s < c->shards_len && !catalog_is_pending(c); s++) {
             if (catalog_shard_moves(&c->shards[s]) &&
-                give_up_return(m, c, &c->shards[s], command)) {
+                give_up_return(k, m, c, &c->shards[s], command)) {
                 return SEAT_PROPOSE;
             }
         }
@@ -93,7 +110,7 @@ enum seat_step seat_rule_lead(struct catalog_keeper *k, const struct catalog_map
         return SEAT_PROPOSE;
     }
     if (!catalog_shard_moves(&m->group.seats)) {
-        return look_at_shards(m, command);
+        return look_at_shards(k, m, command);
     }
     uint64_t members[CATALOG_REPLICAS_MAX];
     const size_t len = catalog_shard_members(&m->group.seats, members);
