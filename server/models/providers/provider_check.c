@@ -62,6 +62,7 @@ static void tell(struct check_run *run, const char *name, enum check_outcome out
 static bool tells_failure(struct check_run *run, const char *name, enum shoal_err rc)
 {
     if (rc != SHOAL_OK) {
+        run->setting[0] = '\0'; /* A model that fails is not advised as a default. */
         tell(run, name, CHECK_FAILS, "%s", err_why(&run->why, rc));
     }
     return rc != SHOAL_OK;
