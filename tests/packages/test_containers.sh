@@ -86,6 +86,10 @@ start() {
     [ "$number" -eq 1 ] || models=(SHOALD_MODELS=off)
     within "$number" -- env ${models[@]+"${models[@]}"} "${@:2}" \
         >/dev/null 2>"$DIR/$CLUSTER-$number.log" &
+    # Another run of buildah in this container would take away what this one is about to mount.
+    until [ -s "$DIR/$CLUSTER-$number.log" ] || ! kill -0 $! 2>/dev/null; do
+        sleep 0.1
+    done
 }
 
 # client NUMBER SHOALC_URL WORD...
