@@ -287,3 +287,5 @@ foreach(source IN LISTS targets)
     set_tests_properties(${name} PROPERTIES
         LABELS fuzz-smoke TIMEOUT ${unit_timeout} ENVIRONMENT "${SHOAL_TEST_ENVIRONMENT}")
 endforeach()
+# When this one loads Tesseract, TSan takes OpenBLAS for two libraries, and refuses its suppression.
+set_property(TEST fuzz_ocr APPEND PROPERTY ENVIRONMENT TSAN_OPTIONS=exitcode=99)
