@@ -147,7 +147,7 @@ static struct restore_source *find_tenants(struct restore_plan *plan)
 static enum shoal_err restore_catalog(struct restore_plan *plan, struct errbuf *why)
 {
     const struct restore_request *request = plan->request;
-    struct restore_source *tenants = request->collection.len > 0 ? NULL : find_tenants(plan);
+    struct restore_source *tenants = find_tenants(plan);
     struct catalog_restore catalog = { .directory = plan->backups->config.directory,
                                        .deadline_ns = request->deadline_ns,
                                        .report = plan->report,
@@ -157,16 +157,16 @@ static enum shoal_err restore_catalog(struct restore_plan *plan, struct errbuf *
         catalog.saved = plan->sources[i].saved;
         rc = catalog_restore_aliases(&catalog, request->collection, why);
     }
-    const struct restore_source *latest = find_tenants(plan);
-    if (latest != NULL && latest->backup->cluster == latest->work.owner.cluster &&
-        !request->tenants_only) {
-        catalog.saved = latest->saved;
-        catalog_restore_note_deleted(&catalog);
-    }
-    if (rc != SHOAL_OK || tenants == NULL) {
+    if (tenants == NULL) {
         return rc;
     }
     catalog.saved = tenants->saved;
+    if (tenants->backup->cluster == tenants->work.owner.cluster && !request->tenants_only) {
+        catalog_restore_note_deleted(&catalog);
+    }
+    if (rc != SHOAL_OK || request->collection.len > 0) {
+        return rc;
+    }
     /* Keys come last, so that no later failure keeps the report from naming them. */
     rc = request->tenants_only ? SHOAL_OK : catalog_restore_records(&catalog, why);
     return rc != SHOAL_OK ? rc : restore_access(tenants, &catalog, why);
