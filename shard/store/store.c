@@ -243,6 +243,7 @@ void store_close(struct store *s)
     for (size_t i = 0; i < STORE_TABLES_MAX; i++) {
         mem_free(s->tables[i]);
     }
+    mem_free(s->marks.of);
     mem_free(s);
 }
 

@@ -82,6 +82,7 @@ static bool is_sound(const struct store_txn *txn)
 static enum shoal_err look(struct store_txn *txn, store_table t, enum store_reach reach,
                            struct slice key, struct errbuf *why)
 {
+    txn->changes += reach == STORE_REACH_AROUND;
     return is_sound(txn) ? SHOAL_OK : store__look_ahead(txn, t, reach, key, NULL, why);
 }
 

@@ -1,6 +1,7 @@
 /* What the store's files share: store.c (environments, tables), store_txn.c (transactions, growth),
  * store_data.c (values, cursors), store_many.c (several values at once), store_look.c (pages before
- * LMDB has them), store_long.c (long readers); the only ones that see LMDB. */
+ * LMDB has them), store_long.c (long readers), store_wipe.c (deleted bytes); the only ones that
+ * see LMDB. */
 #ifndef SHOAL_SHARD_STORE_MDB_H
 #define SHOAL_SHARD_STORE_MDB_H
 
@@ -14,6 +15,14 @@
 
 /* LMDB has two tables of its own. */
 #define STORE_TABLE_FIRST 2u
+
+/* What store_wipe.c knows of the pages. */
+struct store_marks {
+    uint8_t *of;    /* a mark for each page; under `writer`, as are the next two */
+    size_t len;     /* 0 until the first wipe */
+    uint64_t freed; /* pages that commits have freed since then */
+    _Atomic uint64_t wanted, served; /* calls of store_want_wipe */
+};
 
 struct store {
     /* Immutable once open. */
@@ -35,6 +44,7 @@ struct store {
     bool growing;
 
     char *tables[STORE_TABLES_MAX]; /* names, in the order of their handles; under `writer` */
+    struct store_marks marks;
 
     _Atomic uint64_t commits;
     _Atomic int condemned; /* an enum shoal_err: damaged pages were found */
@@ -48,6 +58,7 @@ struct store_txn {
     bool reads;            /* and does not write */
     bool map_full;         /* some call met a full map: the whole transaction is run again */
     enum shoal_err failed; /* first failure that spoilt the transaction */
+    uint64_t changes;      /* puts and deletes */
     /* Of a long reader (store_long.c); else NULL: */
     MDB_env *own;
     MDB_txn *pin;
@@ -75,6 +86,10 @@ enum shoal_err store__txn_new(struct store *s, struct store_txn **out, struct er
 void store__gate_enter(struct store *s);
 void store__gate_leave(struct store *s);
 void store__long_end(struct store_txn *txn);
+
+/* Brings the marks up to date after a write transaction. The caller still holds `writer`. */
+enum store_outcome { STORE_COMMITTED, STORE_ROLLED_BACK, STORE_FAILED };
+void store__note_write(const struct store_txn *txn, enum store_outcome outcome);
 
 size_t store__round_to_pages(size_t bytes);
 /* Up to the last page that the file's trees may name. */

@@ -171,6 +171,7 @@ static enum shoal_err write_once(struct store *s, store_write_fn *fn, void *arg,
     *map_full = txn.map_full;
     if (rc != SHOAL_OK) {
         mdb_txn_abort(txn.mdb);
+        store__note_write(&txn, STORE_ROLLED_BACK);
         /* Pages are also written before the commit, when there are many. */
         return txn.failed == SHOAL_EIO ? write_failed(s, SHOAL_EIO, why) : rc;
     }
@@ -179,6 +180,7 @@ static enum shoal_err write_once(struct store *s, store_write_fn *fn, void *arg,
     if (mrc == EIO && errno == 0) {
         mrc = ENOSPC; /* No call has failed, so a write was cut short. */
     }
+    store__note_write(&txn, mrc == MDB_SUCCESS ? STORE_COMMITTED : STORE_FAILED);
     if (mrc == MDB_MAP_FULL) { /* the list of free pages is written at the commit */
         *map_full = true;
         return store__fail(s, mrc, why, "commit");
