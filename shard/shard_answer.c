@@ -1,5 +1,6 @@
 /* Requests of all kinds: room for the answer, and the call that makes it. */
 #include "shard/shard.h"
+#include "shard/shard_erase.h"
 #include "shard/shard_view.h"
 #include "shard/shard_write.h"
 
@@ -139,7 +140,7 @@ static enum shoal_err execute(struct answering a)
     case SHARD_WRITE: return shard__write(a.shard, q, a.out);
     case SHARD_INFO: return answer_info(a);
     case SHARD_SEGMENTS: return answer_segments(a);
-    case SHARD_OPTIMIZE: return shard_optimize(a.shard, deadline_ns, why);
+    case SHARD_OPTIMIZE: return shard__optimize_and_erase(a.shard, deadline_ns, why);
     case SHARD_VERIFY: return shard_verify(a.shard, why);
     }
     assert(false && "unknown request");

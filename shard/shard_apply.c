@@ -61,6 +61,7 @@ static enum shoal_err kill_row(struct applying *a, uint64_t row, struct errbuf *
     if (!work_spend(ROW_STEPS)) {
         return work_status(why);
     }
+    applying__note_removal(a);
     enum shoal_err rc = generation_kill(a->g, row, &place);
     if (rc == SHOAL_ENOTFOUND) {
         return err_set(why, SHOAL_ECORRUPT, "a point's row %" PRIu64 " is nowhere", row);
@@ -417,6 +418,7 @@ static enum shoal_err change_payload(struct applying *a, const struct op *op,
     }
     count_change(a, p.version);
     p.version = a->index;
+    applying__note_removal(a);
     rc = unindex(a, id, p.row, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -485,6 +487,7 @@ static enum shoal_err attach(struct applying *a, const struct op *op, struct err
         miss(a, op->points);
         return tell_missed(a);
     }
+    applying__note_removal(a); /* It may have had another attachment. */
     return rc == SHOAL_OK
                ? state_attachment_put(a->s->state, a->txn, op->points, op->payloads[0], why)
                : rc;

@@ -50,6 +50,9 @@ enum shoal_err applying__run(void *arg, struct store_txn *txn, struct errbuf *wh
 /* Remembers the refusal as the operation's outcome; SHOAL_OK, since the batch goes on. */
 enum shoal_err applying__refuse(struct applying *a, enum shoal_err rc, const struct errbuf *why);
 
+/* Notes that the operation deletes or overwrites data, which is then to be erased. */
+void applying__note_removal(struct applying *a);
+
 enum shoal_err applying__change_indexes(struct applying *a, const struct op *op,
                                         struct errbuf *why);
 enum shoal_err applying__change_schema(struct applying *a, const struct op *op, struct errbuf *why);

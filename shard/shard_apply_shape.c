@@ -80,6 +80,11 @@ enum shoal_err applying__change_schema(struct applying *a, const struct op *op, 
         rc = err_set(&refusal, SHOAL_ECONFLICT, "the vectors of another collection");
         return applying__refuse(a, rc, &refusal);
     }
+    for (uint32_t i = 0; i < a->g->schema.spaces_len; i++) {
+        if (space_is_gone(&next.spaces[i]) && !space_is_gone(&a->g->schema.spaces[i])) {
+            applying__note_removal(a);
+        }
+    }
     const bool repacked = schema_repacks(&a->g->schema, &next);
     rc = generation_set_schema(a->g, &next);
     if (rc != SHOAL_OK) {

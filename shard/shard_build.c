@@ -60,6 +60,7 @@ void shard_cancel_builds(struct shard *s)
                                          clock_mono_ns(s->config.clock) + STOP_GRACE_NS);
     pacer_stop(&s->pacer);
     builder_cancel(&s->builder);
+    atomic_store(&s->interrupts_erasure, true);
 }
 
 enum shoal_err shard_optimize(struct shard *s, uint64_t deadline_ns, struct errbuf *why)

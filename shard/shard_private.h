@@ -11,6 +11,7 @@
  *     shard_publish.c   one build: gathers rows, builds a segment, publishes it
  *     shard_sample.c    the shard's side of recall_sampler.h
  *     shard_scrub.c     the shard's side of upkeep/scrubber.h
+ *     shard_erase.c     makes removed data leave the files
  *     shard_verify.c    full check
  *     shard_divergence.c  a replica that differs from the others; hash of the content
  *     shard_info.c      size, status, what there is to build
@@ -130,6 +131,8 @@ struct shard {
     atomic_bool is_following;  /* shard_follow has asked the leader, which has not answered yet */
     _Atomic uint64_t reads;    /* since the opening, which was at the next */
     uint64_t opened_ns;
+    _Atomic uint64_t removed_index; /* of the last entry since the opening that removed data */
+    atomic_bool interrupts_erasure;
     atomic_bool is_outvoted;        /* by shard_outvote */
     _Atomic(const char *) aside_on; /* as shard_note_aside has it */
     struct copy_queue copying;

@@ -25,6 +25,7 @@
 #include "shard/log/log_tables.h"
 #include "shard/store/store.h"
 #include "shard/store/store_doubt.h"
+#include "shard/store/store_wipe.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -468,12 +469,14 @@ enum shoal_err log_store_restore(struct log_store *s, uint64_t group, const stru
 {
     assert(r->members.len <= LOG_MEMBERS_MAX && r->hard_state.commit >= r->index);
     /* In pieces, as always. What is left, and goes at once, is little: it was not applied. */
-    const enum shoal_err rc = log_store_cut(s, group, r->applied, why);
+    enum shoal_err rc = log_store_cut(s, group, r->applied, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     struct group_work w = { .tables = &s->tables, .group = group, .restored = r };
-    return store_write_freeing(s->store, restore_in_txn, &w, why);
+    rc = store_write_freeing(s->store, restore_in_txn, &w, why);
+    store_want_wipe(s->store);
+    return rc;
 }
 
 static enum shoal_err drop_in_txn(void *arg, struct store_txn *txn, struct errbuf *why)
@@ -493,6 +496,7 @@ enum shoal_err log_store_drop(struct log_store *s, uint64_t group, struct errbuf
         return rc;
     }
     const enum shoal_err purged = purge(s, group, why);
+    store_want_wipe(s->store);
     if (purged != SHOAL_OK) {
         return purged;
     }

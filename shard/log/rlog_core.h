@@ -271,6 +271,7 @@ struct rlog_core {
     uint64_t cut_bytes;   /* the log is cut when it holds more */
     uint64_t cut_through; /* with others in the group: up to where the last cut could have gone */
     bool must_cut;        /* once, for a member that is to come */
+    uint64_t erase_through; /* The next cut takes these entries, whoever misses them. 0: none. */
     uint64_t once_had;    /* a leader says that this member has acknowledged so many entries */
     uint64_t tick_due_ns;
     uint64_t ticks;       /* since it started */
@@ -321,6 +322,11 @@ SHOAL_MUST_CHECK enum shoal_err rlog_core_set_members(struct rlog_core *c,
 /* As rlog_force_alone. `p` is like a read, and is answered when it is done. */
 SHOAL_MUST_CHECK enum shoal_err rlog_core_force_alone(struct rlog_core *c, uint64_t former_max,
                                                       struct rlog_proposal *p, uint64_t now_ns);
+/* Asks for a cut of the applied entries up to `through`, and is called again until it returns
+ * SHOAL_OK: they are gone. SHOAL_EBUSY: not yet. With `spares_lag` a leader does not ask while a
+ * member lacks one of them. */
+SHOAL_MUST_CHECK enum shoal_err rlog_core_erase(struct rlog_core *c, uint64_t through,
+                                                bool spares_lag);
 /* As rlog_resign. */
 bool rlog_core_resign(struct rlog_core *c, const uint64_t *heirs, size_t len);
 

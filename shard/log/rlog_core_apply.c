@@ -135,15 +135,30 @@ static uint64_t keep_limit(const struct rlog_core *c)
  * for good. */
 static uint64_t cut_limit(const struct rlog_core *c)
 {
-    const uint64_t limit = keep_limit(c);
+    const uint64_t kept = keep_limit(c);
+    const uint64_t limit = kept > c->erase_through ? kept : c->erase_through;
     return c->must_cut && c->config.sends_state && limit < c->first_index ? c->first_index : limit;
 }
 
 static bool wants_cut(const struct rlog_core *c)
 {
     const bool may_cut = is_alone(c) || c->config.sends_state;
-    return may_cut &&
-           (c->log_bytes > c->cut_bytes || (c->must_cut && c->applied >= c->first_index));
+    return may_cut && (c->log_bytes > c->cut_bytes || c->erase_through >= c->first_index ||
+                       (c->must_cut && c->applied >= c->first_index));
+}
+
+enum shoal_err rlog_core_erase(struct rlog_core *c, uint64_t through, bool spares_lag)
+{
+    struct raft_node_status s;
+    if (c->first_index > through || c->stopped != SHOAL_OK) {
+        return c->first_index > through ? SHOAL_OK : c->stopped;
+    }
+    raft_node_status(c->node, &s);
+    const bool waits = spares_lag && s.is_leader && s.missed_index <= through;
+    if (!waits && through <= c->applied && through > c->erase_through) {
+        c->erase_through = through;
+    }
+    return SHOAL_EBUSY;
 }
 
 void rlog_core_cut(struct rlog_core *c, enum shoal_err rc, const struct errbuf *why,
@@ -158,6 +173,7 @@ void rlog_core_cut(struct rlog_core *c, enum shoal_err rc, const struct errbuf *
         c->log_bytes = now->bytes;
     }
     c->must_cut = false;
+    c->erase_through = 0;
     c->cut_through = durable > c->cut_through ? durable : c->cut_through;
     /* What is left may not be cut now: not before it grew by a good part. */
     const uint64_t again = c->log_bytes + c->config.log_bytes_keep / 4;

@@ -1,7 +1,8 @@
 /* The inside of an rlog: the shell around its core (rlog_core.h). Private to
  *     rlog.c        opening, closing, and what any thread may call
  *     rlog_shell.c  what the core asks for, and who does it
- *     rlog_load.c   what is stored of a group */
+ *     rlog_load.c   what is stored of a group
+ *     log_erase.c   cutting entries for an erasure */
 #ifndef SHOAL_SHARD_RLOG_SHELL_H
 #define SHOAL_SHARD_RLOG_SHELL_H
 

@@ -167,7 +167,8 @@ enum shoal_err state_meta_get(const struct state *s, struct store_txn *txn, stru
                                 .growing_begin = bytes_get_le64(b + 24),
                                 .next_segment = bytes_get_le64(b + 32),
                                 .points = bytes_get_le64(b + 40),
-                                .ops = bytes_get_le64(b + 48) };
+                                .ops = bytes_get_le64(b + 48),
+                                .unerased_s = bytes_get_le32(b + 4) };
     return SHOAL_OK;
 }
 
@@ -177,6 +178,7 @@ enum shoal_err state_meta_put(const struct state *s, struct store_txn *txn,
     assert(m->growing_begin <= m->next_row && m->points <= m->next_row);
     uint8_t b[META_LEN] = { 0 };
     bytes_put_le32(b, FORMAT_VERSION);
+    bytes_put_le32(b + 4, m->unerased_s);
     bytes_put_le64(b + 8, m->applied);
     bytes_put_le64(b + 16, m->next_row);
     bytes_put_le64(b + 24, m->growing_begin);
@@ -329,7 +331,9 @@ static enum shoal_err create(void *arg, struct store_txn *txn, struct errbuf *wh
 {
     const struct creation *c = arg;
     /* Row numbers and segment ids begin at 1, so that 0 is never one of them. */
-    const struct state_meta meta = { .next_row = 1, .growing_begin = 1, .next_segment = 1 };
+    const struct state_meta meta = {
+        .next_row = 1, .growing_begin = 1, .next_segment = 1, .unerased_s = ERASURE_DONE
+    };
     enum shoal_err rc = state_schema_put(c->state, txn, c->schema, why);
     return rc == SHOAL_OK ? state_meta_put(c->state, txn, &meta, why) : rc;
 }

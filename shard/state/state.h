@@ -38,6 +38,7 @@
 #include "shard/segment/generation.h"
 #include "shard/segment/recall.h"
 #include "shard/segment/segment.h"
+#include "shard/state/erasure_state.h"
 #include "shard/state/op.h"
 #include "shard/store/store.h"
 
@@ -52,7 +53,8 @@ struct state_meta {
     uint64_t growing_begin;
     uint64_t next_segment;
     uint64_t points;
-    uint64_t ops; /* entries of op_ring */
+    uint64_t ops;        /* entries of op_ring */
+    uint32_t unerased_s; /* since when removed data waits, as erasure_state.h says */
 };
 
 struct state_point {

@@ -182,7 +182,8 @@ static bool is_worn(const struct segment_view *v, const struct build_rules *rule
 {
     const uint32_t rows = segment_info(v->segment)->rows;
     const uint32_t dead = rows - v->live;
-    return v->live == 0 || dead > rows / 3 || (rules->merge_all && dead > 0);
+    const bool keeps_none = rules->merge_all || segment_info(v->segment)->id < rules->erase_below;
+    return v->live == 0 || dead > rows / 3 || (keeps_none && dead > 0);
 }
 
 static bool wants_rewriting(const struct generation *g, size_t segment,

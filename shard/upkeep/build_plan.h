@@ -51,6 +51,7 @@ struct build_rules {
     uint64_t rows_max; /* of one segment */
     uint64_t short_rows; /* the most rows of a short merge; 0: no merge is long */
     uint64_t merge_to;   /* merges leave the segments from this row on alone; 0: none */
+    uint64_t erase_below; /* segments with lower ids are to have no dead rows */
     bool loading;        /* rows have poured in lately */
     bool searched;       /* the segments were searched lately */
     bool merge_all;      /* leave as few segments as possible, and no dead rows */

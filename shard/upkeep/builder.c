@@ -28,7 +28,8 @@ static void submit(struct build_lane *lane)
     assert(mutex_is_held(&lane->builder->lock));
     const struct builder_config *c = &lane->builder->config;
     const bool is_due = lane->due_ns <= clock_mono_ns(c->clock);
-    lane->pool = lane->builder->finishing > 0 && c->awaited != NULL ? c->awaited : c->pool;
+    const bool is_awaited = lane->builder->finishing > 0 || lane->builder->erasing_awaited > 0;
+    lane->pool = is_awaited && c->awaited != NULL ? c->awaited : c->pool;
     const enum shoal_err rc = is_due ? pool_submit(lane->pool, &lane->job)
                                      : pool_submit_at(lane->pool, &lane->job, lane->due_ns);
     lane->active = rc == SHOAL_OK;
@@ -129,7 +130,8 @@ uint64_t builder_segment_id(struct builder *b, uint64_t least)
 
 /* --- one piece of work ------------------------------------------------------------------------ */
 
-/* STEP_OUTDATED: the plan was made around claims that have changed since. */
+/* STEP_OUTDATED: the plan was made around claims that have changed since, or before a removal that
+ * is being erased. */
 enum step { STEP_IDLE, STEP_WORKED, STEP_PARKED, STEP_PUT_OFF, STEP_OUTDATED };
 
 /* What a job means to do. */
@@ -175,7 +177,8 @@ static enum shoal_err take_budget(struct build_lane *lane, const struct build_in
     const struct builder_config *c = &b->config;
     mutex_lock(&b->lock);
     assert(lane->active && !lane->building);
-    if (lane->number != BUILDER_SEALS && in->claims != b->claims) {
+    if ((lane->number != BUILDER_SEALS && in->claims != b->claims) ||
+        in->g->applied < b->erase_index) {
         *step = STEP_OUTDATED;
         mutex_unlock(&b->lock);
         return SHOAL_OK;
@@ -185,6 +188,7 @@ static enum shoal_err take_budget(struct build_lane *lane, const struct build_in
                                                               &lane->job, why);
     lane->waits = rc == SHOAL_EBUSY;
     lane->building = rc == SHOAL_OK;
+    lane->applied = in->g->applied;
     *step = lane->waits ? STEP_PARKED : STEP_WORKED;
     if (lane->waits || lane->building) {
         note_intent(lane, in);

@@ -87,6 +87,7 @@ struct build_lane {
     enum shoal_err rc; /* result of the last job, or why it waits */
     struct errbuf why;
     struct build_plan claim; /* what it builds, or the long merge with which it is parked */
+    uint64_t applied;        /* of the generation that it builds from */
     /* Of the last build. Used by the job alone. */
     uint64_t rows;
     uint64_t next_row;       /* of the generation, when a tidying was last looked at */
@@ -104,6 +105,9 @@ struct builder {
     bool stopping;         /* no new jobs */
     uint32_t finishing;    /* calls of builder_finish: everything is merged */
     uint64_t seal_to;      /* for these calls: growing rows below are sealed even if they are few */
+    uint32_t erasing, erasing_awaited; /* calls of builder_erase */
+    uint64_t erase_index;  /* No build starts from a generation before this log index. */
+    uint64_t erase_below;  /* as in struct build_rules */
     struct errbuf unfit;   /* the damage that a merge has met: no more merges; empty: none */
     bool short_of_room;    /* a build found the disk full: builds that free room come first */
     bool freeing_failed;   /* the last merge was to drop dead rows, and the disk was too full */

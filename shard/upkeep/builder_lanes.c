@@ -54,6 +54,7 @@ static struct build_rules rules_now(const struct builder *b, int lane, const str
         .rows_max = lesser(by_memory, build_rows_max(&g->schema)),
         .short_rows = lesser(short_rows, sealing * SHORT_SEALINGS_MAX),
         .merge_to = merge_to(b),
+        .erase_below = b->erase_below,
         .loading = clock_mono_ns(b->config.clock) < b->loaded_ns,
         .searched = builder_is_searched(b),
         .merge_all = b->finishing > 0,

@@ -6,6 +6,7 @@
 #include "shard/filter/filter.h"
 #include "shard/log/log_store.h"
 #include "shard/log/rlog.h"
+#include "shard/shard_erase.h"
 
 #include <assert.h>
 #include <fcntl.h>
@@ -377,7 +378,7 @@ static enum shoal_err step_run(struct work *w, const struct step *s, struct errb
                           "{\"field_name\":\"tag\",\"field_schema\":\"keyword\"}", why);
     case STEP_DROP_INDEX_TAG:
         return step_index(w, s, OP_DELETE_INDEX, "{\"field_name\":\"tag\"}", why);
-    case STEP_OPTIMIZE: return shard_optimize(w->shard, deadline(w->wait_ns), why);
+    case STEP_OPTIMIZE: return shard__optimize_and_erase(w->shard, deadline(w->wait_ns), why);
     case STEP_REOPEN: return step_reopen(w, why);
     }
     return err_set(why, SHOAL_EINVAL, "no such step");
