@@ -6,6 +6,7 @@
 #include "server/crash_mark.h"
 #include "server/gateway/gateway_config.h"
 #include "server/models/routing/rollout_trial.h"
+#include "server/node/eraser.h"
 #include "server/node/log_loss.h"
 #include "server/rag/ingest/backfill.h"
 #include "server/snapshot/snapshots.h"
@@ -34,6 +35,7 @@ struct engine {
     struct directory *directory;
     struct catalog_seat *seat; /* NULL without data */
     struct node *node;
+    struct eraser *eraser;
     struct gateway *gateway;
     struct snapshots *snapshots;
     struct background backfill, rollouts;
@@ -297,8 +299,11 @@ static enum shoal_err open_parts(struct engine *e, const struct engine_config *c
             return rc;
         }
     }
-    if ((config->roles & ENGINE_GATEWAY) == 0) {
-        return SHOAL_OK;
+    const struct eraser_config eraser = { e->node, e->directory, e->log, config->clock,
+                                          config->erase_within_ms };
+    rc = e->log == NULL ? SHOAL_OK : eraser_start(&eraser, &e->eraser, why);
+    if (rc != SHOAL_OK || (config->roles & ENGINE_GATEWAY) == 0) {
+        return rc;
     }
     rc = open_gateway(e, config);
     return rc != SHOAL_OK ? rc : open_snapshots(e, config, why);
@@ -322,6 +327,13 @@ enum shoal_err engine_open(const struct engine_config *config, struct engine **o
     }
     *out = e;
     return SHOAL_OK;
+}
+
+void engine_finish_erasing(struct engine *e)
+{
+    if (e->eraser != NULL) {
+        eraser_finish(e->eraser);
+    }
 }
 
 void engine_stop(struct engine *e)
@@ -366,6 +378,7 @@ void engine_close(struct engine *e)
         return;
     }
     engine_stop(e);
+    eraser_free(e->eraser);
     background_join(&e->backfill);
     background_join(&e->rollouts);
     snapshots_free(e->snapshots);

@@ -46,6 +46,7 @@ struct engine_config {
     struct shard_scrub scrub;          /* of each shard */
     uint64_t log_bytes_keep;           /* of each shard; 0: 64 MiB */
     uint64_t copy_bytes_per_s;         /* as in struct node_config */
+    uint64_t erase_within_ms;          /* as in struct eraser_config */
     uint64_t replace_after_ms;         /* of nodes that stay away; 0: ENGINE_REPLACE_AFTER_MS */
 };
 
@@ -58,6 +59,8 @@ struct engine;
  * background (engine_wait_ready). SHOAL_EBUSY: another process uses the directory. */
 SHOAL_MUST_CHECK enum shoal_err engine_open(const struct engine_config *config, struct engine **out,
                                             struct errbuf *why);
+/* As eraser_finish. It comes before engine_stop. */
+void engine_finish_erasing(struct engine *e);
 /* Ends every wait with SHOAL_ECANCELED; call it before the fronts are drained. Idempotent. */
 void engine_stop(struct engine *e);
 /* Others lead from now on what this process led. After engine_stop, when the requests of its own

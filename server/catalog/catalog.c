@@ -16,11 +16,13 @@
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_divergence.h"
 #include "server/catalog/catalog_done.h"
+#include "server/catalog/catalog_erase.h"
 #include "server/catalog/catalog_file.h"
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_map.h"
 #include "shard/log/log_store.h"
+#include "shard/log/log_erase.h"
 #include "shard/log/rlog.h"
 #include "shard/log/rlog_dispute.h"
 
@@ -134,18 +136,24 @@ static enum shoal_err machine_apply(void *arg, const struct rlog_entry *entries,
     assert(len > 0);
     struct catalog_map *m = catalog_map_get(c);
     enum shoal_err rc = SHOAL_OK;
+    bool has_dropped = false;
     for (size_t i = 0; i < len; i++) {
+        const size_t had = m->collections_len + m->tenants_len;
         assert(entries[i].index == c->applied + 1 + i);
         rc = apply_entry(c, &m, &entries[i], &results[i]);
         if (rc != SHOAL_OK) {
             goto fail;
         }
+        has_dropped = has_dropped || m->collections_len + m->tenants_len < had;
     }
     rc = catalog_file_save(c->file, m, entries[len - 1].index, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }
     publish(c, m, entries[len - 1].index);
+    if (has_dropped) {
+        store_want_wipe(catalog_file_store(c->file));
+    }
     tell_listener(c);
     return SHOAL_OK;
 fail:
@@ -234,6 +242,7 @@ static enum shoal_err machine_restore(void *arg, uint64_t index, struct errbuf *
         return rc;
     }
     publish(c, m, index);
+    store_want_wipe(catalog_file_store(c->file));
     (void)disk->remove_file(disk->arg, c->incoming, NULL); /* the next one replaces it */
     tell_listener(c);
     return SHOAL_OK;
@@ -463,6 +472,24 @@ void catalog_receive(struct catalog *c, struct slice message)
 enum shoal_err catalog_set_members(struct catalog *c, const uint64_t *members, size_t len)
 {
     return rlog_set_members(c->log, members, len, NULL, 0);
+}
+
+enum shoal_err catalog_erase(struct catalog *c, bool always, const struct wipe_wait *wait,
+                             struct errbuf *why)
+{
+    struct store *file = catalog_file_store(c->file);
+    if (!always && !store_wants_wipe(file)) {
+        return SHOAL_OK;
+    }
+    enum shoal_err rc = store_wipe(file, wait, why);
+    mutex_lock(&c->mutex);
+    const uint64_t applied = c->applied;
+    mutex_unlock(&c->mutex);
+    rc = rc == SHOAL_OK ? rlog_erase(c->log, applied, wait, why) : rc;
+    if (rc != SHOAL_OK) {
+        store_want_wipe(file);
+    }
+    return rc;
 }
 
 bool catalog_resign(struct catalog *c)

@@ -486,3 +486,8 @@ void catalog_file_close(struct catalog_file *f)
         mem_free(f);
     }
 }
+
+struct store *catalog_file_store(struct catalog_file *f)
+{
+    return f->store;
+}

@@ -1,7 +1,7 @@
 /* Diverged replica: one that has lost against the others (shard/shard_divergence.h). It is replaced
  * like a damaged one, but it may hold the only copy of acknowledged writes. So its files go to
- * <data>/diverged/<shard>-<member>, where nothing replaces or deletes them. Until then a file in
- * its directory marks it, also across a restart.
+ * <data>/diverged/<shard>-<member>, where they stay as long as their collection may be on this
+ * node (stray_copies.h). Until then a file in its directory marks it, also across a restart.
  *
  * Private to the node. All calls block on the disk, and are made without the node's mutex. */
 #ifndef SHOAL_SERVER_DIVERGED_REPLICA_H

@@ -2,6 +2,7 @@
  * thread and is answered from there. */
 #include "base/log.h"
 #include "query/shard_calls.h"
+#include "server/node/eraser.h"
 #include "server/node/node_digest.h"
 #include "server/node/node_position.h"
 #include "server/node/node_use.h"
@@ -138,6 +139,9 @@ static enum shoal_err run_call(struct node_request *r, const struct wire_call *c
     }
     if (slice_is(call->op, NODE_CALL_USED)) {
         return node_use_answer(r->node, call->json, json, &r->why);
+    }
+    if (slice_is(call->op, NODE_CALL_ERASE)) {
+        return node_erase_answer(r->node, call->json, r->deadline_ns, json, &r->why);
     }
     if (node_is_digest_call(call->op)) {
         return node_digest_answer(r->node, call->op, call->json, r->deadline_ns, json, &r->why);

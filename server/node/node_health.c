@@ -18,16 +18,29 @@
 #include "server/node/diverged_replica.h"
 #include "server/node/lost_replica.h"
 #include "server/node/node_private.h"
+#include "server/node/stray_copies.h"
 #include "shard/shard_divergence.h"
 
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 /* Between two looks; and while a replica has not caught up. */
 #define LOOK_NS UINT64_C(1000000000)
 #define SOON_NS UINT64_C(40000000)
+
+/* On a full disk this fails, and the shard's id must tell whose the files are. */
+static void note_owner(const struct disk *disk, const struct shard_config *shard)
+{
+    char path[DISK_PATH_MAX];
+    if (shard->collection != NULL &&
+        disk_join(path, sizeof(path), shard->dir, STRAY_OWNER_FILE) == SHOAL_OK) {
+        (void)disk->write_whole(disk->arg, path, shard->collection, strlen(shard->collection),
+                                NULL);
+    }
+}
 
 enum shoal_err node__put_aside(const struct node *n, const struct shard_config *shard,
                                struct errbuf *why)
@@ -58,6 +71,7 @@ enum shoal_err node__put_aside(const struct node *n, const struct shard_config *
     if (rc != SHOAL_OK) {
         return rc;
     }
+    note_owner(disk, shard);
     rc = disk->rename(disk->arg, shard->dir, place, why);
     if (rc != SHOAL_OK) {
         return rc;

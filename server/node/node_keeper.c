@@ -26,6 +26,8 @@
 #include "server/node/replica_rule.h"
 #include "server/node/shard_replicas.h"
 #include "server/node/shard_split.h"
+#include "server/node/stray_copies.h"
+#include "shard/shard_erase.h"
 
 #include <assert.h>
 
@@ -266,6 +268,7 @@ static void renew(struct node *n, struct node_shard *h)
 {
     struct errbuf why = { 0 };
     if (h->refs > 0) {
+        shard_interrupt_erasure(h->shard);
         n->has_work = true;
         return;
     }
@@ -296,6 +299,9 @@ static void look_after(struct node *n, struct node_shard *h)
     if (h->leaving && h->refs == 0 && !h->busy) {
         remove_shard(n, h);
     } else if (h->leaving || h->busy) {
+        if (!h->busy) {
+            shard_interrupt_erasure(h->shard); /* It has users, so it is open. */
+        }
         n->has_work = true; /* later */
     } else if (node_shard__is_outdated(h) ||
                (h->replicas != NULL && replica_copy_waits(h->replicas->state))) {
@@ -392,6 +398,7 @@ static void close_shard(struct node *n, struct node_shard *h)
     h->busy = true;
     mutex_unlock(&n->mutex);
     const bool may_close = shard_rests(shard);
+    const uint32_t unerased_s = shard_unerased_since(shard);
     if (may_close) {
         info = print_info(shard);
         shard_shelve(shard);
@@ -400,6 +407,7 @@ static void close_shard(struct node *n, struct node_shard *h)
     h->busy = false;
     if (may_close) {
         h->shard = NULL;
+        h->unerased_s = unerased_s;
         node_shards__closed(&n->shards, h);
         mem_free(h->info);
         h->info = h->changed ? NULL : info;
@@ -428,6 +436,7 @@ void node__run(void *arg)
     struct node *n = arg;
     enum shoal_err rc = SHOAL_OK;
     bool is_tidy = false;
+    uint64_t swept_epoch = 0;
     const uint64_t id = node__join(n);
     mutex_lock(&n->mutex);
     n->id = id;
@@ -450,6 +459,10 @@ void node__run(void *arg)
         catalog_map_ref(m);
         mutex_unlock(&n->mutex);
         is_tidy = is_tidy || (n->membership.has_joined && node__remove_leftovers(n, m));
+        if (m->epoch != swept_epoch) { /* A dropped collection's name may soon be another's. */
+            (void)stray_copies_sweep(n, &(struct stray_sweep){ 0 }, NULL); /* The eraser retries. */
+            swept_epoch = m->epoch;
+        }
         catalog_map_unref(m);
         node_pictures_sweep(n->pictures);
         node_restores_sweep(n->restores);

@@ -1,4 +1,4 @@
-/* Leftovers: shards that were deleted, or split, while this node was away. No map that it sees
+/* Leftovers: shards that were deleted, split or moved while this node was away. No map that it sees
  * names them again, so nothing else would remove their files.
  *
  * What the map does not have is no leftover by that alone: it may be of a catalog that was lost,
@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "server/node/node_private.h"
 #include "server/node/node_sleep.h"
+#include "server/node/replica_copy.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -25,24 +26,42 @@ struct leftovers {
     uint64_t shard; /* 0: there is none */
 };
 
-static bool has_shard(const struct catalog_map *m, uint64_t id)
+struct catalog_collection *node__collection_of(const struct catalog_map *m, uint64_t shard)
 {
-    bool found = false;
-    for (size_t i = 0; i < m->collections_len && !found; i++) {
-        for (size_t s = 0; s < m->collections[i]->shards_len && !found; s++) {
-            found = m->collections[i]->shards[s].id == id;
+    for (size_t i = 0; i < m->collections_len; i++) {
+        for (size_t s = 0; s < m->collections[i]->shards_len; s++) {
+            if (m->collections[i]->shards[s].id == shard) {
+                return m->collections[i];
+            }
         }
     }
-    return found;
+    return NULL;
 }
 
-/* It may leave just now. */
-static bool is_held(struct node *n, uint64_t id)
+bool node__holds(struct node *n, uint64_t shard)
 {
     mutex_lock(&n->mutex);
-    const bool is_held = node_shards__find(&n->shards, id) != NULL;
+    const bool is_held = node_shards__find(&n->shards, shard) != NULL;
     mutex_unlock(&n->mutex);
     return is_held;
+}
+
+/* A shard that has moved to other nodes may come back at any time. So it leaves like one whose move
+ * this node has seen (node_keeper.c). */
+static void let_leave(struct node *n, const struct catalog_map *m, uint64_t id)
+{
+    mutex_lock(&n->mutex);
+    struct catalog_collection *c = node__collection_of(m, id);
+    const bool has_moved = c != NULL && m == n->map && node_shards__find(&n->shards, id) == NULL &&
+                           catalog_shard_on(node__shard_of(c, id), n->id) == NULL;
+    struct node_shard *h = has_moved ? node_shards__add(&n->shards, n, id) : NULL;
+    if (h != NULL) {
+        catalog_collection_ref(c);
+        h->of = c;
+        h->leaving = true;
+        n->has_work = true;
+    }
+    mutex_unlock(&n->mutex);
 }
 
 static bool look_at(void *arg, const char *name)
@@ -51,9 +70,12 @@ static bool look_at(void *arg, const char *name)
     char *end = NULL;
     const uint64_t id = strtoull(name, &end, 10);
     const bool is_left = *end == '\0' && id >= CATALOG_FIRST_SHARD && id < l->map->next_shard &&
-                         !is_held(l->node, id) &&
+                         !node__holds(l->node, id) &&
                          (!l->only_marked || node_sleep_is_marked(l->node, id)) &&
-                         !has_shard(l->map, id);
+                         node__collection_of(l->map, id) == NULL;
+    if (*end == '\0' && !l->only_marked) {
+        let_leave(l->node, l->map, id);
+    }
     l->shard = is_left ? id : 0;
     return !is_left;
 }
@@ -75,6 +97,7 @@ static void remove_all(struct node *n, const struct catalog_map *m, bool only_ma
             .id = l.shard, .dir = dir, .log = n->config.log, .disk = disk
         };
         rc = shard_remove(&config, &why);
+        rc = rc == SHOAL_OK ? replica_copy_remove(disk, n->config.dir, l.shard, &why) : rc;
         if (rc == SHOAL_OK) {
             log_info("a shard that was deleted while this node was away is removed",
                      LOG_U64("shard", l.shard));

@@ -6,6 +6,7 @@
  *     node_raft.c       messages of all raft groups, the watch of their links, and resigning
  *     node_claim.c      whether its data directory is its own, and of this cluster
  *     node_join.c       what it tells the catalog of itself
+ *     eraser.c          when deleted data leaves the files
  *     node_leftovers.c  what is left of shards that were deleted while the node was away */
 #ifndef SHOAL_SERVER_NODE_PRIVATE_H
 #define SHOAL_SERVER_NODE_PRIVATE_H
@@ -78,6 +79,10 @@ SHOAL_MUST_CHECK enum shoal_err node__shard_dir(const struct node *n, uint64_t i
                                                 char out[DISK_PATH_MAX], struct errbuf *why);
 struct shard_config node__shard_config(const struct node *n, const struct node_shard *h,
                                        const struct catalog_collection *of, const char *dir);
+/* Returns the collection that has the shard, or NULL. */
+struct catalog_collection *node__collection_of(const struct catalog_map *m, uint64_t shard);
+/* Returns whether the node knows the shard, which may be leaving. Takes the mutex. */
+bool node__holds(struct node *n, uint64_t shard);
 /* The collection has it. */
 const struct catalog_shard *node__shard_of(const struct catalog_collection *c, uint64_t id);
 /* New vectors are there when this returns, or are tried again with the next look at the map. */

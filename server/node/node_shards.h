@@ -27,6 +27,7 @@ struct node_shard {
     struct shard_replicas *replicas; /* while it is open; NULL: there is no other */
     struct node_failure *failure;    /* of the last opening; NULL: none */
     char *info;                      /* JSON of what it was like when it closed; NULL: not known */
+    uint32_t unerased_s;             /* shard_unerased_since when it closed */
     unsigned refs;
     uint64_t member;     /* it is to be this one in the group of its replicas; 0: there is none */
     uint64_t opened_as;  /* the one that it was opened as last, or tried to be */

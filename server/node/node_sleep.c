@@ -4,6 +4,7 @@
 #include "server/node/node_private.h"
 #include "server/node/node_wire.h"
 #include "shard/shard_copy.h"
+#include "shard/shard_erase.h"
 
 #include <inttypes.h>
 
@@ -86,8 +87,9 @@ enum shoal_err node_sleep_catch_up(struct node_shard *h, struct sleep_turn wante
     if (!wanted.is_closed) {
         return node_catch_up(h, deadline_ns, why);
     }
-    /* A replica that has applied the closing has all that the shard took. */
+    /* A replica that has applied the closing has all that the shard took. Nothing erases a
+     * snapshot in which it sleeps, so that must have no deleted points. */
     return shard_closing_turn(node_shard_get(h), &is_closed) == wanted.turn && is_closed
-               ? SHOAL_OK
+               ? shard_erase(node_shard_get(h), ERASE_SNAPSHOT, deadline_ns, why)
                : err_set(why, SHOAL_ECONFLICT, "shard %" PRIu64 " was opened again", h->id);
 }

@@ -198,11 +198,15 @@ static enum shoal_err serve(const struct program *program, const struct clock *c
         if (wish == SIGNALS_NONE && process_stop_if_idle(p)) {
             log_info("idle; the next connection starts the server again");
             supervisor_tell("STOPPING=1");
+            process_finish_erasing(p);
             return SHOAL_OK;
         }
     }
     supervisor_tell("STOPPING=1");
     drain(p, clock);
+    if (supervisor_has_users_lock()) {
+        process_finish_erasing(p);
+    }
     return SHOAL_OK;
 }
 

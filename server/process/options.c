@@ -252,6 +252,7 @@ static void take(struct options *o)
     o->disk_bytes_max = config_u64(c, "disk-max");
     o->disk_free_bytes_min = config_u64(c, "disk-free");
     o->log_bytes_keep = config_u64(c, "log-keep");
+    o->erase_within_ms = config_u64(c, "erase-within");
     o->copy_bytes_per_s = config_u64(c, "copy-rate");
     o->replace_after_ms = config_u64(c, "replace-after");
     o->scrub_bytes_per_s = config_u64(c, "scrub");

@@ -395,6 +395,15 @@ const struct config_option options_table[] = {
       .min = 4096,
       .help = "Of the log of each shard so much is kept, and sixteen times as much while a replica "
               "is away; one that misses more gets the whole shard when it comes back." },
+    { .key = "erase-within",
+      .kind = CONFIG_DURATION_MS,
+      .fallback = "24h",
+      .value = "TIME",
+      .section = "Resources",
+      .min = 1000,
+      .max = UINT64_C(3650) * 24 * 3600 * 1000,
+      .help = "Deleted and overwritten data leaves the files within this time. After half of it, "
+              "the segments that hold such data are written again." },
     { .key = "copy-rate",
       .kind = CONFIG_BYTES,
       .fallback = "0",

@@ -142,6 +142,13 @@ bool process_stop_if_idle(struct process *p)
            !idle_has_work(p->engine, p->service, ms) && activation_stop_if_idle(p->activation, ms);
 }
 
+void process_finish_erasing(struct process *p)
+{
+    if (p->engine != NULL) {
+        engine_finish_erasing(p->engine);
+    }
+}
+
 void process_reload(struct process *p, const struct options *options)
 {
     if (p->rest != NULL) {

@@ -27,6 +27,8 @@ void process_accept(struct process *p);
 /* Returns true if --exit-after has passed without a connection or work. The process then accepts no
  * more, and is to be closed. */
 bool process_stop_if_idle(struct process *p);
+/* For a process that ends by itself: erases what it has deleted (engine_finish_erasing). */
+void process_finish_erasing(struct process *p);
 /* Takes the access keys of options that were read again; they outlive the process, or the next
  * call. Reads the files of TLS again. */
 void process_reload(struct process *p, const struct options *options);

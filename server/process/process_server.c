@@ -147,6 +147,7 @@ static enum shoal_err open_engine(struct process *p, struct errbuf *why)
                     .disk_bytes_max = o->disk_bytes_max,
                     .disk_free_bytes_min = o->disk_free_bytes_min },
         .log_bytes_keep = o->log_bytes_keep,
+        .erase_within_ms = o->erase_within_ms,
         .copy_bytes_per_s = o->copy_bytes_per_s,
         .replace_after_ms = o->replace_after_ms,
         .scrub = { .bytes_per_s = o->scrub_bytes_per_s, .every_ms = o->scrub_every_ms },

@@ -67,6 +67,11 @@ enum shoal_err supervisor_follow_users(struct errbuf *why)
     return rc;
 }
 
+bool supervisor_has_users_lock(void)
+{
+    return users_fd >= 0;
+}
+
 void supervisor_tell(const char *state)
 {
     struct sockaddr_un to = { .sun_family = AF_UNIX };

@@ -22,5 +22,6 @@ void supervisor_tell(const char *state);
 /* If there is a users' lock, the process gets SIGTERM when nobody else holds it any more, and holds
  * it alone from then on. SHOAL_ENOMEM, SHOAL_EBUSY. */
 SHOAL_MUST_CHECK enum shoal_err supervisor_follow_users(struct errbuf *why);
+bool supervisor_has_users_lock(void);
 
 #endif

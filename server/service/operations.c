@@ -40,6 +40,7 @@ extern const struct handler sleep_collection_handler, wake_collection_handler;
 extern const struct handler create_documents_handler, put_documents_handler,
     check_documents_handler, delete_documents_handler, get_documents_handler,
     list_documents_handler, get_document_handler, show_document_handler;
+extern const struct handler erase_documents_handler;
 extern const struct handler list_rollouts_handler, start_rollout_handler, roll_back_rollout_handler;
 extern const struct handler get_embedder_handler, change_embedder_handler;
 extern const struct handler search_passages_handler, ask_handler;
@@ -307,6 +308,8 @@ const struct operation operation_table[] = {
       READS, &check_documents_handler },
     { "delete_documents", "POST", "/v1/collections/{c}/documents/delete", NEEDS_WRITE,
       OPTION_TIMEOUT | OPTION_TENANT, REPEATABLE, &delete_documents_handler },
+    { "erase_documents", "POST", "/v1/collections/{c}/documents/erase", NEEDS_OPERATOR,
+      OPTION_TIMEOUT | OPTION_TENANT, SLOW | REPEATABLE, &erase_documents_handler },
     { "get_documents", "GET", "/v1/collections/{c}/documents", NEEDS_READ,
       OPTIONS_PAGE | OPTION_CONSISTENCY | OPTION_TENANT, READS, &get_documents_handler },
     { "list_documents", "POST", "/v1/collections/{c}/documents/list", NEEDS_READ,

@@ -6,6 +6,7 @@
 #include "server/directory/record_change.h"
 #include "server/gateway/gateway_config.h"
 #include "server/limits/cost_tally.h"
+#include "server/service/erasure.h"
 #include "server/service/service.h"
 #include "server/service/tenant_sweep.h"
 
@@ -88,6 +89,20 @@ const struct handler delete_tenant_handler = {
 struct tenant_erasure {
     bool had_tenant;
     struct tenant_sweep sweep;
+    const struct erasure_receipt *receipt;
+};
+
+struct tenant_erasure_request {
+    bool from_disks;
+};
+
+static const struct json_key erasure_request_keys[] = {
+    { JSON_TO_BOOL("from_disks", struct tenant_erasure_request, from_disks),
+      .description = "Also erases its data from the disks of all nodes now, and gives a receipt." },
+};
+static const struct json_type erasure_request_type = {
+    JSON_OBJECT_TYPE(struct tenant_erasure_request, erasure_request_keys),
+    .manner = JSON_OF_SETTINGS
 };
 
 static const struct json_key swept_keys[] = {
@@ -105,6 +120,8 @@ static const struct json_key erasure_keys[] = {
       .description = "How many points were deleted." },
     { JSON_OUT_LIST("collections", struct tenant_erasure, sweep.list, sweep.len, swept_type),
       .description = "The collections that had them." },
+    { JSON_OUT_POINTER("receipt", struct tenant_erasure, receipt, erasure_receipt_type),
+      .if_empty = JSON_LEFT_OUT, .description = "It is given with `from_disks`." },
 };
 static const struct json_type erasure_type = { JSON_OBJECT_TYPE(struct tenant_erasure,
                                                                 erasure_keys) };
@@ -148,8 +165,8 @@ static enum shoal_err erase_tenant(struct call *call, const void *request, void 
     struct tenant_erasure *out = reply;
     const struct slice name = call->names[0];
     const struct catalog_tenant *t = NULL;
+    const struct tenant_erasure_request *r = request;
     struct tenant_tombstone tombstone;
-    (void)request;
     enum shoal_err rc = find_latest(call, name, &t);
     out->had_tenant = t != NULL;
     if (t != NULL) {
@@ -168,7 +185,8 @@ static enum shoal_err erase_tenant(struct call *call, const void *request, void 
     tombstone.erases = true;
     rc = tenant_tombstone_write(call, name, &tombstone);
     if (missed->count == 0) {
-        return rc;
+        return rc == SHOAL_OK && r->from_disks ? erasure_run(call, SLICE_LIT(""), &out->receipt)
+                                               : rc;
     }
     err_clear(&call->why);
     return err_set(&call->why, out->sweep.trouble.code,
@@ -179,6 +197,8 @@ static enum shoal_err erase_tenant(struct call *call, const void *request, void 
 
 const struct handler erase_tenant_handler = {
     .summary = "Deletes a tenant with its keys, and its points and documents in all collections.",
+    .request = &erasure_request_type,
+    .body_is_optional = true,
     .reply = &erasure_type,
     .run = erase_tenant,
 };

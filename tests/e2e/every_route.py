@@ -297,7 +297,7 @@ REQUESTS = {
         "access": "read", "collections": ["victim", "d*"], "all_points": True, "limits": "",
         "expires_in_s": 60}),
     "DELETE /v1/tenants/{t}": ("/v1/tenants/made", None),
-    "POST /v1/tenants/{t}/erase": ("/v1/tenants/made/erase", None),
+    "POST /v1/tenants/{t}/erase": ("/v1/tenants/made/erase", {"from_disks": False}),
 
     "GET /collections/{c}/optimizations": (f"{C}/optimizations", None),
     "GET /issues": ("/issues", None), "DELETE /issues": ("/issues", None),
@@ -318,6 +318,8 @@ MODEL_REQUESTS = {
         "/v1/collections/docs/documents/show", {"document": "b", "offset": 0}),
     "POST /v1/collections/{c}/documents/delete": ("/v1/collections/docs/documents/delete",
                                                   {"documents": ["a", "c"]}),
+    "POST /v1/collections/{c}/documents/erase": ("/v1/collections/docs/documents/erase",
+                                                 {"documents": ["c"]}),
     "PUT /v1/collections/{c}/files/{id}": ("/v1/collections/docs/files/a.pdf?timeout=20", PDF),
     "GET /v1/collections/{c}/files/{id}": ("/v1/collections/docs/files/a.pdf", None),
     "GET /v1/collections/{c}/files/{id}/pages/{page}": (

@@ -133,6 +133,7 @@ def test_damaged_replicas_are_copied_from_the_others(cluster: list[Shoald]) -> N
     wait(cluster, lambda: all(serves_anew(b, s.name) for s in (segment, state, vector)))
     wait_for_all_copies(cluster)
     assert (b.data / "damaged" / state.name / "state.mdb").read_bytes() == b"?" * 20000
+    assert (b.data / "damaged" / state.name / "collection").read_text() == "state"
     a.end()  # from now on it takes b for a majority
     for name in names:
         write(c, name, range(POINTS, POINTS + 10))

@@ -1,0 +1,327 @@
+#include "server/node/eraser.h"
+
+#include "base/json/json_body.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "server/catalog/catalog_erase.h"
+#include "server/directory/record_change.h"
+#include "server/node/stray_copies.h"
+#include "shard/log/log_erase.h"
+#include "shard/shard_erase.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define NS_PER_MS UINT64_C(1000000)
+#define NS_PER_S UINT64_C(1000000000)
+#define WITHIN_MS (UINT64_C(24) * 3600 * 1000)
+#define ROUND_NS (2 * NS_PER_S)
+#define RETRY_MAX_NS (64 * NS_PER_S)
+#define FINISH_NS (30 * NS_PER_S)
+/* After a start the first requests have the disk to themselves. */
+#define START_NS (6 * NS_PER_S)
+/* What has an unknown age waits so long after a start, so that an upgrade can end first. */
+#define UNKNOWN_WAIT_NS (3600 * NS_PER_S)
+
+struct eraser {
+    struct eraser_config config;
+    struct thread shards_thread;
+    struct thread files_thread;
+    atomic_bool stopping;
+    uint64_t wait_ns;    /* A removal waits so long for its erasure to begin. */
+    uint64_t started_ns; /* These two are immutable. */
+    uint64_t unknown_due_ns;
+    /* The files' thread uses these. */
+    uint64_t catalog_due_ns;
+    bool has_wiped;
+};
+
+/* --- shards ----------------------------------------------------------------------------------- */
+
+struct erase_choice {
+    struct slice collection; /* empty: all */
+    bool is_asked;           /* All are erased now, and the three below do not count. */
+    uint64_t due_s;          /* Removals up to this time are due. */
+    bool takes_unknown;
+    bool takes_text; /* of the shards that are not due */
+    uint64_t deadline_ns;
+};
+
+static uint64_t wall_s(const struct clock *clock)
+{
+    return clock_wall_ns(clock) / NS_PER_S;
+}
+
+/* A time that lies ahead shows that the clock was set back. */
+static bool is_due(const struct node *n, const struct erase_choice *c, uint32_t since)
+{
+    if (since == ERASURE_DONE || since == ERASURE_UNKNOWN) {
+        return since == ERASURE_UNKNOWN && (c->is_asked || c->takes_unknown);
+    }
+    return c->is_asked || since <= c->due_s || since > wall_s(n->config.clock);
+}
+
+/* The mutex is held, and given away meanwhile. An open shard keeps its place among the others. */
+static enum shoal_err erase_shard(struct node *n, struct node_shard *h,
+                                  const struct erase_choice *c, struct errbuf *why)
+{
+    const uint64_t id = h->id;
+    const bool is_open = h->shard != NULL && !h->busy;
+    if (!is_open && !(h->busy ? c->is_asked : is_due(n, c, h->unerased_s))) {
+        return SHOAL_OK;
+    }
+    h->refs += is_open;
+    mutex_unlock(&n->mutex);
+    const uint64_t soon_ns = clock_mono_ns(n->config.clock) + NODE_PROPOSE_WAIT_NS;
+    enum shoal_err rc = is_open ? SHOAL_OK : node_shard_acquire(n, id, soon_ns, &h, why);
+    if (rc == SHOAL_OK) {
+        struct shard *s = node_shard_get(h);
+        if (c->is_asked || is_due(n, c, shard_unerased_since(s))) {
+            rc = shard_erase(s, c->is_asked ? ERASE_ASKED : ERASE_DUE, c->deadline_ns, why);
+        } else if (c->takes_text) {
+            rc = shard_erase(s, ERASE_TEXT, c->deadline_ns, why);
+        }
+        node_shard_release(h);
+    }
+    mutex_lock(&n->mutex);
+    return rc;
+}
+
+/* A shard that is leaving goes by itself, and only those who ask wait for that. Returns the last
+ * failure; the other shards are erased all the same. */
+static enum shoal_err erase_shards(struct node *n, const struct erase_choice *c, struct errbuf *why)
+{
+    const struct wipe_wait wait = { n->config.clock, c->deadline_ns, NULL };
+    enum shoal_err result = SHOAL_OK;
+    uint64_t after = 0;
+    mutex_lock(&n->mutex);
+    for (struct node_shard *h = node_shards__after(&n->shards, 0); h != NULL && !n->stopping;
+         h = node_shards__after(&n->shards, after)) {
+        struct errbuf cause = { 0 };
+        enum shoal_err rc = SHOAL_OK;
+        const bool is_meant = c->collection.len == 0 || slice_is(c->collection, h->of->name);
+        const bool leaves = h->leaving || h->split_ns != 0;
+        after = h->id;
+        if (is_meant && c->is_asked && leaves) {
+            mutex_unlock(&n->mutex);
+            rc = wipe_pause(&wait, WIPE_POLL_MS, &cause);
+            mutex_lock(&n->mutex);
+            after -= rc == SHOAL_OK;
+        } else if (is_meant && c->is_asked && h->is_part) {
+            rc = err_set(&cause, SHOAL_EBUSY, "it is being filled by a split");
+        } else if (is_meant && !leaves) {
+            rc = erase_shard(n, h, c, &cause);
+        }
+        if (rc != SHOAL_OK) {
+            result = err_set(why, rc, "shard %" PRIu64 ": %s", after, err_why(&cause, rc));
+        }
+    }
+    result = n->stopping ? err_set(why, SHOAL_ECANCELED, "the node is stopping") : result;
+    mutex_unlock(&n->mutex);
+    return result;
+}
+
+static enum shoal_err erase_catalog(struct directory *d, bool always, const struct wipe_wait *wait,
+                                    struct errbuf *why)
+{
+    struct catalog *catalog = directory_borrow(d);
+    if (catalog == NULL) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = catalog_erase(catalog, always, wait, why);
+    directory_give_back(d);
+    return rc;
+}
+
+/* --- on request ------------------------------------------------------------------------------- */
+
+/* `kept` may be NULL. */
+static enum shoal_err erase_now(struct node *n, struct slice collection,
+                                const struct wipe_wait *wait, struct json_writer *kept,
+                                struct errbuf *why)
+{
+    const struct erase_choice choice = { .collection = collection,
+                                         .is_asked = true,
+                                         .deadline_ns = wait->deadline_ns };
+    const struct stray_sweep sweep = { collection, UINT64_MAX, kept };
+    const uint64_t soon_ns = clock_mono_ns(wait->clock) + NODE_PROPOSE_WAIT_NS;
+    enum shoal_err rc = directory_confirm(n->config.directory, soon_ns, why);
+    rc = rc == SHOAL_OK ? node_wait_ready(n, soon_ns, why) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    mutex_lock(&n->mutex);
+    node__follow_map(n);
+    mutex_unlock(&n->mutex);
+    rc = erase_shards(n, &choice, why);
+    if (rc == SHOAL_OK && collection.len == 0) { /* The catalog has nothing of a document. */
+        rc = erase_catalog(n->config.directory, true, wait, why);
+    }
+    log_want_wipe(n->config.log); /* An earlier process may have died before its wipe. */
+    rc = rc == SHOAL_OK ? log_wipe(n->config.log, wait, why) : rc;
+    return rc == SHOAL_OK ? stray_copies_sweep(n, &sweep, why) : rc;
+}
+
+enum shoal_err node_erase(struct node *n, struct slice collection, uint64_t deadline_ns,
+                          struct buf *json, struct errbuf *why)
+{
+    const struct wipe_wait wait = { n->config.clock, deadline_ns, NULL };
+    struct json_writer w;
+    json_writer_init(&w, json);
+    json_begin_object(&w);
+    json_open_array(&w, "kept");
+    const enum shoal_err rc = erase_now(n, collection, &wait, &w, why);
+    json_end_array(&w);
+    json_end_object(&w);
+    return rc == SHOAL_OK ? json->failed : rc;
+}
+
+enum shoal_err node_erase_answer(struct node *n, struct slice argument, uint64_t deadline_ns,
+                                 struct buf *json, struct errbuf *why)
+{
+    struct json_doc *doc = NULL;
+    struct slice collection;
+    const bool is_read = json_parse(argument, &doc, NULL) == SHOAL_OK &&
+                         json_get_string(json_root(doc), "collection", &collection);
+    const enum shoal_err rc = is_read ? node_erase(n, collection, deadline_ns, json, why)
+                                      : err_set(why, SHOAL_EINVAL, "the call lacks its collection");
+    json_free(doc);
+    return rc;
+}
+
+/* --- in the background ------------------------------------------------------------------------ */
+
+static enum shoal_err erase_owed(struct eraser *e, struct errbuf *why)
+{
+    const struct eraser_config *c = &e->config;
+    const struct wipe_wait wait = { c->clock, 0, &e->stopping };
+    char id[24];
+    (void)snprintf(id, sizeof(id), "%" PRIu64, node_id(c->node));
+    struct catalog_map *m = directory_map(c->directory);
+    const struct catalog_record *r = catalog_records_find(m, ERASURE_OWED_KIND, slice_from_str(id));
+    const uint64_t revision = r == NULL ? 0 : r->revision;
+    catalog_map_unref(m);
+    if (revision == 0) {
+        return SHOAL_OK;
+    }
+    enum shoal_err rc = erase_now(c->node, SLICE_LIT(""), &wait, NULL, why);
+    if (rc == SHOAL_OK) {
+        log_info("this node has done the erasure that it missed");
+        rc = record_delete(c->directory, ERASURE_OWED_KIND, slice_from_str(id), revision,
+                           clock_mono_ns(c->clock) + NODE_PROPOSE_WAIT_NS, why);
+    }
+    return rc;
+}
+
+static struct erase_choice choose_due(const struct eraser *e)
+{
+    const uint64_t now_s = wall_s(e->config.clock);
+    const uint64_t wait_s = e->wait_ns / NS_PER_S;
+    return (struct erase_choice){
+        .due_s = now_s > wait_s + ERASURE_BEGUN ? now_s - wait_s : ERASURE_BEGUN,
+        .takes_unknown = clock_mono_ns(e->config.clock) >= e->unknown_due_ns
+    };
+}
+
+static enum shoal_err round_of_shards(struct eraser *e, struct errbuf *why)
+{
+    const struct erase_choice due = choose_due(e);
+    const struct stray_sweep sweep = { .damaged_until_s = due.due_s };
+    const enum shoal_err owed = erase_owed(e, why);
+    const enum shoal_err swept = stray_copies_sweep(e->config.node, &sweep, why);
+    const enum shoal_err rc = erase_shards(e->config.node, &due, why);
+    return rc != SHOAL_OK ? rc : (swept != SHOAL_OK ? swept : owed);
+}
+
+static enum shoal_err round_of_files(struct eraser *e, struct errbuf *why)
+{
+    const struct eraser_config *c = &e->config;
+    const struct wipe_wait wait = { c->clock, 0, &e->stopping };
+    const uint64_t now_ns = clock_mono_ns(c->clock);
+    const bool is_due = now_ns >= e->catalog_due_ns; /* This takes what was overwritten. */
+    const enum shoal_err rc = erase_catalog(c->directory, is_due, &wait, why);
+    e->catalog_due_ns = is_due ? now_ns + e->wait_ns : e->catalog_due_ns;
+    if (!e->has_wiped && now_ns >= e->started_ns + START_NS) {
+        log_want_wipe(c->log); /* Nobody knows what earlier processes have left. */
+        e->has_wiped = true;
+    }
+    const enum shoal_err wiped = log_wipe(c->log, &wait, why);
+    return wiped != SHOAL_OK ? wiped : rc;
+}
+
+/* No epoch is beyond the greatest, so each wait ends at its time or with the directory. */
+static void run_rounds(struct eraser *e, enum shoal_err (*round)(struct eraser *, struct errbuf *))
+{
+    uint64_t pause_ns = ROUND_NS;
+    while (directory_wait(e->config.directory, UINT64_MAX,
+                          clock_mono_ns(e->config.clock) + pause_ns) != SHOAL_ECANCELED) {
+        struct errbuf why = { 0 };
+        const enum shoal_err rc = round(e, &why);
+        if (rc == SHOAL_OK || rc == SHOAL_ECANCELED) {
+            pause_ns = ROUND_NS;
+            continue;
+        }
+        log_warn("deleted data is not erased yet; it is tried again", LOG_ERR(rc, &why));
+        pause_ns = pause_ns < RETRY_MAX_NS ? 2 * pause_ns : pause_ns;
+    }
+}
+
+static void run_shards(void *arg)
+{
+    run_rounds(arg, round_of_shards);
+}
+
+static void run_files(void *arg)
+{
+    run_rounds(arg, round_of_files);
+}
+
+/* --- life ------------------------------------------------------------------------------------- */
+
+enum shoal_err eraser_start(const struct eraser_config *config, struct eraser **out,
+                            struct errbuf *why)
+{
+    struct eraser *e = mem_calloc(1, sizeof(*e));
+    *out = e; /* A thread that has started ends only with the directory. */
+    if (e == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    e->config = *config;
+    e->wait_ns = (config->within_ms == 0 ? WITHIN_MS : config->within_ms) / 2 * NS_PER_MS;
+    e->started_ns = clock_mono_ns(config->clock);
+    e->unknown_due_ns = e->started_ns +
+                        (e->wait_ns < UNKNOWN_WAIT_NS ? e->wait_ns : UNKNOWN_WAIT_NS);
+    e->catalog_due_ns = e->unknown_due_ns;
+    const enum shoal_err rc = thread_start(&e->files_thread, "wipe", run_files, e, why);
+    return rc != SHOAL_OK || config->node == NULL
+               ? rc
+               : thread_start(&e->shards_thread, "erase", run_shards, e, why);
+}
+
+void eraser_finish(struct eraser *e)
+{
+    const struct eraser_config *c = &e->config;
+    const struct wipe_wait wait = { c->clock, clock_mono_ns(c->clock) + FINISH_NS, NULL };
+    struct erase_choice choice = choose_due(e);
+    struct errbuf why = { 0 };
+    choice.takes_unknown = true;
+    choice.takes_text = true;
+    choice.deadline_ns = wait.deadline_ns;
+    const enum shoal_err erased = c->node == NULL ? SHOAL_OK : erase_shards(c->node, &choice, &why);
+    const enum shoal_err dropped = erase_catalog(c->directory, false, &wait, &why);
+    const enum shoal_err wiped = log_wipe(c->log, &wait, &why);
+    if (erased != SHOAL_OK || dropped != SHOAL_OK || wiped != SHOAL_OK) {
+        log_warn("deleted data stays until the server runs again", LOG_ERR(why.code, &why));
+    }
+}
+
+void eraser_free(struct eraser *e)
+{
+    if (e == NULL) {
+        return;
+    }
+    atomic_store(&e->stopping, true);
+    thread_join(&e->shards_thread);
+    thread_join(&e->files_thread);
+    mem_free(e);
+}

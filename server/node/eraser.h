@@ -1,0 +1,52 @@
+/* Eraser: sees to it that deleted data leaves the files of this process in time.
+ *
+ * One thread erases each shard (shard/shard_erase.h) whose oldest removal has waited for half the
+ * allowed time. That may take minutes, so another thread wipes the log's file and the catalog's
+ * within seconds after a shard, a collection or a tenant has gone.
+ *
+ * A receipt asks each node by a call. For a node that does not finish, it leaves a record in the
+ * catalog, named by the node's id. The node erases when it sees the record, and then deletes it.
+ *
+ *     "shard.erase"  {"collection": name or ""} -> {"kept": paths (stray_copies.h)}
+ *
+ * Threads: any. */
+#ifndef SHOAL_SERVER_NODE_ERASER_H
+#define SHOAL_SERVER_NODE_ERASER_H
+
+#include "server/node/node.h"
+
+#define NODE_CALL_ERASE "shard.erase"
+#define ERASURE_OWED_KIND "erasure_owed"
+
+struct eraser;
+
+/* All outlive the eraser. */
+struct eraser_config {
+    struct node *node; /* NULL: this process holds no shards */
+    struct directory *directory;
+    struct log_store *log;
+    const struct clock *clock;
+    uint64_t within_ms; /* 0: a day */
+};
+
+/* SHOAL_ENOMEM, SHOAL_EBUSY. Free *out also after a failure. */
+SHOAL_MUST_CHECK enum shoal_err eraser_start(const struct eraser_config *config,
+                                             struct eraser **out, struct errbuf *why);
+/* For a process that ends by itself, and may not run again for long. Erases what is due, and the
+ * text that it has deleted. Blocks for half a minute at most, and logs a failure. */
+void eraser_finish(struct eraser *e);
+/* The directory and the node were stopped. NULL is fine. */
+void eraser_free(struct eraser *e);
+
+/* Erases all that the cluster has removed from a collection (empty: from any), and appends the
+ * reply of the call. Errors are those of directory_confirm and shard_erase. SHOAL_EBUSY is also
+ * returned while a shard is being split. */
+SHOAL_MUST_CHECK enum shoal_err node_erase(struct node *n, struct slice collection,
+                                           uint64_t deadline_ns, struct buf *json,
+                                           struct errbuf *why);
+/* Does the same for the call's argument. SHOAL_EINVAL. */
+SHOAL_MUST_CHECK enum shoal_err node_erase_answer(struct node *n, struct slice argument,
+                                                  uint64_t deadline_ns, struct buf *json,
+                                                  struct errbuf *why);
+
+#endif
