@@ -135,7 +135,7 @@ static const struct config_option table[] = {
     { FLAG("inherit"),
       .help = "tenant create: it gets the points, quotas and costs of a deleted one of its name." },
     { OPTION("tenant", CONFIG_STRING, "NAME", NULL),
-      .help = "documents, search, ask, chat, eval: only the documents of this tenant." },
+      .help = "documents, erase, search, ask, chat, eval: only the documents of this tenant." },
     { FLAG("read"), .help = "key create: the key changes nothing." },
     { FLAG("manage"), .help = "key create: the key also makes, changes and deletes collections." },
     { OPTION("collections", CONFIG_STRING, "NAMES", NULL),
@@ -179,6 +179,7 @@ extern const struct cli_command cli_collection_command, cli_ingest_command, cli_
     cli_limits_command, cli_tenant_command, cli_key_command, cli_chat_command, cli_ui_command,
     cli_mcp_command;
 extern const struct cli_command cli_examples_command, cli_embedder_command, cli_provider_command;
+extern const struct cli_command cli_erase_command;
 
 const struct cli_command *const cli_commands[] = {
     &cli_ask_command,      &cli_chat_command,       &cli_ui_command,        &cli_mcp_command,
@@ -186,7 +187,7 @@ const struct cli_command *const cli_commands[] = {
     &cli_examples_command, &cli_collection_command, &cli_export_command,    &cli_import_command,
     &cli_snapshot_command, &cli_model_command,      &cli_status_command,    &cli_cluster_command,
     &cli_limits_command,   &cli_tenant_command,     &cli_key_command,       &cli_embedder_command,
-    &cli_provider_command,
+    &cli_provider_command, &cli_erase_command,
 };
 const size_t cli_commands_len = sizeof(cli_commands) / sizeof(cli_commands[0]);
 
@@ -485,7 +486,7 @@ static bool takes_tenant(const struct cli_command *command)
 {
     return command == &cli_documents_command || command == &cli_search_command ||
            command == &cli_ask_command || command == &cli_chat_command ||
-           command == &cli_eval_command;
+           command == &cli_eval_command || command == &cli_erase_command;
 }
 
 static int run_command(const struct config *options)
@@ -529,7 +530,8 @@ static int run_command(const struct config *options)
         return cli_fail("--zones is for `shoal collection create` and `shoal tenant`");
     }
     if (config_is_set(options, "tenant") && !takes_tenant(command)) {
-        return cli_fail("--tenant is for `shoal documents`, `search`, `ask`, `chat` and `eval`");
+        return cli_fail("--tenant is for `shoal documents`, `erase`, `search`, `ask`, `chat` and "
+                        "`eval`");
     }
     const bool may_be_folder = command->takes_folder && n > 1;
     if (may_be_folder && folder_is_path(words[1])) {

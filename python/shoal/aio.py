@@ -78,6 +78,7 @@ class AsyncCollection:
     search = _awaited(Collection.search)
     documents = _awaited(Collection.documents)
     remove = _awaited(Collection.remove)
+    erase = _awaited(Collection.erase)
     upsert = _awaited(Collection.upsert)
     upsert_frame = _awaited(Collection.upsert_frame)
     nearest = _awaited(Collection.nearest)
@@ -111,6 +112,7 @@ class AsyncDatabase(AsyncCollection):
 
     collections = _awaited(Database.collections)
     drop = _awaited(Database.drop)
+    erase_tenant = _awaited(Database.erase_tenant)
     snapshot = _awaited(Database.snapshot)
     snapshots = _awaited(Database.snapshots)
     restore = _awaited(Database.restore)

@@ -26,6 +26,7 @@ from ._arrays import (
     to_point_ids,
 )
 from ._connection import FILE, Connection
+from ._erasure import DocumentErasure, TenantErasure
 from ._library import Events, Why, check, interruptible, lib, text
 from ._rollouts import EmbedderChanges, Rollouts
 from .errors import AlreadyExists, Error, InvalidRequest, NotFound, Unavailable
@@ -129,7 +130,7 @@ class AnswerStream(Iterator[str]):
             self.close()
 
 
-class Collection(EmbedderChanges):
+class Collection(EmbedderChanges, DocumentErasure):
     """A collection of documents, or of vectors. It is made when something is stored in it."""
 
     def __init__(self, connection: Connection, name: str) -> None:
@@ -492,7 +493,7 @@ class Collection(EmbedderChanges):
         return dict(self._call("GET", ""))
 
 
-class Database(Collection, Rollouts):
+class Database(Collection, Rollouts, TenantErasure):
     """A database that is open, with its collections: ``db["notes"].search("...")``.
 
     Its own methods for documents and points are those of the collection ``documents``.

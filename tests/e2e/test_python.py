@@ -165,6 +165,7 @@ def test_a_server_does_the_same(shoal, home, server):
         assert [d.id for d in db.documents(filter=by_ann)] == ["x"]
         assert [p.document for p in db.search("bread", filter=by_ann)] == ["x"]
         assert db.remove("x", "y") == 1 and len(db.documents()) == 2
+        assert db.erase("x")["receipt"]["nodes"][0]["state"] == "clean"
 
 
 def test_scans_warn_and_are_marked(shoal, server, tmp_path, monkeypatch):
