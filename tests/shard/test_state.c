@@ -125,7 +125,8 @@ static enum shoal_err put_meta(struct fixture *f, struct store_txn *txn, struct 
                                    .growing_begin = 30,
                                    .next_segment = 4,
                                    .points = 55,
-                                   .ops = 7 };
+                                   .ops = 7,
+                                   .unerased_s = 1800000000 };
     return state_meta_put(f->state, txn, &f->meta, why);
 }
 
@@ -135,7 +136,8 @@ static void test_meta_comes_back(void **state)
     write_it(f, put_meta);
     struct state_meta written = f->meta;
     reopen(f);
-    assert_memory_equal(&written, &f->meta, sizeof(written));
+    assert_memory_equal(&written, &f->meta, offsetof(struct state_meta, unerased_s));
+    assert_int_equal(f->meta.unerased_s, written.unerased_s);
 }
 
 static void test_other_schema_is_a_conflict(void **state)
