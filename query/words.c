@@ -1,10 +1,14 @@
 #include "query/words.h"
 
+#include "base/order.h"
 #include "index/sparse/sparse.h"
 #include "query/fanout.h"
 #include "query/query_read.h"
 
-/* Sums over the shards that answer: their texts stand for all. All cut a text alike. */
+#include <stdlib.h>
+
+/* Sums over the shards that answer: their texts stand for all. While an index is being replaced,
+ * shards may cut the query differently, and the words of the first one count. */
 static enum shoal_err add_up(const struct fanout *f, const struct query_context *ctx,
                              struct shard_words *all, struct errbuf *why)
 {
@@ -31,13 +35,14 @@ static enum shoal_err add_up(const struct fanout *f, const struct query_context 
             }
             first = false;
         }
-        if (one->len != all->len || (size > 0 && memcmp(one->codes, all->codes, size) != 0)) {
-            return err_set(why, SHOAL_EUNAVAILABLE, "the text index is being changed; repeat");
-        }
         all->texts += one->texts;
         all->tokens += one->tokens;
         for (size_t i = 0; i < one->len; i++) {
-            all->counts[i] += one->counts[i];
+            const uint64_t *code = bsearch(&one->codes[i], all->codes, all->len, sizeof(*code),
+                                           order_u64);
+            if (code != NULL) {
+                all->counts[code - all->codes] += one->counts[i];
+            }
         }
     }
     return first ? fanout_first_error(f, why) : SHOAL_OK;

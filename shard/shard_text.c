@@ -161,7 +161,7 @@ static enum shoal_err count_words(const struct field *f, struct slice text,
     for (; out->len < words->len; out->len++) {
         out->codes[out->len] = words->codes[out->len];
     }
-    if (text_tokens(&f->text, text, true, count_word, c) != SHOAL_OK) {
+    if (text_ranking_tokens(&f->text, text, count_word, c) != SHOAL_OK) {
         return no_memory(c->why);
     }
     return c->rc == SHOAL_OK ? count_texts(c->reader, c->rows, out, c->why) : c->rc;
@@ -182,7 +182,7 @@ static enum shoal_err ask_words(struct shard *s, const struct shard_view *v,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = text_tokens(&field.text, q->text, true, add_word, &a);
+    rc = text_ranking_tokens(&field.text, q->text, add_word, &a);
     if (rc != SHOAL_OK || a.rc != SHOAL_OK) {
         rc = no_memory(why);
         goto done;

@@ -1,6 +1,10 @@
 #include "shard/field/stop_words.h"
 
+#include "base/hash.h"
 #include "shard/field/stop_words_lists.h"
+
+#include <assert.h>
+#include <pthread.h>
 
 static const struct {
     const char *name;
@@ -24,7 +28,10 @@ static const struct {
 };
 
 #define LANGUAGES_LEN (sizeof(languages) / sizeof(languages[0]))
-_Static_assert(LANGUAGES_LEN <= 8 * sizeof(stop_languages), "a bit for each language");
+/* This bit stands for the English list of older indexes. */
+#define ENGLISH_BEFORE ((stop_languages)1 << LANGUAGES_LEN)
+_Static_assert(LANGUAGES_LEN < 8 * sizeof(stop_languages), "a bit for each language");
+#define SLOTS 16384u
 
 bool stop_languages_add(stop_languages *set, struct slice name)
 {
@@ -37,40 +44,52 @@ bool stop_languages_add(stop_languages *set, struct slice name)
     return false;
 }
 
-/* Halves the list, whose words have different lengths: `middle` is moved to the beginning of the
- * word that it has hit. */
-static bool list_has(const char *words, struct slice token)
+/* All lists are in one hash table, so that a word's languages cost one lookup. */
+static struct stop_word {
+    const char *text; /* NULL: the slot is free */
+    uint32_t len;
+    stop_languages set;
+} table[SLOTS];
+
+static struct stop_word *find(struct slice word)
 {
-    size_t low = 0;
-    size_t high = strlen(words);
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        while (middle > low && words[middle - 1] != ' ') {
-            middle--;
-        }
-        const size_t end = middle + strcspn(words + middle, " ");
-        const int order = slice_compare(token, slice_make(words + middle, end - middle));
-        if (order == 0) {
-            return true;
-        }
-        if (order < 0) {
-            high = middle;
-        } else {
-            low = end < high ? end + 1 : high;
+    size_t at = hash64(word.data, word.len) % SLOTS;
+    while (table[at].text != NULL &&
+           !slice_equal(word, slice_make(table[at].text, table[at].len))) {
+        at = (at + 1) % SLOTS;
+    }
+    return &table[at];
+}
+
+static void fill_table(void)
+{
+    size_t used = 0;
+    for (size_t i = 0; i <= LANGUAGES_LEN; i++) {
+        const char *at = i < LANGUAGES_LEN ? languages[i].words : stop_words__english_before;
+        for (; *at != '\0'; at += *at == ' ') {
+            const size_t len = strcspn(at, " ");
+            struct stop_word *w = find(slice_make(at, len));
+            used += w->text == NULL;
+            assert(used < SLOTS * 3 / 4);
+            *w = (struct stop_word){ at, (uint32_t)len, w->set | (stop_languages)1 << i };
+            at += len;
         }
     }
-    return false;
+}
+
+static stop_languages lists_of(struct slice token)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    (void)pthread_once(&once, fill_table);
+    return find(token)->set;
+}
+
+stop_languages stop_languages_of(struct slice token)
+{
+    return lists_of(token) & ~ENGLISH_BEFORE;
 }
 
 bool stop_languages_have(stop_languages set, bool before, struct slice token)
 {
-    if (before) {
-        return set != 0 && list_has(stop_words__english_before, token);
-    }
-    for (; set != 0; set &= set - 1) {
-        if (list_has(languages[__builtin_ctz(set)].words, token)) {
-            return true;
-        }
-    }
-    return false;
+    return set != 0 && (lists_of(token) & (before ? ENGLISH_BEFORE : set)) != 0;
 }

@@ -1,6 +1,9 @@
 #include "shard/field/text_rules.h"
 
+#include "base/identifier.h"
+#include "base/point/shard_request.h"
 #include "shard/field/fold.h"
+#include "shard/field/stems.h"
 
 #include <assert.h>
 #include <libstemmer.h>
@@ -31,7 +34,8 @@ static enum shoal_err take_tokenizer(struct text_rules *r, struct json_value v, 
     static const char *const names[] = { [TEXT_WORD] = "word",
                                          [TEXT_WHITESPACE] = "whitespace",
                                          [TEXT_PREFIX] = "prefix",
-                                         [TEXT_MULTILINGUAL] = "multilingual" };
+                                         [TEXT_MULTILINGUAL] = "multilingual",
+                                         [TEXT_CODE] = "code" };
     struct slice text;
     for (size_t i = 0; json_string(v, &text) && i < sizeof(names) / sizeof(names[0]); i++) {
         if (slice_is(text, names[i])) {
@@ -39,7 +43,7 @@ static enum shoal_err take_tokenizer(struct text_rules *r, struct json_value v, 
             return SHOAL_OK;
         }
     }
-    return refuse(why, "tokenizer", "word, whitespace, prefix or multilingual");
+    return refuse(why, "tokenizer", "word, whitespace, prefix, multilingual or code");
 }
 
 static enum shoal_err take_bool(struct json_value v, const char *key, bool *out, struct errbuf *why)
@@ -182,6 +186,8 @@ bool text_rules_take(struct text_rules *r, struct slice key, struct json_value v
         r->keeps_case = !yes;
     } else if (slice_is(key, "ascii_folding")) {
         *rc = none ? *rc : take_bool(v, "ascii_folding", &r->folds, why);
+    } else if (slice_is(key, "variants")) {
+        *rc = none ? *rc : take_bool(v, "variants", &r->has_variants, why);
     } else if (slice_is(key, "min_token_len")) {
         *rc = none ? *rc : take_bound(v, "min_token_len", &r->characters_min, why);
     } else if (slice_is(key, "max_token_len")) {
@@ -231,14 +237,21 @@ bool text_rules_have_aged(const struct text_rules *r)
 struct word_cutting {
     const struct text_rules *rules;
     struct sb_stemmer *stemmer;
+    struct stems *stems; /* NULL: no variants are wanted */
     bool query;
     text_token_fn *each;
     void *arg;
-    char token[TEXT_TOKEN_MAX];
-    size_t len;
-    utf8proc_int32_t last; /* character of the token; 0: none yet */
     bool go_on;
+    enum shoal_err rc;
 };
+
+struct text_token {
+    char text[TEXT_TOKEN_MAX];
+    size_t len;
+};
+
+/* These give words in lower case, with their accents. */
+static const struct text_rules plain_words = { .tokenizer = TEXT_WORD };
 
 static bool is_word_character(utf8proc_int32_t code)
 {
@@ -282,41 +295,57 @@ static bool is_unspaced_letter(utf8proc_int32_t code)
            (code >= 0x1780 && code <= 0x17ff);
 }
 
-static void put_code(struct word_cutting *c, utf8proc_int32_t code)
+/* Reads the character at `at`, and returns its bytes. A byte that begins none gives -1. */
+static size_t read_code(struct slice text, size_t at, utf8proc_int32_t *code)
 {
-    utf8proc_uint8_t bytes[4];
-    const size_t n = (size_t)utf8proc_encode_char(code, bytes);
-    assert(c->len <= sizeof(c->token));
-    if (c->len + n <= sizeof(c->token)) {
-        memcpy(c->token + c->len, bytes, n);
-        c->len += n;
-    }
+    const utf8proc_ssize_t n = utf8proc_iterate((const utf8proc_uint8_t *)text.data + at,
+                                                (utf8proc_ssize_t)(text.len - at), code);
+    return n > 0 ? (size_t)n : 1;
 }
 
 /* What a character is in a token: folded where the rules ask for that, and always among words of
  * many languages, which people type on one keyboard. */
-static size_t fold(const struct word_cutting *c, utf8proc_int32_t code,
+static size_t fold(const struct text_rules *r, utf8proc_int32_t before, utf8proc_int32_t code,
                    utf8proc_int32_t out[FOLD_MAX])
 {
-    const struct text_rules *r = c->rules;
-    const bool folds = r->folds || (r->tokenizer == TEXT_MULTILINGUAL && r->age == TEXT_NEW);
-    if (!folds || code < 0x80) {
+    if (!r->folds && (r->tokenizer != TEXT_MULTILINGUAL || r->age != TEXT_NEW)) {
         out[0] = code;
         return 1;
     }
-    return r->age == TEXT_NEW ? fold_character(c->last, code, out) : fold_marks(code, out);
+    return r->age == TEXT_NEW ? fold_character(before, code, out) : fold_marks(code, out);
 }
 
-/* One character of a token, folded and in lower case as the rules say. */
-static void put_character(struct word_cutting *c, utf8proc_int32_t code)
+/* Appends a word, folded and in lower case as the rules say, and returns the whole token. */
+static struct slice put_word(const struct text_rules *r, struct slice word, struct text_token *t)
 {
-    utf8proc_int32_t parts[FOLD_MAX];
-    const size_t n = fold(c, code, parts);
-    assert(n <= FOLD_MAX);
-    for (size_t i = 0; i < n; i++) {
-        c->last = parts[i];
-        put_code(c, c->rules->keeps_case ? parts[i] : utf8proc_tolower(parts[i]));
+    const int lowering = r->keeps_case ? 0 : 'a' - 'A';
+    utf8proc_int32_t last = 0;
+    size_t len = t->len;
+    for (size_t at = 0; at < word.len && len < sizeof(t->text);) {
+        utf8proc_int32_t code = (unsigned char)word.data[at];
+        if (code < 0x80) { /* Most text needs no tables. */
+            t->text[len++] = (char)(code >= 'A' && code <= 'Z' ? code + lowering : code);
+            last = code;
+            at++;
+            continue;
+        }
+        utf8proc_int32_t parts[FOLD_MAX];
+        at += read_code(word, at, &code);
+        const size_t parts_len = code < 0 ? 0 : fold(r, last, code, parts);
+        assert(parts_len <= FOLD_MAX);
+        for (size_t i = 0; i < parts_len; i++) {
+            utf8proc_uint8_t bytes[4];
+            last = parts[i];
+            const size_t n = (size_t)utf8proc_encode_char(
+                r->keeps_case ? last : utf8proc_tolower(last), bytes);
+            if (len + n <= sizeof(t->text)) {
+                memcpy(t->text + len, bytes, n);
+                len += n;
+            }
+        }
     }
+    t->len = len;
+    return slice_make(t->text, len);
 }
 
 static bool is_stop_word(const struct text_rules *r, struct slice token)
@@ -361,13 +390,35 @@ static void give_beginnings(struct word_cutting *c, struct slice token)
     }
 }
 
+static bool give_stem(void *arg, struct slice stem)
+{
+    struct word_cutting *c = arg;
+    struct text_token t;
+    t.text[0] = ' ';
+    t.len = 1;
+    c->go_on = c->each(c->arg, put_word(c->rules, stem, &t));
+    return c->go_on;
+}
+
+/* Stemmers need the accents that the rules may fold away. */
+static void give_stems(struct word_cutting *c, struct slice word)
+{
+    struct text_token t;
+    t.len = 0;
+    word = put_word(&plain_words, word, &t);
+    if (c->go_on && word.len > 0) {
+        c->rc = stems_each(c->stems, word, give_stem, c);
+        c->go_on = c->go_on && c->rc == SHOAL_OK;
+    }
+}
+
 /* `alone`: it has one character, as have all of its script. */
-static void end_token(struct word_cutting *c, bool alone)
+static void give_word(struct word_cutting *c, struct slice word, bool alone)
 {
     const struct text_rules *r = c->rules;
-    struct slice token = slice_make(c->token, c->len);
-    c->len = 0;
-    c->last = 0;
+    struct text_token t;
+    t.len = 0;
+    struct slice token = put_word(r, word, &t);
     if (token.len == 0 || is_stop_word(r, token)) {
         return;
     }
@@ -378,31 +429,81 @@ static void end_token(struct word_cutting *c, bool alone)
             token = slice_make(stem, (size_t)sb_stemmer_length(c->stemmer));
         }
     }
+    const size_t n = r->characters_min > 0 || r->characters_max > 0 ? characters(token) : 0;
     if (r->tokenizer == TEXT_PREFIX) {
         give_beginnings(c, token);
+    } else if (alone ||
+               (n >= r->characters_min && (r->characters_max == 0 || n <= r->characters_max))) {
+        c->go_on = c->each(c->arg, token);
+    } else {
         return;
     }
-    const size_t n = characters(token);
-    if (alone || (n >= r->characters_min && (r->characters_max == 0 || n <= r->characters_max))) {
-        c->go_on = c->each(c->arg, token);
+    if (c->stems == NULL || !r->has_variants || alone) {
+        return;
+    }
+    give_stems(c, word);
+    if (identifier_has_parts(word)) {
+        for (struct slice part; identifier_next(&word, &part);) {
+            give_stems(c, part);
+        }
     }
 }
 
-static void cut_character(struct word_cutting *c, utf8proc_int32_t code)
+/* The joined parts are the same for "parse_config" and "parseConfig". */
+static void give_identifier(struct word_cutting *c, struct slice name)
 {
-    const enum text_tokenizer t = c->rules->tokenizer;
-    const bool inside = t == TEXT_WHITESPACE ? !is_blank(code) : is_word_character(code);
-    const bool alone = t == TEXT_MULTILINGUAL &&
-                       (is_ideograph(code) ||
-                        (c->rules->age != TEXT_OLDEST && is_unspaced_letter(code)));
-    if (!inside || alone) {
-        end_token(c, false);
+    const bool is_joined = c->stems != NULL && identifier_has_parts(name);
+    struct text_token joined;
+    joined.text[0] = ' ';
+    joined.len = 1;
+    for (struct slice part; c->go_on && identifier_next(&name, &part);) {
+        give_word(c, part, false);
+        (void)put_word(c->rules, part, &joined);
     }
-    if (inside && c->go_on) {
-        put_character(c, code);
+    if (is_joined && c->go_on) {
+        c->go_on = c->each(c->arg, slice_make(joined.text, joined.len));
     }
-    if (alone && c->go_on) {
-        end_token(c, c->rules->age != TEXT_OLDEST);
+}
+
+enum character_role { BETWEEN_WORDS, IN_WORD, WORD_ALONE };
+
+/* *len gets the bytes of the character. */
+static enum character_role role_at(const struct text_rules *r, struct slice text, size_t at,
+                                   size_t *len)
+{
+    utf8proc_int32_t code = (unsigned char)text.data[at];
+    *len = code < 0x80 ? 1 : read_code(text, at, &code);
+    if (code < 0 || r->tokenizer == TEXT_WHITESPACE) { /* No JSON has bytes that are no UTF-8. */
+        return is_blank(code) ? BETWEEN_WORDS : IN_WORD;
+    }
+    if (code < 0x80) {
+        const bool is_letter = (code | 0x20) >= 'a' && (code | 0x20) <= 'z';
+        const bool joins = code == '_' && r->tokenizer == TEXT_CODE;
+        return is_letter || (code >= '0' && code <= '9') || joins ? IN_WORD : BETWEEN_WORDS;
+    }
+    const bool alone = r->tokenizer == TEXT_MULTILINGUAL &&
+                       (is_ideograph(code) || (r->age != TEXT_OLDEST && is_unspaced_letter(code)));
+    return !is_word_character(code) ? BETWEEN_WORDS : alone ? WORD_ALONE : IN_WORD;
+}
+
+static void cut_words(struct word_cutting *c, struct slice text)
+{
+    const struct text_rules *r = c->rules;
+    for (size_t at = 0, len = 0; at < text.len && c->go_on; at += len) {
+        const size_t begin = at;
+        enum character_role role = IN_WORD;
+        while (at < text.len && (role = role_at(r, text, at, &len)) == IN_WORD) {
+            at += len;
+        }
+        const struct slice word = slice_make(text.data + begin, at - begin);
+        if (word.len > 0 && r->tokenizer == TEXT_CODE) {
+            give_identifier(c, word);
+        } else if (word.len > 0) {
+            give_word(c, word, false);
+        }
+        if (role == WORD_ALONE && c->go_on) {
+            give_word(c, slice_make(text.data + at, len), r->age != TEXT_OLDEST);
+        }
     }
 }
 
@@ -425,38 +526,54 @@ bool text_is_cut_word(const struct text_rules *r, struct slice query)
     return (ideographs == 2 && letters == 0) || (ideographs == 0 && letters > 1);
 }
 
-enum shoal_err text_tokens(const struct text_rules *r, struct slice text, bool query,
-                           text_token_fn *each, void *arg)
+static enum shoal_err cut(struct word_cutting c, struct slice text, bool with_variants)
 {
-    struct word_cutting c;
-    c.rules = r;
-    c.stemmer = NULL;
-    c.query = query;
-    c.each = each;
-    c.arg = arg;
-    c.len = 0;
-    c.last = 0;
-    c.go_on = true;
+    const struct text_rules *r = c.rules;
+    struct stems stems = { .words = 0 };
     if (r->stemmer != NULL) {
         c.stemmer = sb_stemmer_new(r->stemmer, NULL);
         if (c.stemmer == NULL) {
             return SHOAL_ENOMEM;
         }
     }
-    for (size_t at = 0; at < text.len && c.go_on;) {
-        utf8proc_int32_t code;
-        const utf8proc_ssize_t n = utf8proc_iterate((const utf8proc_uint8_t *)text.data + at,
-                                                    (utf8proc_ssize_t)(text.len - at), &code);
-        if (n <= 0) { /* no JSON has such */
-            at++;
-            continue;
-        }
-        at += (size_t)n;
-        cut_character(&c, code);
+    if (with_variants && r->has_variants) {
+        struct word_cutting voting = {
+            .rules = &plain_words, .each = stems_vote, .arg = &stems, .go_on = true
+        };
+        cut_words(&voting, text);
+        stems_choose(&stems, c.query);
     }
-    if (c.go_on) {
-        end_token(&c, false);
+    c.stems = with_variants ? &stems : NULL;
+    c.go_on = true;
+    cut_words(&c, text);
+    if (r->has_variants) {
+        stems_release(&stems);
     }
     sb_stemmer_delete(c.stemmer);
-    return SHOAL_OK;
+    return c.rc;
+}
+
+enum shoal_err text_tokens(const struct text_rules *r, struct slice text, bool query,
+                           text_token_fn *each, void *arg)
+{
+    const struct word_cutting c = { .rules = r, .query = query, .each = each, .arg = arg };
+    return cut(c, text, !query);
+}
+
+static bool count_token(void *count, struct slice token)
+{
+    (void)token;
+    return ++*(size_t *)count <= SHARD_WORDS_MAX;
+}
+
+enum shoal_err text_ranking_tokens(const struct text_rules *r, struct slice query,
+                                   text_token_fn *each, void *arg)
+{
+    size_t count = 0;
+    struct word_cutting c = { .rules = r, .query = true, .each = count_token, .arg = &count };
+    const bool may_vary = r->has_variants || r->tokenizer == TEXT_CODE;
+    const enum shoal_err rc = may_vary ? cut(c, query, true) : SHOAL_OK;
+    c.each = each;
+    c.arg = arg;
+    return rc == SHOAL_OK ? cut(c, query, count <= SHARD_WORDS_MAX) : rc;
 }

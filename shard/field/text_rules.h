@@ -6,10 +6,15 @@
  *     prefix        words; of a document also every beginning of a word
  *     multilingual  words; in scripts without blanks between words every character (Han, Hiragana,
  *                   Katakana, Thai, Lao, Khmer, Burmese)
+ *     code          words, with identifiers cut into their parts (base/identifier.h)
  *
  * Then, as the index asks for it: letters are folded (ascii_folding: "é" becomes "e"; always with
  * multilingual), made lower case, stop words dropped, words stemmed (Snowball), and tokens dropped
  * that are too short or too long. A single character of a script without blanks is never too short.
+ *
+ * Variants are further tokens by which texts are ranked, and which no filter asks for. Each begins
+ * with a blank, as no word does. An index with "variants" has the stems (stems.h) of each word and
+ * of its parts, and one for code has each identifier with its parts joined.
  *
  * An index keeps the rules with which it was created, since its tokens are stored.
  *
@@ -29,7 +34,7 @@
 /* Longer tokens are cut. */
 #define TEXT_TOKEN_MAX 1024
 
-enum text_tokenizer { TEXT_WORD, TEXT_WHITESPACE, TEXT_PREFIX, TEXT_MULTILINGUAL };
+enum text_tokenizer { TEXT_WORD, TEXT_WHITESPACE, TEXT_PREFIX, TEXT_MULTILINGUAL, TEXT_CODE };
 
 /* By which rules an index was made. */
 enum text_age {
@@ -45,7 +50,7 @@ enum text_age {
 struct text_rules {
     enum text_tokenizer tokenizer;
     enum text_age age;
-    bool keeps_case, folds;
+    bool keeps_case, folds, has_variants;
     uint32_t characters_min, characters_max; /* of a token; 0: no bound */
     stop_languages stop_languages;
     const struct slice *stop_words; /* beside those; sorted by text_compare */
@@ -71,11 +76,15 @@ bool text_rules_have_aged(const struct text_rules *r);
  * one. */
 bool text_is_cut_word(const struct text_rules *r, struct slice query);
 
-/* Calls `each` with every token, in order, while it returns true. `query`: a query's beginnings are
- * not taken apart. The text is UTF-8. SHOAL_ENOMEM. */
+/* Calls `each` with every token, in order, while it returns true. `query`: there are no variants,
+ * and no beginnings of words. The text is UTF-8. SHOAL_ENOMEM. */
 typedef bool text_token_fn(void *arg, struct slice token);
 enum shoal_err text_tokens(const struct text_rules *r, struct slice text, bool query,
                            text_token_fn *each, void *arg);
+/* Does the same for a query that ranks texts. It has its variants, unless the tokens would then be
+ * more than SHARD_WORDS_MAX. A token may come several times. */
+enum shoal_err text_ranking_tokens(const struct text_rules *r, struct slice query,
+                                   text_token_fn *each, void *arg);
 
 /* The order of lists of texts (struct slice), for qsort and bsearch: by length, then by bytes. */
 int text_compare(const void *a, const void *b);

@@ -21,7 +21,9 @@ static bool add_token(void *arg, struct slice token)
     return --t->left > 0;
 }
 
-static void expect_rules(const char *parameters, const char *text, bool query, const char *wanted)
+enum use { INDEX, FILTER, RANKING };
+
+static void expect_rules(const char *parameters, const char *text, enum use use, const char *wanted)
 {
     char schema[SCHEMA_MAX];
     struct arena arena;
@@ -35,7 +37,10 @@ static void expect_rules(const char *parameters, const char *text, bool query, c
     if (field_define(SLICE_LIT("a"), slice_from_str(schema), &arena, &f, &why) != SHOAL_OK) {
         fail_msg("%s: %s", schema, why.text);
     }
-    assert_int_equal(text_tokens(&f.text, slice_from_str(text), query, add_token, &t), SHOAL_OK);
+    const struct slice s = slice_from_str(text);
+    assert_int_equal(use == RANKING ? text_ranking_tokens(&f.text, s, add_token, &t)
+                                    : text_tokens(&f.text, s, use == FILTER, add_token, &t),
+                     SHOAL_OK);
     assert_string_equal(t.text.len == 0 ? "" : buf_cstr(&t.text), wanted);
     buf_release(&t.text);
     arena_release(&arena);
@@ -43,7 +48,7 @@ static void expect_rules(const char *parameters, const char *text, bool query, c
 
 static void expect(const char *parameters, const char *text, const char *wanted)
 {
-    expect_rules(parameters, text, false, wanted);
+    expect_rules(parameters, text, INDEX, wanted);
 }
 
 static void test_words_of_any_script(void **state)
@@ -86,7 +91,7 @@ static void test_prefixes_of_documents_not_of_queries(void **state)
 {
     (void)state;
     expect("\"tokenizer\":\"prefix\"", "Fox ab", "f|fo|fox|a|ab|");
-    expect_rules("\"tokenizer\":\"prefix\"", "Fox ab", true, "fox|ab|");
+    expect_rules("\"tokenizer\":\"prefix\"", "Fox ab", FILTER, "fox|ab|");
     expect("\"tokenizer\":\"prefix\",\"min_token_len\":2,\"max_token_len\":3", "é ééa foxes",
            "éé|ééa|fo|fox|");
     expect_rules("\"tokenizer\":\"prefix\",\"min_token_len\":2,\"max_token_len\":3", "é foxes",
@@ -166,6 +171,46 @@ static void test_each_word_of_a_list_is_found(void **state)
     assert_true(stop_languages_have(english, true, SLICE_LIT("the")));
 }
 
+static void test_code_is_cut_into_the_parts_of_identifiers(void **state)
+{
+    (void)state;
+    const char *code = "\"tokenizer\":\"code\"";
+    expect(code, "parseConfig(__x)", "parse|config| parseconfig|x|");
+    expect(code, "parse_config", "parse|config| parseconfig|");
+    expect(code, "parseHTTP2Reply URLs utf8 __", "parse|http2|reply| parsehttp2reply|urls|utf8|");
+    expect_rules(code, "ParseConfig", FILTER, "parse|config|");
+    expect_rules(code, "ParseConfig", RANKING, "parse|config| parseconfig|");
+}
+
+#define VARIANTS "\"tokenizer\":\"multilingual\",\"variants\":true"
+
+static void test_stems_follow_the_language_of_the_text(void **state)
+{
+    (void)state;
+    for (int round = 0; round < 2; round++) { /* The second one finds them in the cache. */
+        expect(VARIANTS, "The millionen", "the|millionen| millionen|");
+        expect(VARIANTS, "Die Millionen", "die|millionen| million|");
+        expect(VARIANTS, "la instalación", "la|instalacion| instal|");
+        expect(VARIANTS, "αντλίας книги pumps 東", "αντλιας| αντλ|книги| книг|pumps| pump|東|");
+        expect(VARIANTS, "isRunning", "isrunning| isrun| run|");
+    }
+    expect_rules(VARIANTS, "Die Millionen", FILTER, "die|millionen|");
+    expect_rules(VARIANTS, "which of the pumps", RANKING, "which|of|the|pumps| pump|");
+}
+
+static void test_a_query_with_too_many_variants_keeps_its_words(void **state)
+{
+    (void)state;
+    char query[1000 * 2 + 1] = "";
+    char wanted[sizeof(query)] = "";
+    for (size_t at = 0; at + 1 < sizeof(query); at += 2) {
+        query[at] = wanted[at] = 'x';
+        query[at + 1] = ' ';
+        wanted[at + 1] = '|';
+    }
+    expect_rules(VARIANTS, query, RANKING, wanted);
+}
+
 static void test_long_tokens_are_cut(void **state)
 {
     (void)state;
@@ -222,6 +267,9 @@ int main(void)
         cmocka_unit_test(test_stop_words_and_stems),
         cmocka_unit_test(test_stop_words_of_every_language),
         cmocka_unit_test(test_each_word_of_a_list_is_found),
+        cmocka_unit_test(test_code_is_cut_into_the_parts_of_identifiers),
+        cmocka_unit_test(test_stems_follow_the_language_of_the_text),
+        cmocka_unit_test(test_a_query_with_too_many_variants_keeps_its_words),
         cmocka_unit_test(test_long_tokens_are_cut),
         cmocka_unit_test(test_bad_parameters_are_refused),
     };

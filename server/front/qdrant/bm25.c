@@ -52,7 +52,7 @@ static enum shoal_err take_option(struct bm25 *m, struct slice key, struct json_
                    ? text_rules_language(&m->rules, language, why)
                    : err_set(why, SHOAL_EPARSE, "options.language: must be a string");
     }
-    if (text_rules_take(&m->rules, key, v, arena, &rc, why)) {
+    if (!slice_is(key, "variants") && text_rules_take(&m->rules, key, v, arena, &rc, why)) {
         return rc == SHOAL_OK ? rc : err_at(why, rc, "options");
     }
     return err_set(why, SHOAL_EPARSE, "options: unknown key \"%.*s\"",

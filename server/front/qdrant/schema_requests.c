@@ -174,7 +174,7 @@ static const struct json_key field_params_keys[] = {
                 "For `integer`: it serves `match`; `true` by default.") },
     { PARAMETER("range", &json_bool_type,
                 "For `integer`: it serves `range` and `order_by`; `true` by default.") },
-    { PARAMETER("tokenizer", JSON_ENUM("word", "whitespace", "prefix", "multilingual"),
+    { PARAMETER("tokenizer", JSON_ENUM("word", "whitespace", "prefix", "multilingual", "code"),
                 "For `text`, like all below: how texts are split; `word` by default.") },
     { PARAMETER("lowercase", &json_bool_type, "With `false`, case counts; `true` by default.") },
     { PARAMETER("ascii_folding", &json_bool_type, "With `true`, letters lose their accents.") },
@@ -185,6 +185,9 @@ static const struct json_key field_params_keys[] = {
     { PARAMETER("stopwords", JSON_ANY_OF(&json_slice_type, &stopwords_type),
                 "Words to drop: those of a language, or lists.") },
     { PARAMETER("stemmer", &stemmer_type, "Reduces words to their stems.") },
+    { PARAMETER("variants", &json_bool_type,
+                "BM25 also ranks by stems in each text's own language, and by the parts of "
+                "identifiers. Filters do not.") },
     { PARAMETER("scoring", JSON_ANY_OF(&json_bool_type, &scoring_type),
                 "Lets queries rank by BM25 in this field.") },
 };
