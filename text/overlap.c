@@ -7,10 +7,12 @@
 #include "text/overlap.h"
 
 #include "base/hash.h"
+#include "base/identifier.h"
 #include "text/sentence.h"
 #include "text/utf8.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <math.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -152,6 +154,22 @@ static void read_words(struct slice text, struct compared_words *out)
     end_word(&r);
 }
 
+/* A text that has "parseConfig" has "config", too. */
+static void read_text(struct slice text, struct compared_words *out)
+{
+    read_words(text, out);
+    for (size_t at = 0, end = 0; at < text.len; at = ++end) {
+        while (end < text.len && isalnum((unsigned char)text.data[end])) {
+            end++;
+        }
+        struct slice name = slice_make(text.data + at, end - at);
+        const bool has_parts = identifier_has_parts(name);
+        for (struct slice part; has_parts && identifier_next(&name, &part);) {
+            read_words(part, out);
+        }
+    }
+}
+
 static size_t find_word(const struct compared_words *in, const struct compared_word *w)
 {
     size_t i = 0;
@@ -237,7 +255,7 @@ static enum shoal_err look_for_all(const struct compared_words *asked,
     for (size_t i = 0; i < len; i++) {
         words.len = 0;
         for (size_t p = 0; p < OVERLAP_PARTS; p++) {
-            read_words(texts[i].parts[p], &words);
+            read_text(texts[i].parts[p], &words);
         }
         for (size_t q = 0; q < asked->len; q++) {
             found[q * len + i] = look_for(&asked->list[q], &words);

@@ -10,6 +10,7 @@
  * cluster. Earlier versions refuse the call, and are known by that. */
 #include "base/mem.h"
 #include "server/catalog/catalog_group.h"
+#include "server/directory/directory_level.h"
 #include "server/directory/directory_private.h"
 #include "wire/json_call.h"
 
@@ -43,6 +44,7 @@ enum shoal_err directory__print_gossip(struct directory *d, struct buf *out)
         address_book_note(&d->book, d->config.url, d->config.identity, now_ns);
     }
     json_member_u64(&w, "epoch", d->map->epoch);
+    json_member_u64(&w, "level", DIRECTORY_LEVEL);
     json_member_bool(&w, "is_blank", directory__is_blank(d));
     address_book_print(&d->book, now_ns, &w);
     directory__print_notices(d, now_ns, &w);
@@ -258,4 +260,32 @@ bool directory_has_earlier_nodes(struct directory *d)
     const bool has_some = d->earlier_len > 0;
     mutex_unlock(&d->mutex);
     return has_some;
+}
+
+static uint64_t ask_level(struct directory *d, const struct catalog_node *n)
+{
+    const uint64_t deadline_ns = clock_mono_ns(d->config.clock) + GOSSIP_MS * UINT64_C(1000000);
+    struct json_doc *doc = NULL;
+    struct buf reply;
+    uint64_t level = 0;
+    buf_init(&reply, GOSSIP_BYTES_MAX);
+    if (directory_call(d, directory_address(d, n->url, n->identity).text, "catalog.gossip",
+                       SLICE_LIT("{}"), deadline_ns, &reply, NULL) == SHOAL_OK &&
+        json_parse(buf_slice(&reply), &doc, NULL) == SHOAL_OK) {
+        (void)json_get_u64(json_root(doc), "level", &level);
+    }
+    json_free(doc);
+    buf_release(&reply);
+    return level;
+}
+
+bool directory_nodes_have_level(struct directory *d, uint64_t level)
+{
+    struct catalog_map *m = directory_map(d);
+    bool all_have = true;
+    for (const struct catalog_node *n = m->nodes; all_have && n < m->nodes + m->nodes_len; n++) {
+        all_have = n->is_lost || directory_is_self(d, n) || ask_level(d, n) >= level;
+    }
+    catalog_map_unref(m);
+    return all_have;
 }

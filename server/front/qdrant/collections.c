@@ -7,6 +7,7 @@
 #include "server/front/qdrant/points.h"
 #include "server/front/qdrant/settings.h"
 #include "server/front/qdrant/status.h"
+#include "server/rag/retrieve/word_index.h"
 #include "server/service/call_zones.h"
 
 #include <math.h>
@@ -202,7 +203,7 @@ static void put_fields(struct json_writer *w, const struct query_info *info)
         json_begin_object(w);
         json_member_str(w, "data_type", f->type);
         if (f->schema.len > 0 && f->schema.data[0] == '{') {
-            json_member_raw(w, "params", f->schema);
+            json_member_raw(w, "params", word_index_shown(f->schema));
         }
         json_member_u64(w, "points", f->points);
         json_end_object(w);

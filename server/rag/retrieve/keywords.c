@@ -1,12 +1,19 @@
 #include "server/rag/retrieve/keywords.h"
 
+#include "base/json/json_body.h"
 #include "base/scan.h"
 #include "server/rag/retrieve/english.h"
+#include "text/literal.h"
 
 #include <ctype.h>
 #include <string.h>
 
 #define STOP_WORD_BYTES_MAX 16
+#define LITERALS_MAX 8 /* Further ones count as ordinary words. */
+/* The bonus of a literal that is the whole query. It is as wide as the range of the reranker. */
+#define LITERAL_BONUS 4.0f
+/* A literal with a smaller bonus is not worth the search for a phrase. */
+#define SEARCHED_BONUS_MIN 0.1f
 
 /* The list of English stop words lacks these. They are rare in documents, so they would weigh more
  * than the subject of "How many directors?" */
@@ -66,4 +73,57 @@ enum shoal_err keywords_overlap(struct slice question, const struct overlap_text
     struct slice keywords;
     const enum shoal_err rc = blank_stop_words(question, arena, &keywords);
     return rc == SHOAL_OK ? overlap_measure(keywords, texts, len, arena, out, NULL) : rc;
+}
+
+static float bonus_of(const struct literal *l, struct slice query)
+{
+    const float share = l->is_quoted ? 1 : (float)l->text.len / (float)query.len;
+    return LITERAL_BONUS * share * share;
+}
+
+float keywords_literal_bonus(struct slice query, const struct passage *p)
+{
+    struct slice rest = query;
+    struct literal l;
+    float bonus = 0;
+    for (size_t n = 0; n < LITERALS_MAX && literal_next(&rest, &l); n++) {
+        if (literal_is_in(l.text, p->text) || literal_is_in(l.text, p->section) ||
+            literal_is_in(l.text, p->title) || literal_is_in(l.text, p->document)) {
+            bonus += bonus_of(&l, query);
+        }
+    }
+    return bonus;
+}
+
+enum shoal_err keywords_literal_filter(struct slice query, struct arena *arena,
+                                       const struct filter **out)
+{
+    struct slice rest = query;
+    struct literal l;
+    struct buf json;
+    struct json_writer w;
+    bool has_some = false;
+    buf_init(&json, SIZE_MAX / 2);
+    json_writer_init(&w, &json);
+    json_begin_object(&w);
+    json_open_array(&w, "should");
+    for (size_t n = 0; n < LITERALS_MAX && literal_next(&rest, &l); n++) {
+        if (bonus_of(&l, query) >= SEARCHED_BONUS_MIN) {
+            has_some = true;
+            json_begin_object(&w);
+            json_member_str(&w, "key", "text");
+            json_open_object(&w, "match");
+            json_member_string(&w, "phrase", l.text);
+            json_end_object(&w);
+            json_end_object(&w);
+        }
+    }
+    json_end_array(&w);
+    json_end_object(&w);
+    *out = NULL;
+    const enum shoal_err rc = has_some && json.failed == SHOAL_OK
+                                  ? filter_parse_text(buf_slice(&json), arena, out, NULL)
+                                  : json.failed;
+    buf_release(&json);
+    return rc;
 }

@@ -6,6 +6,7 @@
 #include "server/auth/caller.h"
 #include "server/rag/embed_queries.h"
 #include "server/rag/retrieve/english.h"
+#include "server/rag/retrieve/keywords.h"
 #include "server/rag/retrieve/ranking.h"
 #include "server/rag/retrieve/word_index.h"
 #include "text/document.h"
@@ -18,7 +19,7 @@
 
 /* Found each way, so that the right one is among them: of 625 it was always among the first 8. */
 #define CANDIDATES_MIN 16
-#define WAYS_MAX (2 + WORD_INDEX_FIELDS)
+#define WAYS_MAX (3 + WORD_INDEX_FIELDS)
 #define CANDIDATES_MAX (WAYS_MAX * PASSAGES_MAX)
 
 enum shoal_err passage_keep_text(struct json_value payload, const char *key, struct arena *arena,
@@ -91,9 +92,8 @@ enum shoal_err passage_keep_tenant(const struct collection *c, const struct poin
                : SHOAL_OK;
 }
 
-/* False when the hit is no chunk of a document. */
-static enum shoal_err read_hit(const struct collection *c, const struct query_hit *hit,
-                               struct arena *arena, struct passage *out, bool *is_passage)
+enum shoal_err passage_read(const struct collection *c, const struct query_hit *hit,
+                            struct arena *arena, struct passage *out, bool *is_passage)
 {
     struct json_doc *doc = NULL;
     *is_passage = false;
@@ -206,6 +206,11 @@ static enum shoal_err search_fields(const struct hybrid_search *s, size_t fields
     if (s->query->words.len > 0) {
         ways[len++] = by_words(word_index_fields[0], s->query->words, s->each);
     }
+    ways[len] = by_words(word_index_fields[0], s->query->text, s->each);
+    if (keywords_literal_filter(s->query->text, s->ctx->arena, &ways[len].filter) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    len += ways[len].filter != NULL;
     struct query_plan plan = { .root = ways[0], .what = { .with_payload = true } };
     plan.root.filter = s->query->filter;
     plan.root.limit = (uint32_t)len * s->each;
@@ -232,16 +237,16 @@ static enum shoal_err search(struct gateway *g, const struct hybrid_search *s,
                              struct query_answer *out, struct errbuf *why)
 {
     enum shoal_err rc = search_fields(s, WORD_INDEX_FIELDS, out, why);
-    if (rc != SHOAL_EINVAL) {
-        return rc;
+    const bool lacks_index = rc == SHOAL_EINVAL;
+    if (lacks_index) {
+        err_clear(why);
+        rc = search_fields(s, WORD_INDEX_FIELDS - 1, out, why);
     }
-    err_clear(why);
-    rc = search_fields(s, WORD_INDEX_FIELDS - 1, out, why);
     if (rc == SHOAL_EINVAL) {
         err_clear(why);
         rc = search_vectors(s, out, why);
     }
-    if (rc != SHOAL_OK || out->len == 0) {
+    if (rc != SHOAL_OK || out->len == 0 || !(lacks_index || word_index_is_due(g, s->collection))) {
         return rc;
     }
     struct errbuf trouble = { 0 };
@@ -312,7 +317,7 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     }
     for (size_t i = 0; i < answer.len; i++) {
         bool is_passage = false;
-        rc = read_hit(c, &answer.hits[i], ctx->arena, &list[len], &is_passage);
+        rc = passage_read(c, &answer.hits[i], ctx->arena, &list[len], &is_passage);
         if (rc != SHOAL_OK) {
             return rc;
         }

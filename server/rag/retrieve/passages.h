@@ -112,6 +112,10 @@ SHOAL_MUST_CHECK enum shoal_err passages_find(struct gateway *g, const struct co
                                               const struct query_context *ctx,
                                               const struct passages_query *q, struct passages *out,
                                               struct errbuf *why);
+/* Reads a passage into the arena. A hit that is no chunk of a document is none. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err passage_read(const struct collection *c,
+                                             const struct query_hit *hit, struct arena *arena,
+                                             struct passage *out, bool *is_passage);
 /* Copies a text of a chunk's payload into the arena. A member that is no text gives an empty one.
  * SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err passage_keep_text(struct json_value payload, const char *key,

@@ -211,7 +211,8 @@ static enum shoal_err order_first(struct ranking *r)
         c->passage.overlap = overlap[i];
         c->passage.topic = topic[i];
         c->order = c->passage.score + calibration.ordering.overlap_weight * overlap[i] +
-                   calibration.ordering.topic_weight * topic[i];
+                   calibration.ordering.topic_weight * topic[i] +
+                   keywords_literal_bonus(r->query->text, &c->passage);
         c->passage.relevance = relevance(&c->passage);
     }
     qsort(r->list, r->len, sizeof(*r->list), compare_candidates);

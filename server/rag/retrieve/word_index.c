@@ -1,6 +1,9 @@
 #include "server/rag/retrieve/word_index.h"
 
+#include "base/hash.h"
 #include "server/collection/strict_hold.h"
+#include "server/directory/directory_level.h"
+#include "server/gateway/gateway_config.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -48,24 +51,43 @@ struct slice word_index_path(struct slice document, char room[WORD_INDEX_PATH_MA
     return slice_make(room, len > 0 && room[len - 1] == ' ' ? len - 1 : len);
 }
 
-/* No stems and no stop words: a collection may be in any language, or in several. */
-#define DEFINITION                                                                \
-    "{\"type\": \"text\", \"tokenizer\": \"multilingual\", \"lowercase\": true, " \
-    "\"ascii_folding\": true, \"scoring\": true}"
+/* It names no language, since a collection may be in several. It is spelled as shards keep it. */
+#define COMMON_DEFINITION                                                                          \
+    "{\"type\":\"text\",\"tokenizer\":\"multilingual\",\"lowercase\":true,\"ascii_folding\":true," \
+    "\"scoring\":true"
+#define EARLIER_DEFINITION COMMON_DEFINITION "}"
+#define DEFINITION COMMON_DEFINITION ",\"variants\":true}"
+#define CHECK_INTERVAL_NS UINT64_C(60000000000)
+#define CHECK_SLOTS 1024
 
-static bool has_index(const struct query_info *info, struct slice field)
+struct slice word_index_shown(struct slice definition)
+{
+    return slice_is(definition, DEFINITION) ? SLICE_LIT(EARLIER_DEFINITION) : definition;
+}
+
+/* Collections that share a slot are only checked more often. */
+bool word_index_is_due(struct gateway *g, const struct collection *c)
+{
+    static _Atomic uint64_t checked[CHECK_SLOTS];
+    const uint64_t key = hash64_seeded(&c->shards[0].id, sizeof(uint64_t), (uintptr_t)g);
+    const uint64_t now = key + clock_mono_ns(gateway_clock(g)) / CHECK_INTERVAL_NS;
+    return atomic_exchange(&checked[key % CHECK_SLOTS], now) != now;
+}
+
+/* Empty: the field has no index. */
+static struct slice definition_of(const struct query_info *info, struct slice field)
 {
     for (size_t i = 0; i < info->fields_len; i++) {
         if (slice_equal(info->fields[i].name, field)) {
-            return true;
+            return info->fields[i].schema;
         }
     }
-    return false;
+    return slice_make(NULL, 0);
 }
 
 static enum shoal_err add_index(struct gateway *g, const struct collection *c,
                                 const struct query_context *ctx, struct slice field,
-                                struct errbuf *why)
+                                const char *definition, struct errbuf *why)
 {
     uint64_t retry_after_s = 0;
     const struct strict_request request = {
@@ -76,9 +98,8 @@ static enum shoal_err add_index(struct gateway *g, const struct collection *c,
         return rc;
     }
     char text[256];
-    const int len = snprintf(text, sizeof(text),
-                             "{\"field_name\": \"%.*s\", \"field_schema\": " DEFINITION "}",
-                             (int)field.len, field.data);
+    const int len = snprintf(text, sizeof(text), "{\"field_name\": \"%.*s\", \"field_schema\": %s}",
+                             (int)field.len, field.data, definition);
     const struct slice payload = slice_make(text, (size_t)len);
     const struct rand_source *r = gateway_rand(g);
     struct op op = { .kind = OP_CREATE_INDEX, .payloads = &payload };
@@ -97,9 +118,19 @@ enum shoal_err word_index_add(struct gateway *g, struct slice collection,
         return rc;
     }
     rc = query_info(c, ctx, &info, why);
+    bool has_asked = false;
+    bool is_upgraded = false; /* A node of an earlier version could not apply the definition. */
     for (size_t i = 0; i < WORD_INDEX_FIELDS && rc == SHOAL_OK; i++) {
-        if (!has_index(&info, word_index_fields[i])) {
-            rc = add_index(g, c, ctx, word_index_fields[i], why);
+        const struct slice present = definition_of(&info, word_index_fields[i]);
+        if (present.len > 0 && !slice_is(present, EARLIER_DEFINITION)) {
+            continue;
+        }
+        is_upgraded = has_asked ? is_upgraded
+                                : directory_nodes_have_level(gateway_parts(g)->directory, 1);
+        has_asked = true;
+        if (present.len == 0 || is_upgraded) {
+            rc = add_index(g, c, ctx, word_index_fields[i],
+                           is_upgraded ? DEFINITION : EARLIER_DEFINITION, why);
         }
     }
     collection_unref(c);

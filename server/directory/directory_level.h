@@ -1,0 +1,16 @@
+/* Level: what a process can do that earlier versions cannot. Each tells it in its gossip.
+ *
+ * Threads: any. */
+#ifndef SHOAL_SERVER_DIRECTORY_DIRECTORY_LEVEL_H
+#define SHOAL_SERVER_DIRECTORY_DIRECTORY_LEVEL_H
+
+#include "server/directory/directory.h"
+
+/* Versions up to 0.3.0 tell none. 1: text indexes with variants. */
+#define DIRECTORY_LEVEL 1
+
+/* Asks every node that is not lost, and returns whether all answer with at least this level. Blocks
+ * for up to half a second a node. */
+bool directory_nodes_have_level(struct directory *d, uint64_t level);
+
+#endif
