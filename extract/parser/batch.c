@@ -55,6 +55,8 @@ void batch__put_result(const struct parser_job *job, struct buf *out)
         };
         put_string(out, c->heading);
         put_string(out, c->text);
+        put_string(out, c->gap);
+        put_string(out, c->lines);
         (void)buf_append(out, numbers, sizeof(numbers));
         put_string(out, slice_make(c->spans, c->spans_len * sizeof(*c->spans)));
     }
@@ -106,6 +108,8 @@ static void take_chunk(struct batch_reader *r, size_t text_len, struct text_chun
 {
     c->heading = take_utf8(r, DOCUMENT_HEADING_BYTES_MAX);
     c->text = take_utf8(r, CHUNK_BYTES_MAX);
+    c->gap = take_utf8(r, UINT32_MAX);
+    c->lines = take_utf8(r, UINT32_MAX);
     c->begin = take_number(r, text_len);
     c->end = take_number(r, text_len);
     c->words = take_number(r, CHUNK_WORDS_DEFAULT);

@@ -30,6 +30,8 @@ struct cutter {
     uint32_t words_max;
     struct unit_cutter units;
     struct buf chunks; /* array of struct text_chunk, ids to come */
+    size_t covered;    /* The chunks so far end here. */
+    size_t mark;       /* the first of the document's places that no chunk has yet */
 };
 
 static struct slice part(const struct cutter *c, size_t begin, size_t end)
@@ -65,6 +67,35 @@ static struct slice with_context(struct cutter *c, const struct context *context
     return slice_make(text, len);
 }
 
+static void set_lines(struct cutter *c, struct text_chunk *chunk)
+{
+    const struct document *d = c->document;
+    const size_t from = c->covered < chunk->begin ? c->covered : chunk->begin;
+    const struct context new_line = { .lines = { SLICE_LIT("") }, .len = 1 };
+    long at = (long)chunk->begin;
+    long line = chunk->line;
+    struct buf steps;
+    buf_init(&steps, SIZE_MAX / 2);
+    for (; c->mark < d->places_len && d->places[c->mark].begin < chunk->end; c->mark++) {
+        const struct place_mark *m = &d->places[c->mark];
+        if (m->place.line > 0 && chunk->line > 0) {
+            (void)buf_printf(&steps, "%s%ld", steps.len > 0 ? "," : "", (long)m->begin - at);
+            if (m->place.line != line + 1) {
+                (void)buf_printf(&steps, ":%ld", (long)m->place.line - line);
+            }
+            at = (long)m->begin;
+            line = m->place.line;
+        }
+    }
+    /* A document may be made of several texts, and each begins a line. */
+    chunk->gap = part(c, from, chunk->begin);
+    chunk->gap = c->covered == 0 ? with_context(c, &new_line, chunk->gap) : chunk->gap;
+    c->covered = chunk->end;
+    if (buf_keep(&steps, c->arena, &chunk->lines) != SHOAL_OK || chunk->gap.data == NULL) {
+        c->chunks.failed = SHOAL_ENOMEM;
+    }
+}
+
 static void put_chunk(struct cutter *c, struct slice heading, size_t begin, size_t end,
                       const struct context *context)
 {
@@ -96,6 +127,7 @@ static void put_chunk(struct cutter *c, struct slice heading, size_t begin, size
             return;
         }
     }
+    set_lines(c, &made);
     made.words = unit__words(unit__measure(made.text));
     assert(begin < end && made.words <= c->words_max);
     buf_append(&c->chunks, &made, sizeof(made));

@@ -50,6 +50,12 @@ struct text_chunk {
     uint32_t line;
     const struct page_box *spans; /* of its own text; see document_spans() */
     size_t spans_len;
+    /* These two let the document's lines be put together again. The gap is the text between the
+     * chunk before and its own: blanks, line ends and headings. `lines` has the places in both at
+     * which counting line ends would go wrong, as in "-9:-2,9:2,78". Each is a step in bytes and a
+     * step in lines, which is 1 unless given. The first steps are from `begin` and `line`.
+     * Without lines.data neither is known. */
+    struct slice gap, lines;
 };
 
 /* All of *out lies in the arena; headings and most texts are the document's. SHOAL_EINVAL config;

@@ -124,6 +124,8 @@ enum shoal_err chunk_halve(const struct text_chunk *chunk, struct arena *arena,
     out[0].end = chunk->begin + (cut.end - own);
     out[1].text = slice_make(text.data + cut.begin, text.len - cut.begin);
     out[1].begin = chunk->begin + (cut.begin - own);
+    out[1].gap = slice_make(text.data + cut.end, cut.begin - cut.end);
+    out[1].lines.len = 0; /* Those of the first half reach through both. */
     if (cut.context.len > 0) {
         char *joined = arena_alloc(arena, cut.context.len + 1 + out[1].text.len);
         if (joined == NULL) {

@@ -2,8 +2,8 @@
  * listed, shown and deleted.
  *
  *     payload: {"document", "path_words", "title", "section", "text", "chunk", "chunks", "begin",
- *               "end", "page"?, "line"?, "boxes"?, "spans"?, "ocr"?, "source"?, "metadata"?, and in
- *               heads what documents_head.h lists}
+ *               "end", "page"?, "line"?, "gap"?, "lines"?, "boxes"?, "spans"?, "ocr"?, "source"?,
+ *               "metadata"?, and in heads what documents_head.h lists}
  *
  * "begin" and "end" are offsets in the document's plain text. "chunks" counts those of the
  * document; in one that came in parts, it counts up to the end of the chunk's part.

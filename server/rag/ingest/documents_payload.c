@@ -164,6 +164,12 @@ enum shoal_err documents_payload(const struct documents_batch *b, const struct d
     if (c->line > 0) {
         json_member_u64(&w, "line", c->line);
     }
+    if (c->gap.len > 0) {
+        json_member_string(&w, "gap", c->gap);
+    }
+    if (c->lines.data != NULL) {
+        json_member_string(&w, "lines", c->lines);
+    }
     put_boxes(&w, c);
     spans_put(&w, c->spans, c->spans_len);
     if (c->is_ocr) {
