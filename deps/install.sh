@@ -21,7 +21,7 @@ missing() {
         [ "${SHOAL_PARQUET:-ON}" = OFF ] || steps+=("face parquet")
     fi
     [ -z "$("$DEPS_DIR/apt.sh" missing)" ] || echo apt-install
-    for step in "${steps[@]}" "face encoding" "face compound" pdfium qdrant; do
+    for step in "${steps[@]}" "face encoding" "face compound" "face regex" pdfium qdrant; do
         # shellcheck disable=SC2086 # a script and its word
         set -- $step
         step=${step#face }

@@ -1,14 +1,14 @@
 # The slow steps of install.sh side by side. They share one job server, so that every core has work
 # and none has too much.
 .PHONY: apt-install llama_core llama_extras native pdfium qdrant raft parquet encoding \
-	compound
+	compound regex
 apt-install:
 	+@deps/apt.sh
 llama_core llama_extras:
 	+@deps/llama.sh $(@:llama_%=%) build
 native pdfium qdrant:
 	+@deps/$@.sh build
-raft parquet encoding compound:
+raft parquet encoding compound regex:
 	+@deps/face.sh $@ build
 
 llama_extras: llama_core

@@ -37,7 +37,7 @@ OF_SYSTEM = re.compile(
     r"(ld-linux.*|lib(c|m|mvec|dl|rt|pthread|resolv|anl|util|stdc\+\+|gcc_s))\.so"
 )
 #: The crates behind C functions, whose dependencies are linked into the programs.
-FACES = ("raft", "parquet", "encoding", "compound")
+FACES = ("raft", "parquet", "encoding", "compound", "regex")
 #: Where the crates of deps/native have the libraries that they carry.
 NATIVE = {
     "faiss": ("faiss-sys", "faiss"),

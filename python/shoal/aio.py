@@ -76,6 +76,7 @@ class AsyncCollection:
     ingest = _awaited(Collection.ingest)
     add = _awaited(Collection.add)
     search = _awaited(Collection.search)
+    grep = _awaited(Collection.grep)
     documents = _awaited(Collection.documents)
     remove = _awaited(Collection.remove)
     erase = _awaited(Collection.erase)

@@ -138,6 +138,31 @@ class Passages(Table[Passage]):
         return cls(_known(Passage, p) for p in answer)
 
 
+@dataclass(frozen=True)
+class Line:
+    """A line of a document that ``grep`` has found. Its fields are those of the HTTP API."""
+
+    document: str
+    text: str
+    line: int | None = None
+    page: int | None = None
+    tenant: str | None = None
+    truncated: bool = False
+    approximate: bool = False
+
+    def __str__(self) -> str:
+        place = f"page {self.page}" if self.page else self.line or ""
+        return f"{self.document}:{place}:{self.text}"
+
+
+class Lines(Table[Line]):
+    """Lines. Those of a document stand together and in order."""
+
+    @classmethod
+    def of(cls, answer: Iterable[Mapping[str, Any]]) -> Lines:
+        return cls(_known(Line, line) for line in answer)
+
+
 @dataclass(frozen=True, repr=False)
 class Answer:
     """An answer from documents. ``print()`` shows it with its citations."""

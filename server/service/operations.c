@@ -43,7 +43,7 @@ extern const struct handler create_documents_handler, put_documents_handler,
 extern const struct handler erase_documents_handler;
 extern const struct handler list_rollouts_handler, start_rollout_handler, roll_back_rollout_handler;
 extern const struct handler get_embedder_handler, change_embedder_handler;
-extern const struct handler search_passages_handler, ask_handler;
+extern const struct handler search_passages_handler, grep_handler, ask_handler;
 
 const char *const option_names[OPTIONS_LEN] = {
     "wait", "ordering",      "timeout",        "consistency", "priority", "checksum", "trace",
@@ -330,6 +330,8 @@ const struct operation operation_table[] = {
       SLOW, &change_embedder_handler },
     { "search_passages", "POST", "/v1/collections/{c}/search", NEEDS_READ,
       OPTIONS_READ | OPTION_TENANT, READS | SLOW, &search_passages_handler },
+    { "grep", "POST", "/v1/collections/{c}/grep", NEEDS_READ, OPTIONS_READ | OPTION_TENANT,
+      READS | SLOW, &grep_handler },
     { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_SEARCH | OPTION_TENANT,
       READS | SLOW | GENERATES, &ask_handler },
 

@@ -8,7 +8,7 @@ import subprocess
 import urllib.request
 
 import pytest
-from shoald import ALL_ROLES, Shoald
+from shoald import ALL_ROLES, Shoald, until
 from test_earlier import check_answers
 from test_folder import User
 
@@ -32,6 +32,19 @@ def check_documents(server, collection, notes):
             assert original.read() == (notes / document).read_bytes()
     total = server.ok("POST", f"{path}/ask", {"question": "What is the total fee of all boats?"})
     assert "560" in total["answer"]
+    check_lines_and_stems(server, collection)
+
+
+def check_lines_and_stems(server, collection):
+    def lines(pattern):
+        page = server.ok("POST", f"/v1/collections/{collection}/grep", {"pattern": pattern})
+        return [(line.get("line"), line.get("page"), line["text"]) for line in page["lines"]]
+
+    assert lines("pontoon") == [(8, None, "2. Tie up at the east pontoon.")]
+    assert lines("Pets") == [(None, 2, "Pets are allowed in the cabin.")]
+    by_stem = {"query": {"text": "pontoons"}, "using": "text"}
+    until(lambda: server.ok("POST", f"/collections/{collection}/points/query", by_stem)["points"],
+          [server])
 
 
 def check_indexes(server):

@@ -186,6 +186,8 @@ def test_calls_are_cut_by_every_limit(shoal):
     with shoal.open("data") as db:
         ids = db.add([f"screw {n}" for n in range(1001)])
         assert [p.number for p in db.search("screw", limit=70)] == list(range(1, 71))
+        assert sorted(line.text for line in db.grep(r"SCREW \d", regex=True, ignore_case=True)) == (
+            sorted(f"screw {n}" for n in range(1001)))
         assert db.remove(*ids) == 1001
 
 

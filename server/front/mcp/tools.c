@@ -42,6 +42,20 @@ static const struct mcp_field search_results[] = {
     { 0 },
 };
 
+static const struct mcp_field grep_arguments[] = {
+    { .name = "pattern", .is_required = true },
+    { .name = "regex" },
+    { .name = "ignore_case" },
+    { .name = "first_only" },
+    { .name = "limit" },
+    { .name = "offset" },
+    { FILTER },
+    { 0 },
+};
+static const struct mcp_field grep_results[] = {
+    { .name = "lines" }, { .name = "stopped" }, { .name = "next_offset" }, { 0 }
+};
+
 /* --- ask -------------------------------------------------------------------------------------- */
 
 static const struct mcp_field ask_arguments[] = {
@@ -155,6 +169,11 @@ static const struct mcp_tool tools[] = {
       "Finds the passages of the user's documents that fit a text, by meaning and by words, best "
       "first. Use it to gather sources, and whenever you want to reason over them yourself.",
       "search_passages", search_arguments, search_results },
+    { "grep", "Find lines",
+      "Finds every line of the user's documents that has a text or matches a regular expression. "
+      "Use it for names, paths and error codes, and with first_only to list the files that have "
+      "one. While next_offset is not null, call again with that offset.",
+      "grep", grep_arguments, grep_results },
     { "ask", "Ask the documents",
       "Answers a factual question from the user's documents. The answer cites and quotes them, and "
       "its verdict says whether the citations bear it out. It also counts and adds the rows of "

@@ -2,24 +2,23 @@
 
 #include "base/json/json.h"
 #include "base/scan.h"
-#include "query/own.h"
-#include "server/auth/caller.h"
 #include "server/rag/calibration_tables.h"
 #include "server/rag/compute/citing.h"
 #include "server/rag/compute/file_question.h"
+#include "server/rag/compute/grep.h"
 #include "server/rag/ingest/documents_named.h"
-#include "server/rag/retrieve/word_index.h"
+#include "text/literal.h"
 #include "text/sentence.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define SHOWN_MAX 40      /* documents in an answer */
-#define MATCHED_MAX 1000  /* documents that are counted by their words */
+#define SHOWN_MAX 40               /* documents that are cited, or named out of all */
+#define MATCHED_MAX GREP_LINES_MAX /* documents that are read for a list */
 #define COMPARED_MAX 5000 /* Of more documents, none is chosen as the latest. */
 #define PAGE_POINTS 128
 #define SCRATCH_BYTES_MAX (256u << 20)
-#define TEXT_BYTES_MAX (1u << 20)
+#define TEXT_BYTES_MAX (4u << 20)
 
 /* --- reading documents ---------------------------------------------------------------------- */
 
@@ -28,94 +27,38 @@ struct found_files {
     struct passage *list;
     struct slice *dates; /* of their metadata */
     size_t len, max;
-    bool with_text;
-    bool is_cut; /* There are more than `max`. */
+    bool is_cut; /* There may be more. */
 };
 
-static enum shoal_err keep_file(const struct compute_request *r, const struct shard_record *record,
-                                struct json_value payload, struct found_files *f)
+static enum shoal_err take_record(const struct compute_request *r,
+                                  const struct shard_record *record, struct found_files *f)
 {
     struct arena *arena = r->ctx->arena;
-    static const char *const keys[] = { "document", "title", "section", "source", "text" };
-    struct passage *p = &f->list[f->len];
-    struct slice *const texts[] = { &p->document, &p->title, &p->section, &p->source, &p->text };
-    struct json_value metadata;
-    *p = (struct passage){ .id = record->id,
-                           .relevance = 1,
-                           .is_ocr = json_is_true(payload, "ocr") };
-    (void)json_get_u64(payload, "begin", &p->begin);
-    (void)json_get_u64(payload, "end", &p->end);
-    (void)json_get_u64(payload, "page", &p->page);
-    (void)json_get_u64(payload, "line", &p->line);
-    enum shoal_err rc = passage_keep_tenant(r->collection, &p->id, payload, arena, &p->tenant);
-    for (size_t i = 0; i < (f->with_text ? 5u : 2u) && rc == SHOAL_OK; i++) {
-        rc = passage_keep_text(payload, keys[i], arena, texts[i]);
-    }
-    if (rc == SHOAL_OK && json_get(payload, "metadata", &metadata)) {
-        rc = passage_keep_text(metadata, "date", arena, &f->dates[f->len]);
-    }
-    f->len++;
-    return rc;
-}
-
-static enum shoal_err take_record(const struct compute_request *r,
-                                  const struct shard_record *record, struct arena *scratch,
-                                  struct found_files *f)
-{
     struct json_doc *doc = NULL;
-    struct passage file = { .id = record->id };
+    struct json_value metadata;
+    struct slice id;
     enum shoal_err rc = json_parse(record->payload, &doc, NULL);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
     }
-    rc = passage_keep_tenant(r->collection, &record->id, json_root(doc), scratch, &file.tenant);
-    bool is_new = rc == SHOAL_OK && json_get_string(json_root(doc), "document", &file.document);
-    for (size_t i = 0; f->with_text && i < f->len && is_new; i++) {
-        is_new = !passages_share_document(&f->list[i], &file);
+    const struct json_value payload = json_root(doc);
+    const bool is_document = json_get_string(payload, "document", &id);
+    f->is_cut = f->is_cut || (is_document && f->len == f->max);
+    if (is_document && !f->is_cut) {
+        struct passage *p = &f->list[f->len];
+        rc = passage_keep_tenant(r->collection, &record->id, payload, arena, &p->tenant);
+        rc = rc == SHOAL_OK ? passage_keep_text(payload, "document", arena, &p->document) : rc;
+        rc = rc == SHOAL_OK ? passage_keep_text(payload, "title", arena, &p->title) : rc;
+        if (rc == SHOAL_OK && json_get(payload, "metadata", &metadata)) {
+            rc = passage_keep_text(metadata, "date", arena, &f->dates[f->len]);
+        }
+        f->len++;
     }
-    f->is_cut = f->is_cut || (is_new && f->len == f->max);
-    rc = is_new && !f->is_cut ? keep_file(r, record, json_root(doc), f) : rc;
     json_free(doc);
     return rc;
 }
 
-static enum shoal_err filter_documents(const struct passage *list, size_t len, struct arena *arena,
-                                       const struct filter **out)
-{
-    struct scalar *ids = arena_array(arena, len, sizeof(*ids));
-    if (ids == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    for (size_t i = 0; i < len; i++) {
-        ids[i] = (struct scalar){ .kind = SCALAR_TEXT, .text = list[i].document };
-    }
-    return filter_has_value(SLICE_LIT("document"), ids, len, false, arena, out, NULL);
-}
-
-/* Narrows a filter to the documents that have not been found yet. A caller who sees all points gets
- * those of tenants again, since another tenant may have a document with the same id. */
-static enum shoal_err without_found(const struct collection *c, const struct found_files *f,
-                                    struct arena *arena, const struct filter **filter)
-{
-    static const char no_tenant[] = "{\"must\":[{\"is_empty\":{\"key\":\"" TENANT_MEMBER "\"}}]}";
-    const struct filter *conditions[2] = { NULL };
-    const struct filter *known = NULL;
-    const struct filter **parts = arena_array(arena, 2, sizeof(*parts));
-    enum shoal_err rc = parts == NULL ? SHOAL_ENOMEM
-                                      : filter_documents(f->list, f->len, arena, &conditions[0]);
-    if (rc == SHOAL_OK && collection_owner(c).len == 0) {
-        rc = filter_parse_text(SLICE_LIT(no_tenant), arena, &conditions[1], NULL);
-    }
-    rc = rc == SHOAL_OK ? filter_all(conditions, 2, arena, &known) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    parts[0] = *filter;
-    rc = filter_none(&known, 1, arena, &parts[1]);
-    return rc != SHOAL_OK ? rc : filter_all(parts, 2, arena, filter);
-}
-
-/* Finds the documents that have a chunk which passes the filter. */
+/* Finds the documents whose first chunks the filter selects. */
 static enum shoal_err find_files(const struct compute_request *r, const struct filter *filter,
                                  struct found_files *f, struct errbuf *why)
 {
@@ -134,11 +77,9 @@ static enum shoal_err find_files(const struct compute_request *r, const struct f
                                   .filter = filter,
                                   .what = { .with_payload = true } };
         arena_reset(&scratch);
-        rc = f->with_text && f->len > 0 ? without_found(r->collection, f, &scratch, &q.filter)
-                                        : SHOAL_OK;
-        rc = rc != SHOAL_OK ? rc : query_scroll(r->collection, &ctx, &q, &page, why);
+        rc = query_scroll(r->collection, &ctx, &q, &page, why);
         for (size_t i = 0; rc == SHOAL_OK && i < page.len; i++) {
-            rc = take_record(r, &page.records[i], &scratch, f);
+            rc = take_record(r, &page.records[i], f);
         }
         offset = page.next;
     }
@@ -148,67 +89,119 @@ static enum shoal_err find_files(const struct compute_request *r, const struct f
 
 /* --- which files ---------------------------------------------------------------------------- */
 
-/* The index knows no stems, so a word is looked for with and without the "s" of a plural. */
-static enum shoal_err filter_word(struct slice word, struct arena *arena, const struct filter **out)
+/* Puts letters in the place of the question's literals. Each is then one term without a role, so
+ * that the "not" of "is_not_null" negates nothing. */
+static enum shoal_err mask_literals(struct slice question, struct arena *arena, struct slice *out)
 {
-    const struct filter **parts = arena_array(arena, 2 * WORD_INDEX_FIELDS, sizeof(*parts));
-    char *other = arena_alloc(arena, word.len + 1);
-    enum shoal_err rc = parts == NULL || other == NULL ? SHOAL_ENOMEM : SHOAL_OK;
-    if (rc != SHOAL_OK) {
-        return rc;
+    char *copy = arena_strndup(arena, question.data, question.len);
+    struct literal l;
+    for (struct slice rest = question; copy != NULL && literal_next(&rest, &l);) {
+        memset(copy + (l.text.data - question.data), 'x', l.text.len);
     }
-    const char last = word.data[word.len - 1];
-    const size_t forms_len = word.len > 3 && last >= 'a' && last <= 'z' ? 2 : 1;
-    memcpy(other, word.data, word.len);
-    other[word.len] = 's';
-    const struct slice forms[] = { word,
-                                   slice_make(other, last == 's' ? word.len - 1 : word.len + 1) };
-    for (size_t i = 0; i < forms_len * WORD_INDEX_FIELDS && rc == SHOAL_OK; i++) {
-        rc = filter_has_words(word_index_fields[i % WORD_INDEX_FIELDS],
-                              forms[i / WORD_INDEX_FIELDS], arena, &parts[i], NULL);
-    }
-    return rc != SHOAL_OK ? rc : filter_any(parts, forms_len * WORD_INDEX_FIELDS, arena, out);
+    *out = slice_make(copy, question.len);
+    return copy == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
-static enum shoal_err filter_subject(const struct compute_request *r,
-                                     const struct question_terms *q, term_set subject,
-                                     const struct filter **out)
+/* What the documents must all have. */
+struct mentions {
+    struct grep_query list[TERMS_MAX];
+    size_t len;
+    size_t literals; /* so many of them */
+    bool
+        drops_words; /* Ordinary words beside a literal, as in "the function f_1", are not asked. */
+};
+
+static void add_mention(struct slice question, const struct question_terms *q, term_set terms,
+                        struct mentions *m)
 {
-    const struct filter **parts = arena_array(r->ctx->arena, TERMS_MAX + 1, sizeof(*parts));
-    size_t len = 0;
-    if (parts == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    parts[len++] = r->filter;
-    while (subject != 0) {
-        /* Terms that touch, as those of "B12" do, are one word of the index. */
-        size_t term = terms_first(subject);
-        const size_t begin = q->tokens[term].begin;
-        while ((subject & term_bit(term + 1)) != 0 &&
-               q->tokens[term + 1].begin == q->tokens[term].end) {
-            term++;
+    const char *begin = question.data + q->tokens[terms_first(terms)].begin;
+    const char *end = question.data + q->tokens[terms_last(terms)].end;
+    const size_t before = m->len;
+    struct literal l;
+    for (struct slice rest = question; literal_next(&rest, &l) && m->len < TERMS_MAX;) {
+        if (l.text.data >= begin && l.text.data < end) {
+            m->list[m->len++] = (struct grep_query){ .pattern = l.text };
         }
-        subject &= ~(term_bit(term + 1) - 1);
-        const struct slice word = slice_make(q->text.data + begin, q->tokens[term].end - begin);
-        const enum shoal_err rc = filter_word(word, r->ctx->arena, &parts[len++]);
+    }
+    m->literals += m->len - before;
+    m->drops_words = m->drops_words || (m->len > before && m->len - before < terms_count(terms));
+    if (m->len == before && m->len < TERMS_MAX) {
+        const struct slice words = slice_make(begin, (size_t)(end - begin));
+        m->list[m->len++] = (struct grep_query){ .pattern = words,
+                                                 .ignores_case = !literal_has_capital(words) };
+    }
+}
+
+/* "And" and commas divide the subject. */
+static void read_mentions(struct slice question, const struct question_terms *q, term_set subject,
+                          struct mentions *out)
+{
+    term_set terms = 0;
+    for (size_t i = 0; i <= q->len; i++) {
+        if (i < q->len && q->roles[i] != ROLE_AND && q->tokens[i].text[0] != ',') {
+            terms |= subject & term_bit(i);
+        } else if (terms != 0) {
+            add_mention(question, q, terms, out);
+            terms = 0;
+        }
+    }
+}
+
+/* Quotes the sentence of the line that has the pattern. The chunk lacks a line with markup, or a
+ * heading; the line alone is the passage then. */
+static struct passage cite_line(const struct grep_line *line, struct slice pattern)
+{
+    struct passage p = line->in;
+    struct sentence s;
+    p.relevance = 1;
+    p.quote = line_trim(line->text);
+    for (struct sentence_iter it = sentence_iter(line->text); sentence_next(&it, &s);) {
+        const struct slice sentence = slice_make(line->text.data + s.begin, s.end - s.begin);
+        if (literal_is_in(pattern, sentence)) {
+            p.quote = sentence;
+            break;
+        }
+    }
+    if (memmem(p.text.data, p.text.len, p.quote.data, p.quote.len) == NULL) {
+        p.text = line->text;
+        p.context.len = p.spans.len = p.begin = p.end = 0;
+    }
+    return p;
+}
+
+/* Finds the documents that have all mentions, each with its first line that has the first one. */
+static enum shoal_err grep_files(const struct compute_request *r, struct mentions *m,
+                                 struct found_files *f, bool *has_searched, struct errbuf *why)
+{
+    f->list = arena_array(r->ctx->arena, f->max, sizeof(*f->list));
+    for (size_t n = 0; f->list != NULL && n < m->len && (n == 0 || f->len > 0); n++) {
+        struct grep_query *q = &m->list[n];
+        struct grep_page page;
+        q->is_first_only = true;
+        q->limit = MATCHED_MAX;
+        q->bytes_max = GREP_BYTES_MAX;
+        q->filter = r->filter;
+        const enum shoal_err rc = grep_documents(r->collection, r->ctx, q, &page, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
-    }
-    return filter_all(parts, len, r->ctx->arena, out);
-}
-
-/* Returns the first sentence with the word, or else the whole text. */
-static struct slice find_mention(struct slice text, const struct word_token *word)
-{
-    struct sentence s;
-    for (struct sentence_iter it = sentence_iter(text); sentence_next(&it, &s);) {
-        const struct slice sentence = slice_make(text.data + s.begin, s.end - s.begin);
-        if (token_is_in(word, sentence)) {
-            return sentence;
+        size_t kept = 0;
+        for (size_t i = 0; n == 0 && i < page.len; i++) {
+            f->list[kept++] = cite_line(&page.lines[i], q->pattern);
         }
+        for (size_t i = 0; n > 0 && i < f->len; i++) {
+            size_t k = 0;
+            while (k < page.len && !passages_share_document(&f->list[i], &page.lines[k].in)) {
+                k++;
+            }
+            f->list[kept] = f->list[i];
+            kept += k < page.len;
+        }
+        f->len = kept;
+        f->is_cut = f->is_cut || page.next.len > 0;
+        *has_searched = page.documents > 0;
     }
-    return text;
+    return f->list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
 static int compare_names(const void *a, const void *b)
@@ -224,11 +217,11 @@ static void put_files(const struct question_terms *q, const struct file_question
                       struct computation *out, struct buf *text)
 {
     const bool is_exact = asked->subject == 0 || !f->is_cut;
-    const size_t shown = asked->counts && count > SHOWN_MAX ? 0
-                         : f->len < SHOWN_MAX               ? f->len
-                                                            : SHOWN_MAX;
+    const size_t shown = asked->counts && count > SHOWN_MAX          ? 0
+                         : f->len < SHOWN_MAX || asked->subject != 0 ? f->len
+                                                                     : SHOWN_MAX;
     (void)buf_printf(text, "%s: %s%" PRIu64, lexicon_say(q->language, SAY_DOCUMENTS),
-                     is_exact ? "" : "> ", count);
+                     is_exact ? "" : "≥ ", count);
     for (size_t i = 0; i < shown; i++) {
         const struct passage *p = &f->list[i];
         (void)buf_append_str(text, "\n- ");
@@ -237,16 +230,14 @@ static void put_files(const struct question_terms *q, const struct file_question
         if (p->tenant.len > 0) {
             (void)buf_printf(text, " (%.*s)", (int)p->tenant.len, p->tenant.data);
         }
-        if (asked->subject != 0) {
-            const struct slice quote = find_mention(p->text,
-                                                    &q->tokens[terms_first(asked->subject)]);
-            const size_t number = compute__cite(found, out, p, quote);
-            compute__add_sentence(out, text, begin, number, quote);
+        if (asked->subject != 0 && i < SHOWN_MAX) {
+            const size_t number = compute__cite(found, out, p, p->quote);
+            compute__add_sentence(out, text, begin, number, p->quote);
             (void)buf_printf(text, " [%zu]", number);
         }
     }
     if (shown > 0 && shown < count) {
-        (void)buf_printf(text, "\n(%s%" PRIu64 " %s)", is_exact ? "" : "> ", count - shown,
+        (void)buf_printf(text, "\n(%" PRIu64 " %s)", count - shown,
                          lexicon_say(q->language, SAY_MORE));
     }
 }
@@ -256,28 +247,44 @@ enum shoal_err files_answer(const struct compute_request *r, struct passages *fo
 {
     struct question_terms q;
     struct file_question asked;
+    struct found_files f = { .max = MATCHED_MAX };
+    struct mentions m = { .len = 0 };
+    struct slice masked;
     const struct filter *filter = NULL;
+    bool has_searched = false;
     *out = (struct computation){ .confidence = 0 };
-    if (!terms_read(r->question, &q) || !file_question_read(&q, &asked)) {
-        return SHOAL_OK;
+    enum shoal_err rc = mask_literals(r->question, r->ctx->arena, &masked);
+    if (rc != SHOAL_OK || !terms_read(masked, &q) || !file_question_read(&q, &asked)) {
+        return rc;
     }
-    struct found_files f = { .max = MATCHED_MAX, .with_text = asked.subject != 0 };
-    enum shoal_err rc = asked.subject != 0
-                            ? filter_subject(r, &q, asked.subject, &filter)
-                            : documents_beginnings(r->filter, r->ctx->arena, &filter);
-    rc = rc != SHOAL_OK ? rc : find_files(r, filter, &f, why);
+    read_mentions(r->question, &q, asked.subject, &m);
+    if (asked.subject != 0) {
+        rc = grep_files(r, &m, &f, &has_searched, why);
+    } else {
+        rc = documents_beginnings(r->filter, r->ctx->arena, &filter);
+        rc = rc != SHOAL_OK ? rc : find_files(r, filter, &f, why);
+    }
     uint64_t count = f.len;
     if (rc == SHOAL_OK && f.is_cut && asked.subject == 0) {
         rc = query_count(r->collection, r->ctx, filter, &count, why);
     }
-    if (rc != SHOAL_OK || (f.len == 0 && asked.subject != 0)) {
+    const bool is_literal = m.literals == m.len && !m.drops_words;
+    const bool is_partial = asked.subject != 0 && f.is_cut;
+    if (rc == SHOAL_EINVAL && asked.subject != 0) { /* It is no pattern, such as two lines. */
+        err_clear(why);
+        return SHOAL_OK;
+    }
+    if (rc != SHOAL_OK ||
+        (f.len == 0 && asked.subject != 0 && (!is_literal || is_partial || !has_searched))) {
         return rc; /* A search may still find the subject in other words. */
     }
     struct buf text;
     buf_init(&text, TEXT_BYTES_MAX);
     qsort(f.list, f.len, sizeof(*f.list), compare_names);
     put_files(&q, &asked, &f, count, found, out, &text);
-    out->confidence = asked.is_in_doubt ? calibration_unverified() : calibration_verified();
+    out->confidence = (asked.is_in_doubt && !is_literal) || m.drops_words || is_partial
+                          ? calibration_unverified()
+                          : calibration_verified();
     out->quote = out->cited_len > 0 ? found->list[0].quote : SLICE_LIT("");
     out->query = asked.subject != 0 ? SLICE_LIT("documents with the words")
                                     : SLICE_LIT("all documents");

@@ -1,5 +1,4 @@
-/* Files: questions about the documents themselves, which the list of documents and the index of
- * words answer.
+/* Files: questions about the documents themselves, which the list of documents and grep.h answer.
  *
  * Threads: any; blocks. Results lie in ctx->arena. */
 #ifndef SHOAL_SERVER_RAG_COMPUTE_FILES_H

@@ -151,8 +151,8 @@ static enum shoal_err read_points(struct json_value payload, struct arena *arena
 }
 
 /* A payload that cannot be read is that of somebody else's point. */
-static enum shoal_err read_head(struct slice payload, struct arena *arena,
-                                struct documents_head *out)
+enum shoal_err documents_head_read(struct slice payload, struct arena *arena,
+                                   struct documents_head *out)
 {
     struct json_doc *doc = NULL;
     struct json_value v;
@@ -190,7 +190,7 @@ static enum shoal_err read_other(const struct shard_record *r, struct arena *are
                                  struct documents_head *out)
 {
     struct documents_head other = { .id = r->id, .version = r->version, .parts = 1 };
-    const enum shoal_err rc = read_head(r->payload, arena, &other);
+    const enum shoal_err rc = documents_head_read(r->payload, arena, &other);
     if (!out->is_there) {
         *out = other;
         return rc;
@@ -232,7 +232,7 @@ static enum shoal_err fetch(const struct collection *c, struct slice owner,
         f++;
         if (i < len) {
             out[i].version = r->version;
-            rc = read_head(r->payload, ctx->arena, &out[i]);
+            rc = documents_head_read(r->payload, ctx->arena, &out[i]);
         } else {
             rc = read_other(r, ctx->arena, &out[i - len]);
         }

@@ -80,6 +80,9 @@ struct documents_head {
     size_t hidden_len;
 };
 
+/* Sets the members that a head's payload has. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err documents_head_read(struct slice payload, struct arena *arena,
+                                                    struct documents_head *out);
 /* Those of the keys, in their order. Everything lies in the context's arena. */
 SHOAL_MUST_CHECK enum shoal_err documents_head_fetch(const struct collection *c,
                                                      const struct query_context *ctx,

@@ -1,0 +1,224 @@
+#include "server/rag/compute/grep.h"
+
+#include "base/scan.h"
+#include "server/rag/compute/regex_face.h"
+#include "server/rag/ingest/documents_lines.h"
+#include "server/rag/ingest/documents_named.h"
+#include "server/rag/retrieve/spans.h"
+#include "text/utf8.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define PATTERN_BYTES_MAX 1024
+#define SHOWN_BYTES_MAX 1000
+#define PAGE_DOCUMENTS 128
+#define SCRATCH_BYTES_MAX (1u << 30)
+#define TIME_MAX_NS UINT64_C(10000000000)
+/* The search of one line cannot be stopped, so its worst case is bounded: the line's bytes times
+ * the expression's size. This many take seconds. */
+#define LINE_STEPS_MAX (1u << 28)
+#define BYTE_STEPS 16 /* the cost of reading and searching a byte (base/work.h) */
+
+/* What comes next. An offset is these three with dots between them. */
+struct grep_cursor {
+    struct point_id document; /* its first chunk */
+    uint32_t part;
+    uint32_t lines; /* of the part, that were searched */
+};
+
+struct grep {
+    const struct collection *collection;
+    const struct query_context *ctx;
+    const struct grep_query *query;
+    struct regex_face *regex;
+    size_t regex_size;
+    struct grep_cursor at;
+    uint32_t lines_read; /* of the part */
+    uint64_t bytes, stop_ns;
+    bool is_paused;  /* The page ends before `at`. */
+    bool is_skipped; /* The rest of the document is not wanted. */
+    struct grep_page *out;
+    enum shoal_err rc;
+    struct errbuf *why;
+};
+
+static bool read_cursor(struct slice text, struct grep_cursor *out)
+{
+    uint32_t *const numbers[] = { &out->lines, &out->part };
+    for (size_t i = 0; i < 2; i++) {
+        const char *dot = memrchr(text.data, '.', text.len);
+        const size_t at = dot == NULL ? 0 : (size_t)(dot - text.data);
+        struct point_id n;
+        if (dot == NULL || point_id_parse(line_from(text, at + 1), &n) != SHOAL_OK ||
+            n.kind != POINT_ID_NUM || n.value.num > UINT32_MAX) {
+            return false;
+        }
+        *numbers[i] = (uint32_t)n.value.num;
+        text.len = at;
+    }
+    return point_id_parse(text, &out->document) == SHOAL_OK;
+}
+
+static enum shoal_err put_cursor(const struct grep_cursor *at, struct arena *arena,
+                                 struct slice *out)
+{
+    char id[POINT_ID_TEXT_MAX];
+    struct buf text;
+    buf_init(&text, 2 * sizeof(id));
+    (void)buf_append(&text, id, point_id_print(&at->document, id));
+    (void)buf_printf(&text, ".%" PRIu32 ".%" PRIu32, at->part, at->lines);
+    return buf_keep(&text, arena, out);
+}
+
+/* Every call gets ahead, however small its bounds are. */
+static bool may_go_on(struct grep *g)
+{
+    g->out->is_stopped = g->bytes > 0 && (g->bytes >= g->query->bytes_max ||
+                                          clock_mono_ns(g->ctx->clock) >= g->stop_ns);
+    g->is_paused = g->out->is_stopped;
+    return !g->is_paused;
+}
+
+static enum shoal_err keep_line(struct grep *g, const struct document_line *line, size_t match)
+{
+    struct arena *arena = g->ctx->arena;
+    struct grep_line *out = &g->out->lines[g->out->len++];
+    const struct query_hit hit = { .id = line->chunk->id, .payload = line->chunk->payload };
+    const size_t lead = line->text.len > SHOWN_BYTES_MAX ? SHOWN_BYTES_MAX / 4 : match;
+    struct slice shown = line_from(line->text,
+                                   match > lead ? utf8_cut(line->text, match - lead) : 0);
+    bool is_passage;
+    shown.len = utf8_cut(shown, SHOWN_BYTES_MAX);
+    out->text = slice_make(arena_strndup(arena, shown.data, shown.len), shown.len);
+    out->is_truncated = shown.len < line->text.len;
+    out->is_approximate = line->is_approximate && line->number > 0;
+    const enum shoal_err rc = out->text.data == NULL
+                                  ? SHOAL_ENOMEM
+                                  : passage_read(g->collection, &hit, arena, &out->in, &is_passage);
+    out->in.line = line->number;
+    return rc == SHOAL_OK ? spans_narrow(&out->in, &out->text, 1, arena) : rc;
+}
+
+static bool search_line(void *arg, const struct document_line *line)
+{
+    struct grep *g = arg;
+    size_t match = 0;
+    if (g->lines_read++ < g->at.lines) {
+        return true;
+    }
+    if (!may_go_on(g)) {
+        return false;
+    }
+    if (g->query->is_regex && line->text.len > LINE_STEPS_MAX / g->regex_size) {
+        g->rc = keep_line(g, line, 0);
+        const struct slice id = g->out->lines[g->out->len - 1].in.document;
+        g->rc = g->rc != SHOAL_OK
+                    ? g->rc
+                    : err_set(g->why, SHOAL_ETOOBIG,
+                              "a line of %zu bytes is too long for this expression; make it "
+                              "smaller, or filter out `%.*s`",
+                              line->text.len, (int)id.len, id.data);
+        return false;
+    }
+    g->bytes += line->text.len + 1;
+    if (regex_face_find(g->regex, line->text, &match)) {
+        g->is_paused = g->out->len == g->query->limit;
+        g->is_skipped = g->query->is_first_only;
+        g->rc = g->is_paused ? SHOAL_OK : keep_line(g, line, match);
+    }
+    g->at.lines += !g->is_paused;
+    return g->rc == SHOAL_OK && !g->is_paused && !g->is_skipped;
+}
+
+static enum shoal_err search_document(struct grep *g, const struct shard_record *first,
+                                      struct arena *scratch)
+{
+    struct query_context ctx = *g->ctx;
+    ctx.arena = scratch;
+    if (point_id_compare(&first->id, &g->at.document) != 0) {
+        g->at = (struct grep_cursor){ .document = first->id };
+    }
+    g->is_skipped = false;
+    g->out->documents++;
+    for (uint32_t parts = 0; may_go_on(g); g->at.lines = 0) {
+        arena_reset(scratch);
+        g->lines_read = 0;
+        const enum shoal_err rc = documents_read_lines(g->collection, &ctx, first, g->at.part,
+                                                       search_line, g, &parts, g->why);
+        g->bytes++; /* A part without lines is progress, too. */
+        if (rc != SHOAL_OK || g->rc != SHOAL_OK) {
+            return rc != SHOAL_OK ? rc : g->rc;
+        }
+        if (g->is_paused || g->is_skipped || g->at.part >= parts - 1) {
+            break;
+        }
+        g->at.part++;
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err search_documents(struct grep *g, const struct filter *first_chunks)
+{
+    struct query_context ctx = *g->ctx;
+    struct query_records page = { .has_next = true, .next = g->at.document };
+    struct arena heads;
+    struct arena scratch;
+    enum shoal_err rc = SHOAL_OK;
+    arena_init(&heads, SCRATCH_BYTES_MAX);
+    arena_init(&scratch, SCRATCH_BYTES_MAX);
+    ctx.arena = &heads;
+    while (rc == SHOAL_OK && page.has_next && !g->is_paused) {
+        const struct point_id offset = page.next;
+        const struct shard_scroll q = { .offset = &offset,
+                                        .limit = PAGE_DOCUMENTS,
+                                        .filter = first_chunks,
+                                        .what = { .with_payload = true } };
+        arena_reset(&heads);
+        rc = query_scroll(g->collection, &ctx, &q, &page, g->why);
+        for (size_t i = 0; rc == SHOAL_OK && i < page.len && !g->is_paused; i++) {
+            rc = search_document(g, &page.records[i], &scratch);
+        }
+    }
+    arena_release(&heads);
+    arena_release(&scratch);
+    return rc;
+}
+
+enum shoal_err grep_documents(const struct collection *c, const struct query_context *ctx,
+                              const struct grep_query *q, struct grep_page *out, struct errbuf *why)
+{
+    const uint64_t now_ns = clock_mono_ns(ctx->clock);
+    const uint64_t half_left_ns = ctx->deadline_ns > now_ns ? (ctx->deadline_ns - now_ns) / 2 : 0;
+    struct grep g = { .collection = c, .ctx = ctx, .query = q, .out = out, .why = why };
+    const struct filter *first_chunks = NULL;
+    char error[ERRBUF_TEXT_MAX];
+    g.at.document = point_id_num(0);
+    g.stop_ns = now_ns + (half_left_ns < TIME_MAX_NS ? half_left_ns : TIME_MAX_NS);
+    if (q->pattern.len == 0 || q->pattern.len > PATTERN_BYTES_MAX ||
+        memchr(q->pattern.data, '\n', q->pattern.len) != NULL) {
+        return err_set(why, SHOAL_EINVAL, "pattern: must be one line of 1 to %d bytes",
+                       PATTERN_BYTES_MAX);
+    }
+    if (q->offset.len > 0 && !read_cursor(q->offset, &g.at)) {
+        return err_set(why, SHOAL_EINVAL, "offset: must be the \"next_offset\" of a page");
+    }
+    /* One more than the limit has room for the line that an error names. */
+    *out = (struct grep_page){ .lines = arena_array(ctx->arena, q->limit + 1,
+                                                    sizeof(*out->lines)) };
+    if (out->lines == NULL ||
+        documents_beginnings(q->filter, ctx->arena, &first_chunks) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    g.regex = regex_face_new(q->pattern, q->is_regex, q->ignores_case, &g.regex_size, error,
+                             sizeof(error));
+    if (g.regex == NULL) {
+        return err_set(why, SHOAL_EINVAL, "pattern: %s", error);
+    }
+    const enum shoal_err rc = search_documents(&g, first_chunks);
+    regex_face_free(g.regex);
+    if (ctx->stats != NULL) {
+        atomic_fetch_add(&ctx->stats->work, BYTE_STEPS * g.bytes);
+    }
+    return rc == SHOAL_OK && g.is_paused ? put_cursor(&g.at, ctx->arena, &out->next) : rc;
+}

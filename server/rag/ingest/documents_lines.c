@@ -1,0 +1,260 @@
+/* The chunks of a part are joined into one text: each brings its gap, and what the chunk before
+ * does not have of its own text (text/chunk/chunk.h). Marks say where in that text a line of the
+ * file begins without a line end before it, or has another number than counting would give. */
+#include "server/rag/ingest/documents_lines.h"
+
+#include "base/scan.h"
+#include "query/own.h"
+#include "server/auth/caller.h"
+#include "server/rag/ingest/documents_head.h"
+#include "server/rag/retrieve/passages.h"
+#include "text/heading_path.h"
+
+#include <stdlib.h>
+
+struct line_mark {
+    size_t at;
+    uint64_t line; /* 0: not known */
+};
+
+struct chunk_start {
+    const struct shard_record *record;
+    struct line_mark mark; /* `at` is that of its gap, and `line` that of its own text */
+};
+
+struct joined_chunks {
+    struct arena *arena;
+    struct buf text;
+    struct buf marks; /* array of struct line_mark, ascending */
+    struct chunk_start *chunks;
+    size_t len;
+    uint64_t end;         /* of `text`, in the document's plain text */
+    uint64_t next_chunk;  /* A point with a lower number is left from a former version. */
+    uint64_t chunks_max;  /* So is one with this number or a higher one. */
+    struct slice section; /* of the last chunk of an earlier version */
+    bool is_approximate;
+};
+
+/* --- joining ---------------------------------------------------------------------------------- */
+
+/* Anybody may have written a payload, so a mark that is out of order is passed over. */
+static void add_mark(struct joined_chunks *j, size_t at, uint64_t line)
+{
+    const struct line_mark *marks = (const void *)j->marks.data;
+    const size_t len = j->marks.len / sizeof(*marks);
+    if (len == 0 || marks[len - 1].at < at) {
+        (void)buf_append(&j->marks, &(struct line_mark){ at, line }, sizeof(*marks));
+    }
+}
+
+static void add_steps(struct joined_chunks *j, const char *steps, size_t at, uint64_t line)
+{
+    for (char *end; *steps != '\0'; steps = end + (*end == ',')) {
+        at += (size_t)strtol(steps, &end, 10);
+        if (end == steps) {
+            return;
+        }
+        line += *end == ':' ? (uint64_t)strtol(end + 1, &end, 10) : 1;
+        add_mark(j, at, line);
+    }
+}
+
+/* Earlier versions stored no gap. Its headings are those by which the section differs. */
+static enum shoal_err guess_gap(struct joined_chunks *j, struct json_value payload, uint64_t bytes)
+{
+    struct slice before = j->section;
+    struct slice heading;
+    struct slice other;
+    const enum shoal_err rc = passage_keep_text(payload, "section", j->arena, &j->section);
+    bool differs = false;
+    for (struct slice path = j->section; rc == SHOAL_OK && heading_path_next(&path, &heading);) {
+        differs = differs || !heading_path_next(&before, &other) || !slice_equal(heading, other);
+        if (differs) {
+            (void)buf_append_char(&j->text, '\n');
+            add_mark(j, j->text.len, 0);
+            (void)buf_append_slice(&j->text, heading);
+        }
+    }
+    (void)buf_append_str(&j->text, differs || bytes > 1 ? "\n" : bytes == 1 ? " " : "");
+    j->is_approximate = true;
+    return rc;
+}
+
+static enum shoal_err add_chunk(struct joined_chunks *j, const struct shard_record *record,
+                                struct json_value payload)
+{
+    struct chunk_start start = { .record = record, .mark.at = j->text.len };
+    struct slice text;
+    struct slice gap = { NULL, 0 };
+    struct slice steps;
+    uint64_t number, begin, end;
+    if (!json_get_string(payload, "text", &text) || !json_get_u64(payload, "chunk", &number) ||
+        !json_get_u64(payload, "begin", &begin) || !json_get_u64(payload, "end", &end) ||
+        number < j->next_chunk || number >= j->chunks_max) {
+        return SHOAL_OK;
+    }
+    (void)json_get_u64(payload, "line", &start.mark.line);
+    if (j->len == 0) {
+        (void)json_get_u64(payload, "chunks", &j->chunks_max);
+    }
+    const struct slice own = line_from(text, end - begin < text.len ? text.len - (end - begin) : 0);
+    const size_t overlap = begin < j->end && j->end - begin <= j->text.len ? j->end - begin : 0;
+    const bool has_steps = json_get_string(payload, "lines", &steps);
+    const enum shoal_err rc = has_steps ? passage_keep_text(payload, "lines", j->arena, &steps)
+                                        : guess_gap(j, payload, overlap > 0 ? 0 : begin - j->end);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (overlap == 0 && json_get_string(payload, "gap", &gap)) {
+        (void)buf_append_slice(&j->text, gap);
+    }
+    const size_t at = j->text.len - overlap;
+    if (has_steps && start.mark.line > 0) {
+        add_steps(j, steps.data, at, start.mark.line);
+    } else if (overlap == 0 || (at > 0 && j->text.data[at - 1] == '\n')) {
+        add_mark(j, at, start.mark.line);
+    }
+    (void)buf_append_slice(&j->text, line_from(own, overlap < own.len ? overlap : own.len));
+    j->end = overlap < own.len ? end : j->end;
+    j->next_chunk = number + 1;
+    j->chunks[j->len++] = start;
+    return j->text.failed != SHOAL_OK ? j->text.failed : j->marks.failed;
+}
+
+static enum shoal_err join(struct joined_chunks *j, const struct query_records *found)
+{
+    j->chunks = arena_array(j->arena, found->len, sizeof(*j->chunks));
+    enum shoal_err rc = j->chunks == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    for (size_t i = 0; i < found->len && rc == SHOAL_OK; i++) {
+        struct json_doc *doc = NULL;
+        rc = json_parse(found->records[i].payload, &doc, NULL);
+        rc = rc == SHOAL_OK ? add_chunk(j, &found->records[i], json_root(doc)) : rc;
+        rc = rc == SHOAL_EPARSE ? SHOAL_OK : rc; /* A point without a payload is no chunk. */
+        json_free(doc);
+    }
+    return rc;
+}
+
+/* --- lines ------------------------------------------------------------------------------------ */
+
+static void give_joined(const struct joined_chunks *j, document_line_fn *each, void *arg)
+{
+    const struct slice text = buf_slice(&j->text);
+    const struct line_mark *marks = (const void *)j->marks.data;
+    const size_t marks_len = j->marks.len / sizeof(*marks);
+    struct document_line line = { .is_approximate = j->is_approximate };
+    for (size_t at = 0, newline = line_end(text, 0), m = 0, c = 0; at < text.len;) {
+        for (; m < marks_len &&
+               (marks[m].at <= at || (marks[m].at <= newline && marks[m].line == line.number));
+             m++) {
+            line.number = marks[m].line;
+        }
+        while (c + 1 < j->len && j->chunks[c + 1].mark.at <= at) {
+            c++;
+        }
+        const size_t end = m < marks_len && marks[m].at < newline ? marks[m].at : newline;
+        line.chunk = j->chunks[c].record;
+        line.text = slice_make(text.data + at, end - at);
+        /* A blank on either side of the mark has joined the two lines. */
+        line.text.len -= end < newline && text.data[end - 1] == ' ';
+        if (line.text.len > 0 && !each(arg, &line)) {
+            return;
+        }
+        at = end + (end == newline || text.data[end] == ' ');
+        if (end == newline) {
+            line.number += line.number > 0;
+            newline = line_end(text, at);
+        }
+    }
+}
+
+static void give_original(const struct joined_chunks *j, struct slice file, document_line_fn *each,
+                          void *arg)
+{
+    struct text_lines l = lines_of(line_from(file, line_begins(file, "\xef\xbb\xbf") ? 3 : 0));
+    for (size_t c = 0; lines_next(&l);) {
+        while (c + 1 < j->len && j->chunks[c + 1].mark.line <= l.number) {
+            c++;
+        }
+        if (!each(arg, &(struct document_line){ l.line, l.number, false, j->chunks[c].record })) {
+            return;
+        }
+    }
+}
+
+/* --- fetching --------------------------------------------------------------------------------- */
+
+/* A caller who sees all points finds the parts of a tenant's document under the tenant's ids. */
+static enum shoal_err fetch_part(const struct collection *c, const struct query_context *ctx,
+                                 const struct shard_record *first, uint32_t part,
+                                 struct documents_head *out, struct errbuf *why)
+{
+    struct json_doc *doc = NULL;
+    struct slice id = SLICE_LIT("");
+    struct slice tenant = { NULL, 0 };
+    enum shoal_err rc = json_parse(first->payload, &doc, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    (void)json_get_string(json_root(doc), "document", &id);
+    const struct point_id unowned = documents_head_id(NULL, id);
+    if (collection_owner(c).len == 0 && point_id_compare(&first->id, &unowned) != 0) {
+        (void)json_get_string(json_root(doc), TENANT_MEMBER, &tenant);
+    }
+    const struct slice key = documents_key(id, part, ctx->arena);
+    rc = key.data == NULL ? SHOAL_ENOMEM
+                          : documents_head_fetch_of(c, tenant, ctx, &key, 1, out, why);
+    json_free(doc);
+    return rc;
+}
+
+/* Leaves *out as it is unless the original is a text in UTF-8. */
+static enum shoal_err fetch_text(const struct collection *c, const struct query_context *ctx,
+                                 const struct point_id *head, struct slice *out, struct errbuf *why)
+{
+    struct query_records found;
+    const struct shard_fetch what = { .attachment = true };
+    const enum shoal_err rc = query_fetch(c, ctx, head, 1, &what, &found, why);
+    const struct slice file = rc == SHOAL_OK && found.len > 0 ? found.records[0].payload : *out;
+    if (file.len > 0 && memchr(file.data, '\0', file.len) == NULL && json_is_utf8(file)) {
+        *out = file;
+    }
+    return rc;
+}
+
+enum shoal_err documents_read_lines(const struct collection *c, const struct query_context *ctx,
+                                    const struct shard_record *first, uint32_t part,
+                                    document_line_fn *each, void *arg, uint32_t *parts,
+                                    struct errbuf *why)
+{
+    const struct shard_fetch what = { .with_payload = true };
+    struct shard_record only = *first;
+    struct query_records found = { .records = &only, .len = 1 };
+    struct documents_head head = { .parts = 1 };
+    struct joined_chunks j = { .arena = ctx->arena, .chunks_max = UINT64_MAX };
+    struct slice file = { NULL, 0 };
+    buf_init(&j.text, SIZE_MAX / 2);
+    buf_init(&j.marks, SIZE_MAX / 2);
+    enum shoal_err rc = documents_head_read(first->payload, ctx->arena, &head);
+    *parts = head.parts;
+    if (rc == SHOAL_OK && part > 0) {
+        rc = fetch_part(c, ctx, first, part, &head, why);
+    }
+    if (rc == SHOAL_OK && (part > 0 || head.points_len > 1)) {
+        rc = query_fetch(c, ctx, head.points, head.points_len, &what, &found, why);
+    }
+    rc = rc == SHOAL_OK ? join(&j, &found) : rc;
+    /* Only the readers of text files tell lines. The bytes of a mail, say, are not its words. */
+    if (rc == SHOAL_OK && head.has_file && j.len > 0 && j.chunks[0].mark.line > 0) {
+        rc = fetch_text(c, ctx, &first->id, &file, why);
+    }
+    if (rc == SHOAL_OK && file.len > 0) {
+        *parts = 1;
+        give_original(&j, file, each, arg);
+    } else if (rc == SHOAL_OK) {
+        give_joined(&j, each, arg);
+    }
+    buf_release(&j.text);
+    buf_release(&j.marks);
+    return rc;
+}

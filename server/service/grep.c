@@ -1,0 +1,74 @@
+/* The operation that finds the lines of documents by a literal or a regular expression. */
+#include "server/rag/compute/grep.h"
+
+#include "server/collection/strict_hold.h"
+#include "server/service/request.h"
+
+static const struct json_key query_keys[] = {
+    { JSON_TO_TEXT("pattern", struct grep_query, pattern), .required = true,
+      .description = "The text that a line must have, as it is written." },
+    { JSON_TO_BOOL("regex", struct grep_query, is_regex),
+      .description = "The pattern is a regular expression, in the syntax of ripgrep." },
+    { JSON_TO_BOOL("ignore_case", struct grep_query, ignores_case),
+      .description = "Capitals and small letters match each other." },
+    { JSON_TO_BOOL("first_only", struct grep_query, is_first_only),
+      .description = "Each document gives only its first line that matches." },
+    { JSON_TO_U32("limit", struct grep_query, limit, 1, GREP_LINES_MAX),
+      .description = "The most lines of a page; 100 by default." },
+    { JSON_TO_U32("max_bytes", struct grep_query, bytes_max, 1, GREP_BYTES_MAX),
+      .description = "The page ends after so much text was searched; 256 MiB by default." },
+    { JSON_TO_TEXT("offset", struct grep_query, offset),
+      .description = "The `next_offset` of the page before." },
+    { REQUEST_FILTER("filter", struct grep_query, filter),
+      .description = "Only the documents whose first chunk matches." },
+    { REQUEST_SHARD_KEY },
+};
+static const struct json_type query_type = {
+    JSON_OBJECT_TYPE(struct grep_query, query_keys),
+    .defaults = &(const struct grep_query){ .limit = 100, .bytes_max = GREP_BYTES_MAX },
+};
+
+static const struct json_key line_keys[] = {
+    { JSON_OUT("document", struct grep_line, in.document), .description = "The document's id." },
+    { JSON_OUT("tenant", struct grep_line, in.tenant), .if_empty = JSON_LEFT_OUT,
+      .description = "The tenant that has stored the document, if the caller sees all points." },
+    { JSON_OUT("line", struct grep_line, in.line), .if_empty = JSON_LEFT_OUT,
+      .description = "Its number in the file, from 1, if the file has lines." },
+    { JSON_OUT("page", struct grep_line, in.page), .if_empty = JSON_LEFT_OUT,
+      .description = "Its page, from 1, if the file has pages." },
+    { JSON_OUT("text", struct grep_line, text), .description = "The line." },
+    { JSON_OUT("truncated", struct grep_line, is_truncated), .if_empty = JSON_LEFT_OUT,
+      .description = "The line has over 1,000 bytes, and `text` is those around its first match." },
+    { JSON_OUT("approximate", struct grep_line, is_approximate), .if_empty = JSON_LEFT_OUT,
+      .description = "An earlier version has stored the document, so `line` may be a little off." },
+};
+static const struct json_type line_type = { JSON_OBJECT_TYPE(struct grep_line, line_keys) };
+
+static const struct json_key page_keys[] = {
+    { JSON_OUT_LIST("lines", struct grep_page, lines, len, line_type),
+      .description = "The lines that match. Those of a document stand together and in order." },
+    { JSON_OUT("stopped", struct grep_page, is_stopped),
+      .description =
+          "The page has ended at the bound on bytes or on time, perhaps without a line." },
+    { JSON_OUT("next_offset", struct grep_page, next), .if_empty = JSON_AS_NULL,
+      .description = "The `offset` of the next page; null when all is searched." },
+};
+static const struct json_type page_type = { JSON_OBJECT_TYPE(struct grep_page, page_keys) };
+
+/* Strict mode ignores the filter, as it does that of the list of documents. */
+static enum shoal_err grep(struct call *call, const void *request, void *reply)
+{
+    const struct grep_query *q = request;
+    const struct strict_read read = { .limit = q->limit, .cost = 1 };
+    const enum shoal_err rc = strict_hold_read(call_strict(call), &read);
+    return rc == SHOAL_OK ? grep_documents(call->part, &call->ctx, q, reply, &call->why) : rc;
+}
+
+const struct handler grep_handler = {
+    .summary = "Finds the lines of documents that have a text or match a regular expression.",
+    .request = &query_type,
+    .reply = &page_type,
+    .in_collection = true,
+    .run = grep,
+    .example = "{\"pattern\": \"harbour\"}",
+};
