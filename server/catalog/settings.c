@@ -405,6 +405,9 @@ enum shoal_err settings_print(const struct collection_settings *s, struct buf *o
     json_writer_init(&w, out);
     json_begin_object(&w);
     json_member_u64(&w, "version", s->zones.len > 0 ? ZONES_VERSION : SETTINGS_VERSION);
+    if (s->backlog_key.len > 0) {
+        json_member_string(&w, "backlog_key", s->backlog_key);
+    }
     json_key(&w, "given");
     json_put_record(&w, &collection_table, s);
     json_end_object(&w);
@@ -427,7 +430,10 @@ static enum shoal_err parse(struct json_value root, struct arena *arena,
     if (version == 0 || !json_get(root, "given", &member)) {
         return err_set(why, SHOAL_ECORRUPT, "a collection's settings have no version");
     }
-    const enum shoal_err rc = json_read_record(&r, member, &collection_table, out);
+    enum shoal_err rc = json_read_record(&r, member, &collection_table, out);
+    if (rc == SHOAL_OK && json_get(root, "backlog_key", &member)) {
+        rc = json_take_kept_text(&r, member, &out->backlog_key);
+    }
     return rc == SHOAL_OK || rc == SHOAL_ENOMEM
                ? rc
                : err_prefix(why, SHOAL_ECORRUPT, "a collection's settings");

@@ -223,6 +223,9 @@ struct collection_settings {
     bool payload_on_disk;
     struct payload_settings *payload;
     struct log_settings *log;
+    /* It signs the tickets of the collection's backlog (server/rag/backlog.h); empty: there has
+     * never been one. It stands beside what was given, so no client sets or sees it. */
+    struct slice backlog_key;
 };
 
 /* --- use -------------------------------------------------------------------------------------- */
