@@ -7,6 +7,7 @@
 #include "extract/child.h"
 #include "extract/pipe.h"
 #include "extract/reader.h"
+#include "extract/session.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -14,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LANGUAGES_NS (60 * UINT64_C(1000000000))
@@ -23,7 +25,7 @@ struct extraction {
     const struct clock *clock;
     uint64_t deadline_ns;
     uint64_t allowed_ns; /* from the beginning up to the deadline */
-    enum shoal_err (*take)(void *arg, const struct extract_part *part, struct errbuf *why);
+    extract_take_fn *take;
     void *arg;
 
     struct buf bytes; /* of the last message */
@@ -34,6 +36,8 @@ struct extraction {
     uint32_t taken;    /* parts that the caller has, also those of an earlier child */
     bool is_complete;
     bool needs_ocr;
+    bool has_ended;  /* The child has told how it went. */
+    bool is_refused; /* `take` has failed. */
 };
 
 /* --- messages --------------------------------------------------------------------------------- */
@@ -90,6 +94,7 @@ static enum shoal_err take_part(struct extraction *e, const struct pipe_head *he
     }
     const uint64_t begin_ns = clock_mono_ns(e->clock);
     const enum shoal_err rc = e->take(e->arg, &part, why);
+    e->is_refused = rc != SHOAL_OK;
     e->deadline_ns = later_ns(e->deadline_ns, clock_mono_ns(e->clock) - begin_ns);
     return rc;
 }
@@ -104,9 +109,10 @@ static enum shoal_err take_scan(struct extraction *e, const struct pipe_head *he
     return goes_on ? SHOAL_OK : SHOAL_ECANCELED;
 }
 
-static enum shoal_err take_end(const struct extraction *e, const struct pipe_head *head,
+static enum shoal_err take_end(struct extraction *e, const struct pipe_head *head,
                                struct errbuf *why)
 {
+    e->has_ended = true;
     if (!head->flag) {
         child__warn_unconfined();
     }
@@ -164,11 +170,72 @@ static enum shoal_err run_child(struct extraction *e, const char *mode, struct e
     return child.is_gone ? child__explain_death(status, why) : rc;
 }
 
+void extract_session_release(struct extract_session *s)
+{
+    if (s->child.pid > 0) {
+        (void)child__end(&s->child);
+    }
+    s->child = (struct extract_child){ .pid = 0 };
+}
+
+/* Returns false if the file is not for a session. */
+static bool print_request(const struct extract_source *source, struct buf *out)
+{
+    struct stat info;
+    struct pipe_head head = { .kind = PIPE_BATCH };
+    if (source->type != NULL || fstat(source->fd, &info) != 0 || !S_ISREG(info.st_mode) ||
+        info.st_size > PIPE_SESSION_FILE_MAX) {
+        return false;
+    }
+    const size_t size = (size_t)info.st_size;
+    buf_reset(out);
+    (void)buf_append(out, &head, sizeof(head));
+    (void)buf_printf(out, "%s%c%s%c", source->name != NULL ? source->name : "", '\0',
+                     extract_ocr(source->ocr), '\0');
+    if (out->failed != SHOAL_OK || buf_reserve(out, size) != SHOAL_OK ||
+        pread(source->fd, out->data + out->len, size, 0) != info.st_size) {
+        return false;
+    }
+    out->len += size;
+    head.len = (uint32_t)(out->len - sizeof(head));
+    memcpy(out->data, &head, sizeof(head));
+    return true;
+}
+
+/* SHOAL_EUNSUPPORTED, unless `take` has failed: the file needs a process of its own. That also
+ * tells what is wrong with it, since an earlier file may be to blame here. */
+static enum shoal_err run_session(struct extraction *e, struct extract_session *s,
+                                  struct errbuf *why)
+{
+    if (s == NULL || !print_request(e->source, &e->bytes) ||
+        (s->child.pid == 0 &&
+         child__start(PIPE_VERSION_SESSION, NULL, &s->child, NULL) != SHOAL_OK)) {
+        return SHOAL_EUNSUPPORTED;
+    }
+    enum shoal_err rc = pipe__send(s->child.pipe, e->clock, e->deadline_ns, buf_slice(&e->bytes),
+                                   why);
+    rc = rc == SHOAL_OK ? take_messages(e, &s->child, why) : rc;
+    if (!e->has_ended) {
+        extract_session_release(s);
+    }
+    if (e->is_refused || e->is_complete) {
+        return e->is_refused ? rc : SHOAL_OK;
+    }
+    err_clear(why);
+    e->needs_ocr = false;
+    return SHOAL_EUNSUPPORTED;
+}
+
 enum shoal_err extract_file(const struct extract_source *source, const struct clock *clock,
-                            uint64_t deadline_ns,
-                            enum shoal_err (*take)(void *arg, const struct extract_part *part,
-                                                   struct errbuf *why),
-                            void *arg, struct errbuf *why)
+                            uint64_t deadline_ns, extract_take_fn *take, void *arg,
+                            struct errbuf *why)
+{
+    return extract_session_file(NULL, source, clock, deadline_ns, take, arg, why);
+}
+
+enum shoal_err extract_session_file(struct extract_session *s, const struct extract_source *source,
+                                    const struct clock *clock, uint64_t deadline_ns,
+                                    extract_take_fn *take, void *arg, struct errbuf *why)
 {
     assert(source->fd >= 0 && take != NULL);
     enum shoal_err rc = extract_check_ocr(extract_ocr(source->ocr), why);
@@ -185,8 +252,13 @@ enum shoal_err extract_file(const struct extract_source *source, const struct cl
     buf_init(&e.bytes, EXTRACT_PART_BYTES_MAX);
     buf_init(&e.warnings, EXTRACT_WARNINGS_MAX * EXTRACT_WARNING_BYTES_MAX);
     buf_init(&e.reader, READER_BYTES_MAX);
-    rc = run_child(&e, PIPE_VERSION, why);
-    if (rc == SHOAL_OK && e.needs_ocr) {
+    rc = run_session(&e, s, why);
+    if (rc != SHOAL_OK && !e.is_refused) {
+        rc = run_child(&e, PIPE_VERSION, why);
+    }
+    if (rc == SHOAL_OK && e.needs_ocr && s != NULL && s->stops_at_scan) {
+        s->has_stopped = true;
+    } else if (rc == SHOAL_OK && e.needs_ocr) {
         rc = run_child(&e, PIPE_VERSION_OCR, why);
     }
     buf_release(&e.bytes);

@@ -4,6 +4,7 @@
  *     --parts=2 NAME TYPE OCR      for extract_file(): the file is the standard input, and the
  *                                  messages of pipe.h are the standard output
  *     --parts-by-ocr=2 ..          the same with Tesseract
+ *     --many-parts=1               for session.h: the same for one text after the other
  *     --page=1 NUMBER ..           for extract_page(), likewise
  *     --languages=1                for extract_languages()
  *     --parse=3                    for parser/pool.h: parses and chunks batches of texts
@@ -259,6 +260,42 @@ static int run_for_parent(char **argv)
     return pipe__write(STDOUT_FILENO, end, text, NULL) == SHOAL_OK ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
+/* Formats that are no plain text have libraries of their own, and get a process for each file. */
+static enum shoal_err convert_text(struct extract_job *job, struct slice bytes)
+{
+    for (size_t i = 0; i < kinds_len; i++) {
+        if (!kinds[i].wants_text && kinds[i].is_it(bytes)) {
+            return SHOAL_EUNSUPPORTED;
+        }
+    }
+    ocr_setup(&(struct ocr_setup){ .setting = job->ocr, .on_need = ask_for_ocr, .arg = job });
+    const enum shoal_err rc = convert(job, bytes);
+    ocr_unload();
+    return rc;
+}
+
+static int run_session(void)
+{
+    const struct sandbox sandbox = { .reads_stdin = true,
+                                     .memory_bytes = MEMORY_BYTES_MAX,
+                                     .cpu_s = CPU_S };
+    bool is_complete = true;
+    struct pipe_head head;
+    struct buf file;
+    buf_init(&file, PIPE_SESSION_MESSAGE_MAX + 1);
+    const enum shoal_err rc = sandbox_enter(&sandbox, &is_complete, NULL);
+    while (rc == SHOAL_OK && pipe__read(STDIN_FILENO, NULL, 0, &head, &file, NULL) == SHOAL_OK &&
+           buf_cstr(&file) != NULL) {
+        struct extract_job job = { .name = file.data, .type = "", .text_bytes_left = TEXT_BYTES };
+        const struct slice rest = line_from(buf_slice(&file), strlen(job.name) + 1);
+        job.ocr = rest.data;
+        const enum shoal_err read = convert_text(&job, line_from(rest, strlen(job.ocr) + 1));
+        send_head((struct pipe_head){ .kind = PIPE_END, .code = read, .flag = is_complete });
+    }
+    buf_release(&file);
+    return rc == SHOAL_OK ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
 static enum shoal_err render_page(struct extract_job *job, uint32_t number, bool *is_complete_out,
                                   struct buf *png)
 {
@@ -322,6 +359,9 @@ int main(int argc, char **argv)
     }
     if (argc == 2 && strcmp(argv[1], PIPE_VERSION_LANGUAGES) == 0) {
         return send_languages();
+    }
+    if (argc == 2 && strcmp(argv[1], PIPE_VERSION_SESSION) == 0) {
+        return run_session();
     }
     if (argc == 2 && strcmp(argv[1], PIPE_VERSION_WORKER) == 0) {
         return parser_worker__run() == SHOAL_OK ? EXIT_SUCCESS : EXIT_FAILURE;

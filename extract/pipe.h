@@ -19,9 +19,14 @@
 /* The first argument of shoal-extract; another number for other messages. */
 #define PIPE_VERSION "--parts=2"
 #define PIPE_VERSION_OCR "--parts-by-ocr=2"
+#define PIPE_VERSION_SESSION "--many-parts=1"
 #define PIPE_VERSION_PAGE "--page=1"
 #define PIPE_VERSION_LANGUAGES "--languages=1"
 #define PIPE_VERSION_WORKER "--parse=3"
+
+/* A session gets each file as a PIPE_BATCH: its name, NUL, the setting of OCR, NUL, its bytes. */
+#define PIPE_SESSION_FILE_MAX (1u << 20)
+#define PIPE_SESSION_MESSAGE_MAX (2 * PIPE_SESSION_FILE_MAX)
 
 enum pipe_kind {
     PIPE_PART = 1,     /* `code` is the number of its type, `flag` says whether it is the last */

@@ -74,6 +74,12 @@ bool reader_is_outdated(const char *reader, const char *name, const char *ocr)
            (former.len > 0 && names_languages && !slice_is(former, ocr));
 }
 
+bool reader_has_all_scans(const char *reader, const char *ocr)
+{
+    return value_of(reader, " ocr=").len > 0 && strcmp(ocr, EXTRACT_OCR_OFF) != 0 &&
+           !reader_is_outdated(reader, "", ocr) && !reader_lacks_language(reader);
+}
+
 bool reader_lacks_language(const char *reader)
 {
     return value_of(reader, " lacks=").len > 0;

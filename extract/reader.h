@@ -24,6 +24,8 @@ void reader_print(const char *ocr, const char *lacks, char out[READER_BYTES_MAX]
 
 /* Returns whether a file of this name is read better now, with this setting of OCR. */
 bool reader_is_outdated(const char *reader, const char *name, const char *ocr);
+/* Returns whether the file has scans, and OCR with this setting would read them no better now. */
+bool reader_has_all_scans(const char *reader, const char *ocr);
 /* Returns whether its scans would be read better if more were installed. */
 bool reader_lacks_language(const char *reader);
 /* Returns whether one of the languages that it lacked is among these: "deu+eng". */
