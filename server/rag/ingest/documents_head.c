@@ -8,6 +8,7 @@
 #include "server/auth/caller.h"
 #include "server/rag/retrieve/passages.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -83,13 +84,27 @@ struct point_id documents_head_id_at(const struct collection *c, enum documents_
     return head_id(owner_of(c), place, key);
 }
 
-/* Tries all values of the last two bytes. One id in nine million has none that fits. */
+/* Tries all values of the last two bytes. One id in nine million has none that fits. That takes
+ * thousands of tries, so the keys are written a row ahead: hashing bytes that were just written
+ * stalls the processor. */
 static bool move_to_slot(struct point_id *id, uint64_t slot)
 {
-    for (uint32_t n = 0; n <= UINT16_MAX; n++) {
-        bytes_put_le16(id->value.uuid + 14, (uint16_t)n);
-        if (point_id_hash(id) % COLLECTION_SLOTS == slot) {
-            return true;
+    enum { ROW = 64 };
+    uint8_t keys[ROW][POINT_ID_KEY_MAX];
+    size_t len = 0;
+    for (uint32_t i = 0; i < ROW; i++) {
+        len = point_id_key(id, keys[i]);
+    }
+    for (uint32_t first = 0; first <= UINT16_MAX; first += ROW) {
+        for (uint32_t i = 0; i < ROW; i++) {
+            bytes_put_le16(keys[i] + len - 2, (uint16_t)(first + i));
+        }
+        for (uint32_t i = 0; i < ROW; i++) {
+            if (hash64(keys[i], len) % COLLECTION_SLOTS == slot) {
+                bytes_put_le16(id->value.uuid + 14, (uint16_t)(first + i));
+                assert(point_id_hash(id) % COLLECTION_SLOTS == slot);
+                return true;
+            }
         }
     }
     return false;
