@@ -38,7 +38,8 @@ struct engine {
     struct eraser *eraser;
     struct gateway *gateway;
     struct snapshots *snapshots;
-    struct background backfill, rollouts;
+    struct backfill backfill;
+    struct background rollouts;
     char identity[IDENTITY_LEN + 1];
     bool is_new; /* the identity was made now */
     char name[CATALOG_NAME_MAX + 1];
@@ -223,18 +224,17 @@ static enum shoal_err open_gateway(struct engine *e, const struct engine_config 
         .limiter = config->limiter,
         .helpers = e->helpers,
         .model_router = config->model_router,
+        .backlog = &e->backfill.backlog,
         .metrics = config->metrics,
         .clock = config->clock,
         .rand = config->rand,
         .stopping = &e->stopping,
     };
     enum shoal_err rc = gateway_new(&gateway, &e->gateway);
-    e->backfill =
-        (struct background){ .gateway = e->gateway, .name = "backfill", .round = backfill_round };
     e->rollouts = (struct background){ .gateway = e->gateway,
                                        .name = "rollouts",
                                        .round = rollout_trial_round };
-    rc = rc == SHOAL_OK ? background_start(&e->backfill, NULL) : rc;
+    rc = rc == SHOAL_OK ? backfill_start(&e->backfill, e->gateway) : rc;
     return rc == SHOAL_OK ? background_start(&e->rollouts, NULL) : rc;
 }
 
@@ -320,6 +320,7 @@ enum shoal_err engine_open(const struct engine_config *config, struct engine **o
         return SHOAL_ENOMEM;
     }
     e->clock = config->clock;
+    backfill_init(&e->backfill);
     enum shoal_err rc = open_parts(e, config, why);
     if (rc != SHOAL_OK) {
         engine_close(e);
@@ -379,10 +380,11 @@ void engine_close(struct engine *e)
     }
     engine_stop(e);
     eraser_free(e->eraser);
-    background_join(&e->backfill);
+    backfill_join(&e->backfill);
     background_join(&e->rollouts);
     snapshots_free(e->snapshots);
     gateway_free(e->gateway);
+    backfill_release(&e->backfill);
     node_close(e->node);
     catalog_seat_close(e->seat);
     directory_close(e->directory);

@@ -34,6 +34,8 @@ struct document_store {
     enum shoal_err (*call)(const struct document_store *s, enum store_operation operation,
                            const struct buf *request, struct json_doc **doc,
                            struct json_value *reply, struct errbuf *why);
+    bool defers;            /* Documents are stored without waiting for their vectors. */
+    const char *reuse_from; /* another collection, whose vectors and scans are used; may be NULL */
 };
 
 #endif

@@ -122,7 +122,7 @@ static enum shoal_err find(const struct document_store *s, bool *is_there, struc
 struct collection_store collection_store_of(struct shoal *db, const char *collection,
                                             const char *shard_key, uint32_t shards)
 {
-    return (struct collection_store){ { collection, shard_key, db->clock, find, create, call },
-                                      db,
-                                      shards };
+    return (struct collection_store){
+        { collection, shard_key, db->clock, find, create, call, false, NULL }, db, shards
+    };
 }

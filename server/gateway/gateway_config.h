@@ -9,6 +9,7 @@
 
 #include <stdatomic.h>
 
+struct backlog;
 struct catalog_seat;
 
 /* All outlive the gateway. */
@@ -21,6 +22,7 @@ struct gateway_config {
     const char *zone;        /* of this process; NULL: none */
     struct limiter *limiter; /* NULL: no limits */
     struct model_router *model_router;
+    struct backlog *backlog;
     struct metrics *metrics;
     const struct clock *clock;
     const struct rand_source *rand;

@@ -2,6 +2,7 @@
  * are escaped in a path, and stand as they are in a body. */
 #include "server/service/documents.h"
 
+#include "server/rag/backlog.h"
 #include "server/service/service.h"
 
 /* --- writing ---------------------------------------------------------------------------------- */
@@ -41,9 +42,15 @@ const struct handler create_documents_handler = {
 static enum shoal_err put(struct call *call, const void *request, void *reply)
 {
     uint8_t op_id[OP_ID_LEN];
+    struct documents_request r = *(const struct documents_request *)request;
+    r.caller = call->caller;
+    const enum shoal_err rc = r.reuse_from.len == 0
+                                  ? SHOAL_OK
+                                  : call_other_collection(call, r.reuse_from, &r.other, &call->why);
     call_write_id(call, op_id);
-    return documents_put(call->gateway, &call->service->ingests, call_strict(call), request, op_id,
-                         reply);
+    return rc == SHOAL_OK ? documents_put(call->gateway, &call->service->ingests, call_strict(call),
+                                          &r, op_id, reply)
+                          : rc;
 }
 
 const struct handler put_documents_handler = {
@@ -73,6 +80,21 @@ const struct handler delete_documents_handler = {
 };
 
 /* --- reading ---------------------------------------------------------------------------------- */
+
+static enum shoal_err get_backlog(struct call *call, const void *request, void *reply)
+{
+    struct collection *c = NULL;
+    (void)request;
+    call->ctx.latest = true;
+    const enum shoal_err rc = call_collection(call, &c);
+    return rc == SHOAL_OK ? backlog_status(call->gateway, c, &call->ctx, reply) : rc;
+}
+
+const struct handler get_backlog_handler = {
+    .summary = "Tells how many passages still wait for their vectors, and for how long.",
+    .reply = &backlog_status_type,
+    .run = get_backlog,
+};
 
 static enum shoal_err check(struct call *call, const void *request, void *reply)
 {

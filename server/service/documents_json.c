@@ -163,7 +163,12 @@ static const struct json_key document_keys[] = {
           "An object of up to 6 MiB that is only stored. A document in parts has none." },
     { JSON_TO_TEXT("ocr", struct document_in, ocr),
       .description =
-          "For `data`: the languages of scans, `auto` or `off`; by default the server's." },
+          "For `data` and `reuse_ocr`: the languages of scans, `auto` or `off`; by default the "
+          "server's." },
+    { JSON_TO_BOOL("reuse_ocr", struct document_in, reuses_ocr),
+      .description =
+          "With `true`, and with `hash` in place of `text`: it gets what OCR has read of "
+          "a stored file with that hash, or else the error `not_found`." },
     { JSON_TO_TEXT("reader", struct document_in, reader),
       .description = "How the file was read. The server sets it for `data`." },
     { JSON_TO(struct slice, "warnings", struct document_in, warnings, take_warnings),
@@ -172,7 +177,8 @@ static const struct json_key document_keys[] = {
     { JSON_BY("pages", take_pages), .type = &json_u32_type,
       .description = "The number of the file's pages. The server sets it for `data`." },
     { JSON_TO(struct slice, "file", struct document_in, file, take_data), .type = &json_slice_type,
-      .description = "The file that `text` was read from, in base64, to keep as the original." },
+      .description = "The file that `text` was read from, in base64, to keep as the original. With "
+                     "`hash` and no `text`, it is added to the stored version with that hash." },
     { JSON_BY("part", take_part), .max = DOCUMENT_PARTS_MAX,
       .description = "The number of this part, from 0, if the document comes in parts." },
     { JSON_TO_BOOL("last", struct document_in, is_last),
@@ -274,6 +280,11 @@ static const struct json_key put_keys[] = {
       .description = "How many files the client has sent so far." },
     { JSON_TO_U64("files_total", struct documents_request, files_total, 0, UINT64_MAX),
       .description = "How many it will send. Until then, answers note that more are coming." },
+    { JSON_TO_BOOL("defer", struct documents_request, defers),
+      .description = "With `true`, the reply comes when the documents are found by their words. "
+                     "Their vectors are made in the background." },
+    { JSON_TO_TEXT("reuse_from", struct documents_request, reuse_from),
+      .description = "Another collection, whose vectors and scans are used where they fit." },
     { JSON_TO_BOOL("skip_errors", struct documents_request, skip_errors),
       .description = "With `true`, a bad document gets an `error` and the others are stored." },
     { REQUEST_SHARD_KEY },
@@ -396,6 +407,8 @@ static const struct json_key stored_keys[] = {
       .description = "The sum of their chunks." },
     { JSON_OUT("tokens", struct documents_stored, tokens),
       .description = "How many tokens were embedded." },
+    { JSON_OUT("pending", struct documents_stored, pending), .if_empty = JSON_LEFT_OUT,
+      .description = "How many chunks were left without a vector, with `defer`." },
 };
 const struct json_type documents_stored_type = { JSON_OBJECT_TYPE(struct documents_stored,
                                                                   stored_keys) };

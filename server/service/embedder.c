@@ -28,6 +28,7 @@ static const struct json_key status_keys[] = {
       .description = "Passages of which the standby has read only the beginning." },
     { JSON_OUT("problem", struct standby_status, problem), .if_empty = JSON_AS_NULL,
       .description = "Why the background has left points without a vector." },
+    { JSON_OUT_AS("backlog", struct standby_status, backlog, backlog_status_type) },
 };
 static const struct json_type status_type = {
     .name = "EmbedderStatus", JSON_OBJECT_TYPE(struct standby_status, status_keys)

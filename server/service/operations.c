@@ -42,7 +42,7 @@ extern const struct handler create_documents_handler, put_documents_handler,
     list_documents_handler, get_document_handler, show_document_handler;
 extern const struct handler erase_documents_handler;
 extern const struct handler list_rollouts_handler, start_rollout_handler, roll_back_rollout_handler;
-extern const struct handler get_embedder_handler, change_embedder_handler;
+extern const struct handler get_backlog_handler, get_embedder_handler, change_embedder_handler;
 extern const struct handler search_passages_handler, grep_handler, ask_handler;
 
 const char *const option_names[OPTIONS_LEN] = {
@@ -324,6 +324,8 @@ const struct operation operation_table[] = {
       READS | SLOW, NULL },
     { "get_page", "GET", "/v1/collections/{c}/files/{id}/pages/{page}", NEEDS_READ,
       OPTIONS_READ | OPTION_TENANT, READS | SLOW, NULL },
+    { "get_backlog", "GET", "/v1/collections/{c}/backlog", NEEDS_READ,
+      OPTION_TIMEOUT | OPTION_TENANT, READS | WAITS, &get_backlog_handler },
     { "get_embedder", "GET", "/v1/collections/{c}/embedder", NEEDS_WHOLE, OPTION_TIMEOUT,
       READS | WAITS, &get_embedder_handler },
     { "change_embedder", "POST", "/v1/collections/{c}/embedder", NEEDS_OPERATOR, OPTION_TIMEOUT,

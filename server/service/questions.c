@@ -83,11 +83,15 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
     if (rc != SHOAL_OK) {
         return rc;
     }
+    backlog_enter(call->gateway);
     rc = passages_find(call->gateway, call->part, &call->ctx, q, found, &call->why);
-    if (rc == SHOAL_OK) {
-        call->coverage = found->coverage;
+    backlog_leave(call->gateway);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
-    return rc;
+    char note[BACKLOG_NOTE_MAX];
+    call->coverage = found->coverage;
+    return backlog_note(&found->backlog, note) ? call_warn(call, "%s", note) : SHOAL_OK;
 }
 
 const struct handler search_passages_handler = {
@@ -146,8 +150,10 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
     }
     struct relay relay = { .call = call, .on_event = on_event, .arg = arg };
     const struct ask_listener listener = { relay_event, relay_is_gone, &relay };
+    backlog_enter(call->gateway);
     rc = ask_run(call->gateway, &call->service->ingests, call_strict(call).collection, &call->ctx,
                  &granted, &listener, out, &call->why);
+    backlog_leave(call->gateway);
     call_settle_tokens(call, out->generation.generated_tokens + out->step_tokens);
     return relay.is_gone ? err_set(&call->why, SHOAL_ECANCELED, "the client has gone") : rc;
 }

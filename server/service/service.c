@@ -6,6 +6,7 @@
 #include "server/gateway/gateway_sleep.h"
 #include "server/limits/cost_tally.h"
 #include "server/models/providers/provider.h"
+#include "server/rag/backlog.h"
 #include "server/service/call_zones.h"
 #include "server/service/collection_counters.h"
 #include "server/service/operation_counters.h"
@@ -258,6 +259,23 @@ static enum shoal_err wake(struct call *call)
                                : SHOAL_EBUSY;
 }
 
+/* A search of points misses those that wait for their vectors. The work tells of an unknown name.
+ */
+static enum shoal_err warn_of_backlog(struct call *call)
+{
+    struct collection *c = NULL;
+    struct backlog_status status;
+    char note[BACKLOG_NOTE_MAX];
+    if (!has_flag(call, OPERATION_READS) || !backlog_is_used(call->gateway) ||
+        strstr(call->operation->path, "/points/") == NULL ||
+        (call->operation->options & OPTION_TRACE) == 0 || call_collection(call, &c) != SHOAL_OK) {
+        err_clear(&call->why);
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = backlog_status(call->gateway, c, &call->ctx, &status);
+    return rc == SHOAL_OK && backlog_note(&status, note) ? call_warn(call, "%s", note) : rc;
+}
+
 static enum shoal_err run_work(struct call *call, service_work_fn *work)
 {
     enum shoal_err rc = enter(call);
@@ -267,6 +285,7 @@ static enum shoal_err run_work(struct call *call, service_work_fn *work)
     call->lap_ns = clock_mono_ns(call->ctx.clock);
     do {
         rc = wake(call);
+        rc = rc != SHOAL_OK ? rc : warn_of_backlog(call);
         rc = rc != SHOAL_OK ? rc : work(call);
     } while (retries(call, rc));
     if (call->caller->has_tenant_key && call->operation->right == NEEDS_WRITE &&

@@ -102,7 +102,7 @@ struct service_store service_store_of(struct service *service, const char *colle
                                       const char *credential)
 {
     const struct clock *clock = gateway_clock(service->config.gateway);
-    return (struct service_store){ { collection, NULL, clock, find, create, call },
+    return (struct service_store){ { collection, NULL, clock, find, create, call, false, NULL },
                                    service,
                                    credential };
 }

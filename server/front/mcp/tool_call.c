@@ -156,6 +156,9 @@ static void write_gaps(struct json_writer *w, const struct mcp_call *c)
                        call->coverage.answered, call->coverage.asked);
         write_text(w, slice_from_str(note));
     }
+    if (call->warning != NULL) {
+        write_text(w, slice_from_str(call->warning));
+    }
     if (c->files_done < c->files_total) {
         (void)snprintf(note, sizeof(note),
                        "Only %" PRIu64 " of %" PRIu64 " files are stored so far; more are coming.",

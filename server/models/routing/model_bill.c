@@ -91,11 +91,12 @@ static uint64_t cost_of(const struct model_router *view, const struct catalog_ma
     return cost;
 }
 
-static void charge_no_tenant(struct worker_registry *r, uint64_t cost)
+void model_bill_charge(const struct model_router *router, struct slice tenant, uint64_t cost)
 {
+    struct worker_registry *r = router->registry;
     mutex_lock(&r->mutex);
     if (cost > 0 && r->costs != NULL) {
-        cost_tally_add(r->costs, SLICE_LIT(""), cost);
+        cost_tally_add(r->costs, tenant, cost);
     }
     mutex_unlock(&r->mutex);
 }
@@ -114,7 +115,7 @@ void model_bill_add(const struct model_router *view, const struct model_route *r
     if (unpaid.input > 0 && route->model.provider[0] != '\0') {
         const struct model_router *plain = &view->registry->views[REACH_WORKERS];
         struct catalog_map *m = alias_plan_map(plain);
-        charge_no_tenant(view->registry, cost_of(plain, m, &route->model, &unpaid));
+        model_bill_charge(view, SLICE_LIT(""), cost_of(plain, m, &route->model, &unpaid));
         catalog_map_unref(m);
     }
 }
@@ -138,7 +139,7 @@ void model_bill_close(struct model_bill *bill)
     if (ctx->used != NULL) {
         ctx->used->money = money_add(ctx->used->money, 1, bill->cost);
     } else {
-        charge_no_tenant(bill->router->registry, bill->cost);
+        model_bill_charge(bill->router, SLICE_LIT(""), bill->cost);
     }
     catalog_map_unref(bill->map);
     bill->map = NULL;

@@ -2,7 +2,7 @@
  * reserved from the request's budget. The tokens of each attempt are then charged at the price of
  * its model and place, also if the attempt fails.
  *
- * What no request pays counts in the costs under no tenant: work in the background, and the fixed
+ * What no request pays counts in the costs under no tenant: a change of the embedder, and the fixed
  * texts by which the router examines a provider's models.
  *
  * Threads: the request's thread. */
@@ -37,5 +37,7 @@ SHOAL_MUST_CHECK enum shoal_err model_bill_open(struct model_bill *bill, struct 
 void model_bill_add(const struct model_router *view, const struct model_route *route);
 /* Charges the cost to the budget and to ctx->used. A bill whose opening has failed is fine. */
 void model_bill_close(struct model_bill *bill);
+/* Adds a cost that no request has to the tenant's month. An empty name is that of no tenant. */
+void model_bill_charge(const struct model_router *router, struct slice tenant, uint64_t cost);
 
 #endif

@@ -12,6 +12,7 @@ static const struct json_key passages_keys[] = {
     { JSON_OUT_ARRAY("passages", struct answer, passages.list, passages.len, passage_type),
       .description = "All passages that were found; the cited ones come first." },
     { JSON_OUT_AS("coverage", struct answer, passages.coverage, coverage_type) },
+    { JSON_OUT_AS("backlog", struct answer, passages.backlog, backlog_status_type) },
 };
 static const struct json_type passages_part = { JSON_OBJECT_TYPE(struct answer, passages_keys) };
 

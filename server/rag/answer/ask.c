@@ -222,6 +222,17 @@ static enum shoal_err note_successor(struct answer_run *a)
     return rc == SHOAL_OK ? note(a, text.data) : rc;
 }
 
+static enum shoal_err note_backlog(struct answer_run *a)
+{
+    char status[BACKLOG_NOTE_MAX];
+    char text[BACKLOG_NOTE_MAX + 2];
+    if (!backlog_note(&a->out->passages.backlog, status)) {
+        return SHOAL_OK;
+    }
+    (void)snprintf(text, sizeof(text), "(%s)", status);
+    return note(a, text);
+}
+
 static enum shoal_err add_notes(struct answer_run *a)
 {
     const struct query_coverage *coverage = &a->out->passages.coverage;
@@ -244,6 +255,7 @@ static enum shoal_err add_notes(struct answer_run *a)
         return rc;
     }
     rc = note_trouble(a);
+    rc = rc == SHOAL_OK ? note_backlog(a) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -341,7 +353,7 @@ static enum shoal_err finish(struct answer_run *a)
 }
 
 /* The whole answer shows the passages as this event does. All that are cited are among them. */
-static void show_passages(struct answer_run *a)
+static enum shoal_err show_passages(struct answer_run *a)
 {
     struct passages *shown = &a->out->passages;
     const size_t most = a->draft.cited_len > a->request->limit ? a->draft.cited_len
@@ -351,7 +363,13 @@ static void show_passages(struct answer_run *a)
     for (size_t i = 0; i < shown->len; i++) {
         shown->list[i].number = i + 1;
     }
+    /* Not every step searches, and those that do may have embedded some passages. */
+    const enum shoal_err rc = backlog_status(a->gateway, a->collection, a->ctx, &shown->backlog);
+    shown->backlog.problem = a->draft.passages->backlog.problem.len > 0
+                                 ? a->draft.passages->backlog.problem
+                                 : shown->backlog.problem;
     answer__emit(a, (struct answer_event){ .kind = ANSWER_PASSAGES });
+    return rc;
 }
 
 static enum shoal_err answer_question(struct answer_run *a, bool *begun, struct errbuf *why)
@@ -362,8 +380,8 @@ static enum shoal_err answer_question(struct answer_run *a, bool *begun, struct 
         return rc;
     }
     *begun = true;
-    show_passages(a);
-    rc = say_answer(a, why);
+    rc = show_passages(a);
+    rc = rc == SHOAL_OK ? say_answer(a, why) : rc;
     rc = rc == SHOAL_OK ? add_notes(a) : rc;
     return rc == SHOAL_OK ? finish(a) : rc;
 }

@@ -1,18 +1,34 @@
-/* Backfill: gives points the vector that they lack while a collection has two embedders
- * (standby.h).
+/* Backfill: the thread that gives stored points the vectors that they lack. Those are the points of
+ * a backlog (server/rag/backlog.h), and those that have only one vector while a collection has two
+ * embedders (standby.h).
  *
- * A pass scrolls through the points that have a text and only one of the two vectors, and embeds
- * them as documents_embed.h would. Each write is guarded by the versions that were read, so a point
- * that was replaced or deleted meanwhile stays as it is. The points are the only record of
- * progress: any gateway can begin a pass at any time, and passes go on until the standby is gone.
+ * A *pass* scrolls through the points of one ticket, or through those that a standby is about, and
+ * embeds them as documents_embed.h would. Each write is guarded by the versions that were read, so
+ * a point that was replaced or deleted meanwhile stays as it is. The points are the only record of
+ * progress: any gateway can begin a pass at any time.
  *
- * Threads: the thread of server/gateway/background.h. */
+ * A *round* takes the steps of all passes in turns, so that no tenant waits for another's backlog.
+ * Between two steps it embeds the candidates of questions, and gives way to requests.
+ *
+ * Threads: init, start, stop and release from one. */
 #ifndef SHOAL_SERVER_RAG_INGEST_BACKFILL_H
 #define SHOAL_SERVER_RAG_INGEST_BACKFILL_H
 
 #include "server/gateway/background.h"
+#include "server/rag/backlog.h"
 
-/* Makes one pass over each collection that has a standby embedder, in the order of their names. */
-uint64_t backfill_round(struct background *b);
+struct backfill {
+    struct backlog backlog;    /* for the gateway's configuration */
+    struct background watcher; /* wakes the thread when the catalog changes, and has its turn */
+    struct thread thread;
+};
+
+/* `f` is zeroed. */
+void backfill_init(struct backfill *f);
+/* Errors as thread_start. */
+SHOAL_MUST_CHECK enum shoal_err backfill_start(struct backfill *f, struct gateway *g);
+/* Waits for the threads. The gateway is stopping, and its directory is stopped. */
+void backfill_join(struct backfill *f);
+void backfill_release(struct backfill *f);
 
 #endif

@@ -5,10 +5,13 @@
 #include "query/own.h"
 #include "server/gateway/gateway_config.h"
 #include "server/models/routing/model_router.h"
+#include "server/rag/backlog.h"
 #include "server/rag/ingest/documents_embed.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/ingest/documents_original.h"
 #include "server/rag/ingest/documents_parts.h"
+#include "server/rag/ingest/documents_payload.h"
+#include "server/rag/ingest/documents_reuse.h"
 #include "server/rag/ingest/documents_store.h"
 #include "server/rag/retrieve/passages.h"
 #include "server/rag/retrieve/word_index.h"
@@ -100,6 +103,9 @@ static enum shoal_err list_outcomes(const struct documents_batch *b, struct docu
                                                          .chunks = d->chunks_len,
                                                          .truncated = d->chunks_truncated,
                                                          .file = d->kept_file };
+        for (size_t k = 0; k < d->chunks_len; k++) {
+            out->pending += documents_is_pending(d, k);
+        }
         if (documents_warn_of_original(b, d, &out->list[d->place].warnings) != SHOAL_OK) {
             return SHOAL_ENOMEM;
         }
@@ -130,9 +136,9 @@ static enum shoal_err place_points(struct documents_batch *b)
     return SHOAL_OK;
 }
 
-enum shoal_err documents_put(struct gateway *g, struct document_progress *progress,
-                             struct strict_request r, const struct documents_request *request,
-                             const uint8_t op_id[OP_ID_LEN], struct documents_stored *out)
+static enum shoal_err put(struct gateway *g, struct document_progress *progress,
+                          struct strict_request r, const struct documents_request *request,
+                          const uint8_t op_id[OP_ID_LEN], struct documents_stored *out)
 {
     struct documents_batch b = batch_for(g, r, op_id);
     enum shoal_err rc = passages_space(b.collection, &b.space, r.why);
@@ -141,7 +147,10 @@ enum shoal_err documents_put(struct gateway *g, struct document_progress *progre
     }
     b.dim = b.collection->schema.spaces[b.space].dim;
     b.skips_errors = request->skip_errors;
-    rc = documents_prepare(request, gateway_parsers(g), b.collection, b.ctx, &b.in, r.why);
+    b.sources[0] = documents_reuse_source(g, b.collection, b.ctx);
+    b.sources[1] = request->other == NULL ? NULL : documents_reuse_source(g, request->other, b.ctx);
+    rc = documents_prepare(request, gateway_parsers(g), b.collection, b.sources, b.ctx, &b.in,
+                           r.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -157,8 +166,26 @@ enum shoal_err documents_put(struct gateway *g, struct document_progress *progre
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = store_with_progress(&b, progress, request, r.why);
+    /* The catalog of a cluster with such nodes cannot keep a backlog, so all is embedded now. */
+    if (request->defers && !directory_has_earlier_nodes(gateway_parts(g)->directory)) {
+        rc = backlog_open(g, b.collection, b.ctx, request->caller, &b.ticket, r.why);
+    }
+    rc = rc == SHOAL_OK ? store_with_progress(&b, progress, request, r.why) : rc;
     return rc == SHOAL_OK ? list_outcomes(&b, out) : rc;
+}
+
+enum shoal_err documents_put(struct gateway *g, struct document_progress *progress,
+                             struct strict_request r, const struct documents_request *request,
+                             const uint8_t op_id[OP_ID_LEN], struct documents_stored *out)
+{
+    if (!request->defers) {
+        return put(g, progress, r, request, op_id, out);
+    }
+    backlog_enter(g); /* Words come first. */
+    const enum shoal_err rc = put(g, progress, r, request, op_id, out);
+    backlog_leave(g);
+    backlog_wake(g);
+    return rc;
 }
 
 /* --- check and delete ----------------------------------------------------------------------- */

@@ -3,7 +3,8 @@
  *
  *     payload: {"document", "path_words", "title", "section", "text", "chunk", "chunks", "begin",
  *               "end", "page"?, "line"?, "gap"?, "lines"?, "boxes"?, "spans"?, "ocr"?, "source"?,
- *               "metadata"?, and in heads what documents_head.h lists}
+ *               "metadata"?, "text_digest" (documents_reuse.h), "pending_vector"?
+ *               (server/rag/backlog.h), and in heads what documents_head.h lists}
  *
  * "begin" and "end" are offsets in the document's plain text. "chunks" counts those of the
  * document; in one that came in parts, it counts up to the end of the chunk's part.
@@ -39,7 +40,8 @@ struct documents_stored {
     struct document_outcome *list; /* in the order of the request */
     size_t len;
     uint64_t chunks;
-    uint64_t tokens; /* that were embedded */
+    uint64_t tokens;  /* that were embedded */
+    uint64_t pending; /* chunks that were left to the backlog */
 };
 
 /* Stores the documents in the place of their former versions. Errors as documents_prepare(). A

@@ -3,6 +3,7 @@
 #include "extract/extract.h"
 #include "query/own.h"
 #include "server/rag/ingest/documents_head.h"
+#include "server/rag/ingest/documents_scan.h"
 #include "shard/state/op.h"
 
 #include <inttypes.h>
@@ -123,8 +124,9 @@ static enum shoal_err add_text(struct document_in *d, const struct parser_job *p
         chunks[i].line += chunks[i].line > 0 && line > 0 ? line - 1 : 0;
     }
     d->text_len += parsed->text_len;
-    d->title = d->title.len == 0 ? parsed->title : d->title;
-    const enum shoal_err rc = documents_merge(parsed->metadata, d->metadata, arena, &d->metadata);
+    d->file_title = d->file_title.len == 0 ? parsed->title : d->file_title;
+    const enum shoal_err rc = documents_merge(parsed->metadata, d->file_metadata, arena,
+                                              &d->file_metadata);
     return rc == SHOAL_OK ? append(d, chunks, parsed->chunks_len, arena) : rc;
 }
 
@@ -244,12 +246,33 @@ static enum shoal_err cut_text(const struct documents_cutter *c, struct document
     return rc == SHOAL_OK ? add_text(d, &c->jobs[d->place], 0, d->line, c->ctx->arena, why) : rc;
 }
 
+/* A file is read only if its owner has no scan with the same bytes. */
+static enum shoal_err copy_or_cut(const struct documents_cutter *c, struct document_in *d,
+                                  struct errbuf *why)
+{
+    if (d->data.data == NULL && !d->reuses_ocr) {
+        return cut_text(c, d, why);
+    }
+    for (size_t i = 0; i < 2; i++) {
+        const enum shoal_err rc = c->sources[i] == NULL
+                                      ? SHOAL_ENOTFOUND
+                                      : documents_scan_copy(c->sources[i], c->ctx, d, why);
+        if (rc != SHOAL_ENOTFOUND) {
+            return rc == SHOAL_OK ? chunk_set_ids(d->chunks, d->chunks_len, d->key) : rc;
+        }
+    }
+    return d->reuses_ocr ? err_set(why, SHOAL_ENOTFOUND, "no scan with this hash is stored")
+                         : cut_file(c, d, why);
+}
+
 enum shoal_err documents_cut(const struct documents_cutter *c, struct document_in *d,
                              struct errbuf *why)
 {
     struct arena *arena = c->ctx->arena;
-    enum shoal_err rc = d->data.data != NULL ? cut_file(c, d, why) : cut_text(c, d, why);
-    if (rc == SHOAL_OK && d->chunks_len == 0 && d->original.len > 0) {
+    enum shoal_err rc = copy_or_cut(c, d, why);
+    d->title = d->title.len == 0 && d->file_title.data != NULL ? d->file_title : d->title;
+    rc = rc == SHOAL_OK ? documents_merge(d->file_metadata, d->metadata, arena, &d->metadata) : rc;
+    if (rc == SHOAL_OK && d->chunks_len == 0 && d->original.len > 0 && !d->is_original_only) {
         /* The original needs a head. A chunk without text gets no vector, and is no passage. */
         const struct text_chunk empty = { .heading = SLICE_LIT(""), .text = SLICE_LIT("") };
         rc = append(d, &empty, 1, arena);

@@ -18,7 +18,8 @@ struct documents_cutter {
     struct parser_pool *parsers;
     const char *owner;
     const struct query_context *ctx;
-    struct parser_job *jobs; /* by the place of the document */
+    struct parser_job *jobs;                 /* by the place of the document */
+    const struct collection *const *sources; /* as documents_prepare() has them */
 };
 
 /* Parses the texts of all documents at once; list[i].place is i, and a document that is all zeros

@@ -3,6 +3,7 @@
 #include "base/json/json_read.h"
 #include "server/rag/embed_queries.h"
 #include "server/rag/ingest/documents_head.h"
+#include "server/rag/ingest/documents_reuse.h"
 #include "server/rag/ingest/documents_split.h"
 #include "text/chunk/condense.h"
 #include "text/utf8.h"
@@ -18,28 +19,6 @@
 
 /* --- what is there -------------------------------------------------------------------------- */
 
-static bool has_text(struct json_value payload, const char *key, struct slice wanted)
-{
-    struct slice text;
-    return json_get_string(payload, key, &text) && slice_equal(text, wanted);
-}
-
-/* All that a chunk's vector depends on. */
-static bool is_same(const struct shard_record *r, const struct document_in *d,
-                    const struct text_chunk *chunk)
-{
-    struct json_doc *doc = NULL;
-    if (r->payload.len == 0 || json_parse(r->payload, &doc, NULL) != SHOAL_OK) {
-        return false;
-    }
-    const struct json_value payload = json_root(doc);
-    const bool same = has_text(payload, "text", chunk->text) &&
-                      has_text(payload, "section", chunk->heading) &&
-                      has_text(payload, "title", d->title);
-    json_free(doc);
-    return same;
-}
-
 /* Found are those that are there, in the order asked. */
 static enum shoal_err take_former(struct documents_batch *b, struct document_in *d,
                                   const struct point_id *ids, struct errbuf *why)
@@ -53,7 +32,8 @@ static enum shoal_err take_former(struct documents_batch *b, struct document_in 
     for (size_t k = 0, f = 0; k < d->chunks_len && f < found.len; k++) {
         const struct shard_record *r = &found.records[f];
         if (point_id_compare(&ids[k], &r->id) == 0) {
-            const bool same = r->vectors != NULL && is_same(r, d, &d->chunks[k]);
+            const bool same = r->vectors != NULL &&
+                              documents_has_chunk(b->collection, r->payload, d, k);
             d->vectors[k] = same ? r->vectors->of[b->space] : d->vectors[k];
             f++;
         }
@@ -61,6 +41,7 @@ static enum shoal_err take_former(struct documents_batch *b, struct document_in 
     return SHOAL_OK;
 }
 
+/* Earlier versions stored no digests, so a document's former version is found by its ids. */
 static enum shoal_err find_vectors(struct documents_batch *b, struct errbuf *why)
 {
     struct slice *keys = arena_array(b->ctx->arena, b->in.len, sizeof(*keys));
@@ -72,7 +53,7 @@ static enum shoal_err find_vectors(struct documents_batch *b, struct errbuf *why
         struct document_in *d = &b->in.list[i];
         keys[i] = d->key;
         d->vectors = arena_array(b->ctx->arena, d->chunks_len, sizeof(*d->vectors));
-        if (d->vectors == NULL) {
+        if (d->vectors == NULL || (d->digests == NULL && documents_digest(b, d) != SHOAL_OK)) {
             return SHOAL_ENOMEM;
         }
     }
@@ -97,7 +78,7 @@ static enum shoal_err list_new(struct documents_batch *b, struct chunk_part **ou
 {
     *out = NULL;
     for (struct document_in *d = b->in.list; d < b->in.list + b->in.len; d++) {
-        for (size_t k = 0; !d->is_stored && k < d->chunks_len; k++) {
+        for (size_t k = 0; !d->is_stored && d->problem == NULL && k < d->chunks_len; k++) {
             if (d->vectors[k] != NULL || d->chunks[k].text.len == 0) {
                 continue;
             }
@@ -266,22 +247,48 @@ static enum shoal_err find_embedder(struct documents_batch *b, struct served_mod
     return b->embedder.data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
+/* Embeds each text once. A twin whose first one was refused with its document is tried itself. */
+static enum shoal_err reuse_or_embed(struct documents_batch *b, const struct served_model *model,
+                                     struct errbuf *why)
+{
+    static const float awaited = 0;
+    struct wanted_chunk *wanted = NULL;
+    size_t len = 0;
+    enum shoal_err rc = documents_reuse_vectors(b, &wanted, &len, why);
+    if (rc != SHOAL_OK || b->ticket.len > 0) {
+        return rc;
+    }
+    for (const struct wanted_chunk *w = wanted; w < wanted + len; w++) {
+        w->document->vectors[w->chunk] = w->twin != NULL ? &awaited : NULL;
+    }
+    rc = embed_new(b, model, why);
+    for (const struct wanted_chunk *w = wanted; w < wanted + len; w++) {
+        if (w->twin != NULL) {
+            w->document->vectors[w->chunk] = w->twin->document->vectors[w->twin->chunk];
+        }
+    }
+    return rc == SHOAL_OK ? embed_new(b, model, why) : rc;
+}
+
 enum shoal_err documents_embed_missing(struct documents_batch *b, struct errbuf *why)
 {
     struct served_model model;
     const enum shoal_err rc = find_embedder(b, &model, why);
-    return rc == SHOAL_OK ? embed_new(b, &model, why) : rc;
+    return rc == SHOAL_OK ? reuse_or_embed(b, &model, why) : rc;
 }
 
+/* Documents that go to the backlog are stored although the collection's embedder is away. */
 static enum shoal_err embed_changed(struct documents_batch *b, struct errbuf *why)
 {
-    struct served_model model;
-    enum shoal_err rc = find_embedder(b, &model, why);
+    struct served_model model = { .dim = 0 };
+    b->embedder = slice_from_str(b->collection->embedder);
+    enum shoal_err rc = b->ticket.len > 0 && b->embedder.len > 0 ? SHOAL_OK
+                                                                 : find_embedder(b, &model, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     rc = find_vectors(b, why);
-    return rc == SHOAL_OK ? embed_new(b, &model, why) : rc;
+    return rc == SHOAL_OK ? reuse_or_embed(b, &model, why) : rc;
 }
 
 /* Embeds a copy of the batch for the standby's view of the collection. The operator has asked for

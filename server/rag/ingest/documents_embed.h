@@ -1,8 +1,8 @@
 /* Documents embed: the vectors of a batch's chunks, but of parts that are stored already.
  *
- * Of a new version of a document those chunks are embedded that the former one has not: the others'
- * vectors are taken from the collection, if the same model made them. So the edit of a paragraph,
- * or another title in the metadata, costs no more than it changes.
+ * Only those chunks are embedded whose text the owner has not stored before, under whatever name
+ * (documents_reuse.h). So an edit costs no more than it changes, and a rename or a copy nothing. A
+ * batch with a ticket takes what is there, and leaves the rest to the backlog.
  *
  * While a collection has a standby embedder (standby.h), each chunk gets a vector of both.
  *

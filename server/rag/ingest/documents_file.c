@@ -27,10 +27,26 @@ static enum shoal_err keep_text(struct slice text, struct arena *arena, struct s
     return text.len > 0 && out->data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
+static enum shoal_err put(struct file_upload *u, const struct document_in *d,
+                          struct strict_request r)
+{
+    struct documents_stored stored;
+    const struct documents_request request = { .list = d, .len = 1 };
+    enum shoal_err rc = documents_put(u->gateway, NULL, r, &request, u->op_id, &stored);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    struct arena *lasting = u->request.ctx->arena;
+    u->part += stored.chunks > 0;
+    u->out->chunks += stored.chunks;
+    u->out->truncated += stored.list[0].truncated;
+    rc = keep_text(stored.list[0].warnings, lasting, &u->out->warnings);
+    return rc == SHOAL_OK ? keep_text(stored.list[0].file, lasting, &u->out->file) : rc;
+}
+
 static enum shoal_err put_part(struct file_upload *u, const struct extract_part *part,
                                struct strict_request r)
 {
-    struct documents_stored stored;
     struct document_in d = { .id = u->id,
                              .hash = slice_from_str(u->hash),
                              .type = slice_from_str(part->type),
@@ -41,21 +57,9 @@ static enum shoal_err put_part(struct file_upload *u, const struct extract_part 
                              .is_part = part->number > 0 || !part->is_last,
                              .part = u->part,
                              .is_last = part->is_last };
-    const struct documents_request request = { .list = &d, .len = 1 };
-    enum shoal_err rc = part->is_last ? documents_keep_reading(&d, part, r.ctx->arena) : SHOAL_OK;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = documents_put(u->gateway, NULL, r, &request, u->op_id, &stored);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    struct arena *lasting = u->request.ctx->arena;
-    u->part += stored.chunks > 0;
-    u->out->chunks += stored.chunks;
-    u->out->truncated += stored.list[0].truncated;
-    rc = keep_text(stored.list[0].warnings, lasting, &u->out->warnings);
-    return rc == SHOAL_OK ? keep_text(stored.list[0].file, lasting, &u->out->file) : rc;
+    const enum shoal_err rc = part->is_last ? documents_keep_reading(&d, part, r.ctx->arena)
+                                            : SHOAL_OK;
+    return rc == SHOAL_OK ? put(u, &d, r) : rc;
 }
 
 static enum shoal_err on_part(void *arg, const struct extract_part *part, struct errbuf *why)
@@ -106,6 +110,17 @@ enum shoal_err documents_put_file(struct gateway *g, struct strict_request r, st
     if (rc != SHOAL_OK) {
         return rc;
     }
+    (void)snprintf(u.hash, sizeof(u.hash), "%016" PRIx64, hash64(bytes.data, bytes.len));
+    const struct document_in copy = { .id = id,
+                                      .hash = slice_from_str(u.hash),
+                                      .file = bytes,
+                                      .size = bytes.len,
+                                      .reuses_ocr = true };
+    rc = put(&u, &copy, r);
+    if (rc != SHOAL_ENOTFOUND) {
+        return rc;
+    }
+    err_clear(r.why);
     const char *path = arena_strndup(r.ctx->arena, id.data, id.len);
     if (path == NULL) {
         return SHOAL_ENOMEM;
@@ -116,7 +131,6 @@ enum shoal_err documents_put_file(struct gateway *g, struct strict_request r, st
     if (rc != SHOAL_OK) {
         return rc;
     }
-    (void)snprintf(u.hash, sizeof(u.hash), "%016" PRIx64, hash64(bytes.data, bytes.len));
     rc = extract_file(&source, r.ctx->clock, r.ctx->deadline_ns, on_part, &u, r.why);
     (void)close(source.fd);
     return u.is_unstorable ? rc : documents_refuse_file(rc, r.why);

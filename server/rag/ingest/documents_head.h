@@ -14,6 +14,7 @@
  *     "original"   the object that the client gave under this name, if any
  *     "file"       {"size", "type"}: the file's bytes are this point's attachment
  *                  (documents_original.h)
+ *     "scan"       what a copy of the file needs to do without OCR (documents_scan.h)
  *     "revision"   names the write that has begun to replace or delete the document and has more to
  *                  do; "chunk_ids" then has old points, too
  *

@@ -25,7 +25,8 @@ bool documents_is_pdf(struct slice id, struct slice file)
 
 static bool is_wanted(const struct documents_batch *b, const struct document_in *d)
 {
-    return d->file.len > 0 && !b->collection->drops_originals && (d->chunks_len > 0 || d->part > 0);
+    return d->file.len > 0 && !b->collection->drops_originals &&
+           (d->chunks_len > 0 || d->part > 0 || d->is_original_only);
 }
 
 /* Returns why the file cannot be kept, or NULL. */

@@ -9,8 +9,9 @@
 
 /* --- looking ---------------------------------------------------------------------------------- */
 
-/* Hashes all that is stored of a part, except its vectors. */
-static void hash_part(struct document_in *d)
+/* Hashes all that is stored of a part, except its vectors. One that may lack them has another hash,
+ * so that a request which promises vectors does not skip it. */
+static void hash_part(const struct documents_batch *b, struct document_in *d)
 {
     struct hash64_stream h;
     const struct slice texts[] = { d->text, d->type, d->title, d->metadata, d->source };
@@ -21,6 +22,7 @@ static void hash_part(struct document_in *d)
         hash64_update(&h, texts[i].data, texts[i].len);
     }
     hash64_update(&h, begin, sizeof(begin));
+    hash64_update(&h, "deferred", b->ticket.len > 0 ? strlen("deferred") : 0);
     snprintf(d->part_hash, sizeof(d->part_hash), "%016" PRIx64, hash64_value(&h));
 }
 
@@ -85,7 +87,7 @@ static enum shoal_err look_at_part(const struct documents_batch *b, const struct
     if (rc != SHOAL_OK) {
         return rc;
     }
-    hash_part(d);
+    hash_part(b, d);
     *out = (struct part_heads){ .document = heads[0], .own = heads[len - 1] };
     d->is_stored = d->chunks_len > 0 && slice_is(out->own.part_hash, d->part_hash);
     return SHOAL_OK;

@@ -2,6 +2,9 @@
 
 #include "base/hash.h"
 #include "base/json/json_type.h"
+#include "server/rag/backlog.h"
+#include "server/rag/ingest/documents_reuse.h"
+#include "server/rag/ingest/documents_scan.h"
 #include "server/rag/retrieve/spans.h"
 #include "server/rag/retrieve/word_index.h"
 
@@ -105,6 +108,9 @@ static void put_head(struct json_writer *w, const struct documents_batch *b,
     if (d->original.len > 0) {
         json_member_raw(w, "original", d->original);
     }
+    if (documents_is_scan(d)) {
+        documents_scan_put(w, d);
+    }
     json_member_string(w, "embedder", b->embedder);
     json_key(w, "chunk_ids");
     json_begin_array(w);
@@ -136,6 +142,34 @@ static void put_boxes(struct json_writer *w, const struct text_chunk *c)
         json_end_object(w);
     }
     json_end_array(w);
+}
+
+/* Writes what the chunk's vector is found by, and who pays for one that it lacks. */
+static void put_vector_state(struct json_writer *w, const struct documents_batch *b,
+                             const struct document_in *d, size_t chunk)
+{
+    char digest[DOCUMENTS_DIGEST_LEN + 1];
+    documents_print_digest(d->digests[chunk], digest);
+    json_key(w, DOCUMENTS_DIGEST);
+    if (chunk == 0 && documents_is_scan(d)) {
+        json_begin_array(w);
+        json_put_str(w, digest);
+        documents_print_digest(documents_scan_digest(b->collection, d->file_hash), digest);
+        json_put_str(w, digest);
+        json_end_array(w);
+    } else {
+        json_put_str(w, digest);
+    }
+    if (documents_is_pending(d, chunk)) {
+        json_member_string(w, BACKLOG_MEMBER, b->ticket);
+    }
+}
+
+bool documents_is_pending(const struct document_in *d, size_t chunk)
+{
+    return !d->is_stored && d->chunks[chunk].text.len > 0 &&
+           (d->vectors[chunk] == NULL ||
+            (d->standby_vectors != NULL && d->standby_vectors[chunk] == NULL));
 }
 
 enum shoal_err documents_payload(const struct documents_batch *b, const struct document_in *d,
@@ -172,6 +206,13 @@ enum shoal_err documents_payload(const struct documents_batch *b, const struct d
     }
     put_boxes(&w, c);
     spans_put(&w, c->spans, c->spans_len);
+    if (d->places != NULL && d->places[chunk].boxes.len > 0) {
+        json_member_raw(&w, "boxes", d->places[chunk].boxes);
+    }
+    if (d->places != NULL && d->places[chunk].spans.len > 0) {
+        json_member_raw(&w, "spans", d->places[chunk].spans);
+    }
+    put_vector_state(&w, b, d, chunk);
     if (c->is_ocr) {
         json_member_bool(&w, "ocr", true);
     }

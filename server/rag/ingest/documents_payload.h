@@ -24,6 +24,9 @@ SHOAL_MUST_CHECK enum shoal_err documents_payload(const struct documents_batch *
                                                   const struct head_state *head,
                                                   struct arena *arena, struct slice *out);
 
+/* Returns whether the chunk is stored without a vector that it needs. */
+bool documents_is_pending(const struct document_in *d, size_t chunk);
+
 /* Writes the members that a head has once its document is whole. */
 void documents_put_whole(struct json_writer *w, const struct documents_batch *b,
                          const struct document_in *d);

@@ -42,7 +42,8 @@ static enum shoal_err hash_text(struct document_in *d, struct arena *arena)
     }
     const struct slice bytes = d->data.data != NULL ? d->data : d->text;
     snprintf(hash, HASH_LEN + 1, "%016" PRIx64, hash64(bytes.data, bytes.len));
-    d->hash = slice_make(hash, HASH_LEN);
+    d->hash = d->has_hash ? d->hash : slice_make(hash, HASH_LEN);
+    d->file_hash = d->data.data != NULL ? slice_make(hash, HASH_LEN) : d->file_hash;
     return SHOAL_OK;
 }
 
@@ -53,7 +54,12 @@ static enum shoal_err complete(struct document_in *d, struct arena *arena, struc
         *why = *d->problem;
         return why->code;
     }
-    if (d->text.data == NULL && d->data.data == NULL) {
+    const bool has_content = d->text.data != NULL || d->data.data != NULL;
+    if (d->reuses_ocr && (has_content || d->is_part || d->hash.len == 0)) {
+        return err_set(why, SHOAL_EINVAL, "reuse_ocr: it needs a hash, and no text, data or part");
+    }
+    d->is_original_only = !has_content && !d->reuses_ocr;
+    if (d->is_original_only && (d->file.len == 0 || d->hash.len == 0 || d->is_part)) {
         return err_set(why, SHOAL_EINVAL, "text: missing, and so is \"data\"");
     }
     if (d->data.data != NULL && (d->text.data != NULL || d->is_part)) {
@@ -80,7 +86,8 @@ static enum shoal_err complete(struct document_in *d, struct arena *arena, struc
         return SHOAL_ENOMEM;
     }
     d->has_hash = d->hash.len > 0;
-    return d->has_hash ? SHOAL_OK : hash_text(d, arena);
+    d->file_hash = d->hash;
+    return d->has_hash && d->data.data == NULL ? SHOAL_OK : hash_text(d, arena);
 }
 
 /* --- the batch -------------------------------------------------------------------------------- */
@@ -146,6 +153,7 @@ static enum shoal_err keep_refusal(size_t place, enum shoal_err code, const stru
 
 enum shoal_err documents_prepare(const struct documents_request *request,
                                  struct parser_pool *parsers, const struct collection *c,
+                                 const struct collection *const sources[2],
                                  const struct query_context *ctx, struct documents_in *out,
                                  struct errbuf *why)
 {
@@ -164,6 +172,7 @@ enum shoal_err documents_prepare(const struct documents_request *request,
     if (rc != SHOAL_OK) {
         return rc;
     }
+    cutter.sources = sources;
     for (size_t place = 0; place < request->len; place++) {
         struct errbuf *own = &problems[place];
         out->list[out->len] = out->list[place];

@@ -15,9 +15,15 @@
 #define DOCUMENT_SOURCE_MAX 16384 /* a path of 4,096 bytes, each escaped */
 #define DOCUMENT_PARTS_MAX 100000
 
+/* The members "boxes" and "spans" of a stored chunk, as JSON; empty: it has none. */
+struct chunk_places {
+    struct slice boxes, spans;
+};
+
 /* One document of a request, or one part of a large document. */
 struct document_in {
-    /* The caller sets these. Only the id and one of `text` and `data` are required. */
+    /* The caller sets these. Only the id and one of `text` and `data` are required. A hash with
+     * `reuses_ocr` or with `file` stands for them. */
     struct slice id;
     struct slice hash; /* empty: that of the text is taken */
     struct slice title;
@@ -37,15 +43,22 @@ struct document_in {
     bool has_pages;        /* Otherwise the page of the last chunk is taken. */
     uint64_t size;         /* the file's bytes; 0: those of the text are taken */
     uint32_t line;         /* the line of the file with which the text begins; 0: not known */
+    bool reuses_ocr;       /* It gets the text of a stored scan with the same hash. */
     bool is_part;
     uint32_t part; /* from 0 */
     bool is_last;  /* No further part follows. It becomes true for a document in one piece. */
     const struct errbuf *problem; /* why the document could not be decoded; NULL: it could */
 
     /* server/rag/ingest/ sets these in its own copy. */
-    size_t place;  /* in the request, from 0 */
-    bool has_hash; /* The caller gave one. */
+    size_t place;           /* in the request, from 0 */
+    bool has_hash;          /* The caller gave one. */
+    bool is_original_only;  /* It only brings the file of the version that is stored. */
+    struct slice file_hash; /* of its bytes; empty: not known */
+    struct slice file_title, file_metadata; /* what it says of itself */
+    struct slice tenant;                    /* whose stored point it is, if all are seen */
     struct text_chunk *chunks;
+    struct chunk_places *places; /* of chunks that are copies; else NULL */
+    uint64_t *digests;           /* of the chunks (documents_reuse.h); NULL: they have none */
     size_t chunks_len;
     size_t chunks_truncated; /* The embedder has cut so many. */
     size_t text_len;         /* of the plain text that the chunks lie in */
@@ -63,11 +76,18 @@ struct document_in {
     bool was_there;         /* A former version existed. */
 };
 
+struct caller;
+
 struct documents_request {
     const struct document_in *list;
     size_t len;       /* at most DOCUMENTS_MAX */
     bool skip_errors; /* A document that cannot be stored does not fail the others. */
     uint64_t files_done, files_total; /* the sender's progress; a total of 0 tells none */
+    bool defers;                      /* Chunks without a vector go to the backlog. */
+    struct slice reuse_from;          /* names a second collection to reuse from; may be empty */
+    /* The service sets these. */
+    const struct caller *caller;
+    const struct collection *other; /* of `reuse_from`; NULL: none */
 };
 
 /* A document that was skipped. */
@@ -92,10 +112,11 @@ SHOAL_MUST_CHECK enum shoal_err document_check_lengths(const struct document_in 
 /* Prepares documents to be stored. SHOAL_EINVAL (members that do not fit together, an id twice),
  * SHOAL_EVALIDATION (a length), and the errors of documents_cut(). With skip_errors, those of
  * single documents go to out->refused instead. It blocks while files are read, up to the deadline.
- */
+ * Stored scans are looked for in the two sources, which may be NULL. */
 SHOAL_MUST_CHECK enum shoal_err documents_prepare(const struct documents_request *request,
                                                   struct parser_pool *parsers,
                                                   const struct collection *c,
+                                                  const struct collection *const sources[2],
                                                   const struct query_context *ctx,
                                                   struct documents_in *out, struct errbuf *why);
 /* Prepares documents to be deleted: each id is there once, without chunks. SHOAL_ENOMEM. */

@@ -115,7 +115,8 @@ static enum shoal_err write_shard(const struct documents_batch *b, const struct 
     set->len = 0;
     for (size_t i = 0; i < b->in.len; i++) {
         struct document_in *d = &b->in.list[i];
-        if (shard_of[i] != shard || is_stored_as_part(d) || (d->chunks_len > 0) != set->stores) {
+        if (shard_of[i] != shard || is_stored_as_part(d) || d->is_original_only ||
+            (d->chunks_len > 0) != set->stores) {
             continue;
         }
         const size_t more = documents_bytes(b, d);

@@ -30,12 +30,14 @@ struct documents_batch {
     uint32_t standby_space, standby_dim; /* of a standby embedder; the dimension 0: none */
     enum documents_head_place place;
     struct documents_in in;
+    const struct collection *sources[2]; /* to reuse from: the batch's own, another; may be NULL */
+    struct slice ticket;   /* of chunks that are left without a vector; empty: all are embedded */
     struct slice embedder; /* name of the model */
     uint64_t tokens;
     bool skips_errors; /* A document that the embedder refuses goes to in.refused. */
 };
 
-/* Stores the batch, whose vectors are known. */
+/* Stores the batch with the vectors that it has. */
 SHOAL_MUST_CHECK enum shoal_err documents_store(struct documents_batch *b, struct errbuf *why);
 /* Takes away the documents of these ids with all their points. *deleted: how many were there. */
 SHOAL_MUST_CHECK enum shoal_err documents_remove(struct documents_batch *b, uint64_t *deleted,

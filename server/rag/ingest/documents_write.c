@@ -237,7 +237,8 @@ static size_t chunk_bytes(const struct documents_batch *b, const struct document
 {
     const size_t texts = d->id.len + d->title.len + d->source.len + d->chunks[k].heading.len +
                          d->chunks[k].text.len;
-    return CHUNK_BYTES + 2 * texts + d->metadata.len + (b->dim + b->standby_dim) * sizeof(float);
+    return CHUNK_BYTES + 2 * (texts + b->ticket.len) + d->metadata.len +
+           (b->dim + b->standby_dim) * sizeof(float);
 }
 
 size_t documents_bytes(const struct documents_batch *b, const struct document_in *d)

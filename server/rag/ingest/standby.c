@@ -130,11 +130,13 @@ enum shoal_err standby_status(struct gateway *g, struct slice name, const struct
         return rc;
     }
     *out = (struct standby_status){ .embedder = s.embedder, .dim = dim_of(&s, "") };
-    if (s.standby == NULL) {
+    if (s.standby == NULL && s.backlog_key.len == 0) {
         return SHOAL_OK;
     }
     rc = gateway_collection(g, name, &c, why);
-    if (rc != SHOAL_OK) {
+    rc = rc == SHOAL_OK ? backlog_status(g, c, ctx, &out->backlog) : rc;
+    if (rc != SHOAL_OK || s.standby == NULL) {
+        collection_unref(c);
         return rc;
     }
     out->problem = s.standby->problem;

@@ -20,7 +20,7 @@
 #ifndef SHOAL_SERVER_RAG_INGEST_STANDBY_H
 #define SHOAL_SERVER_RAG_INGEST_STANDBY_H
 
-#include "server/gateway/gateway.h"
+#include "server/rag/backlog.h"
 
 enum standby_action {
     STANDBY_START,
@@ -57,6 +57,7 @@ struct standby_status {
     uint64_t without_text; /* points with one, and no such text */
     uint64_t truncated;    /* as in struct standby_settings, as is the problem */
     struct slice problem;
+    struct backlog_status backlog; /* points without any vector yet */
 };
 
 /* Needs every shard while there is a standby. */

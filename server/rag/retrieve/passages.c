@@ -1,6 +1,7 @@
 #include "server/rag/retrieve/passages.h"
 
 #include "base/log.h"
+#include "limit/budget.h"
 #include "query/own.h"
 #include "query/own_id.h"
 #include "server/auth/caller.h"
@@ -20,7 +21,9 @@
 /* Found each way, so that the right one is among them: of 625 it was always among the first 8. */
 #define CANDIDATES_MIN 16
 #define WAYS_MAX (3 + WORD_INDEX_FIELDS)
-#define CANDIDATES_MAX (WAYS_MAX * PASSAGES_MAX)
+#define CANDIDATES_MAX (WAYS_MAX * PASSAGES_MAX + PASSAGES_MAX)
+/* Of the candidates by words, the text gives so many times as many as each other field. */
+#define TEXT_WEIGHT 4
 
 enum shoal_err passage_keep_text(struct json_value payload, const char *key, struct arena *arena,
                                  struct slice *out)
@@ -189,6 +192,22 @@ static struct query_node by_words(struct slice field, struct slice text, uint32_
     };
 }
 
+static enum shoal_err add_word_ways(const struct hybrid_search *s, size_t fields,
+                                    struct query_node *ways, size_t *len)
+{
+    for (size_t i = 0; i < fields; i++) {
+        ways[(*len)++] = by_words(word_index_fields[i], passages_wording(s->query), s->each);
+    }
+    if (s->query->words.len > 0) {
+        ways[(*len)++] = by_words(word_index_fields[0], s->query->words, s->each);
+    }
+    ways[*len] = by_words(word_index_fields[0], s->query->text, s->each);
+    const enum shoal_err rc = keywords_literal_filter(s->query->text, s->ctx->arena,
+                                                      &ways[*len].filter);
+    *len += ways[*len].filter != NULL;
+    return rc;
+}
+
 /* By vectors and by the words of the first `fields` at the same time; what any of them finds is
  * compared by its vector. */
 static enum shoal_err search_fields(const struct hybrid_search *s, size_t fields,
@@ -200,23 +219,71 @@ static enum shoal_err search_fields(const struct hybrid_search *s, size_t fields
                                            .inputs_len = 1,
                                            .limit = s->each } };
     size_t len = 1;
-    for (size_t i = 0; i < fields; i++) {
-        ways[len++] = by_words(word_index_fields[i], passages_wording(s->query), s->each);
-    }
-    if (s->query->words.len > 0) {
-        ways[len++] = by_words(word_index_fields[0], s->query->words, s->each);
-    }
-    ways[len] = by_words(word_index_fields[0], s->query->text, s->each);
-    if (keywords_literal_filter(s->query->text, s->ctx->arena, &ways[len].filter) != SHOAL_OK) {
+    if (add_word_ways(s, fields, ways, &len) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
-    len += ways[len].filter != NULL;
     struct query_plan plan = { .root = ways[0], .what = { .with_payload = true } };
     plan.root.filter = s->query->filter;
     plan.root.limit = (uint32_t)len * s->each;
     plan.root.prefetch = ways;
     plan.root.prefetch_len = len;
     return query_run(s->collection, s->ctx, &plan, out, why);
+}
+
+/* Finds the best passages by words alone. The hits have their vectors, if they have any. */
+static enum shoal_err search_words(const struct hybrid_search *s, struct query_answer *out,
+                                   struct errbuf *why)
+{
+    struct query_node ways[WAYS_MAX];
+    float weights[WAYS_MAX];
+    size_t len = 0;
+    if (add_word_ways(s, WORD_INDEX_FIELDS, ways, &len) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < len; i++) {
+        weights[i] = slice_equal(ways[i].text.key, word_index_fields[0]) ? TEXT_WEIGHT : 1;
+    }
+    const struct query_plan plan = {
+        .root = { .kind = QUERY_RRF,
+                  .rrf_k = QUERY_RRF_K_DEFAULT,
+                  .weights = weights,
+                  .weights_len = len,
+                  .filter = s->query->filter,
+                  .limit = s->each > BACKLOG_CANDIDATES_MAX ? s->each : BACKLOG_CANDIDATES_MAX,
+                  .prefetch = ways,
+                  .prefetch_len = len },
+        .what = { .with_payload = true, .spaces = 1U << s->space }
+    };
+    return query_run(s->collection, s->ctx, &plan, out, why);
+}
+
+static bool lacks_vector(const struct hybrid_search *s, const struct query_hit *hit)
+{
+    return hit->vectors == NULL || hit->vectors->of[s->space] == NULL;
+}
+
+/* Has the backlog embed what the words find, and gives those hits as they are afterwards. A
+ * collection without word indexes has none, and search() adds the indexes. */
+static enum shoal_err embed_candidates(struct gateway *g, const struct hybrid_search *s,
+                                       struct query_answer *out, struct errbuf *why)
+{
+    struct point_id ids[BACKLOG_CANDIDATES_MAX];
+    size_t len = 0;
+    const enum shoal_err rc = search_words(s, out, why);
+    if (rc == SHOAL_EINVAL) {
+        err_clear(why);
+        *out = (struct query_answer){ .len = 0 };
+        return SHOAL_OK;
+    }
+    for (size_t i = 0; rc == SHOAL_OK && i < out->len && len < BACKLOG_CANDIDATES_MAX; i++) {
+        ids[len] = out->hits[i].id;
+        len += lacks_vector(s, &out->hits[i]);
+    }
+    if (len == 0) {
+        return rc;
+    }
+    backlog_hurry(g, s->collection, s->ctx, ids, len);
+    return search_words(s, out, why);
 }
 
 static enum shoal_err search_vectors(const struct hybrid_search *s, struct query_answer *out,
@@ -273,60 +340,112 @@ static bool is_dropped(struct gateway *g, const struct collection *c, uint32_t s
     return dropped;
 }
 
+/* Lists the passages that have a score, and then those that only their words have found. */
+static enum shoal_err read_hits(const struct hybrid_search *s, const struct query_answer *scored,
+                                const struct query_answer *worded, struct passage *list,
+                                size_t *len)
+{
+    *len = 0;
+    for (size_t i = 0; i < scored->len + worded->len; i++) {
+        const bool has_score = i < scored->len;
+        const struct query_hit *hit = has_score ? &scored->hits[i] : &worded->hits[i - scored->len];
+        bool is_new = has_score || s->vector.vector == NULL || lacks_vector(s, hit);
+        for (size_t k = 0; !has_score && is_new && k < scored->len; k++) {
+            is_new = point_id_compare(&scored->hits[k].id, &hit->id) != 0;
+        }
+        struct passage *p = &list[*len];
+        const enum shoal_err rc = is_new
+                                      ? passage_read(s->collection, hit, s->ctx->arena, p, &is_new)
+                                      : SHOAL_OK;
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        p->is_by_words = !has_score;
+        p->score = has_score ? hit->score : 0;
+        *len += is_new && (s->query->translation.len == 0 || english_is(p->text));
+    }
+    return SHOAL_OK;
+}
+
+/* While passages are pending, an embedder that is away or a budget that they have used up must not
+ * hide what the words find. The question then has no vector. */
+static enum shoal_err embed_question(struct gateway *g, struct hybrid_search *s, bool may_lack,
+                                     struct passages *out, struct errbuf *why)
+{
+    const uint64_t start_ns = clock_mono_ns(s->ctx->clock);
+    const enum shoal_err rc = embed(g, s->collection, s->ctx, passages_wording(s->query),
+                                    s->collection->schema.spaces[s->space].dim, &s->vector.vector,
+                                    &out->truncated, why);
+    out->embed_ns = clock_mono_ns(s->ctx->clock) - start_ns;
+    if (!may_lack || (rc != SHOAL_EUNAVAILABLE && rc != SHOAL_ELIMITED && rc != SHOAL_EBUSY)) {
+        return rc;
+    }
+    budget_forget_refusal(s->ctx->budget);
+    s->vector.vector = NULL;
+    (void)err_prefix(why, rc, "this search went by words alone");
+    out->backlog.problem.data = arena_strndup(s->ctx->arena, why->text, strlen(why->text));
+    out->backlog.problem.len = strlen(why->text);
+    err_clear(why);
+    return out->backlog.problem.data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+/* `worded` is filled if passages are pending, and `scored` if the question has a vector. */
+static enum shoal_err search_all(struct gateway *g, struct hybrid_search *s,
+                                 struct query_answer *scored, struct query_answer *worded,
+                                 struct passages *out, struct errbuf *why)
+{
+    enum shoal_err rc = backlog_status(g, s->collection, s->ctx, &out->backlog);
+    const bool has_backlog = out->backlog.pending > 0 || out->backlog.problem.len > 0;
+    if (rc == SHOAL_OK && has_backlog) {
+        rc = embed_candidates(g, s, worded, why);
+        rc = rc == SHOAL_OK ? backlog_status(g, s->collection, s->ctx, &out->backlog) : rc;
+    }
+    rc = rc == SHOAL_OK ? embed_question(g, s, worded->len > 0, out, why) : rc;
+    if (rc != SHOAL_OK || s->vector.vector == NULL) {
+        return rc;
+    }
+    rc = search(g, s, scored, why);
+    if (s->ctx->stats != NULL && is_dropped(g, s->collection, s->space)) {
+        atomic_store(&s->ctx->stats->met_split, true); /* The request is run again. */
+        err_clear(why);
+        return err_set(why, SHOAL_EUNAVAILABLE, "%s", SHARD_SCHEMA_TEXT);
+    }
+    return rc;
+}
+
 static enum shoal_err find(struct gateway *g, const struct collection *c,
                            const struct query_context *ctx, const struct passages_query *q,
                            struct passages *out, struct errbuf *why)
 {
-    const struct clock *clock = gateway_clock(g);
-    const uint64_t start_ns = clock_mono_ns(clock);
     struct hybrid_search s = { .collection = c,
                                .ctx = ctx,
                                .query = q,
                                .vector = { .kind = QUERY_INPUT_VECTOR },
                                .each = q->limit < CANDIDATES_MIN ? CANDIDATES_MIN : q->limit };
+    struct query_answer scored = { .len = 0 };
+    struct query_answer worded = { .len = 0 };
     enum shoal_err rc = passages_space(c, &s.space, why);
+    rc = rc == SHOAL_OK ? search_all(g, &s, &scored, &worded, out, why) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = embed(g, c, ctx, passages_wording(q), c->schema.spaces[s.space].dim, &s.vector.vector,
-               &out->truncated, why);
-    out->embed_ns = clock_mono_ns(clock) - start_ns;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    struct query_answer answer;
-    rc = search(g, &s, &answer, why);
-    if (ctx->stats != NULL && is_dropped(g, c, s.space)) {
-        atomic_store(&ctx->stats->met_split, true); /* The request is run again. */
-        err_clear(why);
-        return err_set(why, SHOAL_EUNAVAILABLE, "%s", SHARD_SCHEMA_TEXT);
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    out->coverage = answer.coverage;
-    out->shards = answer.shards;
-    out->shards_len = answer.coverage.asked;
-    out->search_ns = answer.search_ns;
-    out->merge_ns = answer.merge_ns;
-    out->fetch_ns = answer.fetch_ns;
+    const struct query_answer *answer = s.vector.vector != NULL ? &scored : &worded;
+    out->coverage = answer->coverage;
+    out->shards = answer->shards;
+    out->shards_len = answer->coverage.asked;
+    out->search_ns = answer->search_ns;
+    out->merge_ns = answer->merge_ns;
+    out->fetch_ns = answer->fetch_ns;
     struct passage *list = arena_array(ctx->arena, CANDIDATES_MAX, sizeof(*list));
     size_t len = 0;
-    if (list == NULL) {
-        return SHOAL_ENOMEM;
+    rc = list == NULL ? SHOAL_ENOMEM : read_hits(&s, &scored, &worded, list, &len);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
-    for (size_t i = 0; i < answer.len; i++) {
-        bool is_passage = false;
-        rc = passage_read(c, &answer.hits[i], ctx->arena, &list[len], &is_passage);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        len += is_passage && (q->translation.len == 0 || english_is(list[len].text));
-    }
-    const uint64_t found_ns = clock_mono_ns(clock);
+    const uint64_t found_ns = clock_mono_ns(ctx->clock);
     rc = ranking_sort(model_router_for(gateway_model_router(g), ctx, c), ctx, q, list, len, out,
                       why);
-    out->rank_ns = clock_mono_ns(clock) - found_ns;
+    out->rank_ns = clock_mono_ns(ctx->clock) - found_ns;
     return rc;
 }
 
@@ -444,6 +563,9 @@ static const struct json_key place_keys[] = {
       .description = "The rectangles that it fills on its pages; in a citation, its quotes." },
     { JSON_OUT("ocr", struct passage, is_ocr), .if_empty = JSON_LEFT_OUT,
       .description = "It was read from a picture, so letters may be wrong." },
+    { JSON_OUT("by_words", struct passage, is_by_words), .if_empty = JSON_LEFT_OUT,
+      .description = "Only its words have found it, since it or the question has no vector. Its "
+                     "`score` is 0." },
 };
 static const struct json_type place_type = { JSON_OBJECT_TYPE(struct passage, place_keys) };
 
@@ -504,6 +626,7 @@ static const struct json_key passages_keys[] = {
       .description = "The passages, the best first." },
     { JSON_OUT("truncated", struct passages, truncated), .if_empty = JSON_LEFT_OUT,
       .description = "The text was too long to be embedded whole." },
+    { JSON_OUT_AS("backlog", struct passages, backlog, backlog_status_type) },
     { JSON_OUT_BY("timings", passages_timings_type),
       .description = "The milliseconds of each step." },
 };

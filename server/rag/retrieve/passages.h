@@ -1,5 +1,6 @@
 /* Passages: what a text finds in a collection of documents: by meaning (vectors) and by words
- * (word_index.h) at the same time, in the order of ranking.h.
+ * (word_index.h) at the same time, in the order of ranking.h. Those that the words find in the
+ * backlog are embedded first, and are candidates even if that fails.
  *
  * Threads: any; blocks. Everything lies in ctx->arena. */
 #ifndef SHOAL_SERVER_RAG_RETRIEVE_PASSAGES_H
@@ -9,6 +10,7 @@
 #include "base/json/json_type.h"
 #include "query/query.h"
 #include "server/gateway/gateway.h"
+#include "server/rag/backlog.h"
 #include "text/snippet.h"
 
 #include <stddef.h>
@@ -39,6 +41,7 @@ struct passage {
     uint64_t begin, end;  /* of the text, without its context, in the document's plain text */
     uint64_t page, line;  /* of the source, from 1, where it begins; 0: not known */
     bool is_ocr;          /* OCR has read it from a picture, so letters may be wrong. */
+    bool is_by_words;     /* It or the question has no vector, so it has no score. */
     const struct passage_box *boxes; /* that its text fills; in a citation, its quotes */
     size_t boxes_len;
     struct slice spans;   /* as its payload has them (spans.h); empty: none */
@@ -58,6 +61,7 @@ struct passages {
     bool is_english; /* The question is, and so is the passage that came first. */
     bool is_scored;  /* A reranker has read passages, and its logits fit the calibration. */
     struct query_coverage coverage;
+    struct backlog_status backlog;
     const struct query_shard_trace *shards;
     size_t shards_len;
     uint64_t embed_ns, search_ns, merge_ns, fetch_ns, rank_ns;

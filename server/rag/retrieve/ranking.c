@@ -206,11 +206,16 @@ static enum shoal_err order_first(struct ranking *r)
     if (rc != SHOAL_OK) {
         return rc;
     }
+    float best = 0; /* A passage without a score counts as close as any, so its words decide. */
+    for (size_t i = 0; i < r->len; i++) {
+        best = fmaxf(best, r->list[i].passage.score);
+    }
     for (size_t i = 0; i < r->len; i++) {
         struct candidate *c = &r->list[i];
         c->passage.overlap = overlap[i];
         c->passage.topic = topic[i];
-        c->order = c->passage.score + calibration.ordering.overlap_weight * overlap[i] +
+        c->order = (c->passage.is_by_words ? best : c->passage.score) +
+                   calibration.ordering.overlap_weight * overlap[i] +
                    calibration.ordering.topic_weight * topic[i] +
                    keywords_literal_bonus(r->query->text, &c->passage);
         c->passage.relevance = relevance(&c->passage);

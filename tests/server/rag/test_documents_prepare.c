@@ -65,7 +65,10 @@ static enum shoal_err parse_loaded(struct fixture *f)
     struct parser_pool parsers;
     parser_pool_init(&parsers);
     enum shoal_err rc = decode(f, &documents_put_type);
-    rc = rc == SHOAL_OK ? documents_prepare(&f->request, &parsers, &c, &ctx, &f->in, &f->why) : rc;
+    const struct collection *const sources[2] = { NULL, NULL };
+    if (rc == SHOAL_OK) {
+        rc = documents_prepare(&f->request, &parsers, &c, sources, &ctx, &f->in, &f->why);
+    }
     parser_pool_release(&parsers);
     return rc;
 }

@@ -1,0 +1,417 @@
+#include "server/rag/ingest/backfill_pass.h"
+
+#include "base/flows.h"
+#include "base/json/json_members.h"
+#include "base/log.h"
+#include "limit/budget.h"
+#include "query/own.h"
+#include "server/auth/ticket.h"
+#include "server/models/routing/model_bill.h"
+#include "server/rag/backlog.h"
+#include "server/rag/ingest/documents_embed.h"
+#include "server/rag/ingest/documents_reuse.h"
+#include "server/rag/ingest/standby.h"
+#include "server/rag/retrieve/passages.h"
+
+#define PAGE_LEN BACKFILL_PAGE_MAX
+#define STEP_NS UINT64_C(120000000000)
+#define STEP_ARENA_MAX (256U << 20)
+
+/* The points of a page that lack the vector of one embedder. Each is a document of one chunk. */
+struct backfill_batch {
+    struct documents_batch batch;
+    struct document_in documents[PAGE_LEN];
+    struct text_chunk chunks[PAGE_LEN];
+    const float *vectors[PAGE_LEN];
+    uint64_t digests[PAGE_LEN];
+    struct shard_guard guards[PAGE_LEN];
+};
+
+static void note_problem(struct backfill_pass *p, const struct point_id *id, const char *text)
+{
+    char name[POINT_ID_TEXT_MAX];
+    if (p->problem.text[0] == '\0') {
+        (void)point_id_print(id, name);
+        (void)err_set(&p->problem, SHOAL_EINVAL, "point %s: %s", name, text);
+    }
+}
+
+static enum shoal_err add_point(struct backfill_pass *p, struct backfill_batch *f,
+                                const struct shard_record *r)
+{
+    const size_t at = f->batch.in.len;
+    struct document_in *d = &f->documents[at];
+    struct text_chunk *chunk = &f->chunks[at];
+    struct json_doc *doc = NULL;
+    enum shoal_err rc = json_parse(r->payload, &doc, NULL);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct json_value payload = json_root(doc);
+    *d = (struct document_in){ .chunks = chunk, .chunks_len = 1, .vectors = &f->vectors[at] };
+    static const char *const keys[] = { "document", TENANT_MEMBER, "title", "section", "text" };
+    struct slice *const texts[] = { &d->id, &d->tenant, &d->title, &chunk->heading, &chunk->text };
+    for (size_t i = 0; rc == SHOAL_OK && i < sizeof(keys) / sizeof(keys[0]); i++) {
+        rc = passage_keep_text(payload, keys[i], p->ctx.arena, texts[i]);
+    }
+    f->digests[at] = documents_read_digest(payload);
+    d->digests = f->digests[at] != 0 ? &f->digests[at] : NULL;
+    chunk->begin = json_u32_or(payload, "begin", 0);
+    const uint64_t own = json_u64_or(payload, "end", 0) - chunk->begin;
+    json_free(doc);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (chunk->text.len == 0) {
+        note_problem(p, &r->id, "its \"text\" is no string");
+        return SHOAL_OK;
+    }
+    chunk->end = chunk->begin + (own > 0 && own < chunk->text.len ? (size_t)own : chunk->text.len);
+    f->guards[at] = (struct shard_guard){ .id = r->id, .version = r->version };
+    f->batch.in.chunks_len = ++f->batch.in.len;
+    return SHOAL_OK;
+}
+
+/* Returns whether the embedder takes a text that no embedder refuses. */
+static bool embedder_works(const struct documents_batch *b)
+{
+    struct text_chunk chunk = { .text = SLICE_LIT("A test."), .end = 7 };
+    const float *vector = NULL;
+    struct document_in d = { .chunks = &chunk, .chunks_len = 1, .vectors = &vector };
+    struct documents_batch probe = *b;
+    struct errbuf unused = { 0 };
+    probe.in = (struct documents_in){ .list = &d, .len = 1 };
+    return documents_embed_missing(&probe, &unused) == SHOAL_OK;
+}
+
+/* A text that the embedder refuses must not hold up the others. */
+static enum shoal_err embed(struct backfill_pass *p, struct backfill_batch *f, struct errbuf *why)
+{
+    enum shoal_err rc = documents_embed_missing(&f->batch, why);
+    if (rc == SHOAL_OK || rc == SHOAL_ELIMITED || !embedder_works(&f->batch)) {
+        return rc;
+    }
+    for (size_t i = 0; i < f->batch.in.len; i++) {
+        struct documents_batch one = f->batch;
+        one.in = (struct documents_in){ .list = &f->documents[i], .len = 1, .chunks_len = 1 };
+        err_clear(why);
+        rc = documents_embed_missing(&one, why);
+        if (rc != SHOAL_OK) {
+            note_problem(p, &f->guards[i].id, err_why(why, rc));
+        }
+    }
+    err_clear(why);
+    return SHOAL_OK;
+}
+
+/* Writes the vectors of the points from `first` to `end`. SHOAL_EEXISTS: one has changed. */
+static enum shoal_err write_range(struct backfill_pass *p, const struct backfill_batch *f,
+                                  size_t first, size_t end, struct errbuf *why)
+{
+    struct point_id ids[PAGE_LEN];
+    struct shard_guard guards[PAGE_LEN];
+    struct vectors vectors[PAGE_LEN];
+    struct query_written written;
+    struct op op = { .kind = OP_UPDATE_VECTORS, .points = ids, .vectors = vectors };
+    const struct rand_source *r = gateway_rand(f->batch.gateway);
+    r->fill(r->arg, op.id, sizeof(op.id));
+    op.of[f->batch.space].dim = f->batch.dim;
+    for (size_t i = first; i < end; i++) {
+        if (f->vectors[i] != NULL) {
+            ids[op.points_len] = f->guards[i].id;
+            guards[op.points_len] = f->guards[i];
+            vectors[op.points_len] = (struct vectors){ .of = { NULL } };
+            vectors[op.points_len++].of[f->batch.space] = f->vectors[i];
+        }
+    }
+    return op.points_len == 0 ? SHOAL_OK
+                              : query_write_guarded(f->batch.collection, &p->ctx, &op, guards,
+                                                    op.points_len, &written, why);
+}
+
+/* A point that has changed may still have its text, or the text has moved to another document. Its
+ * vector then goes there, so that it is not made again. */
+static enum shoal_err write_elsewhere(struct backfill_pass *p, struct backfill_batch *f, size_t at,
+                                      struct errbuf *why)
+{
+    const struct collection *c = f->batch.sources[0];
+    const struct shard_scroll scroll = { .limit = PAGE_LEN, .what.spaces = 1U << f->batch.space };
+    struct query_records found = { .len = 0 };
+    err_clear(why);
+    const enum shoal_err rc = c == NULL ? SHOAL_OK
+                                        : documents_find_digests(c, &p->ctx, &f->digests[at], 1,
+                                                                 scroll, &found, why);
+    for (size_t i = 0; rc == SHOAL_OK && i < found.len; i++) {
+        const struct shard_record *r = &found.records[i];
+        if ((r->vectors == NULL || r->vectors->of[f->batch.space] == NULL) &&
+            documents_has_chunk(c, r->payload, &f->documents[at], 0)) {
+            f->guards[at] = (struct shard_guard){ .id = r->id, .version = r->version };
+            return write_range(p, f, at, at + 1, why);
+        }
+    }
+    return rc;
+}
+
+static enum shoal_err write_batch(struct backfill_pass *p, struct backfill_batch *f,
+                                  struct errbuf *why)
+{
+    const size_t len = f->batch.in.len;
+    enum shoal_err rc = write_range(p, f, 0, len, why);
+    const bool one_by_one = rc == SHOAL_EEXISTS;
+    for (size_t i = 0; one_by_one && i < len && (rc == SHOAL_OK || rc == SHOAL_EEXISTS); i++) {
+        err_clear(why);
+        rc = write_range(p, f, i, i + 1, why);
+        rc = rc == SHOAL_EEXISTS ? write_elsewhere(p, f, i, why) : rc;
+    }
+    if (rc != SHOAL_OK && rc != SHOAL_EEXISTS) {
+        return rc;
+    }
+    err_clear(why);
+    for (size_t i = 0; i < len; i++) {
+        p->written += f->vectors[i] != NULL;
+        p->truncated += f->documents[i].chunks_truncated;
+    }
+    return SHOAL_OK;
+}
+
+/* Gives the points of the page the vector of this view's embedder, if they lack it. That gives them
+ * new versions, so the page has to be read again for another view. */
+static enum shoal_err fill(struct backfill_pass *p, const struct collection *c,
+                           const struct collection *view, const struct query_context *ctx,
+                           const struct query_records *page, struct errbuf *why)
+{
+    struct backfill_batch *f = arena_array(ctx->arena, 1, sizeof(*f));
+    if (f == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    f->batch = (struct documents_batch){
+        .gateway = p->gateway, .ctx = ctx, .collection = view, .in.list = f->documents
+    };
+    enum shoal_err rc = passages_space(view, &f->batch.space, why);
+    bool has_digests = false;
+    for (size_t i = 0; i < page->len && rc == SHOAL_OK; i++) {
+        const struct shard_record *r = &page->records[i];
+        rc = r->vectors == NULL || r->vectors->of[f->batch.space] == NULL ? add_point(p, f, r)
+                                                                          : SHOAL_OK;
+    }
+    if (rc != SHOAL_OK || f->batch.in.len == 0) {
+        return rc;
+    }
+    for (size_t i = 0; i < f->batch.in.len; i++) {
+        has_digests = has_digests || f->digests[i] != 0;
+    }
+    f->batch.dim = view->schema.spaces[f->batch.space].dim;
+    f->batch.sources[0] = has_digests ? documents_reuse_source(p->gateway, c, ctx) : NULL;
+    rc = embed(p, f, why);
+    return rc == SHOAL_OK ? write_batch(p, f, why) : rc;
+}
+
+/* Takes the ticket from those points of the page that have all their vectors by now. */
+static enum shoal_err settle(struct backfill_pass *p, const struct collection *c,
+                             const struct point_id *ids, size_t len, struct errbuf *why)
+{
+    const struct slice member = SLICE_LIT("[\"" BACKLOG_MEMBER "\"]");
+    const struct filter *parts[3] = { NULL };
+    struct op op = { .kind = OP_DELETE_PAYLOAD, .payloads = &member };
+    struct query_written written;
+    struct arena *arena = p->ctx.arena;
+    uint32_t standby = 0;
+    if (filter_has_id(ids, len, arena, &parts[0]) != SHOAL_OK ||
+        filter_has_vector(SLICE_LIT(""), arena, &parts[1]) != SHOAL_OK ||
+        (schema_find(&c->schema, SLICE_LIT(SPACE_STANDBY), &standby) &&
+         filter_has_vector(SLICE_LIT(SPACE_STANDBY), arena, &parts[2]) != SHOAL_OK) ||
+        filter_all(parts, 3, arena, &op.filter) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    return query_write(c, &p->ctx, &op, SHARD_VISIBLE, &written, why);
+}
+
+/* The operator has asked for the standby's vectors, so no tenant pays for them. */
+static enum shoal_err fill_page(struct backfill_pass *p, const struct collection *c,
+                                const struct shard_fetch *what, struct query_records page,
+                                struct errbuf *why)
+{
+    struct collection standby;
+    struct point_id ids[PAGE_LEN];
+    const size_t len = page.len;
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < len; i++) {
+        ids[i] = page.records[i].id;
+    }
+    if (collection_view_standby(c, &standby)) {
+        struct query_context unpaid = p->ctx;
+        unpaid.budget = NULL;
+        unpaid.used = NULL;
+        rc = fill(p, c, &standby, &unpaid, &page, why);
+        rc = rc == SHOAL_OK ? query_fetch(c, &p->ctx, ids, len, what, &page, why) : rc;
+    }
+    rc = rc == SHOAL_OK ? fill(p, c, c, &p->ctx, &page, why) : rc;
+    return rc == SHOAL_OK && p->ticket.len > 0 ? settle(p, c, ids, len, why) : rc;
+}
+
+/* A standby leaves the points of the backlog to their tickets. */
+static enum shoal_err make_filter(const struct backfill_pass *p, const struct filter **out)
+{
+    struct arena *arena = p->ctx.arena;
+    const struct filter *parts[2] = { NULL, p->only };
+    struct scalar *ticket = arena_alloc(arena, sizeof(*ticket));
+    if (ticket == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *ticket = (struct scalar){ .kind = SCALAR_TEXT, .text = p->ticket };
+    const struct slice member = SLICE_LIT(BACKLOG_MEMBER);
+    enum shoal_err rc = p->ticket.len > 0
+                            ? filter_has_value(member, ticket, 1, false, arena, &parts[0], NULL)
+                            : filter_is_absent(member, arena, &parts[1], NULL);
+    if (rc == SHOAL_OK && p->ticket.len == 0) {
+        rc = standby_filter_missing(arena, &parts[0]);
+    }
+    return rc == SHOAL_OK ? filter_all(parts, 2, arena, out) : rc;
+}
+
+/* Fills one page. Under each shard key the points have ids of their own. */
+static enum shoal_err step(struct backfill_pass *p, const struct collection *c, uint32_t len,
+                           struct errbuf *why)
+{
+    struct query_records page;
+    struct shard_scroll scroll = { .offset = p->has_offset ? &p->offset : NULL,
+                                   .limit = len,
+                                   .what.with_payload = true };
+    uint32_t spaces[2] = { 0, 0 };
+    const size_t groups = c->groups_len;
+    const bool has_standby = schema_find_standby(&c->schema, &spaces[0], &spaces[1]);
+    p->is_done = p->group >= groups || (p->ticket.len == 0 && !has_standby);
+    if (p->is_done) {
+        return SHOAL_OK;
+    }
+    enum shoal_err rc = passages_space(c, &spaces[0], why);
+    scroll.what.spaces = 1U << spaces[0] | (has_standby ? 1U << spaces[1] : 0);
+    rc = rc == SHOAL_OK ? make_filter(p, &scroll.filter) : rc;
+    if (rc == SHOAL_OK && c->wants_key) {
+        const struct slice key = slice_from_str(c->shards[c->groups[p->group].first].key);
+        const struct collection_keys keys = { .list = &key, .len = 1 };
+        rc = collection_choose(c, &keys, p->ctx.arena, &c, why);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = query_scroll(c, &p->ctx, &scroll, &page, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    p->has_offset = page.has_next;
+    p->offset = page.next;
+    p->group += !page.has_next;
+    p->is_done = p->group >= groups;
+    return page.len == 0 ? SHOAL_OK : fill_page(p, c, &scroll.what, page, why);
+}
+
+/* Gives the step the limits, the zones and the points of the ticket's payer. */
+static enum shoal_err redeem_ticket(struct backfill_pass *p, struct collection **c,
+                                    struct caller *payer, struct budget *budget, struct errbuf *why)
+{
+    struct slice key = { NULL, 0 };
+    struct slice owner = { NULL, 0 };
+    struct collection *part = NULL;
+    struct limiter *limiter = gateway_limiter(p->gateway);
+    enum shoal_err rc = backlog_key(p->gateway, p->collection, p->ctx.arena, &key, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    struct catalog_map *m = gateway_map(p->gateway);
+    rc = key.len == 0 ? SHOAL_ENOTFOUND
+                      : ticket_read(key, p->ticket, m, p->ctx.arena, payer, &owner, why);
+    catalog_map_unref(m);
+    if (rc == SHOAL_OK && owner.len > 0) {
+        rc = collection_confine(*c, owner, &part, why);
+        *c = rc == SHOAL_OK ? part : *c;
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (limiter != NULL && limiter_has_rules(limiter, &payer->who)) {
+        budget_init(budget, limiter, &payer->who, p->ctx.clock);
+        p->ctx.budget = budget;
+    }
+    p->ctx.zones = payer->zones;
+    return gateway_check_zones(p->gateway, payer->zones, why);
+}
+
+struct query_context backfill_context(struct gateway *g, struct arena *arena)
+{
+    return (struct query_context){ .clock = gateway_clock(g),
+                                   .deadline_ns = clock_mono_ns(gateway_clock(g)) + STEP_NS,
+                                   .flow = flow_make(UINT64_MAX, 1),
+                                   .arena = arena,
+                                   .latest = true };
+}
+
+static void count_written(struct gateway *g, uint64_t points)
+{
+    const struct metric_desc desc = {
+        .name = "shoal_backfilled_points_total",
+        .help = "Points that got a vector in the background, for a backlog or another embedder."
+    };
+    struct metric_counter *counter = NULL;
+    if (points > 0 && gateway_metrics(g) != NULL) {
+        (void)metrics_counter(gateway_metrics(g), &desc, &counter);
+        metric_add(counter, points);
+    }
+}
+
+void backfill_pass_step(struct backfill_pass *p, uint32_t len, size_t passes)
+{
+    struct arena arena;
+    struct collection *c = NULL;
+    struct caller payer = { .kind = CALLER_OPERATOR };
+    struct budget budget;
+    struct limit_cost used = { .money = 0 };
+    struct errbuf why = { 0 };
+    const uint64_t written = p->written;
+    const uint64_t start_ns = clock_mono_ns(gateway_clock(p->gateway));
+    arena_init(&arena, STEP_ARENA_MAX);
+    p->ctx = backfill_context(p->gateway, &arena);
+    p->ctx.used = &used;
+    p->has_begun = true;
+    enum shoal_err rc = gateway_collection_if_awake(p->gateway, slice_from_str(p->collection), &c,
+                                                    &why);
+    if (rc == SHOAL_OK && p->ticket.len > 0) {
+        rc = redeem_ticket(p, &c, &payer, &budget, &why);
+    }
+    rc = rc == SHOAL_OK ? step(p, c, len, &why) : rc;
+    if (rc != SHOAL_OK) {
+        (void)err_set(&p->problem, rc, "%s", err_why(&why, rc));
+        p->is_done = true;
+    }
+    p->busy_ns += clock_mono_ns(p->ctx.clock) - start_ns;
+    model_bill_charge(gateway_model_router(p->gateway),
+                      payer.kind == CALLER_TENANT ? payer.tenant : SLICE_LIT(""), used.money);
+    count_written(p->gateway, p->written - written);
+    if (c != NULL && p->ticket.len > 0 && p->only == NULL &&
+        (p->written > 0 || p->problem.code != SHOAL_OK)) {
+        const uint64_t each_ns = p->written == 0 ? 0 : p->busy_ns * passes / p->written;
+        backlog_report(p->gateway, p->collection, collection_owner(c), each_ns, p->problem.text);
+        backlog_report(p->gateway, p->collection, SLICE_LIT(""), each_ns, p->problem.text);
+    }
+    collection_unref(c);
+    arena_release(&arena);
+}
+
+void backfill_pass_end(struct backfill_pass *p)
+{
+    struct arena arena;
+    struct errbuf why = { 0 };
+    if (p->ticket.len > 0 || !p->has_begun) {
+        return;
+    }
+    arena_init(&arena, STEP_ARENA_MAX);
+    const struct query_context ctx = backfill_context(p->gateway, &arena);
+    const enum shoal_err rc = standby_report(p->gateway, slice_from_str(p->collection), &ctx,
+                                             p->truncated, p->problem.text, &why);
+    if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND && rc != SHOAL_ECANCELED) {
+        log_warn("the progress of a change of the embedder was not recorded",
+                 LOG_STR("collection", p->collection), LOG_STR("problem", p->problem.text),
+                 LOG_ERR(rc, &why));
+    }
+    arena_release(&arena);
+}
