@@ -336,7 +336,9 @@ int shoal_ingest_matching(struct shoal *db, const char *collection, const struct
 
 enum shoal_ingest_flag {
     /* The collection keeps each file of up to 16 MiB, so that it can show a PDF's pages. */
-    SHOAL_INGEST_KEEP_ORIGINALS = 1
+    SHOAL_INGEST_KEEP_ORIGINALS = 1,
+    /* The call ends when all is found by its words. The vectors are made in the background. */
+    SHOAL_INGEST_DEFER = 2
 };
 
 struct shoal_ingest_options {

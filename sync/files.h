@@ -22,12 +22,15 @@ struct ingest_file {
     char *address; /* file://, by which it is the same whatever way leads to it */
     FILE *copy;    /* of what came through a pipe and has no address; else NULL */
     uint64_t bytes;
-    int64_t changed_ns; /* when anything about it changed */
-    bool is_named;      /* it was given, not just found in a folder */
-    bool is_settled;    /* nothing is left to do for it as it is */
-    bool was_stored;    /* the collection had a document of this id before the pass */
-    char *id;           /* of its document; NULL: not chosen yet */
-    char hash[17];      /* of its bytes; empty: not known yet */
+    int64_t changed_ns;  /* when anything about it changed */
+    bool is_named;       /* it was given, not just found in a folder */
+    bool is_settled;     /* nothing is left to do for it as it is */
+    bool was_stored;     /* the collection had a document of this id before the pass */
+    bool is_edited;      /* That document was made of other bytes. */
+    bool needs_ocr;      /* It has scans. Unless it is settled, only OCR is left to do. */
+    bool needs_original; /* It is settled, but for its original. */
+    char *id;            /* of its document; NULL: not chosen yet */
+    char hash[17];       /* of its bytes; empty: not known yet */
     /* of the sender */
     uint64_t bytes_sent; /* as far as they count for the progress */
     size_t chunks;       /* so far */
@@ -53,6 +56,17 @@ struct ingest_files {
     const char *dir;
     unsigned depth;
 };
+
+/* Whether the file has still to be read for its words. */
+static inline bool files_is_due(const struct ingest_file *f)
+{
+    return !f->is_settled && !f->needs_ocr;
+}
+
+static inline bool files_awaits_ocr(const struct ingest_file *f)
+{
+    return !f->is_settled && f->needs_ocr && !f->is_refused;
+}
 
 /* When anything about the file changed, as in changed_ns. */
 int64_t files_changed_ns(const struct stat *st);

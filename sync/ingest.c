@@ -14,6 +14,9 @@
 #define REMOVE_AT_ONCE 500
 #define BODY_MAX (8u << 20)
 #define LANGUAGES_BYTES_MAX (64u << 10)
+/* So many bytes are stored in a moment, and so are the originals of so many files. */
+#define BRIEF_BYTES (1u << 20)
+#define BRIEF_FILES 128
 
 /* --- finding -------------------------------------------------------------------------------- */
 
@@ -103,7 +106,7 @@ static bool is_read_better(struct ingest *in, const struct stored_document *d,
 static bool is_done(struct ingest *in, struct ingest_file *file)
 {
     struct stored_document *d = stored_by_id(&in->stored, file->id);
-    if (!read_hash(file, &in->report)) {
+    if (file->hash[0] == '\0' && !read_hash(file, &in->report)) {
         return true;
     }
     if (d == NULL) {
@@ -111,42 +114,47 @@ static bool is_done(struct ingest *in, struct ingest_file *file)
     }
     d->has_file = true;
     file->was_stored = true;
+    file->is_edited = strcmp(d->hash, file->hash) != 0;
     if (d->hash[0] == '\0' ||
         (d->address[0] != '\0' && file->copy == NULL && strcmp(d->address, file->address) != 0)) {
         return false;
     }
     const bool lacks_original = in->what->keep_originals && !d->has_original &&
                                 file->bytes <= STORE_ORIGINAL_BYTES_MAX;
-    if (strcmp(d->hash, file->hash) != 0 || lacks_original) {
+    if (file->is_edited || (lacks_original && !in->postpones)) {
         return false;
     }
     if (is_read_better(in, d, file)) {
         report_outdated(&in->report);
         return false;
     }
+    file->needs_original = lacks_original;
     report_unchanged(&in->report);
     return true;
 }
 
-/* What the pass before has settled and nobody has touched since. A mirror must also still have
- * its document. */
-static bool is_settled(const struct ingest *in, struct ingest_file *file)
+/* Takes over what the pass before knew of a file that nobody has touched since, and returns whether
+ * its words need no reading. A mirror must also still have its document. */
+static bool recall(const struct ingest *in, struct ingest_file *file)
 {
     const struct ingest_file *before = files_find(&in->before, file->address);
     if (in->what->mirror) {
         file->was_stored = stored_by_address(&in->stored, file->address) != NULL;
-        if (before != NULL && before->was_stored && !file->was_stored) {
-            return false;
-        }
     }
-    return before != NULL && before->is_settled && before->changed_ns == file->changed_ns &&
-           before->bytes == file->bytes;
+    if (before == NULL || before->changed_ns != file->changed_ns || before->bytes != file->bytes ||
+        (in->what->mirror && before->was_stored && !file->was_stored)) {
+        return false;
+    }
+    memcpy(file->hash, before->hash, sizeof(file->hash));
+    file->is_settled = before->is_settled;
+    file->needs_ocr = in->postpones && files_awaits_ocr(before);
+    file->needs_original = before->needs_original;
+    return !files_is_due(file);
 }
 
 /* Marks the files that need no storing, and counts the others. */
-static enum shoal_err compare(struct ingest *in, size_t *changed, struct errbuf *why)
+static enum shoal_err compare(struct ingest *in, struct errbuf *why)
 {
-    *changed = 0;
     for (size_t i = 0; i < in->files.len; i++) {
         struct ingest_file *file = &in->files.list[i];
         if (report_is_canceled(&in->report)) {
@@ -155,35 +163,123 @@ static enum shoal_err compare(struct ingest *in, size_t *changed, struct errbuf 
         if (!choose_id(in, file)) {
             return SHOAL_ENOMEM;
         }
-        file->is_settled = is_settled(in, file) || is_done(in, file);
-        *changed += !file->is_settled;
+        if (!recall(in, file)) {
+            file->is_settled = is_done(in, file);
+        }
+        in->due += files_is_due(file);
+        in->due_bytes += files_is_due(file) ? file->bytes : 0;
     }
-    return *changed > 0 && in->has_collection
+    return in->due > 0 && in->has_collection
                ? stored_load_copied(&in->stored, in->store, &in->files, why)
                : SHOAL_OK;
 }
 
 /* --- storing -------------------------------------------------------------------------------- */
 
-static enum shoal_err store(struct ingest *in, struct errbuf *why)
+/* Each step of it returns false if nothing more is to be stored. */
+struct storing {
+    struct ingest *in;
+    struct sender sender;
+    struct extract_session session;
+};
+
+static bool send_as(struct storing *s, struct ingest_file *file, enum send_kind kind, bool with_ocr)
 {
-    struct sender *s = mem_calloc(1, sizeof(*s));
+    const struct ingest *in = s->in;
+    const bool is_in_bulk = kind == SEND_TEXT && !with_ocr && in->postpones &&
+                            in->due > BRIEF_FILES;
+    const bool keeps = in->what->keep_originals && kind != SEND_DRAFT;
+    const struct read_options options = { .ocr = kind == SEND_DRAFT ? EXTRACT_OCR_OFF : in->ocr,
+                                          .keep_originals = keeps && !is_in_bulk,
+                                          .kind = kind,
+                                          .session = &s->session };
+    file->needs_original = keeps && is_in_bulk;
+    s->session.stops_at_scan = !with_ocr;
+    return !report_is_canceled(&s->in->report) && read_and_send(&s->sender, file, options);
+}
+
+/* Asking for a copy must not be what makes the collection. */
+static bool copy_scan(struct storing *s, struct ingest_file *file)
+{
+    const struct ingest *in = s->in;
+    if (!sender_flush(&s->sender)) {
+        return false;
+    }
+    return (!in->has_collection && !s->sender.has_collection && in->store->reuse_from == NULL) ||
+           send_as(s, file, SEND_COPY, false);
+}
+
+static bool store_words(struct storing *s, struct ingest_file *file)
+{
+    if (!send_as(s, file, SEND_TEXT, false)) {
+        return false;
+    }
+    if (!file->needs_ocr || !s->in->postpones) {
+        return true;
+    }
+    return copy_scan(s, file) &&
+           (!files_awaits_ocr(file) || (file->was_stored && !file->is_edited) ||
+            send_as(s, file, SEND_DRAFT, false));
+}
+
+static bool yields(struct ingest *in)
+{
+    in->has_yielded = in->yields != NULL && in->yields(in->report.arg);
+    return in->has_yielded;
+}
+
+static bool store_postponed(struct storing *s)
+{
+    struct ingest *in = s->in;
+    struct ingest_file *const end = in->files.list + in->files.len;
+    bool goes_on = sender_flush(&s->sender);
+    for (struct ingest_file *file = in->files.list; goes_on && file < end; file++) {
+        if (file->needs_original) {
+            goes_on = send_as(s, file, SEND_ORIGINAL, false) && !yields(in);
+        }
+    }
+    for (struct ingest_file *file = in->files.list; goes_on && file < end; file++) {
+        if (files_awaits_ocr(file)) {
+            goes_on = copy_scan(s, file) &&
+                      (!files_awaits_ocr(file) || send_as(s, file, SEND_TEXT, true)) && !yields(in);
+        }
+    }
+    return goes_on;
+}
+
+static bool store_due(struct storing *s)
+{
+    struct ingest *in = s->in;
+    struct ingest_file *const end = in->files.list + in->files.len;
+    bool goes_on = true;
+    for (struct ingest_file *file = in->files.list; goes_on && file < end; file++) {
+        goes_on = !file->was_stored || !files_is_due(file) || store_words(s, file);
+    }
+    if (goes_on && in->on_current != NULL && in->due_bytes > BRIEF_BYTES &&
+        sender_flush(&s->sender)) {
+        in->on_current(in->report.arg);
+    }
+    for (struct ingest_file *file = in->files.list; goes_on && file < end; file++) {
+        if (!file->was_stored && files_is_due(file)) {
+            goes_on = store_words(s, file) && !yields(in);
+        }
+    }
+    return goes_on && (in->postpones || store_postponed(s));
+}
+
+static enum shoal_err store(struct ingest *in, bool (*work)(struct storing *s), struct errbuf *why)
+{
+    struct storing *s = mem_calloc(1, sizeof(*s));
     if (s == NULL) {
         return SHOAL_ENOMEM;
     }
-    enum shoal_err rc = sender_start(s, in->store, &in->files, why);
-    if (rc != SHOAL_OK) {
-        goto done;
+    s->in = in;
+    enum shoal_err rc = sender_start(&s->sender, in->store, &in->files, why);
+    if (rc == SHOAL_OK) {
+        (void)work(s); /* The sender or the report knows why it has ended. */
+        rc = sender_end(&s->sender, why);
     }
-    const struct read_options options = { .ocr = in->ocr,
-                                          .keep_originals = in->what->keep_originals };
-    bool goes_on = true;
-    for (size_t i = 0; i < in->files.len && goes_on; i++) {
-        goes_on = !report_is_canceled(&in->report) &&
-                  (in->files.list[i].is_settled || read_and_send(s, &in->files.list[i], options));
-    }
-    rc = sender_end(s, why);
-done:
+    extract_session_release(&s->session);
     mem_free(s);
     return rc == SHOAL_OK && report_is_canceled(&in->report) ? SHOAL_ECANCELED : rc;
 }
@@ -264,17 +360,25 @@ static void tell_if_emptied(struct ingest *in, const struct ingest_folder *folde
     report_note(&in->report, folder->path, text);
 }
 
-static enum shoal_err remove_gone(struct ingest *in, struct errbuf *why)
+/* Whether a file that is still to be stored may be this document under another name. One that was
+ * edited on its way has another hash, but that is waited for only a moment. */
+static bool may_be_reused(const struct ingest *in, const struct stored_document *d)
+{
+    return in->due > 0 && (d->is_copied || (in->due_bytes <= BRIEF_BYTES && is_gone(d)));
+}
+
+static enum shoal_err remove_gone(struct ingest *in, bool spares_reused, struct errbuf *why)
 {
     const char *ids[REMOVE_AT_ONCE];
     size_t len = 0;
     enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < in->files.folders_len; i++) {
+    for (size_t i = 0; !spares_reused && i < in->files.folders_len; i++) {
         tell_if_emptied(in, &in->files.folders[i]);
     }
     for (size_t i = 0; i < in->stored.len && rc == SHOAL_OK; i++) {
-        const struct stored_document *d = &in->stored.list[i];
-        if (is_unwanted(in, d)) {
+        struct stored_document *d = &in->stored.list[i];
+        if (!d->is_removed && is_unwanted(in, d) && !(spares_reused && may_be_reused(in, d))) {
+            d->is_removed = true;
             ids[len++] = d->id;
         }
         if (len == REMOVE_AT_ONCE) {
@@ -320,10 +424,12 @@ void ingest_release(struct ingest *in)
     buf_release(&in->languages);
 }
 
-enum shoal_err ingest_pass(struct ingest *in, struct errbuf *why)
+enum shoal_err ingest_compare(struct ingest *in, struct errbuf *why)
 {
-    size_t changed = 0;
     in->knows_languages = false;
+    in->has_yielded = false;
+    in->due = 0;
+    in->due_bytes = 0;
     enum shoal_err rc = extract_check_ocr(extract_ocr(in->ocr), why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -336,22 +442,31 @@ enum shoal_err ingest_pass(struct ingest *in, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = compare(in, &changed, why);
-    if (rc != SHOAL_OK) {
+    rc = compare(in, why);
+    return rc == SHOAL_OK && in->what->mirror ? remove_gone(in, true, why) : rc;
+}
+
+enum shoal_err ingest_store(struct ingest *in, struct errbuf *why)
+{
+    const enum shoal_err rc = in->due > 0 ? store(in, store_due, why) : SHOAL_OK;
+    if (rc != SHOAL_OK || in->has_yielded) {
         return rc;
     }
-    if (in->what->mirror) {
-        rc = remove_gone(in, why);
-        return rc == SHOAL_OK && changed > 0 ? store(in, why) : rc;
+    if (!in->what->mirror) {
+        name_gone(in);
     }
-    if (changed > 0) {
-        rc = store(in, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    name_gone(in);
-    return in->what->sync ? remove_gone(in, why) : SHOAL_OK;
+    return in->what->sync ? remove_gone(in, false, why) : SHOAL_OK;
+}
+
+enum shoal_err ingest_pass(struct ingest *in, struct errbuf *why)
+{
+    const enum shoal_err rc = ingest_compare(in, why);
+    return rc == SHOAL_OK ? ingest_store(in, why) : rc;
+}
+
+enum shoal_err ingest_finish(struct ingest *in, struct errbuf *why)
+{
+    return store(in, store_postponed, why);
 }
 
 void ingest_turn(struct ingest *in)

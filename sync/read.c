@@ -98,6 +98,9 @@ static enum shoal_err read_original(const struct file_reading *r, struct buf *ou
                                     struct errbuf *why)
 {
     const size_t len = (size_t)r->before->st_size;
+    if (len > STORE_ORIGINAL_BYTES_MAX && r->options.kind == SEND_COPY) {
+        return SHOAL_OK;
+    }
     if (len > STORE_ORIGINAL_BYTES_MAX) {
         report_note(r->sender->report, r->file->path, "warning: " STORE_ORIGINAL_TOO_LARGE);
         return SHOAL_OK;
@@ -119,6 +122,8 @@ static enum shoal_err on_part(void *arg, const struct extract_part *part, struct
         return SHOAL_ECANCELED;
     }
     struct send_text text = { .file = r->file,
+                              .kind = r->options.kind,
+                              .ocr = extract_ocr(r->options.ocr),
                               .type = part->type,
                               .line = part->line,
                               .pages = part->pages,
@@ -171,7 +176,21 @@ static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
     if (lseek(r->fd, 0, SEEK_SET) != 0) {
         return err_errno(why, errno, "reading it from its beginning");
     }
-    return extract_file(&source, clock, clock_mono_ns(clock) + EXTRACT_NS, on_part, r, why);
+    const struct extract_part nothing = { .type = "text/plain", .is_last = true };
+    if (r->options.kind == SEND_COPY || r->options.kind == SEND_ORIGINAL) {
+        return on_part(r, &nothing, why);
+    }
+    struct extract_session *session = r->options.session;
+    session->has_stopped = false;
+    rc = extract_session_file(session, &source, clock, clock_mono_ns(clock) + EXTRACT_NS, on_part,
+                              r, why);
+    r->file->needs_ocr = r->file->needs_ocr || session->has_stopped;
+    if (rc == SHOAL_OK || r->options.kind != SEND_DRAFT || r->is_stopped) {
+        return rc;
+    }
+    /* It has nothing but scans, or OCR will tell what is wrong. Its former text must go now. */
+    err_clear(why);
+    return r->file->was_stored && !r->has_sent ? on_part(r, &nothing, why) : SHOAL_OK;
 }
 
 /* Of a folder's files those of other kinds are left out; what was asked for by name is missing. */
@@ -205,6 +224,10 @@ bool read_and_send(struct sender *s, struct ingest_file *file, struct read_optio
         if (!file->is_refused) {
             tell(&r, rc, &why);
         }
+    }
+    if (file->needs_ocr && r.has_sent && !r.is_stopped) { /* The next step begins at part 0. */
+        r.is_stopped = !sender_flush(s);
+        file->chunks = file->is_settled ? file->chunks : 0;
     }
     return !r.is_stopped || file->is_refused;
 }

@@ -7,6 +7,7 @@
 #ifndef SHOAL_SYNC_READ_H
 #define SHOAL_SYNC_READ_H
 
+#include "extract/session.h"
 #include "sync/send.h"
 
 /* Fills in file->hash. False: it cannot be read, which was told. */
@@ -15,6 +16,8 @@ bool read_hash(struct ingest_file *file, struct ingest_report *report);
 struct read_options {
     const char *ocr; /* as in struct extract_source */
     bool keep_originals;
+    enum send_kind kind;
+    struct extract_session *session; /* If it stops at a scan, the file gets `needs_ocr`. */
 };
 
 /* Sends the file, which has its id. What is wrong with it is told. False: nothing can be stored any

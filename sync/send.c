@@ -110,7 +110,12 @@ static void put_document(const struct sender *s, struct json_writer *w, const st
         json_key(w, "warnings");
         extract_put_warnings(w, buf_slice(&t->warnings));
     }
-    json_member_string(w, "text", buf_slice(&t->text));
+    if (t->kind == SEND_COPY) {
+        json_member_bool(w, "reuse_ocr", true);
+        json_member_str(w, "ocr", t->ocr);
+    } else if (t->kind != SEND_ORIGINAL) {
+        json_member_string(w, "text", buf_slice(&t->text));
+    }
     json_end_object(w);
 }
 
@@ -123,10 +128,16 @@ static void print_body(struct sender *s, const struct send_text *texts, size_t l
     json_open_array(&w, "documents");
     for (size_t i = 0; i < len; i++) {
         put_document(s, &w, &texts[i]);
-        files += texts[i].is_last;
+        files += texts[i].is_last && texts[i].kind == SEND_TEXT;
     }
     json_end_array(&w);
     json_member_bool(&w, "skip_errors", true);
+    if (s->to->defers) {
+        json_member_bool(&w, "defer", true);
+    }
+    if (s->to->reuse_from != NULL) {
+        json_member_str(&w, "reuse_from", s->to->reuse_from);
+    }
     mutex_lock(&s->mutex);
     files += s->files_done;
     mutex_unlock(&s->mutex);
@@ -152,6 +163,9 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
 {
     struct ingest_file *file = t->file;
     const struct slice error = json_string_or(v, "error", "");
+    if (t->kind == SEND_ORIGINAL || (t->kind == SEND_COPY && error.len > 0)) {
+        return;
+    }
     if (error.len > 0) {
         char why[ERRBUF_TEXT_MAX];
         (void)snprintf(why, sizeof(why), "%.*s", (int)error.len, error.data);
@@ -170,6 +184,9 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
         report_note(s->report, file->path, text);
     }
     file->chunks += chunks;
+    if (t->kind == SEND_DRAFT && !file->is_refused) {
+        return;
+    }
     if (t->is_last && !file->is_refused) {
         report_warnings(s->report, file->path, buf_slice(&t->warnings));
         check_original(s, t, v);
@@ -305,7 +322,7 @@ static enum shoal_err send(struct sender *s, const struct send_text *texts, size
         show_now(s);
         return SHOAL_OK;
     }
-    if (!is_of_documents(rc)) {
+    if (!is_of_documents(rc) || len == 0) {
         return rc;
     }
     if (len > 1) {
@@ -334,6 +351,7 @@ static void clear(struct send_batch *b)
     }
     b->len = 0;
     b->bytes = 0;
+    b->tells_progress = false;
 }
 
 /* Makes the collection if it is not there. */
@@ -355,6 +373,9 @@ static enum shoal_err ensure_collection(const struct sender *s, struct errbuf *w
 
 static enum shoal_err store(struct sender *s, const struct send_batch *b, struct errbuf *why)
 {
+    if (!s->has_collection && b->len == 0) {
+        return SHOAL_OK;
+    }
     if (!s->has_collection) {
         const enum shoal_err rc = ensure_collection(s, why);
         if (rc != SHOAL_OK) {
@@ -434,7 +455,7 @@ static bool hand_over(struct sender *s)
     if (!await(s)) {
         return false;
     }
-    if (s->filling->len == 0) {
+    if (s->filling->len == 0 && !s->filling->tells_progress) {
         return true;
     }
     mutex_lock(&s->mutex);
@@ -465,7 +486,10 @@ bool sender_add(struct sender *s, const struct send_text *text, const struct ext
     }
     b->len++;
     b->bytes += part->text.len + t->original.len;
-    return b->len < SEND_TEXTS_MAX && b->bytes < SEND_BYTES_MAX ? true : hand_over(s);
+    const bool is_quick = s->to->defers && t->original.len == 0;
+    const bool has_room = is_quick ? b->len < SEND_TEXTS_MAX && b->bytes < SEND_DEFERRED_BYTES_MAX
+                                   : b->len < SEND_TEXTS && b->bytes < SEND_BYTES_MAX;
+    return has_room || hand_over(s);
 }
 
 bool sender_scan(struct sender *s, const struct ingest_file *file, uint32_t page, uint32_t pages)
@@ -475,7 +499,9 @@ bool sender_scan(struct sender *s, const struct ingest_file *file, uint32_t page
     now.page = page;
     now.pages = pages;
     report_progress(s->report, &now);
-    return !report_is_canceled(s->report) && (s->filling->len == 0 || hand_over(s));
+    s->filling->tells_progress = s->to->defers; /* The server forgets it after a minute. */
+    return !report_is_canceled(s->report) &&
+           ((s->filling->len == 0 && !s->to->defers) || hand_over(s));
 }
 
 bool sender_flush(struct sender *s)
@@ -485,6 +511,8 @@ bool sender_flush(struct sender *s)
 
 enum shoal_err sender_end(struct sender *s, struct errbuf *why)
 {
+    (void)sender_flush(s);
+    s->filling->tells_progress = s->to->defers; /* Files without a text have not been counted. */
     (void)sender_flush(s);
     mutex_lock(&s->mutex);
     s->is_ending = true;

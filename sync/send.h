@@ -21,12 +21,25 @@
 
 /* About 30,000 tokens: some seconds of embedding, so that progress shows and no request lasts. */
 #define SEND_BYTES_MAX (128u << 10)
-#define SEND_TEXTS_MAX 64
+#define SEND_TEXTS 64
+/* Without embedding, the cost of a request is that of the pages of state.mdb which it touches. */
+#define SEND_DEFERRED_BYTES_MAX (2u << 20)
+#define SEND_TEXTS_MAX 512
+
+/* All but the first kind are steps on a file's way, of which nobody is told. */
+enum send_kind {
+    SEND_TEXT,
+    SEND_DRAFT,   /* what the file says beside its scans, until OCR has read those */
+    SEND_COPY,    /* no text: that of a stored scan with the same hash is asked for */
+    SEND_ORIGINAL /* no text: only the bytes of a file that is stored */
+};
 
 /* A document, or a part of a large one. */
 struct send_text {
     struct ingest_file *file; /* outlives the sender, which tells there how it went */
-    const char *type;         /* static */
+    enum send_kind kind;
+    const char *ocr;  /* the setting; outlives the sender */
+    const char *type; /* static */
     struct buf text;
     struct buf warnings; /* these two as in struct extract_part */
     struct buf reader;
@@ -42,6 +55,7 @@ struct send_batch {
     struct send_text texts[SEND_TEXTS_MAX];
     size_t len;
     size_t bytes;
+    bool tells_progress; /* It is sent even if it is empty. */
 };
 
 struct sender {

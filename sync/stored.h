@@ -23,6 +23,7 @@ struct stored_document {
     bool has_file;     /* one of the files at hand */
     bool is_in_folder; /* of those that were given */
     bool is_copied;    /* a new file has the same bytes: it may have been moved */
+    bool is_removed;   /* by this pass */
 };
 
 struct stored {

@@ -9,23 +9,42 @@
 #define BODY_MAX 16384
 #define POLL_NS UINT64_C(1000000000)
 
+static uint64_t count_pending(struct json_value result)
+{
+    struct json_value backlog;
+    return json_get(result, "backlog", &backlog) ? json_u64_or(backlog, "pending", 0) : 0;
+}
+
+/* Returns the problem of the change or else that of the backlog; empty: there is none. */
+static struct slice find_problem(struct json_value result)
+{
+    struct json_value backlog;
+    const struct slice problem = cli_text(result, "problem", "");
+    return problem.len == 0 && json_get(result, "backlog", &backlog)
+               ? cli_text(backlog, "problem", "")
+               : problem;
+}
+
 static int print_status(struct json_value result)
 {
     const struct slice state = cli_text(result, "state", "?");
-    const struct slice problem = cli_text(result, "problem", "");
+    const struct slice problem = find_problem(result);
+    const double pending = (double)count_pending(result);
     const double done = cli_number(result, "done");
     const double without_text = cli_number(result, "without_text");
     const double truncated = cli_number(result, "truncated");
     printf("%.*s: searches use ", (int)state.len, state.data);
     cli_put_line(cli_text(result, "embedder", "the default embedder"));
-    if (slice_is(state, "steady")) {
-        printf("\n");
-        return CLI_OK;
+    if (!slice_is(state, "steady")) {
+        printf("; the standby is ");
+        cli_put_line(cli_text(result, "standby", "?"));
+        printf("\n%.0f of %.0f points have both vectors", done,
+               done + without_text + cli_number(result, "missing"));
     }
-    printf("; the standby is ");
-    cli_put_line(cli_text(result, "standby", "?"));
-    printf("\n%.0f of %.0f points have both vectors\n", done,
-           done + without_text + cli_number(result, "missing"));
+    printf("\n");
+    if (pending > 0) {
+        printf("without a vector yet: %.0f passage%s\n", pending, terminal_plural(pending));
+    }
     if (without_text > 0) {
         printf("without a text to embed: %.0f point%s\n", without_text,
                terminal_plural(without_text));
@@ -45,19 +64,26 @@ static int print_status(struct json_value result)
 static int wait_filled(struct cli *cli, const char *path)
 {
     struct progress progress;
+    uint64_t most = 0; /* that were missing, when the progress began */
     progress_begin(&progress, cli->clock);
     for (;;) {
         struct json_doc *doc = NULL;
         struct json_value result;
         const int code = cli_call(cli, "GET", path, NULL, &doc, &result);
-        const uint64_t missing = code == CLI_OK ? json_u64_or(result, "missing", 0) : 0;
+        const uint64_t missing = code == CLI_OK
+                                     ? json_u64_or(result, "missing", 0) + count_pending(result)
+                                     : 0;
+        most = missing > most ? missing : most;
         if (missing > 0) {
-            const uint64_t done = json_u64_or(result, "done", 0);
-            progress_show(&progress, done, done + missing, false, "%llu points to embed%s",
-                          (unsigned long long)missing,
-                          cli_text(result, "problem", "").len > 0
-                              ? "; `shoal embedder status` names a problem"
-                              : "");
+            char left[PROGRESS_LEFT_MAX] = "";
+            if (missing < most) {
+                progress_print_left(left, progress_seconds(&progress) * (double)missing /
+                                              (double)(most - missing));
+            }
+            progress_show(&progress, most - missing, most, false, "%llu points to embed%s%s",
+                          (unsigned long long)missing, left,
+                          find_problem(result).len > 0 ? "; `shoal embedder status` names a problem"
+                                                       : "");
         }
         json_free(doc);
         if (missing == 0) {
@@ -120,7 +146,7 @@ static int run_embedder(struct cli *cli)
 static const struct command_usage usages[] = {
     { "embedder start NAME MODEL", "gives a collection the vectors of a second embedder" },
     { "embedder status NAME", "shows how far that has come" },
-    { "embedder wait NAME", "waits until every point with a text has both vectors" },
+    { "embedder wait NAME", "waits until every point with a text has its vectors" },
     { "embedder switch NAME", "lets searches use the new embedder" },
     { "embedder rollback NAME", "lets them use the old one again" },
     { "embedder finish NAME", "drops the old vectors after a switch" },

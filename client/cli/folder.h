@@ -1,7 +1,10 @@
 /* Folder: a folder or a file that a command is given in the place of a collection. Its index lies
  * in the user's data directory, and is served by a server of its own (folder_server.h).
  *
- * Threads: folder_connect from any; all else from one at a time. */
+ * A pass stores the words of the files, and the server embeds them in the background. What takes
+ * long here, OCR and the originals of many files, is left to a thread of the folder.
+ *
+ * Threads: folder_connect and folder_await from any; all else from one at a time. */
 #ifndef SHOAL_CLIENT_CLI_FOLDER_H
 #define SHOAL_CLIENT_CLI_FOLDER_H
 
@@ -41,15 +44,24 @@ struct folder_listener {
     bool (*is_canceled)(void *arg);
     void (*on_folder)(void *arg, const char *path); /* before each folder is read */
     void (*on_stored)(void *arg);                   /* once, when a long pass has stored some */
+    /* Returns whether files may have changed since the pass began. A long pass then ends early. */
+    bool (*is_outdated)(void *arg);
+    void (*on_current)(void *arg); /* when a long pass has stored all removals and edits */
     void *arg;
 };
 
 /* Brings the index up to date: stores the files that are new or changed, and removes those that are
  * gone or ignored. What it does goes to standard error, and it is silent if nothing has changed. A
  * file that cannot be read is no failure. SHOAL_ENOTFOUND: no file has ever been stored.
- * SHOAL_ECANCELED. */
+ * SHOAL_ECANCELED. A pass that was outdated succeeds, and leaves files to the next one. */
 SHOAL_MUST_CHECK enum shoal_err folder_sync(struct folder *f,
                                             const struct folder_listener *listener,
                                             struct errbuf *why);
+
+/* Waits for the vectors and the scans that are left, if that takes only some seconds or --wait is
+ * given. Unless it is `quiet` it shows the progress, and says what it does not wait for. */
+SHOAL_MUST_CHECK enum shoal_err folder_await(struct folder *f,
+                                             const struct folder_listener *listener, bool quiet,
+                                             struct errbuf *why);
 
 #endif

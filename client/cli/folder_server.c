@@ -22,7 +22,8 @@ enum folder_lock {
     LOCK_USERS,  /* Commands share it. The server waits to have it alone, and then ends. */
     LOCK_SERVER, /* The server holds it while it lives. */
     LOCK_DOOR,   /* A command holds it while it joins or leaves. */
-    LOCK_PASS
+    LOCK_PASS,
+    LOCK_FINISH
 };
 
 /* --- locks ------------------------------------------------------------------------------------ */
@@ -57,18 +58,20 @@ static enum shoal_err lock_failed(const struct folder_server *s, int error, stru
     return err_errno(why, error, "cannot lock %s/lock", s->dir);
 }
 
-enum shoal_err folder_server_begin_pass(struct folder_server *s, struct errbuf *why)
+enum shoal_err folder_server_take_turn(struct folder_server *s, enum folder_turn turn,
+                                       struct errbuf *why)
 {
-    const int error = set_lock(s->lock_fd, F_OFD_SETLK, LOCK_PASS, F_WRLCK);
+    const int error = set_lock(s->lock_fd, F_OFD_SETLK,
+                               turn == FOLDER_PASS ? LOCK_PASS : LOCK_FINISH, F_WRLCK);
     if (error == EAGAIN || error == EACCES) {
         return SHOAL_EBUSY;
     }
     return error == 0 ? SHOAL_OK : lock_failed(s, error, why);
 }
 
-void folder_server_end_pass(struct folder_server *s)
+void folder_server_end_turn(struct folder_server *s, enum folder_turn turn)
 {
-    unlock(s, LOCK_PASS);
+    unlock(s, turn == FOLDER_PASS ? LOCK_PASS : LOCK_FINISH);
 }
 
 /* --- files ------------------------------------------------------------------------------------ */
@@ -304,6 +307,17 @@ enum shoal_err folder_server_join(struct folder_server *s, struct folder_address
     rc = rc == SHOAL_OK ? await_address(s, out, why) : rc;
     unlock(s, LOCK_DOOR);
     return rc;
+}
+
+enum shoal_err folder_address_open(const struct folder_address *address, struct shoal **out,
+                                   struct errbuf *why)
+{
+    char url[FOLDER_ADDRESS_MAX + 16];
+    char text[SHOAL_WHY_MAX];
+    (void)snprintf(url, sizeof(url), "shoal://%s", address->nng);
+    const int status = shoal_open(url, &(struct shoal_options){ .api_key = address->key }, out,
+                                  text);
+    return status == SHOAL_E_OK ? SHOAL_OK : err_set(why, (enum shoal_err)status, "%s", text);
 }
 
 void folder_server_close(struct folder_server *s)

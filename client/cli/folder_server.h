@@ -10,13 +10,14 @@
  *     log       The server's standard error.
  *     data/     The server's data directory.
  *
- * Threads: one at a time, but for the lock of a pass. */
+ * Threads: one at a time, but for the turns. */
 #ifndef SHOAL_CLIENT_CLI_FOLDER_SERVER_H
 #define SHOAL_CLIENT_CLI_FOLDER_SERVER_H
 
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/disk.h"
+#include "client/shoal.h"
 
 #include <sys/types.h>
 
@@ -49,9 +50,15 @@ SHOAL_MUST_CHECK enum shoal_err folder_server_join(struct folder_server *s,
 /* The last user waits here until the server has ended. */
 void folder_server_close(struct folder_server *s);
 
-/* Only one process at a time reads the folder. SHOAL_EBUSY: another one does. */
-SHOAL_MUST_CHECK enum shoal_err folder_server_begin_pass(struct folder_server *s,
-                                                         struct errbuf *why);
-void folder_server_end_pass(struct folder_server *s);
+/* Opens a handle of the server with its own key. */
+SHOAL_MUST_CHECK enum shoal_err folder_address_open(const struct folder_address *address,
+                                                    struct shoal **out, struct errbuf *why);
+
+/* Only one process at a time reads the folder, and one does what that has postponed. */
+enum folder_turn { FOLDER_PASS, FOLDER_FINISH };
+/* SHOAL_EBUSY: another one has the turn. */
+SHOAL_MUST_CHECK enum shoal_err folder_server_take_turn(struct folder_server *s,
+                                                        enum folder_turn turn, struct errbuf *why);
+void folder_server_end_turn(struct folder_server *s, enum folder_turn turn);
 
 #endif

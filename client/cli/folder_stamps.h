@@ -27,7 +27,9 @@ SHOAL_MUST_CHECK enum shoal_err folder_stamps_init(struct folder_stamps *s, cons
                                                    const char *ocr, const struct clock *clock);
 /* Fills the empty `before` of an ingest. It stays empty if there are no stamps that hold. */
 void folder_stamps_load(struct folder_stamps *s, struct ingest_files *before);
-/* Keeps the stamps of the files that are settled. */
+/* Gives the stamps of any index, whether they hold or not. */
+void folder_stamps_peek(const char *dir, struct ingest_files *out);
+/* Keeps the stamps of the files, with what is left to do for each. */
 SHOAL_MUST_CHECK enum shoal_err folder_stamps_save(const struct folder_stamps *s,
                                                    const struct ingest_files *files,
                                                    struct errbuf *why);

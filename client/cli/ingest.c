@@ -29,21 +29,10 @@ struct said {
 
 /* --- telling -------------------------------------------------------------------------------- */
 
-static void print_left(char out[32], double seconds)
-{
-    if (seconds < 90) {
-        (void)snprintf(out, 32, ", %.0f s left", seconds);
-    } else if (seconds < 5400) {
-        (void)snprintf(out, 32, ", %.0f min left", seconds / 60);
-    } else {
-        (void)snprintf(out, 32, ", %.1f h left", seconds / 3600);
-    }
-}
-
 /* What is left takes as long, byte by byte of text, as what is done. */
 static void show(struct said *said, const struct ingest_event *e)
 {
-    char left[32] = "";
+    char left[PROGRESS_LEFT_MAX] = "";
     const bool last = e->files_done == e->files_total;
     if (e->page > 0) {
         progress_show(&said->progress, e->files_done, e->files_total, false,
@@ -57,7 +46,7 @@ static void show(struct said *said, const struct ingest_event *e)
     }
     const double seconds = progress_seconds(&said->progress);
     if (!last && e->text_done > 0 && e->text_left > 0) {
-        print_left(left, seconds * (double)e->text_left / (double)e->text_done);
+        progress_print_left(left, seconds * (double)e->text_left / (double)e->text_done);
     }
     progress_show(&said->progress, last ? 1 : e->text_done, last ? 1 : e->text_done + e->text_left,
                   last, "%" PRIu64 "/%" PRIu64 " files, %.1f MB of text, %.1f chunks/s%s",
@@ -248,10 +237,11 @@ static int run_ingest(struct cli *cli)
         .include = config_string(cli->options, "include"),
         .exclude = config_string(cli->options, "exclude"),
     };
-    const struct collection_store to = collection_store_of(
+    struct collection_store to = collection_store_of(
         cli->db, cli->words[0],
         config_is_set(cli->options, "shard-key") ? config_string(cli->options, "shard-key") : NULL,
         (uint32_t)config_u64(cli->options, "shards"));
+    to.store.defers = config_bool(cli->options, "defer");
     struct ingest in;
     struct said said = { .clock = cli->clock };
     ingest_init(&in, &to.store, &what, on_event, &said);

@@ -56,6 +56,11 @@ static bool take(const struct watch *w, int timeout_ms)
     return true;
 }
 
+bool watch_take(struct watch *w)
+{
+    return take(w, 0);
+}
+
 void watch_wait(struct watch *w, bool soon)
 {
     const bool comes_back = soon || w->is_partial;

@@ -28,6 +28,8 @@ SHOAL_MUST_CHECK enum shoal_err watch_open(struct watch *w, const struct clock *
 /* Also watches this folder, but not those in it; one that is watched already is fine. Called before
  * the folder is read, so that nothing is missed in between. `watch` is a struct watch. */
 void watch_folder(void *watch, const char *path);
+/* Returns whether something has changed, and forgets that. Never blocks. */
+bool watch_take(struct watch *w);
 /* Waits until something has changed since the folders were read. With `soon` it comes back in any
  * case, to try again what has failed. */
 void watch_wait(struct watch *w, bool soon);

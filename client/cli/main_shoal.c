@@ -104,6 +104,11 @@ static const struct config_option table[] = {
     { FLAG("keep-originals"),
       .help = "ingest: the collection also keeps each file of up to 16 MiB, so that the console "
               "can show the pages of a PDF file." },
+    { FLAG("defer"),
+      .help = "ingest: ends when all is found by its words; the server makes the vectors later." },
+    { FLAG("wait"),
+      .help = "ask, search, chat on a folder: first waits until all is embedded and all scans are "
+              "read, however long that takes." },
     { FLAG("watch"),
       .help = "ingest: goes on, as with --sync, whenever something in the folders changes." },
     { OPTION("ocr", CONFIG_STRING, "LANGUAGES", NULL),

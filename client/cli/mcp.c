@@ -3,7 +3,8 @@
  * slow answer holds up no other.
  *
  * A folder is read on a thread of its own, because a client gives up a server that is silent for
- * long. A tool's call has the folder looked at again, and waits for that only so long. */
+ * long. A tool's call has the folder looked at again. It waits only so long for new files, but
+ * longer for removals and edits, to which a pass that is under way yields. */
 #include "base/mem.h"
 #include "base/pool.h"
 #include "base/scan.h"
@@ -43,9 +44,11 @@ struct mcp_relay {
     struct mutex mutex; /* guards all below */
     struct cond changed;
     struct relayed_request *open;
-    uint64_t passes_wanted, passes_done;
-    uint64_t busy_since_ns; /* of the reader */
-    struct errbuf outcome;  /* of the last pass */
+    uint64_t passes_wanted, passes_begun, passes_done;
+    uint64_t passes_current; /* They have stored all removals and edits. */
+    uint64_t busy_since_ns;  /* of the reader */
+    struct errbuf outcome;   /* of the last pass */
+    bool has_yielded;        /* The pass has ended early. */
     bool is_ending;
 };
 
@@ -113,10 +116,31 @@ static bool is_ending(void *arg)
     return is_so;
 }
 
+static bool is_outdated(void *arg)
+{
+    struct mcp_relay *r = arg;
+    mutex_lock(&r->mutex);
+    const bool is_so = r->passes_wanted > r->passes_begun;
+    r->has_yielded = is_so;
+    mutex_unlock(&r->mutex);
+    return is_so;
+}
+
+static void on_current(void *arg)
+{
+    struct mcp_relay *r = arg;
+    mutex_lock(&r->mutex);
+    r->passes_current = r->passes_begun;
+    cond_broadcast(&r->changed);
+    mutex_unlock(&r->mutex);
+}
+
 static void read_folder(void *arg)
 {
     struct mcp_relay *r = arg;
-    const struct folder_listener listener = { .is_canceled = is_ending, .arg = r };
+    const struct folder_listener listener = {
+        .is_canceled = is_ending, .is_outdated = is_outdated, .on_current = on_current, .arg = r
+    };
     mutex_lock(&r->mutex);
     while (!r->is_ending) {
         const uint64_t wanted = r->passes_wanted;
@@ -125,9 +149,15 @@ static void read_folder(void *arg)
             cond_wait(&r->changed, &r->mutex);
             continue;
         }
+        r->passes_begun = wanted;
+        r->has_yielded = false;
         mutex_unlock(&r->mutex);
-        why.code = folder_sync(r->cli->folder, &listener, &why);
+        const enum shoal_err rc = folder_sync(r->cli->folder, &listener, &why);
         mutex_lock(&r->mutex);
+        if (rc == SHOAL_OK && r->has_yielded) {
+            continue;
+        }
+        why.code = rc;
         r->outcome = why;
         r->passes_done = wanted;
         r->busy_since_ns = clock_mono_ns(r->cli->clock);
@@ -147,7 +177,10 @@ static enum shoal_err await_pass(struct mcp_relay *r, struct errbuf *why)
     const uint64_t wanted = ++r->passes_wanted;
     const uint64_t deadline_ns = r->busy_since_ns + PASS_WAIT_NS;
     cond_broadcast(&r->changed);
-    while (r->passes_done < wanted && cond_wait_until(&r->changed, &r->mutex, deadline_ns)) {
+    const uint64_t latest_ns = clock_mono_ns(r->cli->clock) + PASS_WAIT_NS;
+    while (r->passes_done < wanted &&
+           cond_wait_until(&r->changed, &r->mutex,
+                           r->passes_current < wanted ? latest_ns : deadline_ns)) {
     }
     *why = r->passes_done < wanted ? (struct errbuf){ .code = SHOAL_ETIMEOUT } : r->outcome;
     mutex_unlock(&r->mutex);
@@ -165,7 +198,11 @@ static enum shoal_err connect_folder(struct relayed_request *q, struct shoal **d
         return pass;
     }
     err_clear(why);
-    enum shoal_err rc = folder_connect(cli->folder, cli->timeout_ms, db, NULL, why);
+    const struct folder_listener listener = { .is_canceled = is_ending, .arg = q->relay };
+    enum shoal_err rc = is_tool_call(q->doc) && pass == SHOAL_OK
+                            ? folder_await(cli->folder, &listener, true, why)
+                            : SHOAL_OK;
+    rc = rc == SHOAL_OK ? folder_connect(cli->folder, cli->timeout_ms, db, NULL, why) : rc;
     if (rc == SHOAL_OK && pass == SHOAL_ETIMEOUT &&
         shoal_collection_info(*db, FOLDER_COLLECTION, &info, NULL) == SHOAL_E_NOT_FOUND) {
         rc = err_set(why, SHOAL_EBUSY,

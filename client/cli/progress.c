@@ -28,6 +28,17 @@ double progress_seconds(const struct progress *p)
     return (double)(clock_mono_ns(p->clock) - p->begun_ns + 1) / 1e9;
 }
 
+void progress_print_left(char out[PROGRESS_LEFT_MAX], double seconds)
+{
+    if (seconds < 90) {
+        (void)snprintf(out, PROGRESS_LEFT_MAX, ", %.0f s left", seconds);
+    } else if (seconds < 5400) {
+        (void)snprintf(out, PROGRESS_LEFT_MAX, ", %.0f min left", seconds / 60);
+    } else {
+        (void)snprintf(out, PROGRESS_LEFT_MAX, ", %.1f h left", seconds / 3600);
+    }
+}
+
 void progress_show(struct progress *p, uint64_t done, uint64_t total, bool last, const char *fmt,
                    ...)
 {

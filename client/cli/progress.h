@@ -19,6 +19,9 @@ struct progress {
 
 void progress_begin(struct progress *p, const struct clock *clock);
 double progress_seconds(const struct progress *p);
+#define PROGRESS_LEFT_MAX 32
+/* Writes ", 3 min left". */
+void progress_print_left(char out[PROGRESS_LEFT_MAX], double seconds);
 /* A bar and the text, when it is time for them or it is the last. total 0: unknown, no bar. */
 void progress_show(struct progress *p, uint64_t done, uint64_t total, bool last, const char *fmt,
                    ...) SHOAL_PRINTF(5, 6);

@@ -14,7 +14,9 @@ int cli_refresh(struct cli *cli, const struct folder_listener *listener)
     }
     shoal_close(cli->db);
     cli->db = NULL;
-    enum shoal_err rc = folder_sync(cli->folder, listener != NULL ? listener : &nobody, &why);
+    listener = listener != NULL ? listener : &nobody;
+    enum shoal_err rc = folder_sync(cli->folder, listener, &why);
+    rc = rc == SHOAL_OK ? folder_await(cli->folder, listener, false, &why) : rc;
     rc = rc == SHOAL_OK ? folder_connect(cli->folder, cli->timeout_ms, &cli->db, NULL, &why) : rc;
     return rc == SHOAL_OK ? CLI_OK : cli_fail(err_why(&why, rc));
 }

@@ -71,6 +71,7 @@ struct ui_folder {
     struct cli *cli;
     struct watch watch;
     bool has_folder;                    /* The last pass has found one to watch. */
+    bool has_news;                      /* It has ended early, since something has changed. */
     char shown_key[DIGEST_HEX_LEN + 1]; /* of the server whose console was opened; empty: none */
 };
 
@@ -124,13 +125,20 @@ static void on_folder(void *arg, const char *path)
     watch_folder(&u->watch, path);
 }
 
+static bool has_news(void *arg)
+{
+    struct ui_folder *u = arg;
+    u->has_news = watch_take(&u->watch);
+    return u->has_news;
+}
+
 /* A single file has no folder to watch, and is looked at now and then. */
 static int follow_folder(struct cli *cli)
 {
     struct ui_folder u = { .cli = cli };
-    const struct folder_listener listener = { .on_folder = on_folder,
-                                              .on_stored = show_console,
-                                              .arg = &u };
+    const struct folder_listener listener = {
+        .on_folder = on_folder, .on_stored = show_console, .is_outdated = has_news, .arg = &u
+    };
     struct errbuf why = { 0 };
     enum shoal_err rc = watch_open(&u.watch, cli->clock, &why);
     if (rc != SHOAL_OK) {
@@ -139,7 +147,11 @@ static int follow_folder(struct cli *cli)
     for (;;) {
         err_clear(&why);
         u.has_folder = false;
+        u.has_news = false;
         rc = folder_sync(cli->folder, &listener, &why);
+        if (rc == SHOAL_OK && u.has_news) {
+            continue;
+        }
         const bool has_failed = rc != SHOAL_OK && rc != SHOAL_ENOTFOUND;
         if (rc != SHOAL_OK) {
             (void)cli_fail(err_why(&why, rc));

@@ -55,8 +55,9 @@ int shoal_ingest_with(struct shoal *db, const char *collection, const struct sho
     struct errbuf err = { 0 };
     struct shoal patient = *db;
     patient.timeout_ms = db->timeout_ms > STORE_TIMEOUT_MS ? db->timeout_ms : STORE_TIMEOUT_MS;
-    const struct collection_store to = collection_store_of(&patient, collection, what->shard_key,
-                                                           what->shards);
+    struct collection_store to = collection_store_of(&patient, collection, what->shard_key,
+                                                     what->shards);
+    to.store.defers = (options->flags & SHOAL_INGEST_DEFER) != 0;
     const struct ingest_paths paths = {
         .paths = what->paths,
         .paths_len = what->paths_len,

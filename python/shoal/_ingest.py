@@ -26,7 +26,7 @@ WARNING = "warning: "
 IGNORED = "left out "
 #: A note begins with this if the collection does not take originals (sync/send.c).
 NOT_KEPT = "no originals are kept"
-KEEP_ORIGINALS = 1  # enum shoal_ingest_flag
+KEEP_ORIGINALS, DEFER = 1, 2  # enum shoal_ingest_flag
 
 
 def ingest(
@@ -41,6 +41,7 @@ def ingest(
     exclude: str | Sequence[str],
     *,
     keep_originals: bool,
+    defer: bool,
 ) -> Ingested:
     names = [os.fsencode(os.path.expanduser(path)) for path in paths]
     what = _library.Ingest(
@@ -52,7 +53,7 @@ def ingest(
     )
 
     patterns = _library.Patterns(_lines(include), _lines(exclude))
-    options = _library.IngestOptions(patterns, KEEP_ORIGINALS * keep_originals)
+    options = _library.IngestOptions(patterns, KEEP_ORIGINALS * keep_originals | DEFER * defer)
 
     def run(tell: Callable[[_Told], bool]) -> _library.Ingested:
         on_event = _library.OnIngest(lambda _, event: tell(_Told(event.contents)))

@@ -159,6 +159,7 @@ class Collection(EmbedderChanges, DocumentErasure, LineSearch):
         include: str | Sequence[str] = (),
         exclude: str | Sequence[str] = (),
         keep_originals: bool = False,
+        defer: bool = False,
     ) -> Ingested:
         """Stores files and folders: PDF, Office, mail, web pages, Markdown, text and many more.
 
@@ -176,6 +177,7 @@ class Collection(EmbedderChanges, DocumentErasure, LineSearch):
         :param exclude: patterns of what is left out. ``ignored`` of the result says what was.
         :param keep_originals: the collection also keeps each file of up to 16 MiB, so that the
             console can show the pages of a PDF file.
+        :param defer: returns when all is found by its words; the vectors follow in the background.
         """
         return _ingest.ingest(
             self._connection,
@@ -187,7 +189,7 @@ class Collection(EmbedderChanges, DocumentErasure, LineSearch):
             progress,
             include,
             exclude,
-            keep_originals=keep_originals,
+            keep_originals=keep_originals, defer=defer,
         )
 
     def add(
