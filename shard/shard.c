@@ -293,6 +293,7 @@ static enum shoal_err open_all(struct shard *s, const struct shard_config *confi
     }
     shard__count_disk(s);
     builder_wake(&s->builder);
+    shard__attachments_open(s);
     return shard__scrub_start(s, why);
 }
 

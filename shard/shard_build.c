@@ -23,6 +23,7 @@ static void trim(void *arg)
         log_warn("the postings of an index that is gone are still there",
                  LOG_U64("shard", s->config.id), LOG_ERR(rc, &why));
     }
+    shard__attachments_tidy(s);
 }
 
 static void ended(void *arg, int lane, enum shoal_err rc, const struct errbuf *why)

@@ -17,6 +17,7 @@ struct digesting {
     struct shard *shard;
     struct shard_view view;
     struct arena arena;
+    struct buf attachment;
     uint64_t hash;
 };
 
@@ -49,7 +50,7 @@ static enum shoal_err mix_point(struct digesting *d, const struct state_seen *se
     uint8_t version[8];
     struct slice attachment;
     const enum shoal_err rc = state_attachment_get(d->view.state, d->view.txn, &seen->id,
-                                                   &attachment, why);
+                                                   &d->attachment, &attachment, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -90,6 +91,7 @@ static enum shoal_err take_digest(struct shard *s, uint64_t deadline_ns, struct 
     out->points = d.view.g->points;
     out->hash = d.hash;
     arena_release(&d.arena);
+    buf_release(&d.attachment);
     shard__view_end(&d.view);
     return rc;
 }
@@ -116,7 +118,9 @@ enum shoal_err shard_digest(struct shard *s, uint64_t deadline_ns, struct shard_
     shard_log_status(s, &status);
     out->leads = status.lead_index != UINT64_MAX;
     struct generation *g = shard__enter(s);
+    shard__attachments_pin(s);
     rc = take_digest(s, deadline_ns, out, why);
+    shard__attachments_unpin(s);
     shard__leave(s, g);
     return rc;
 }

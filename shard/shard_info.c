@@ -198,7 +198,7 @@ void shard_info(struct shard *s, struct shard_info *out)
     out->applied_index = g->applied;
     struct store_stats stats;
     store_stats(state_store(s->state), &stats);
-    out->disk_bytes += stats.used_bytes;
+    out->disk_bytes += stats.used_bytes + shard__attachments_bytes(s);
     out->vector_bytes = generation_vector_bytes(g);
     out->payload_bytes = payload_bytes(s);
     out->reads_per_hour = reads_per_hour(s);

@@ -124,6 +124,7 @@ static enum shoal_err apply(void *arg, const struct rlog_entry *entries, size_t 
     }
     count_ops(s, results, len, begin_ns);
     builder_wake(&s->builder);
+    shard__attachments_wake(s);
     shard__tell_metrics(s);
     return SHOAL_OK;
 }

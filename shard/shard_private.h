@@ -12,6 +12,7 @@
  *     shard_sample.c    the shard's side of recall_sampler.h
  *     shard_scrub.c     the shard's side of upkeep/scrubber.h
  *     shard_erase.c     makes removed data leave the files
+ *     shard_attachments.c  unlinks, converts and scrubs the files of attachments
  *     shard_verify.c    full check
  *     shard_divergence.c  a replica that differs from the others; hash of the content
  *     shard_info.c      size, status, what there is to build
@@ -46,6 +47,7 @@
 #include "shard/recall_sampler.h"
 #include "shard/segment/current.h"
 #include "shard/shard.h"
+#include "shard/shard_attachments.h"
 #include "shard/shard_view.h"
 #include "shard/state/state.h"
 #include "shard/state/word_cache.h"
@@ -121,6 +123,7 @@ struct shard {
     struct word_cache words;   /* of searches by words */
     struct builder builder;
     struct scrubber scrubber;
+    struct attachment_upkeep attachments;
     struct recall_sampler sampler;
     struct effort_feedback feedback; /* the sampler's job adds to it */
     struct pacer pacer;              /* of writes */

@@ -506,7 +506,7 @@ void shard__count_disk(struct shard *s)
     struct store_stats stats;
     struct generation *g = shard__pin(s);
     store_stats(state_store(s->state), &stats);
-    uint64_t bytes = stats.used_bytes;
+    uint64_t bytes = stats.used_bytes + shard__attachments_bytes(s);
     for (size_t i = 0; i < g->segments_len; i++) {
         bytes += segment_bytes(g->segments[i].segment);
     }

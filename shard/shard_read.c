@@ -3,6 +3,7 @@
  * moment. */
 #include "shard/filter_rows.h"
 #include "shard/filter_walk.h"
+#include "shard/shard_attachments.h"
 #include "shard/shard_copy.h"
 #include "shard/shard_view.h"
 #include "shard/state/payload.h"
@@ -47,17 +48,16 @@ static enum shoal_err copy_attachment(const struct shard_reading *r, struct shar
                                       struct errbuf *why)
 {
     struct slice bytes;
-    const enum shoal_err rc = state_attachment_get(r->view.state, r->view.txn, &out->id, &bytes,
-                                                   why);
-    if (rc != SHOAL_OK || bytes.len == 0) {
-        return rc;
+    struct buf room = { 0 };
+    enum shoal_err rc = state_attachment_get(r->view.state, r->view.txn, &out->id, &room, &bytes,
+                                             why);
+    if (rc == SHOAL_OK && bytes.len > 0) {
+        const char *copy = arena_strndup(r->arena, bytes.data, bytes.len);
+        rc = copy == NULL ? no_memory(why) : SHOAL_OK;
+        out->payload = slice_make(copy, copy == NULL ? 0 : bytes.len);
     }
-    const char *copy = arena_strndup(r->arena, bytes.data, bytes.len);
-    if (copy == NULL) {
-        return no_memory(why);
-    }
-    out->payload = slice_make(copy, bytes.len);
-    return SHOAL_OK;
+    buf_release(&room);
+    return rc;
 }
 
 static enum shoal_err find_vectors(const struct shard_reading *r, const struct shard_record *of,
@@ -192,6 +192,9 @@ static enum shoal_err fetch(struct shard *s, const struct fetch_list *w,
         r.path = &path;
     }
     struct generation *inside = shard__enter(s);
+    if (what->attachment) {
+        shard__attachments_pin(s);
+    }
     enum shoal_err rc = shard__view_begin(s, &r.view, why);
     if (rc != SHOAL_OK) {
         goto done;
@@ -205,6 +208,9 @@ static enum shoal_err fetch(struct shard *s, const struct fetch_list *w,
 done:
     shard__test_end(&test);
     shard__view_end(&r.view);
+    if (what->attachment) {
+        shard__attachments_unpin(s);
+    }
     shard__leave(s, inside);
     return shard__note_damage(s, rc, why);
 }

@@ -92,6 +92,7 @@ enum shoal_err shard__scrub_start(struct shard *s, struct errbuf *why)
         .host = { .look = look,
                   .checked = shard__segment_checked,
                   .check_state = check_state,
+                  .check_attachments = shard__attachments_scrub,
                   .arg = s },
     };
     return scrubber_start(&s->scrubber, &config, why);

@@ -239,6 +239,20 @@ static enum shoal_err verify_points(struct shard_check *c, struct errbuf *why)
     return payloads == 0 ? SHOAL_OK : unfit(why, "payloads are of no point", payloads);
 }
 
+static enum shoal_err verify_attachments(struct shard *s, struct store_txn *txn, struct errbuf *why)
+{
+    struct attachment_cursor at = { .len = 0 };
+    uint64_t bytes = 0;
+    enum shoal_err rc = SHOAL_OK;
+    while (rc == SHOAL_OK) {
+        rc = state_attachment_check(s->state, txn, &at, &bytes, why);
+    }
+    if (rc == SHOAL_ENOTFOUND) {
+        return SHOAL_OK;
+    }
+    return s->rlog == NULL ? rc : shard__note_damage(s, rc, why);
+}
+
 static enum shoal_err verify_counters(struct shard_check *c, struct errbuf *why)
 {
     struct state_meta m;
@@ -279,6 +293,10 @@ static enum shoal_err verify_state(struct shard *s, struct errbuf *why)
     if (rc != SHOAL_OK) {
         goto done;
     }
+    rc = verify_attachments(s, v.txn, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
     rc = field_index_verify(s->state, v.txn, why);
 done:
     shard__view_end(&v);
@@ -296,7 +314,9 @@ enum shoal_err shard_verify(struct shard *s, struct errbuf *why)
     if (rc != SHOAL_OK) {
         goto done;
     }
+    shard__attachments_pin(s);
     rc = verify_state(s, why);
+    shard__attachments_unpin(s);
 done:
     shard__leave(s, g);
     return rc;

@@ -90,9 +90,10 @@ static enum shoal_err take(struct shard *s, struct shard_snapshot *p, const char
                            const atomic_bool *cancel, struct errbuf *why)
 {
     struct shard_view v;
+    shard__attachments_pin(s);
     enum shoal_err rc = shard__view_begin_long(s, &v, why);
     if (rc != SHOAL_OK) {
-        return rc;
+        goto done;
     }
     p->applied = v.g->applied;
     p->points = v.g->points;
@@ -103,6 +104,7 @@ static enum shoal_err take(struct shard *s, struct shard_snapshot *p, const char
     rc = take_state(p, &v, scratch, cancel, why);
 done:
     shard__view_end(&v); /* before the segments are read, which may take long */
+    shard__attachments_unpin(s);
     if (rc != SHOAL_OK) {
         return rc;
     }

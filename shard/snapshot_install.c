@@ -1,6 +1,6 @@
 /* From a picture to a shard's directory.
  *
- *     <dir>/state.mdb, <dir>/segments/N.mdb     written and checked against their own checksums
+ *     <dir>/state.mdb, attachments/, segments/  written and checked against their own checksums
  *     the shard opened without a log, verified  what they mean, and that they mean it of each other
  *     <dir>/restored                            the mark, last: until then all of it is rubbish */
 #include "base/mem.h"

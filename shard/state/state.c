@@ -17,9 +17,6 @@
 
 /* Of a file with nothing but its tables. */
 #define NEW_FILE_BYTES ((size_t)1 << 20)
-#define FORMAT_VERSION 4u
-#define META_KEY "shard"
-#define META_LEN 56
 #define SCHEMA_KEY "schema"
 #define SCHEMA_HEAD_LEN 8
 #define SPACE_HEAD_LEN 28
@@ -63,9 +60,9 @@ struct state_key state__dead_key(uint64_t segment, uint32_t ordinal)
     return k;
 }
 
-static uint64_t seal_of(struct slice key, const uint8_t *value, size_t len)
+uint64_t state__seal_of(struct slice key, struct slice value)
 {
-    return hash64_seeded(value, len, hash64(key.data, key.len));
+    return hash64_seeded(value.data, value.len, hash64(key.data, key.len));
 }
 
 enum shoal_err state__reserve(const struct state *s, struct store_txn *txn, enum state_table t,
@@ -80,7 +77,7 @@ enum shoal_err state__reserve(const struct state *s, struct store_txn *txn, enum
 
 void state__seal(struct slice key, uint8_t *room, size_t len)
 {
-    bytes_put_le64(room - STATE_SEAL_LEN, seal_of(key, room, len));
+    bytes_put_le64(room - STATE_SEAL_LEN, state__seal_of(key, slice_make(room, len)));
 }
 
 enum shoal_err state__put(const struct state *s, struct store_txn *txn, enum state_table t,
@@ -99,12 +96,11 @@ enum shoal_err state__put(const struct state *s, struct store_txn *txn, enum sta
 enum shoal_err state__open(enum state_table t, struct slice key, struct slice sealed,
                            struct slice *out, struct errbuf *why)
 {
-    const uint8_t *value = (const uint8_t *)sealed.data + STATE_SEAL_LEN;
-    if (sealed.len < STATE_SEAL_LEN ||
-        bytes_get_le64(sealed.data) != seal_of(key, value, sealed.len - STATE_SEAL_LEN)) {
+    const struct slice value = { sealed.data + STATE_SEAL_LEN, sealed.len - STATE_SEAL_LEN };
+    if (sealed.len < STATE_SEAL_LEN || bytes_get_le64(sealed.data) != state__seal_of(key, value)) {
         return err_set(why, SHOAL_ECORRUPT, "state.mdb: a value of %s is damaged", names[t]);
     }
-    *out = slice_make(value, sealed.len - STATE_SEAL_LEN);
+    *out = value;
     return SHOAL_OK;
 }
 
@@ -148,18 +144,18 @@ enum shoal_err state_meta_get(const struct state *s, struct store_txn *txn, stru
                               struct errbuf *why)
 {
     struct slice v;
-    enum shoal_err rc = state__get(s, txn, STATE_META, SLICE_LIT(META_KEY), &v, why);
+    enum shoal_err rc = state__get(s, txn, STATE_META, SLICE_LIT(STATE_COUNTERS_KEY), &v, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     const char *b = v.data;
     const uint32_t version = v.len >= 4 ? bytes_get_le32(b) : 0;
-    if (version != FORMAT_VERSION && version != 0) {
+    if (version != STATE_FORMAT_PLAIN && version != STATE_FORMAT_FILES && version != 0) {
         return err_set(why, SHOAL_EUNSUPPORTED,
                        "state.mdb: format %" PRIu32 " was written by %s version of the program",
-                       version, version > FORMAT_VERSION ? "a later" : "an earlier");
+                       version, version > STATE_FORMAT_FILES ? "a later" : "an earlier");
     }
-    if (v.len != META_LEN || version == 0) {
+    if (v.len != STATE_COUNTERS_LEN || version == 0) {
         return damaged(why, STATE_META);
     }
     *out = (struct state_meta){ .applied = bytes_get_le64(b + 8),
@@ -176,8 +172,14 @@ enum shoal_err state_meta_put(const struct state *s, struct store_txn *txn,
                               const struct state_meta *m, struct errbuf *why)
 {
     assert(m->growing_begin <= m->next_row && m->points <= m->next_row);
-    uint8_t b[META_LEN] = { 0 };
-    bytes_put_le32(b, FORMAT_VERSION);
+    const struct slice key = SLICE_LIT(STATE_COUNTERS_KEY);
+    uint8_t b[STATE_COUNTERS_LEN] = { 0 };
+    struct slice old = { 0 };
+    const enum shoal_err rc = state__get(s, txn, STATE_META, key, &old, why);
+    if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
+        return rc;
+    }
+    bytes_put_le32(b, old.len == sizeof(b) ? bytes_get_le32(old.data) : STATE_FORMAT_PLAIN);
     bytes_put_le32(b + 4, m->unerased_s);
     bytes_put_le64(b + 8, m->applied);
     bytes_put_le64(b + 16, m->next_row);
@@ -185,7 +187,7 @@ enum shoal_err state_meta_put(const struct state *s, struct store_txn *txn,
     bytes_put_le64(b + 32, m->next_segment);
     bytes_put_le64(b + 40, m->points);
     bytes_put_le64(b + 48, m->ops);
-    return state__put(s, txn, STATE_META, SLICE_LIT(META_KEY), slice_make(b, sizeof(b)), why);
+    return state__put(s, txn, STATE_META, key, slice_make(b, sizeof(b)), why);
 }
 
 /* --- schema ----------------------------------------------------------------------------------- */
@@ -445,6 +447,7 @@ enum shoal_err state_open(const struct state_config *c, const struct schema *sch
         .reserve = c->reserve,
     };
     struct stat st;
+    state__place_attachments(s, c->path);
     enum shoal_err rc = stat(c->path, &st) != 0 || st.st_size == 0 ? make_file(c->path, schema, why)
                                                                    : SHOAL_OK;
     if (rc != SHOAL_OK) {
@@ -581,18 +584,6 @@ enum shoal_err state_batch_get(const struct state *s, struct store_txn *txn, str
         rc = b->found[i] ? point_from(points[i], &b->seen[i].point, why) : SHOAL_OK;
     }
     return rc;
-}
-
-enum shoal_err state_payload_bytes(const struct state *s, struct store_txn *txn, uint64_t *out)
-{
-    uint64_t attached = 0;
-    const enum shoal_err rc = state__attachment_bytes(s, txn, &attached);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    const enum shoal_err measured = store_table_bytes(txn, s->tables[STATE_PAYLOADS], out);
-    *out += attached;
-    return measured;
 }
 
 enum shoal_err state_payload_count(const struct state *s, struct store_txn *txn, uint64_t *out)

@@ -1,7 +1,7 @@
 /* State: state.mdb, which has everything that was applied to a shard but the vectors of segments.
  *
  *     meta       the schema; applied index and counters; of a shard that was closed, when;
- *                "~" and an id key -> the point's attachment
+ *                the attachments of points (state_attachments.h)
  *     points     id key -> row number, version, the spaces in which it has a vector
  *     rows       row number (big-endian) -> id, vectors; growing rows only
  *     payloads   id key -> JSON text; points that have one
@@ -120,15 +120,7 @@ enum shoal_err state_payload_get(const struct state *s, struct store_txn *txn,
 enum shoal_err state_payload_put(const struct state *s, struct store_txn *txn,
                                  const struct point_id *id, struct slice text, struct errbuf *why);
 
-/* A point's attachment (OP_ATTACH). An empty slice means that it has none. */
-enum shoal_err state_attachment_get(const struct state *s, struct store_txn *txn,
-                                    const struct point_id *id, struct slice *out,
-                                    struct errbuf *why);
-enum shoal_err state_attachment_put(const struct state *s, struct store_txn *txn,
-                                    const struct point_id *id, struct slice bytes,
-                                    struct errbuf *why);
-
-/* The bytes of the pages that payloads and attachments fill, and the number of payloads.
+/* The bytes of the pages and files that payloads and attachments fill, and the number of payloads.
  * SHOAL_EIO. */
 enum shoal_err state_payload_bytes(const struct state *s, struct store_txn *txn, uint64_t *out);
 enum shoal_err state_payload_count(const struct state *s, struct store_txn *txn, uint64_t *out);

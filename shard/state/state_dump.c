@@ -3,6 +3,7 @@
 #include "shard/state/state_dump.h"
 
 #include "base/bytes.h"
+#include "shard/state/state_attachments.h"
 #include "shard/state/state_dump_format.h"
 #include "shard/state/state_tables.h"
 
@@ -20,10 +21,14 @@ struct dumping {
     struct store_txn *txn;
     enum state_table table; /* being written */
     uint64_t bytes;
+    struct buf attachment;
 };
 
 static enum shoal_err put(struct dumping *d, const void *data, size_t len, struct errbuf *why)
 {
+    if (d->cancel != NULL && atomic_load(d->cancel)) {
+        return err_set(why, SHOAL_ECANCELED, "the snapshot was cancelled");
+    }
     if (len > 0 && fwrite(data, 1, len, d->file) != len) {
         return err_errno(why, errno, "cannot write %s", d->path);
     }
@@ -37,9 +42,6 @@ static enum shoal_err put_entry(void *arg, struct slice key, struct slice value,
     struct dumping *d = arg;
     struct slice inner;
     uint8_t head[DUMP_ENTRY_HEAD];
-    if (d->cancel != NULL && atomic_load(d->cancel)) {
-        return err_set(why, SHOAL_ECANCELED, "the snapshot was cancelled");
-    }
     enum shoal_err rc = state__is_sealed(d->table) ? state__open(d->table, key, value, &inner, why)
                                                    : SHOAL_OK;
     if (rc != SHOAL_OK) {
@@ -59,6 +61,42 @@ static enum shoal_err put_entry(void *arg, struct slice key, struct slice value,
     return rc == SHOAL_OK ? put(d, value.data, value.len, why) : rc;
 }
 
+/* Writes an entry that is not stored in this form. */
+static enum shoal_err put_sealing(struct dumping *d, struct slice key, struct slice value,
+                                  struct errbuf *why)
+{
+    uint8_t head[DUMP_ENTRY_HEAD + STORE_KEY_MAX + STATE_SEAL_LEN];
+    bytes_put_le16(head, (uint16_t)key.len);
+    bytes_put_le32(head + 2, (uint32_t)(STATE_SEAL_LEN + value.len));
+    memcpy(head + DUMP_ENTRY_HEAD, key.data, key.len);
+    bytes_put_le64(head + DUMP_ENTRY_HEAD + key.len, state__seal_of(key, value));
+    const enum shoal_err rc = put(d, head, DUMP_ENTRY_HEAD + key.len + STATE_SEAL_LEN, why);
+    return rc == SHOAL_OK ? put(d, value.data, value.len, why) : rc;
+}
+
+/* A dump refers to no file: it has the bytes of each attachment, and so the plain format. */
+static enum shoal_err put_meta_entry(void *arg, struct slice key, struct slice value,
+                                     struct errbuf *why)
+{
+    struct dumping *d = arg;
+    struct point_id id;
+    const enum meta_key kind = state__meta_key(key, &id);
+    if (kind == META_ATTACHMENT_FILE) {
+        const enum shoal_err rc = state_attachment_get(d->state, d->txn, &id, &d->attachment,
+                                                       &value, why);
+        return rc != SHOAL_OK ? rc : put_sealing(d, slice_make(key.data, key.len - 1), value, why);
+    }
+    if (slice_is(key, STATE_COUNTERS_KEY)) { /* put_all has checked it. */
+        uint8_t counters[STATE_COUNTERS_LEN];
+        memcpy(counters, value.data + STATE_SEAL_LEN, sizeof(counters));
+        bytes_put_le32(counters, STATE_FORMAT_PLAIN);
+        return put_sealing(d, key, slice_make(counters, sizeof(counters)), why);
+    }
+    /* An attachment whose key is damaged may look local. */
+    return kind == META_LOCAL ? state__open(STATE_META, key, value, &value, why)
+                              : put_entry(d, key, value, why);
+}
+
 static enum shoal_err put_table(struct dumping *d, enum state_table t, struct slice from,
                                 struct errbuf *why)
 {
@@ -75,7 +113,8 @@ static enum shoal_err put_table(struct dumping *d, enum state_table t, struct sl
         return rc;
     }
     d->table = t;
-    rc = store_each(d->txn, d->state->tables[t], from, put_entry, d, why);
+    rc = store_each(d->txn, d->state->tables[t], from, t == STATE_META ? put_meta_entry : put_entry,
+                    d, why);
     return rc == SHOAL_OK ? put(d, end, sizeof(end), why) : rc;
 }
 
@@ -114,6 +153,7 @@ enum shoal_err state_dump(const struct state *state, struct store_txn *txn, cons
         return err_errno(why, errno, "cannot create %s", path);
     }
     enum shoal_err rc = put_all(&d, why);
+    buf_release(&d.attachment);
     if (fclose(d.file) != 0 && rc == SHOAL_OK) {
         rc = err_errno(why, errno, "cannot write %s", path);
     }

@@ -41,10 +41,10 @@ struct state_load {
     bool is_new_shard;         /* as in struct snapshot_source */
 };
 
-/* Makes a state.mdb, synced; its content is what state_open and shard_verify still have to judge.
- * On failure no file is left. SHOAL_ECORRUPT (malformed, or a damaged value), SHOAL_EUNSUPPORTED
- * (another version, an unknown table), SHOAL_EFULL, SHOAL_EIO, SHOAL_ENOMEM, SHOAL_ECANCELED, and
- * what `read` fails with. */
+/* Makes a state.mdb and the files of its attachments, synced; its content is what state_open and
+ * shard_verify still have to judge. On failure only such files may be left. SHOAL_ECORRUPT
+ * (malformed, or a damaged value), SHOAL_EUNSUPPORTED (another version, an unknown table),
+ * SHOAL_EFULL, SHOAL_EIO, SHOAL_ENOMEM, SHOAL_ECANCELED, and what `read` fails with. */
 SHOAL_MUST_CHECK enum shoal_err state_load(const struct state_load *load, struct errbuf *why);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "shard/state/state_attachments.h"
 #include "shard/state/state_dump_format.h"
 #include "shard/state/state_tables.h"
 
@@ -22,13 +23,12 @@
 
 struct dump_loading {
     const struct state_load *load;
-    struct store *store;
+    struct state state; /* with the tables that have come so far */
     uint64_t read; /* bytes of the stream that came into the window so far */
     char *window;
     size_t begin, end, cap; /* what is undecided: begin <= end <= cap */
     /* The table under way: */
     enum state_table table;
-    store_table handle;
     bool over;      /* its last entry was seen */
     size_t decided; /* by the transaction, from begin on */
 };
@@ -126,14 +126,20 @@ static enum shoal_err take_entry(struct dump_loading *l, struct store_txn *txn, 
     if (l->load->is_new_shard && l->table == STATE_META && slice_is(key, STATE_CLOSING_KEY)) {
         return SHOAL_OK;
     }
+    struct slice inner = { 0 };
+    struct point_id id;
     if (state__is_sealed(l->table)) {
-        struct slice inner;
         const enum shoal_err rc = state__open(l->table, key, value, &inner, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
     }
-    const enum shoal_err rc = store_append(txn, l->handle, key, value, why);
+    const enum meta_key kind = l->table == STATE_META ? state__meta_key(key, &id) : META_OTHER;
+    if (kind != META_OTHER) {
+        return kind == META_ATTACHMENT ? state_attachment_put(&l->state, txn, &id, inner, why)
+                                       : malformed(l, why, "it refers to a replica's own files");
+    }
+    const enum shoal_err rc = store_append(txn, l->state.tables[l->table], key, value, why);
     return rc == SHOAL_EINVAL ? malformed(l, why, "keys do not ascend") : rc;
 }
 
@@ -187,7 +193,7 @@ static enum shoal_err take_entries(struct dump_loading *l, struct errbuf *why)
             }
             continue;
         }
-        rc = store_write(l->store, take_window, l, why);
+        rc = store_write(l->state.store, take_window, l, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -212,7 +218,7 @@ static enum shoal_err find_table(struct dump_loading *l, struct slice name, uint
         }
         *seen |= 1u << t;
         l->table = (enum state_table)t;
-        return store_table_open(l->store, known, &l->handle, why);
+        return store_table_open(l->state.store, known, &l->state.tables[t], why);
     }
     return err_set(why, SHOAL_EUNSUPPORTED,
                    "state dump: a table that this version of the program does not know");
@@ -275,7 +281,7 @@ static enum shoal_err take_all(struct dump_loading *l, struct errbuf *why)
     if (have(l) > 0 || l->read != l->load->bytes) {
         return malformed(l, why, "something follows its end");
     }
-    return store_sync(l->store, why);
+    return store_sync(l->state.store, why);
 }
 
 /* --- all of it -------------------------------------------------------------------------------- */
@@ -302,13 +308,14 @@ enum shoal_err state_load(const struct state_load *load, struct errbuf *why)
     if (access(load->path, F_OK) == 0) {
         return err_set(why, SHOAL_EEXISTS, "%s is there already", load->path);
     }
-    enum shoal_err rc = store_open(&config, &l.store, why);
+    state__place_attachments(&l.state, load->path);
+    enum shoal_err rc = store_open(&config, &l.state.store, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
     rc = take_all(&l, why);
 done:
-    store_close(l.store);
+    store_close(l.state.store);
     mem_free(l.window);
     if (rc != SHOAL_OK) {
         remove_files(load->path);

@@ -3,6 +3,7 @@
 #ifndef SHOAL_SHARD_STATE_TABLES_H
 #define SHOAL_SHARD_STATE_TABLES_H
 
+#include "base/disk.h"
 #include "shard/state/state.h"
 
 enum state_table {
@@ -27,6 +28,7 @@ const char *state__table_name(enum state_table t);
 struct state {
     struct store *store;
     store_table tables[STATE_TABLES_LEN];
+    char attachments_dir[DISK_PATH_MAX];
 };
 
 /* Bytes of the checksum. */
@@ -50,6 +52,7 @@ struct state_key state__dead_key(uint64_t segment, uint32_t ordinal);
 enum shoal_err state__reserve(const struct state *s, struct store_txn *txn, enum state_table t,
                               struct slice key, size_t len, uint8_t **room, struct errbuf *why);
 void state__seal(struct slice key, uint8_t *room, size_t len);
+uint64_t state__seal_of(struct slice key, struct slice value);
 /* Whether the values of the table are sealed. Postings are not all: they are derived from the
  * payloads, and shard_verify compares the two. */
 static inline bool state__is_sealed(enum state_table t)
@@ -65,8 +68,22 @@ enum shoal_err state__open(enum state_table t, struct slice key, struct slice se
 /* SHOAL_ENOTFOUND without touching `why`. */
 enum shoal_err state__get(const struct state *s, struct store_txn *txn, enum state_table t,
                           struct slice key, struct slice *out, struct errbuf *why);
-/* The bytes of the pages that attachments fill. SHOAL_EIO. */
-enum shoal_err state__attachment_bytes(const struct state *s, struct store_txn *txn, uint64_t *out);
+
+/* The entry of STATE_META with the counters. It begins with the format, u32. */
+#define STATE_COUNTERS_KEY "shard"
+#define STATE_COUNTERS_LEN 56
+/* A state has the first format until it refers to a file that earlier versions do not know. */
+#define STATE_FORMAT_PLAIN 4U
+#define STATE_FORMAT_FILES 5U
+enum shoal_err state__raise_format(const struct state *s, struct store_txn *txn,
+                                   struct errbuf *why);
+
+/* What a key of STATE_META is to the attachments. META_LOCAL is their bookkeeping. */
+enum meta_key { META_OTHER, META_LOCAL, META_ATTACHMENT, META_ATTACHMENT_FILE };
+/* Fills *id for the last two. */
+enum meta_key state__meta_key(struct slice key, struct point_id *id);
+/* `path` is that of state.mdb. */
+void state__place_attachments(struct state *s, const char *path);
 
 /* The entry of STATE_META that says whether the shard takes writes. */
 #define STATE_CLOSING_KEY "closing"

@@ -53,7 +53,7 @@ struct builder_host {
      * SHOAL_EIO, SHOAL_ENOMEM. */
     enum shoal_err (*build)(void *arg, const struct generation *from, const struct build_plan *plan,
                             const struct shard_options *options, struct errbuf *why);
-    /* Removes the postings of removed payload indexes. */
+    /* Removes the postings of removed payload indexes, and tidies the files of attachments. */
     void (*trim)(void *arg);
     /* A job of a lane has ended with this result, which builder_report shows already. */
     void (*ended)(void *arg, int lane, enum shoal_err rc, const struct errbuf *why);

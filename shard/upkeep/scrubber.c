@@ -81,11 +81,15 @@ static size_t read_piece(struct scrubber *b)
 uint64_t scrubber_step(struct scrubber *b)
 {
     const struct scrubber_limits *limits = &b->config.limits;
-    if (b->reading == NULL && !begin_segment(b)) {
+    const struct scrubber_host *host = &b->config.host;
+    size_t bytes = b->reading == NULL && host->check_attachments != NULL
+                       ? host->check_attachments(host->arg, limits->every_ms)
+                       : 0;
+    if (bytes == 0 && b->reading == NULL && !begin_segment(b)) {
         const uint64_t wait_ms = LOOK_MS < limits->every_ms ? LOOK_MS : limits->every_ms;
         return clock_mono_ns(b->config.clock) + wait_ms * MS;
     }
-    const size_t bytes = read_piece(b);
+    bytes = bytes > 0 ? bytes : read_piece(b);
     const double seconds = (double)bytes / (double)limits->bytes_per_s;
     return clock_mono_ns(b->config.clock) + (uint64_t)(seconds * 1e9);
 }

@@ -6,6 +6,7 @@
 #include "shard/filter/filter.h"
 #include "shard/log/log_store.h"
 #include "shard/log/rlog.h"
+#include "shard/shard_attachments.h"
 #include "shard/shard_erase.h"
 
 #include <assert.h>
@@ -22,6 +23,7 @@
 #define POLL_NS 200000ull
 #define PAD_MAX 6000u
 #define PAYLOAD_MAX (PAD_MAX + 128)
+#define FILE_BYTES ATTACHMENT_FILE_BYTES_MIN
 #define SEAL_ROWS 48u
 #define LOG_BYTES_KEEP ((uint64_t)48 << 10)
 #define MAP_BYTES ((size_t)192 << 10)
@@ -35,6 +37,7 @@ enum step_kind {
     STEP_OVERWRITE,
     STEP_CUT_TAG,
     STEP_VECTORS,
+    STEP_ATTACH,
     STEP_INDEX_N,
     STEP_INDEX_TAG,
     STEP_DROP_INDEX_TAG,
@@ -98,6 +101,12 @@ static struct step plan(const struct work *w)
             s.points[i] = first + i;
         }
     }
+    /* The lowest point gets them, so that they often replace each other. */
+    for (uint32_t i = 0; i < WORK_POINTS && s.kind == STEP_UPSERT && s.n % 3 == 0; i++) {
+        if (w->points[i].there) {
+            s = (struct step){ .n = s.n, .kind = STEP_ATTACH, .len = 1, .points = { i } };
+        }
+    }
     s.from = 1 + rand_below(&r.source, s.n);
     s.to = s.from + 3;
     return s;
@@ -121,6 +130,7 @@ static void model_point(struct work_point *p, const struct step *s)
         break;
     case STEP_CUT_TAG: p->tag = 0; break;
     case STEP_VECTORS: p->vector = s->n; break;
+    case STEP_ATTACH: p->file = s->n; break;
     default: break;
     }
 }
@@ -177,6 +187,14 @@ static struct slice payload_of(const struct work_point *p, char out[PAYLOAD_MAX]
     }
     out[len++] = '}';
     return slice_make(out, len == 2 ? 0 : len);
+}
+
+static struct slice file_of(uint64_t step, char out[FILE_BYTES])
+{
+    for (size_t i = 0; i < FILE_BYTES; i++) {
+        out[i] = (char)('a' + ((step + (i * step / 7)) % 26));
+    }
+    return slice_make(out, FILE_BYTES);
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
@@ -259,7 +277,7 @@ uint64_t work_acked(const struct work *w)
     return acked;
 }
 
-/* By write(2), which nothing else here uses: faults injected elsewhere do not meet it. */
+/* By write(2), into which no faults are injected. */
 enum shoal_err work_ack(const struct work *w, struct errbuf *why)
 {
     const int fd = acks_open(w, O_WRONLY | O_CREAT);
@@ -331,6 +349,15 @@ static enum shoal_err step_points(struct work *w, const struct step *s, enum op_
     return write_op(w, &op, s, why);
 }
 
+static enum shoal_err step_attach(struct work *w, const struct step *s, struct errbuf *why)
+{
+    char room[FILE_BYTES];
+    const struct point_id id = point_id_num(s->points[0]);
+    const struct slice bytes = file_of(s->n, room);
+    struct op op = { .kind = OP_ATTACH, .points_len = 1, .points = &id, .payloads = &bytes };
+    return write_op(w, &op, s, why);
+}
+
 static enum shoal_err step_index(struct work *w, const struct step *s, enum op_kind kind,
                                  const char *text, struct errbuf *why)
 {
@@ -370,6 +397,7 @@ static enum shoal_err step_run(struct work *w, const struct step *s, struct errb
     case STEP_OVERWRITE: return step_points(w, s, OP_OVERWRITE_PAYLOAD, tag, why);
     case STEP_CUT_TAG: return step_points(w, s, OP_DELETE_PAYLOAD, "[\"tag\"]", why);
     case STEP_VECTORS: return step_points(w, s, OP_UPDATE_VECTORS, NULL, why);
+    case STEP_ATTACH: return step_attach(w, s, why);
     case STEP_INDEX_N:
         return step_index(w, s, OP_CREATE_INDEX,
                           "{\"field_name\":\"n\",\"field_schema\":\"integer\"}", why);
@@ -439,14 +467,21 @@ static enum shoal_err find_difference(struct work *w, uint32_t *out, struct errb
     struct arena arena;
     struct point_id ids[WORK_POINTS];
     struct shard_record records[WORK_POINTS];
+    struct shard_record files[WORK_POINTS];
+    char file[FILE_BYTES];
+    const struct shard_fetch attached = { .attachment = true };
     const struct shard_fetch all = { .with_payload = true, .spaces = 1 };
     for (uint32_t i = 0; i < WORK_POINTS; i++) {
         ids[i] = point_id_num(i);
     }
     arena_init(&arena, (size_t)64 << 20);
     enum shoal_err rc = shard_fetch(w->shard, ids, WORK_POINTS, &all, &arena, records, why);
+    rc = rc != SHOAL_OK ? rc
+                        : shard_fetch(w->shard, ids, WORK_POINTS, &attached, &arena, files, why);
     for (*out = 0; rc == SHOAL_OK && *out < WORK_POINTS; ++*out) {
-        if (!is_as(&w->points[*out], *out, &records[*out])) {
+        const uint64_t step = w->points[*out].file;
+        if (!is_as(&w->points[*out], *out, &records[*out]) ||
+            !slice_equal(files[*out].payload, step == 0 ? SLICE_LIT("") : file_of(step, file))) {
             break;
         }
     }

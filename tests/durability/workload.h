@@ -2,7 +2,8 @@
  * the seed and the steps before it alone, so whoever knows how many were acknowledged knows what
  * must be there. Steps: upserts (some large, so that the map grows), deletes by id and by filter,
  * payloads set, replaced and cut down, vectors updated, payload indexes made and dropped, sealing
- * and merging, closing and opening again; the log is cut and segments are sealed on the way.
+ * and merging, attachments that become files, closing and opening again; the log is cut and
+ * segments are sealed on the way.
  *
  * What was acknowledged is kept in <dir>/acks, a file of no importance to the shard. */
 #ifndef SHOAL_TESTS_DURABILITY_WORKLOAD_H
@@ -21,6 +22,7 @@ struct work_point {
     uint64_t vector; /* the step that gave it */
     uint64_t n;      /* of the payload: the step that upserted it; 0: none */
     uint64_t tag;    /* of the payload; 0: none */
+    uint64_t file;   /* the step that gave its attachment; 0: none */
     uint32_t pad;    /* bytes of the payload's filling */
 };
 

@@ -318,7 +318,8 @@ def test_tenants_have_originals_of_their_own(server: Shoald) -> None:
 
 def test_originals_survive_backups_splits_replicas_and_restarts(nodes: list[Shoald],
                                                                 server: Shoald) -> None:
-    files = {f"{n}.txt": b"File number %d." % n for n in range(8)}
+    # Every second one is large enough to lie in a file of its own.
+    files = {f"{n}.txt": b"File number %d." % n + b"\n" * (n % 2 * 20_000) for n in range(8)}
 
     def originals(node: Shoald) -> dict[str, bytes]:
         return {name: get(node, name)[1] for name in files}
@@ -347,3 +348,6 @@ def test_originals_survive_backups_splits_replicas_and_restarts(nodes: list[Shoa
         away.start()
         until(lambda: all(originals(node) == files for node in nodes), nodes)
     server.ok("POST", f"{API}/verify")
+    for node in nodes:
+        on_disk = {path.read_bytes() for path in node.data.glob("shards/*/attachments/*")}
+        assert on_disk >= {files[f"{n}.txt"] for n in range(1, 8, 2)}

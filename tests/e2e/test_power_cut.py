@@ -94,7 +94,8 @@ def recording(tmp_path_factory):
     return path / "recording"
 
 
-@pytest.mark.parametrize("forgotten", ["log.mdb", "state.mdb", ".mdb.tmp", "shards/7/segments"])
+@pytest.mark.parametrize("forgotten", ["log.mdb", "state.mdb", ".mdb.tmp", "shards/7/segments",
+                                       "shards/7/attachments"])
 def test_a_sync_that_is_forgotten_is_found(recording, forgotten):
     """The test itself is under test: as if the program did not sync these files or directories."""
     done = images(recording, 120, forget=forgotten, seed=1)

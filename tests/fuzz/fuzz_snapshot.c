@@ -87,7 +87,7 @@ static void upsert(struct shard *s, uint64_t first, uint32_t len)
     write_op(s, &op);
 }
 
-/* A segment with dead rows, growing rows, two payload indexes. */
+/* A segment with dead rows, growing rows, two payload indexes, an attachment in a file. */
 static void fill(struct shard *s)
 {
     const struct slice fields[2] = {
@@ -102,6 +102,11 @@ static void fill(struct shard *s)
     require(shard_optimize(s, soon(), NULL) == SHOAL_OK);
     write_op(s, &(struct op){ .kind = OP_DELETE, .points_len = 2, .points = gone });
     upsert(s, POINTS, 20);
+    static const char file[ATTACHMENT_FILE_BYTES_MIN];
+    const struct point_id owner = point_id_num(4);
+    const struct slice bytes = slice_make(file, sizeof(file));
+    write_op(s, &(struct op){
+                    .kind = OP_ATTACH, .points_len = 1, .points = &owner, .payloads = &bytes });
 }
 
 static void take(struct shard *s, struct picture *out)
