@@ -32,10 +32,26 @@ void backup_catalog_object(const struct backup *backup, char out[BACKUP_OBJECT_N
     (void)snprintf(out, BACKUP_OBJECT_NAME_MAX, "backups/%s/catalog.json", backup->name);
 }
 
+enum shoal_err backup_index_names(struct backup *backup, size_t more, struct arena *arena)
+{
+    if (!name_index_init(&backup->names, arena,
+                         backup->collections_len + backup->gaps_len + more)) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < backup->collections_len; i++) {
+        name_index_add(&backup->names, slice_from_str(backup->collections[i].name), i);
+    }
+    for (size_t i = 0; i < backup->gaps_len; i++) {
+        name_index_add(&backup->names, slice_from_str(backup->gaps[i].name), i);
+    }
+    return SHOAL_OK;
+}
+
 const struct backup_collection *backup_find(const struct backup *backup, struct slice collection)
 {
-    for (size_t i = 0; i < backup->collections_len; i++) {
-        if (backup->collections[i].bytes > 0 && slice_is(collection, backup->collections[i].name)) {
+    for (size_t probe = 0, i = 0; name_index_next(&backup->names, collection, &probe, &i);) {
+        if (i < backup->collections_len && backup->collections[i].bytes > 0 &&
+            slice_is(collection, backup->collections[i].name)) {
             return &backup->collections[i];
         }
     }
@@ -49,8 +65,8 @@ bool backup_has(const struct backup *backup, struct slice collection)
 
 struct backup_gap *backup_find_gap(const struct backup *backup, struct slice collection)
 {
-    for (size_t i = 0; i < backup->gaps_len; i++) {
-        if (slice_is(collection, backup->gaps[i].name)) {
+    for (size_t probe = 0, i = 0; name_index_next(&backup->names, collection, &probe, &i);) {
+        if (i < backup->gaps_len && slice_is(collection, backup->gaps[i].name)) {
             return &backup->gaps[i];
         }
     }
@@ -171,11 +187,12 @@ static enum shoal_err read_backup(struct json_value v, struct arena *arena, stru
         return SHOAL_ECORRUPT;
     }
     memcpy(out->name, name.data, name.len);
-    const enum shoal_err rc = read_collections(member, arena, out);
+    enum shoal_err rc = read_collections(member, arena, out);
     /* Without the member, which earlier versions do not write, it is a guess. */
     out->is_of_all = out->is_scheduled || out->collections_len > 1;
     (void)(json_get(v, "of_all", &member) && json_bool(member, &out->is_of_all));
-    return rc != SHOAL_OK ? rc : read_gaps(v, arena, out);
+    rc = rc != SHOAL_OK ? rc : read_gaps(v, arena, out);
+    return rc != SHOAL_OK ? rc : backup_index_names(out, 0, arena);
 }
 
 static enum shoal_err read_index(struct json_value root, struct arena *arena,

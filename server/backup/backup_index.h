@@ -23,6 +23,9 @@ void backup_object(const struct backup *backup, size_t n, char out[BACKUP_OBJECT
 /* The object with its aliases and tenants. */
 void backup_catalog_object(const struct backup *backup, char out[BACKUP_OBJECT_NAME_MAX]);
 
+/* Fills backup->names from its lists, with room for `more` additions. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err backup_index_names(struct backup *backup, size_t more,
+                                                   struct arena *arena);
 /* These two count only collections that are stored. */
 bool backup_has(const struct backup *backup, struct slice collection);
 size_t backup_stored_len(const struct backup *backup);

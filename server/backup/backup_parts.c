@@ -1,11 +1,15 @@
 #include "server/backup/backup_parts.h"
 
+#include "base/cdc.h"
 #include "base/disk.h"
+#include "base/hash.h"
 #include "base/json/json.h"
 #include "base/mem.h"
+#include "base/pool_each.h"
+#include "base/tar.h"
+#include "base/thread.h"
 #include "server/snapshot/archive.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -14,9 +18,14 @@
 
 /* The largest part: what is in memory at a time, and sent again when the network fails. */
 #define PART_BYTES (16u << 20)
-/* A snapshot's members begin with a header of one block, and end with a whole one
- * (docs/snapshot-format.md). */
-#define BLOCK_BYTES 512u
+/* A state's parts have about twice this. They are small because the points of one document lie all
+ * over it. They grow fourfold where a snapshot passes SMALL_FILE_BYTES, and each fourfold of that,
+ * so that their list stays short. */
+#define STATE_PART_BYTES_MIN ((size_t)64 << 10)
+#define SMALL_FILE_BYTES ((uint64_t)16 << 30)
+/* Only one part that is larger is in memory at a time. */
+#define SMALL_PART_BYTES (1u << 20)
+#define PART_LOCKS 128u
 
 void backup_part_name(const char *sha256, char out[BACKUP_PART_NAME_MAX])
 {
@@ -31,185 +40,141 @@ void backup_parts_release(struct backup_parts *parts)
 
 /* --- cutting ---------------------------------------------------------------------------------- */
 
-/* A part from the end of the last one to `end`, or several. */
-static enum shoal_err cut_until(struct backup_parts *parts, size_t *cap, uint64_t end)
-{
-    uint64_t at = parts->len == 0
-                      ? 0
-                      : parts->list[parts->len - 1].offset + parts->list[parts->len - 1].bytes;
-    assert(at <= end);
-    while (at < end) {
-        if (parts->len == *cap) {
-            *cap = *cap == 0 ? 64 : 2 * *cap;
-            struct backup_part *grown = mem_realloc(parts->list, *cap * sizeof(*grown));
-            if (grown == NULL) {
-                return SHOAL_ENOMEM;
-            }
-            parts->list = grown;
-        }
-        const uint64_t bytes = end - at < PART_BYTES ? end - at : PART_BYTES;
-        parts->list[parts->len++] = (struct backup_part){ .offset = at, .bytes = bytes };
-        at += bytes;
-    }
-    return SHOAL_OK;
-}
-
-static enum shoal_err cut_members(const struct archive *a, struct backup_parts *parts)
-{
-    size_t cap = 0;
-    size_t collections_len = 0;
-    const struct archive_collection *c = archive_collections(a, &collections_len);
-    for (size_t i = 0; i < collections_len; i++) {
-        for (size_t j = 0; j < c[i].shards_len; j++) {
-            const struct archive_shard *shard = &c[i].shards[j];
-            for (size_t k = 0; k < shard->members_len; k++) {
-                const enum shoal_err rc = cut_until(parts, &cap, shard->offsets[k] - BLOCK_BYTES);
-                if (rc != SHOAL_OK) {
-                    return rc;
-                }
-            }
-            /* What follows the last one differs each time. */
-            const size_t last = shard->members_len - 1;
-            const uint64_t end = shard->offsets[last] + shard->members[last].bytes;
-            const enum shoal_err rc = cut_until(
-                parts, &cap, (end + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES);
-            if (rc != SHOAL_OK) {
-                return rc;
-            }
-        }
-    }
-    return cut_until(parts, &cap, parts->bytes);
-}
-
-/* Reads a part into `room`. */
-static enum shoal_err read_part(int fd, const struct backup_part *part, char *room,
-                                struct errbuf *why)
-{
-    uint64_t got = 0;
-    while (got < part->bytes) {
-        const ssize_t n = pread(fd, room + got, part->bytes - got, (off_t)(part->offset + got));
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n <= 0) {
-            return n == 0 ? err_set(why, SHOAL_EIO, "a snapshot is shorter than it was")
-                          : err_errno(why, errno, "reading a snapshot");
-        }
-        got += (uint64_t)n;
-    }
-    return SHOAL_OK;
-}
-
-struct part_reader {
-    int fd;
-    char *room;
+struct cutting {
+    struct archive *archive;
+    struct buf list; /* struct backup_part */
+    uint64_t end;    /* of the last part */
 };
 
-static enum shoal_err part_reader_open(const char *path, struct part_reader *out,
-                                       struct errbuf *why)
+static enum shoal_err read_to_cut(void *arg, uint64_t offset, void *buf, size_t len,
+                                  struct errbuf *why)
 {
-    *out = (struct part_reader){ .fd = open(path, O_RDONLY | O_CLOEXEC) };
-    if (out->fd < 0) {
-        return err_errno(why, errno, "%s", path);
-    }
-    out->room = mem_alloc(PART_BYTES);
-    if (out->room == NULL) {
-        (void)close(out->fd);
-        return SHOAL_ENOMEM;
-    }
-    return SHOAL_OK;
+    return archive_read(((struct cutting *)arg)->archive, offset, buf, len, why);
 }
 
-static void part_reader_close(struct part_reader *r)
+static enum shoal_err add_part(void *arg, uint64_t offset, struct slice bytes)
 {
-    (void)close(r->fd);
-    mem_free(r->room);
+    struct backup_part part = { .offset = offset, .bytes = bytes.len };
+    digest_of(bytes.data, bytes.len, part.sha256);
+    return buf_append(&((struct cutting *)arg)->list, &part, sizeof(part));
 }
 
-static enum shoal_err sum_parts(struct backup_parts *parts, const char *path, struct errbuf *why)
+/* Cuts the bytes from the end of the last part to `end`. */
+static enum shoal_err cut_until(struct cutting *c, uint64_t end, size_t bytes_min,
+                                struct errbuf *why)
 {
-    struct part_reader r;
-    enum shoal_err rc = part_reader_open(path, &r, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    const struct cdc_stream stream = { .begin = c->end,
+                                       .end = end,
+                                       .until = end,
+                                       .bytes_min = bytes_min,
+                                       .bytes_max = 8 * bytes_min < PART_BYTES ? 8 * bytes_min
+                                                                               : PART_BYTES,
+                                       .read = read_to_cut,
+                                       .take = add_part,
+                                       .arg = c };
+    c->end = end;
+    return cdc_cut(&stream, why);
+}
+
+/* A state is cut by its content. A segment never changes, so large parts of one size will do. */
+static enum shoal_err cut_members(struct cutting *c, uint64_t bytes, struct errbuf *why)
+{
+    size_t state_min = STATE_PART_BYTES_MIN;
+    for (uint64_t most = SMALL_FILE_BYTES; bytes > most && state_min < PART_BYTES / 4; most *= 4) {
+        state_min *= 4;
     }
-    for (size_t i = 0; i < parts->len && rc == SHOAL_OK; i++) {
-        struct backup_part *part = &parts->list[i];
-        rc = read_part(r.fd, part, r.room, why);
-        if (rc == SHOAL_OK) {
-            digest_of(r.room, part->bytes, part->sha256);
+    size_t collections_len = 0;
+    const struct archive_collection *list = archive_collections(c->archive, &collections_len);
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < collections_len; i++) {
+        for (size_t j = 0; j < list[i].shards_len; j++) {
+            const struct archive_shard *shard = &list[i].shards[j];
+            for (size_t k = 0; k < shard->members_len && rc == SHOAL_OK; k++) {
+                const uint64_t end = shard->offsets[k] + shard->members[k].bytes;
+                rc = cut_until(c, end + tar_padding(end), k == 0 ? state_min : PART_BYTES, why);
+            }
         }
     }
-    part_reader_close(&r);
-    return rc;
+    return rc != SHOAL_OK ? rc : cut_until(c, bytes, PART_BYTES, why);
 }
 
 enum shoal_err backup_parts_cut(const char *path, const char *sha256, struct backup_parts *out,
                                 struct errbuf *why)
 {
-    *out = (struct backup_parts){ .list = NULL };
-    struct archive *a = NULL;
     const struct disk *disk = disk_real();
-    enum shoal_err rc = disk->size(disk->arg, path, &out->bytes, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    struct cutting c = { .archive = NULL };
+    *out = (struct backup_parts){ .list = NULL };
     (void)snprintf(out->sha256, sizeof(out->sha256), "%s", sha256);
-    rc = archive_open(path, &a, why);
+    buf_init(&c.list, 2 * (size_t)BACKUP_OBJECT_MAX);
+    enum shoal_err rc = disk->size(disk->arg, path, &out->bytes, why);
+    rc = rc != SHOAL_OK ? rc : archive_open(path, &c.archive, why);
+    rc = rc != SHOAL_OK ? rc : cut_members(&c, out->bytes, why);
+    if (rc == SHOAL_OK) {
+        out->list = (void *)buf_detach(&c.list, &out->len);
+        out->len /= sizeof(*out->list);
+    }
+    archive_close(c.archive);
+    buf_release(&c.list);
+    return rc;
+}
+
+/* --- many parts at once ----------------------------------------------------------------------- */
+
+struct part_loop {
+    const struct backup_parts *parts;
+    const atomic_bool *cancel;
+    backup_part_fn *each;
+    void *arg;
+    struct mutex locks[PART_LOCKS];
+    atomic_bool has_failed;
+    struct errbuf failure; /* the first one's, who sets has_failed */
+};
+
+/* Equal parts share a lock, so that no object is written twice at once. So do all large ones. */
+static bool run_part(void *arg, size_t i, unsigned worker)
+{
+    struct part_loop *l = arg;
+    const struct backup_part *part = &l->parts->list[i];
+    const uint64_t lock = part->bytes > SMALL_PART_BYTES ? 0 : hash64(part->sha256, DIGEST_HEX_LEN);
+    struct errbuf why = { 0 };
+    (void)worker;
+    mutex_lock(&l->locks[lock % PART_LOCKS]);
+    const bool is_over = atomic_load(&l->has_failed) ||
+                         (l->cancel != NULL && atomic_load(l->cancel));
+    const enum shoal_err rc = is_over ? SHOAL_ECANCELED : l->each(l->arg, part, &why);
+    if (rc != SHOAL_OK && !atomic_exchange(&l->has_failed, true)) {
+        l->failure = why;
+        l->failure.code = rc;
+    }
+    mutex_unlock(&l->locks[lock % PART_LOCKS]);
+    return rc == SHOAL_OK;
+}
+
+enum shoal_err backup_parts_each(const struct backup_parts *parts, const atomic_bool *cancel,
+                                 backup_part_fn *each, void *arg, struct errbuf *why)
+{
+    struct part_loop l = { .parts = parts, .cancel = cancel, .each = each, .arg = arg };
+    const struct pool_config config = { .name = "parts",
+                                        .threads_len = BACKUP_CALLS_MAX - 1,
+                                        .queue_len_max = BACKUP_CALLS_MAX };
+    struct pool *pool = NULL; /* Few parts are not worth threads. */
+    const enum shoal_err rc = parts->len > BACKUP_CALLS_MAX ? pool_new(&config, &pool, why)
+                                                            : SHOAL_OK;
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = cut_members(a, out);
-    archive_close(a);
-    if (rc != SHOAL_OK) {
-        goto fail;
+    for (size_t i = 0; i < PART_LOCKS; i++) {
+        mutex_init(&l.locks[i]);
     }
-    rc = sum_parts(out, path, why);
-    if (rc != SHOAL_OK) {
-        goto fail;
+    pool_each(pool, config.threads_len, parts->len, run_part, &l);
+    pool_free(pool);
+    for (size_t i = 0; i < PART_LOCKS; i++) {
+        mutex_release(&l.locks[i]);
     }
-    return SHOAL_OK;
-fail:
-    backup_parts_release(out);
-    return rc;
+    return l.failure.code == SHOAL_OK ? SHOAL_OK : err_pass(why, &l.failure);
 }
 
 /* --- sending and fetching --------------------------------------------------------------------- */
-
-static enum shoal_err send_part(const struct backup_part *part, struct part_reader *r,
-                                struct backup_store *store, uint64_t *sent, struct errbuf *why)
-{
-    char name[BACKUP_PART_NAME_MAX];
-    backup_part_name(part->sha256, name);
-    enum shoal_err rc = store->ops->look(store, name, why);
-    if (rc != SHOAL_ENOTFOUND) {
-        return rc;
-    }
-    err_clear(why);
-    rc = read_part(r->fd, part, r->room, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    *sent += part->bytes;
-    return store->ops->put(store, name, slice_make(r->room, part->bytes), why);
-}
-
-enum shoal_err backup_parts_send(const struct backup_parts *parts, const char *path,
-                                 struct backup_store *store, const atomic_bool *cancel,
-                                 uint64_t *sent, struct errbuf *why)
-{
-    struct part_reader r;
-    enum shoal_err rc = part_reader_open(path, &r, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    for (size_t i = 0; i < parts->len && rc == SHOAL_OK; i++) {
-        rc = atomic_load(cancel) ? SHOAL_ECANCELED
-                                 : send_part(&parts->list[i], &r, store, sent, why);
-    }
-    part_reader_close(&r);
-    return rc;
-}
 
 /* Fills the empty buffer with the part, and checks it. */
 static enum shoal_err get_part(const struct backup_part *part, struct backup_store *store,
@@ -231,48 +196,63 @@ static enum shoal_err get_part(const struct backup_part *part, struct backup_sto
                          name);
 }
 
-/* Without a file the part is only checked. */
-static enum shoal_err fetch_part(const struct backup_part *part, struct backup_store *store,
-                                 FILE *file, struct errbuf *why)
+/* Parts come from a store or else from a file, and go to a store, to a file or nowhere. */
+struct part_transfer {
+    struct backup_store *from;
+    struct archive *archive;
+    struct backup_store *to;
+    int fd; /* -1: none */
+    _Atomic uint64_t sent;
+};
+
+static enum shoal_err read_part(const struct part_transfer *t, const struct backup_part *part,
+                                struct buf *bytes, struct errbuf *why)
 {
-    struct buf bytes;
-    buf_init(&bytes, BACKUP_OBJECT_MAX);
-    enum shoal_err rc = get_part(part, store, &bytes, why);
-    if (rc == SHOAL_OK && file != NULL && fwrite(bytes.data, 1, bytes.len, file) != bytes.len) {
-        rc = err_errno(why, errno, "writing a snapshot");
+    if (t->from != NULL) {
+        return get_part(part, t->from, bytes, why);
     }
-    buf_release(&bytes);
-    return rc;
+    const enum shoal_err rc = buf_reserve(bytes, part->bytes);
+    bytes->len = rc == SHOAL_OK ? part->bytes : 0;
+    return rc != SHOAL_OK ? rc
+                          : archive_read(t->archive, part->offset, bytes->data, bytes->len, why);
 }
 
-enum shoal_err backup_parts_check(const struct backup_parts *parts, struct backup_store *store,
-                                  const atomic_bool *cancel, struct errbuf *why)
+static enum shoal_err transfer_part(void *arg, const struct backup_part *part, struct errbuf *why)
 {
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < parts->len && rc == SHOAL_OK; i++) {
-        rc = atomic_load(cancel) ? SHOAL_ECANCELED : fetch_part(&parts->list[i], store, NULL, why);
-    }
-    return rc;
-}
-
-static enum shoal_err copy_part(const struct backup_part *part, struct backup_store *from,
-                                struct backup_store *to, uint64_t *sent, struct errbuf *why)
-{
+    struct part_transfer *t = arg;
     char name[BACKUP_PART_NAME_MAX];
     struct buf bytes;
     backup_part_name(part->sha256, name);
-    enum shoal_err rc = to->ops->look(to, name, why);
+    enum shoal_err rc = t->to == NULL ? SHOAL_ENOTFOUND : t->to->ops->look(t->to, name, why);
     if (rc != SHOAL_ENOTFOUND) {
         return rc;
     }
     err_clear(why);
     buf_init(&bytes, BACKUP_OBJECT_MAX);
-    rc = get_part(part, from, &bytes, why);
-    if (rc == SHOAL_OK) {
-        *sent += part->bytes;
-        rc = to->ops->put(to, name, buf_slice(&bytes), why);
+    rc = read_part(t, part, &bytes, why);
+    if (rc == SHOAL_OK && t->to != NULL) {
+        atomic_fetch_add(&t->sent, part->bytes);
+        rc = t->to->ops->put(t->to, name, buf_slice(&bytes), why);
+    }
+    for (size_t at = 0; rc == SHOAL_OK && t->fd >= 0 && at < bytes.len;) {
+        const ssize_t n = pwrite(t->fd, bytes.data + at, bytes.len - at,
+                                 (off_t)(part->offset + at));
+        rc = n > 0 ? SHOAL_OK : err_errno(why, n == 0 ? ENOSPC : errno, "writing a snapshot");
+        at += (size_t)n;
     }
     buf_release(&bytes);
+    return rc;
+}
+
+enum shoal_err backup_parts_send(const struct backup_parts *parts, const char *path,
+                                 struct backup_store *store, const atomic_bool *cancel,
+                                 uint64_t *sent, struct errbuf *why)
+{
+    struct part_transfer t = { .to = store, .fd = -1 };
+    enum shoal_err rc = archive_open(path, &t.archive, why);
+    rc = rc != SHOAL_OK ? rc : backup_parts_each(parts, cancel, transfer_part, &t, why);
+    archive_close(t.archive);
+    *sent += t.sent;
     return rc;
 }
 
@@ -280,34 +260,45 @@ enum shoal_err backup_parts_copy(const struct backup_parts *parts, struct backup
                                  struct backup_store *to, const atomic_bool *cancel, uint64_t *sent,
                                  struct errbuf *why)
 {
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < parts->len && rc == SHOAL_OK; i++) {
-        rc = atomic_load(cancel) ? SHOAL_ECANCELED
-                                 : copy_part(&parts->list[i], from, to, sent, why);
-    }
+    struct part_transfer t = { .from = from, .to = to, .fd = -1 };
+    const enum shoal_err rc = backup_parts_each(parts, cancel, transfer_part, &t, why);
+    *sent += t.sent;
     return rc;
+}
+
+enum shoal_err backup_parts_check(const struct backup_parts *parts, struct backup_store *store,
+                                  const atomic_bool *cancel, struct errbuf *why)
+{
+    struct part_transfer t = { .from = store, .fd = -1 };
+    return backup_parts_each(parts, cancel, transfer_part, &t, why);
 }
 
 enum shoal_err backup_parts_fetch(const struct backup_parts *parts, struct backup_store *store,
                                   const char *path, const atomic_bool *cancel, struct errbuf *why)
 {
-    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, DISK_FILE_MODE);
-    FILE *file = fd < 0 ? NULL : fdopen(fd, "wb");
-    if (file == NULL) {
-        const enum shoal_err failure = err_errno(why, errno, "%s", path);
-        if (fd >= 0) {
-            (void)close(fd);
-        }
-        return failure;
+    struct part_transfer t = {
+        .from = store, .fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, DISK_FILE_MODE)
+    };
+    if (t.fd < 0) {
+        return err_errno(why, errno, "%s", path);
     }
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < parts->len && rc == SHOAL_OK; i++) {
-        rc = atomic_load(cancel) ? SHOAL_ECANCELED : fetch_part(&parts->list[i], store, file, why);
-    }
-    if (fclose(file) != 0 && rc == SHOAL_OK) {
-        rc = err_errno(why, errno, "writing a snapshot");
-    }
-    return rc; /* whoever reads the file checks the sum of it all */
+    const enum shoal_err rc = backup_parts_each(parts, cancel, transfer_part, &t, why);
+    /* Whoever reads the file checks the sum of it all. */
+    return close(t.fd) != 0 && rc == SHOAL_OK ? err_errno(why, errno, "writing a snapshot") : rc;
+}
+
+static enum shoal_err remove_part(void *arg, const struct backup_part *part, struct errbuf *why)
+{
+    struct backup_store *store = arg;
+    char name[BACKUP_PART_NAME_MAX];
+    backup_part_name(part->sha256, name);
+    return store->ops->remove(store, name, why);
+}
+
+enum shoal_err backup_parts_remove(const struct backup_parts *parts, struct backup_store *store,
+                                   struct errbuf *why)
+{
+    return backup_parts_each(parts, NULL, remove_part, store, why);
 }
 
 /* --- as an object ----------------------------------------------------------------------------- */

@@ -24,6 +24,13 @@ struct backup_parts {
 /* Reads the snapshot's file, which has `sha256`. */
 SHOAL_MUST_CHECK enum shoal_err backup_parts_cut(const char *path, const char *sha256,
                                                  struct backup_parts *out, struct errbuf *why);
+/* Calls `each` with every part until one call fails, from up to BACKUP_CALLS_MAX threads. Equal
+ * parts never run at once. SHOAL_ECANCELED: `cancel`, which may be NULL, became true. */
+typedef enum shoal_err backup_part_fn(void *arg, const struct backup_part *part,
+                                      struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err backup_parts_each(const struct backup_parts *parts,
+                                                  const atomic_bool *cancel, backup_part_fn *each,
+                                                  void *arg, struct errbuf *why);
 /* Sends those that the store has not; *sent grows by their bytes. SHOAL_ECANCELED: `cancel`. */
 SHOAL_MUST_CHECK enum shoal_err backup_parts_send(const struct backup_parts *parts,
                                                   const char *path, struct backup_store *store,
@@ -43,6 +50,8 @@ SHOAL_MUST_CHECK enum shoal_err backup_parts_copy(const struct backup_parts *par
                                                   struct backup_store *to,
                                                   const atomic_bool *cancel, uint64_t *sent,
                                                   struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err backup_parts_remove(const struct backup_parts *parts,
+                                                    struct backup_store *store, struct errbuf *why);
 void backup_parts_release(struct backup_parts *parts);
 
 /* As the object <name>, and back. SHOAL_ENOTFOUND, SHOAL_ECORRUPT. */

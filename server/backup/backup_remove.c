@@ -1,88 +1,71 @@
 /* Removing a backup with the parts that no other one has. */
-#include "base/mem.h"
 #include "server/backup/backup_index.h"
 #include "server/backup/backup_parts.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* By their sums, in order once they are all there. */
-struct part_names {
-    char (*list)[DIGEST_HEX_LEN + 1];
-    size_t len;
-    size_t cap;
-};
-
-static int by_name(const void *a, const void *b)
+static int by_sum(const void *a, const void *b)
 {
-    return memcmp(a, b, DIGEST_HEX_LEN);
+    return strcmp(((const struct backup_part *)a)->sha256, ((const struct backup_part *)b)->sha256);
 }
 
-static enum shoal_err names_add(struct part_names *s, const struct backup_parts *parts)
+/* Appends the parts of the backup's n-th collection. One that was given up may lack their list. */
+static enum shoal_err add_parts(struct backup_store *store, const struct backup *backup, size_t n,
+                                struct buf *list, struct errbuf *why)
 {
-    if (s->len + parts->len > s->cap) {
-        const size_t cap = 2 * (s->len + parts->len);
-        void *grown = mem_realloc(s->list, cap * sizeof(*s->list));
-        if (grown == NULL) {
-            return SHOAL_ENOMEM;
-        }
-        s->list = grown;
-        s->cap = cap;
+    char object[BACKUP_OBJECT_NAME_MAX];
+    struct backup_parts parts;
+    backup_object(backup, n, object);
+    enum shoal_err rc = backup_parts_load(store, object, &parts, why);
+    if (rc == SHOAL_ENOTFOUND) {
+        err_clear(why);
+        return SHOAL_OK;
     }
-    for (size_t i = 0; i < parts->len; i++) {
-        memcpy(s->list[s->len++], parts->list[i].sha256, sizeof(*s->list));
-    }
-    return SHOAL_OK;
+    rc = rc != SHOAL_OK ? rc : buf_append(list, parts.list, parts.len * sizeof(*parts.list));
+    backup_parts_release(&parts);
+    return rc;
 }
 
-/* Adds what the backup has. One that was given up may lack objects. */
-static enum shoal_err add_backup(struct backup_store *store, const struct backup *backup,
-                                 struct part_names *names, struct errbuf *why)
+/* Gives all parts of a backup, in the order of their sums. */
+static enum shoal_err load_parts(struct backup_store *store, const struct backup *backup,
+                                 struct backup_parts *out, struct errbuf *why)
 {
-    for (size_t i = 0; i < backup->collections_len; i++) {
-        char object[BACKUP_OBJECT_NAME_MAX];
-        struct backup_parts parts;
-        backup_object(backup, i, object);
-        enum shoal_err rc = backup_parts_load(store, object, &parts, why);
-        if (rc == SHOAL_ENOTFOUND) {
-            err_clear(why);
-            continue;
-        }
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        rc = names_add(names, &parts);
-        backup_parts_release(&parts);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+    struct buf list;
+    enum shoal_err rc = SHOAL_OK;
+    buf_init(&list, SIZE_MAX / 2);
+    for (size_t n = 0; n < backup->collections_len && rc == SHOAL_OK; n++) {
+        rc = add_parts(store, backup, n, &list, why);
     }
-    return SHOAL_OK;
+    out->list = (void *)buf_detach(&list, &out->len);
+    out->len /= sizeof(*out->list);
+    if (out->len > 0) {
+        qsort(out->list, out->len, sizeof(*out->list), by_sum);
+    }
+    return rc;
 }
 
-/* Removes the parts that only it has. */
+/* Removes the parts that only it has. Other backups are read one at a time, as each lists all. */
 static enum shoal_err remove_parts(struct backup_store *store, const struct backup_index *index,
                                    const struct backup *gone, struct errbuf *why)
 {
-    struct part_names own = { .list = NULL };
-    struct part_names kept = { .list = NULL };
-    enum shoal_err rc = add_backup(store, gone, &own, why);
-    for (size_t i = 0; i < index->len && rc == SHOAL_OK; i++) {
-        rc = &index->list[i] == gone ? SHOAL_OK : add_backup(store, &index->list[i], &kept, why);
-    }
-    if (rc == SHOAL_OK && kept.len > 0) {
-        qsort(kept.list, kept.len, sizeof(*kept.list), by_name);
-    }
-    for (size_t i = 0; i < own.len && rc == SHOAL_OK; i++) {
-        char name[BACKUP_PART_NAME_MAX];
-        if (kept.len == 0 ||
-            bsearch(own.list[i], kept.list, kept.len, sizeof(*kept.list), by_name) == NULL) {
-            backup_part_name(own.list[i], name);
-            rc = store->ops->remove(store, name, why);
+    struct backup_parts own;
+    enum shoal_err rc = load_parts(store, gone, &own, why);
+    for (size_t i = 0; i < index->len && own.len > 0 && rc == SHOAL_OK; i++) {
+        struct backup_parts kept = { .list = NULL };
+        rc = &index->list[i] == gone ? SHOAL_OK : load_parts(store, &index->list[i], &kept, why);
+        const size_t had = own.len;
+        own.len = 0;
+        for (size_t j = 0; j < had; j++) {
+            if (kept.len == 0 ||
+                bsearch(&own.list[j], kept.list, kept.len, sizeof(*kept.list), by_sum) == NULL) {
+                own.list[own.len++] = own.list[j];
+            }
         }
+        backup_parts_release(&kept);
     }
-    mem_free(own.list);
-    mem_free(kept.list);
+    rc = rc != SHOAL_OK ? rc : backup_parts_remove(&own, store, why);
+    backup_parts_release(&own);
     return rc;
 }
 

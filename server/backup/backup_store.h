@@ -17,6 +17,8 @@
 
 /* The largest object. */
 #define BACKUP_OBJECT_MAX (64u << 20)
+/* So many parts of a snapshot are on their way at once. */
+#define BACKUP_CALLS_MAX 16u
 /* The object that lists all backups (backup_index.h). */
 #define BACKUP_INDEX "index.json"
 
@@ -31,6 +33,10 @@ struct backup_store_ops {
                           struct errbuf *why);
     /* SHOAL_OK: it is there. SHOAL_ENOTFOUND. */
     enum shoal_err (*look)(struct backup_store *s, const char *name, struct errbuf *why);
+    /* Gives a new object the bytes of another without sending them. Unless `may_share`, the two
+     * must not lie in the same place of a disk. Some stores cannot do it, and fail. */
+    enum shoal_err (*copy)(struct backup_store *s, const char *from, const char *to, bool may_share,
+                           struct errbuf *why);
     /* One that is not there is fine. */
     enum shoal_err (*remove)(struct backup_store *s, const char *name, struct errbuf *why);
     void (*free)(struct backup_store *s);

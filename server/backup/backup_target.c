@@ -64,6 +64,13 @@ static enum shoal_err pass_look(struct backup_store *base, const char *name, str
     return end_call(base, inner->ops->look(inner, name, why));
 }
 
+static enum shoal_err pass_copy(struct backup_store *base, const char *from, const char *to,
+                                bool may_share, struct errbuf *why)
+{
+    struct backup_store *inner = begin_call(base);
+    return end_call(base, inner->ops->copy(inner, from, to, may_share, why));
+}
+
 static enum shoal_err pass_remove(struct backup_store *base, const char *name, struct errbuf *why)
 {
     struct backup_store *inner = begin_call(base);
@@ -295,6 +302,7 @@ static enum shoal_err open_channel(struct backup_target *t, enum channel_use use
     static const struct backup_store_ops ops = { .put = pass_put,
                                                  .get = pass_get,
                                                  .look = pass_look,
+                                                 .copy = pass_copy,
                                                  .remove = pass_remove,
                                                  .free = free_inner };
     const struct backups_config *config = t->config;

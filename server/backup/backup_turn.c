@@ -181,6 +181,14 @@ static enum shoal_err turn_look(struct backup_store *base, const char *name, str
     return t->inner->ops->look(t->inner, name, why);
 }
 
+static enum shoal_err turn_copy(struct backup_store *base, const char *from, const char *to,
+                                bool may_share, struct errbuf *why)
+{
+    struct backup_turn *t = (struct backup_turn *)base;
+    const enum shoal_err rc = refuse_without(t, why);
+    return rc != SHOAL_OK ? rc : t->inner->ops->copy(t->inner, from, to, may_share, why);
+}
+
 static enum shoal_err turn_remove(struct backup_store *base, const char *name, struct errbuf *why)
 {
     struct backup_turn *t = (struct backup_turn *)base;
@@ -197,6 +205,7 @@ static const struct backup_store_ops ops = {
     .put = turn_put,
     .get = turn_get,
     .look = turn_look,
+    .copy = turn_copy,
     .remove = turn_remove,
     .free = turn_free,
 };

@@ -10,9 +10,10 @@
  *     heirs/<cluster>               a cluster that takes the store over (backup_owner.h)
  *     restored/<cluster>            a cluster that has got keys from the store (backup_owner.h)
  *
- * A snapshot is cut where its members begin, and each segment lies in parts of its own. Segments
- * never change: so a backup sends only what no earlier one has. A backup is begun in the index
- * before its first part is sent. One that did not come to its end is removed by the next.
+ * A snapshot is cut where its members begin, and the state of a shard also by its content. So what
+ * has not changed has the same parts, and a backup sends only what no earlier one has. A backup is
+ * begun in the index before its first part is sent. One that did not come to its end is removed by
+ * the next.
  *
  * A collection that cannot be saved is named in the backup, which takes over its last good copy. A
  * process may have a store for each zone (backup_target.h). Each has its own index and schedule,
@@ -26,6 +27,7 @@
 
 #include "server/backup/backup_report.h"
 #include "server/backup/backup_store.h"
+#include "server/backup/name_index.h"
 #include "server/snapshot/snapshots.h"
 
 struct backups;
@@ -112,6 +114,7 @@ struct backup {
     size_t collections_len;
     struct backup_gap *gaps;
     size_t gaps_len;
+    struct name_index names; /* of both lists */
     const char *zone; /* of its store; not kept there */
     uint64_t aliases;
     uint64_t tenants;

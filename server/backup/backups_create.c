@@ -80,7 +80,8 @@ static enum shoal_err make_room(struct backup_job *job, size_t more)
     }
     backup->collections = list;
     backup->gaps = gaps;
-    return SHOAL_OK;
+    /* Each further collection is added, and then opens a gap or moves one. */
+    return backup_index_names(backup, 2 * more, job->work->arena);
 }
 
 static enum shoal_err add_collection(struct backup_job *job, const char *name)
@@ -89,6 +90,7 @@ static enum shoal_err add_collection(struct backup_job *job, const char *name)
     if (kept == NULL) {
         return SHOAL_ENOMEM;
     }
+    name_index_add(&job->backup->names, slice_from_str(kept), job->backup->collections_len);
     job->backup->collections[job->backup->collections_len++] =
         (struct backup_collection){ .name = kept };
     return SHOAL_OK;
@@ -137,7 +139,11 @@ static enum shoal_err open_gap(struct backup_job *job, const char *name, enum sh
     LOG_AT(gap.is_denied ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "a backup goes on without a collection",
            LOG_STR("collection", name), LOG_ERR(rc, why), LOG_END);
     struct backup_gap *known = backup_find_gap(job->backup, slice_from_str(name));
-    *(known != NULL ? known : &job->backup->gaps[job->backup->gaps_len++]) = gap;
+    if (known == NULL) {
+        name_index_add(&job->backup->names, slice_from_str(name), job->backup->gaps_len);
+        known = &job->backup->gaps[job->backup->gaps_len++];
+    }
+    *known = gap;
     return SHOAL_OK;
 }
 
@@ -148,12 +154,14 @@ static void close_gap(struct backup *backup, size_t n)
     if (gap == NULL) {
         return;
     }
-    for (size_t i = 0; i < n; i++) {
-        if (strcmp(backup->collections[i].name, gap->name) == 0) {
+    const struct slice name = slice_from_str(gap->name);
+    for (size_t probe = 0, i = 0; name_index_next(&backup->names, name, &probe, &i);) {
+        if (i < n && slice_is(name, backup->collections[i].name)) {
             backup->collections[i].bytes = 0;
         }
     }
     *gap = backup->gaps[--backup->gaps_len];
+    name_index_add(&backup->names, slice_from_str(gap->name), (size_t)(gap - backup->gaps));
 }
 
 /* --- one collection --------------------------------------------------------------------------- */

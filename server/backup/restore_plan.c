@@ -38,7 +38,8 @@ struct run {
 
 static struct restore_item *find_item(const struct restore_plan *plan, const char *name)
 {
-    for (size_t i = 0; i < plan->items_len; i++) {
+    for (size_t probe = 0, i = 0;
+         name_index_next(&plan->names, slice_from_str(name), &probe, &i);) {
         if (strcmp(plan->items[i].name, name) == 0) {
             return &plan->items[i];
         }
@@ -61,6 +62,7 @@ static struct restore_item *offer(struct restore_plan *plan, struct restore_sour
     if (!is_asked_for(plan, name)) {
         source->is_short = true;
     } else if (item == NULL) {
+        name_index_add(&plan->names, slice_from_str(name), plan->items_len);
         item = &plan->items[plan->items_len++];
         item->name = name;
     }
@@ -144,7 +146,8 @@ enum shoal_err restore_plan_choose(struct restore_plan *plan)
     plan->items = arena_array(plan->arena, room, sizeof(*plan->items));
     plan->report->collections = arena_array(plan->arena, room, sizeof(struct slice));
     plan->report->asleep = arena_array(plan->arena, room, sizeof(struct slice));
-    if (plan->items == NULL || plan->report->collections == NULL || plan->report->asleep == NULL) {
+    if (plan->items == NULL || plan->report->collections == NULL || plan->report->asleep == NULL ||
+        !name_index_init(&plan->names, plan->arena, room)) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < plan->sources_len; i++) {
@@ -206,7 +209,7 @@ static enum shoal_err adopt(const struct run *r, const struct sleep_copy *copy,
     uint64_t value = 0;
     memcpy(sleep.sha256, copy->sha256, sizeof(sleep.sha256));
     buf_init(&text, CATALOG_COMMAND_MAX);
-    enum shoal_err rc = sleep_store_check(objects, copy->sha256, why);
+    enum shoal_err rc = sleep_store_check(objects, copy->sha256, NULL, why);
     rc = rc != SHOAL_OK ? rc : sleep_store_read_description(objects, &text, why);
     if (rc == SHOAL_OK) {
         buf_init(&command, CATALOG_COMMAND_MAX);

@@ -4,10 +4,9 @@
 #include "base/json/json_members.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/scan.h"
 #include "base/thread.h"
 
-#include <ctype.h>
-#include <curl/curl.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -41,17 +40,6 @@ struct key_fetch {
     struct slice expiration; /* as in RFC 3339; empty: not told */
 };
 
-static struct slice trim(struct slice s)
-{
-    while (s.len > 0 && isspace((unsigned char)s.data[0])) {
-        s = slice_make(s.data + 1, s.len - 1);
-    }
-    while (s.len > 0 && isspace((unsigned char)s.data[s.len - 1])) {
-        s.len--;
-    }
-    return s;
-}
-
 /* Returns what stands before the first `mark`, and leaves in *rest what follows it. */
 static struct slice cut(struct slice *rest, char mark)
 {
@@ -59,7 +47,7 @@ static struct slice cut(struct slice *rest, char mark)
     const struct slice before = slice_make(rest->data,
                                            at == NULL ? rest->len : (size_t)(at - rest->data));
     *rest = at == NULL ? SLICE_LIT("") : slice_make(at + 1, rest->len - before.len - 1);
-    return trim(before);
+    return line_trim(before);
 }
 
 static enum shoal_err read_file(struct key_fetch *f, const char *path, struct slice *out,
@@ -100,23 +88,28 @@ static int on_progress(void *arg, curl_off_t to_get, curl_off_t got, curl_off_t 
     return atomic_load(((const struct key_fetch *)arg)->of->config.cancel);
 }
 
-static void set_options(CURL *c, struct key_fetch *f, const struct source_request *x,
-                        struct buf *answer)
+void s3_set_common_options(CURL *c, const char *ca_bundle)
 {
-    const char *certificates = certificates_file(f->of->bucket.ca_bundle);
+    const char *certificates = certificates_file(ca_bundle);
     (void)curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
     (void)curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, "http,https");
-    (void)curl_easy_setopt(c, CURLOPT_TIMEOUT, FETCH_S);
-    (void)curl_easy_setopt(c, CURLOPT_CUSTOMREQUEST, x->method);
-    (void)curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_bytes);
-    (void)curl_easy_setopt(c, CURLOPT_WRITEDATA, answer);
     (void)curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
-    (void)curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
-    (void)curl_easy_setopt(c, CURLOPT_XFERINFODATA, f);
     if (certificates != NULL) {
         (void)curl_easy_setopt(c, CURLOPT_CAINFO, certificates);
         (void)curl_easy_setopt(c, CURLOPT_PROXY_CAINFO, certificates_file(NULL));
     }
+}
+
+static void set_options(CURL *c, struct key_fetch *f, const struct source_request *x,
+                        struct buf *answer)
+{
+    s3_set_common_options(c, f->of->bucket.ca_bundle);
+    (void)curl_easy_setopt(c, CURLOPT_TIMEOUT, FETCH_S);
+    (void)curl_easy_setopt(c, CURLOPT_CUSTOMREQUEST, x->method);
+    (void)curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_bytes);
+    (void)curl_easy_setopt(c, CURLOPT_WRITEDATA, answer);
+    (void)curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
+    (void)curl_easy_setopt(c, CURLOPT_XFERINFODATA, f);
     if (x->form != NULL) {
         (void)curl_easy_setopt(c, CURLOPT_POSTFIELDS, x->form);
     }
@@ -179,11 +172,11 @@ static enum shoal_err from_file(struct key_fetch *f, struct errbuf *why)
         }
         const struct slice name = cut(&line, '=');
         if (is_ours && slice_is(name, "aws_access_key_id")) {
-            f->key = trim(line);
+            f->key = line_trim(line);
         } else if (is_ours && slice_is(name, "aws_secret_access_key")) {
-            f->secret = trim(line);
+            f->secret = line_trim(line);
         } else if (is_ours && slice_is(name, "aws_session_token")) {
-            f->token = trim(line);
+            f->token = line_trim(line);
         }
     }
     return rc != SHOAL_OK || f->key.len > 0
@@ -191,21 +184,19 @@ static enum shoal_err from_file(struct key_fetch *f, struct errbuf *why)
                : err_set(why, SHOAL_EIO, "the profile [%s] has no keys", f->of->bucket.profile);
 }
 
-/* Returns the text of the first element that begins with the tag. Keys need no entities. */
-static struct slice element(const char *xml, const char *tag)
+struct slice s3_element(const char *xml, const char *tag)
 {
     const char *at = strstr(xml, tag);
     return at == NULL ? SLICE_LIT("")
-                      : trim(slice_make(at + strlen(tag), strcspn(at + strlen(tag), "<")));
+                      : line_trim(slice_make(at + strlen(tag), strcspn(at + strlen(tag), "<")));
 }
 
 static void put_parameter(struct buf *form, const char *name, struct slice value)
 {
-    (void)buf_printf(form, "&%s=", name);
-    for (size_t i = 0; i < value.len; i++) {
-        const unsigned char c = (unsigned char)value.data[i];
-        (void)(isalnum(c) ? buf_append_char(form, (char)c) : buf_printf(form, "%%%02X", c));
-    }
+    char *escaped = value.len == 0 ? NULL : curl_easy_escape(NULL, value.data, (int)value.len);
+    (void)buf_printf(form, "&%s=%s", name, escaped == NULL ? "" : escaped);
+    form->failed = escaped == NULL && value.len > 0 ? SHOAL_ENOMEM : form->failed;
+    curl_free(escaped);
 }
 
 static enum shoal_err from_web_identity(struct key_fetch *f, struct errbuf *why)
@@ -221,7 +212,7 @@ static enum shoal_err from_web_identity(struct key_fetch *f, struct errbuf *why)
     (void)buf_append_str(&form, "Action=AssumeRoleWithWebIdentity&Version=2011-06-15");
     put_parameter(&form, "RoleArn", slice_from_str(bucket->role));
     put_parameter(&form, "RoleSessionName", slice_from_str(bucket->session));
-    put_parameter(&form, "WebIdentityToken", trim(text));
+    put_parameter(&form, "WebIdentityToken", line_trim(text));
     const struct source_request x = { .method = "POST", .path = "", .form = buf_cstr(&form) };
     text = SLICE_LIT("");
     rc = x.form == NULL ? SHOAL_ENOMEM : ask(f, &x, &text, why);
@@ -230,13 +221,13 @@ static enum shoal_err from_web_identity(struct key_fetch *f, struct errbuf *why)
         return rc;
     }
     if (rc != SHOAL_OK) {
-        const struct slice code = element(text.data, "<Code>");
+        const struct slice code = s3_element(text.data, "<Code>");
         return err_set(why, rc, "%s %.*s", err_why(why, rc), (int)code.len, code.data);
     }
-    f->key = element(text.data, "<AccessKeyId>");
-    f->secret = element(text.data, "<SecretAccessKey>");
-    f->token = element(text.data, "<SessionToken>");
-    f->expiration = element(text.data, "<Expiration>");
+    f->key = s3_element(text.data, "<AccessKeyId>");
+    f->secret = s3_element(text.data, "<SecretAccessKey>");
+    f->token = s3_element(text.data, "<SessionToken>");
+    f->expiration = s3_element(text.data, "<Expiration>");
     return SHOAL_OK;
 }
 

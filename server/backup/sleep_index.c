@@ -13,16 +13,22 @@
 
 const char *const sleep_copy_states[] = { "asleep", "woken", "stray", "removing", NULL };
 
+static struct slice key_of(const uint64_t *object)
+{
+    return slice_make(object, sizeof(*object));
+}
+
 enum shoal_err sleep_index_add(struct sleep_index *index, struct sleep_copy copy)
 {
     if (index->len == index->cap) {
         const size_t cap = (2 * index->cap) + 8;
         struct sleep_copy *list = arena_array(index->arena, cap, sizeof(*list));
-        if (list == NULL) {
+        if (list == NULL || !name_index_init(&index->objects, index->arena, 2 * cap)) {
             return SHOAL_ENOMEM;
         }
         for (size_t i = 0; i < index->len; i++) {
             list[i] = index->list[i];
+            name_index_add(&index->objects, key_of(&list[i].object), i);
         }
         index->list = list;
         index->cap = cap;
@@ -31,6 +37,7 @@ enum shoal_err sleep_index_add(struct sleep_index *index, struct sleep_copy copy
     if (copy.name == NULL || copy.aliases == NULL) {
         return SHOAL_ENOMEM;
     }
+    name_index_add(&index->objects, key_of(&copy.object), index->len);
     index->list[index->len++] = copy;
     return SHOAL_OK;
 }
@@ -38,8 +45,9 @@ enum shoal_err sleep_index_add(struct sleep_index *index, struct sleep_copy copy
 struct sleep_copy *sleep_index_find(const struct sleep_index *index, uint64_t cluster,
                                     uint64_t object)
 {
-    for (size_t i = 0; i < index->len; i++) {
-        if (index->list[i].object == object && index->list[i].cluster == cluster) {
+    for (size_t probe = 0, i = 0; name_index_next(&index->objects, key_of(&object), &probe, &i);) {
+        if (i < index->len && index->list[i].object == object &&
+            index->list[i].cluster == cluster) {
             return &index->list[i];
         }
     }
@@ -48,8 +56,9 @@ struct sleep_copy *sleep_index_find(const struct sleep_index *index, uint64_t cl
 
 bool sleep_index_keeps(const struct sleep_index *index, uint64_t object)
 {
-    for (size_t i = 0; i < index->len; i++) {
-        if (index->list[i].object == object && index->list[i].state != COPY_REMOVING) {
+    for (size_t probe = 0, i = 0; name_index_next(&index->objects, key_of(&object), &probe, &i);) {
+        if (i < index->len && index->list[i].object == object &&
+            index->list[i].state != COPY_REMOVING) {
             return true;
         }
     }

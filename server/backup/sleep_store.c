@@ -9,6 +9,7 @@
 #define PARTS "parts.json"
 #define DESCRIPTION "collection.json"
 #define OBJECT_NAME_MAX 128
+#define SAMPLE_PARTS 64U
 
 /* Gives the name's last component its place, and returns the store that has it. */
 static struct backup_store *place(struct backup_store *base, const char *name,
@@ -75,21 +76,58 @@ static enum shoal_err read_back(struct sleep_store *s, const atomic_bool *cancel
     return rc;
 }
 
-enum shoal_err sleep_store_send(struct sleep_store *s, const char *path, const char *sha256,
-                                const atomic_bool *cancel, struct errbuf *why)
+struct part_reuse {
+    struct sleep_store *store;
+    struct sleep_store *earlier;
+    atomic_bool has_copied;
+    atomic_bool cannot_copy;
+};
+
+/* A part that the store cannot copy is sent, so only a failed look counts as a failure. */
+static enum shoal_err reuse_part(void *arg, const struct backup_part *part, struct errbuf *why)
+{
+    struct part_reuse *r = arg;
+    char from[OBJECT_NAME_MAX];
+    char to[OBJECT_NAME_MAX];
+    struct backup_store *inner = place(&r->store->base, part->sha256, to);
+    if (atomic_load(&r->cannot_copy)) {
+        return SHOAL_OK;
+    }
+    if (r->earlier->object != 0) {
+        (void)place(&r->earlier->base, part->sha256, from);
+    } else {
+        backup_part_name(part->sha256, from);
+    }
+    const enum shoal_err rc = inner->ops->look(inner, from, why);
+    if (rc == SHOAL_OK) {
+        const bool is_copied = inner->ops->copy(inner, from, to, r->earlier->object != 0, NULL) ==
+                               SHOAL_OK;
+        atomic_store(is_copied ? &r->has_copied : &r->cannot_copy, true);
+    }
+    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+}
+
+enum shoal_err sleep_store_send(struct sleep_store *s, uint64_t earlier, const char *path,
+                                const char *sha256, const atomic_bool *cancel, uint64_t *sent,
+                                struct errbuf *why)
 {
     struct backup_parts parts;
-    uint64_t sent = 0;
+    struct sleep_store from = sleep_store_make(s->inner, earlier);
+    struct part_reuse reuse = { .store = s, .earlier = &from };
     enum shoal_err rc = backup_parts_cut(path, sha256, &parts, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = backup_parts_save(&parts, &s->base, PARTS, why);
-    if (rc == SHOAL_OK) {
-        rc = backup_parts_send(&parts, path, &s->base, cancel, &sent, why);
+    rc = rc != SHOAL_OK ? rc : backup_parts_save(&parts, &s->base, PARTS, why);
+    rc = rc != SHOAL_OK ? rc : backup_parts_each(&parts, cancel, reuse_part, &reuse, why);
+    rc = rc != SHOAL_OK ? rc : backup_parts_send(&parts, path, &s->base, cancel, sent, why);
+    rc = rc != SHOAL_OK ? rc : read_back(s, cancel, why);
+    if (rc == SHOAL_ECORRUPT && atomic_load(&reuse.has_copied)) {
+        log_warn("a part that the store has copied is damaged; all are sent", LOG_ERR(rc, why));
+        err_clear(why);
+        rc = backup_parts_remove(&parts, &s->base, why);
+        rc = rc != SHOAL_OK ? rc : backup_parts_send(&parts, path, &s->base, cancel, sent, why);
+        rc = rc != SHOAL_OK ? rc : read_back(s, cancel, why);
     }
     backup_parts_release(&parts);
-    return rc != SHOAL_OK ? rc : read_back(s, cancel, why);
+    return rc;
 }
 
 enum shoal_err sleep_store_load(struct sleep_store *s, const char *sha256, struct backup_parts *out,
@@ -112,13 +150,24 @@ enum shoal_err sleep_store_look(struct sleep_store *s, struct errbuf *why)
     return look_for_object(&s->base, PARTS, why);
 }
 
-enum shoal_err sleep_store_check(struct sleep_store *s, const char *sha256, struct errbuf *why)
+static enum shoal_err look_for_part(void *arg, const struct backup_part *part, struct errbuf *why)
+{
+    return look_for_object(arg, part->sha256, why);
+}
+
+enum shoal_err sleep_store_check(struct sleep_store *s, const char *sha256,
+                                 const struct rand_source *sampler, struct errbuf *why)
 {
     struct backup_parts parts;
     enum shoal_err rc = sleep_store_load(s, sha256, &parts, why);
-    for (size_t i = 0; rc == SHOAL_OK && i < parts.len; i++) {
-        rc = look_for_object(&s->base, parts.list[i].sha256, why);
+    struct backup_parts some = parts;
+    if (sampler != NULL && parts.len > SAMPLE_PARTS) {
+        some.list += rand_below(sampler, (parts.len + SAMPLE_PARTS - 1) / SAMPLE_PARTS) *
+                     SAMPLE_PARTS;
+        const size_t left = (size_t)(parts.list + parts.len - some.list);
+        some.len = left < SAMPLE_PARTS ? left : SAMPLE_PARTS;
     }
+    rc = rc != SHOAL_OK ? rc : backup_parts_each(&some, NULL, look_for_part, &s->base, why);
     backup_parts_release(&parts);
     return rc == SHOAL_ENOTFOUND ? err_set(why, SHOAL_ECORRUPT, "the store has lost a part") : rc;
 }
@@ -159,9 +208,7 @@ enum shoal_err sleep_store_remove(struct sleep_store *s, struct errbuf *why)
         err_clear(why);
         return SHOAL_OK;
     }
-    for (size_t i = 0; rc == SHOAL_OK && i < parts.len; i++) {
-        rc = remove_object(&s->base, parts.list[i].sha256, why);
-    }
+    rc = rc != SHOAL_OK ? rc : backup_parts_remove(&parts, &s->base, why);
     backup_parts_release(&parts);
     return rc != SHOAL_OK ? rc : remove_object(&s->base, PARTS, why);
 }

@@ -4,7 +4,7 @@
  *     sleeping/<object>.collection.json   the collection as the catalog had it
  *     sleeping/<object>.<sha256>          a part
  *
- * It may be the only copy of the data. So it shares no part with a backup or another collection,
+ * It may be the only copy of the data. So it shares no object with a backup or another snapshot,
  * and no removal of those can touch it.
  *
  * Threads: as the store. */
@@ -22,17 +22,20 @@ struct sleep_store {
 };
 
 struct sleep_store sleep_store_make(struct backup_store *inner, uint64_t object);
-/* Sends the snapshot's file, and reads all of it back. */
-SHOAL_MUST_CHECK enum shoal_err sleep_store_send(struct sleep_store *s, const char *path,
-                                                 const char *sha256, const atomic_bool *cancel,
+/* Stores the snapshot's file, and reads all of it back. The store copies the parts that it has in
+ * the `earlier` snapshot of the collection, or with 0 in its backups. *sent grows by the others. */
+SHOAL_MUST_CHECK enum shoal_err sleep_store_send(struct sleep_store *s, uint64_t earlier,
+                                                 const char *path, const char *sha256,
+                                                 const atomic_bool *cancel, uint64_t *sent,
                                                  struct errbuf *why);
 /* Loads the list of the parts. SHOAL_ECORRUPT: it is missing, or has another sum. */
 SHOAL_MUST_CHECK enum shoal_err sleep_store_load(struct sleep_store *s, const char *sha256,
                                                  struct backup_parts *out, struct errbuf *why);
 /* Looks for the list of the parts. SHOAL_ENOTFOUND. */
 SHOAL_MUST_CHECK enum shoal_err sleep_store_look(struct sleep_store *s, struct errbuf *why);
-/* Looks for each part, and reads none. SHOAL_ECORRUPT. */
+/* Looks for each part, or with a `sampler` for a few dozen, and reads none. SHOAL_ECORRUPT. */
 SHOAL_MUST_CHECK enum shoal_err sleep_store_check(struct sleep_store *s, const char *sha256,
+                                                  const struct rand_source *sampler,
                                                   struct errbuf *why);
 /* These save and append what catalog_command_adopt needs. SHOAL_ECORRUPT: it is lost. */
 SHOAL_MUST_CHECK enum shoal_err sleep_store_describe(struct sleep_store *s,

@@ -116,6 +116,23 @@ enum shoal_err sleep_sync_list(struct backup_target *t, const struct catalog_col
     return rc;
 }
 
+enum shoal_err sleep_sync_find_last(struct backup_target *t, const char *name, uint64_t *object,
+                                    struct errbuf *why)
+{
+    struct sync s = { .has_turn = true };
+    const enum shoal_err rc = sync_init(&s, t, why);
+    *object = 0;
+    for (size_t i = 0; rc == SHOAL_OK && i < s.index.len; i++) {
+        const struct sleep_copy *copy = &s.index.list[i];
+        if (copy->cluster == s.cluster && copy->state != COPY_REMOVING &&
+            strcmp(copy->name, name) == 0) {
+            *object = copy->object;
+        }
+    }
+    sync_release(&s);
+    return rc;
+}
+
 /* Lists what an earlier version has put to sleep, and what a lost list had. */
 static enum shoal_err list_unlisted(struct sync *s, struct errbuf *why)
 {
@@ -257,13 +274,14 @@ static enum shoal_err remove_marked(struct sync *s, struct errbuf *why)
 static enum shoal_err drop_marked(struct sync *s, struct errbuf *why)
 {
     const size_t had = s->index.len;
+    enum shoal_err rc = SHOAL_OK;
     s->index.len = 0;
-    for (size_t i = 0; i < had; i++) {
+    for (size_t i = 0; i < had && rc == SHOAL_OK; i++) {
         if (s->index.list[i].state != COPY_REMOVING) {
-            s->index.list[s->index.len++] = s->index.list[i];
+            rc = sleep_index_add(&s->index, s->index.list[i]);
         }
     }
-    return s->index.len == had ? SHOAL_OK : save(s, why);
+    return rc != SHOAL_OK || s->index.len == had ? rc : save(s, why);
 }
 
 static enum shoal_err propose(struct sync *s, struct buf *command, struct errbuf *why)
@@ -343,7 +361,8 @@ static enum shoal_err check_some(struct sync *s, struct sleep_sync_state *state,
         const struct sleep_copy *copy = &s->index.list[state->checked++ % s->index.len];
         struct sleep_store objects = sleep_store_make(s->store, copy->object);
         const enum shoal_err rc = copy->cluster == s->cluster && copy->state == COPY_ASLEEP
-                                      ? sleep_store_check(&objects, copy->sha256, why)
+                                      ? sleep_store_check(&objects, copy->sha256,
+                                                          s->t->config->rand, why)
                                       : SHOAL_OK;
         if (rc == SHOAL_ECORRUPT) {
             (void)backup_target_note_lost(s->t, copy->object);

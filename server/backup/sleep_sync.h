@@ -29,6 +29,9 @@ SHOAL_MUST_CHECK enum shoal_err sleep_sync_list(struct backup_target *t,
                                                 const struct catalog_collection *c,
                                                 const struct catalog_sleep *sleep, uint64_t bytes,
                                                 struct errbuf *why);
+/* Gives the snapshot that was last listed for a collection, or 0. The caller has the turn. */
+SHOAL_MUST_CHECK enum shoal_err sleep_sync_find_last(struct backup_target *t, const char *name,
+                                                     uint64_t *object, struct errbuf *why);
 /* Deletes the entries that are called so, but none in which a collection of this cluster sleeps.
  * SHOAL_ENOTFOUND, SHOAL_ECONFLICT (only such an entry is called so). */
 SHOAL_MUST_CHECK enum shoal_err sleep_sync_delete(struct backup_target *t, struct slice name,

@@ -78,7 +78,7 @@ static uint64_t revision_of(const struct sleeper *s, struct slice name)
  * The store lists it first, so that it never has the only copy without saying so. */
 static enum shoal_err send_closed(struct sleeper *s, const struct catalog_collection *c,
                                   uint64_t revision, uint64_t object, uint64_t deadline_ns,
-                                  struct errbuf *why)
+                                  uint64_t *sent, struct errbuf *why)
 {
     const struct backups_config *config = s->config;
     const struct slice name = slice_from_str(c->name);
@@ -87,12 +87,15 @@ static enum shoal_err send_closed(struct sleeper *s, const struct catalog_collec
     struct snapshot_file file;
     struct buf command;
     char path[DISK_PATH_MAX];
-    enum shoal_err rc = snapshots_take(config->snapshots, name, deadline_ns, path, &file, why);
+    uint64_t earlier = 0;
+    enum shoal_err rc = sleep_sync_find_last(s->target, c->name, &earlier, why);
+    rc = rc != SHOAL_OK ? rc
+                        : snapshots_take(config->snapshots, name, deadline_ns, path, &file, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     rc = revision_of(s, name) == revision
-             ? sleep_store_send(&store, path, file.sha256, s->stopping, why)
+             ? sleep_store_send(&store, earlier, path, file.sha256, s->stopping, sent, why)
              : err_set(why, SHOAL_ECONFLICT,
                        "the collection was written to or changed meanwhile, and stays awake");
     (void)config->disk->remove_file(config->disk->arg, path, NULL); /* A start removes it too. */
@@ -145,6 +148,7 @@ static enum shoal_err fall_asleep(struct sleeper *s, const struct catalog_collec
     const uint64_t object = backup_target_draw_object(s->target);
     struct buf command;
     uint64_t revision = 0;
+    uint64_t sent = 0;
     if (directory_has_earlier_nodes(s->config->directory)) {
         return err_set(why, SHOAL_EUNSUPPORTED,
                        "a node runs an earlier version; finish the upgrade first");
@@ -156,13 +160,14 @@ static enum shoal_err fall_asleep(struct sleeper *s, const struct catalog_collec
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = send_closed(s, c, revision, object, deadline_ns, why);
+    rc = send_closed(s, c, revision, object, deadline_ns, &sent, why);
     if (rc != SHOAL_OK) {
         reopen(s, name, object);
         return rc;
     }
     metric_add(s->sleeps, 1);
-    log_info("a collection fell asleep", LOG_STR("collection", c->name));
+    log_info("a collection fell asleep", LOG_STR("collection", c->name),
+             LOG_U64("sent_bytes", sent));
     return SHOAL_OK;
 }
 

@@ -82,6 +82,25 @@ static enum shoal_err dir_get(struct backup_store *base, const char *name, struc
     return rc == SHOAL_OK ? s->disk->read_whole(s->disk->arg, path, out, why) : rc;
 }
 
+/* The new name is a hard link in a folder that exists. */
+static enum shoal_err dir_copy(struct backup_store *base, const char *from, const char *to,
+                               bool may_share, struct errbuf *why)
+{
+    struct dir_store *s = (struct dir_store *)base;
+    char source[DISK_PATH_MAX];
+    char path[DISK_PATH_MAX];
+    enum shoal_err rc = may_share ? path_of(s, from, source, why) : SHOAL_EUNSUPPORTED;
+    rc = rc != SHOAL_OK ? rc : path_of(s, to, path, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (link(source, path) != 0 && errno != EEXIST) {
+        return err_errno(why, errno, "cannot link %s", path);
+    }
+    *strrchr(path, '/') = '\0';
+    return s->disk->sync_dir(s->disk->arg, path, why);
+}
+
 static enum shoal_err dir_remove(struct backup_store *base, const char *name, struct errbuf *why)
 {
     struct dir_store *s = (struct dir_store *)base;
@@ -107,6 +126,7 @@ static const struct backup_store_ops ops = {
     .put = dir_put,
     .get = dir_get,
     .look = dir_look,
+    .copy = dir_copy,
     .remove = dir_remove,
     .free = dir_free,
 };

@@ -11,6 +11,7 @@
 #include "base/certificates.h"
 #include "base/digest.h"
 #include "base/mem.h"
+#include "base/scan.h"
 #include "base/thread.h"
 #include "server/backup/backup_store.h"
 #include "server/backup/s3_credentials.h"
@@ -36,8 +37,6 @@
 #define SILENCE_S 60L
 /* The caller's deadline shortens that silence to this. */
 #define LATE_SILENCE_MS 2000u
-/* So many handles are kept between requests, each with its connection. */
-#define IDLE_HANDLES_MAX 4
 #define OBJECT_NAME_MAX 256
 #define TOKEN_FIELD_MAX (1u << 20)
 
@@ -48,11 +47,12 @@ struct s3_store {
     const atomic_bool *cancel;
     const _Atomic uint64_t *deadline_ns;
     char url[S3_URL_MAX];
+    char place[S3_URL_MAX];             /* BUCKET/PREFIX */
     char signature[S3_REGION_MAX + 16]; /* libcurl's "aws:amz:REGION:s3" */
     struct s3_credentials *credentials;
     char *ca_bundle; /* NULL: none */
     struct mutex mutex;
-    CURL *idle[IDLE_HANDLES_MAX]; /* guarded by mutex, as is the next */
+    CURL *idle[BACKUP_CALLS_MAX]; /* with their connections; guarded by mutex, as is the next */
     size_t idle_len;
     /* The index is not written before this time, which changes with each write of it. */
     _Atomic uint64_t index_ready_ns;
@@ -64,7 +64,7 @@ struct s3_request {
     const char *method;
     const char *name;
     struct slice body;
-    bool only_if_absent;
+    const char *field;  /* a further line of the head; may be NULL */
     struct buf *answer; /* NULL: dropped */
     /* Of the last try: */
     const struct s3_store *store;
@@ -112,8 +112,7 @@ static int on_progress(void *arg, curl_off_t to_get, curl_off_t got, curl_off_t 
 /* Returns the word by which the answer's body names the error; it is empty if there is none. */
 static struct slice error_code(const struct s3_request *r)
 {
-    const char *code = strstr(r->said, "<Code>");
-    return code == NULL ? SLICE_LIT("") : slice_make(code + 6, strcspn(code + 6, "<"));
+    return s3_element(r->said, "<Code>");
 }
 
 static bool is_transient(const struct s3_request *r)
@@ -167,7 +166,7 @@ static struct curl_slist *make_fields(const struct s3_request *r, const char *to
     digest_of(r->body.data, r->body.len, sum);
     (void)snprintf(sum_field, sizeof(sum_field), "x-amz-content-sha256: %s", sum);
     const char *const lines[] = { sum_field, "Content-Type: application/octet-stream", token_field,
-                                  r->only_if_absent ? "If-None-Match: *" : NULL };
+                                  r->field };
     struct curl_slist *fields = NULL;
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
         if (lines[i] == NULL) {
@@ -185,8 +184,7 @@ static struct curl_slist *make_fields(const struct s3_request *r, const char *to
 
 static void set_options(CURL *c, struct s3_store *s, struct s3_request *r)
 {
-    (void)curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
-    (void)curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, "http,https");
+    s3_set_common_options(c, s->ca_bundle);
     (void)curl_easy_setopt(c, CURLOPT_AWS_SIGV4, s->signature);
     (void)curl_easy_setopt(c, CURLOPT_USERNAME, r->keys.key);
     (void)curl_easy_setopt(c, CURLOPT_PASSWORD, r->keys.secret);
@@ -195,14 +193,8 @@ static void set_options(CURL *c, struct s3_store *s, struct s3_request *r)
     (void)curl_easy_setopt(c, CURLOPT_LOW_SPEED_TIME, SILENCE_S);
     (void)curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_bytes);
     (void)curl_easy_setopt(c, CURLOPT_WRITEDATA, r);
-    (void)curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
     (void)curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
     (void)curl_easy_setopt(c, CURLOPT_XFERINFODATA, r);
-    const char *certificates = certificates_file(s->ca_bundle);
-    if (certificates != NULL) {
-        (void)curl_easy_setopt(c, CURLOPT_CAINFO, certificates);
-        (void)curl_easy_setopt(c, CURLOPT_PROXY_CAINFO, certificates_file(NULL));
-    }
     if (strcmp(r->method, "HEAD") == 0) {
         (void)curl_easy_setopt(c, CURLOPT_NOBODY, 1L);
     } else if (strcmp(r->method, "GET") != 0) {
@@ -237,7 +229,7 @@ static void give_handle_back(struct s3_store *s, CURL *c)
 {
     curl_easy_reset(c); /* The connection stays. */
     mutex_lock(&s->mutex);
-    const bool is_kept = s->idle_len < IDLE_HANDLES_MAX;
+    const bool is_kept = s->idle_len < BACKUP_CALLS_MAX;
     if (is_kept) {
         s->idle[s->idle_len++] = c;
     }
@@ -379,9 +371,22 @@ static enum shoal_err s3_put(struct backup_store *base, const char *name, struct
     struct s3_store *s = (struct s3_store *)base;
     const bool was_missed = strcmp(name, BACKUP_INDEX) == 0 &&
                             atomic_load(&s->index_missed_ns) == atomic_load(&s->index_ready_ns);
-    struct s3_request r = {
-        .method = "PUT", .name = name, .body = bytes, .only_if_absent = was_missed
-    };
+    struct s3_request r = { .method = "PUT",
+                            .name = name,
+                            .body = bytes,
+                            .field = was_missed ? "If-None-Match: *" : NULL };
+    return ask(s, &r, why);
+}
+
+/* S3 may answer 200 for a copy that has failed. The caller reads the object back. */
+static enum shoal_err s3_copy(struct backup_store *base, const char *from, const char *to,
+                              bool may_share, struct errbuf *why)
+{
+    struct s3_store *s = (struct s3_store *)base;
+    char field[S3_URL_MAX + OBJECT_NAME_MAX];
+    struct s3_request r = { .method = "PUT", .name = to, .field = field };
+    (void)may_share;
+    (void)snprintf(field, sizeof(field), "x-amz-copy-source: /%s/%s", s->place, from);
     return ask(s, &r, why);
 }
 
@@ -446,6 +451,7 @@ static const struct backup_store_ops ops = {
     .put = s3_put,
     .get = s3_get,
     .look = s3_look,
+    .copy = s3_copy,
     .remove = s3_remove,
     .free = s3_free,
 };
@@ -477,6 +483,8 @@ enum shoal_err backup_store_s3(const char *place, const struct backup_store_conf
     mutex_init(&s->mutex);
     atomic_init(&s->index_missed_ns, UINT64_MAX);
     memcpy(s->url, bucket.url, sizeof(s->url));
+    (void)slice_put(s->place, sizeof(s->place), 0,
+                    line_strip(slice_make(place, strcspn(place, ",")), "/"));
     (void)snprintf(s->signature, sizeof(s->signature), "aws:amz:%s:s3", bucket.region);
     s->ca_bundle = bucket.ca_bundle == NULL ? NULL : mem_strdup(bucket.ca_bundle);
     rc = bucket.ca_bundle != NULL && s->ca_bundle == NULL

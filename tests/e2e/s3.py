@@ -89,6 +89,14 @@ class Bucket:
                     self.refuse(403, "SignatureDoesNotMatch")
                 elif self.headers["If-None-Match"] == "*" and self.path in bucket.objects:
                     self.refuse(412, "PreconditionFailed")
+                elif source := self.headers["x-amz-copy-source"]:
+                    if "x-amz-copy-source" not in self.headers["Authorization"]:
+                        self.refuse(403, "AccessDenied")
+                    elif source not in bucket.objects:
+                        self.refuse(404, "NoSuchKey")
+                    else:
+                        bucket.objects[self.path] = bucket.objects[source]
+                        self.answer(200, b"<CopyObjectResult/>")
                 elif self.command == "PUT":
                     bucket.writes.append((self.path, time.monotonic()))
                     bucket.objects[self.path] = body
@@ -106,6 +114,7 @@ class Bucket:
             do_GET = do_HEAD = do_PUT = do_DELETE = handle_all
 
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.server.socket.listen(64)  # The parts of a backup come over many connections.
         self.thread = threading.Thread(target=self.server.serve_forever, args=[0.02], daemon=True)
 
     def __enter__(self):
