@@ -4,6 +4,7 @@
 #include "server/node/node_restores.h"
 #include "server/node/node_sleep.h"
 #include "server/node/node_wire.h"
+#include "server/node/replica_delta.h"
 
 /* The list of a shard's members. */
 #define MEMBERS_ARENA_MAX (8u << 20)
@@ -131,7 +132,7 @@ done:
 bool node_is_snapshot_call(struct slice op)
 {
     return slice_is(op, NODE_CALL_SNAPSHOT) || slice_is(op, NODE_CALL_SNAPSHOT_END) ||
-           slice_is(op, NODE_CALL_RESTORE);
+           slice_is(op, NODE_CALL_SNAPSHOT_PARTS) || slice_is(op, NODE_CALL_RESTORE);
 }
 
 enum shoal_err node_answer_snapshots(struct node *n, const struct wire_call *call,
@@ -151,6 +152,8 @@ enum shoal_err node_answer_snapshots(struct node *n, const struct wire_call *cal
     if (slice_is(call->op, NODE_CALL_SNAPSHOT_END)) {
         rc = json_get_u64(args, "picture", &id) ? SHOAL_OK : SHOAL_EPROTO;
         node_picture_end(node_pictures_of(n), id);
+    } else if (slice_is(call->op, NODE_CALL_SNAPSHOT_PARTS)) {
+        rc = replica_delta_answer(node_pictures_of(n), args, &w, why);
     } else if (!json_get_u64(args, "shard", &id)) {
         rc = err_set(why, SHOAL_EPROTO, "a call about a shard wants {\"shard\": id}");
     } else if (slice_is(call->op, NODE_CALL_SNAPSHOT)) {

@@ -115,6 +115,9 @@ static enum shoal_err open_files(struct node *n, const struct node_shard *h,
     if (rc != SHOAL_OK) {
         goto fail;
     }
+    if (*replicas != NULL) {
+        replica_copy_set_shard((*replicas)->state, *out);
+    }
     return SHOAL_OK;
 fail:
     shard_replicas_free(*replicas);

@@ -4,6 +4,7 @@
  *     "shard.snapshot"      {"shard": id}      -> {"picture", "applied", "points", "members"}
  *                           with "turn" and "closed" (node_sleep.h) the reply repeats the turn
  *     SHARD_PIECE_GET       picture, member, offset, len -> bytes
+ *     "shard.snapshot_parts" (replica_delta.h)
  *     "shard.snapshot_end"  {"picture": id}    -> {}
  *     SHARD_PIECE_PUT       shard, member, offset, bytes -> nothing
  *     "shard.restore"       {"shard": id, "members"} -> {"applied", "points"}

@@ -71,13 +71,32 @@ static enum shoal_err ask(struct piece_reader *r, struct piece_asked *a, struct 
     return rc;
 }
 
+void piece_reader_restrict(struct piece_reader *r, const struct piece_span *spans, size_t len)
+{
+    drop_all(r);
+    r->spans = spans;
+    r->spans_len = len;
+}
+
+/* Moves on to the next wanted byte of the member, and returns how many follow without a gap. */
+static uint64_t next_run(struct piece_reader *r)
+{
+    for (size_t i = 0; r->spans != NULL && i < r->spans_len; i++) {
+        if (r->spans[i].end > r->offset) {
+            r->offset = r->spans[i].begin > r->offset ? r->spans[i].begin : r->offset;
+            return r->spans[i].end - r->offset;
+        }
+    }
+    return r->spans != NULL ? 0 : r->config.members[r->member].bytes - r->offset;
+}
+
 /* Asks for the pieces that come next, as many as there is room for. */
 static enum shoal_err ask_ahead(struct piece_reader *r, struct errbuf *why)
 {
     while (r->len < PIECE_READER_AHEAD && r->member < r->config.members_len) {
-        const uint64_t left = r->config.members[r->member].bytes - r->offset;
+        const uint64_t left = next_run(r);
         if (left == 0) {
-            r->member++;
+            r->member = r->spans != NULL ? r->config.members_len : r->member + 1;
             r->offset = 0;
             continue;
         }

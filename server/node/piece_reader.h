@@ -38,6 +38,10 @@ struct piece_asked {
     size_t len;
 };
 
+struct piece_span {
+    uint64_t begin, end;
+};
+
 /* Embedded; stays where it is. */
 struct piece_reader {
     struct piece_reader_config config;
@@ -45,6 +49,8 @@ struct piece_reader {
     /* What is asked for next: */
     size_t member;
     uint64_t offset;
+    const struct piece_span *spans; /* NULL: all bytes are wanted */
+    size_t spans_len;
     /* In the order of the bytes: */
     struct piece_asked asked[PIECE_READER_AHEAD];
     size_t first, len;
@@ -53,6 +59,9 @@ struct piece_reader {
 void piece_reader_init(struct piece_reader *r, const struct piece_reader_config *config);
 /* Does not wait for the other node. */
 void piece_reader_release(struct piece_reader *r);
+/* Tells that the next reads are of one member, and only within these ascending spans, which stay
+ * valid meanwhile. Nothing else is asked for ahead. */
+void piece_reader_restrict(struct piece_reader *r, const struct piece_span *spans, size_t len);
 /* Reads bytes that the member has. They may come from anywhere; whoever reads all members from
  * their first to their last byte does not wait for each piece. Fails with what the node says,
  * as transport_call_wait, and with SHOAL_ECANCELED. */

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "server/node/node_wire.h"
-#include "server/node/piece_reader.h"
+#include "server/node/replica_delta.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -32,6 +32,9 @@ struct state_fetch {
     char *text;
     rlog_fetched *done;
     void *done_arg;
+    /* What one try leaves to the next: */
+    struct replica_delta delta;
+    bool fetches_all;
 };
 
 struct replica_copy {
@@ -41,6 +44,7 @@ struct replica_copy {
     atomic_bool cancel;
     _Atomic uint64_t waits;   /* index of the state that is to take the shard's place; 0: none */
     _Atomic uint64_t offered; /* the picture that was described last; 0: none */
+    struct shard *_Atomic own;
     struct state_describe describing;
     struct state_fetch fetching;
 };
@@ -80,6 +84,11 @@ enum shoal_err replica_copy_remove(const struct disk *disk, const char *data_dir
                                                 : SHOAL_ETOOBIG;
 }
 
+void replica_copy_set_shard(struct replica_copy *r, struct shard *shard)
+{
+    atomic_store(&r->own, shard);
+}
+
 void replica_copy_stop(struct replica_copy *r)
 {
     atomic_store(&r->cancel, true);
@@ -96,6 +105,7 @@ void replica_copy_free(struct replica_copy *r)
     if (r->describing.picture != 0) {
         node_picture_end(r->config.pictures, r->describing.picture);
     }
+    replica_delta_release(&r->fetching.delta);
     buf_release(&r->describing.text);
     mem_free(r->place);
     mem_free(r);
@@ -175,12 +185,6 @@ void replica_copy_describe(void *arg, struct shard *shard, uint64_t first, rlog_
 
 /* --- fetching --------------------------------------------------------------------------------- */
 
-static enum shoal_err read_member(void *arg, size_t member, uint64_t offset, void *buf, size_t len,
-                                  struct errbuf *why)
-{
-    return piece_reader_read(arg, member, offset, buf, len, why);
-}
-
 /* The collection's vectors as they are now. */
 static enum shoal_err find_schema(const struct replica_copy *r, struct shard_config *out,
                                   struct errbuf *why)
@@ -213,6 +217,22 @@ static enum shoal_err find_peer(const struct replica_copy *r, uint64_t node,
     return rc;
 }
 
+/* Without its own parts the replica fetches all, so a failure here stops nothing. */
+static void index_own(struct replica_copy *r, const char *scratch)
+{
+    struct state_fetch *f = &r->fetching;
+    struct shard *own = atomic_load(&r->own);
+    struct errbuf why = { 0 };
+    if (f->fetches_all || f->delta.own != NULL || own == NULL || shard_applied(own) == 0) {
+        return;
+    }
+    const enum shoal_err rc = replica_delta_index(&f->delta, own, scratch, &r->cancel, &why);
+    if (rc != SHOAL_OK && rc != SHOAL_ECANCELED) {
+        log_warn("a replica cannot use its own files, and fetches the whole shard",
+                 LOG_U64("shard", r->config.shard.id), LOG_ERR(rc, &why));
+    }
+}
+
 static enum shoal_err install(struct replica_copy *r, struct piece_reader *pieces,
                               struct errbuf *why)
 {
@@ -220,10 +240,6 @@ static enum shoal_err install(struct replica_copy *r, struct piece_reader *piece
     struct shard_config config = r->config.shard;
     struct snapshot_info info;
     char dir[DISK_PATH_MAX];
-    const struct snapshot_source source = { .read = read_member,
-                                            .arg = pieces,
-                                            .members = pieces->config.members,
-                                            .members_len = pieces->config.members_len };
     const int len = snprintf(dir, sizeof(dir), "%s/%" PRIu64, r->incoming, r->fetching.index);
     if (len < 0 || (size_t)len >= sizeof(dir)) {
         return SHOAL_ETOOBIG;
@@ -242,7 +258,8 @@ static enum shoal_err install(struct replica_copy *r, struct piece_reader *piece
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = shard_snapshot_install(&config, &source, &r->cancel, &info, why);
+    index_own(r, dir); /* The scratch file has lost this name when it returns. */
+    rc = replica_delta_install(&r->fetching.delta, pieces, &config, &info, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -311,10 +328,18 @@ static void fetch(void *arg)
     const uint64_t ms = (clock_mono_ns(r->config.shard.clock) - begun_ns) / 1000000;
     if (rc == SHOAL_OK) {
         log_info("the shard was fetched from another replica", LOG_U64("shard", r->config.shard.id),
-                 LOG_U64("ms", ms));
+                 LOG_U64("ms", ms), LOG_U64("fetched_bytes", f->delta.fetched_bytes),
+                 LOG_U64("reused_bytes", f->delta.reused_bytes));
     } else if (rc != SHOAL_ECANCELED) {
         log_warn("the shard could not be fetched from another replica; it is tried again",
                  LOG_U64("shard", r->config.shard.id), LOG_ERR(rc, &why));
+    }
+    /* The own snapshot takes room, and may be what is damaged. */
+    f->fetches_all = f->fetches_all || rc == SHOAL_EFULL || rc == SHOAL_ECORRUPT;
+    /* Cutting a large shard may take longer than the other node keeps a picture that is not read.
+     */
+    if (rc != SHOAL_ENOTFOUND) {
+        replica_delta_release(&f->delta);
     }
     f->done(f->done_arg, rc);
 }

@@ -2,7 +2,7 @@
  *
  *     leader     takes a picture of its shard (snapshot.h) and describes it: the node, the picture,
  *                its members. The description goes through the log.
- *     follower   reads the members from that node, piece by piece, and makes a shard of them in
+ *     follower   reads what it lacks of the members from that node, and makes a shard of them in
  *                <data>/incoming/<id>/<index>. When the log says so, the shard is closed, and
  *                opened again with these files.
  *
@@ -32,6 +32,8 @@ struct replica_copy_config {
 
 SHOAL_MUST_CHECK enum shoal_err replica_copy_new(const struct replica_copy_config *config,
                                                  struct replica_copy **out);
+/* Names the open shard, whose files a fetch then uses (replica_delta.h). */
+void replica_copy_set_shard(struct replica_copy *r, struct shard *shard);
 /* Ends what is under way soon. Before the shard is closed. */
 void replica_copy_stop(struct replica_copy *r);
 void replica_copy_free(struct replica_copy *r); /* the shard is closed; NULL is fine */
