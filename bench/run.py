@@ -29,6 +29,7 @@
     collections many of them: to make one, what they hold, and the next start
     activation  the first search of a server that a connection starts
     sleep       collections in the store: the local disk that they keep, and the time to wake
+    backups     what a backup sends after one change of a gigabyte of payloads and originals
     overwrite   recall and disk after every point was written five times more
     memory      ten minutes of writes, deletes and searches, with a plot of the memory
     answers     questions to documents: passages found, answers right, mistakes marked
@@ -92,6 +93,7 @@ PARTS = {
     "collections": ("part_collections", "run"),
     "activation": ("part_serverless", "run_activation"),
     "sleep": ("part_serverless", "run_sleep"),
+    "backups": ("part_backups", "run"),
     "overwrite": ("part_overwrite", "run"),
     "memory": ("part_memory", "run"),
     "answers": ("part_answers", "run"),
@@ -215,6 +217,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--cold-rows", type=int, default=1000000, help="of cold")
     parser.add_argument("--collections", type=int, default=10000, help="of collections and sleep")
     parser.add_argument("--collection-points", type=int, default=10, help="in each of them")
+    parser.add_argument("--backup-mb", type=int, default=1000, help="of backups")
     parser.add_argument("--overwrite-rows", type=int, default=50000, help="of overwrite")
     parser.add_argument("--memory-rows", type=int, default=50000, help="of memory")
     parser.add_argument("--memory-seconds", type=int, default=600, help="of memory")
