@@ -2,11 +2,11 @@
 
 #include "base/log.h"
 #include "shard/shard_private.h"
+#include "shard/store/store_wipe.h"
 
 /* A conversion leaves this much of the disk to writes. LMDB keeps the pages that it frees. */
 #define SPARE_BYTES ((int64_t)128 << 20)
 #define SCRUB_STEP_BYTES (1U << 20)
-#define READERS_POLL_NS UINT64_C(10000000)
 
 /* A failure leaves zeros. Whoever reads or writes the state next meets it too, and reports it. */
 static struct attachment_stats stats_of(const struct shard *s)
@@ -137,16 +137,18 @@ bool shard_attachments_have_dead(struct shard *s)
 
 enum shoal_err shard_attachments_erase(struct shard *s, uint64_t deadline_ns, struct errbuf *why)
 {
+    const struct wipe_wait wait = { s->config.clock, deadline_ns, &s->interrupts_erasure };
     struct attachment_stats stats = { .has_dead = true };
     bool had_strays = false;
     generation_unref(shard__enter(s));
     enum shoal_err rc = state_attachments_find_strays(s->state, true, &had_strays, why);
-    while (rc == SHOAL_OK && stats.has_dead) {
+    for (unsigned polls = 1; rc == SHOAL_OK && stats.has_dead; polls++) {
         rc = state_attachments_sweep(s->state, &s->attachments.readers, why);
         rc = rc != SHOAL_OK ? rc : state_attachments_stats(s->state, &stats, why);
         if (rc == SHOAL_OK && stats.has_dead) {
-            clock_pause_until(s->config.clock, clock_mono_ns(s->config.clock) + READERS_POLL_NS);
-            rc = shard__check_deadline(s, deadline_ns, why);
+            rc = polls < WIPE_READER_POLLS
+                     ? wipe_pause(&wait, WIPE_POLL_MS, why)
+                     : err_set(why, SHOAL_EBUSY, "a snapshot still reads a deleted original");
         }
     }
     shard__leave(s, NULL);

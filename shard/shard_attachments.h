@@ -12,8 +12,8 @@
 /* Tells whether a file may have bytes that are no point's attachment. Lists the directory. */
 bool shard_attachments_have_dead(struct shard *s);
 /* Unlinks all such files durably, after waiting for those who may still read them. Small
- * attachments lie in the pages of state.mdb, as payloads do. SHOAL_ETIMEOUT (a deadline of 0 is
- * none), SHOAL_ECANCELED, SHOAL_ECORRUPT, SHOAL_EIO, SHOAL_ENOMEM. */
+ * attachments lie in the pages of state.mdb, as payloads do. It waits, is interrupted and fails as
+ * shard_erase does. */
 SHOAL_MUST_CHECK enum shoal_err shard_attachments_erase(struct shard *s, uint64_t deadline_ns,
                                                         struct errbuf *why);
 

@@ -44,8 +44,8 @@ struct attachment_cursor {
     size_t len;
 };
 
-/* Compares the next attachment with its checksum, adds its length to *bytes, and moves on, also
- * past a damaged one. SHOAL_ENOTFOUND at the end, and the errors of state_attachment_get. */
+/* Compares the next attachment with its checksum, adds its length to *bytes, and moves on.
+ * SHOAL_ENOTFOUND at the end, and the errors of state_attachment_get. */
 enum shoal_err state_attachment_check(const struct state *s, struct store_txn *txn,
                                       struct attachment_cursor *at, uint64_t *bytes,
                                       struct errbuf *why);
