@@ -15,7 +15,8 @@ from provider import Provider
 from shoald import Shoald, processes, rounds, until
 
 SEED = int(os.environ.get("SHOAL_TEST_SEED") or random.randrange(1 << 32))
-WORDS = "quay pilot ferry rope barge tide crane buoy the of and a is Oslo größe".split()
+WORDS = ["quay", "pilot", "ferry", "rope", "barge", "tide", "crane", "buoy", "the", "of", "and",
+         "a", "is", "Oslo", "größe"]
 NAMES = ["MAX_BASKET_SIZE", "is_not_null", "get_or_create", "parseConfig", "src/net/conn.c",
          "ERR-4012", "ERR-40121", "max_basket_size"]
 # Documents in the first have no originals, so their lines come from their chunks.
