@@ -19,14 +19,13 @@
 #define ADMITTED_ROWS 256U
 
 struct bm25_term {
-    struct word_list *list; /* in the block under way */
     float weight;
     float left; /* the greatest bound of its steps that come later, while these are planned */
 };
 
 /* One group of a word. */
 struct bm25_step {
-    const struct word_group *group;
+    struct word_group group;
     struct bm25_term *term;
     float bound;  /* the most that it adds to a row */
     float others; /* the most that later steps add to a row of this group */
@@ -39,6 +38,7 @@ struct bm25_candidate {
     uint32_t row;
 };
 
+/* It stays below the size for which each search would map fresh pages (mem_return_large). */
 struct bm25_ranking {
     const struct shard_text *q;
     struct topk *top;
@@ -46,26 +46,20 @@ struct bm25_ranking {
     struct scan_hit *room;   /* for as many hits as `top` */
     float floor;             /* A row whose score is below it is not among the best. */
 
-    /* Of the block under way. */
-    const struct word_list *lengths;
-    struct rows_block allowed;
+    /* Of the segment under way. */
+    struct word_match match;
     struct bm25_step *steps; /* by falling bound */
     size_t steps_len, steps_cap;
     struct bm25_candidate *candidates;
+    uint16_t *found; /* the rows that find_in_group has listed; one more than `cap` */
     uint32_t len, cap;
     uint64_t is_candidate[ROWS_WORDS];
     uint16_t place[ROWS_BLOCK]; /* among the candidates; set only for these */
-    uint16_t found[ROWS_BLOCK]; /* the rows that find_in_group has listed */
 };
 
 static enum shoal_err no_memory(struct errbuf *why)
 {
     return err_set(why, SHOAL_ENOMEM, "out of memory for the scores of texts");
-}
-
-static inline bool has_bit(const uint64_t *words, uint32_t row)
-{
-    return (words[row / 64] >> (row % 64) & 1) != 0;
 }
 
 static inline float norm_of(const struct shard_text *q, float length)
@@ -92,11 +86,13 @@ static bool make_room(struct bm25_ranking *r, uint32_t more)
         return true;
     }
     const uint32_t cap = needed > 2 * r->cap ? needed : 2 * r->cap;
-    struct bm25_candidate *grown = mem_realloc(r->candidates, cap * sizeof(*grown));
+    struct bm25_candidate *grown = mem_realloc(r->candidates,
+                                               (cap + 1) * (sizeof(*grown) + sizeof(*r->found)));
     if (grown == NULL) {
         return false;
     }
     r->candidates = grown;
+    r->found = (uint16_t *)(grown + cap);
     r->cap = cap;
     return true;
 }
@@ -169,7 +165,7 @@ static uint32_t find_in_group(struct bm25_ranking *r, const struct rows_block *g
         *steps = r->len;
         for (uint32_t i = 0; i < *steps; i++) {
             found[len] = (uint16_t)candidates[i].row;
-            len += has_bit(words, candidates[i].row);
+            len += rows_bit(words, candidates[i].row);
         }
     } else if (r->len * SEARCH_ROWS < group->len) {
         *steps = r->len * SEARCH_ROWS;
@@ -181,7 +177,7 @@ static uint32_t find_in_group(struct bm25_ranking *r, const struct rows_block *g
         *steps = group->len;
         for (uint32_t i = 0; i < *steps; i++) {
             found[len] = rows[i];
-            len += has_bit(r->is_candidate, rows[i]);
+            len += rows_bit(r->is_candidate, rows[i]);
         }
     }
     return len;
@@ -201,13 +197,13 @@ static uint32_t add_group(struct bm25_ranking *r, float weight, const struct wor
     return steps;
 }
 
-static void add_term(struct bm25_ranking *r, const struct bm25_term *t)
+static void add_term(struct bm25_ranking *r, float weight, struct word_entry entry)
 {
     uint64_t steps = 0;
-    for (uint32_t i = 0; r->len > 0 && i < t->list->groups_len; i++) {
-        steps += add_group(r, t->weight, &t->list->groups[i]);
+    for (struct word_group g; r->len > 0 && word_entry_next(&entry, &g);) {
+        steps += add_group(r, weight, &g);
     }
-    (void)work_spend(steps); /* bm25_rank looks at the meter after each block. */
+    (void)work_spend(steps); /* rank_segment looks at the meter. */
 }
 
 /* --- new candidates --------------------------------------------------------------------------- */
@@ -215,7 +211,9 @@ static void add_term(struct bm25_ranking *r, const struct bm25_term *t)
 struct bm25_admission {
     struct shard_text q;
     float weight, times;
-    float length_max; /* A longer text gets too little from the word. */
+    float others;      /* as in its step */
+    float length_max;  /* A longer text gets too little from the word. */
+    uint32_t raise_at; /* With so many candidates the floor is raised again. */
 };
 
 /* Solves the score for the length, and errs towards longer texts. */
@@ -228,20 +226,30 @@ static float length_max_for(const struct shard_text *q, float weight, float time
     return (float)(((most - times) / q->k - 1 + q->b) / q->b * q->mean * (1 + LENGTH_SLACK));
 }
 
-/* The lengths are read in a loop of their own, so that their waits for memory overlap. */
-static void admit_rows(struct bm25_ranking *r, const struct bm25_admission *a, const uint16_t *rows,
+/* The lengths are read in a loop of their own, so that their waits for memory overlap. Returns
+ * false when out of memory. */
+static bool admit_rows(struct bm25_ranking *r, struct bm25_admission *a, const uint16_t *rows,
                        uint32_t len)
 {
-    const float *all = r->lengths->lengths;
+    const struct word_segment *segment = r->match.segment;
+    const bool allows_all = r->match.rows.len == segment->head.rows;
     float norms[ADMITTED_ROWS];
     float scores[ADMITTED_ROWS];
     uint16_t kept[ADMITTED_ROWS];
     uint32_t kept_len = 0;
-    for (uint32_t i = 0; i < len; i++) {
-        norms[i] = all[rows[i]];
+    if (r->len >= a->raise_at) { /* The first rows of a long group shut most of its others out. */
+        raise_floor(r);
+        a->length_max = length_max_for(r->q, a->weight, a->times, r->floor - a->others);
+        a->raise_at = 2 * r->len;
+    }
+    if (!make_room(r, len)) {
+        return false;
     }
     for (uint32_t i = 0; i < len; i++) {
-        const bool is_new = (norms[i] <= a->length_max) & !has_bit(r->is_candidate, rows[i]);
+        norms[i] = (float)word_segment_length(segment, rows[i]);
+    }
+    for (uint32_t i = 0; i < len; i++) {
+        const bool is_new = (norms[i] <= a->length_max) & !rows_bit(r->is_candidate, rows[i]);
         norms[kept_len] = norms[i];
         kept[kept_len] = rows[i];
         kept_len += is_new;
@@ -251,14 +259,14 @@ static void admit_rows(struct bm25_ranking *r, const struct bm25_admission *a, c
         scores[i] = score_of(&a->q, a->weight, a->times, norms[i]);
     }
     for (uint32_t i = 0; i < kept_len; i++) {
-        if (r->allowed.len == ROWS_BLOCK || rows_block_has(&r->allowed, kept[i])) {
+        if (allows_all || rows_block_has(&r->match.rows, kept[i])) {
             add_candidate(r, kept[i], scores[i], norms[i]);
         }
     }
+    return true;
 }
 
-static void admit_bitmap(struct bm25_ranking *r, const struct bm25_admission *a,
-                         const uint64_t *words)
+static bool admit_bitmap(struct bm25_ranking *r, struct bm25_admission *a, const uint64_t *words)
 {
     uint16_t rows[ADMITTED_ROWS];
     uint32_t len = 0;
@@ -267,55 +275,59 @@ static void admit_bitmap(struct bm25_ranking *r, const struct bm25_admission *a,
             rows[len++] = (uint16_t)(i * 64 + (uint32_t)__builtin_ctzll(w));
         }
         if (len > ADMITTED_ROWS - 64 || i + 1 == ROWS_WORDS) {
-            admit_rows(r, a, rows, len);
+            if (!admit_rows(r, a, rows, len)) {
+                return false;
+            }
             len = 0;
         }
     }
+    return true;
 }
 
 /* A row that was dropped may come back here with a part of its sum. It still cannot win, because
  * the sums of the last candidates are made anew. Returns false when out of memory. */
 static bool admit_group(struct bm25_ranking *r, const struct bm25_step *step)
 {
-    const struct word_group *g = step->group;
+    const struct word_group *g = &step->group;
     const float weight = step->term->weight;
-    const struct bm25_admission a = {
-        *r->q, weight, g->times, length_max_for(r->q, weight, g->times, r->floor - step->others)
+    struct bm25_admission a = {
+        .q = *r->q,
+        .weight = weight,
+        .times = g->times,
+        .others = step->others,
+        .length_max = length_max_for(r->q, weight, g->times, r->floor - step->others),
+        .raise_at = 2 * r->len + ADMITTED_ROWS / 2,
     };
     const uint16_t *rows = g->rows.data;
-    if (!make_room(r, g->rows.len)) {
-        return false;
-    }
-    if (g->rows.dense) {
-        admit_bitmap(r, &a, g->rows.data);
-    }
-    for (uint32_t at = 0; !g->rows.dense && at < g->rows.len; at += ADMITTED_ROWS) {
+    bool has_memory = !g->rows.dense || admit_bitmap(r, &a, g->rows.data);
+    for (uint32_t at = 0; has_memory && !g->rows.dense && at < g->rows.len; at += ADMITTED_ROWS) {
         const uint32_t left = g->rows.len - at;
-        admit_rows(r, &a, rows + at, left < ADMITTED_ROWS ? left : ADMITTED_ROWS);
+        has_memory = admit_rows(r, &a, rows + at, left < ADMITTED_ROWS ? left : ADMITTED_ROWS);
     }
     (void)work_spend(2 * (uint64_t)g->rows.len);
-    return true;
+    return has_memory;
 }
 
 static bool admit_allowed(struct bm25_ranking *r)
 {
-    const uint16_t *rows = r->allowed.data;
-    if (!make_room(r, r->allowed.len)) {
+    const uint16_t *rows = r->match.rows.data;
+    if (!make_room(r, r->match.rows.len)) {
         return false;
     }
-    for (uint32_t i = 0; i < r->allowed.len && rows[i] < r->lengths->lengths_len; i++) {
-        add_candidate(r, rows[i], 0, norm_of(r->q, r->lengths->lengths[rows[i]]));
+    for (uint32_t i = 0; i < r->match.rows.len; i++) {
+        const float length = (float)word_segment_length(r->match.segment, rows[i]);
+        add_candidate(r, rows[i], 0, norm_of(r->q, length));
     }
     return true;
 }
 
-/* --- a block ---------------------------------------------------------------------------------- */
+/* --- a segment -------------------------------------------------------------------------------- */
 
 static bool list_steps(struct bm25_ranking *r)
 {
     size_t len = 0;
     for (size_t i = 0; i < r->q->len; i++) {
-        len += r->terms[i].list->groups_len;
+        len += r->match.entries[i].groups_len;
     }
     if (len > r->steps_cap) {
         struct bm25_step *grown = mem_realloc(r->steps, 2 * len * sizeof(*grown));
@@ -328,10 +340,10 @@ static bool list_steps(struct bm25_ranking *r)
     r->steps_len = 0;
     for (struct bm25_term *t = r->terms; t < r->terms + r->q->len; t++) {
         t->left = 0;
-        for (uint32_t i = 0; i < t->list->groups_len; i++) {
-            const struct word_group *g = &t->list->groups[i];
+        struct word_entry entry = r->match.entries[t - r->terms];
+        for (struct word_group g; word_entry_next(&entry, &g);) {
             r->steps[r->steps_len++] =
-                (struct bm25_step){ .group = g, .term = t, .bound = bound_of(r->q, t->weight, g) };
+                (struct bm25_step){ .group = g, .term = t, .bound = bound_of(r->q, t->weight, &g) };
         }
     }
     return true;
@@ -363,7 +375,7 @@ static void order_steps(struct bm25_ranking *r)
 
 static bool find_candidates(struct bm25_ranking *r)
 {
-    if (!r->allowed.dense && r->allowed.len <= ALLOWED_FEW) {
+    if (!r->match.rows.dense && r->match.rows.len <= ALLOWED_FEW) {
         return admit_allowed(r);
     }
     if (!list_steps(r)) {
@@ -372,12 +384,12 @@ static bool find_candidates(struct bm25_ranking *r)
     order_steps(r);
     for (size_t i = 0; i < r->steps_len; i++) {
         const struct bm25_step *step = &r->steps[i];
-        const bool is_long = step->group->rows.len > r->len;
+        const bool is_long = step->group.rows.len > r->len;
         if (is_long && i > 0) { /* This costs less than the group, and may spare it. */
             raise_floor(r);
             prune(r, step[-1].rest);
         }
-        if (!work_spend(r->len == 0 ? 1 : add_group(r, step->term->weight, step->group))) {
+        if (!work_spend(r->len == 0 ? 1 : add_group(r, step->term->weight, &step->group))) {
             break;
         }
         if (step->bound + step->others >= r->floor && !admit_group(r, step)) {
@@ -395,7 +407,7 @@ static void push_candidates(struct bm25_ranking *r, uint64_t block)
         r->candidates[i].sum = 0;
     }
     for (size_t i = 0; i < r->q->len; i++) {
-        add_term(r, &r->terms[i]);
+        add_term(r, r->terms[i].weight, r->match.entries[i]);
     }
     for (uint32_t i = 0; i < r->len; i++) {
         const struct bm25_candidate *c = &r->candidates[i];
@@ -408,47 +420,28 @@ static void push_candidates(struct bm25_ranking *r, uint64_t block)
     raise_floor_to(r, r->top);
 }
 
-static enum shoal_err rank_block(struct bm25_ranking *r, struct word_source *reader, uint64_t block,
-                                 struct errbuf *why)
+static enum shoal_err rank_segment(void *arg, const struct word_match *match, struct errbuf *why)
 {
-    struct word_list *lengths = NULL;
-    size_t read = 0;
-    enum shoal_err rc = word_cache_lengths(reader, block, &lengths, why);
-    if (rc != SHOAL_OK || lengths->len == 0) {
-        goto done;
-    }
-    for (; read < r->q->len; read++) {
-        rc = word_cache_word(reader, block, r->q->codes[read], lengths, &r->terms[read].list, why);
-        if (rc != SHOAL_OK) {
-            goto done;
-        }
-    }
-    r->lengths = lengths;
+    struct bm25_ranking *r = arg;
+    r->match = *match;
     if (!find_candidates(r)) {
-        rc = no_memory(why);
-        goto done;
+        return no_memory(why);
     }
-    push_candidates(r, block);
-    rc = work_status(why);
-done:
-    while (read > 0) {
-        word_cache_unref(r->terms[--read].list);
-    }
-    word_cache_unref(lengths);
-    return rc;
+    push_candidates(r, match->rows.number);
+    return work_status(why);
 }
 
-enum shoal_err bm25_rank(struct word_source *reader, const struct shard_text *q,
-                         const struct rows *allowed, struct topk *top, struct errbuf *why)
+enum shoal_err bm25_rank(const struct word_index *x, const struct shard_text *q,
+                         const struct rows *allowed, struct arena *arena, struct topk *top,
+                         struct errbuf *why)
 {
     if (q->len == 0) {
         return SHOAL_OK;
     }
-    struct arena *arena = reader->postings.arena;
     struct bm25_term *terms = arena_array(arena, q->len, sizeof(*terms));
     struct scan_hit *room = arena_array(arena, top->k, sizeof(*room));
-    struct bm25_ranking *r = arena_alloc(arena, sizeof(*r));
-    if (terms == NULL || room == NULL || r == NULL) {
+    struct bm25_ranking *r = terms == NULL || room == NULL ? NULL : mem_alloc(sizeof(*r));
+    if (r == NULL) {
         return no_memory(why);
     }
     memset(r, 0, offsetof(struct bm25_ranking, place));
@@ -459,13 +452,10 @@ enum shoal_err bm25_rank(struct word_source *reader, const struct shard_text *q,
     for (size_t i = 0; i < q->len; i++) {
         terms[i].weight = q->weights[i];
     }
-    enum shoal_err rc = SHOAL_OK;
-    for (uint64_t block = 0; rc == SHOAL_OK && block << ROWS_BLOCK_BITS < reader->next_row;
-         block++) {
-        r->allowed = rows_block_of(allowed, block);
-        rc = r->allowed.len > 0 ? rank_block(r, reader, block, why) : SHOAL_OK;
-    }
+    const struct word_query query = { q->codes, q->len, allowed, arena };
+    const enum shoal_err rc = word_index_each(x, &query, rank_segment, r, why);
     mem_free(r->candidates);
     mem_free(r->steps);
+    mem_free(r);
     return rc;
 }

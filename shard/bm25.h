@@ -3,7 +3,7 @@
  * The score of a row is a sum over the words of the query that it has: weight * times * (k + 1) /
  * (times + k * (1 - b + b * length / mean length)) (Robertson and Zaragoza, 2009).
  *
- * Each block of rows is ranked in the manner of MaxScore (Turtle and Flood, 1995). A step takes the
+ * Each word segment is ranked in the manner of MaxScore (Turtle and Flood, 1995). A step takes the
  * rows that have one word equally often, and the step that can add most comes first. A row becomes
  * a candidate only if the remaining steps could lift it among the best so far, and stays one only
  * as long. So common words are mostly looked up for a few candidates.
@@ -17,12 +17,12 @@
 
 #include "base/point/shard_request.h"
 #include "index/scan.h"
-#include "shard/state/word_cache.h"
+#include "shard/state/word_index.h"
 
-/* Pushes the rows of `allowed` that can be among the best to `top`, which is empty. Its steps are
- * counted by the thread's work meter, which may stop it. Other errors as word_cache_word's. */
-SHOAL_MUST_CHECK enum shoal_err bm25_rank(struct word_source *reader, const struct shard_text *q,
-                                          const struct rows *allowed, struct topk *top,
-                                          struct errbuf *why);
+/* Pushes the rows of `allowed` that can be among the best to `top`, which is empty. The text index
+ * is the first of x->fields. Errors as word_index_each. */
+SHOAL_MUST_CHECK enum shoal_err bm25_rank(const struct word_index *x, const struct shard_text *q,
+                                          const struct rows *allowed, struct arena *arena,
+                                          struct topk *top, struct errbuf *why);
 
 #endif

@@ -126,7 +126,8 @@ enum shoal_err filter_walk_begin(struct filter_walk *w, const struct state *stat
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = filter_look_up(filter, state, txn, NULL, &w->arena, &w->found, why);
+    rc = filter_look_up(filter, state, txn, NULL, g == NULL ? NULL : &g->words, &w->arena,
+                        &w->found, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -24,6 +24,8 @@
 #define MAP_BYTES_MAX ((size_t)256 << 30)
 /* Of the address space, not of memory: each growth holds up whoever begins to read. */
 #define MAP_BYTES_FIRST ((size_t)1 << 30)
+/* No other replica needs the log of a shard that is alone, so it is cut early. */
+#define ALONE_LOG_BYTES (8U << 20)
 #define FOREIGN_ROWS_MAX (UINT64_C(1) << 30)
 
 /* --- the current generation ------------------------------------------------------------------- */
@@ -236,6 +238,7 @@ static enum shoal_err open_log(struct shard *s, struct errbuf *why)
                                               .voters = only_voter,
                                               .voters_len = 1 };
     const struct shard_group *group = s->config.group == NULL ? &alone : s->config.group;
+    const uint64_t keep = s->config.log_bytes_keep;
     char mark[DISK_PATH_MAX];
     bool restored = false;
     enum shoal_err rc = find_mark(s, mark, &restored, why);
@@ -256,7 +259,9 @@ static enum shoal_err open_log(struct shard *s, struct errbuf *why)
         .store = s->config.log,
         .machine = &s->machine,
         .rand = s->config.rand,
-        .log_bytes_keep = s->config.log_bytes_keep,
+        .log_bytes_keep = s->config.group == NULL && (keep == 0 || keep > ALONE_LOG_BYTES)
+                              ? ALONE_LOG_BYTES
+                              : keep,
     };
     rc = rlog_open(&config, &s->rlog, why);
     if (rc != SHOAL_OK || !restored) {
@@ -287,6 +292,10 @@ static enum shoal_err open_all(struct shard *s, const struct shard_config *confi
     if (rc != SHOAL_OK) {
         return rc;
     }
+    rc = word_upkeep_start(s, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     rc = open_log(s, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -313,7 +322,7 @@ static enum shoal_err open_either(const struct shard_config *config, bool offlin
     mutex_init(&s->writer);
     mutex_init(&s->lock);
     range_cache_init(&s->ranges);
-    word_cache_init(&s->words);
+    word_upkeep_init(s);
     current_init(&s->current);
     health_init(&s->health, config->id);
     shard__build_init(s, config);
@@ -350,6 +359,7 @@ void shard_close(struct shard *s)
     atomic_store(&s->closing, true);
     pacer_stop(&s->pacer);
     builder_stop(&s->builder);
+    word_upkeep_stop(s);
     recall_sampler_stop(&s->sampler);
     scrubber_stop(&s->scrubber);
     current_wait_readers(&s->current);
@@ -366,7 +376,7 @@ void shard_close(struct shard *s)
     recall_sampler_release(&s->sampler);
     health_release(&s->health);
     range_cache_release(&s->ranges);
-    word_cache_release(&s->words);
+    word_upkeep_release(s);
     mutex_release(&s->lock);
     mutex_release(&s->writer);
     mem_free(s->segments_dir);
@@ -483,7 +493,8 @@ bool shard_rests(struct shard *s)
     }
     struct shard_info info;
     shard_info(s, &info);
-    return info.status == SHARD_GREEN && info.pending_ops == 0 && !has_due_segment(s);
+    return info.status == SHARD_GREEN && info.pending_ops == 0 && !has_due_segment(s) &&
+           !atomic_load(&s->words.has_old_postings);
 }
 
 /* So many bytes of the log may stay: to cut it costs two syncs. */

@@ -665,6 +665,8 @@ static enum shoal_err apply_entries(struct applying *a, struct store_txn *txn, s
         return rc;
     }
     assert(a->meta.applied == a->g->applied && a->meta.next_row == a->g->next_row);
+    a->fields.g = a->g;
+    a->fields.published = a->g->words.serial;
     rc = field_index_begin(&a->fields, a->s->state, txn, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -675,7 +677,7 @@ static enum shoal_err apply_entries(struct applying *a, struct store_txn *txn, s
             return rc;
         }
     }
-    rc = field_index_flush(&a->fields, why);
+    rc = field_index_finish(&a->fields, atomic_load(&a->s->words.claimed), why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -37,7 +37,7 @@ void shard__attachments_open(struct shard *s);
 /* Wakes the builder if there is work, which it does by calling the second. */
 void shard__attachments_wake(struct shard *s);
 void shard__attachments_tidy(struct shard *s);
-/* scrubber_host.check_attachments; `arg` is the shard. */
+/* For scrubber_host.check_files; `arg` is the shard. */
 size_t shard__attachments_scrub(void *arg, uint64_t every_ms);
 
 #endif

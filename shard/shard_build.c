@@ -71,6 +71,10 @@ enum shoal_err shard_optimize(struct shard *s, uint64_t deadline_ns, struct errb
     generation_unref(g); /* what is replaced meanwhile may go */
     enum shoal_err rc = shard__check_health(s, why);
     if (rc == SHOAL_OK) {
+        const struct wipe_wait wait = { s->config.clock, deadline_ns, &s->builder.cancel };
+        rc = word_upkeep_compact(s, &wait, why);
+    }
+    if (rc == SHOAL_OK) {
         rc = builder_finish(&s->builder, seal_to, deadline_ns, why);
     }
     shard__leave(s, NULL);

@@ -88,7 +88,8 @@ static enum shoal_err erase_text(struct shard *s, uint64_t applied, const struct
                                  struct errbuf *why)
 {
     const uint64_t removed = atomic_load(&s->removed_index);
-    enum shoal_err rc = state_trim(s->state, why);
+    enum shoal_err rc = word_upkeep_has_dead(s) ? word_upkeep_compact(s, wait, why) : SHOAL_OK;
+    rc = rc == SHOAL_OK ? state_trim(s->state, why) : rc;
     rc = rc == SHOAL_OK ? store_wipe(state_store(s->state), wait, why) : rc;
     return rc == SHOAL_OK
                ? rlog_erase(s->rlog, removed != 0 && removed < applied ? removed : applied, wait,

@@ -39,6 +39,7 @@ static void count_segments(const struct generation *g, const struct shard_option
                            struct shard_info *out)
 {
     out->segments = g->segments_len;
+    out->disk_bytes += word_parts_bytes(&g->words, true);
     for (size_t i = 0; i < g->segments_len; i++) {
         const struct segment_view *v = &g->segments[i];
         out->indexed += is_indexed(segment_info(v->segment), options) ? v->live : 0;
@@ -115,6 +116,7 @@ static void tell_work(struct shard *s, const struct generation *g, struct shard_
         out->pending_indexes += build_fit_of(g, i, &options) != BUILD_FITS;
     }
     (void)snprintf(out->trouble, sizeof(out->trouble), "%s", r.trouble);
+    word_upkeep_report(s, out);
 }
 
 static enum shard_task task_of(const struct generation *g, size_t segment, bool is_next,

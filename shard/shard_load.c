@@ -8,6 +8,7 @@
  * a dead row beyond its segment, a number of living rows that is not the number of points. */
 #include "shard/shard_private.h"
 #include "shard/state/tenants_read.h"
+#include "shard/state/word_index.h"
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -234,13 +235,30 @@ static enum shoal_err check_points(const struct shard_loading *l, struct errbuf 
                    l->g->points);
 }
 
-static enum shoal_err load_tenants(struct shard_loading *l, struct errbuf *why)
+/* What was in memory when the shard was closed is indexed here. More is left to the upkeep. */
+static enum shoal_err load_words(struct shard_loading *l, const struct fields *fields,
+                                 struct errbuf *why)
+{
+    struct shard *s = l->shard;
+    const struct word_index x = { s->state, l->txn, l->g, fields };
+    bool has_old_postings = false;
+    s->words.files.dir = s->segments_dir;
+    s->words.files.disk = s->config.disk;
+    const enum shoal_err rc = word_index_load(&x, &s->words.files, &has_old_postings, why);
+    atomic_store(&s->words.has_old_postings, has_old_postings);
+    return rc == SHOAL_OK && shard__has_all_rows(s)
+               ? word_index_catch_up(&x, 0, WORD_SEAL_BYTES, 0, why)
+               : rc;
+}
+
+static enum shoal_err load_fields(struct shard_loading *l, struct errbuf *why)
 {
     struct arena arena;
     struct fields fields;
     arena_init(&arena, SIZE_MAX);
-    const enum shoal_err rc = state_fields_load(l->shard->state, l->txn, &arena, &fields, why);
+    enum shoal_err rc = state_fields_load(l->shard->state, l->txn, &arena, &fields, why);
     l->g->tenants = rc == SHOAL_OK ? tenants_since(tenants_field(&fields)) : 0;
+    rc = rc == SHOAL_OK ? load_words(l, &fields, why) : rc;
     arena_release(&arena);
     return rc;
 }
@@ -272,7 +290,7 @@ enum shoal_err shard__load(struct shard *s, const struct state_meta *meta, struc
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = load_tenants(&l, why);
+    rc = load_fields(&l, why);
     if (rc != SHOAL_OK) {
         goto done;
     }

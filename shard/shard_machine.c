@@ -99,7 +99,6 @@ static enum shoal_err apply(void *arg, const struct rlog_entry *entries, size_t 
     arena_init(&a.scratch, SCRATCH_BYTES_MAX);
     buf_init(&a.text, MERGED_BYTES_MAX);
     field_index_init(&a.fields);
-    a.fields.words = &s->words;
     mutex_lock(&s->writer);
     enum shoal_err rc = store_write(state_store(s->state), applying__run, &a, why);
     if (rc == SHOAL_EFULL) {
@@ -123,6 +122,7 @@ static enum shoal_err apply(void *arg, const struct rlog_entry *entries, size_t 
         return rc;
     }
     count_ops(s, results, len, begin_ns);
+    word_upkeep_wake(s);
     builder_wake(&s->builder);
     shard__attachments_wake(s);
     shard__tell_metrics(s);

@@ -9,6 +9,7 @@
  *     shard_apply*.c    what an entry does to state.mdb and to the next generation
  *     shard_build.c     the shard's side of upkeep/builder.h
  *     shard_publish.c   one build: gathers rows, builds a segment, publishes it
+ *     word_upkeep.c     builds and publishes word segments
  *     shard_sample.c    the shard's side of recall_sampler.h
  *     shard_scrub.c     the shard's side of upkeep/scrubber.h
  *     shard_erase.c     makes removed data leave the files
@@ -50,13 +51,13 @@
 #include "shard/shard_attachments.h"
 #include "shard/shard_view.h"
 #include "shard/state/state.h"
-#include "shard/state/word_cache.h"
 #include "shard/upkeep/admission.h"
 #include "shard/upkeep/builder.h"
 #include "shard/upkeep/health.h"
 #include "shard/upkeep/pacer.h"
 #include "shard/upkeep/scrubber.h"
 #include "shard/upkeep/write_gate.h"
+#include "shard/word_upkeep.h"
 
 struct shard_metrics {
     struct metric_counter *applied_ops;
@@ -120,7 +121,7 @@ struct shard {
     /* Each guards itself. */
     struct health health;
     struct range_cache ranges; /* of filters */
-    struct word_cache words;   /* of searches by words */
+    struct word_upkeep words;
     struct builder builder;
     struct scrubber scrubber;
     struct attachment_upkeep attachments;

@@ -510,6 +510,7 @@ void shard__count_disk(struct shard *s)
     for (size_t i = 0; i < g->segments_len; i++) {
         bytes += segment_bytes(g->segments[i].segment);
     }
+    bytes += word_parts_bytes(&g->words, true);
     generation_unref(g);
     admission_count_disk(&s->admission, bytes);
     metric_set(s->metrics.disk_bytes, (double)bytes);

@@ -69,6 +69,12 @@ static void check_state(void *arg)
     }
 }
 
+static size_t check_files(void *arg, uint64_t every_ms)
+{
+    const size_t bytes = shard__attachments_scrub(arg, every_ms);
+    return bytes > 0 ? bytes : word_upkeep_scrub(arg, every_ms);
+}
+
 static struct generation *look(void *arg)
 {
     return shard__pin(arg);
@@ -92,7 +98,7 @@ enum shoal_err shard__scrub_start(struct shard *s, struct errbuf *why)
         .host = { .look = look,
                   .checked = shard__segment_checked,
                   .check_state = check_state,
-                  .check_attachments = shard__attachments_scrub,
+                  .check_files = check_files,
                   .arg = s },
     };
     return scrubber_start(&s->scrubber, &config, why);

@@ -1,14 +1,12 @@
 /* Ranks texts by BM25 (bm25.h), with a text index that counts words.
  *
- * The index stores how often a text has a word and how long the text is (word_counts.h), so no
+ * The index stores how often a text has a word and how long the text is (word_segment.h), so no
  * payload is read. The weights of the words and the mean length come from all shards together
  * (shard_words), so that scores are comparable. */
 #include "base/mem.h"
 #include "base/order.h"
 #include "shard/bm25.h"
-#include "shard/field/word_counts.h"
 #include "shard/shard_search.h"
-#include "shard/state/field_keys.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,17 +22,6 @@ struct texts {
     struct arena scratch;
     struct field field;
 };
-
-static struct word_source reader_of(const struct shard_view *v, const struct field *f,
-                                    struct arena *arena)
-{
-    return (struct word_source){ .cache = v->words,
-                                 .postings = { .state = v->state, .txn = v->txn, .arena = arena },
-                                 .field = f->number,
-                                 .applied = v->g->applied,
-                                 .next_row = v->g->next_row,
-                                 .points = v->g->points };
-}
 
 static enum shoal_err no_memory(struct errbuf *why)
 {
@@ -59,119 +46,73 @@ static enum shoal_err find_field(const struct shard_view *v, struct slice key, s
 
 /* --- the words of a query --------------------------------------------------------------------- */
 
-struct query_words {
-    struct word_counts words;
-    enum shoal_err rc;
-};
-
-static bool add_word(void *arg, struct slice token)
+static bool add_code(void *arg, struct slice token)
 {
-    struct query_words *a = arg;
-    a->rc = word_counts_add(&a->words, token);
-    return a->rc == SHOAL_OK;
+    const uint64_t code = word_code(token);
+    return buf_append(arg, &code, sizeof(code)) == SHOAL_OK;
 }
 
-static void count_lengths(const struct word_list *list, const struct rows_block *rows,
-                          struct shard_words *out)
+/* Gives `out` the codes of the text's words, each once, and room for their counts. */
+static enum shoal_err list_words(const struct field *f, struct slice text, struct arena *arena,
+                                 struct shard_words *out, struct errbuf *why)
 {
-    if (rows->len == ROWS_BLOCK) {
-        out->texts += list->len;
-        out->tokens += list->tokens;
-        return;
+    struct buf all;
+    size_t len = 0;
+    buf_init(&all, BYTES_MAX);
+    if (text_ranking_tokens(&f->text, text, add_code, &all) != SHOAL_OK || all.failed != SHOAL_OK) {
+        buf_release(&all);
+        return no_memory(why);
     }
-    const uint16_t *listed = rows->data;
-    const uint64_t *words = rows->data;
-    for (uint32_t i = 0; i < (rows->dense ? list->lengths_len : rows->len); i++) {
-        const uint32_t row = rows->dense ? i : listed[i];
-        const bool counts = rows->dense ? (words[i / 64] >> (i % 64) & 1) != 0
-                                        : row < list->lengths_len;
-        const uint32_t length = counts ? (uint32_t)list->lengths[row] : 0;
-        out->texts += length > 0;
-        out->tokens += length;
+    uint64_t *codes = (void *)all.data;
+    if (all.len > 0) {
+        qsort(codes, all.len / sizeof(*codes), sizeof(*codes), order_u64);
     }
-}
-
-static enum shoal_err count_texts(struct word_source *r, const struct rows *rows,
-                                  struct shard_words *out, struct errbuf *why)
-{
-    for (uint64_t block = 0; block << ROWS_BLOCK_BITS < r->next_row; block++) {
-        const struct rows_block some = rows_block_of(rows, block);
-        struct word_list *lengths = NULL;
-        if (some.len == 0) {
-            continue;
+    for (size_t i = 0; i < all.len / sizeof(*codes); i++) {
+        if (len == 0 || codes[i] != codes[len - 1]) {
+            codes[len++] = codes[i];
         }
-        const enum shoal_err rc = word_cache_lengths(r, block, &lengths, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        count_lengths(lengths, &some, out);
-        word_cache_unref(lengths);
     }
+    out->codes = len <= SHARD_WORDS_MAX ? arena_array(arena, 2 * len, sizeof(*codes)) : NULL;
+    for (; out->codes != NULL && out->len < len; out->len++) {
+        out->codes[out->len] = codes[out->len];
+    }
+    buf_release(&all);
+    if (out->codes == NULL) {
+        return len <= SHARD_WORDS_MAX
+                   ? no_memory(why)
+                   : err_set(why, SHOAL_ETOOBIG,
+                             "a query of %zu different words; up to %u are possible", len,
+                             SHARD_WORDS_MAX);
+    }
+    out->counts = out->codes + len;
     return SHOAL_OK;
 }
 
-struct word_counting {
-    struct word_source *reader;
-    const struct rows *rows; /* that count */
-    struct shard_words *out;
-    bool *is_counted; /* by word */
-    enum shoal_err rc;
-    struct errbuf *why;
-};
-
-/* The postings of a word as a value lie side by side, and each knows the number of its rows. */
-static bool count_word(void *arg, struct slice token)
+static enum shoal_err count_match(void *arg, const struct word_match *m, struct errbuf *why)
 {
-    struct word_counting *c = arg;
-    const uint64_t code = word_code(token);
-    const uint64_t *found = bsearch(&code, c->out->codes, c->out->len, sizeof(code), order_u64);
-    const size_t at = (size_t)(found - c->out->codes);
-    struct field_value value;
-    struct rows with;
-    if (c->is_counted[at]) {
-        return true;
+    struct shard_words *out = arg;
+    const bool counts_all = m->rows.len == m->segment->head.rows;
+    if (m->whole != NULL) {
+        out->texts += m->whole->texts;
+        out->tokens += m->whole->tokens;
+    } else {
+        word_segment_count(m->segment, &m->rows, &out->texts, &out->tokens);
     }
-    c->is_counted[at] = true;
-    field_value_token(token, &value);
-    arena_reset(c->reader->postings.arena);
-    c->rc = postings_value(&c->reader->postings, c->reader->field, field_value_slice(&value), &with,
-                           c->why);
-    for (size_t i = 0; c->rc == SHOAL_OK && i < with.len; i++) {
-        const struct rows_block *block = &with.blocks[i];
-        const struct rows_block some = rows_block_of(c->rows, block->number);
-        if (some.len > 0) {
-            c->out->counts[at] += some.len == ROWS_BLOCK ? block->len
-                                                         : rows_block_common(block, &some);
+    for (size_t i = 0; i < out->len; i++) {
+        struct word_entry entry = m->entries[i];
+        for (struct word_group g; word_entry_next(&entry, &g);) {
+            g.rows.number = m->rows.number;
+            out->counts[i] += counts_all ? g.rows.len : rows_block_common(&g.rows, &m->rows);
+            (void)work_spend(counts_all ? 1 : g.rows.len / 2);
         }
     }
-    return c->rc == SHOAL_OK;
-}
-
-static enum shoal_err count_words(const struct field *f, struct slice text,
-                                  const struct word_counts *words, struct arena *arena,
-                                  struct word_counting *c)
-{
-    struct shard_words *out = c->out;
-    out->codes = arena_array(arena, words->len, sizeof(*out->codes));
-    out->counts = arena_array(arena, words->len, sizeof(*out->counts));
-    c->is_counted = arena_array(arena, words->len, sizeof(*c->is_counted));
-    if (out->codes == NULL || out->counts == NULL || c->is_counted == NULL) {
-        return no_memory(c->why);
-    }
-    for (; out->len < words->len; out->len++) {
-        out->codes[out->len] = words->codes[out->len];
-    }
-    if (text_ranking_tokens(&f->text, text, count_word, c) != SHOAL_OK) {
-        return no_memory(c->why);
-    }
-    return c->rc == SHOAL_OK ? count_texts(c->reader, c->rows, out, c->why) : c->rc;
+    return work_status(why);
 }
 
 static enum shoal_err ask_words(struct shard *s, const struct shard_view *v,
                                 const struct shard_ask_words *q, struct arena *arena,
                                 struct shard_words *out, struct errbuf *why)
 {
-    struct query_words a = { .rc = SHOAL_OK };
     struct rows rows;
     struct field field;
     enum shoal_err rc = find_field(v, q->key, arena, &field, why);
@@ -182,28 +123,18 @@ static enum shoal_err ask_words(struct shard *s, const struct shard_view *v,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = text_ranking_tokens(&field.text, q->text, add_word, &a);
-    if (rc != SHOAL_OK || a.rc != SHOAL_OK) {
-        rc = no_memory(why);
-        goto done;
-    }
-    word_counts_settle(&a.words);
-    if (a.words.len > SHARD_WORDS_MAX) {
-        rc = err_set(why, SHOAL_ETOOBIG, "a query of %zu different words; up to %u are possible",
-                     a.words.len, SHARD_WORDS_MAX);
-        goto done;
+    rc = list_words(&field, q->text, arena, out, why);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     struct arena scratch;
-    struct word_source reader = reader_of(v, &field, &scratch);
-    struct word_counting counting = { .reader = &reader, .rows = &rows, .out = out, .why = why };
     struct shard_work work;
+    const struct word_index x = { v->state, v->txn, v->g, &(struct fields){ &field, 1 } };
+    const struct word_query query = { out->codes, out->len, &rows, &scratch };
     arena_init(&scratch, BYTES_MAX);
     shard__work_begin(s, q->deadline_ns, &work);
-    rc = work_end(&work.meter, count_words(&field, q->text, &a.words, arena, &counting), why);
-    postings_end(&reader.postings);
+    rc = work_end(&work.meter, word_index_each(&x, &query, count_match, out, why), why);
     arena_release(&scratch);
-done:
-    word_counts_release(&a.words);
     return rc;
 }
 
@@ -259,12 +190,12 @@ static enum shoal_err rank(struct texts *t, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct word_source reader = reader_of(&t->view, &t->field, &t->scratch);
+    const struct word_index x = { t->view.state, t->view.txn, t->view.g,
+                                  &(struct fields){ &t->field, 1 } };
     struct shard_work work;
     shard__work_begin(t->s->shard, q->deadline_ns, &work);
-    rc = work_end(&work.meter, bm25_rank(&reader, &q->text, &allowed, &t->s->top, why), why);
-    postings_end(&reader.postings);
-    return rc;
+    rc = bm25_rank(&x, &q->text, &allowed, &t->scratch, &t->s->top, why);
+    return work_end(&work.meter, rc, why);
 }
 
 static enum shoal_err name_best(struct texts *t, struct shard_hit *hits, size_t len,

@@ -5,6 +5,7 @@
 #include "base/json/json.h"
 #include "shard/shard_private.h"
 #include "shard/state/field_index.h"
+#include "shard/state/word_index.h"
 
 #include <inttypes.h>
 
@@ -269,6 +270,23 @@ static enum shoal_err verify_counters(struct shard_check *c, struct errbuf *why)
     return SHOAL_OK;
 }
 
+static enum shoal_err verify_indexes(const struct shard_view *v, struct errbuf *why)
+{
+    struct arena arena;
+    struct fields fields;
+    enum shoal_err rc = field_index_verify(v->state, v->txn, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    arena_init(&arena, SIZE_MAX);
+    rc = state_fields_load(v->state, v->txn, &arena, &fields, why);
+    if (rc == SHOAL_OK) {
+        rc = word_index_verify(&(struct word_index){ v->state, v->txn, v->g, &fields }, why);
+    }
+    arena_release(&arena);
+    return rc;
+}
+
 static enum shoal_err verify_state(struct shard *s, struct errbuf *why)
 {
     struct shard_view v;
@@ -297,7 +315,7 @@ static enum shoal_err verify_state(struct shard *s, struct errbuf *why)
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = field_index_verify(s->state, v.txn, why);
+    rc = verify_indexes(&v, why);
 done:
     shard__view_end(&v);
     return rc;

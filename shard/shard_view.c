@@ -109,9 +109,9 @@ static enum shoal_err try_view(struct shard *s, bool is_long, struct shard_view 
 {
     struct store *store = state_store(s->state);
     struct state_meta meta;
-    *v = (struct shard_view){
-        .g = current_pin(&s->current), .state = s->state, .ranges = &s->ranges, .words = &s->words
-    };
+    *v = (struct shard_view){ .g = current_pin(&s->current),
+                              .state = s->state,
+                              .ranges = &s->ranges };
     enum shoal_err rc = is_long ? store_read_begin_long(store, &v->txn, why)
                                 : store_read_begin(store, &v->txn, why);
     if (rc != SHOAL_OK) {
@@ -119,7 +119,8 @@ static enum shoal_err try_view(struct shard *s, bool is_long, struct shard_view 
         return rc;
     }
     rc = state_meta_get(s->state, v->txn, &meta, why);
-    if (rc != SHOAL_OK || meta.applied != v->g->applied) {
+    /* A delete that takes several transactions changes the points, but not yet `applied`. */
+    if (rc != SHOAL_OK || meta.applied != v->g->applied || meta.points != shard__points(s, v->g)) {
         shard__view_end(v);
     }
     return rc;

@@ -25,7 +25,6 @@
 #include "shard/state/state.h"
 
 struct range_cache;
-struct word_cache;
 
 /* Every public call is between these two, so that closing the shard waits for it. The generation is
  * the caller's until then. */
@@ -77,7 +76,6 @@ struct shard_view {
     struct store_txn *txn; /* of `state` */
     const struct state *state;
     struct range_cache *ranges;
-    struct word_cache *words;
 };
 
 /* Zeroed on failure. A builder may have published between the two, which moves rows from state.mdb

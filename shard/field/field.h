@@ -49,7 +49,7 @@ struct field {
     struct slice schema; /* JSON */
     enum field_type type;
     struct text_rules text; /* FIELD_TEXT */
-    bool scores;            /* FIELD_TEXT: counts words for BM25 (word_counts.h) */
+    bool scores;            /* FIELD_TEXT: may be ranked by BM25 */
     bool lookup, range;     /* FIELD_INTEGER: for conditions by value, by range */
     /* FIELD_KEYWORD: the definition names prefixes; FIELD_TEXT: phrases. Both work without, but
      * strict mode accepts such a filter only when the definition does (filter_audit.h). */

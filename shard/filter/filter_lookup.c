@@ -261,7 +261,8 @@ static enum shoal_err note_tenant(struct lookup *l, const struct filter_clause *
 
 enum shoal_err filter_look_up(const struct filter *f, const struct state *state,
                               struct store_txn *txn, struct range_cache *ranges,
-                              struct arena *arena, struct filter_found *out, struct errbuf *why)
+                              const struct word_parts *words, struct arena *arena,
+                              struct filter_found *out, struct errbuf *why)
 {
     *out = (struct filter_found){ .exact = false };
     struct state_meta meta;
@@ -275,7 +276,11 @@ enum shoal_err filter_look_up(const struct filter *f, const struct state *state,
     }
     struct verdict v;
     struct lookup l = {
-        .postings = { .state = state, .txn = txn, .arena = arena, .ranges = ranges },
+        .postings = { .state = state,
+                      .txn = txn,
+                      .arena = arena,
+                      .ranges = ranges,
+                      .words = words },
         .bound = &out->bound,
         .fields = { .state = state, .txn = txn, .arena = arena },
         .enough = BYTES_ENOUGH + BITMAPS_ENOUGH * (size_t)(meta.next_row / 8),

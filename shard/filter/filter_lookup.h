@@ -39,12 +39,13 @@ struct filter_found {
 
 struct range_cache;
 
-/* `ranges` caches ranges of committed states, so it must be NULL in a write transaction.
- * SHOAL_ECORRUPT, SHOAL_ENOMEM, SHOAL_EIO. */
+/* `ranges` caches ranges of committed states, so it must be NULL in a write transaction. Without
+ * `words` (NULL) conditions on words are left to the payloads. SHOAL_ECORRUPT, SHOAL_ENOMEM,
+ * SHOAL_EIO. */
 SHOAL_MUST_CHECK enum shoal_err filter_look_up(const struct filter *f, const struct state *s,
                                                struct store_txn *txn, struct range_cache *ranges,
-                                               struct arena *arena, struct filter_found *out,
-                                               struct errbuf *why);
+                                               const struct word_parts *words, struct arena *arena,
+                                               struct filter_found *out, struct errbuf *why);
 
 struct filter_ids {
     const struct point_id *ids; /* ascending, none twice */

@@ -8,6 +8,7 @@
 #include "base/work.h"
 #include "shard/filter/filter_parser.h"
 #include "shard/filter/filter_verdict.h"
+#include "shard/state/word_index.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -287,16 +288,6 @@ static bool words_hold(const void *test, const void *bound, struct json_value v)
 
 /* --- indexes ---------------------------------------------------------------------------------- */
 
-static enum shoal_err look_up_token(const struct test_lookup *l, struct slice token,
-                                    struct verdict *out, struct errbuf *why)
-{
-    struct value_lookup rows = value_lookup_begin(l->postings, l->field, 1);
-    struct field_value value;
-    field_value_token(token, &value);
-    enum shoal_err rc = value_lookup_add(&rows, &value, why);
-    return rc == SHOAL_OK ? value_lookup_finish(&rows, out, why) : rc;
-}
-
 /* All tokens, or one of them; those of one text, where a payload has several. */
 static enum shoal_err look_up_words(const struct test_lookup *l, const void *test,
                                     struct verdict *out, struct errbuf *why)
@@ -304,13 +295,14 @@ static enum shoal_err look_up_words(const struct test_lookup *l, const void *tes
     const bool any = ((const struct wanted_words *)test)->how == ANY_WORD;
     const struct tokens *tokens = l->bound;
     struct arena *arena = l->postings->arena;
-    if (l->field->type != FIELD_TEXT || tokens == NULL) {
+    if (l->field->type != FIELD_TEXT || tokens == NULL || l->postings->words == NULL) {
         return SHOAL_OK;
     }
     *out = any || tokens->len == 0 ? verdict_none() : verdict_exact(rows_all());
     for (size_t i = 0; i < tokens->len; i++) {
         struct verdict one;
-        enum shoal_err rc = look_up_token(l, tokens->list[i], &one, why);
+        enum shoal_err rc = word_index_rows(l->postings, l->field->number, tokens->list[i],
+                                            &one.sure, &one.maybe, &one.exact, why);
         if (rc != SHOAL_OK) {
             return rc;
         }

@@ -40,7 +40,8 @@ enum shoal_err generation_copy(const struct generation *g, struct generation **o
     /* Room for one chunk more, since most copies are made to append. */
     struct chunk_view *chunks = mem_array(g->chunks_len + 1, sizeof(*chunks));
     struct segment_view *segments = mem_array(g->segments_len + 1, sizeof(*segments));
-    if (copy == NULL || chunks == NULL || segments == NULL) {
+    struct word_parts words;
+    if (copy == NULL || chunks == NULL || segments == NULL || !word_parts_copy(&g->words, &words)) {
         mem_free(copy);
         mem_free(chunks);
         mem_free(segments);
@@ -57,7 +58,8 @@ enum shoal_err generation_copy(const struct generation *g, struct generation **o
                                  .chunks = chunks,
                                  .chunks_len = g->chunks_len,
                                  .segments = segments,
-                                 .segments_len = g->segments_len };
+                                 .segments_len = g->segments_len,
+                                 .words = words };
     atomic_init(&copy->refs, 1);
     for (size_t i = 0; i < g->chunks_len; i++) {
         chunks[i] = g->chunks[i];
@@ -91,6 +93,7 @@ void generation_unref(struct generation *g)
     for (size_t i = 0; i < g->segments_len; i++) {
         segment_view_release(&g->segments[i]);
     }
+    word_parts_release(&g->words);
     mem_free(g->chunks);
     mem_free(g->segments);
     mem_free(g);

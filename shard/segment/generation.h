@@ -29,6 +29,7 @@
 
 #include "shard/segment/chunk.h"
 #include "shard/segment/segment.h"
+#include "shard/segment/word_parts.h"
 #include "shard/store/bits.h"
 
 struct chunk_view {
@@ -64,6 +65,7 @@ struct generation {
     size_t chunks_len;
     struct segment_view *segments; /* ascending by rows */
     size_t segments_len;
+    struct word_parts words; /* of its text indexes */
 };
 
 /* Where a row is. */

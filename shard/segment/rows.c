@@ -23,18 +23,13 @@ static struct rows_block block_of(uint64_t number, bool full)
                 : (struct rows_block){ .number = number };
 }
 
-static struct rows_block dense_block(uint64_t number, const uint64_t *words)
+struct rows_block rows_block_dense(uint64_t number, const uint64_t *words)
 {
     uint32_t len = 0;
     for (size_t i = 0; i < ROWS_WORDS; i++) {
         len += (uint32_t)__builtin_popcountll(words[i]);
     }
     return (struct rows_block){ .number = number, .len = len, .dense = true, .data = words };
-}
-
-static bool word_bit(const uint64_t *words, uint16_t i)
-{
-    return (words[i / 64] >> (i % 64) & 1) != 0;
 }
 
 /* Where `low` is in an ascending list, or would be. */
@@ -55,7 +50,7 @@ static uint32_t list_place(const uint16_t *list, uint32_t len, uint16_t low)
 bool rows_block_has(const struct rows_block *b, uint16_t low)
 {
     if (b->dense) {
-        return word_bit(b->data, low);
+        return rows_bit(b->data, low);
     }
     const uint16_t *list = b->data;
     const uint32_t at = list_place(list, b->len, low);
@@ -98,7 +93,7 @@ static enum shoal_err list_filtered(struct arena *arena, const struct rows_block
     for (uint32_t i = 0; i < a->len; i++) {
         bool found;
         if (b->dense) {
-            found = word_bit(b->data, list[i]);
+            found = rows_bit(b->data, list[i]);
         } else {
             while (at < b->len && other[at] < list[i]) {
                 at++;
@@ -138,7 +133,7 @@ static enum shoal_err block_and(struct arena *arena, const struct rows_block *a,
     for (size_t i = 0; i < ROWS_WORDS; i++) {
         words[i] = x[i] & y[i];
     }
-    *out = dense_block(a->number, words);
+    *out = rows_block_dense(a->number, words);
     return SHOAL_OK;
 }
 
@@ -164,7 +159,7 @@ static enum shoal_err block_or(struct arena *arena, const struct rows_block *a,
         set_listed(words, a->data, a->len);
     }
     set_block(words, b);
-    *out = dense_block(a->number, words);
+    *out = rows_block_dense(a->number, words);
     return SHOAL_OK;
 }
 
@@ -198,7 +193,7 @@ static enum shoal_err block_without(struct arena *arena, const struct rows_block
             words[list[i] / 64] &= ~((uint64_t)1 << (list[i] % 64));
         }
     }
-    *out = dense_block(a->number, words);
+    *out = rows_block_dense(a->number, words);
     return SHOAL_OK;
 }
 
@@ -554,6 +549,18 @@ static enum shoal_err list_block(struct arena *arena, struct rows_block *b)
     return SHOAL_OK;
 }
 
+enum shoal_err rows_block_copy(struct arena *arena, uint64_t number, const uint64_t *words,
+                               struct rows_block *out)
+{
+    *out = rows_block_dense(number, words);
+    if (out->len <= LIST_MAX) {
+        return list_block(arena, out);
+    }
+    void *copy = arena_alloc(arena, WORDS_BYTES);
+    out->data = copy == NULL ? NULL : memcpy(copy, words, WORDS_BYTES);
+    return copy == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
 enum shoal_err rows_union_finish(struct rows_union *u, struct rows *out)
 {
     *out = rows_none();
@@ -563,7 +570,7 @@ enum shoal_err rows_union_finish(struct rows_union *u, struct rows *out)
     }
     size_t len = 0;
     for (size_t i = 0; i < u->len; i++) {
-        struct rows_block b = dense_block(u->blocks[i].number, u->blocks[i].words);
+        struct rows_block b = rows_block_dense(u->blocks[i].number, u->blocks[i].words);
         if (b.len == 0) {
             continue;
         }

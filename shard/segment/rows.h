@@ -48,6 +48,18 @@ static inline struct rows rows_all(void)
     return (struct rows){ .others = true };
 }
 
+/* Whether a row is set in the bitmap of a block. */
+static inline bool rows_bit(const uint64_t *words, uint32_t low)
+{
+    return (words[low / 64] >> (low % 64) & 1) != 0;
+}
+
+/* The block that borrows this bitmap. */
+struct rows_block rows_block_dense(uint64_t number, const uint64_t *words);
+/* Copies the rows of a bitmap to the arena, as a list if they are few. SHOAL_ENOMEM. */
+enum shoal_err rows_block_copy(struct arena *arena, uint64_t number, const uint64_t *words,
+                               struct rows_block *out);
+
 /* Each SHOAL_OK or SHOAL_ENOMEM. */
 enum shoal_err rows_and(struct arena *arena, const struct rows *a, const struct rows *b,
                         struct rows *out);

@@ -3,7 +3,8 @@
 #include "base/hash.h"
 #include "base/json/json.h"
 #include "shard/state/field_keys.h"
-#include "shard/state/word_cache.h"
+#include "shard/state/state_tables.h"
+#include "shard/state/word_index.h"
 
 #include <assert.h>
 
@@ -16,12 +17,14 @@ void field_index_init(struct field_index *x)
     *x = (struct field_index){ .state = NULL };
     arena_init(&x->arena, DEFINITIONS_BYTES_MAX);
     posting_changes_init(&x->changes);
+    posting_changes_init(&x->texts);
 }
 
 void field_index_release(struct field_index *x)
 {
     arena_release(&x->arena);
     posting_changes_release(&x->changes);
+    posting_changes_release(&x->texts);
 }
 
 enum shoal_err field_index_begin(struct field_index *x, const struct state *s,
@@ -30,6 +33,7 @@ enum shoal_err field_index_begin(struct field_index *x, const struct state *s,
     x->state = s;
     x->txn = txn;
     posting_changes_reset(&x->changes);
+    posting_changes_reset(&x->texts);
     arena_reset(&x->arena);
     return state_fields_load(s, txn, &x->arena, &x->fields, why);
 }
@@ -40,11 +44,16 @@ struct changing {
     struct field_index *x;
     struct field *field;
     struct posting_change change;
+    uint64_t texts; /* hash of those so far; 0: none */
 };
 
 static enum shoal_err gather(void *arg, enum posting_kind kind, struct slice value, uint64_t code)
 {
     struct changing *c = arg;
+    if (kind == POSTING_TEXT) {
+        c->texts = hash64_seeded(value.data, value.len, c->texts) | 1;
+        return SHOAL_OK;
+    }
     c->change.kind = kind;
     c->change.value = value;
     c->change.code = code;
@@ -70,8 +79,13 @@ static enum shoal_err change_fields(struct field_index *x, struct field *fields,
                               .field = &fields[i],
                               .change = { .field = fields[i].number, .add = add, .row = row } };
         rc = field_keys_each(&fields[i], json_root(doc), gather, &c);
-        if (fields[i].scores && x->words != NULL) {
-            word_cache_note(x->words, row, x->index);
+        if (rc == SHOAL_OK && c.texts != 0 && x->g != NULL) {
+            const struct posting_change texts = { .field = fields[i].number,
+                                                  .kind = POSTING_CODE,
+                                                  .add = add,
+                                                  .code = c.texts,
+                                                  .row = row };
+            rc = posting_changes_add(&x->texts, &texts);
         }
     }
     json_free(doc);
@@ -97,9 +111,35 @@ enum shoal_err field_index_add(struct field_index *x, uint64_t row, struct slice
     return change(x, row, payload, true, why);
 }
 
+/* Texts that were removed and added again settle to an addition, which leaves the row in its part.
+ * So a change of other fields costs the word index nothing. */
+static enum shoal_err flush_texts(struct field_index *x, struct errbuf *why)
+{
+    const struct posting_change *c = x->texts.items;
+    bool has_memory = true;
+    posting_changes_settle(&x->texts);
+    const size_t len = x->texts.len;
+    for (size_t i = 0; i < len && has_memory; i++) {
+        has_memory = c[i].add || word_parts_remove_row(&x->g->words, c[i].field, c[i].row);
+    }
+    for (size_t i = 0; i < len && has_memory; i++) {
+        has_memory = !c[i].add ||
+                     word_parts_add_row(&x->g->words, c[i].field, c[i].row, x->published);
+    }
+    posting_changes_reset(&x->texts);
+    if (!has_memory) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for a word index");
+    }
+    return len > 0 ? state__raise_format(x->state, x->txn, why) : SHOAL_OK;
+}
+
 enum shoal_err field_index_flush(struct field_index *x, struct errbuf *why)
 {
     enum shoal_err rc = posting_changes_flush(&x->changes, x->state, x->txn, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = flush_texts(x, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -116,6 +156,25 @@ enum shoal_err field_index_flush(struct field_index *x, struct errbuf *why)
         }
     }
     return SHOAL_OK;
+}
+
+enum shoal_err field_index_finish(struct field_index *x, uint64_t claimed, struct errbuf *why)
+{
+    const struct word_index words = { x->state, x->txn, x->g, &x->fields };
+    enum shoal_err rc = field_index_flush(x, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = 0; x->gone && i < x->g->words.len; i++) {
+        struct word_part *part = &x->g->words.items[i];
+        if (fields_numbered(&x->fields, part->field) == NULL) {
+            part->live = 0;
+            part->is_dirty = true;
+        }
+    }
+    rc = word_index_store(&words, why);
+    return rc == SHOAL_OK ? word_index_catch_up(&words, x->published, WORD_MEMORY_MAX, claimed, why)
+                          : rc;
 }
 
 /* --- definitions ------------------------------------------------------------------------------ */
@@ -226,6 +285,7 @@ enum shoal_err field_index_delete(struct field_index *x, struct slice name, bool
  */
 struct word_tally {
     uint64_t count, sum;
+    bool traits_only; /* The other postings of a text index are not made from payloads. */
 };
 
 static void tally_one(struct word_tally *t, enum posting_kind kind, struct slice value,
@@ -238,8 +298,11 @@ static void tally_one(struct word_tally *t, enum posting_kind kind, struct slice
 
 static enum shoal_err tally_posting(void *arg, const struct posting_seen *seen, struct errbuf *why)
 {
+    struct word_tally *t = arg;
     (void)why;
-    tally_one(arg, seen->kind, seen->value, seen->code, seen->row);
+    if (!t->traits_only || seen->kind == POSTING_TRAIT) {
+        tally_one(t, seen->kind, seen->value, seen->code, seen->row);
+    }
     return SHOAL_OK;
 }
 
@@ -285,7 +348,7 @@ static enum shoal_err tally_payloads(struct field_index *x, struct word_tally *t
 static enum shoal_err verify_field(struct field_index *x, const struct field *f,
                                    const struct word_tally *wanted, struct errbuf *why)
 {
-    struct word_tally found = { .count = 0 };
+    struct word_tally found = { .traits_only = f->type == FIELD_TEXT };
     struct arena arena;
     struct postings p = { .state = x->state, .txn = x->txn, .arena = &arena };
     arena_init(&arena, DEFINITIONS_BYTES_MAX);

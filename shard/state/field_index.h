@@ -5,22 +5,25 @@
  * An index is created in one transaction that also reads all payloads, so an index always has all
  * its postings. The changes are written in pieces, which bounds the memory.
  *
+ * Words are no postings. A row whose texts change leaves its word part and becomes pending
+ * (segment/word_parts.h); the end of the transaction indexes it.
+ *
  * Threads: the writer of state.mdb. Each run of a transaction begins a new one. */
 #ifndef SHOAL_SHARD_FIELD_INDEX_H
 #define SHOAL_SHARD_FIELD_INDEX_H
 
 #include "shard/state/postings.h"
 
-struct word_cache;
-
 struct field_index {
-    struct word_cache *words; /* is told of changed word counts; the caller's to set, or NULL */
+    struct generation *g; /* gets the changes of texts; the caller's to set, or NULL */
+    uint64_t published;   /* g->words.serial when the run began; likewise */
     const struct state *state;
     struct store_txn *txn;
     uint64_t index;     /* of the entry that is applied; the caller's to set */
     struct arena arena; /* of the definitions */
     struct fields fields;
     struct posting_changes changes;
+    struct posting_changes texts; /* their codes are hashes of all texts of a row in a field */
     bool gone; /* a field was taken away, or another one put in its place: postings_trim */
 };
 
@@ -37,6 +40,10 @@ SHOAL_MUST_CHECK enum shoal_err field_index_remove(struct field_index *x, uint64
 SHOAL_MUST_CHECK enum shoal_err field_index_add(struct field_index *x, uint64_t row,
                                                 struct slice payload, struct errbuf *why);
 SHOAL_MUST_CHECK enum shoal_err field_index_flush(struct field_index *x, struct errbuf *why);
+/* Flushes for the last time, and brings the word parts of x->g up to date. `claimed` is that of
+ * word_plan_writer. */
+SHOAL_MUST_CHECK enum shoal_err field_index_finish(struct field_index *x, uint64_t claimed,
+                                                   struct errbuf *why);
 
 /* Defines a field (its number is given here) and finds what all payloads have there. Nothing is
  * done when it is defined so already; another definition of the same path is replaced.

@@ -5,7 +5,6 @@
 #include "base/point/point_id.h"
 #include "shard/field/datetime.h"
 #include "shard/field/geo_cells.h"
-#include "shard/field/word_counts.h"
 
 #include <assert.h>
 
@@ -13,7 +12,6 @@
 #define VALUE_BOOL 'b'
 #define VALUE_INT 'i'
 #define VALUE_TEXT 's'
-#define VALUE_TOKEN 't'
 #define VALUE_UUID 'u' /* 16 bytes */
 
 /* A zero byte of a text is followed by ZERO_MEANT; any other second byte ends the text. */
@@ -65,11 +63,11 @@ static bool put_uuid(struct field_value *v, struct slice text, bool spelled)
     return true;
 }
 
-static void put_whole(char kind, struct slice text, struct field_value *out)
+static void put_whole(struct slice text, struct field_value *out)
 {
     out->len = 0;
     out->exact = text.len <= FIELD_TEXT_MAX;
-    put_byte(out, kind);
+    put_byte(out, VALUE_TEXT);
     put_text(out, slice_make(text.data, out->exact ? text.len : FIELD_TEXT_MAX));
     put_byte(out, '\0');
     put_byte(out, out->exact ? TEXT_END : TEXT_CUT);
@@ -88,12 +86,7 @@ void field_value_text(const struct field *f, struct slice text, struct field_val
         put_padding(out);
         return;
     }
-    put_whole(VALUE_TEXT, text, out);
-}
-
-void field_value_token(struct slice token, struct field_value *out)
-{
-    put_whole(VALUE_TOKEN, token, out);
+    put_whole(text, out);
 }
 
 bool field_value_prefix(struct slice prefix, struct field_value *out)
@@ -225,7 +218,6 @@ struct keys {
     void *arg;
     enum shoal_err rc;
     size_t elements; /* seen so far */
-    struct word_counts words;
     bool full, some, null, typed, odd;
 };
 
@@ -281,25 +273,12 @@ static void see_place(struct keys *k, struct json_value v)
     }
 }
 
-static bool see_token(void *arg, struct slice token)
-{
-    struct keys *k = arg;
-    struct field_value value;
-    field_value_token(token, &value);
-    emit_value(k, &value);
-    if (k->field->scores && k->rc == SHOAL_OK) {
-        k->rc = word_counts_add(&k->words, token);
-    }
-    return k->rc == SHOAL_OK;
-}
-
 static void see_text(struct keys *k, struct json_value v)
 {
     struct slice text;
     if (json_string(v, &text)) {
         k->typed = true;
-        enum shoal_err rc = text_tokens(&k->field->text, text, false, see_token, k);
-        k->rc = k->rc == SHOAL_OK ? rc : k->rc;
+        k->rc = k->rc == SHOAL_OK ? k->each(k->arg, POSTING_TEXT, text, 0) : k->rc;
     }
 }
 
@@ -342,13 +321,6 @@ static void see_element(struct keys *k, struct json_value v)
     }
 }
 
-static enum shoal_err see_word(void *arg, uint64_t code)
-{
-    struct keys *k = arg;
-    emit_code(k, code);
-    return k->rc;
-}
-
 /* As filters see a value: traits of the value, keys of its elements. */
 static bool see_value(void *arg, struct json_value v)
 {
@@ -376,8 +348,6 @@ enum shoal_err field_keys_each(const struct field *f, struct json_value payload,
 {
     struct keys k = { .field = f, .each = each, .arg = arg };
     (void)json_path_walk(&f->path, payload, see_value, &k);
-    k.rc = k.rc == SHOAL_OK ? word_counts_each(&k.words, see_word, &k) : k.rc;
-    word_counts_release(&k.words);
     emit_trait(&k, POSTING_FULL, k.full);
     emit_trait(&k, POSTING_HOLLOW, k.full && !k.some);
     emit_trait(&k, POSTING_MANY, k.elements > 1);

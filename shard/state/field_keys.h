@@ -8,7 +8,7 @@
  *     float      numbers         a code for each
  *     bool       true, false     a value for each
  *     datetime   texts           a code for each that is a moment
- *     text       texts           a value for each word (text_rules.h)
+ *     text       texts           each text as it is, for the word index (word_index.h)
  *     geo        {lon, lat}      the codes of geo_cells.h; a trait when it is not on the globe
  *
  * Types are strict, as in filters: a keyword index ignores the number 1. Of an array at the
@@ -41,7 +41,6 @@ static inline struct slice field_value_slice(const struct field_value *v)
 }
 
 void field_value_text(const struct field *f, struct slice text, struct field_value *out);
-void field_value_token(struct slice token, struct field_value *out);
 void field_value_int(struct integer n, struct field_value *out);
 void field_value_bool(bool yes, struct field_value *out);
 /* Decodes a value; a text is copied to `text`. SHOAL_ETOOBIG: the text was cut; SHOAL_ECORRUPT. */

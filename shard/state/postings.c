@@ -293,16 +293,17 @@ enum shoal_err postings_prefix(struct postings *p, uint32_t field, struct slice 
     return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
 }
 
-enum shoal_err postings_values(struct postings *p, uint32_t field, struct slice after,
-                               posting_value_fn *each, void *arg, struct errbuf *why)
+static enum shoal_err each_value(struct postings *p, uint32_t field, enum posting_kind kind,
+                                 struct slice after, posting_value_fn *each, void *arg,
+                                 struct errbuf *why)
 {
-    const struct posting_key head = posting__head(field, POSTING_VALUE, slice_make(NULL, 0));
+    const struct posting_key head = posting__head(field, kind, slice_make(NULL, 0));
     struct posting_key from = head;
     struct posting_walk w;
     struct rows_block b;
     bool enough = false;
     if (after.len > 0) { /* behind its last block */
-        from = posting__head(field, POSTING_VALUE, after);
+        from = posting__head(field, kind, after);
         posting__put_block(&from, UINT64_MAX);
     }
     enum shoal_err rc = posting__walk_open(p, posting__key(&head), &w, why);
@@ -326,6 +327,18 @@ enum shoal_err postings_values(struct postings *p, uint32_t field, struct slice 
         }
     }
     return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+}
+
+enum shoal_err postings_values(struct postings *p, uint32_t field, struct slice after,
+                               posting_value_fn *each, void *arg, struct errbuf *why)
+{
+    return each_value(p, field, POSTING_VALUE, after, each, arg, why);
+}
+
+enum shoal_err postings_files(struct postings *p, uint32_t field, posting_value_fn *each, void *arg,
+                              struct errbuf *why)
+{
+    return each_value(p, field, POSTING_FILE, slice_make(NULL, 0), each, arg, why);
 }
 
 /* --- all of a field --------------------------------------------------------------------------- */

@@ -4,6 +4,7 @@
  *     field, 'v', value, block       -> rows of the block with this value
  *     field, 's', trait, block       -> rows of the block with this trait
  *     field, 'o', block, code, row   -> a run of pairs (code, row), ascending
+ *     field, 'w', file, block        -> rows that count in this word segment (word_index.h)
  *
  * `field` is the number of the payload index, and `block` the row number without its low 16 bits;
  * both are big-endian. field_keys.c encodes values: none is a prefix of another, texts keep their
@@ -33,7 +34,13 @@
 #include "shard/segment/rows.h"
 #include "shard/state/state_fields.h"
 
-enum posting_kind { POSTING_VALUE = 'v', POSTING_TRAIT = 's', POSTING_CODE = 'o' };
+enum posting_kind {
+    POSTING_VALUE = 'v',
+    POSTING_TRAIT = 's',
+    POSTING_CODE = 'o',
+    POSTING_FILE = 'w',
+    POSTING_TEXT = 't' /* never stored: a text, whose words go to word segments */
+};
 
 /* What conditions ask of a field beside its values. Stored: never renumber. */
 enum posting_trait {
@@ -52,8 +59,9 @@ struct postings {
     const struct state *state;
     struct store_txn *txn;
     struct arena *arena;
-    struct range_cache *ranges;  /* NULL in a write transaction */
-    struct store_cursor *cursor; /* NULL until the first read; closed by postings_end */
+    struct range_cache *ranges;     /* NULL in a write transaction */
+    const struct word_parts *words; /* of the same applied index; NULL: words are not looked up */
+    struct store_cursor *cursor;    /* NULL until the first read; closed by postings_end */
 };
 
 void postings_end(struct postings *p); /* before the transaction ends; twice is fine */
@@ -77,6 +85,9 @@ typedef enum shoal_err posting_value_fn(void *arg, struct slice value,
                                         struct errbuf *why);
 enum shoal_err postings_values(struct postings *p, uint32_t field, struct slice after,
                                posting_value_fn *each, void *arg, struct errbuf *why);
+/* Calls `each` for every word segment of a text index. The value is its name, u64 big-endian. */
+enum shoal_err postings_files(struct postings *p, uint32_t field, posting_value_fn *each, void *arg,
+                              struct errbuf *why);
 /* Adds the rows with a code in low..high. */
 enum shoal_err postings_range(struct postings *p, uint32_t field, uint64_t low, uint64_t high,
                               struct rows_union *out, struct errbuf *why);
@@ -88,22 +99,6 @@ enum shoal_err postings_between(struct postings *p, uint32_t field, uint64_t low
 typedef enum shoal_err posting_pair_fn(void *arg, uint64_t code, uint64_t row);
 enum shoal_err postings_pairs(struct postings *p, uint32_t field, uint64_t low, uint64_t high,
                               posting_pair_fn *each, void *arg, struct errbuf *why);
-
-/* The same for one block, in the order of the pairs, with many rows of one code at a time. */
-struct posting_codes {
-    uint32_t field;
-    uint64_t block;
-    uint64_t low, high; /* both included */
-};
-struct posting_span {
-    uint64_t code;
-    const uint16_t *rows; /* ascending; they live in the transaction */
-    uint32_t len;
-};
-typedef enum shoal_err posting_span_fn(void *arg, const struct posting_span *span,
-                                       struct errbuf *why);
-enum shoal_err postings_spans(struct postings *p, const struct posting_codes *codes,
-                              posting_span_fn *each, void *arg, struct errbuf *why);
 
 /* The same with the pairs of each block in the order of their codes. Pairs with the same code come
  * in any order. When `each` sets *enough, the rest of the block is skipped. (postings_order.c) */
@@ -163,9 +158,17 @@ SHOAL_MUST_CHECK enum shoal_err posting_changes_flush(struct posting_changes *c,
                                                       const struct state *s, struct store_txn *txn,
                                                       struct errbuf *why);
 
+/* Lists the rows of a word segment, which are a bitmap. Without rows it is no longer listed. */
+enum shoal_err postings_put_file(const struct state *s, struct store_txn *txn, uint32_t field,
+                                 uint64_t file, const struct rows_block *rows, struct errbuf *why);
+
 /* Removes up to *left postings of payload indexes that are not in `fields`, and subtracts their
  * number from *left. If *left is not 0 afterwards, none remain. */
 enum shoal_err postings_trim(const struct state *s, struct store_txn *txn,
                              const struct fields *fields, uint32_t *left, struct errbuf *why);
+/* Does the same with the codes and then the values of the text indexes in `fields`, in which
+ * versions up to 0.3.0 kept words. */
+enum shoal_err postings_trim_words(const struct state *s, struct store_txn *txn,
+                                   const struct fields *fields, uint32_t *left, struct errbuf *why);
 
 #endif

@@ -1,4 +1,4 @@
-/* Keys and values of postings, for postings*.c alone. */
+/* Keys and values of postings, for postings*.c and the dump alone. */
 #ifndef SHOAL_SHARD_POSTINGS_KEY_H
 #define SHOAL_SHARD_POSTINGS_KEY_H
 
@@ -31,6 +31,11 @@ struct posting_key {
 static inline struct slice posting__key(const struct posting_key *k)
 {
     return slice_make(k->bytes, k->len);
+}
+
+static inline bool posting__is_file(struct slice key)
+{
+    return key.len > POSTING_HEAD_LEN && key.data[sizeof(uint32_t)] == POSTING_FILE;
 }
 
 /* Field and kind, then `value`. Keys have an even length: LMDB puts a short value right behind its

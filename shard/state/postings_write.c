@@ -173,6 +173,42 @@ static enum shoal_err put_words(const struct flush *f, struct slice key, uint32_
     return SHOAL_OK;
 }
 
+/* Writes f->words, as a list if it has few rows. */
+static enum shoal_err put_bitmap(struct flush *f, struct slice key, uint32_t rows,
+                                 struct errbuf *why)
+{
+    if (rows >= POSTING_LIST_AGAIN) {
+        return put_words(f, key, rows, why);
+    }
+    uint32_t listed = 0;
+    for (uint32_t i = 0; i < ROWS_WORDS; i++) {
+        for (uint64_t w = f->words[i]; w != 0; w &= w - 1) {
+            f->list[listed++] = (uint16_t)(i * 64 + (uint32_t)__builtin_ctzll(w));
+        }
+    }
+    return put_list(f, key, listed, why);
+}
+
+enum shoal_err postings_put_file(const struct state *s, struct store_txn *txn, uint32_t field,
+                                 uint64_t file, const struct rows_block *rows, struct errbuf *why)
+{
+    const struct state_key name = state__u64_key(file);
+    struct posting_key k = posting__head(field, POSTING_FILE, state__key(&name));
+    struct flush *f = mem_alloc(sizeof(*f));
+    if (f == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for postings");
+    }
+    f->state = s;
+    f->txn = txn;
+    memcpy(f->words, rows->data, sizeof(f->words));
+    posting__put_block(&k, rows->number);
+    const enum shoal_err rc = rows->len > 0 ? put_bitmap(f, posting__key(&k), rows->len, why)
+                                            : put_list(f, posting__key(&k), 0, why);
+    mem_free(f);
+    /* A segment whose rows all died while it was written has never been listed. */
+    return rc == SHOAL_OK || rc == SHOAL_ENOTFOUND ? state__raise_format(s, txn, why) : rc;
+}
+
 static enum shoal_err change_words(struct flush *f, struct slice key, const struct rows_block *old,
                                    const struct posting_change *c, size_t len, struct errbuf *why)
 {
@@ -188,19 +224,7 @@ static enum shoal_err change_words(struct flush *f, struct slice key, const stru
             changed = true;
         }
     }
-    if (!changed) {
-        return SHOAL_OK;
-    }
-    if (rows >= POSTING_LIST_AGAIN) {
-        return put_words(f, key, rows, why);
-    }
-    uint32_t listed = 0;
-    for (uint32_t i = 0; i < ROWS_WORDS; i++) {
-        for (uint64_t w = f->words[i]; w != 0; w &= w - 1) {
-            f->list[listed++] = (uint16_t)(i * 64 + (uint32_t)__builtin_ctzll(w));
-        }
-    }
-    return put_list(f, key, listed, why);
+    return changed ? put_bitmap(f, key, rows, why) : SHOAL_OK;
 }
 
 /* Merges changes, ascending by row, into a list; says whether anything came of it. */
@@ -551,16 +575,6 @@ enum shoal_err posting_changes_flush(struct posting_changes *c, const struct sta
 
 /* --- trimming --------------------------------------------------------------------------------- */
 
-static bool has_number(const struct fields *fields, uint32_t number)
-{
-    for (size_t i = 0; i < fields->len; i++) {
-        if (fields->items[i].number == number) {
-            return true;
-        }
-    }
-    return false;
-}
-
 enum shoal_err postings_trim(const struct state *s, struct store_txn *txn,
                              const struct fields *fields, uint32_t *left, struct errbuf *why)
 {
@@ -576,7 +590,7 @@ enum shoal_err postings_trim(const struct state *s, struct store_txn *txn,
         const uint32_t number = key.len < POSTING_HEAD_LEN
                                     ? 0
                                     : __builtin_bswap32(bytes_get_le32(key.data));
-        if (has_number(fields, number)) {
+        if (fields_numbered(fields, number) != NULL) {
             uint8_t next[sizeof(number)];
             bytes_put_le32(next, __builtin_bswap32(number + 1));
             rc = store_cursor_seek(c, slice_make(next, sizeof(next)), &key, &value);
@@ -587,4 +601,26 @@ enum shoal_err postings_trim(const struct state *s, struct store_txn *txn,
     }
     store_cursor_close(c);
     return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+}
+
+enum shoal_err postings_trim_words(const struct state *s, struct store_txn *txn,
+                                   const struct fields *fields, uint32_t *left, struct errbuf *why)
+{
+    struct store_cursor *c = NULL;
+    enum shoal_err rc = store_cursor_open(txn, s->tables[STATE_POSTINGS], &c, why);
+    for (size_t i = 0; i < 2 * fields->len && rc == SHOAL_OK; i++) {
+        const struct field *f = &fields->items[i / 2];
+        const struct posting_key head = posting__head(
+            f->number, i % 2 == 0 ? POSTING_CODE : POSTING_VALUE, slice_make(NULL, 0));
+        struct slice key;
+        struct slice value;
+        rc = f->type == FIELD_TEXT ? store_cursor_seek(c, posting__key(&head), &key, &value)
+                                   : SHOAL_ENOTFOUND;
+        for (; rc == SHOAL_OK && *left > 0 && posting__begins(key, posting__key(&head)); --*left) {
+            rc = store_cursor_delete_next(c, &key, &value, why);
+        }
+        rc = rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+    }
+    store_cursor_close(c);
+    return rc == SHOAL_OK ? state__raise_format(s, txn, why) : rc;
 }

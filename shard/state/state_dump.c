@@ -3,6 +3,7 @@
 #include "shard/state/state_dump.h"
 
 #include "base/bytes.h"
+#include "shard/state/postings_key.h"
 #include "shard/state/state_attachments.h"
 #include "shard/state/state_dump_format.h"
 #include "shard/state/state_tables.h"
@@ -22,6 +23,7 @@ struct dumping {
     enum state_table table; /* being written */
     uint64_t bytes;
     struct buf attachment;
+    bool has_text_index;
 };
 
 static enum shoal_err put(struct dumping *d, const void *data, size_t len, struct errbuf *why)
@@ -42,6 +44,9 @@ static enum shoal_err put_entry(void *arg, struct slice key, struct slice value,
     struct dumping *d = arg;
     struct slice inner;
     uint8_t head[DUMP_ENTRY_HEAD];
+    if (d->table == STATE_POSTINGS && posting__is_file(key)) {
+        return SHOAL_OK; /* Word segments stay with their replica. */
+    }
     enum shoal_err rc = state__is_sealed(d->table) ? state__open(d->table, key, value, &inner, why)
                                                    : SHOAL_OK;
     if (rc != SHOAL_OK) {
@@ -74,7 +79,9 @@ static enum shoal_err put_sealing(struct dumping *d, struct slice key, struct sl
     return rc == SHOAL_OK ? put(d, value.data, value.len, why) : rc;
 }
 
-/* A dump refers to no file: it has the bytes of each attachment, and so the plain format. */
+/* A dump refers to no file: it has the bytes of each attachment, and so the plain format. But with
+ * a text index the format stays, or earlier versions would look for its words among the postings.
+ */
 static enum shoal_err put_meta_entry(void *arg, struct slice key, struct slice value,
                                      struct errbuf *why)
 {
@@ -86,7 +93,7 @@ static enum shoal_err put_meta_entry(void *arg, struct slice key, struct slice v
                                                        &value, why);
         return rc != SHOAL_OK ? rc : put_sealing(d, slice_make(key.data, key.len - 1), value, why);
     }
-    if (slice_is(key, STATE_COUNTERS_KEY)) { /* put_all has checked it. */
+    if (slice_is(key, STATE_COUNTERS_KEY) && !d->has_text_index) { /* put_all has checked it. */
         uint8_t counters[STATE_COUNTERS_LEN];
         memcpy(counters, value.data + STATE_SEAL_LEN, sizeof(counters));
         bytes_put_le32(counters, STATE_FORMAT_PLAIN);
@@ -118,6 +125,19 @@ static enum shoal_err put_table(struct dumping *d, enum state_table t, struct sl
     return rc == SHOAL_OK ? put(d, end, sizeof(end), why) : rc;
 }
 
+static enum shoal_err find_text_index(struct dumping *d, struct errbuf *why)
+{
+    struct arena arena;
+    struct fields fields;
+    arena_init(&arena, SIZE_MAX);
+    const enum shoal_err rc = state_fields_load(d->state, d->txn, &arena, &fields, why);
+    for (size_t i = 0; i < fields.len; i++) {
+        d->has_text_index = d->has_text_index || fields.items[i].type == FIELD_TEXT;
+    }
+    arena_release(&arena);
+    return rc;
+}
+
 static enum shoal_err put_all(struct dumping *d, struct errbuf *why)
 {
     struct state_meta meta;
@@ -125,6 +145,10 @@ static enum shoal_err put_all(struct dumping *d, struct errbuf *why)
     const uint8_t end = 0;
     bytes_put_le32(head + 8, DUMP_VERSION);
     enum shoal_err rc = state_meta_get(d->state, d->txn, &meta, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = find_text_index(d, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -104,6 +104,16 @@ enum shoal_err state_field_find(struct field_finder *f, struct slice name, const
     return SHOAL_OK;
 }
 
+const struct field *fields_numbered(const struct fields *fields, uint32_t number)
+{
+    for (size_t i = 0; i < fields->len; i++) {
+        if (fields->items[i].number == number) {
+            return &fields->items[i];
+        }
+    }
+    return NULL;
+}
+
 struct fields_loading {
     struct arena *arena;
     struct fields *out;

@@ -18,6 +18,9 @@ struct fields {
     size_t len;
 };
 
+/* NULL if none has this number. */
+const struct field *fields_numbered(const struct fields *fields, uint32_t number);
+
 /* All of them, in the arena. SHOAL_ECORRUPT, SHOAL_ENOMEM, SHOAL_EIO. */
 SHOAL_MUST_CHECK enum shoal_err state_fields_load(const struct state *s, struct store_txn *txn,
                                                   struct arena *arena, struct fields *out,

@@ -22,6 +22,7 @@
 #include "shard/store/store_page.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,6 +54,7 @@ struct wipe {
     uint64_t churn;         /* how many pages commits had touched before the slice; 0: unknown */
     int64_t left;           /* pages that the slice may still read */
     bool has_written;
+    bool releases;         /* Free pages become holes. */
     uint64_t clean_commit; /* All of its pages were wiped. 0: there is none yet. */
 };
 
@@ -324,9 +326,26 @@ static uint64_t oldest_reader(const struct store *s)
     return mdb_reader_list(s->env, note_reader, &oldest) < 0 ? 0 : oldest;
 }
 
+/* Punches a hole for the i-th page of a list and its free neighbours behind it, and returns the
+ * page at which that ends. Where the file system cannot, the pages get zeros as usual. */
+static uint64_t release_run(const struct wipe *w, const MDB_val *list, size_t i)
+{
+    const uint64_t first = listed_page(list, i);
+    uint64_t end = first;
+    for (; i > 0 && listed_page(list, i) == end && end <= w->meta.last_page &&
+           w->s->marks.of[end] != MARK_IN_USE;
+         i--) {
+        end++;
+    }
+    (void)fallocate(w->s->disk.fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                    (off_t)(first * w->page_bytes), (off_t)((end - first) * w->page_bytes));
+    return end;
+}
+
 static enum shoal_err wipe_listed(struct wipe *w, const MDB_val *list, size_t *looks)
 {
     uint8_t *marks = w->s->marks.of;
+    uint64_t released_to = 0;
     for (size_t i = listed_len(list); i > 0; i--) {
         const uint64_t number = listed_page(list, i);
         w->left += ++*looks % LOOKS_A_PAGE == 0;
@@ -335,6 +354,10 @@ static enum shoal_err wipe_listed(struct wipe *w, const MDB_val *list, size_t *l
         }
         if (marks[number] == MARK_FREE) {
             continue;
+        }
+        if (w->releases && number >= released_to) {
+            released_to = release_run(w, list, i);
+            w->has_written = true;
         }
         enum shoal_err rc = w->left > 0 ? read_page(w, number, LEVELS) : ROLL_BACK;
         rc = rc == SHOAL_OK ? fill(w, number, LEVELS, 0, w->page_bytes, 0) : rc;
@@ -439,7 +462,8 @@ static enum shoal_err run_phase(struct wipe *w, const struct wipe_wait *wait)
     }
 }
 
-enum shoal_err store_wipe(struct store *s, const struct wipe_wait *wait, struct errbuf *why)
+static enum shoal_err wipe_store(struct store *s, bool releases, const struct wipe_wait *wait,
+                                 struct errbuf *why)
 {
     const uint64_t wanted = atomic_load(&s->marks.wanted);
     MDB_stat stat;
@@ -448,6 +472,7 @@ enum shoal_err store_wipe(struct store *s, const struct wipe_wait *wait, struct 
     store__gate_leave(s);
     struct wipe w = { .s = s,
                       .why = why,
+                      .releases = releases,
                       .page_bytes = stat.ms_psize,
                       .pages = mem_calloc(LEVELS + 1, stat.ms_psize),
                       .starts = mem_calloc(stat.ms_psize / 2, sizeof(*w.starts)) };
@@ -468,6 +493,16 @@ enum shoal_err store_wipe(struct store *s, const struct wipe_wait *wait, struct 
     mem_free(w.pages);
     mem_free(w.starts);
     return rc;
+}
+
+enum shoal_err store_wipe(struct store *s, const struct wipe_wait *wait, struct errbuf *why)
+{
+    return wipe_store(s, false, wait, why);
+}
+
+enum shoal_err store_release_free(struct store *s, const struct wipe_wait *wait, struct errbuf *why)
+{
+    return wipe_store(s, true, wait, why);
 }
 
 void store_want_wipe(struct store *s)

@@ -33,6 +33,10 @@ SHOAL_MUST_CHECK enum shoal_err wipe_pause(const struct wipe_wait *wait, uint32_
  * those of wipe_pause and store_write. */
 SHOAL_MUST_CHECK enum shoal_err store_wipe(struct store *s, const struct wipe_wait *wait,
                                            struct errbuf *why);
+/* Wipes, and gives the blocks of the pages that were freed since the last wipe back to the file
+ * system. The file keeps its length. To use such a page again takes room on the disk. */
+SHOAL_MUST_CHECK enum shoal_err store_release_free(struct store *s, const struct wipe_wait *wait,
+                                                   struct errbuf *why);
 
 /* Notes that a wipe is needed. It stays needed until one that began afterwards has succeeded. */
 void store_want_wipe(struct store *s);

@@ -82,8 +82,8 @@ uint64_t scrubber_step(struct scrubber *b)
 {
     const struct scrubber_limits *limits = &b->config.limits;
     const struct scrubber_host *host = &b->config.host;
-    size_t bytes = b->reading == NULL && host->check_attachments != NULL
-                       ? host->check_attachments(host->arg, limits->every_ms)
+    size_t bytes = b->reading == NULL && host->check_files != NULL
+                       ? host->check_files(host->arg, limits->every_ms)
                        : 0;
     if (bytes == 0 && b->reading == NULL && !begin_segment(b)) {
         const uint64_t wait_ms = LOOK_MS < limits->every_ms ? LOOK_MS : limits->every_ms;

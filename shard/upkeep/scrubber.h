@@ -40,9 +40,9 @@ struct scrubber_host {
                     const struct errbuf *why);
     /* Checks all pages of state.mdb. */
     void (*check_state)(void *arg);
-    /* Reads some attachments if they are due, and returns their bytes, or 0 once all are read. It
-     * may be NULL. */
-    size_t (*check_attachments)(void *arg, uint64_t every_ms);
+    /* Reads some attachments or word segments if they are due, and returns their bytes, or 0 once
+     * all are read. It may be NULL. */
+    size_t (*check_files)(void *arg, uint64_t every_ms);
     void *arg;
 };
 

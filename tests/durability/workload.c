@@ -24,6 +24,7 @@
 #define PAD_MAX 6000u
 #define PAYLOAD_MAX (PAD_MAX + 128)
 #define FILE_BYTES ATTACHMENT_FILE_BYTES_MIN
+#define WORDS 5U
 #define SEAL_ROWS 48u
 #define LOG_BYTES_KEEP ((uint64_t)48 << 10)
 #define MAP_BYTES ((size_t)192 << 10)
@@ -39,6 +40,7 @@ enum step_kind {
     STEP_VECTORS,
     STEP_ATTACH,
     STEP_INDEX_N,
+    STEP_INDEX_WORDS,
     STEP_INDEX_TAG,
     STEP_DROP_INDEX_TAG,
     STEP_OPTIMIZE,
@@ -66,6 +68,9 @@ static enum step_kind kind_of(const struct rand_source *r, uint64_t n)
                   { STEP_INDEX_TAG, 3 },     { STEP_OPTIMIZE, 5 },     { STEP_REOPEN, 3 } };
     if (n == 4) {
         return STEP_INDEX_N;
+    }
+    if (n == 2) {
+        return STEP_INDEX_WORDS;
     }
     uint64_t at = rand_below(r, 100);
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
@@ -167,13 +172,15 @@ static void vector_of(uint64_t step, uint32_t point, float out[WORK_DIM])
     }
 }
 
-/* {"n":1,"pad":"...","tag":"t2"}, each part if it is there; nothing when none is. */
+/* {"n":1,"words":"step s1x","pad":"...","tag":"t2"}, each part if it is there; nothing when none
+ * is. */
 static struct slice payload_of(const struct work_point *p, char out[PAYLOAD_MAX])
 {
     size_t len = 0;
     out[len++] = '{';
     if (p->n != 0) {
-        len += (size_t)snprintf(out + len, 64, "\"n\":%" PRIu64, p->n);
+        len += (size_t)snprintf(out + len, 64, "\"n\":%" PRIu64 ",\"words\":\"step s%" PRIu64 "x\"",
+                                p->n, p->n % WORDS);
     }
     if (p->pad != 0) {
         len += (size_t)snprintf(out + len, 64, ",\"pad\":\"");
@@ -401,6 +408,9 @@ static enum shoal_err step_run(struct work *w, const struct step *s, struct errb
     case STEP_INDEX_N:
         return step_index(w, s, OP_CREATE_INDEX,
                           "{\"field_name\":\"n\",\"field_schema\":\"integer\"}", why);
+    case STEP_INDEX_WORDS:
+        return step_index(w, s, OP_CREATE_INDEX,
+                          "{\"field_name\":\"words\",\"field_schema\":\"text\"}", why);
     case STEP_INDEX_TAG:
         return step_index(w, s, OP_CREATE_INDEX,
                           "{\"field_name\":\"tag\",\"field_schema\":\"keyword\"}", why);
@@ -537,6 +547,7 @@ static enum shoal_err check_counts(struct work *w, struct errbuf *why)
     uint64_t all = 0;
     uint64_t late = 0;
     uint64_t tagged = 0;
+    uint64_t worded = 0;
     const uint64_t from = w->done / 2;
     uint64_t tag = 0;
     for (uint32_t i = 0; i < WORK_POINTS; i++) {
@@ -546,6 +557,7 @@ static enum shoal_err check_counts(struct work *w, struct errbuf *why)
         all += w->points[i].there;
         late += w->points[i].n != 0 && w->points[i].n >= from;
         tagged += tag != 0 && w->points[i].tag == tag;
+        worded += w->points[i].n % WORDS == 1;
     }
     enum shoal_err rc = check_count(w, "", all, why);
     if (rc == SHOAL_OK) {
@@ -558,6 +570,10 @@ static enum shoal_err check_counts(struct work *w, struct errbuf *why)
                        "{\"must\":[{\"key\":\"tag\",\"match\":{\"value\":\"t%" PRIu64 "\"}}]}",
                        tag);
         rc = check_count(w, filter, tagged, why);
+    }
+    if (rc == SHOAL_OK) {
+        rc = check_count(w, "{\"must\":[{\"key\":\"words\",\"match\":{\"text\":\"s1x\"}}]}", worded,
+                         why);
     }
     return rc;
 }

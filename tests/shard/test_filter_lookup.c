@@ -9,6 +9,7 @@
 #include "shard/filter/filter_lookup.h"
 #include "shard/state/field_index.h"
 #include "shard/state/payload.h"
+#include "shard/state/word_index.h"
 #include "tests/support/rounds.h"
 
 #include <stdio.h>
@@ -20,6 +21,7 @@
 #define POINTS RANDOM_IDS
 #define ROUNDS test_rounds(4, 12)
 #define FILTERS 400
+#define FIRST_ROW 65000 /* so that rows lie in several blocks */
 
 struct fixture {
     struct test_dir dir;
@@ -29,6 +31,7 @@ struct fixture {
     char payloads[POINTS][TEXT_MAX]; /* by id; empty: no such point */
     uint64_t rows[POINTS];
     uint64_t next_row;
+    struct generation *g; /* has the word indexes of the last write */
 };
 
 /* --- life ------------------------------------------------------------------------------------- */
@@ -50,7 +53,7 @@ static int setup(void **state)
     test_dir_make(&f->dir, test_dir_root(), "state.mdb");
     f->live_before = mem_live();
     f->chance.state = test_seed();
-    f->next_row = 65000; /* so that rows lie in several blocks */
+    f->next_row = FIRST_ROW;
     open_it(f);
     *state = f;
     return 0;
@@ -59,6 +62,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     struct fixture *f = *state;
+    generation_unref(f->g);
     state_close(f->state);
     const bool leaked = mem_live() != f->live_before;
     test_dir_remove(&f->dir);
@@ -83,6 +87,34 @@ static void must(enum shoal_err rc, const struct errbuf *why)
     }
 }
 
+/* Indexes the words of all points, as a shard does that is opened. */
+static void index_words(struct fixture *f, const struct field_index *x)
+{
+    const struct schema schema = schema_single(DIM, DISTANCE_EUCLID);
+    const struct word_files none = { .dir = NULL };
+    struct errbuf why = { 0 };
+    bool has_old_postings = false;
+    generation_unref(f->g);
+    must(generation_new(&schema, FIRST_ROW, &f->g), &why);
+    for (;;) {
+        uint64_t next = POINTS;
+        for (uint64_t id = 0; id < POINTS; id++) {
+            const bool is_left = f->payloads[id][0] != '\0' && f->rows[id] >= f->g->next_row;
+            next = is_left && (next == POINTS || f->rows[id] < f->rows[next]) ? id : next;
+        }
+        if (next == POINTS) {
+            break;
+        }
+        const struct point_id id = point_id_num(next);
+        uint64_t row = 0;
+        must(generation_skip_to(f->g, f->rows[next]), &why);
+        must(generation_append(f->g, &id, &(struct vectors){ .len = { 0 } }, &row), &why);
+    }
+    const struct word_index words = { x->state, x->txn, f->g, &x->fields };
+    must(word_index_load(&words, &none, &has_old_postings, &why), &why);
+    must(word_index_catch_up(&words, 0, WORD_MEMORY_MAX, 0, &why), &why);
+}
+
 static enum shoal_err run_work(void *arg, struct store_txn *txn, struct errbuf *why)
 {
     struct work *w = arg;
@@ -91,6 +123,7 @@ static enum shoal_err run_work(void *arg, struct store_txn *txn, struct errbuf *
     must(field_index_begin(&x, w->f->state, txn, why), why);
     w->fn(w->f, &x, w->arg);
     must(field_index_flush(&x, why), why);
+    index_words(w->f, &x);
     field_index_release(&x);
     return SHOAL_OK;
 }
@@ -210,7 +243,7 @@ static size_t expect_found(struct fixture *f, struct store_txn *txn, const char 
     size_t between = 0;
     arena_init(&arena, FILTER_LOOKUP_BYTES_MAX);
     must(filter_parse_text(slice_from_str(text), &arena, &filter, &why), &why);
-    must(filter_look_up(filter, f->state, txn, NULL, &arena, &s, &why), &why);
+    must(filter_look_up(filter, f->state, txn, NULL, &f->g->words, &arena, &s, &why), &why);
     const struct filter_bound sent = send(f, txn, filter, &arena);
     for (uint64_t id = 0; id < POINTS; id++) {
         if (f->payloads[id][0] == '\0') {
@@ -560,7 +593,7 @@ static void test_filters_without_end_stay_within_bounds(void **state)
         arena_init(&parsed, FILTER_LOOKUP_BYTES_MAX);
         arena_init(&arena, FILTER_LOOKUP_BYTES_MAX);
         must(filter_parse_text(buf_slice(&text), &parsed, &filter, &why), &why);
-        must(filter_look_up(filter, f->state, txn, NULL, &arena, &found, &why), &why);
+        must(filter_look_up(filter, f->state, txn, NULL, &f->g->words, &arena, &found, &why), &why);
         assert_true(arena.used < 128u << 20);
         for (uint64_t id = 0; id < POINTS; id += test_rounds(29, 7)) {
             if (f->payloads[id][0] != '\0') {

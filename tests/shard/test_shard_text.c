@@ -2,7 +2,7 @@
  * lists of ids and changes between the searches; and how little of the index a search reads. */
 #include "tests/shard/test_shard_rig.h"
 
-#include "shard/field/word_counts.h"
+#include "shard/field/word_code.h"
 #include "shard/shard_private.h"
 #include "tests/support/oracle.h"
 
@@ -104,6 +104,7 @@ static int setup(void **state)
     for (uint32_t first = 0; first < POINTS; first += BATCH) {
         write_texts(f, first, BATCH);
     }
+    rig_optimize(&f->rig);
     *state = f;
     return 0;
 }
@@ -263,12 +264,10 @@ static const struct asked usual = {
 static void test_a_search_reads_little_of_common_words(void **state)
 {
     struct fixture *f = *state;
-    const uint64_t first = check(f, &usual);
-    const uint64_t again = check(f, &usual);
-    assert_true(first > POINTS); /* The three common words have more postings than that. */
-    assert_true(again < POINTS / 4);
-    write_texts(f, POINTS - 1, 1); /* The lists of the first block stay. */
-    assert_true(check(f, &usual) < first / 4);
+    /* The three common words have more postings than there are points. */
+    assert_true(check(f, &usual) < POINTS / 4);
+    write_texts(f, POINTS - 1, 1);
+    assert_true(check(f, &usual) < POINTS / 4);
 }
 
 static void test_hits_are_those_of_scoring_every_text(void **state)
@@ -317,10 +316,9 @@ static void test_each_failed_allocation_is_told(void **state)
 {
     struct fixture *f = *state;
     bool failed = true;
+    rig_optimize(&f->rig); /* Afterwards no other thread allocates. */
     for (long nth = 0; failed; nth++) {
         struct answer got = { .len = 0 };
-        word_cache_release(&f->rig.shard->words);
-        word_cache_init(&f->rig.shard->words);
         test_heap_fail_at(nth);
         const enum shoal_err rc = ask(f, &usual, NULL, &got);
         failed = test_heap_fail_never();
@@ -332,34 +330,6 @@ static void test_each_failed_allocation_is_told(void **state)
     }
 }
 
-static void test_the_cache_keeps_to_its_bytes(void **state)
-{
-    struct fixture *f = *state;
-    struct shard_view v;
-    struct errbuf why = { 0 };
-    struct word_list *lengths = NULL;
-    assert_int_equal(shard__view_begin(f->rig.shard, &v, &why), SHOAL_OK);
-    struct word_source r = { .cache = v.words,
-                             .postings = { .state = v.state, .txn = v.txn },
-                             .field = 2,
-                             .applied = v.g->applied,
-                             .next_row = v.g->next_row,
-                             .points = 3000 };
-    assert_int_equal(word_cache_lengths(&r, 0, &lengths, &why), SHOAL_OK);
-    for (uint64_t i = 0; i < 3000; i++) {
-        struct word_list *list = NULL;
-        assert_int_equal(word_cache_word(&r, 0, WORD_CODE_FIRST | i << 16, lengths, &list, &why),
-                         SHOAL_OK);
-        word_cache_unref(list);
-    }
-    assert_in_range(v.words->bytes, r.points * WORD_CACHE_ROW_BYTES / 2,
-                    r.points * WORD_CACHE_ROW_BYTES);
-    assert_true(lengths->len > 0); /* It was dropped from the cache, but is still in use. */
-    word_cache_unref(lengths);
-    postings_end(&r.postings);
-    shard__view_end(&v);
-}
-
 int main(void)
 {
     test_heap_install();
@@ -369,7 +339,6 @@ int main(void)
         cmocka_unit_test(test_hits_are_those_of_scoring_every_text),
         cmocka_unit_test(test_a_change_shows_in_the_next_search),
         cmocka_unit_test(test_each_failed_allocation_is_told),
-        cmocka_unit_test(test_the_cache_keeps_to_its_bytes),
     };
     return cmocka_run_group_tests_name("shard text", tests, setup, teardown);
 }

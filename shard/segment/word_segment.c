@@ -1,0 +1,280 @@
+#include "shard/segment/word_segment.h"
+
+#include "base/bytes.h"
+#include "base/hash.h"
+#include "base/log.h"
+#include "base/mem.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+static size_t entries_begin(const struct word_head *h)
+{
+    return sizeof(*h) + (size_t)h->slots * (sizeof(uint32_t) + sizeof(uint16_t));
+}
+
+static size_t directory_bytes(const struct word_head *h)
+{
+    return ((size_t)h->buckets + 1) * sizeof(struct word_bucket);
+}
+
+static uint64_t name_of(const struct word_segment *s)
+{
+    return hash64(s->bytes, entries_begin(&s->head)) | 1;
+}
+
+static uint64_t sum_of(const struct word_segment *s)
+{
+    return hash64(s->bytes + entries_begin(&s->head), s->head.bytes - entries_begin(&s->head));
+}
+
+static uint32_t bucket_sum(const struct word_segment *s, uint32_t bucket)
+{
+    const struct word_bucket *b = &s->directory[bucket];
+    return (uint32_t)hash64_seeded(s->bytes + b->begin, b[1].begin - b->begin, bucket);
+}
+
+static void path_of(const struct word_files *files, uint64_t file, char path[DISK_PATH_MAX])
+{
+    (void)snprintf(path, DISK_PATH_MAX, "%s/%016" PRIx64 WORD_FILE_SUFFIX, files->dir, file);
+}
+
+/* --- life ------------------------------------------------------------------------------------- */
+
+static enum shoal_err wrap(const char *bytes, size_t len, bool is_file, struct word_segment **out,
+                           struct errbuf *why)
+{
+    struct word_head h = { .version = 0 };
+    memcpy(&h, bytes, len < sizeof(h) ? 0 : sizeof(h));
+    *out = NULL;
+    if (memcmp(h.magic, WORD_MAGIC, sizeof(h.magic)) != 0 || h.version != WORD_VERSION ||
+        h.bytes != len || len % sizeof(uint32_t) != 0 || h.slots == 0 || h.slots > ROWS_BLOCK ||
+        h.buckets == 0 || entries_begin(&h) + directory_bytes(&h) > len) {
+        return err_set(why, SHOAL_ECORRUPT, "the head of a word segment is damaged");
+    }
+    struct word_segment *s = mem_calloc(1, sizeof(*s) + (is_file ? h.buckets : 0));
+    if (s == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for a word segment");
+    }
+    s->head = h;
+    s->bytes = bytes;
+    s->lengths = (const void *)(bytes + sizeof(h));
+    s->rows = (const void *)(s->lengths + h.slots);
+    s->directory = (const void *)(bytes + len - directory_bytes(&h));
+    s->is_dense = s->rows[h.slots - 1] + 1U - s->rows[0] == h.slots;
+    atomic_init(&s->refs, 1);
+    *out = s;
+    return SHOAL_OK;
+}
+
+enum shoal_err word_segment_adopt(const char *bytes, size_t len, struct word_segment **out,
+                                  struct errbuf *why)
+{
+    return wrap(bytes, len, false, out, why);
+}
+
+enum shoal_err word_segment_open(const struct word_files *files, uint64_t file,
+                                 struct word_segment **out, struct errbuf *why)
+{
+    char path[DISK_PATH_MAX];
+    uint64_t len = 0;
+    *out = NULL;
+    path_of(files, file, path);
+    enum shoal_err rc = files->disk->size(files->disk->arg, path, &len, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return err_errno(why, errno, "cannot open %s", path);
+    }
+    void *map = mmap(NULL, len, PROT_READ, MAP_SHARED, fd, 0);
+    const int failure = errno;
+    close(fd);
+    if (map == MAP_FAILED) {
+        return err_errno(why, failure, "cannot map %s", path);
+    }
+    rc = wrap(map, len, true, out, why);
+    if (*out != NULL && name_of(*out) == file) {
+        (*out)->file = file;
+        (*out)->files = files;
+        return SHOAL_OK;
+    }
+    mem_free(*out);
+    *out = NULL;
+    (void)munmap(map, len);
+    return rc == SHOAL_ENOMEM ? rc : err_set(why, SHOAL_ECORRUPT, "%s is damaged", path);
+}
+
+enum shoal_err word_segment_save(struct word_segment *s, const struct word_files *files,
+                                 struct word_segment **out, struct errbuf *why)
+{
+    assert(s->file == 0 && atomic_load(&s->refs) == 1);
+    char path[DISK_PATH_MAX];
+    struct word_bucket *directory = (struct word_bucket *)s->directory;
+    *out = NULL;
+    for (uint32_t i = 0; i < s->head.buckets; i++) {
+        directory[i].sum = bucket_sum(s, i);
+    }
+    s->head.sum = sum_of(s);
+    memcpy((char *)s->bytes, &s->head, sizeof(s->head));
+    const uint64_t file = name_of(s);
+    path_of(files, file, path);
+    const enum shoal_err rc = files->disk->write_whole(files->disk->arg, path, s->bytes,
+                                                       s->head.bytes, why);
+    return rc == SHOAL_OK ? word_segment_open(files, file, out, why) : rc;
+}
+
+struct word_segment *word_segment_ref(struct word_segment *s)
+{
+    if (s != NULL) {
+        atomic_fetch_add_explicit(&s->refs, 1, memory_order_relaxed);
+    }
+    return s;
+}
+
+void word_segment_unref(struct word_segment *s)
+{
+    if (s == NULL || atomic_fetch_sub_explicit(&s->refs, 1, memory_order_acq_rel) != 1) {
+        return;
+    }
+    if (s->file != 0) {
+        (void)munmap((void *)s->bytes, s->head.bytes);
+    } else {
+        mem_free((void *)s->bytes);
+    }
+    mem_free(s);
+}
+
+/* --- checking --------------------------------------------------------------------------------- */
+
+static bool group_is_valid(const struct rows_block *group)
+{
+    const uint16_t *list = group->data;
+    const uint64_t *words = group->data;
+    uint32_t rows = group->dense ? 0 : 1;
+    for (uint32_t i = 0; group->dense && i < ROWS_WORDS; i++) {
+        rows += (uint32_t)__builtin_popcountll(words[i]);
+    }
+    for (uint32_t i = 1; !group->dense && i < group->len; i++) {
+        rows += list[i - 1] < list[i];
+    }
+    return rows == group->len;
+}
+
+static bool bucket_is_valid(const struct word_segment *s, uint32_t bucket)
+{
+    const size_t end = s->directory[bucket + 1].begin;
+    size_t at = s->directory[bucket].begin;
+    if (at % 2 != 0 || at > end || end > s->head.bytes - directory_bytes(&s->head) ||
+        (s->file != 0 && s->directory[bucket].sum != bucket_sum(s, bucket))) {
+        return false;
+    }
+    for (uint64_t last = WORD_CODE_FIRST - 1; at + WORD_ENTRY_HEAD <= end;) {
+        struct word_entry e = word_segment_entry(s, at);
+        struct word_group g;
+        if (e.code <= last || word_bucket_of(e.code, s->head.buckets) != bucket ||
+            e.rows_at > end) {
+            return false;
+        }
+        for (float times = 0; word_entry_next(&e, &g); times = g.times) {
+            if (e.rows_at > end || g.times <= times || !group_is_valid(&g.rows)) {
+                return false;
+            }
+        }
+        last = e.code;
+        at = e.rows_at;
+    }
+    return at == end;
+}
+
+void word_segment_mark_damaged(struct word_segment *s)
+{
+    if (!atomic_exchange(&s->is_damaged, true) && s->files != NULL) {
+        char path[DISK_PATH_MAX];
+        path_of(s->files, s->file, path);
+        log_warn("a word segment is damaged; it is rebuilt from the payloads",
+                 LOG_STR("path", path));
+        s->files->on_damage(s->files->arg);
+    }
+}
+
+/* To read a mapped file behind its end would kill the process, so the length is asked first. */
+static bool file_is_intact(const struct word_segment *s)
+{
+    char path[DISK_PATH_MAX];
+    uint64_t len = 0;
+    path_of(s->files, s->file, path);
+    return s->files->disk->size(s->files->disk->arg, path, &len, NULL) == SHOAL_OK &&
+           len == s->head.bytes && name_of(s) == s->file && sum_of(s) == s->head.sum;
+}
+
+bool word_segment_check(struct word_segment *s)
+{
+    bool is_valid = !atomic_load(&s->is_damaged) && (s->file == 0 || file_is_intact(s));
+    for (uint32_t i = 1; is_valid && i < s->head.slots; i++) {
+        is_valid = s->rows[i - 1] < s->rows[i];
+    }
+    for (uint32_t i = 0; is_valid && i < s->head.buckets; i++) {
+        is_valid = bucket_is_valid(s, i);
+    }
+    if (!is_valid) {
+        word_segment_mark_damaged(s);
+    }
+    return is_valid;
+}
+
+/* --- reading ---------------------------------------------------------------------------------- */
+
+struct word_entry word_segment_entry(const struct word_segment *s, size_t at)
+{
+    const uint16_t *head = (const void *)(s->bytes + at);
+    const size_t groups_at = at + WORD_ENTRY_HEAD + head[3] + head[3] % 2;
+    return (struct word_entry){ .code = bytes_get_le64(head) << 16,
+                                .word = slice_make(s->bytes + at + WORD_ENTRY_HEAD, head[3]),
+                                .groups_len = head[4],
+                                .base = s->bytes,
+                                .head_at = groups_at,
+                                .rows_at = groups_at + (size_t)head[4] * WORD_GROUP_HEAD };
+}
+
+bool word_segment_find(struct word_segment *s, uint64_t code, struct word_entry *out)
+{
+    const uint32_t bucket = word_bucket_of(code, s->head.buckets);
+    if (s->file != 0 && !atomic_load_explicit(&s->is_checked[bucket], memory_order_relaxed)) {
+        if (!bucket_is_valid(s, bucket)) {
+            word_segment_mark_damaged(s);
+            return false;
+        }
+        atomic_store_explicit(&s->is_checked[bucket], true, memory_order_relaxed);
+    }
+    for (size_t at = s->directory[bucket].begin; at < s->directory[bucket + 1].begin;) {
+        struct word_group skipped;
+        *out = word_segment_entry(s, at);
+        if (out->code == code) {
+            return true;
+        }
+        while (word_entry_next(out, &skipped)) {
+        }
+        at = out->rows_at;
+    }
+    *out = (struct word_entry){ .code = code };
+    return true;
+}
+
+void word_segment_count(const struct word_segment *s, const struct rows_block *rows,
+                        uint64_t *texts, uint64_t *tokens)
+{
+    const uint16_t *list = rows->data;
+    const uint64_t *words = rows->data;
+    for (uint32_t i = 0; i < (rows->dense ? s->head.slots : rows->len); i++) {
+        const uint32_t length = rows->dense ? s->lengths[i] * (uint32_t)rows_bit(words, s->rows[i])
+                                            : word_segment_length(s, list[i]);
+        *texts += length > 0;
+        *tokens += length;
+    }
+}

@@ -1,0 +1,464 @@
+#include "shard/segment/word_writer.h"
+
+#include "base/bytes.h"
+#include "base/mem.h"
+#include "base/rand.h"
+
+#define TABLE_LEN_MIN 64U
+#define BUCKET_WORDS 4U
+#define INSERTION_SORT_MAX 24U
+
+/* A key is a posting in 64 bits: how often the row has the word, the row, and the row's length. */
+#define KEY_TIMES 48U
+#define KEY_ROW 32U
+
+static uint64_t key_of(uint64_t times, uint64_t row, uint32_t length)
+{
+    return times << KEY_TIMES | row << KEY_ROW | length;
+}
+
+/* Appends `len` bytes for the caller to fill. Returns NULL when out of memory. */
+static inline void *extend(struct buf *b, size_t len)
+{
+    if (b->len + len > b->cap && buf_reserve(b, len) != SHOAL_OK) {
+        return NULL;
+    }
+    b->len += len;
+    return b->data + b->len - len;
+}
+
+static inline void push(struct buf *keys, uint64_t key)
+{
+    uint64_t *room = extend(keys, sizeof(key));
+    if (room != NULL) {
+        *room = key;
+    }
+}
+
+/* A radix sort, which skips the bytes in which all keys agree. The keys are already in order as far
+ * as their bits below `shift` matter. Returns their number, or 0 when out of memory. */
+static size_t sort_keys(struct buf *b, unsigned shift)
+{
+    const size_t len = b->len / sizeof(uint64_t);
+    if (b->failed != SHOAL_OK || (len > INSERTION_SORT_MAX && buf_reserve(b, b->len) != SHOAL_OK)) {
+        return 0;
+    }
+    uint64_t *keys = (void *)b->data;
+    uint64_t differ = 0;
+    for (size_t i = 1; len <= INSERTION_SORT_MAX && i < len; i++) {
+        const uint64_t key = keys[i];
+        size_t at = i;
+        for (; at > 0 && keys[at - 1] > key; at--) {
+            keys[at] = keys[at - 1];
+        }
+        keys[at] = key;
+    }
+    for (size_t i = 1; len > INSERTION_SORT_MAX && i < len; i++) {
+        differ |= keys[i] ^ keys[0];
+    }
+    for (; differ != 0 && shift < 64; shift += 8) {
+        if ((uint8_t)(differ >> shift) == 0) {
+            continue;
+        }
+        uint32_t places[UINT8_MAX + 2] = { 0 };
+        for (size_t i = 0; i < len; i++) {
+            places[(uint8_t)(keys[i] >> shift) + 1]++;
+        }
+        for (size_t i = 1; i <= UINT8_MAX; i++) {
+            places[i] += places[i - 1];
+        }
+        for (size_t i = 0; i < len; i++) {
+            keys[len + places[(uint8_t)(keys[i] >> shift)]++] = keys[i];
+        }
+        memcpy(keys, keys + len, b->len);
+    }
+    return len;
+}
+
+/* --- the bytes of a segment ------------------------------------------------------------------- */
+
+struct word_output {
+    struct word_head head;
+    struct buf bytes;
+    struct buf keys;    /* of the rows, then of the word under way */
+    struct buf entries; /* for each its code and its offset */
+};
+
+static void output_init(struct word_output *o, uint32_t field, uint64_t block)
+{
+    o->head = (struct word_head){ .version = WORD_VERSION, .field = field, .block = block };
+    memcpy(o->head.magic, WORD_MAGIC, sizeof(o->head.magic));
+    buf_init(&o->bytes, UINT32_MAX);
+    buf_init(&o->keys, UINT32_MAX);
+    buf_init(&o->entries, UINT32_MAX);
+}
+
+static void *extend_zeroed(struct buf *b, size_t len)
+{
+    void *room = extend(b, len);
+    return room == NULL ? NULL : memset(room, 0, len);
+}
+
+/* Writes the slots for the rows in o->keys. */
+static void put_slots(struct word_output *o)
+{
+    const size_t len = sort_keys(&o->keys, KEY_ROW);
+    const uint64_t *keys = (void *)o->keys.data;
+    const size_t first = len == 0 ? 0 : keys[0] >> KEY_ROW;
+    const size_t span = len == 0 ? 0 : (keys[len - 1] >> KEY_ROW) + 1 - first;
+    const size_t slots = span <= 8 * len ? span : len;
+    char *room = extend_zeroed(&o->bytes,
+                               sizeof(o->head) + slots * (sizeof(uint32_t) + sizeof(uint16_t)));
+    if (room == NULL) {
+        return;
+    }
+    uint32_t *lengths = (void *)(room + sizeof(o->head));
+    uint16_t *rows = (void *)(lengths + slots);
+    for (size_t i = 0; i < slots; i++) {
+        rows[i] = (uint16_t)(slots == span ? first + i : keys[i] >> KEY_ROW);
+    }
+    for (size_t i = 0; i < len; i++) {
+        lengths[slots == span ? (keys[i] >> KEY_ROW) - first : i] = (uint32_t)keys[i];
+    }
+    o->head.rows = (uint32_t)len;
+    o->head.slots = (uint32_t)slots;
+    o->keys.len = 0;
+}
+
+static void put_group(struct buf *bytes, size_t head_at, const uint64_t *keys, size_t len)
+{
+    const bool dense = len >= WORD_BITMAP_ROWS;
+    const size_t gap = dense ? -bytes->len % 8 : 0;
+    char *room = dense ? extend_zeroed(bytes, gap + WORD_BITMAP_BYTES)
+                       : extend(bytes, len * sizeof(uint16_t));
+    if (room == NULL) {
+        return;
+    }
+    uint16_t *list = (void *)room;
+    uint32_t shortest = UINT16_MAX;
+    for (size_t i = 0; i < len; i++) {
+        const uint16_t row = (uint16_t)(keys[i] >> KEY_ROW);
+        shortest = (uint32_t)keys[i] < shortest ? (uint32_t)keys[i] : shortest;
+        if (dense) {
+            ((uint64_t *)(void *)(room + gap))[row / 64] |= (uint64_t)1 << (row % 64);
+        } else {
+            list[i] = row;
+        }
+    }
+    const uint16_t head[] = { (uint16_t)(keys[0] >> KEY_TIMES), (uint16_t)(len - 1),
+                              (uint16_t)shortest };
+    memcpy(bytes->data + head_at, head, sizeof(head));
+}
+
+/* Writes the entry for the postings in o->keys, if there are any. `shift` is that of sort_keys. */
+static void put_entry(struct word_output *o, uint64_t code, struct slice word, unsigned shift)
+{
+    const size_t len = sort_keys(&o->keys, shift);
+    const uint64_t *keys = (void *)o->keys.data;
+    const size_t at = o->bytes.len;
+    size_t head_at = at + WORD_ENTRY_HEAD + word.len + word.len % 2;
+    size_t groups = 1;
+    o->keys.len = 0;
+    for (size_t i = 1; i < len; i++) {
+        groups += keys[i] >> KEY_TIMES != keys[i - 1] >> KEY_TIMES;
+    }
+    char *room = len == 0 ? NULL : extend(&o->bytes, head_at - at + groups * WORD_GROUP_HEAD);
+    if (room == NULL) {
+        return;
+    }
+    bytes_put_le64(room, code >> 16 | (uint64_t)word.len << 48);
+    bytes_put_le16(room + sizeof(code), (uint16_t)groups);
+    room[WORD_ENTRY_HEAD + word.len] = 0;
+    if (word.len > 0) {
+        memcpy(room + WORD_ENTRY_HEAD, word.data, word.len);
+    }
+    for (size_t begin = 0, end = 0; begin < len; begin = end, head_at += WORD_GROUP_HEAD) {
+        while (end < len && keys[end] >> KEY_TIMES == keys[begin] >> KEY_TIMES) {
+            end++;
+        }
+        put_group(&o->bytes, head_at, keys + begin, end - begin);
+    }
+    push(&o->entries, code);
+    push(&o->entries, at);
+}
+
+static void put_directory(struct word_output *o)
+{
+    const uint64_t *entries = (void *)o->entries.data;
+    const size_t len = o->entries.len / (2 * sizeof(*entries));
+    const size_t end = o->bytes.len;
+    o->head.buckets = (uint32_t)(len / BUCKET_WORDS + 1);
+    (void)extend_zeroed(&o->bytes, end % sizeof(uint32_t));
+    for (size_t bucket = 0, i = 0; bucket <= o->head.buckets; bucket++) {
+        while (i < len && word_bucket_of(entries[2 * i], o->head.buckets) < bucket) {
+            i++;
+        }
+        const struct word_bucket b = { .begin = (uint32_t)(i < len ? entries[2 * i + 1] : end) };
+        (void)buf_append(&o->bytes, &b, sizeof(b));
+    }
+    o->head.bytes = (uint32_t)o->bytes.len;
+}
+
+/* Releases `o`. The memory is cut to the size of the segment, which may stay for long. */
+static enum shoal_err output_finish(struct word_output *o, bool has_failed,
+                                    struct word_segment **out, struct errbuf *why)
+{
+    put_directory(o);
+    has_failed = has_failed || o->bytes.failed != SHOAL_OK || o->keys.failed != SHOAL_OK ||
+                 o->entries.failed != SHOAL_OK;
+    char *bytes = has_failed ? NULL : mem_realloc(o->bytes.data, o->bytes.len);
+    buf_release(&o->keys);
+    buf_release(&o->entries);
+    *out = NULL;
+    if (bytes == NULL) {
+        buf_release(&o->bytes);
+        return err_set(why, SHOAL_ENOMEM, "out of memory for a word segment");
+    }
+    memcpy(bytes, &o->head, sizeof(o->head));
+    const enum shoal_err rc = word_segment_adopt(bytes, o->head.bytes, out, why);
+    if (rc != SHOAL_OK) {
+        mem_free(bytes);
+    }
+    return rc;
+}
+
+/* --- from tokens ------------------------------------------------------------------------------ */
+
+struct word_slot {
+    uint64_t code;              /* 0: the slot is free */
+    uint32_t word_at, word_len; /* in `words` */
+    uint32_t last, len;         /* of its postings */
+};
+
+struct word_posting {
+    uint32_t before; /* the word's posting before this one */
+    uint16_t row;    /* index into `rows` */
+    uint16_t times;
+};
+
+void word_writer_init(struct word_writer *w)
+{
+    *w = (struct word_writer){ .multiplier = rand_u64(rand_system()) | 1 };
+    buf_init(&w->words, UINT32_MAX);
+    buf_init(&w->postings, UINT32_MAX);
+    buf_init(&w->rows, UINT32_MAX);
+}
+
+void word_writer_release(struct word_writer *w)
+{
+    mem_free(w->table);
+    buf_release(&w->words);
+    buf_release(&w->postings);
+    buf_release(&w->rows);
+}
+
+size_t word_writer_bytes(const struct word_writer *w)
+{
+    return w->table_len * sizeof(*w->table) + w->words.len + w->postings.len + w->rows.len;
+}
+
+/* The slot that has the code, or the free one where it belongs. */
+static inline struct word_slot *slot_of(const struct word_writer *w, uint64_t code)
+{
+    size_t at = (code >> 16) * w->multiplier >> (__builtin_clzll(w->table_len) + 1);
+    while (w->table[at].code != code && w->table[at].code != 0) {
+        at = (at + 1) & (w->table_len - 1);
+    }
+    return &w->table[at];
+}
+
+static bool grow_table(struct word_writer *w)
+{
+    struct word_slot *old = w->table;
+    const size_t old_len = w->table_len;
+    const size_t len = old_len == 0 ? TABLE_LEN_MIN : 4 * old_len;
+    struct word_slot *table = mem_calloc(len, sizeof(*table));
+    if (table == NULL) {
+        return false;
+    }
+    w->table = table;
+    w->table_len = len;
+    for (size_t i = 0; i < old_len; i++) {
+        if (old[i].code != 0) {
+            *slot_of(w, old[i].code) = old[i];
+        }
+    }
+    mem_free(old);
+    return true;
+}
+
+bool word_writer_add(struct word_writer *w, uint64_t code, struct slice token)
+{
+    const uint16_t row = (uint16_t)(w->rows.len / sizeof(uint64_t));
+    w->has_failed = w->has_failed || (2 * w->words_len >= w->table_len && !grow_table(w));
+    if (w->has_failed) {
+        return false;
+    }
+    struct word_slot *slot = slot_of(w, code);
+    w->length++;
+    if (slot->code == 0) {
+        const uint32_t len = token.len <= WORD_TEXT_MAX ? (uint32_t)token.len : 0;
+        *slot = (struct word_slot){ code, (uint32_t)w->words.len, len, 0, 0 };
+        w->words_len++;
+        w->has_failed = buf_append(&w->words, token.data, len) != SHOAL_OK;
+    } else {
+        struct word_posting *last = (struct word_posting *)(void *)w->postings.data + slot->last;
+        if (!slice_equal(token, buf_part(&w->words, slot->word_at, slot->word_len))) {
+            slot->word_len = 0;
+        }
+        if (last->row == row) {
+            last->times = (uint16_t)(last->times + (last->times < UINT16_MAX));
+            return true;
+        }
+    }
+    struct word_posting *next = extend(&w->postings, sizeof(*next));
+    if (next == NULL) {
+        w->has_failed = true;
+        return false;
+    }
+    *next = (struct word_posting){ .before = slot->last, .row = row, .times = 1 };
+    slot->last = (uint32_t)(w->postings.len / sizeof(*next) - 1);
+    slot->len++;
+    return !w->has_failed;
+}
+
+void word_writer_end_row(struct word_writer *w, uint16_t row)
+{
+    push(&w->rows, key_of(0, row, w->length));
+    w->has_failed = w->has_failed || w->rows.failed != SHOAL_OK;
+    w->length = 0;
+}
+
+static void put_gathered(struct word_output *o, const struct word_writer *w, uint64_t code)
+{
+    const struct word_slot *slot = slot_of(w, code);
+    const struct word_posting *postings = (void *)w->postings.data;
+    const uint64_t *rows = (void *)w->rows.data;
+    uint64_t *keys = extend(&o->keys, slot->len * sizeof(*keys));
+    for (uint32_t i = slot->len, at = slot->last; keys != NULL && i-- > 0;) {
+        keys[i] = key_of(postings[at].times, 0, 0) | rows[postings[at].row];
+        at = postings[at].before;
+    }
+    put_entry(o, code, buf_part(&w->words, slot->word_at, slot->word_len), KEY_TIMES);
+}
+
+enum shoal_err word_writer_finish(const struct word_writer *w, uint32_t field, uint64_t block,
+                                  struct word_segment **out, struct errbuf *why)
+{
+    struct word_output o;
+    struct buf codes;
+    output_init(&o, field, block);
+    buf_init(&codes, UINT32_MAX);
+    (void)buf_append_slice(&o.keys, buf_slice(&w->rows));
+    put_slots(&o);
+    for (size_t i = 0; !w->has_failed && i < w->table_len; i++) {
+        if (w->table[i].code != 0) {
+            push(&codes, w->table[i].code);
+        }
+    }
+    const size_t len = sort_keys(&codes, 0);
+    for (size_t i = 0; i < len; i++) {
+        put_gathered(&o, w, bytes_get_le64(codes.data + i * sizeof(uint64_t)));
+    }
+    buf_release(&codes);
+    return output_finish(&o, w->has_failed || len != w->words_len, out, why);
+}
+
+/* --- from segments ---------------------------------------------------------------------------- */
+
+struct word_cursor {
+    const struct word_segment *segment;
+    const uint64_t *living;
+    struct word_entry entry; /* Its code is UINT64_MAX behind the last one. */
+};
+
+static void move_to(struct word_cursor *c, size_t at)
+{
+    const bool is_end = at == c->segment->directory[c->segment->head.buckets].begin;
+    c->entry = is_end ? (struct word_entry){ .code = UINT64_MAX }
+                      : word_segment_entry(c->segment, at);
+}
+
+static void take_group(struct buf *keys, const struct word_cursor *c, const struct word_group *g)
+{
+    const uint16_t *list = g->rows.data;
+    const uint64_t *words = g->rows.data;
+    const uint16_t times = (uint16_t)g->times;
+    uint64_t *room = extend(keys, g->rows.len * sizeof(*room));
+    size_t len = 0;
+    if (room == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; !g->rows.dense && i < g->rows.len; i++) {
+        room[len] = key_of(times, list[i], word_segment_length(c->segment, list[i]));
+        len += rows_bit(c->living, list[i]);
+    }
+    for (uint32_t i = 0; g->rows.dense && i < ROWS_WORDS; i++) {
+        for (uint64_t w = words[i] & c->living[i]; w != 0; w &= w - 1) {
+            const uint32_t row = i * 64 + (uint32_t)__builtin_ctzll(w);
+            room[len++] = key_of(times, row, word_segment_length(c->segment, row));
+        }
+    }
+    keys->len -= (g->rows.len - len) * sizeof(*room);
+}
+
+/* Merges the entries with the least code. Returns false when none is left. */
+static bool merge_word(struct word_output *o, struct word_cursor *cursors, size_t len,
+                       unsigned shift)
+{
+    struct slice word = { NULL, 0 };
+    uint64_t code = UINT64_MAX;
+    for (size_t i = 0; i < len; i++) {
+        code = cursors[i].entry.code < code ? cursors[i].entry.code : code;
+    }
+    for (struct word_cursor *c = cursors; code != UINT64_MAX && c < cursors + len; c++) {
+        const size_t before = o->keys.len;
+        if (c->entry.code != code) {
+            continue;
+        }
+        for (struct word_group g; word_entry_next(&c->entry, &g);) {
+            take_group(&o->keys, c, &g);
+        }
+        if (before == 0) {
+            word = c->entry.word;
+        } else if (o->keys.len > before && !slice_equal(word, c->entry.word)) {
+            word.len = 0;
+        }
+        move_to(c, c->entry.rows_at);
+    }
+    put_entry(o, code, word, shift);
+    return code != UINT64_MAX;
+}
+
+enum shoal_err word_writer_merge(const struct word_part *parts, size_t len,
+                                 struct word_segment **out, struct errbuf *why)
+{
+    assert(len > 0 && len <= WORD_MERGE_MAX);
+    struct word_cursor cursors[WORD_MERGE_MAX];
+    struct word_output o;
+    output_init(&o, parts->field, parts->block);
+    for (size_t i = 0; i < len; i++) {
+        const struct word_segment *s = parts[i].segment;
+        struct word_cursor *c = &cursors[i];
+        for (; c > cursors && c[-1].segment->rows[0] > s->rows[0]; c--) {
+            *c = c[-1];
+        }
+        *c = (struct word_cursor){ .segment = s, .living = word_part_rows(&parts[i]).data };
+        move_to(c, s->directory[0].begin);
+        for (uint32_t slot = 0; slot < s->head.slots; slot++) {
+            if (rows_bit(c->living, s->rows[slot])) {
+                push(&o.keys, key_of(0, s->rows[slot], s->lengths[slot]));
+            }
+        }
+    }
+    put_slots(&o);
+    unsigned shift = KEY_TIMES; /* Postings come in the order of rows, unless segments overlap. */
+    for (size_t i = 1; i < len; i++) {
+        const struct word_segment *before = cursors[i - 1].segment;
+        shift = before->rows[before->head.slots - 1] < cursors[i].segment->rows[0] ? shift
+                                                                                   : KEY_ROW;
+    }
+    while (merge_word(&o, cursors, len, shift)) {
+    }
+    return output_finish(&o, false, out, why);
+}

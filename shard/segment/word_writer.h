@@ -1,0 +1,44 @@
+/* Word writer: makes word segments in memory, from the tokens of texts or from other segments. The
+ * same rows with the same words give the same bytes either way.
+ *
+ * Tokens are gathered in a hash table, which has each word once with a chain of its postings. Only
+ * the different words are sorted, at the end. Lucene and tantivy do the same.
+ *
+ * Threads: a writer belongs to one thread. */
+#ifndef SHOAL_SHARD_WORD_WRITER_H
+#define SHOAL_SHARD_WORD_WRITER_H
+
+#include "shard/segment/word_parts.h"
+
+#define WORD_MERGE_MAX 32U
+
+struct word_slot;
+
+struct word_writer {
+    struct word_slot *table;
+    size_t table_len, words_len;
+    uint64_t multiplier; /* random, so that no text can be made to collide in the table */
+    struct buf words, postings, rows;
+    uint32_t length; /* tokens of the row under way */
+    bool has_failed;
+};
+
+void word_writer_init(struct word_writer *w); /* allocates nothing */
+void word_writer_release(struct word_writer *w);
+/* Adds a token to the row under way. Returns false when out of memory, which finishing reports. */
+bool word_writer_add(struct word_writer *w, uint64_t code, struct slice token);
+/* Ends the row under way, which may have no token. Rows ascend. */
+void word_writer_end_row(struct word_writer *w, uint16_t row);
+/* The memory that it holds. */
+size_t word_writer_bytes(const struct word_writer *w);
+/* Needs a row at least. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err word_writer_finish(const struct word_writer *w, uint32_t field,
+                                                   uint64_t block, struct word_segment **out,
+                                                   struct errbuf *why);
+
+/* Merges the living rows of up to WORD_MERGE_MAX parts of one block, whose segments are intact.
+ * Nothing remains of other rows, not even their words. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err word_writer_merge(const struct word_part *parts, size_t len,
+                                                  struct word_segment **out, struct errbuf *why);
+
+#endif
