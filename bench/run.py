@@ -10,6 +10,7 @@
     build       building a graph beside hnswlib, in turns
     filters     filtered search beside Qdrant Edge, random filters and correlated ones
     words       BM25 over a million passages beside tantivy, and hybrid searches
+    text        bytes written, CPU time and disk of a load of text, beside tantivy and FTS5
     tenants     what a tenant's search costs while the others grow
     served      over HTTP and NNG, 1 and 3 shards
     batches     many searches in one request, and who waits for them
@@ -76,6 +77,7 @@ PARTS = {
     "build": ("part_build", "run"),
     "filters": ("part_filters", "run"),
     "words": ("part_words", "run"),
+    "text": ("part_text", "run"),
     "tenants": ("part_tenants", "run"),
     "served": ("part_served", "run"),
     "batches": ("part_batches", "run"),
@@ -213,6 +215,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--scan-pages", type=int, default=3, help="of scans, from each manual")
     parser.add_argument("--words-dir", type=Path, metavar="DIR",
                         help="of words: keeps what was loaded there, for the next run")
+    parser.add_argument("--text-batch", type=int, default=100, help="of text: passages a commit")
     parser.add_argument("--tenant-rows", type=int, default=200000, help="of tenants")
     parser.add_argument("--cold-rows", type=int, default=1000000, help="of cold")
     parser.add_argument("--collections", type=int, default=10000, help="of collections and sleep")
