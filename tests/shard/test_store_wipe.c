@@ -3,6 +3,7 @@
 #include "tests/shard/test_store_support.h"
 
 #include "base/clock.h"
+#include "base/hash.h"
 #include "base/rand.h"
 #include "base/thread.h"
 #include "shard/store/store_doubt.h"
@@ -13,7 +14,7 @@
 #include <inttypes.h>
 
 #define SLOTS 3000U
-#define TAG_LEN 10U /* "<" and 8 digits and ">" */
+#define TAG_LEN 18U
 #define VALUE_MAX 13000U
 #define TAGS_MAX 2000000U
 
@@ -66,15 +67,25 @@ static int teardown(void **state)
     return 0;
 }
 
+/* A gap may have pieces of two living tags in a row. The hash keeps that from looking like a third.
+ */
+static const char *print_tag(uint32_t tag, char out[TAG_LEN + 1])
+{
+    (void)snprintf(out, TAG_LEN + 1, "<%08x%08x>", tag, (uint32_t)hash64(&tag, sizeof(tag)));
+    return out;
+}
+
 /* Long keys make a deep tree, whose branches have many of them. */
 static struct slice key_of(uint32_t slot, uint32_t tag, char out[128])
 {
-    return slice_make(out, (size_t)snprintf(out, 128, "%05u%80s<%08u>", slot, "", tag));
+    char text[TAG_LEN + 1];
+    return slice_make(out,
+                      (size_t)snprintf(out, 128, "%05u%80s%s", slot, "", print_tag(tag, text)));
 }
 
 static struct slice value_of(const struct slot *s, char out[VALUE_MAX + TAG_LEN + 1])
 {
-    (void)snprintf(out, TAG_LEN + 1, "<%08u>", s->value_tag % 100000000U);
+    (void)print_tag(s->value_tag, out);
     for (size_t at = TAG_LEN; at < s->len; at += TAG_LEN) {
         memcpy(out + at, out, TAG_LEN);
     }
@@ -141,9 +152,10 @@ static size_t count_dead(const struct fixture *f, const struct slot *slots, uint
     assert_int_equal(disk_real()->read_whole(NULL, f->dir.file, &file, NULL), SHOAL_OK);
     for (size_t at = 0; at + TAG_LEN <= file.len; at++) {
         if (file.data[at] == '<' && file.data[at + TAG_LEN - 1] == '>') {
-            char *end = NULL;
-            const unsigned long tag = strtoul(file.data + at + 1, &end, 10);
-            dead += end == file.data + at + TAG_LEN - 1 && tag <= drawn && !lives[tag];
+            char text[TAG_LEN + 1];
+            const uint32_t tag = (uint32_t)(strtoull(file.data + at + 1, NULL, 16) >> 32);
+            dead += tag <= drawn && !lives[tag] &&
+                    memcmp(print_tag(tag, text), file.data + at, TAG_LEN) == 0;
         }
     }
     buf_release(&file);
