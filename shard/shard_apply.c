@@ -359,6 +359,7 @@ static enum shoal_err changes_tenant(struct applying *a, const struct targets *t
  * another shard has them. */
 static void miss(struct applying *a, const struct point_id *id)
 {
+    applying__note_removal(a); /* The entry may have data of a point that was erased before. */
     if (!a->misses) {
         a->misses = true;
         a->missed = *id;

@@ -2,6 +2,7 @@
 
 #include "shard/log/log_erase.h"
 #include "shard/shard_apply.h"
+#include "shard/shard_attachments.h"
 #include "shard/upkeep/builder_erase.h"
 
 #include <string.h>
@@ -104,11 +105,16 @@ static enum shoal_err erase(struct shard *s, enum erase_scope scope, const struc
     if (scope == ERASE_SNAPSHOT) {
         return builder_erase(&s->builder, note.through, true, wait, why);
     }
-    if (scope == ERASE_TEXT) {
-        return atomic_load(&s->removed_index) == 0 ? SHOAL_OK
-                                                   : erase_text(s, note.through, wait, why);
+    if (scope == ERASE_TEXT && atomic_load(&s->removed_index) == 0) {
+        return SHOAL_OK;
     }
-    enum shoal_err rc = store_write_freeing(state_store(s->state), put_note, &note, why);
+    enum shoal_err rc = shard_attachments_have_dead(s)
+                            ? shard_attachments_erase(s, wait->deadline_ns, why)
+                            : SHOAL_OK;
+    if (rc != SHOAL_OK || scope == ERASE_TEXT) {
+        return rc == SHOAL_OK ? erase_text(s, note.through, wait, why) : rc;
+    }
+    rc = store_write_freeing(state_store(s->state), put_note, &note, why);
     if (rc == SHOAL_OK) {
         rc = builder_erase(&s->builder, note.through, scope == ERASE_ASKED, wait, why);
     }

@@ -114,6 +114,7 @@ def test_a_document_is_erased_with_a_receipt(server):
     documents(server, "others", "lighthouse")
     upload(server, "letters", "zebrafever.txt", "zebrafever", days=3000)
     server.ok("POST", "/v1/collections/letters/optimize")
+    assert any("/attachments/" in name for name in holders(server.data, "zebrafev"))
     backup = server.ok("POST", "/v1/snapshots", {"collection": "letters"})["name"]
     other = server.ok("POST", "/v1/snapshots", {"collection": "others"})["name"]
     snapshot = server.ok("POST", "/collections/letters/snapshots")["name"]
@@ -134,6 +135,24 @@ def test_a_document_is_erased_with_a_receipt(server):
     assert again["result"]["deleted"] == 0 and again["result"]["receipt"]["complete"]
     assert holders(server.data.parent, "zebrafev") == []
     server.ok("DELETE", f"/v1/snapshots/{other}")
+
+
+def test_nothing_of_an_erased_document_is_reused(server, provider):
+    documents(server, "reuse", "harbour")
+    note = {"id": "note", "text": "The stoat hides in the ninth barrel."}
+
+    def embeds(document):
+        before = str(provider.sent("embeddings")).count("stoat")
+        server.ok("PUT", "/v1/collections/reuse/documents", {"documents": [document]})
+        return str(provider.sent("embeddings")).count("stoat") > before
+
+    assert embeds(note) and not embeds({**note, "id": "copy"})
+    points = server.ok("POST", "/collections/reuse/points/scroll", {})["points"]
+    digests = [p["payload"]["text_digest"] for p in points if "stoat" in str(p)]
+    assert digests and holders(server.data, *digests)
+    cli(server, "erase", "reuse", "note", "copy")
+    assert holders(server.data, "stoat", *digests) == []
+    assert embeds(note)
 
 
 def test_a_tenant_is_erased_by_the_operator_alone(server):
