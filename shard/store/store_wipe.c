@@ -9,6 +9,8 @@
  *     LMDB's buffers     It reuses them without clearing, and would write old bytes into the gaps
  *                        of later pages. A transaction fills them with zeros and is rolled back.
  *
+ * The single byte that pads an entry of odd length is left as it is.
+ *
  * Each page has a mark in memory, which it loses when a commit frees it. LMDB copies the path to
  * every page that it changes, so a marked branch has only marked pages below it, and is skipped.
  *
