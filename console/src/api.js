@@ -106,7 +106,7 @@ export async function send(method, target, { body, signal } = {}) {
   return response;
 }
 
-/** It emits "partial" when a reply lacks the data of shards that did not answer. */
+/** It emits "partial" when a reply lacks the data of shards, and "pending" when passages lack vectors. */
 export const coverageEvents = new EventTarget();
 
 /**
@@ -120,6 +120,9 @@ export const coverageEvents = new EventTarget();
 export async function call(method, target, options) {
   const reply = parseJson(await (await send(method, target, options)).text());
   if (reply.coverage?.shards_missing) coverageEvents.dispatchEvent(new Event("partial"));
+  if (reply.result?.backlog && reply.warning) {
+    coverageEvents.dispatchEvent(new CustomEvent("pending", { detail: reply.warning }));
+  }
   return reply.result ?? reply;
 }
 

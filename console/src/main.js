@@ -182,5 +182,8 @@ keyEvents.addEventListener("refused", () => {
 coverageEvents.addEventListener("partial", () =>
   toast("warn", "Some shards did not answer, so results are missing."),
 );
+coverageEvents.addEventListener("pending", (event) => {
+  if (event instanceof CustomEvent) toast("warn", event.detail);
+});
 fill(document.body, h("div.shell", {}, sidebar, main), toastArea());
 onAddress();
