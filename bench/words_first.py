@@ -8,6 +8,8 @@ Its embedder is a stand-in that takes as long as the default model and uses no C
 are those of the words. FTS5 gets each file whole, in one transaction, from Python.
 """
 
+from __future__ import annotations
+
 import argparse
 import gzip
 import http.server
