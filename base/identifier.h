@@ -32,7 +32,8 @@ static inline bool identifier_next(struct slice *name, struct slice *part)
 static inline bool identifier_has_parts(struct slice name)
 {
     struct slice part;
-    return identifier_next(&name, &part) && identifier_next(&name, &part);
+    (void)identifier_next(&name, &part);
+    return identifier_next(&name, &part);
 }
 
 #endif

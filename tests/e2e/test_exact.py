@@ -12,10 +12,11 @@ import pytest
 from machines import cli
 from mcp_messages import call_tool
 from provider import Provider
-from shoald import Shoald, rounds, until
+from shoald import Shoald, processes, rounds, until
 
 SEED = int(os.environ.get("SHOAL_TEST_SEED") or random.randrange(1 << 32))
-WORDS = "quay pilot ferry rope barge tide crane buoy the of and a is Oslo größe".split()
+WORDS = ["quay", "pilot", "ferry", "rope", "barge", "tide", "crane", "buoy", "the", "of", "and",
+         "a", "is", "Oslo", "größe"]
 NAMES = ["MAX_BASKET_SIZE", "is_not_null", "get_or_create", "parseConfig", "src/net/conn.c",
          "ERR-4012", "ERR-40121", "max_basket_size"]
 # Documents in the first have no originals, so their lines come from their chunks.
@@ -253,6 +254,19 @@ def test_an_index_without_stems_gets_them_after_a_search(server):
     assert by_words(server, "earlier", "Wohnung") == []
     assert first_found(server, "earlier", "Wohnungen") == ["Wohnung"]
     until(lambda: by_words(server, "earlier", "Wohnung") == ["Wohnung"], [server])
+
+
+def test_stems_wait_for_a_node_that_may_have_an_earlier_version(tmp_path):
+    with Provider(["word-embed"]) as mock, processes(tmp_path, 2, "--provider", mock.url) as (a, b):
+        until(lambda: a.ok("GET", "/v1/status")["models"], [a])
+        b.keep_ports()
+        b.kill()
+        create(a, "c", shard_number=1, replication_factor=1)
+        store(a, "c", INFLECTED)
+        assert by_words(a, "c", "Wohnung") == []
+        b.start()
+        until(lambda: b.ok("GET", "/v1/status")["models"], [b])
+        until(lambda: first_found(b, "c", "Wohnungen") and by_words(a, "c", "Wohnung"), [a, b])
 
 
 def test_what_has_a_literal_as_it_is_written_comes_first(server):

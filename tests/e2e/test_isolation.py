@@ -300,6 +300,7 @@ def test_no_tool_of_mcp_shows_or_changes_what_is_anothers(tmp_path: pathlib.Path
         calls = [("list_documents", {}), ("list_documents", {"filter": bobs}),
                  ("get_document", {"document": "code"}), ("search", {"text": "code of the gate"}),
                  ("search", {"text": "gate", "filter": bobs}),
+                 ("grep", {"pattern": "gate"}), ("grep", {"pattern": "gate", "filter": bobs}),
                  ("ask", {"question": "What is the code of the gate?"}),
                  ("delete_documents", {"documents": ["code"]}),
                  ("put_documents", {"documents": [{"id": "code", "text": "The gate is open."}]})]
