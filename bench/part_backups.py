@@ -1,6 +1,9 @@
 """What a backup sends after one change, beside the first one. Half of the bytes are payloads under
 random ids, and half are the originals of documents. Then the payloads go to sleep, twice."""
 
+from __future__ import annotations
+
+import contextlib
 import random
 import time
 import urllib.request
@@ -63,8 +66,12 @@ def fill(server: Server, points: int, files: int, draw: random.Random) -> None:
 def stored(store: Path) -> dict[tuple[int, int], int]:
     """The sizes of the store's files, each once however many names it has. A file that is written
     again has another time."""
-    found = (path.stat() for path in store.rglob("*") if path.is_file())
-    return {(s.st_ino, s.st_mtime_ns): s.st_size for s in found}
+    sizes = {}
+    for path in filter(Path.is_file, store.rglob("*")):
+        with contextlib.suppress(FileNotFoundError):  # The server is removing an older snapshot.
+            found = path.stat()
+            sizes[found.st_ino, found.st_mtime_ns] = found.st_size
+    return sizes
 
 
 def measure(bench: Any, server: Server, path: str, change: str, first: int | None) -> int:
