@@ -115,7 +115,7 @@ struct backup {
     struct backup_gap *gaps;
     size_t gaps_len;
     struct name_index names; /* of both lists */
-    const char *zone; /* of its store; not kept there */
+    const char *zone;        /* of its store; not kept there */
     uint64_t aliases;
     uint64_t tenants;
     char catalog_sha256[DIGEST_HEX_LEN + 1]; /* empty: it has no catalog.json */

@@ -24,7 +24,7 @@
 struct dump_loading {
     const struct state_load *load;
     struct state state; /* with the tables that have come so far */
-    uint64_t read; /* bytes of the stream that came into the window so far */
+    uint64_t read;      /* bytes of the stream that came into the window so far */
     char *window;
     size_t begin, end, cap; /* what is undecided: begin <= end <= cap */
     /* The table under way: */
