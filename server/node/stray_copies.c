@@ -79,7 +79,7 @@ static enum stray_verdict judge(const struct stray_walk *w, const char *path, co
     const struct slice asked = w->sweep->collection;
     const bool is_aside = strcmp(place, "damaged") == 0 || strcmp(place, "diverged") == 0;
     if (is_aside) {
-        return w->depth == 0 ? STRAY_ENTER : judge_replica(w, path, strtoull(name, NULL, 10));
+        return w->place == NULL ? STRAY_ENTER : judge_replica(w, path, strtoull(name, NULL, 10));
     }
     if (strstr(place, ".mdb-damaged-") != NULL) {
         return judge_damaged(w, path);

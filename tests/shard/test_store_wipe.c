@@ -11,8 +11,6 @@
 #include "tests/support/rounds.h"
 #include "tests/support/seed.h"
 
-#include <inttypes.h>
-
 #define SLOTS 3000U
 #define TAG_LEN 18U
 #define VALUE_MAX 13000U
@@ -260,17 +258,20 @@ static void test_a_wipe_goes_on_beside_writes(void **state)
     expect_sound(f);
 }
 
+/* The first two lines have the bytes that were read and written. */
 static uint64_t bytes_moved(void)
 {
-    uint64_t read = 0;
-    uint64_t written = 0;
+    char line[64];
+    uint64_t sum = 0;
     FILE *io = fopen("/proc/self/io", "re");
     if (io == NULL) {
         skip();
     }
-    assert_int_equal(fscanf(io, "rchar: %" SCNu64 " wchar: %" SCNu64, &read, &written), 2);
+    for (int i = 0; i < 2 && fgets(line, sizeof(line), io) != NULL; i++) {
+        sum += strtoull(line + strcspn(line, " "), NULL, 10);
+    }
     (void)fclose(io);
-    return read + written;
+    return sum;
 }
 
 static void test_a_later_wipe_costs_what_has_changed(void **state)
