@@ -8,7 +8,7 @@ more; Shoal's include its log, and its disk is the whole data directory of the r
 
 Shoal's CPU time is the server's, with HTTP. The peers run in this process, and the time in which
 Python prepares their batches is not counted. A search of Shoal is timed inside the server, with the
-ids of its hits; tantivy looks up no ids. Both search the segments that the load has left.
+ids of its hits; tantivy looks up no ids. Both search the segments that the load has left, in turns.
 """
 
 import contextlib
@@ -23,10 +23,10 @@ from typing import Any
 
 import numpy as np
 import tantivy
-import wire
 from common import K, say
-from part_words import INDEX, LENGTHS, NAME, Connection, Texts, by_words, query
+from part_words import INDEX, LENGTHS, NAME, TURN_QUERIES, Connection, Texts, by_words, query
 
+import wire
 from server import Server, disk_bytes
 
 Batch = list[tuple[int, str]]
@@ -100,15 +100,17 @@ def search(bench: Any, server: Server, folder: Path, held_out: list[list[str]]) 
     with contextlib.closing(Connection(server)) as connection:
         for length in LENGTHS:
             ours, theirs = [], []
-            for words in held_out:
-                text = " ".join(dict.fromkeys(words[:length]))
-                _, answer = connection.ask(query(by_words(text, "text", K)))
-                start = time.perf_counter()
-                found = searcher.search(index.parse_query(text, ["text"]), K, count=False)
-                theirs.append(time.perf_counter() - start)
-                ours.append(answer["time"])
-                if len(answer["result"]["points"]) != len(found.hits):
-                    raise SystemExit(f"the two have other numbers of hits for {json.dumps(text)}")
+            for first in range(0, len(held_out), TURN_QUERIES):
+                asked = [" ".join(dict.fromkeys(words[:length]))
+                         for words in held_out[first:first + TURN_QUERIES]]
+                answers = [connection.ask(query(by_words(text, "text", K)))[1] for text in asked]
+                for text, answer in zip(asked, answers, strict=True):
+                    start = time.perf_counter()
+                    found = searcher.search(index.parse_query(text, ["text"]), K, count=False)
+                    theirs.append(time.perf_counter() - start)
+                    ours.append(answer["time"])
+                    if len(answer["result"]["points"]) != len(found.hits):
+                        raise SystemExit(f"the numbers of hits differ for {json.dumps(text)}")
             shoal_ms, tantivy_ms = (1000 * float(np.median(seconds[WARM_QUERIES:]))
                                     for seconds in (ours, theirs))
             bench.keep("text search", words=length, shoal_ms=shoal_ms, tantivy_ms=tantivy_ms)

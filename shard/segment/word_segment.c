@@ -181,8 +181,8 @@ static bool bucket_is_valid(const struct word_segment *s, uint32_t bucket)
             e.rows_at > end) {
             return false;
         }
-        for (float times = 0; word_entry_next(&e, &g); times = g.times) {
-            if (e.rows_at > end || g.times <= times || !group_is_valid(&g.rows)) {
+        for (uint32_t times = 0; word_entry_next(&e, &g); times = (uint32_t)g.times) {
+            if (e.rows_at > end || (uint32_t)g.times <= times || !group_is_valid(&g.rows)) {
                 return false;
             }
         }

@@ -469,7 +469,7 @@ static enum shoal_err verify_segment(const struct word_index *x, const struct wo
         return rc;
     }
     rc = read_rows((struct word_reading){ .x = x, .why = why }, part->field, &rows, &wanted);
-    if (rc == SHOAL_OK && !slice_equal(slice_make(stored->bytes, stored->head.bytes),
+    if (wanted != NULL && !slice_equal(slice_make(stored->bytes, stored->head.bytes),
                                        slice_make(wanted->bytes, wanted->head.bytes))) {
         *is_intact = false;
         word_segment_mark_damaged(part->segment);

@@ -113,7 +113,7 @@ static struct slice draw_text(struct fixture *f, struct text *t, char json[JSON_
 static void upsert(struct fixture *f, const struct point_id *ids, const struct slice *payloads,
                    uint32_t len)
 {
-    struct vectors *none = calloc(len, sizeof(*none));
+    struct vectors *none = calloc(len + 1, sizeof(*none));
     assert_non_null(none);
     (void)rig_do(&f->rig, &(struct op){ .kind = OP_UPSERT,
                                         .points_len = len,
