@@ -9,6 +9,8 @@
 #include "base/hash.h"
 #include "base/slice.h"
 
+#include <assert.h>
+
 /* Embedded. A zeroed one is empty, and has no room. */
 struct name_index {
     uint32_t *slots; /* a position plus one; 0: free */
@@ -41,6 +43,7 @@ static inline bool name_index_next(const struct name_index *x, struct slice name
 
 static inline void name_index_add(struct name_index *x, struct slice name, size_t position)
 {
+    assert(x->len > 0);
     size_t at = hash64(name.data, name.len) % x->len;
     while (x->slots[at] != 0) {
         at = (at + 1) % x->len;

@@ -230,6 +230,7 @@ static void test_the_scrubber_reads_the_files(void **state)
     attach(r, 0);
     r->config.scrub = (struct shard_scrub){ .bytes_per_s = 1U << 30, .every_ms = 1 };
     rig_reopen(r);
+    assert_non_null(r->shard);
     until(state_attachments_stats(r->shard->state, &stats, NULL) == SHOAL_OK &&
           stats.scrubbed_ms > 0);
     assert_int_not_equal(rig_info(r).status, SHARD_RED);
