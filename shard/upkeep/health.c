@@ -18,23 +18,31 @@ void health_release(struct health *h)
     mutex_release(&h->lock);
 }
 
-void health_report(struct health *h, enum shoal_err rc, const struct errbuf *why)
+/* The flags change under the lock, so whoever sees the shard red finds them set. */
+static void report(struct health *h, enum shoal_err rc, const struct errbuf *why, bool is_damage)
 {
     log_error("a part of a shard is out of service", LOG_U64("shard", h->shard), LOG_ERR(rc, why));
     mutex_lock(&h->lock);
     if (h->trouble[0] == '\0') {
         (void)snprintf(h->trouble, sizeof(h->trouble), "%s", err_why(why, rc));
     }
-    mutex_unlock(&h->lock);
     if (rc == SHOAL_ECORRUPT) {
         atomic_store(&h->corrupt, true);
     }
+    if (is_damage) {
+        atomic_store(&h->damaged, true);
+    }
+    mutex_unlock(&h->lock);
+}
+
+void health_report(struct health *h, enum shoal_err rc, const struct errbuf *why)
+{
+    report(h, rc, why, false);
 }
 
 void health_report_damage(struct health *h, enum shoal_err rc, const struct errbuf *why)
 {
-    health_report(h, rc, why);
-    atomic_store(&h->damaged, true);
+    report(h, rc, why, true);
 }
 
 bool health_is_red(struct health *h, char text[HEALTH_TEXT_MAX])
