@@ -103,19 +103,28 @@ uint64_t shard__points(const struct shard *s, const struct generation *g)
 
 /* --- views ------------------------------------------------------------------------------------ */
 
-/* *v stays zeroed when a write was published between its two halves. */
-static enum shoal_err try_view(struct shard *s, bool is_long, struct shard_view *v,
-                               struct errbuf *why)
+/* The caller makes sure that the two halves are of one state. */
+static enum shoal_err open_view(struct shard *s, bool is_long, struct shard_view *v,
+                                struct errbuf *why)
 {
     struct store *store = state_store(s->state);
-    struct state_meta meta;
     *v = (struct shard_view){ .g = current_pin(&s->current),
                               .state = s->state,
                               .ranges = &s->ranges };
-    enum shoal_err rc = is_long ? store_read_begin_long(store, &v->txn, why)
-                                : store_read_begin(store, &v->txn, why);
+    const enum shoal_err rc = is_long ? store_read_begin_long(store, &v->txn, why)
+                                      : store_read_begin(store, &v->txn, why);
     if (rc != SHOAL_OK) {
         shard__view_end(v);
+    }
+    return rc;
+}
+
+/* *v stays zeroed when a write was published between its two halves. */
+static enum shoal_err try_view(struct shard *s, struct shard_view *v, struct errbuf *why)
+{
+    struct state_meta meta;
+    enum shoal_err rc = open_view(s, false, v, why);
+    if (rc != SHOAL_OK) {
         return rc;
     }
     rc = state_meta_get(s->state, v->txn, &meta, why);
@@ -131,16 +140,15 @@ static enum shoal_err take_view(struct shard *s, bool is_long, struct shard_view
                                 struct errbuf *why)
 {
     mutex_lock(&s->writer);
-    const enum shoal_err rc = try_view(s, is_long, v, why);
+    const enum shoal_err rc = open_view(s, is_long, v, why);
     mutex_unlock(&s->writer);
-    assert(rc != SHOAL_OK || v->g != NULL);
     return rc;
 }
 
 enum shoal_err shard__view_begin(struct shard *s, struct shard_view *v, struct errbuf *why)
 {
     for (int i = 0; i < VIEW_TRIES; i++) {
-        const enum shoal_err rc = try_view(s, false, v, why);
+        const enum shoal_err rc = try_view(s, v, why);
         if (rc != SHOAL_OK || v->g != NULL) {
             return rc;
         }
