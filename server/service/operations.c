@@ -10,6 +10,7 @@
 #include <string.h>
 
 #define READS OPERATION_READS
+#define SEARCHES (OPERATION_READS | OPERATION_COMPARES)
 #define INLINE OPERATION_INLINE
 #define SLOW OPERATION_SLOW
 #define WAITS OPERATION_WAITS
@@ -132,29 +133,29 @@ const struct operation operation_table[] = {
     { "query_points", "POST", "/collections/{c}/points/query", NEEDS_READ, OPTIONS_SEARCH, READS,
       NULL },
     { "query_points_batch", "POST", "/collections/{c}/points/query/batch", NEEDS_READ,
-      OPTIONS_SEARCH, READS, NULL },
+      OPTIONS_SEARCH, SEARCHES, NULL },
     { "search_points", "POST", "/collections/{c}/points/search", NEEDS_READ, OPTIONS_SEARCH, READS,
       NULL },
     { "search_points_batch", "POST", "/collections/{c}/points/search/batch", NEEDS_READ,
-      OPTIONS_SEARCH, READS, NULL },
+      OPTIONS_SEARCH, SEARCHES, NULL },
     { "query_groups", "POST", "/collections/{c}/points/query/groups", NEEDS_READ, OPTIONS_READ,
-      READS, NULL },
+      SEARCHES, NULL },
     { "search_groups", "POST", "/collections/{c}/points/search/groups", NEEDS_READ, OPTIONS_READ,
-      READS, NULL },
+      SEARCHES, NULL },
     { "matrix_pairs", "POST", "/collections/{c}/points/search/matrix/pairs", NEEDS_READ,
-      OPTIONS_READ, READS, NULL },
+      OPTIONS_READ, SEARCHES, NULL },
     { "matrix_offsets", "POST", "/collections/{c}/points/search/matrix/offsets", NEEDS_READ,
-      OPTIONS_READ, READS, NULL },
+      OPTIONS_READ, SEARCHES, NULL },
     { "recommend_points", "POST", "/collections/{c}/points/recommend", NEEDS_READ, OPTIONS_SEARCH,
-      READS, NULL },
+      SEARCHES, NULL },
     { "recommend_points_batch", "POST", "/collections/{c}/points/recommend/batch", NEEDS_READ,
-      OPTIONS_SEARCH, READS, NULL },
+      OPTIONS_SEARCH, SEARCHES, NULL },
     { "recommend_groups", "POST", "/collections/{c}/points/recommend/groups", NEEDS_READ,
-      OPTIONS_READ, READS, NULL },
+      OPTIONS_READ, SEARCHES, NULL },
     { "discover_points", "POST", "/collections/{c}/points/discover", NEEDS_READ, OPTIONS_SEARCH,
-      READS, NULL },
+      SEARCHES, NULL },
     { "discover_points_batch", "POST", "/collections/{c}/points/discover/batch", NEEDS_READ,
-      OPTIONS_SEARCH, READS, NULL },
+      OPTIONS_SEARCH, SEARCHES, NULL },
     { "facet", "POST", "/collections/{c}/facet", NEEDS_READ, OPTIONS_READ, READS, NULL },
 
     /* snapshots and the cluster */

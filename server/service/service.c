@@ -259,16 +259,14 @@ static enum shoal_err wake(struct call *call)
                                : SHOAL_EBUSY;
 }
 
-/* A search of points misses those that wait for their vectors. The work tells of an unknown name.
- */
+/* If the collection cannot be had, the work says why. */
 static enum shoal_err warn_of_backlog(struct call *call)
 {
     struct collection *c = NULL;
     struct backlog_status status;
     char note[BACKLOG_NOTE_MAX];
-    if (!has_flag(call, OPERATION_READS) || !backlog_is_used(call->gateway) ||
-        strstr(call->operation->path, "/points/") == NULL ||
-        (call->operation->options & OPTION_TRACE) == 0 || call_collection(call, &c) != SHOAL_OK) {
+    if (!has_flag(call, OPERATION_COMPARES) || !backlog_is_used(call->gateway) ||
+        call_collection(call, &c) != SHOAL_OK) {
         err_clear(&call->why);
         return SHOAL_OK;
     }

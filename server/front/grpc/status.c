@@ -96,6 +96,7 @@ void grpc_status_add_notes(struct grpc_exchange *x, struct json_value reply)
 {
     static const char *const notes[][2] = { { "coverage", "shoal-coverage" },
                                             { "truncated", "shoal-truncated" },
+                                            { "warning", "shoal-warning" },
                                             { "ignored", "shoal-ignored" } };
     struct json_value note;
     struct buf json;
