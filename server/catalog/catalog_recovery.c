@@ -59,7 +59,28 @@ static bool is_further(const struct replica_position *a, const struct replica_po
     return a->term != b->term ? a->term > b->term : a->index > b->index;
 }
 
-/* Raft's own rule for elections chooses the heir. *is_stuck: the shard needs one. */
+static bool survives(const struct catalog_recovery *r, const struct catalog_replica *replica)
+{
+    return !replica->is_gone && !catalog_recovery_is_lost(r, replica->node);
+}
+
+/* A leader tells the catalog that an exchange of voters is over before the others learn of it. If
+ * it is lost then, they still ask the former voters, whom the map has forgotten. */
+static bool lacks_outgoing(const struct catalog_recovery *r, const struct catalog_shard *shard,
+                           const struct replica_position *p)
+{
+    size_t survivors = 0;
+    for (size_t i = 0; i < p->outgoing_len; i++) {
+        for (size_t k = 0; k < shard->replicas_len; k++) {
+            const struct catalog_replica *replica = &shard->replicas[k];
+            survivors += replica->member == p->outgoing[i] && survives(r, replica);
+        }
+    }
+    return p->outgoing_len > 0 && survivors * 2 <= p->outgoing_len;
+}
+
+/* Raft's own rule for elections chooses the heir. *is_stuck: the shard needs one. A shard that has
+ * its majority by the map is left alone if a survivor cannot tell its position. */
 static enum shoal_err plan_shard(const struct catalog_recovery *r,
                                  const struct catalog_shard *shard, recovery_ask_fn *ask, void *arg,
                                  struct recovery_shard *out, bool *is_stuck, struct errbuf *why)
@@ -67,26 +88,33 @@ static enum shoal_err plan_shard(const struct catalog_recovery *r,
     const struct quorum before = count(r, shard, false);
     const struct quorum after = count(r, shard, true);
     const bool had_majority = before.survivors * 2 > before.voters;
-    *is_stuck = is_touched(r, shard) && (!had_majority || after.survivors * 2 <= after.voters);
+    const bool has_majority = had_majority && after.survivors * 2 > after.voters;
     struct replica_position best = { 0 };
     bool is_led = false;
-    for (size_t i = 0; i < shard->replicas_len && *is_stuck; i++) {
+    bool is_blocked = !has_majority;
+    *is_stuck = false;
+    if (!is_touched(r, shard)) {
+        return SHOAL_OK;
+    }
+    for (size_t i = 0; i < shard->replicas_len; i++) {
         const struct catalog_replica *replica = &shard->replicas[i];
         struct replica_position position = { 0 };
-        if (replica->is_gone || catalog_recovery_is_lost(r, replica->node)) {
+        if (!survives(r, replica)) {
             continue;
         }
-        const enum shoal_err rc = ask(arg, replica->node, shard->id, &position, why);
+        const enum shoal_err rc = ask(arg, replica->node, shard->id, &position,
+                                      has_majority ? NULL : why);
         if (rc != SHOAL_OK) {
-            return rc;
+            return has_majority ? SHOAL_OK : rc;
         }
         is_led = is_led || position.is_led;
+        is_blocked = is_blocked || lacks_outgoing(r, shard, &position);
         if (position.index > 0 && (out->heir == NULL || is_further(&position, &best))) {
             best = position;
             out->heir = replica;
         }
     }
-    *is_stuck = *is_stuck && !(had_majority && is_led);
+    *is_stuck = is_blocked && !(had_majority && is_led);
     const bool is_whole = before.survivors * 2 >= before.voters &&
                           after.survivors * 2 >= after.voters;
     out->loss = out->heir == NULL ? RECOVERY_EMPTY : is_whole ? RECOVERY_WHOLE : RECOVERY_PARTIAL;

@@ -21,12 +21,15 @@
 
 #include "base/json/json.h"
 #include "server/catalog/catalog.h"
+#include "shard/log/rlog.h"
 
 /* How far the log of a surviving replica reaches. */
 struct replica_position {
     uint64_t term;
-    uint64_t index; /* 0: it has nothing */
-    bool is_led;    /* it knows of a leader */
+    uint64_t index;                      /* 0: it has nothing */
+    bool is_led;                         /* it knows of a leader */
+    uint64_t outgoing[RLOG_MEMBERS_MAX]; /* as in struct rlog_status */
+    size_t outgoing_len;
 };
 
 enum recovery_loss {

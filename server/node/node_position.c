@@ -1,12 +1,14 @@
 #include "server/node/node_position.h"
 
+#include "server/catalog/catalog_command.h"
 #include "server/node/node_private.h"
 #include "shard/log/rlog.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
-#define ANSWER_MAX 256u
+#define ANSWER_MAX 512u
 
 static bool has_lost_files(struct node *n, uint64_t shard)
 {
@@ -35,7 +37,9 @@ enum shoal_err node_position(struct node *n, uint64_t shard, uint64_t deadline_n
     shard_log_status(node_shard_get(h), &status);
     *out = (struct replica_position){ .term = status.stored_term,
                                       .index = status.stored_index,
-                                      .is_led = status.leader != 0 };
+                                      .is_led = status.leader != 0,
+                                      .outgoing_len = status.outgoing_len };
+    memcpy(out->outgoing, status.outgoing, sizeof(out->outgoing));
     node_shard_release(h);
     return SHOAL_OK;
 }
@@ -56,8 +60,15 @@ enum shoal_err node_position_answer(struct node *n, struct slice argument, uint6
     if (rc != SHOAL_OK) {
         return rc;
     }
-    return buf_printf(json, "{\"term\":%" PRIu64 ",\"index\":%" PRIu64 ",\"is_led\":%s}",
-                      position.term, position.index, position.is_led ? "true" : "false");
+    struct json_writer w;
+    json_writer_init(&w, json);
+    json_begin_object(&w);
+    json_member_u64(&w, "term", position.term);
+    json_member_u64(&w, "index", position.index);
+    json_member_bool(&w, "is_led", position.is_led);
+    catalog_put_ids(&w, "outgoing", position.outgoing, position.outgoing_len);
+    json_end_object(&w);
+    return json->failed;
 }
 
 static bool read_position(struct slice json, struct replica_position *out)
@@ -67,6 +78,14 @@ static bool read_position(struct slice json, struct replica_position *out)
                          json_get_u64(json_root(doc), "term", &out->term) &&
                          json_get_u64(json_root(doc), "index", &out->index) &&
                          json_get_bool(json_root(doc), "is_led", &out->is_led);
+    struct json_value list;
+    struct json_value v;
+    if (is_read && json_get(json_root(doc), "outgoing", &list)) { /* 0.3.0 does not send it. */
+        for (struct json_iter it = json_iter(list);
+             out->outgoing_len < RLOG_MEMBERS_MAX && json_next(&it, NULL, &v);) {
+            out->outgoing_len += json_u64(v, &out->outgoing[out->outgoing_len]);
+        }
+    }
     json_free(doc);
     return is_read;
 }

@@ -8,7 +8,7 @@
 #include "server/catalog/catalog_recovery.h"
 #include "server/node/node.h"
 
-/* {"shard": id} -> {"term", "index", "is_led"} */
+/* {"shard": id} -> {"term", "index", "is_led", "outgoing"} */
 #define NODE_CALL_POSITION "shard.position"
 
 /* A replica whose files are lost or damaged has index 0. Errors are those of node_shard_acquire. */

@@ -30,6 +30,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define RLOG_MEMBERS_MAX 9
 /* One proposal; larger batches are split by the caller. */
 #define RLOG_ENTRY_MAX (32u << 20)
 /* Proposals waiting in one group: beyond either bound rlog_propose answers SHOAL_EBUSY. */
@@ -203,6 +204,9 @@ struct rlog_status {
     bool has_diverged;      /* The others went on without entries that were committed here. */
     bool is_quiescent;      /* the group is idle, and this member has no ticks */
     enum shoal_err stopped; /* SHOAL_OK while it works */
+    /* While voters are exchanged, an election also needs a majority of those from before. */
+    uint64_t outgoing[RLOG_MEMBERS_MAX];
+    size_t outgoing_len;
 };
 void rlog_status(struct rlog *log, struct rlog_status *out);
 

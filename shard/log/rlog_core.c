@@ -331,7 +331,10 @@ void rlog_core_status(const struct rlog_core *c, struct rlog_status *out)
         .has_diverged = s.has_diverged || c->rivals.is_outvoted,
         .is_quiescent = s.is_quiescent,
         .stopped = c->stopped,
+        .outgoing_len = c->members.voters_before.len,
     };
+    _Static_assert(RLOG_MEMBERS_MAX == RAFT_MEMBERS_MAX, "both lists have one size");
+    memcpy(out->outgoing, c->members.voters_before.ids, sizeof(out->outgoing));
 }
 
 /* --- what raft has to say --------------------------------------------------------------------- */

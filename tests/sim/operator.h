@@ -141,7 +141,11 @@ static enum shoal_err ask_position(void *arg, uint64_t node, uint64_t shard,
     if (r->is_open) {
         rlog_core_status(&r->core, &s);
     }
-    *out = (struct replica_position){ s.stored_term, s.stored_index, s.leader != 0 };
+    *out = (struct replica_position){ .term = s.stored_term,
+                                      .index = s.stored_index,
+                                      .is_led = s.leader != 0,
+                                      .outgoing_len = s.outgoing_len };
+    memcpy(out->outgoing, s.outgoing, sizeof(out->outgoing));
     return SHOAL_OK;
 }
 

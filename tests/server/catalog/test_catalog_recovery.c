@@ -88,6 +88,28 @@ static void test_one_of_two_has_every_write_and_a_majority_needs_nothing(void **
     arena_release(&arena);
 }
 
+static void test_survivors_that_still_ask_lost_voters_need_an_heir(void **state)
+{
+    struct fixture *f = *state;
+    make_cluster(f, 3);
+    const struct catalog_replica *replicas = get(f, "c")->shards->replicas;
+    struct catalog_recovery r = { .lost = { replicas[0].node }, .lost_len = 1 };
+    struct replica_position *p = &positions[replicas[1].node];
+    for (p->index = 11; p->outgoing_len < 3; p->outgoing_len++) {
+        p->outgoing[p->outgoing_len] = replicas[p->outgoing_len].member;
+    }
+    plan(f, &r);
+    assert_int_equal(r.shards_len, 0);
+    p->outgoing[2] = 99; /* The third replica has taken its place. */
+    plan(f, &r);
+    assert_true(r.shards_len == 1 && r.shards[0].loss == RECOVERY_WHOLE);
+    assert_ptr_equal(r.shards[0].heir, &replicas[1]);
+    p->is_led = true;
+    plan(f, &r);
+    assert_int_equal(r.shards_len, 0);
+    arena_release(&arena);
+}
+
 static void test_a_shard_without_a_survivor_gets_another_id(void **state)
 {
     struct fixture *f = *state;
@@ -138,6 +160,8 @@ int main(void)
             test_one_of_two_has_every_write_and_a_majority_needs_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_shard_without_a_survivor_gets_another_id, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(test_survivors_that_still_ask_lost_voters_need_an_heir,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(test_an_expelled_node_never_comes_back, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_plan_of_another_map_is_refused, setup, teardown),
     };
