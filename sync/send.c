@@ -297,7 +297,7 @@ static enum shoal_err put(struct sender *s, const struct send_text *texts, size_
     return rc;
 }
 
-/* --- the thread ----------------------------------------------------------------------------- */
+/* --- the threads ---------------------------------------------------------------------------- */
 
 /* Whether it may be about one document, or about how many there are. */
 static bool is_of_documents(enum shoal_err rc)
@@ -391,12 +391,14 @@ static void send_batches(void *arg)
     struct sender *s = arg;
     mutex_lock(&s->mutex);
     while (!s->is_ending) {
-        struct send_batch *b = s->sending;
+        struct send_batch *b = s->waiting;
         if (b == NULL) {
             cond_wait(&s->changed, &s->mutex);
             continue;
         }
         enum shoal_err rc = s->rc;
+        s->waiting = NULL;
+        cond_broadcast(&s->changed);
         mutex_unlock(&s->mutex);
         struct errbuf why = { 0 };
         if (rc == SHOAL_OK) {
@@ -407,13 +409,25 @@ static void send_batches(void *arg)
         if (s->rc == SHOAL_OK && rc != SHOAL_OK) {
             s->rc = err_set(&s->why, rc, "%s", err_why(&why, rc));
         }
-        s->sending = NULL;
+        b->is_under_way = false;
+        s->under_way--;
         cond_broadcast(&s->changed);
     }
     mutex_unlock(&s->mutex);
 }
 
 /* --- who fills ------------------------------------------------------------------------------ */
+
+static void end_threads(struct sender *s)
+{
+    mutex_lock(&s->mutex);
+    s->is_ending = true;
+    cond_broadcast(&s->changed);
+    mutex_unlock(&s->mutex);
+    for (size_t i = 0; i < SEND_THREADS; i++) {
+        thread_join(&s->threads[i]);
+    }
+}
 
 enum shoal_err sender_start(struct sender *s, const struct document_store *to,
                             const struct ingest_files *files, struct errbuf *why)
@@ -428,8 +442,12 @@ enum shoal_err sender_start(struct sender *s, const struct document_store *to,
     }
     mutex_init(&s->mutex);
     cond_init(&s->changed);
-    const enum shoal_err rc = thread_start(&s->thread, "send", send_batches, s, why);
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < SEND_THREADS && rc == SHOAL_OK; i++) {
+        rc = thread_start(&s->threads[i], "send", send_batches, s, why);
+    }
     if (rc != SHOAL_OK) {
+        end_threads(s);
         cond_release(&s->changed);
         mutex_release(&s->mutex);
         return rc;
@@ -438,11 +456,11 @@ enum shoal_err sender_start(struct sender *s, const struct document_store *to,
     return SHOAL_OK;
 }
 
-/* Waits until the thread has nothing to do. */
-static bool await(struct sender *s)
+/* Waits until at most so many batches are under way. */
+static bool await(struct sender *s, size_t most)
 {
     mutex_lock(&s->mutex);
-    while (s->sending != NULL) {
+    while (s->waiting != NULL || s->under_way > most) {
         cond_wait(&s->changed, &s->mutex);
     }
     const bool ok = s->rc == SHOAL_OK;
@@ -450,17 +468,29 @@ static bool await(struct sender *s)
     return ok;
 }
 
+/* The first batch makes the collection, and the parts of a document must arrive in their order. */
+static bool may_overtake(const struct sender *s, const struct send_batch *b)
+{
+    return s->to->defers && s->has_stored && b->len > 0 && b->texts[0].part == 0;
+}
+
 static bool hand_over(struct sender *s)
 {
-    if (!await(s)) {
+    struct send_batch *b = s->filling;
+    if (!await(s, may_overtake(s, b) ? SEND_THREADS - 1 : 0)) {
         return false;
     }
-    if (s->filling->len == 0 && !s->filling->tells_progress) {
+    if (b->len == 0 && !b->tells_progress) {
         return true;
     }
     mutex_lock(&s->mutex);
-    s->sending = s->filling;
-    s->filling = s->sending == &s->batches[0] ? &s->batches[1] : &s->batches[0];
+    b->is_under_way = true;
+    s->waiting = b;
+    s->under_way++;
+    s->filling = s->batches;
+    while (s->filling->is_under_way) {
+        s->filling++;
+    }
     cond_broadcast(&s->changed);
     mutex_unlock(&s->mutex);
     return true;
@@ -506,7 +536,7 @@ bool sender_scan(struct sender *s, const struct ingest_file *file, uint32_t page
 
 bool sender_flush(struct sender *s)
 {
-    return hand_over(s) && await(s);
+    return hand_over(s) && await(s, 0);
 }
 
 enum shoal_err sender_end(struct sender *s, struct errbuf *why)
@@ -514,17 +544,14 @@ enum shoal_err sender_end(struct sender *s, struct errbuf *why)
     (void)sender_flush(s);
     s->filling->tells_progress = s->to->defers; /* Files without a text have not been counted. */
     (void)sender_flush(s);
-    mutex_lock(&s->mutex);
-    s->is_ending = true;
-    cond_broadcast(&s->changed);
-    mutex_unlock(&s->mutex);
-    thread_join(&s->thread);
+    end_threads(s);
     const enum shoal_err rc = s->rc;
     if (rc == SHOAL_OK && s->has_stored) {
         show_end(s);
     }
-    clear(&s->batches[0]);
-    clear(&s->batches[1]);
+    for (size_t i = 0; i <= SEND_THREADS; i++) {
+        clear(&s->batches[i]);
+    }
     cond_release(&s->changed);
     mutex_release(&s->mutex);
     return rc == SHOAL_OK ? SHOAL_OK : err_pass(why, &s->why);

@@ -1,12 +1,13 @@
 /* Ingest send: texts on their way to the collection.
  *
- * There are two batches. While a thread has the server embed and store one, the other is filled, so
- * that the embedder does not wait for files to be read. Batches are bounded by bytes.
+ * While a thread has the server embed and store one batch, the next is filled, so that the embedder
+ * does not wait for files to be read. If the vectors are deferred, two batches are under way, so
+ * that the server parses one while it indexes the other. Batches are bounded by bytes.
  *
  * A document that the server refuses is told of and costs no other. A server that is busy or away
  * for a while is asked again. Only what no file could pass ends it all.
  *
- * Threads: the one that fills; the other is inside. */
+ * Threads: the one that fills; the others are inside. */
 #ifndef SHOAL_SYNC_SEND_H
 #define SHOAL_SYNC_SEND_H
 
@@ -15,6 +16,7 @@
 #include "sync/files.h"
 #include "sync/store.h"
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -25,6 +27,7 @@
 /* Without embedding, the cost of a request is that of the pages of state.mdb which it touches. */
 #define SEND_DEFERRED_BYTES_MAX (2u << 20)
 #define SEND_TEXTS_MAX 512
+#define SEND_THREADS 2
 
 /* All but the first kind are steps on a file's way, of which nobody is told. */
 enum send_kind {
@@ -56,6 +59,7 @@ struct send_batch {
     size_t len;
     size_t bytes;
     bool tells_progress; /* It is sent even if it is empty. */
+    bool is_under_way;   /* The sender's mutex guards it. */
 };
 
 struct sender {
@@ -64,24 +68,25 @@ struct sender {
     struct ingest_report *report;
     uint64_t files_total;
 
-    struct send_batch batches[2];
+    struct send_batch batches[SEND_THREADS + 1];
     struct send_batch *filling; /* the caller's */
-    struct thread thread;
+    struct thread threads[SEND_THREADS];
     struct mutex mutex;
     struct cond changed;
     /* guarded by mutex */
-    struct send_batch *sending; /* the thread's; NULL: it waits */
+    struct send_batch *waiting; /* for a thread to take it; NULL: none */
+    size_t under_way;           /* batches that were handed over and are not done */
     bool is_ending;
     enum shoal_err rc; /* not SHOAL_OK: nothing can be stored any more */
     struct errbuf why;
     uint64_t files_done, chunks_done;
     struct estimate estimate;
-    /* the thread's */
-    bool has_collection;
-    bool has_stored;
-    bool is_old_server;         /* It keeps neither the reader nor the warnings. */
-    bool has_told_of_originals; /* that the collection does not keep them */
-    unsigned refused;           /* documents, before the first that was stored */
+    /* the threads' */
+    atomic_bool has_collection;
+    atomic_bool has_stored;
+    atomic_bool is_old_server;         /* It keeps neither the reader nor the warnings. */
+    atomic_bool has_told_of_originals; /* that the collection does not keep them */
+    atomic_uint refused;               /* documents, before the first that was stored */
 };
 
 /* The store outlives it. Of the files those will be sent that are not settled.

@@ -1,7 +1,7 @@
 /* Document store: where a synchronisation keeps its documents. The client has one over a handle
  * (client/ingest/collection_store.h), and the server one over its own service.
  *
- * Threads: a store is called by the thread that synchronises and by the one that sends. */
+ * Threads: a store is called by the thread that synchronises and by those that send. */
 #ifndef SHOAL_SYNC_STORE_H
 #define SHOAL_SYNC_STORE_H
 
