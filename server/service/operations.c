@@ -130,12 +130,12 @@ const struct operation operation_table[] = {
       NULL },
 
     /* searches */
-    { "query_points", "POST", "/collections/{c}/points/query", NEEDS_READ, OPTIONS_SEARCH, READS,
+    { "query_points", "POST", "/collections/{c}/points/query", NEEDS_READ, OPTIONS_SEARCH, SEARCHES,
       NULL },
     { "query_points_batch", "POST", "/collections/{c}/points/query/batch", NEEDS_READ,
       OPTIONS_SEARCH, SEARCHES, NULL },
-    { "search_points", "POST", "/collections/{c}/points/search", NEEDS_READ, OPTIONS_SEARCH, READS,
-      NULL },
+    { "search_points", "POST", "/collections/{c}/points/search", NEEDS_READ, OPTIONS_SEARCH,
+      SEARCHES, NULL },
     { "search_points_batch", "POST", "/collections/{c}/points/search/batch", NEEDS_READ,
       OPTIONS_SEARCH, SEARCHES, NULL },
     { "query_groups", "POST", "/collections/{c}/points/query/groups", NEEDS_READ, OPTIONS_READ,
