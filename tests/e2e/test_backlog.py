@@ -3,6 +3,7 @@ OCR twice. The embedders are those of a mock provider."""
 
 import base64
 import collections
+import contextlib
 import json
 import os
 import shutil
@@ -10,10 +11,12 @@ import subprocess
 import threading
 
 import pytest
+from grpc_calls import Grpc
+from machines import cli
 from mcp_messages import message
 from provider import whole
 from scans import PICTURE, PICTURE_SAYS, letter_with_scan
-from shoald import BIN, Shoald, scaled, until
+from shoald import BIN, Shoald, processes, scaled, until, wait_for_copies
 from test_embedder_change import Embedders, Notes, hold_once, text_of, vector_of
 
 MODEL = "old-embed"
@@ -117,6 +120,12 @@ def test_words_are_found_at_once_and_vectors_follow_through_a_kill_and_a_split(s
     assert answer["backlog"]["pending"] == 39 and "39 of 39" in answer["answer"]
     query = {"query": vector_of(MODEL, "thing3x")}
     assert "39 of 39" in server.call("POST", "/collections/first/points/query", query)[1]["warning"]
+    groups = server.call("POST", "/collections/first/points/query/groups",
+                         {**query, "group_by": "document"})
+    assert "39 of 39" in groups[1]["warning"]
+    with contextlib.closing(Grpc(server)) as db:
+        db.ok("Points/Search", f'collection_name: "first" limit: 1 vector: {query["query"]}')
+        assert "39 of 39" in db.trailers["shoal-warning"]
     until(lambda: notes.backlog().get("problem"), [server])
 
     provider.before = lambda _: DOWN
@@ -134,6 +143,33 @@ def test_words_are_found_at_once_and_vectors_follow_through_a_kill_and_a_split(s
     notes.check(texts)
     status, reply = server.call("POST", notes.path + "/search", {"text": "thing7x"})
     assert reply["result"]["backlog"] == {"pending": 0} and "warning" not in reply
+
+
+def test_other_gateways_go_on_after_a_move_and_after_a_restore(tmp_path):
+    with Embedders() as provider, processes(tmp_path, 3, "--provider", provider.url,
+                                            "--backup-to", tmp_path / "store") as nodes:
+        a, b, c = nodes
+        wait_for_copies(nodes)
+        until(lambda: all(node.ok("GET", "/v1/status")["models"] for node in nodes), nodes)
+        provider.before = lambda body: "lies near" in str(body) and DOWN
+        texts = {str(i): text_of(i) for i in range(40)}
+        Deferred(c, "moved").make(range(40), shard_number=3, replication_factor=1)
+        backup = a.ok("POST", "/v1/snapshots", {})["name"]
+        cli(a, "cluster", "drain", "c")
+        until(lambda: not any((c.data / "shards").iterdir()), nodes)
+        c.kill()
+        notes = Deferred(b, "moved")
+        assert notes.backlog()["pending"] == 40
+        provider.before = lambda _: None
+        notes.drain()
+        notes.check(texts)
+
+        b.ok("DELETE", "/collections/moved")
+        provider.requests.clear()
+        b.ok("POST", f"/v1/snapshots/{backup}/restore", {})
+        notes.drain()
+        notes.check(texts)
+        assert len(embedded(provider)) == 40
 
 
 def test_the_candidates_of_a_question_are_embedded_next_and_once(server, provider):

@@ -5,6 +5,7 @@ import pathlib
 import shutil
 import struct
 import subprocess
+import threading
 
 import pytest
 from machines import cli, create
@@ -107,6 +108,24 @@ def test_optimize_erases_a_removed_named_vector(server):
     server.ok("POST", "/v1/collections/named/optimize")
     assert holders(server.data, packed(50002)) == []
     assert holders(server.data, packed(50001))
+
+
+def test_an_erasure_that_meets_a_split_is_clean_only_when_it_says_so(server):
+    documents(server, "parted", "harbour", "lighthouse", "swanflu")
+    server.ok("POST", "/v1/collections/parted/optimize")
+    splitting = threading.Thread(target=cli, args=(server, "cluster", "split", "parted/0"))
+    splitting.start()
+
+    def is_clean():
+        erased = server.ok("POST", "/v1/collections/parted/documents/erase",
+                           {"documents": ["swanflu.txt"]})
+        return erased["receipt"]["complete"]
+
+    until(is_clean, [server])
+    assert holders(server.data, "swanflu") == []
+    splitting.join()
+    until(lambda: server.ok("GET", "/collections/parted/cluster")["shard_count"] == 2, [server])
+    assert holders(server.data, "swanflu") == [] and found(server, "parted", "lighthouse")
 
 
 def test_a_document_is_erased_with_a_receipt(server):

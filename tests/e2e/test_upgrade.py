@@ -9,14 +9,19 @@ import contextlib
 import functools
 import http.client
 import os
+import random
 import threading
+import time
+import urllib.error
+import urllib.request
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
+import test_word_segments as words
 from machines import until
-from shoald import BIN, MODELS, Beside, Shoald, wait_for_copies
+from shoald import ALL_ROLES, BIN, MODELS, Beside, Shoald, wait_for_copies
 from workload import Client, Documents, Points, Repeats
 
 PRESENT = str(BIN / "shoald")
@@ -127,6 +132,22 @@ def tenant_key(node: Shoald, name: str) -> str:
     return node.ok("POST", f"/v1/tenants/{name}/keys", {})["key"]
 
 
+def wait_until_known(cluster: Cluster, key: str, name: str) -> None:
+    """Each process has then heard of the key and the collection."""
+    for node in cluster.nodes:
+        wait(lambda node=node: node.call("POST", f"/collections/{name}/points/count", {},
+                                         headers={"api-key": key})[0] == 200, cluster.nodes)
+
+
+def start_documents(cluster: Cluster, key: str) -> None:
+    cluster.nodes[0].ok("PUT", "/v1/collections/docs", {"shard_number": 3})
+    cluster.collections.append("docs")
+    wait_until_known(cluster, key, "docs")
+    cluster.add(Documents(cluster.serving, "docs", "operator"))
+    cluster.add(Documents(cluster.serving, "docs", "ada", key))
+    cluster.let_clients_work()
+
+
 def start_clients(cluster: Cluster, key: str) -> None:
     first = cluster.nodes[0]
     cluster.create(first, "shared")
@@ -134,20 +155,11 @@ def start_clients(cluster: Cluster, key: str) -> None:
              {"field_name": "i", "field_schema": "integer"})
     first.ok("POST", "/collections/aliases", {"actions": [
         {"create_alias": {"collection_name": "shared", "alias_name": "alias"}}]})
-    if not IS_SHORT:
-        first.ok("PUT", "/v1/collections/docs", {"shard_number": 3})
-        cluster.collections.append("docs")
-    for node in cluster.nodes:  # Each has heard of the key and the collections.
-        wait(lambda node=node: all(
-            node.call("POST", f"/collections/{name}/points/count", {},
-                      headers={"api-key": key})[0] == 200 for name in cluster.collections),
-             cluster.nodes)
+    wait_until_known(cluster, key, "shared")
     cluster.add(Points(cluster.serving, "alias", 0))
     cluster.add(Points(cluster.serving, "shared", 1000, key))
     cluster.add(Repeats(cluster.serving, "shared", 2000))
     if not IS_SHORT:
-        cluster.add(Documents(cluster.serving, "docs", "operator"))
-        cluster.add(Documents(cluster.serving, "docs", "ada", key))
         # The ids of these writes change when the upgrade is complete.
         with_timeout = Repeats(cluster.serving, "shared", 3000)
         with_timeout.arguments = "?timeout=30&wait=true"
@@ -217,7 +229,8 @@ def assert_reserved_ids(cluster: Cluster, key: str) -> None:
 
 
 def upgrade(cluster: Cluster, order: str, end: Callable[[Shoald], None]) -> None:
-    """The first process also goes back once."""
+    """The first process also goes back once. Documents come after that, since an earlier version
+    refuses the text indexes that this one has changed."""
     first, *others = (cluster.nodes["abc".index(name)] for name in order)
     key = tenant_key(first, "ada")
     start_clients(cluster, key)
@@ -226,9 +239,14 @@ def upgrade(cluster: Cluster, order: str, end: Callable[[Shoald], None]) -> None
         cluster.replace(first, program, end)
         if program == PRESENT:
             cluster.copy_between_versions(first)
+        else:
+            start_documents(cluster, key)
     if not IS_SHORT:
         status, answer = first.call("POST", f"/v1/collections/{cluster.collections[-1]}/verify")
         assert status == 200 and "not all compared" in answer["warning"], answer
+        erased = first.ok("POST", "/v1/collections/docs/documents/erase", {"documents": ["none"]})
+        assert {node["name"]: node["state"] for node in erased["receipt"]["nodes"]} == {
+            node.data.name: "clean" if node is first else "too_old" for node in cluster.nodes}
     for node in others:
         if node is others[-1]:
             cluster.finish(cluster.mixed_clients)
@@ -259,3 +277,50 @@ def test_three_processes_with_a_secret_are_killed_and_upgraded_from_the_first(
 def test_two_processes_are_upgraded(tmp_path: Path) -> None:
     with earlier_cluster(tmp_path, 2) as cluster:
         upgrade(cluster, "ba", Shoald.end)
+
+
+@needs_earlier
+def test_words_and_originals_are_converted_through_kills(tmp_path: Path) -> None:
+    draw = random.Random(int(os.environ.get("SHOAL_TEST_SEED", "1")))
+    files = {f"{n}.md": f"File {n}.\n\n<!-- {draw.randbytes(40000).hex()} -->".encode()
+             for n in range(60)}
+    server = Shoald(tmp_path / "data", roles=ALL_ROLES, kinds=["embedder"])
+
+    def originals() -> dict[str, bytes]:
+        """Versions before 0.3.0 keep none."""
+        found = {}
+        for name in files:
+            url = f"http://{server.http}/v1/collections/files/files/{name}"
+            with contextlib.suppress(urllib.error.HTTPError), urllib.request.urlopen(url) as file:
+                found[name] = file.read()
+        return found
+
+    def answers() -> list[Any]:
+        return [words.count(server, "all"), words.count(server, "m3"), *words.ranked(server)]
+
+    server.command[0] = EARLIER
+    with server:
+        server.wait_models()
+        server.ok("PUT", "/collections/c", {"vectors": {}, "shard_number": 1})
+        server.ok("PUT", "/collections/c/index?wait=true",
+                  {"field_name": "text", "field_schema": {"type": "text", "scoring": True}})
+        assert all(words.upsert(server, batch) == 200 for batch in range(100))
+        server.ok("PUT", "/v1/collections/files", {"shard_number": 1})
+        for name, content in files.items():
+            server.call("PUT", f"/v1/collections/files/files/{name}", content)
+        expected, kept = answers(), originals()
+    assert kept in (files, {})
+    server.command[0] = PRESENT
+    for turn in range(40):
+        server.start()
+        if turn % 4 == 3:
+            assert answers() == pytest.approx(expected, rel=1e-5) and originals() == kept
+        time.sleep(draw.random() * 0.005 * turn)
+        server.kill()
+    with server:
+        for name in "c", "files":
+            server.ok("POST", f"/v1/collections/{name}/optimize")
+            server.ok("POST", f"/v1/collections/{name}/verify")
+        wait(lambda: len(list(server.data.glob("shards/*/attachments/*"))) == len(kept), [server])
+        assert answers() == pytest.approx(expected, rel=1e-5) and originals() == kept
+        assert words.files(server.data)
