@@ -104,7 +104,10 @@ static enum shoal_err save(struct word_step *t, struct errbuf *why)
     }
     rc = word_segment_save(made, &s->words.files, &t->segment, why);
     word_segment_unref(made);
-    return rc;
+    /* Reading the file back spares the first search for each word its page faults and checks. */
+    return rc != SHOAL_OK || word_segment_check(t->segment)
+               ? rc
+               : err_set(why, SHOAL_EIO, "a word segment was not read back as it was written");
 }
 
 /* It adds next to nothing to state.mdb, and may free much, so it may use the reserve. */

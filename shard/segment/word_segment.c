@@ -221,6 +221,9 @@ bool word_segment_check(struct word_segment *s)
     }
     for (uint32_t i = 0; is_valid && i < s->head.buckets; i++) {
         is_valid = bucket_is_valid(s, i);
+        if (s->file != 0) {
+            atomic_store_explicit(&s->is_checked[i], is_valid, memory_order_relaxed);
+        }
     }
     if (!is_valid) {
         word_segment_mark_damaged(s);
