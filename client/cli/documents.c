@@ -3,6 +3,8 @@
  *
  * On the command line a document may be called by its id or, where its file is still there, by any
  * path that leads to the file. A tenant's document is named together with --tenant. */
+#include "client/cli/documents.h"
+
 #include "base/mem.h"
 #include "client/cli/cli.h"
 #include "client/cli/table.h"
@@ -270,8 +272,7 @@ static int refuse_for_tenants(const char *word, struct json_value list)
     return code;
 }
 
-/* The id of the document that a word means, by mem_alloc. */
-static int find_id(struct cli *cli, const char *word, char **id)
+int documents_find_id(struct cli *cli, const char *word, char **id)
 {
     char text[SHOAL_WHY_MAX];
     char *address = address_of(word);
@@ -439,7 +440,7 @@ static int for_each(struct cli *cli, int (*what)(struct cli *cli, const char *id
     int worst = CLI_OK;
     for (size_t i = 2; i < cli->words_len; i++) {
         char *id = NULL;
-        int code = find_id(cli, cli->words[i], &id);
+        int code = documents_find_id(cli, cli->words[i], &id);
         code = code == CLI_OK ? what(cli, id) : code;
         worst = code > worst ? code : worst;
         mem_free(id);

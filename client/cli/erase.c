@@ -1,6 +1,8 @@
 /* `shoal erase`: deletes documents or a tenant, erases them from the disks, and prints the receipt.
- * Ids are taken as they are written, so that the command can be repeated for a new receipt. */
-#include "client/cli/cli.h"
+ * Documents are named as for `shoal documents`. Without any it gives a new receipt. */
+#include "base/mem.h"
+#include "client/cli/documents.h"
+#include "client/cli/folder.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -60,7 +62,7 @@ static int tell(const struct cli *cli, struct json_value result)
     }
     for (struct json_iter it = json_iter(nodes); json_next(&it, NULL, &v);) {
         if (!slice_is(cli_text(v, "state", ""), "clean")) {
-            return cli_fail("not all nodes are clean yet; repeat this for a new receipt");
+            return cli_fail("not all nodes are clean yet; ask for a new receipt later");
         }
     }
     return code;
@@ -91,8 +93,15 @@ static int erase_documents(struct cli *cli, const char *tenant)
     struct buf body;
     json_begin_body(&w, &body, BODY_MAX);
     json_open_array(&w, "documents");
+    int worst = CLI_OK;
     for (size_t i = 1; i < cli->words_len; i++) {
-        json_put_str(&w, cli->words[i]);
+        char *id = NULL;
+        const int found = documents_find_id(cli, cli->words[i], &id);
+        if (found == CLI_OK) {
+            json_put_str(&w, id);
+        }
+        worst = found > worst ? found : worst;
+        mem_free(id);
     }
     json_end_array(&w);
     cli_put_shard_key(&w, cli);
@@ -100,14 +109,18 @@ static int erase_documents(struct cli *cli, const char *tenant)
     const char *text = buf_cstr(&body);
     const int code = text == NULL ? cli_fail(err_text(body.failed)) : send(cli, path, text);
     buf_release(&body);
-    return code;
+    return code > worst ? code : worst;
 }
 
 static int run_erase(struct cli *cli)
 {
     char path[CLI_PATH_MAX];
     const char *tenant = config_string(cli->options, "tenant");
-    if (cli->words_len >= 2) {
+    if (cli->words_len > 0 && folder_is_path(cli->words[0])) {
+        return cli_fail("a folder's index has what the folder has: delete the file, and run any "
+                        "command on the folder");
+    }
+    if (cli->words_len > (tenant == NULL ? 0U : 1U)) {
         return erase_documents(cli, tenant);
     }
     if (cli->words_len > 0 || tenant == NULL) {
@@ -120,7 +133,8 @@ static int run_erase(struct cli *cli)
 
 static const struct command_usage usages[] = {
     { "erase NAME ID...", "deletes documents from all disks, and prints a receipt" },
-    { "erase --tenant TENANT", "does so for a tenant with all its data" },
+    { "erase NAME", "erases what was deleted before, for a new receipt" },
+    { "erase --tenant TENANT", "deletes a tenant with all its data from all disks" },
 };
 
 const struct cli_command cli_erase_command = {

@@ -183,13 +183,25 @@ def test_a_tenant_is_erased_by_the_operator_alone(server):
     status, _ = server.call("POST", "/v1/collections/shared/documents/erase",
                             {"documents": ["otterpox.txt"]}, headers=key)
     assert status == 403
-    assert "another owner" in cli(server, "erase", "shared", "otterpox.txt")
+    assert "name one with --tenant: ada" in cli(server, "erase", "shared", "otterpox.txt", code=1)
     cli(server, "erase", "shared", "otterpox.txt", "--tenant", "ada")
     assert holders(server.data, "otterpox") == [] != holders(server.data, "molerash")
     assert "node a: clean" in cli(server, "erase", "--tenant", "ada")
     assert holders(server.data, "molerash") == []
     assert found(server, "shared", "harbour")
-    cli(server, "erase", "shared", code=2)
+    cli(server, "erase", "shared", "--tenant", "ada", code=2)
+
+
+def test_a_file_is_erased_by_any_path_and_a_miss_is_a_failure(server, tmp_path, monkeypatch):
+    documents(server, "paths", "harbour")
+    (tmp_path / "plan.txt").write_text("The plan is called wrenfever.")
+    monkeypatch.chdir(tmp_path)
+    cli(server, "ingest", "paths", "plan.txt")
+    assert "deleted now: 1" in cli(server, "erase", "paths", str(tmp_path / "plan.txt"))
+    assert holders(server.data, "wrenfever") == []
+    assert 'no document "plan.txt"' in cli(server, "erase", "paths", "plan.txt", code=1)
+    assert "node a: clean" in cli(server, "erase", "paths")
+    assert "delete the file" in cli(server, "erase", "./paths", "plan.txt", code=1)
 
 
 def test_a_collection_sleeps_without_deleted_points_and_a_dropped_one_leaves(server):

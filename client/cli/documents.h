@@ -1,0 +1,11 @@
+/* What `shoal documents` shares with `shoal erase`. */
+#ifndef SHOAL_CLIENT_CLI_DOCUMENTS_H
+#define SHOAL_CLIENT_CLI_DOCUMENTS_H
+
+#include "client/cli/cli.h"
+
+/* Finds the document that an id or a path means, in the collection that is the command's first
+ * word. Returns the exit code, and has told of a failure. The caller frees *id with mem_free. */
+int documents_find_id(struct cli *cli, const char *word, char **id);
+
+#endif
