@@ -130,6 +130,7 @@ static enum shoal_err on_part(void *arg, const struct extract_part *part, struct
                               .is_part = part->number > 0 || !part->is_last,
                               .part = r->part,
                               .is_last = part->is_last };
+    text.file_follows = r->file->needs_original && r->file->bytes <= STORE_ORIGINAL_BYTES_MAX;
     buf_init(&text.original, STORE_ORIGINAL_BYTES_MAX + 1);
     const enum shoal_err rc = part->is_last && r->options.keep_originals
                                   ? read_original(r, &text.original, why)

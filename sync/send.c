@@ -106,6 +106,9 @@ static void put_document(const struct sender *s, struct json_writer *w, const st
     if (t->original.len > 0 && !s->is_old_server) {
         put_original(w, buf_slice(&t->original));
     }
+    if (t->file_follows) {
+        json_member_bool(w, "file_follows", true);
+    }
     if (t->warnings.len > 0 && !s->is_old_server) {
         json_key(w, "warnings");
         extract_put_warnings(w, buf_slice(&t->warnings));

@@ -50,6 +50,7 @@ struct send_text {
     uint32_t pages;      /* as in struct extract_part */
     uint32_t line;       /* of the file, with which it begins; 0: not known */
     bool is_part;
+    bool file_follows; /* Its original is sent later. */
     uint32_t part;
     bool is_last;
 };

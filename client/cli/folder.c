@@ -653,7 +653,7 @@ enum shoal_err folder_await(struct folder *f, const struct folder_listener *list
             "%" PRIu64 " passage%s to embed, %zu scan%s to read, %zu original%s to keep%s",
             s.pending, plural((double)s.pending), s.rest.scans, plural((double)s.rest.scans),
             s.rest.originals, plural((double)s.rest.originals), left);
-        if (!s.is_patient) {
+        if (!s.is_patient && !(listener->needs_originals && s.rest.originals > 0)) {
             if (!quiet) {
                 tell_of_file("with --wait, or while `shoal ui` runs, the index is completed", text,
                              strlen(text));

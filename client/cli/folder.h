@@ -48,6 +48,7 @@ struct folder_listener {
     bool (*is_outdated)(void *arg);
     void (*on_current)(void *arg); /* when a long pass has stored all removals and edits */
     void *arg;
+    bool needs_originals; /* folder_await waits for them, however long that takes. */
 };
 
 /* Brings the index up to date: stores the files that are new or changed, and removes those that are

@@ -1,5 +1,6 @@
 /* shoal grep: the lines of documents that have a text or match a regular expression. */
 #include "client/cli/cli.h"
+#include "client/cli/folder.h"
 
 #include <stdio.h>
 
@@ -68,7 +69,7 @@ static int run_grep(struct cli *cli)
     struct buf body;
     buf_init(&body, BODY_MAX);
     put_query(cli, limit, SLICE_LIT(""), &body);
-    int code = cli_refresh(cli, NULL);
+    int code = cli_refresh(cli, &(struct folder_listener){ .needs_originals = true });
     for (bool has_more = true; code == CLI_OK && has_more;) {
         struct json_doc *doc = NULL;
         struct json_value page, lines, line;

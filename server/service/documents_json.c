@@ -179,6 +179,8 @@ static const struct json_key document_keys[] = {
     { JSON_TO(struct slice, "file", struct document_in, file, take_data), .type = &json_slice_type,
       .description = "The file that `text` was read from, in base64, to keep as the original. With "
                      "`hash` and no `text`, it is added to the stored version with that hash." },
+    { JSON_TO_BOOL("file_follows", struct document_in, file_follows),
+      .description = "With `true`, `file` is sent later. Until then, `grep` warns." },
     { JSON_BY("part", take_part), .max = DOCUMENT_PARTS_MAX,
       .description = "The number of this part, from 0, if the document comes in parts." },
     { JSON_TO_BOOL("last", struct document_in, is_last),

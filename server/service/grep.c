@@ -4,6 +4,8 @@
 #include "server/collection/strict_hold.h"
 #include "server/service/request.h"
 
+#include <inttypes.h>
+
 static const struct json_key query_keys[] = {
     { JSON_TO_TEXT("pattern", struct grep_query, pattern), .required = true,
       .description = "The text that a line must have, as it is written." },
@@ -60,8 +62,16 @@ static enum shoal_err grep(struct call *call, const void *request, void *reply)
 {
     const struct grep_query *q = request;
     const struct strict_read read = { .limit = q->limit, .cost = 1 };
-    const enum shoal_err rc = strict_hold_read(call_strict(call), &read);
-    return rc == SHOAL_OK ? grep_documents(call->part, &call->ctx, q, reply, &call->why) : rc;
+    const struct grep_page *page = reply;
+    enum shoal_err rc = strict_hold_read(call_strict(call), &read);
+    rc = rc == SHOAL_OK ? grep_documents(call->part, &call->ctx, q, reply, &call->why) : rc;
+    if (rc != SHOAL_OK || page->awaiting == 0) {
+        return rc;
+    }
+    return call_warn(call,
+                     "the originals of %" PRIu64
+                     " documents are not stored yet, so their markup was not searched",
+                     page->awaiting);
 }
 
 const struct handler grep_handler = {

@@ -341,6 +341,15 @@ def test_a_folder_keeps_its_vectors_and_scans_if_renamed_or_asked_in_part(tmp_pa
     assert len(home.reader.starts("--parts-by-ocr")) == 1
 
 
+def test_grep_waits_for_the_originals_of_a_large_folder(tmp_path, provider):
+    home = Home(tmp_path, provider)
+    provider.before = lambda body: "lies near" in str(body) and DOWN
+    for i in range(400):
+        home.write(f"notes/{i}.md", f"{text_of(i)}\n\n<!-- hidden{i} -->\n")
+    found = home.start("grep", "./notes", "hidden").communicate(None, scaled(120))[0]
+    assert len(found.splitlines()) == 400
+
+
 def test_a_folder_answers_and_forgets_while_ocr_and_the_embedder_are_busy(tmp_path, provider):
     def search(text):
         request = message("tools/call", name="search", arguments={"text": text})

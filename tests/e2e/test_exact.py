@@ -144,6 +144,26 @@ def test_chunks_of_earlier_versions_give_their_lines_and_headings(server):
     assert next(pages(server, "gapless", "Berth 7"))["lines"][0]["approximate"]
 
 
+def test_a_page_is_searched_as_a_file_once_its_original_has_followed(server):
+    create(server, "later")
+    path = "/v1/collections/later"
+    page = '<img alt="A chart of the quay"><h1>Tides</h1>\n<p>See <a href="x">the quay</a>.</p>\n'
+    document = {"id": "a.html", "hash": "1"}
+    server.ok("PUT", f"{path}/documents", {"documents": [
+        {**document, "type": "text/html", "text": page, "file_follows": True}]})
+    question = {"question": 'Which files mention "quay"?'}
+    reply = server.call("POST", f"{path}/grep", {"pattern": "href="})[1]
+    assert reply["result"]["lines"] == [] and "not stored yet" in reply["warning"]
+    answer = server.ok("POST", f"{path}/ask", question)
+    assert "≥ 1" in answer["answer"] and answer["verdict"] == "unverified"
+
+    server.ok("PUT", f"{path}/documents", {"documents": [
+        {**document, "file": base64.b64encode(page.encode()).decode()}]})
+    reply = server.call("POST", f"{path}/grep", {"pattern": "href="})[1]
+    assert [line["line"] for line in reply["result"]["lines"]] == [2] and "warning" not in reply
+    assert server.ok("POST", f"{path}/ask", question)["verdict"] == "verified"
+
+
 def test_no_expression_takes_without_end(server):
     create(server, "long")
     store(server, "long", {"a": "a" * 9000 + " needle " + "é" * 2000})

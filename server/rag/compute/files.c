@@ -15,7 +15,7 @@
 
 #define SHOWN_MAX 40               /* documents that are cited, or named out of all */
 #define MATCHED_MAX GREP_LINES_MAX /* documents that are read for a list */
-#define COMPARED_MAX 5000 /* Of more documents, none is chosen as the latest. */
+#define COMPARED_MAX 5000          /* Of more documents, none is chosen as the latest. */
 #define PAGE_POINTS 128
 #define SCRATCH_BYTES_MAX (256u << 20)
 #define TEXT_BYTES_MAX (4u << 20)
@@ -107,8 +107,8 @@ struct mentions {
     struct grep_query list[TERMS_MAX];
     size_t len;
     size_t literals; /* so many of them */
-    bool
-        drops_words; /* Ordinary words beside a literal, as in "the function f_1", are not asked. */
+    /* Ordinary words beside a literal, as in "the function f_1", are not asked. */
+    bool drops_words;
 };
 
 static void add_mention(struct slice question, const struct question_terms *q, term_set terms,
@@ -198,7 +198,7 @@ static enum shoal_err grep_files(const struct compute_request *r, struct mention
             kept += k < page.len;
         }
         f->len = kept;
-        f->is_cut = f->is_cut || page.next.len > 0;
+        f->is_cut = f->is_cut || page.next.len > 0 || page.awaiting > 0;
         *has_searched = page.documents > 0;
     }
     return f->list == NULL ? SHOAL_ENOMEM : SHOAL_OK;

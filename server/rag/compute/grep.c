@@ -141,16 +141,17 @@ static enum shoal_err search_document(struct grep *g, const struct shard_record 
     }
     g->is_skipped = false;
     g->out->documents++;
-    for (uint32_t parts = 0; may_go_on(g); g->at.lines = 0) {
+    for (struct document_extent extent; may_go_on(g); g->at.lines = 0) {
         arena_reset(scratch);
         g->lines_read = 0;
         const enum shoal_err rc = documents_read_lines(g->collection, &ctx, first, g->at.part,
-                                                       search_line, g, &parts, g->why);
+                                                       search_line, g, &extent, g->why);
         g->bytes++; /* A part without lines is progress, too. */
         if (rc != SHOAL_OK || g->rc != SHOAL_OK) {
             return rc != SHOAL_OK ? rc : g->rc;
         }
-        if (g->is_paused || g->is_skipped || g->at.part >= parts - 1) {
+        if (g->is_paused || g->is_skipped || g->at.part >= extent.parts - 1) {
+            g->out->awaiting += extent.awaits_original;
             break;
         }
         g->at.part++;

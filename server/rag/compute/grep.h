@@ -34,6 +34,7 @@ struct grep_page {
     struct grep_line *lines;
     size_t len;
     uint64_t documents; /* that were read, in whole or in part */
+    uint64_t awaiting;  /* of those, texts whose originals have not come yet */
     bool is_stopped;    /* The bound on bytes or on time has ended it. */
     struct slice next;  /* empty: all is searched */
 };

@@ -182,6 +182,7 @@ enum shoal_err documents_head_read(struct slice payload, struct arena *arena,
         out->parts = (uint32_t)parts;
     }
     out->has_file = json_get(root, "file", &v);
+    out->awaits_file = !out->has_file && json_is_true(root, "file_follows");
     read_next(root, out);
     rc = read_points(root, arena, out);
     const struct {

@@ -14,6 +14,7 @@
  *     "original"   the object that the client gave under this name, if any
  *     "file"       {"size", "type"}: the file's bytes are this point's attachment
  *                  (documents_original.h)
+ *     "file_follows"  true: "file" was to come later, unless it is there by now
  *     "scan"       what a copy of the file needs to do without OCR (documents_scan.h)
  *     "revision"   names the write that has begun to replace or delete the document and has more to
  *                  do; "chunk_ids" then has old points, too
@@ -72,7 +73,8 @@ struct documents_head {
     struct slice title;
     struct slice metadata; /* JSON object; empty: none */
     bool has_file;
-    uint32_t parts; /* 1.. */
+    bool awaits_file; /* Its sender has announced one, which has not come yet. */
+    uint32_t parts;   /* 1.. */
     uint64_t next_chunk, next_begin;
     struct point_id *points;
     size_t points_len;

@@ -33,6 +33,8 @@ struct joined_chunks {
     uint64_t chunks_max;  /* So is one with this number or a higher one. */
     struct slice section; /* of the last chunk of an earlier version */
     bool is_approximate;
+    bool
+        has_lines; /* Only the readers of text files tell them. A mail's bytes are not its words. */
 };
 
 /* --- joining ---------------------------------------------------------------------------------- */
@@ -117,6 +119,7 @@ static enum shoal_err add_chunk(struct joined_chunks *j, const struct shard_reco
     (void)buf_append_slice(&j->text, line_from(own, overlap < own.len ? overlap : own.len));
     j->end = overlap < own.len ? end : j->end;
     j->next_chunk = number + 1;
+    j->has_lines = j->has_lines || start.mark.line > 0;
     j->chunks[j->len++] = start;
     return j->text.failed != SHOAL_OK ? j->text.failed : j->marks.failed;
 }
@@ -224,7 +227,7 @@ static enum shoal_err fetch_text(const struct collection *c, const struct query_
 
 enum shoal_err documents_read_lines(const struct collection *c, const struct query_context *ctx,
                                     const struct shard_record *first, uint32_t part,
-                                    document_line_fn *each, void *arg, uint32_t *parts,
+                                    document_line_fn *each, void *arg, struct document_extent *out,
                                     struct errbuf *why)
 {
     const struct shard_fetch what = { .with_payload = true };
@@ -236,7 +239,7 @@ enum shoal_err documents_read_lines(const struct collection *c, const struct que
     buf_init(&j.text, SIZE_MAX / 2);
     buf_init(&j.marks, SIZE_MAX / 2);
     enum shoal_err rc = documents_head_read(first->payload, ctx->arena, &head);
-    *parts = head.parts;
+    *out = (struct document_extent){ head.parts, head.awaits_file };
     if (rc == SHOAL_OK && part > 0) {
         rc = fetch_part(c, ctx, first, part, &head, why);
     }
@@ -244,12 +247,12 @@ enum shoal_err documents_read_lines(const struct collection *c, const struct que
         rc = query_fetch(c, ctx, head.points, head.points_len, &what, &found, why);
     }
     rc = rc == SHOAL_OK ? join(&j, &found) : rc;
-    /* Only the readers of text files tell lines. The bytes of a mail, say, are not its words. */
-    if (rc == SHOAL_OK && head.has_file && j.len > 0 && j.chunks[0].mark.line > 0) {
+    out->awaits_original = out->awaits_original && j.has_lines;
+    if (rc == SHOAL_OK && head.has_file && j.has_lines) {
         rc = fetch_text(c, ctx, &first->id, &file, why);
     }
     if (rc == SHOAL_OK && file.len > 0) {
-        *parts = 1;
+        out->parts = 1;
         give_original(&j, file, each, arg);
     } else if (rc == SHOAL_OK) {
         give_joined(&j, each, arg);

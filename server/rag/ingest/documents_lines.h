@@ -19,10 +19,18 @@ struct document_line {
 /* The line is borrowed during the call. False ends the reading. */
 typedef bool document_line_fn(void *arg, const struct document_line *line);
 
-/* Reads the lines of one part of a document, in their order, and tells how many parts there are.
- * `first` is the document's first chunk. The part stays in ctx->arena. Errors as query_fetch's. */
-SHOAL_MUST_CHECK enum shoal_err documents_read_lines(
-    const struct collection *c, const struct query_context *ctx, const struct shard_record *first,
-    uint32_t part, document_line_fn *each, void *arg, uint32_t *parts, struct errbuf *why);
+struct document_extent {
+    uint32_t parts;
+    bool awaits_original; /* The lines are not yet those of the file. */
+};
+
+/* Reads the lines of one part of a document, in their order. `first` is the document's first chunk.
+ * The part stays in ctx->arena. Errors as query_fetch's. */
+SHOAL_MUST_CHECK enum shoal_err documents_read_lines(const struct collection *c,
+                                                     const struct query_context *ctx,
+                                                     const struct shard_record *first,
+                                                     uint32_t part, document_line_fn *each,
+                                                     void *arg, struct document_extent *out,
+                                                     struct errbuf *why);
 
 #endif

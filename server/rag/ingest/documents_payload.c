@@ -81,6 +81,9 @@ void documents_put_whole(struct json_writer *w, const struct documents_batch *b,
     if (d->reader.len > 0 || d->is_part) {
         json_member_string(w, "reader", d->reader);
     }
+    if (d->file_follows || d->is_part) {
+        json_member_bool(w, "file_follows", d->file_follows);
+    }
     if (d->warnings.len > 0 || d->is_part) {
         json_member_raw(w, "warnings", d->warnings.len > 0 ? d->warnings : SLICE_LIT("[]"));
     }
