@@ -27,6 +27,7 @@
 struct extra {
     uint32_t row;
     uint32_t next; /* in `extras`, or NONE */
+    uint32_t len;  /* of the chain from here on; under the dot product a few rows get most links */
 };
 
 struct encode {
@@ -44,6 +45,11 @@ struct encode {
     struct errbuf *why;
 };
 
+static uint32_t extras_of(const struct encode *e, uint32_t row)
+{
+    return e->extra_head[row] == NONE ? 0 : e->extras[e->extra_head[row]].len;
+}
+
 static size_t list_len(const struct encode *e, uint32_t row, unsigned layer)
 {
     size_t cap = 0;
@@ -52,12 +58,7 @@ static size_t list_len(const struct encode *e, uint32_t row, unsigned layer)
     while (len < cap && list[len] >= 0) {
         len++;
     }
-    if (layer == 0) {
-        for (uint32_t x = e->extra_head[row]; x != NONE; x = e->extras[x].next) {
-            len++;
-        }
-    }
-    return len;
+    return layer == 0 ? len + extras_of(e, row) : len;
 }
 
 static void meet(struct encode *e, uint32_t row)
@@ -115,7 +116,9 @@ static enum shoal_err reach_all(struct encode *e)
             return err_set(e->why, SHOAL_ECANCELED, "the build was cancelled");
         }
         const uint32_t from = find_from(e, row);
-        e->extras[e->extras_len] = (struct extra){ .row = row, .next = e->extra_head[from] };
+        e->extras[e->extras_len] = (struct extra){ .row = row,
+                                                   .next = e->extra_head[from],
+                                                   .len = extras_of(e, from) + 1 };
         e->extra_head[from] = (uint32_t)e->extras_len++;
         meet(e, row);
         walk_on(e);
