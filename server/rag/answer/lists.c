@@ -55,7 +55,8 @@ static bool is_introduced_by(const struct list_piece *b, const struct list_piece
     const struct slice above = a->listing.above;
     const struct slice context = b->passage->context;
     return slice_equal(above, b->listing.above) ||
-           (above.len > 0 && memmem(context.data, context.len, above.data, above.len) != NULL);
+           (above.len > 0 && context.len > 0 &&
+            memmem(context.data, context.len, above.data, above.len) != NULL);
 }
 
 /* `list` has the items so far of the list that `a` begins. A piece may repeat the last of them. */
