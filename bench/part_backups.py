@@ -51,7 +51,7 @@ def upload(server: Server, number: int, draw: random.Random) -> None:
 def fill(server: Server, points: int, files: int, draw: random.Random) -> None:
     server.wait_models()
     server.call("PUT", "/collections/texts",
-                {"vectors": {"size": 4, "distance": "Dot"}, "shard_number": 1})
+                {"vectors": {"size": 4, "distance": "Euclid"}, "shard_number": 1})
     server.call("PUT", "/collections/texts/index?wait=true",
                 {"field_name": "document", "field_schema": "keyword"})
     for at in range(0, points, BATCH):
