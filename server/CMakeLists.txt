@@ -37,6 +37,14 @@ if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/process/main_shoald.c")
         SOURCES process/main_shoald.c
         ROOMS server)
     add_dependencies(shoald shoal-extract) # it stores no document without it
+    if(SHOAL_SANITIZE)
+        # A sanitizer makes the models' kernels so slow that end-to-end tests take hours. The server
+        # gets plain copies, which come before those of the room; the unit tests keep the others.
+        file(GLOB kernels "${PROJECT_SOURCE_DIR}/slm/kernel/*.c")
+        target_sources(shoald PRIVATE ${kernels})
+        target_link_libraries(shoald PRIVATE Shoal::llama)
+        set_source_files_properties(${kernels} PROPERTIES COMPILE_OPTIONS "-O2;-fno-sanitize=all")
+    endif()
     shoal_install(shoald "${CMAKE_INSTALL_BINDIR}")
 endif()
 
