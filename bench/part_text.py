@@ -8,7 +8,8 @@ more; Shoal's include its log, and its disk is the whole data directory of the r
 
 Shoal's CPU time is the server's, with HTTP. The peers run in this process, and the time in which
 Python prepares their batches is not counted. A search of Shoal is timed inside the server, with the
-ids of its hits; tantivy looks up no ids. Both search the segments that the load has left, in turns.
+ids of its hits; tantivy looks up no ids. Both search the segments that the load has left, in turns,
+with their files in the page cache.
 """
 
 import contextlib
@@ -136,6 +137,8 @@ def measure(bench: Any, texts: Texts, rows: int, searches: bool) -> None:
                 f"{cost['disk'] / text_bytes:.2f} on disk; {cost['cpu_s']:.1f} s of CPU, "
                 f"{cost['cpu_s'] / costs['tantivy']['cpu_s']:.2f} of tantivy's")
         if searches:
+            for file in filter(Path.is_file, folder.rglob("*")):
+                file.read_bytes()  # A machine may evict the pages of the engine that waits.
             search(bench, server, folder / "tantivy", texts.held_out)
 
 
