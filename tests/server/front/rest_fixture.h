@@ -11,6 +11,7 @@
 #include "server/front/http/routes.h"
 #include "server/gateway/gateway_config.h"
 #include "server/models/routing/model_router.h"
+#include "server/rag/backlog.h"
 #include "tests/support/http_client.h"
 #include "wire/message.h"
 
@@ -267,11 +268,13 @@ static inline void start_rest(struct rest_fixture *f, const char *limits)
                                                 .rand = rand_system(),
                                                 .join = "tcp://127.0.0.1:1" };
     must(directory_open(&directory, &f->directory, &why), &why);
+    static struct backlog unused;
     const struct gateway_config gateway = {
         .directory = f->directory,
         .peers = f->peers,
         .limiter = f->limiter,
         .model_router = f->model_router,
+        .backlog = &unused,
         .metrics = f->metrics,
         .clock = clock_real(),
         .rand = rand_system(),
