@@ -16,6 +16,8 @@
 #define NS_PER_S UINT64_C(1000000000)
 #define WITHIN_MS (UINT64_C(24) * 3600 * 1000)
 #define ROUND_NS (2 * NS_PER_S)
+/* A look at all shards costs a transaction for each, so a long wait is measured coarsely. */
+#define LOOKS_A_WAIT 64
 #define RETRY_MAX_NS (64 * NS_PER_S)
 #define FINISH_NS (30 * NS_PER_S)
 /* After a start the first requests have the disk to themselves. */
@@ -31,6 +33,7 @@ struct eraser {
     uint64_t wait_ns;    /* A removal waits so long for its erasure to begin. */
     uint64_t started_ns; /* These two are immutable. */
     uint64_t unknown_due_ns;
+    uint64_t look_due_ns; /* The shards' thread uses this. */
     /* The files' thread uses these. */
     uint64_t catalog_due_ns;
     bool has_wiped;
@@ -229,7 +232,12 @@ static enum shoal_err round_of_shards(struct eraser *e, struct errbuf *why)
     const struct stray_sweep sweep = { .damaged_until_s = due.due_s };
     const enum shoal_err owed = erase_owed(e, why);
     const enum shoal_err swept = stray_copies_sweep(e->config.node, &sweep, why);
-    const enum shoal_err rc = erase_shards(e->config.node, &due, why);
+    const uint64_t now_ns = clock_mono_ns(e->config.clock);
+    enum shoal_err rc = SHOAL_OK;
+    if (now_ns >= e->look_due_ns) {
+        rc = erase_shards(e->config.node, &due, why);
+        e->look_due_ns = rc == SHOAL_OK ? now_ns + (e->wait_ns / LOOKS_A_WAIT) : 0;
+    }
     return rc != SHOAL_OK ? rc : (swept != SHOAL_OK ? swept : owed);
 }
 

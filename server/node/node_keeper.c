@@ -398,7 +398,7 @@ static void close_shard(struct node *n, struct node_shard *h)
     h->busy = true;
     mutex_unlock(&n->mutex);
     const bool may_close = shard_rests(shard);
-    const uint32_t unerased_s = shard_unerased_since(shard);
+    const uint32_t unerased_s = may_close ? shard_unerased_since(shard) : ERASURE_UNKNOWN;
     if (may_close) {
         info = print_info(shard);
         shard_shelve(shard);
