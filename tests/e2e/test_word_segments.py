@@ -43,7 +43,9 @@ def test_words_outlive_a_kill_damage_and_a_snapshot(tmp_path):
                   {"field_name": "text", "field_schema": {"type": "text", "scoring": True}})
         for batch in range(12):
             assert upsert(server, batch) == 200
-        until(lambda: files(data), [server])
+        # A file counts only once state.mdb lists it, and the shard is yellow until then.
+        until(lambda: files(data) and server.ok("GET", "/collections/c")["status"] == "green",
+              [server])
         assert upsert(server, 12) == 200  # These words are in memory alone.
         scores = ranked(server)
         server.kill()
