@@ -24,6 +24,11 @@ bool catalog_recovery_is_lost(const struct catalog_recovery *r, uint64_t node)
     return found;
 }
 
+static bool survives(const struct catalog_recovery *r, const struct catalog_replica *replica)
+{
+    return !replica->is_gone && !catalog_recovery_is_lost(r, replica->node);
+}
+
 static bool is_touched(const struct catalog_recovery *r, const struct catalog_shard *shard)
 {
     bool found = false;
@@ -49,7 +54,7 @@ static struct quorum count(const struct catalog_recovery *r, const struct catalo
         const struct catalog_replica *replica = &shard->replicas[i];
         const bool votes = after ? !replica->leaves : !replica->comes;
         q.voters += votes;
-        q.survivors += votes && !replica->is_gone && !catalog_recovery_is_lost(r, replica->node);
+        q.survivors += votes && survives(r, replica);
     }
     return q;
 }
@@ -57,11 +62,6 @@ static struct quorum count(const struct catalog_recovery *r, const struct catalo
 static bool is_further(const struct replica_position *a, const struct replica_position *b)
 {
     return a->term != b->term ? a->term > b->term : a->index > b->index;
-}
-
-static bool survives(const struct catalog_recovery *r, const struct catalog_replica *replica)
-{
-    return !replica->is_gone && !catalog_recovery_is_lost(r, replica->node);
 }
 
 /* A leader tells the catalog that an exchange of voters is over before the others learn of it. If
@@ -249,8 +249,7 @@ static bool keep_heir(struct catalog_shard *shard, const struct catalog_recovery
     shard->wanted = shard->wanted != 0 ? shard->wanted : catalog_shard_members(shard, members);
     for (size_t i = 0; i < shard->replicas_len; i++) {
         struct catalog_replica *replica = &shard->replicas[i];
-        const bool is_heir = replica->member == heir && !replica->is_gone &&
-                             !catalog_recovery_is_lost(r, replica->node);
+        const bool is_heir = replica->member == heir && survives(r, replica);
         replica->comes = false;
         replica->leaves = !is_heir;
         replica->is_gone = !is_heir;

@@ -75,9 +75,11 @@ static enum shoal_err add_tickets(struct backfill_round *r, const char *name,
         return rc;
     }
     rc = query_info(c, &ctx, &info, why);
-    if (rc == SHOAL_OK && payload_index_find(&info, BACKLOG_MEMBER) == NULL) {
+    const struct shard_field *index = rc == SHOAL_OK ? payload_index_find(&info, BACKLOG_MEMBER)
+                                                     : NULL;
+    if (rc == SHOAL_OK && index == NULL) {
         rc = payload_index_ensure(r->gateway, c, &ctx, BACKLOG_MEMBER, why); /* It was deleted. */
-    } else if (rc == SHOAL_OK && payload_index_find(&info, BACKLOG_MEMBER)->points > 0) {
+    } else if (index != NULL && index->points > 0) {
         rc = query_facet(c, &ctx, &facet, &tickets, why);
     }
     collection_unref(c);
