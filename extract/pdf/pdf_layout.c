@@ -76,9 +76,9 @@ static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row
     line.text = buf_slice(&text);
     line.is_bold = 4 * bold > 3 * text.len; /* the number before a heading may not be */
     if (l->is_aside) {
-        table_writer__pause(&l->tables);
+        pdf_table_writer__pause(&l->tables);
     } else {
-        table_writer__end(&l->tables);
+        pdf_table_writer__end(&l->tables);
     }
     pdf_flow__line(l->flow, &line);
 done:
@@ -101,7 +101,7 @@ static enum shoal_err read_lines(struct pdf_layout *l, const struct pdf_row *row
                 text.len++;
             }
             rc = text.len > 0 ? write_line(l, &text, column.x0, block_right)
-                              : table_writer__write(&l->tables, l->flow, text.pieces->table);
+                              : pdf_table_writer__write(&l->tables, l->flow, text.pieces->table);
             k += text.len > 0 ? text.len : 1;
         }
     }
@@ -120,7 +120,7 @@ static enum shoal_err read_column(struct pdf_layout *l, const struct pdf_row *ro
                                      &found);
         rc = rc == SHOAL_OK ? read_lines(l, rows, found.begin, column) : rc;
         if (rc == SHOAL_OK && found.table != NULL) {
-            rc = table_writer__write(&l->tables, l->flow, found.table);
+            rc = pdf_table_writer__write(&l->tables, l->flow, found.table);
         }
         rows += found.end;
         len -= found.end;
@@ -215,7 +215,7 @@ static enum shoal_err read_aside(struct pdf_layout *l, unsigned turn, const stru
     l->flow = &aside;
     l->is_aside = true;
     const enum shoal_err rc = read_rows(l, rows, len, 0);
-    table_writer__pause(&l->tables);
+    pdf_table_writer__pause(&l->tables);
     pdf_flow__end_block(&aside);
     l->is_aside = false;
     l->flow = text;
@@ -249,7 +249,7 @@ static enum shoal_err read_turned(struct pdf_layout *l)
     }
     struct pdf_piece askew = { .text = page->askew };
     if (pdf_margin__is_new(&l->margins, &(struct pdf_row){ .pieces = &askew, .len = 1 }, 0)) {
-        table_writer__pause(&l->tables);
+        pdf_table_writer__pause(&l->tables);
         if (!pdf_flow__may_go_on(l->flow)) {
             pdf_flow__end_block(l->flow);
         }
@@ -264,12 +264,12 @@ static enum shoal_err read_turned(struct pdf_layout *l)
 void pdf_layout__init(struct pdf_layout *l, struct pdf_flow *flow)
 {
     *l = (struct pdf_layout){ .flow = flow };
-    table_writer__init(&l->tables, flow->out);
+    pdf_table_writer__init(&l->tables, flow->out);
 }
 
 void pdf_layout__release(struct pdf_layout *l)
 {
-    table_writer__release(&l->tables);
+    pdf_table_writer__release(&l->tables);
 }
 
 enum shoal_err pdf_layout__read(struct pdf_layout *l, struct pdf_page *page)
@@ -305,6 +305,6 @@ enum shoal_err pdf_layout__read(struct pdf_layout *l, struct pdf_page *page)
 
 void pdf_layout__end(struct pdf_layout *l)
 {
-    table_writer__end(&l->tables);
+    pdf_table_writer__end(&l->tables);
     pdf_flow__end_block(l->flow);
 }

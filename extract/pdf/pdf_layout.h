@@ -17,7 +17,7 @@ struct pdf_layout {
     struct pdf_page *page; /* the present one */
     bool is_aside;
     bool has_whole_lines; /* in the present column */
-    struct table_writer tables;
+    struct pdf_table_writer tables;
     struct pdf_margin_texts margins;
 };
 

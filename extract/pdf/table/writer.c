@@ -7,20 +7,20 @@
 
 #define ROW_BYTES_MAX (64u << 20)
 
-void table_writer__init(struct table_writer *w, struct markup *out)
+void pdf_table_writer__init(struct pdf_table_writer *w, struct markup *out)
 {
-    *w = (struct table_writer){ .out = out };
+    *w = (struct pdf_table_writer){ .out = out };
     buf_init(&w->names.text, ROW_BYTES_MAX);
     buf_init(&w->row.text, ROW_BYTES_MAX);
 }
 
-void table_writer__release(struct table_writer *w)
+void pdf_table_writer__release(struct pdf_table_writer *w)
 {
     buf_release(&w->names.text);
     buf_release(&w->row.text);
 }
 
-void table_writer__pause(struct table_writer *w)
+void pdf_table_writer__pause(struct pdf_table_writer *w)
 {
     if (w->is_open) {
         markup_table_end(w->out);
@@ -28,9 +28,9 @@ void table_writer__pause(struct table_writer *w)
     }
 }
 
-void table_writer__end(struct table_writer *w)
+void pdf_table_writer__end(struct pdf_table_writer *w)
 {
-    table_writer__pause(w);
+    pdf_table_writer__pause(w);
     w->page = 0;
 }
 
@@ -55,7 +55,7 @@ static enum shoal_err read_row(const struct pdf_table *t, size_t row,
 }
 
 /* Left and right pages may have different margins. */
-static bool has_same_columns(const struct table_writer *w, const struct pdf_table *t)
+static bool has_same_columns(const struct pdf_table_writer *w, const struct pdf_table *t)
 {
     const float shift = t->spans[0].x0 - w->spans[0].x0;
     size_t same = 0;
@@ -68,7 +68,7 @@ static bool has_same_columns(const struct table_writer *w, const struct pdf_tabl
     return same == t->columns || shifted == t->columns;
 }
 
-static bool repeats_names(const struct table_writer *w)
+static bool repeats_names(const struct pdf_table_writer *w)
 {
     size_t same = 0;
     while (same < w->columns && slice_equal(w->names.list[same], w->row.list[same])) {
@@ -77,8 +77,8 @@ static bool repeats_names(const struct table_writer *w)
     return w->has_names && same == w->columns;
 }
 
-enum shoal_err table_writer__write(struct table_writer *w, struct pdf_flow *flow,
-                                   const struct pdf_table *t)
+enum shoal_err pdf_table_writer__write(struct pdf_table_writer *w, struct pdf_flow *flow,
+                                       const struct pdf_table *t)
 {
     const struct pdf_vocabulary *vocabulary = &flow->file->vocabulary;
     enum shoal_err rc = read_row(t, 0, vocabulary, &w->row);
@@ -90,13 +90,13 @@ enum shoal_err table_writer__write(struct table_writer *w, struct pdf_flow *flow
     const bool goes_on = is_repeated ||
                          (is_next && t->head != PDF_HEAD_SURE && has_same_columns(w, t));
     if (!goes_on) {
-        table_writer__end(w);
+        pdf_table_writer__end(w);
         w->has_names = t->head != PDF_HEAD_NONE;
         w->columns = t->columns;
         rc = read_row(t, 0, vocabulary, &w->names);
     }
     if (t->title.len > 0) {
-        table_writer__pause(w);
+        pdf_table_writer__pause(w);
     }
     pdf_flow__begin_table(flow);
     if (!w->is_open && rc == SHOAL_OK) {

@@ -14,7 +14,7 @@ struct table_cells {
     struct slice list[PDF_TABLE_COLUMNS_MAX];
 };
 
-struct table_writer {
+struct pdf_table_writer {
     struct markup *out;
     bool is_open;
     /* The last table. */
@@ -26,14 +26,15 @@ struct table_writer {
     struct table_cells row;
 };
 
-void table_writer__init(struct table_writer *w, struct markup *out);
-void table_writer__release(struct table_writer *w);
+void pdf_table_writer__init(struct pdf_table_writer *w, struct markup *out);
+void pdf_table_writer__release(struct pdf_table_writer *w);
 /* The table stands on the flow's present page and in its turn. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
-SHOAL_MUST_CHECK enum shoal_err table_writer__write(struct table_writer *w, struct pdf_flow *flow,
-                                                    const struct pdf_table *table);
+SHOAL_MUST_CHECK enum shoal_err pdf_table_writer__write(struct pdf_table_writer *w,
+                                                        struct pdf_flow *flow,
+                                                        const struct pdf_table *table);
 /* Before a footnote or a footer: the table may still go on, and is then begun with its names. */
-void table_writer__pause(struct table_writer *w);
+void pdf_table_writer__pause(struct pdf_table_writer *w);
 /* Before other text, and at the end. */
-void table_writer__end(struct table_writer *w);
+void pdf_table_writer__end(struct pdf_table_writer *w);
 
 #endif
