@@ -1,11 +1,105 @@
 #include "text/document.h"
 
-#include <stdlib.h>
+#include "text/sentence.h"
+
 #include <string.h>
 #include <strings.h>
 
-/* The end of a line may be found so many bytes from where it is. */
-#define SPAN_ERROR_BYTES 3
+#define INTRODUCTION_BYTES_MAX 600u
+
+uint32_t document_first_from(const struct document *d, size_t offset)
+{
+    uint32_t first = 0;
+    for (uint32_t end = d->blocks_len; first < end;) {
+        const uint32_t middle = first + (end - first) / 2;
+        if (d->blocks[middle].begin < offset) {
+            first = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    return first;
+}
+
+uint32_t document_block_at(const struct document *d, size_t offset)
+{
+    const uint32_t after = document_first_from(d, offset + 1);
+    uint32_t at = after == 0 ? BLOCK_NONE : after - 1;
+    while (at != BLOCK_NONE && d->blocks[at].end <= offset) {
+        at = d->blocks[at].parent;
+    }
+    return at;
+}
+
+uint32_t document_enclosing(const struct document *d, uint32_t block, enum block_kind kind)
+{
+    while (block != BLOCK_NONE && d->blocks[block].kind != kind) {
+        block = d->blocks[block].parent;
+    }
+    return block;
+}
+
+uint32_t document_skip(const struct document *d, uint32_t block)
+{
+    const bool holds = block + 1 < d->blocks_len && d->blocks[block + 1].parent == block;
+    return holds ? document_first_from(d, d->blocks[block].end) : block + 1;
+}
+
+struct block_range document_section(const struct document *d, uint32_t block)
+{
+    struct block_range r = { .first = block, .end = block + 1 };
+    while (r.first > 0 && d->blocks[r.first].kind != BLOCK_HEADING) {
+        r.first--;
+    }
+    const struct block *heading = &d->blocks[r.first];
+    const uint32_t level = heading->kind == BLOCK_HEADING ? heading->number : DOCUMENT_LEVELS;
+    while (r.end < d->blocks_len &&
+           (d->blocks[r.end].kind != BLOCK_HEADING || d->blocks[r.end].number > level)) {
+        r.end++;
+    }
+    return r;
+}
+
+/* Returns the paragraph right before the block, unless that ends a list. */
+static const struct block *paragraph_before(const struct document *d, uint32_t block)
+{
+    while (block > 0 && d->blocks[block].parent == block - 1) {
+        block--;
+    }
+    const struct block *b = block == 0 ? NULL : &d->blocks[block - 1];
+    return b != NULL && b->kind == BLOCK_PARAGRAPH && b->parent == d->blocks[block].parent ? b
+                                                                                           : NULL;
+}
+
+/* Returns where the block's last sentence begins, or its end if that sentence is too long. */
+static size_t last_sentence(const struct document *d, const struct block *b)
+{
+    const size_t from = b->end - b->begin > INTRODUCTION_BYTES_MAX ? b->end - INTRODUCTION_BYTES_MAX
+                                                                   : b->begin;
+    struct sentence_iter it = sentence_iter(slice_make(d->text.data + from, b->end - from));
+    size_t begin = 0;
+    for (struct sentence s; sentence_next(&it, &s);) {
+        begin = s.begin;
+    }
+    return from > b->begin && begin == 0 ? b->end : from + begin;
+}
+
+struct slice document_introduction(const struct document *d, uint32_t block)
+{
+    const struct block *before = paragraph_before(d, block);
+    size_t begin = before == NULL ? d->blocks[block].begin : last_sentence(d, before);
+    size_t end = before == NULL ? begin : before->end;
+    for (uint32_t i = block + 1; i < d->blocks_len && d->blocks[i].parent == block; i++) {
+        const struct block *b = &d->blocks[i];
+        if (b->kind == BLOCK_CAPTION) {
+            begin = begin < end ? begin : b->begin;
+            end = b->end;
+        } else if (b->begin < b->end) {
+            break;
+        }
+    }
+    return slice_make(d->text.data + begin, end - begin);
+}
 
 /* --- formats -------------------------------------------------------------------------------- */
 
@@ -16,11 +110,17 @@ enum shoal_err document_format_parse(struct slice word, enum document_format *ou
         const char *word;
         enum document_format format;
     } words[] = {
-        { "txt", DOCUMENT_TEXT },          { "text", DOCUMENT_TEXT },
-        { "text/plain", DOCUMENT_TEXT },   { "md", DOCUMENT_MARKDOWN },
-        { "markdown", DOCUMENT_MARKDOWN }, { "text/markdown", DOCUMENT_MARKDOWN },
-        { "htm", DOCUMENT_HTML },          { "html", DOCUMENT_HTML },
-        { "xhtml", DOCUMENT_HTML },        { "text/html", DOCUMENT_HTML },
+        { "txt", DOCUMENT_TEXT },
+        { "text", DOCUMENT_TEXT },
+        { "text/plain", DOCUMENT_TEXT },
+        { "md", DOCUMENT_MARKDOWN },
+        { "markdown", DOCUMENT_MARKDOWN },
+        { "text/markdown", DOCUMENT_MARKDOWN },
+        { "htm", DOCUMENT_HTML },
+        { "html", DOCUMENT_HTML },
+        { "xhtml", DOCUMENT_HTML },
+        { "text/html", DOCUMENT_HTML },
+        { DOCUMENT_BLOCKS_TYPE, DOCUMENT_BLOCKS },
     };
     const char *semicolon = word.len == 0 ? NULL : memchr(word.data, ';', word.len);
     size_t len = semicolon == NULL ? word.len : (size_t)(semicolon - word.data);
@@ -37,167 +137,4 @@ enum shoal_err document_format_parse(struct slice word, enum document_format *ou
         why, SHOAL_EUNSUPPORTED,
         "document type \"%.*s\" is not known; use text/plain, text/markdown or text/html",
         (int)(len < 64 ? len : 64), len == 0 ? "" : word.data);
-}
-
-/* --- places --------------------------------------------------------------------------------- */
-
-/* Returns the first mark behind the offset. */
-static size_t mark_after(const struct document *document, size_t offset)
-{
-    const struct place_mark *marks = document->places;
-    size_t after = 0;
-    for (size_t end = document->places_len; after < end;) {
-        size_t middle = after + (end - after) / 2;
-        if (marks[middle].begin <= offset) {
-            after = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
-    return after;
-}
-
-bool document_has_ocr(const struct document *document, size_t begin, size_t end)
-{
-    const size_t after = mark_after(document, begin);
-    for (size_t i = after - (after > 0);
-         i < document->places_len && document->places[i].begin < end; i++) {
-        if (document->places[i].place.is_ocr) {
-            return true;
-        }
-    }
-    return false;
-}
-
-bool page_box_is_valid(struct page_box b)
-{
-    return (b.page > 0 || page_box_is_empty(b)) && b.left <= b.right && b.right <= PAGE_BOX_UNITS &&
-           b.top <= b.bottom && b.bottom <= PAGE_BOX_UNITS;
-}
-
-static size_t add_box(struct page_box *boxes, size_t len, struct page_box b)
-{
-    const int near = PAGE_BOX_UNITS / 40;
-    struct page_box *last = len > 0 && boxes[len - 1].page == b.page ? &boxes[len - 1] : NULL;
-    const bool is_below = last != NULL && b.top >= last->top && b.top <= last->bottom + near &&
-                          abs(b.left - last->left) <= 2 * near;
-    if (is_below || (last != NULL && len == DOCUMENT_BOXES_MAX)) {
-        last->left = b.left < last->left ? b.left : last->left;
-        last->top = b.top < last->top ? b.top : last->top;
-        last->right = b.right > last->right ? b.right : last->right;
-        last->bottom = b.bottom > last->bottom ? b.bottom : last->bottom;
-    } else if (len < DOCUMENT_BOXES_MAX) {
-        boxes[len++] = b;
-    }
-    return len;
-}
-
-bool page_box_is_empty(struct page_box box)
-{
-    return box.right == 0 && box.bottom == 0;
-}
-
-size_t page_boxes_merge(const struct page_box *spans, size_t len,
-                        struct page_box out[DOCUMENT_BOXES_MAX])
-{
-    size_t merged = 0;
-    for (size_t i = 0; i < len; i++) {
-        merged = page_box_is_empty(spans[i]) ? merged : add_box(out, merged, spans[i]);
-    }
-    return merged;
-}
-
-bool page_span_overlaps(size_t from, size_t to, size_t begin, size_t end)
-{
-    const size_t first = from > begin ? from : begin;
-    const size_t last = to < end ? to : end;
-    return first < last && (last - first > SPAN_ERROR_BYTES || 2 * (last - first) >= end - begin ||
-                            last - first == to - from);
-}
-
-/* The spans of the text [begin, end), as far as they are found. */
-struct span_list {
-    size_t begin, end;
-    struct page_box *list;
-    size_t len;
-};
-
-static void add_span(struct span_list *s, struct page_box box, size_t from, size_t to)
-{
-    if (!page_span_overlaps(from, to, s->begin, s->end)) {
-        return;
-    }
-    box.end = (uint32_t)((to < s->end ? to : s->end) - s->begin);
-    struct page_box *last = s->len > 0 ? &s->list[s->len - 1] : NULL;
-    if (last != NULL && last->page == box.page && page_box_is_empty(*last) &&
-        page_box_is_empty(box)) {
-        last->end = box.end;
-    } else if (s->len < DOCUMENT_SPANS_MAX) {
-        s->list[s->len++] = box;
-    }
-}
-
-/* Divides the block [from, to) among its boxes, without the newlines behind it. */
-static void add_block(struct span_list *s, const struct document *document, struct place place,
-                      size_t from, size_t to)
-{
-    const struct page_box *boxes = &document->boxes[place.first_box];
-    const uint64_t total = boxes[place.boxes_len - 1].end;
-    while (to > from && document->text.data[to - 1] == '\n') {
-        to--;
-    }
-    for (size_t k = 0, at = from; k < place.boxes_len && at < s->end; k++) {
-        const size_t next = from + (size_t)((to - from) * (uint64_t)boxes[k].end / total);
-        add_span(s, boxes[k], at, next);
-        at = next;
-    }
-}
-
-/* A long block has several marks. */
-static bool share_block(const struct place_mark *a, const struct place_mark *b)
-{
-    return a->place.boxes_len > 0 && b->place.boxes_len > 0 &&
-           a->place.first_box == b->place.first_box;
-}
-
-size_t document_spans(const struct document *document, size_t begin, size_t end,
-                      struct page_box out[DOCUMENT_SPANS_MAX])
-{
-    const struct place_mark *marks = document->places;
-    struct span_list s = { .begin = begin, .end = end, .list = out };
-    size_t i = mark_after(document, begin);
-    if (i == 0 && document->places_len > 0) {
-        add_span(&s, (struct page_box){ .page = 0 }, 0, marks[0].begin);
-    }
-    i -= i > 0;
-    while (i > 0 && share_block(&marks[i - 1], &marks[i])) {
-        i--;
-    }
-    while (i < document->places_len && marks[i].begin < end) {
-        const struct place_mark *first = &marks[i++];
-        while (i < document->places_len && share_block(first, &marks[i])) {
-            i++;
-        }
-        const size_t to = i < document->places_len ? marks[i].begin : document->text.len;
-        if (first->place.boxes_len > 0) {
-            add_block(&s, document, first->place, first->begin, to);
-        } else {
-            add_span(&s, (struct page_box){ .page = first->place.page }, first->begin, to);
-        }
-    }
-    return s.len == 1 && out[0].page == 0 ? 0 : s.len;
-}
-
-struct place document_place(const struct document *document, size_t offset)
-{
-    const struct place_mark *marks = document->places;
-    const size_t after = mark_after(document, offset);
-    if (after == 0) {
-        return (struct place){ .page = 0 };
-    }
-    struct place place = marks[after - 1].place;
-    for (size_t i = marks[after - 1].begin; i < offset && place.line > 0; i++) {
-        place.line += document->text.data[i] == '\n';
-    }
-    return place;
 }

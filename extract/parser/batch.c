@@ -57,6 +57,7 @@ void batch__put_result(const struct parser_job *job, struct buf *out)
         put_string(out, c->text);
         put_string(out, c->gap);
         put_string(out, c->lines);
+        put_string(out, c->blocks);
         (void)buf_append(out, numbers, sizeof(numbers));
         put_string(out, slice_make(c->spans, c->spans_len * sizeof(*c->spans)));
     }
@@ -98,7 +99,7 @@ static struct slice take_utf8(struct batch_reader *r, size_t max)
 bool batch__take_text(struct slice *rest, struct parser_job *out)
 {
     struct batch_reader r = { .rest = *rest };
-    *out = (struct parser_job){ .format = (enum document_format)take_number(&r, DOCUMENT_HTML) };
+    *out = (struct parser_job){ .format = (enum document_format)take_number(&r, DOCUMENT_BLOCKS) };
     out->source = take_bytes(&r, take_number(&r, UINT32_MAX));
     *rest = r.rest;
     return !r.is_bad;
@@ -110,6 +111,7 @@ static void take_chunk(struct batch_reader *r, size_t text_len, struct text_chun
     c->text = take_utf8(r, CHUNK_BYTES_MAX);
     c->gap = take_utf8(r, UINT32_MAX);
     c->lines = take_utf8(r, UINT32_MAX);
+    c->blocks = take_utf8(r, UINT32_MAX); /* Whoever reads them validates them. */
     c->begin = take_number(r, text_len);
     c->end = take_number(r, text_len);
     c->words = take_number(r, CHUNK_WORDS_DEFAULT);
@@ -155,7 +157,10 @@ static enum shoal_err take_result(struct batch_reader *r, struct arena *arena,
     job->rc = err_from_number(take_number(r, UINT32_MAX));
     if (job->rc != SHOAL_OK) {
         job->why = take_utf8(r, ERRBUF_TEXT_MAX);
-        return job->rc == SHOAL_ETOOBIG || job->rc == SHOAL_ENOMEM ? SHOAL_OK : SHOAL_EPROTO;
+        return job->rc == SHOAL_ETOOBIG || job->rc == SHOAL_ENOMEM || job->rc == SHOAL_EPARSE ||
+                       job->rc == SHOAL_EUNSUPPORTED
+                   ? SHOAL_OK
+                   : SHOAL_EPROTO;
     }
     job->title = take_utf8(r, UINT32_MAX);
     job->metadata = take_utf8(r, UINT32_MAX);

@@ -6,7 +6,7 @@
  *     text      format, source
  *     result    code; then the reason of an error, or:
  *               title, metadata, length of the plain text, number of chunks, the chunks
- *     chunk     heading, text, gap, lines, begin, end, words, page, line
+ *     chunk     heading, text, gap, lines, blocks, begin, end, words, page, line
  *
  * Threads: any. */
 #ifndef SHOAL_EXTRACT_PARSER_BATCH_H

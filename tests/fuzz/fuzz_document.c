@@ -3,6 +3,7 @@
  * worker answers for it passes the validation. */
 #include "extract/parser/worker.h"
 #include "text/chunk/chunk.h"
+#include "text/chunk/section.h"
 #include "text/parse/parse.h"
 #include "text/utf8.h"
 
@@ -26,15 +27,17 @@ static void check(const struct document *d, uint32_t words_max, struct arena *ar
     struct text_chunk *chunks = NULL;
     size_t chunks_len = 0;
     size_t end = 0;
+    struct sections all;
+    require(section__find_all(d, 0, arena, &all, NULL) == SHOAL_OK);
     require(utf8_valid(d->text) && utf8_valid(d->title));
-    for (size_t i = 0; i < d->sections_len; i++) {
-        const struct section *s = &d->sections[i];
+    for (size_t i = 0; i < all.len; i++) {
+        const struct section *s = &all.list[i];
         require(s->begin >= end && s->begin < s->end && s->end <= d->text.len);
         require(s->heading.len <= DOCUMENT_HEADING_BYTES_MAX && utf8_valid(s->heading));
         end = s->end;
     }
     require(chunk_document(d, &config, arena, &chunks, &chunks_len, NULL) == SHOAL_OK);
-    require((chunks_len > 0) == (d->sections_len > 0));
+    require((chunks_len > 0) == (all.len > 0));
     for (size_t i = 0; i < chunks_len; i++) {
         require(chunks[i].begin < chunks[i].end && chunks[i].end <= d->text.len);
         require(chunks[i].words >= 1 && chunks[i].words <= words_max);

@@ -2,6 +2,7 @@
 #ifndef SHOAL_TESTS_TEXT_DOCUMENT_ROWS_H
 #define SHOAL_TESTS_TEXT_DOCUMENT_ROWS_H
 
+#include "text/chunk/section.h"
 #include "text/parse/parse.h"
 
 #include <setjmp.h>
@@ -22,15 +23,20 @@ struct row {
 
 static inline void print_sections(const struct document *d, char *out, size_t size)
 {
+    struct arena arena;
+    struct sections all;
     size_t used = 0;
+    arena_init(&arena, ARENA_MAX);
+    assert_int_equal(section__find_all(d, 0, &arena, &all, NULL), SHOAL_OK);
     out[0] = '\0';
-    for (size_t i = 0; i < d->sections_len; i++) {
-        const struct section *s = &d->sections[i];
+    for (size_t i = 0; i < all.len; i++) {
+        const struct section *s = &all.list[i];
         assert_true(s->begin < s->end && s->end <= d->text.len);
         used += (size_t)snprintf(out + used, size - used, "[%.*s]%.*s", (int)s->heading.len,
                                  s->heading.data, (int)(s->end - s->begin),
                                  d->text.data + s->begin);
     }
+    arena_release(&arena);
 }
 
 static inline void check_rows(enum document_format format, const struct row *rows, size_t len)

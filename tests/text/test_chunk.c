@@ -294,7 +294,7 @@ static void test_nothing_gives_nothing(void **state)
 static void test_config_is_checked(void **state)
 {
     (void)state;
-    struct document none = { .sections = NULL };
+    struct document none = { .blocks = NULL };
     struct text_chunk *chunks;
     size_t len;
     struct errbuf why;

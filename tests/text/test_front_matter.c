@@ -47,7 +47,7 @@ static void test_other_lines_are_text(void **state)
     (void)state;
     check("---\n\nA rule above.\n\n---\n\nx", "", "", "A rule above.\n\nx");
     check("---\ntitle: no end", "", "", "title: no end");
-    check("x\n\n---\ntitle: later\n---\n", "title: later", "", "x\n\ntitle: later");
+    check("x\n\n---\ntitle: later\n---\n", "", "", "x\n\ntitle: later");
     check("---\n---\nx", "", "", "x");
 }
 

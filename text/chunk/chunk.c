@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/scan.h"
 #include "text/chunk/unit.h"
+#include "text/fragment.h"
 #include "text/heading_path.h"
 
 #include <assert.h>
@@ -17,6 +18,7 @@
 /* Of the budget: a section up to this is small; a last sentence up to this is repeated; from this
  * on a chunk may end with a paragraph. */
 #define SMALL(words_max) ((words_max) / 3)
+#define TINY(words_max) ((size_t)(words_max) / 12)
 #define OVERLAP(words_max) ((words_max) / 3)
 #define NEARLY_FULL(words_max) ((words_max)*2 / 3)
 #define ID_SEED_HIGH 0x6368756e6b2d6869u
@@ -28,6 +30,7 @@ struct cutter {
     struct slice text;
     struct slice key;
     uint32_t words_max;
+    struct sections sections;
     struct unit_cutter units;
     struct buf chunks; /* array of struct text_chunk, ids to come */
     size_t covered;    /* The chunks so far end here. */
@@ -67,6 +70,17 @@ static struct slice with_context(struct cutter *c, const struct context *context
     return slice_make(text, len);
 }
 
+static void set_blocks(struct cutter *c, struct text_chunk *chunk)
+{
+    struct buf blocks;
+    buf_init(&blocks, SIZE_MAX / 2);
+    fragment_encode(c->document, c->covered < chunk->begin ? c->covered : chunk->begin,
+                    chunk->begin, chunk->end, &blocks);
+    if (buf_keep(&blocks, c->arena, &chunk->blocks) != SHOAL_OK) {
+        c->chunks.failed = SHOAL_ENOMEM;
+    }
+}
+
 static void set_lines(struct cutter *c, struct text_chunk *chunk)
 {
     const struct document *d = c->document;
@@ -76,8 +90,9 @@ static void set_lines(struct cutter *c, struct text_chunk *chunk)
     long line = chunk->line;
     struct buf steps;
     buf_init(&steps, SIZE_MAX / 2);
-    for (; c->mark < d->places_len && d->places[c->mark].begin < chunk->end; c->mark++) {
-        const struct place_mark *m = &d->places[c->mark];
+    for (; c->mark < d->places.marks_len && d->places.marks[c->mark].begin < chunk->end;
+         c->mark++) {
+        const struct place_mark *m = &d->places.marks[c->mark];
         if (m->place.line > 0 && chunk->line > 0) {
             (void)buf_printf(&steps, "%s%ld", steps.len > 0 ? "," : "", (long)m->begin - at);
             if (m->place.line != line + 1) {
@@ -127,6 +142,7 @@ static void put_chunk(struct cutter *c, struct slice heading, size_t begin, size
             return;
         }
     }
+    set_blocks(c, &made);
     set_lines(c, &made);
     made.words = unit__words(unit__measure(made.text));
     assert(begin < end && made.words <= c->words_max);
@@ -178,7 +194,7 @@ static size_t take_units(const struct unit *units, size_t len, size_t first, uin
 static bool is_repeated(const struct cutter *c, const struct unit *last)
 {
     uint32_t both = unit__words(add_unit(last[0].size, &last[1]));
-    bool stands_alone = last->is_grouped && !last[1].on_line;
+    bool stands_alone = last->group != BLOCK_NONE && !last[1].on_line;
     return !last->is_piece && !stands_alone && both <= c->words_max &&
            unit__words(last->size) <= OVERLAP(c->words_max);
 }
@@ -246,6 +262,13 @@ static bool is_small(const struct cutter *c, const struct section *section)
            measure_part(c, section->begin, section->end) <= SMALL(c->words_max);
 }
 
+/* Definitions of a line or two share a chunk even if they have no parent. */
+static bool is_tiny_code(const struct cutter *c, const struct section *section)
+{
+    return section->is_code &&
+           section->end - section->begin <= TINY(c->words_max) * CHUNK_WORD_BYTES;
+}
+
 /* Tells whether one of these heading lines ends as a sentence does. Within a chunk's text nothing
  * would show that it is a heading. */
 static bool reads_as_sentence(struct slice headings)
@@ -262,16 +285,16 @@ static bool reads_as_sentence(struct slice headings)
  * many they are. */
 static size_t share_chunk(struct cutter *c, size_t first)
 {
-    const struct section *sections = c->document->sections;
+    const struct section *sections = c->sections.list;
     struct slice heading = sections[first].heading;
     size_t begin = sections[first].begin;
     size_t len = is_small(c, &sections[first]) ? 1 : 0;
-    while (len > 0 && first + len < c->document->sections_len) {
+    while (len > 0 && first + len < c->sections.len) {
         const struct section *next = &sections[first + len];
         struct slice shared = slice_make(heading.data, shared_path(heading, next->heading));
         size_t from = headings_begin(c, &sections[first], shared.len);
-        if (shared.len == 0 || !is_small(c, next) ||
-            measure_part(c, from, next->end) > c->words_max ||
+        if ((shared.len == 0 && !(is_tiny_code(c, next - 1) && is_tiny_code(c, next))) ||
+            !is_small(c, next) || measure_part(c, from, next->end) > c->words_max ||
             reads_as_sentence(part(c, from, sections[first].begin)) ||
             reads_as_sentence(part(c, next->head, next->begin))) {
             break;
@@ -394,13 +417,17 @@ enum shoal_err chunk_document(const struct document *document, const struct chun
                         .text = document->text,
                         .key = config->key,
                         .words_max = words_max };
+    enum shoal_err failed = section__find_all(document, (size_t)words_max * CHUNK_WORD_BYTES, arena,
+                                              &c.sections, why);
+    if (failed != SHOAL_OK) {
+        return failed;
+    }
     unit__init(&c.units, document, words_max);
     buf_init(&c.chunks, (size_t)CHUNKS_MAX * sizeof(struct text_chunk));
-    enum shoal_err failed = SHOAL_OK;
-    for (size_t i = 0; i < document->sections_len && failed == SHOAL_OK;) {
+    for (size_t i = 0; i < c.sections.len && failed == SHOAL_OK;) {
         size_t shared = share_chunk(&c, i);
         if (shared == 0) {
-            pack_section(&c, &document->sections[i]);
+            pack_section(&c, &c.sections.list[i]);
         }
         i += shared == 0 ? 1 : shared;
         failed = c.units.units.failed != SHOAL_OK ? c.units.units.failed : c.chunks.failed;

@@ -5,8 +5,9 @@
  * of the budget), so that what a pronoun stands for is in both. A chunk that begins within a list,
  * a table or code begins with the sentence that introduces it, said again. Neighbouring sections
  * under one parent that are too small to stand alone share a chunk, whose text then has their
- * heading lines, unless such a line ends as a sentence does. Text over the budget is cut between
- * lines, cells or words, and a word over it between characters.
+ * heading lines, unless such a line ends as a sentence does. Code is cut at its definitions, whose
+ * names go into the path. Text over the budget is cut between lines, cells or words, and a word
+ * over it between characters.
  *
  * Ids depend on the document's key and the chunk's heading and text alone (and on which repetition
  * it is, when a document says the same twice): editing one paragraph leaves the ids of other
@@ -56,6 +57,7 @@ struct text_chunk {
      * step in lines, which is 1 unless given. The first steps are from `begin` and `line`.
      * Without lines.data neither is known. */
     struct slice gap, lines;
+    struct slice blocks; /* of its gap and its own text (text/fragment.h) */
 };
 
 /* All of *out lies in the arena; headings and most texts are the document's. SHOAL_EINVAL config;

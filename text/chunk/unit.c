@@ -8,16 +8,13 @@
 #include <assert.h>
 #include <string.h>
 
-#define NONE SIZE_MAX
 #define CONTEXT_WORDS_MAX(words_max) ((words_max) / 4)
-#define ITEM_BYTES_MAX 65536u /* of an item or row whose begin is looked for */
-#define TERMS_BYTES_MAX 160u  /* of several with commas between them, before the last */
-#define TERM_BYTES_MAX 80u    /* of an item, up to its colon */
-#define INDENT_BYTES_MAX 32u
+#define TERMS_BYTES_MAX 160u /* of several with commas between them, before the last */
+#define TERM_BYTES_MAX 80u   /* of an item, up to its colon */
 
 void unit__init(struct unit_cutter *c, const struct document *document, uint32_t words_max)
 {
-    *c = (struct unit_cutter){ .document = document, .words_max = words_max, .group = NONE };
+    *c = (struct unit_cutter){ .document = document, .words_max = words_max, .group = BLOCK_NONE };
     buf_init(&c->units, SIZE_MAX / 2);
 }
 
@@ -78,38 +75,30 @@ uint32_t unit__words(struct measure m)
 
 /* --- context -------------------------------------------------------------------------------- */
 
-/* The innermost group that the byte lies in. */
-static size_t group_at(const struct document *d, size_t offset)
+/* Returns the innermost list, table or code among the block and those that it lies in. */
+static uint32_t group_of(const struct document *d, uint32_t block)
 {
-    size_t after = 0; /* the first group that begins behind the offset */
-    for (size_t end = d->groups_len; after < end;) {
-        size_t middle = after + (end - after) / 2;
-        if (d->groups[middle].begin <= offset) {
-            after = middle + 1;
-        } else {
-            end = middle;
-        }
+    while (block != BLOCK_NONE && d->blocks[block].kind != BLOCK_LIST &&
+           d->blocks[block].kind != BLOCK_TABLE && d->blocks[block].kind != BLOCK_CODE) {
+        block = d->blocks[block].parent;
     }
-    size_t at = after == 0 ? NONE : after - 1;
-    while (at != NONE && d->groups[at].end <= offset) {
-        at = d->groups[at].outer;
-    }
-    return at;
+    return block;
 }
 
-/* Counts the blanks before an item of a list that begins here; 0 if none does. */
-static size_t item_indent(const struct document *d, size_t offset)
+/* Counts the blanks before an item's marker or a line of code that begins here. */
+static size_t indent_at(const struct unit_cutter *c, uint32_t block, size_t offset)
 {
+    const struct block *b = &c->document->blocks[block];
+    const char *text = c->document->text.data;
     size_t begin = offset;
-    while (begin > 0 && offset - begin < INDENT_BYTES_MAX && d->text.data[begin - 1] == ' ') {
+    while (begin > b->begin && (text[begin - 1] == ' ' || text[begin - 1] == '\t')) {
         begin--;
     }
-    if (begin == offset || offset == d->text.len ||
-        (begin > 0 && d->text.data[begin - 1] != '\n') || !sentence_block_begins(d->text, offset)) {
-        return 0;
-    }
-    const size_t group = group_at(d, offset);
-    return group != NONE && d->groups[group].kind == GROUP_LIST ? offset - begin : 0;
+    const bool is_kept = b->kind == BLOCK_CODE ? begin == b->begin || text[begin - 1] == '\n'
+                                               : offset < b->body;
+    return is_kept && offset - begin <= (size_t)CONTEXT_WORDS_MAX(c->words_max) * CHUNK_WORD_BYTES
+               ? offset - begin
+               : 0;
 }
 
 /* Puts the line before those that are there, if it fits. */
@@ -130,34 +119,39 @@ static void add_first(struct context *to, struct slice line, uint32_t words_max)
 
 /* The captions of a table have its period and its unit. They are kept even if the sentence before
  * them does not fit. */
-static void add_intro(struct unit_cutter *c, const struct group *group)
+static void add_intro(struct unit_cutter *c, size_t begin, size_t end)
 {
-    const size_t indent = item_indent(c->document, group->intro_begin);
-    struct slice intro = part(c, group->intro_begin - indent, group->intro_end);
+    const struct document *d = c->document;
     const size_t before = c->context.len;
-    add_first(&c->context, intro, c->words_max);
-    for (const char *gap; group->kind == GROUP_TABLE && c->context.len == before &&
-                          (gap = memmem(intro.data, intro.len, "\n\n", 2)) != NULL;) {
-        intro = slice_make(gap + 2, (size_t)(intro.data + intro.len - gap) - 2);
-        add_first(&c->context, intro, c->words_max);
+    for (uint32_t i = document_block_at(d, begin);
+         i < d->blocks_len && d->blocks[i].begin < end && c->context.len == before; i++) {
+        begin = d->blocks[i].begin > begin ? d->blocks[i].begin : begin - indent_at(c, i, begin);
+        if (end - begin <= (size_t)c->words_max * CHUNK_WORD_BYTES) {
+            add_first(&c->context, part(c, begin, end), c->words_max);
+        }
     }
 }
 
 /* What introduces the group, and those around it, in the same section. */
 static const struct context *group_context(struct unit_cutter *c, const struct section *section,
-                                           size_t group)
+                                           uint32_t group)
 {
-    const struct group *groups = c->document->groups;
+    const struct document *d = c->document;
     if (c->group == group && c->section == section) {
         return &c->context;
     }
     c->context = (struct context){ .len = 0 };
     c->group = group;
     c->section = section;
-    for (size_t i = group; i != NONE && groups[i].intro_begin >= section->begin &&
-                           c->context.len + 1 < CONTEXT_LINES_MAX;
-         i = groups[i].outer) {
-        add_intro(c, &groups[i]);
+    c->introduction = part(c, 0, 0);
+    for (uint32_t i = group; i != BLOCK_NONE && c->context.len + 1 < CONTEXT_LINES_MAX;
+         i = group_of(d, d->blocks[i].parent)) {
+        const struct slice intro = document_introduction(d, i);
+        const size_t begin = (size_t)(intro.data - d->text.data);
+        if (intro.len > 0 && begin >= section->begin) {
+            add_intro(c, begin, begin + intro.len);
+            c->introduction = i == group ? intro : c->introduction;
+        }
     }
     return &c->context;
 }
@@ -174,50 +168,26 @@ static void add_last(struct context *to, const struct context *more)
 /* "App: Mail" of the row, and "Note:" when the piece begins within that cell. */
 static void add_row(struct unit_cutter *c, const struct unit *unit, struct context *to)
 {
-    size_t len = unit->begin - unit->row;
-    size_t near = len < ITEM_BYTES_MAX ? len : ITEM_BYTES_MAX;
-    struct slice head = part(c, unit->row, unit->row + near);
-    struct slice cell = part(c, unit->begin - near, unit->begin);
-    const char *bar = memmem(head.data, head.len, " | ", 3);
-    if (bar == NULL) {
-        return;
-    }
-    for (const char *p = memmem(cell.data, cell.len, " | ", 3); p != NULL;
-         p = memmem(cell.data, cell.len, " | ", 3)) {
-        cell = slice_make(p + 3, (size_t)(cell.data + cell.len - p) - 3);
-    }
-    const char *colon = memmem(cell.data, cell.len, ": ", 2);
+    const struct document *d = c->document;
+    const struct block *b = &d->blocks[unit->block];
+    const struct slice before = part(c, b->body, unit->begin);
+    struct slice first = { NULL, 0 };
     struct context row = { .len = 0 };
-    if (colon != NULL) {
-        add_first(&row, slice_make(cell.data, (size_t)(colon + 1 - cell.data)), c->words_max);
+    for (uint32_t i = b->first; i < b->first + b->len; i++) {
+        const struct document_cell *cell = &d->cells[i];
+        const struct slice label = slice_make(cell->label.data, cell->label.len + 1);
+        if (text_holds(before, cell->text)) {
+            first = first.len > 0
+                        ? first
+                        : slice_make(before.data,
+                                     (size_t)(cell->text.data - before.data) + cell->text.len);
+        } else if (first.len > 0 && label.len > 1 && text_holds(before, label) &&
+                   line_ends_with_any(label, ":")) {
+            add_first(&row, label, c->words_max);
+        }
     }
-    add_first(&row, slice_make(head.data, (size_t)(bar - head.data)), c->words_max);
+    add_first(&row, first, c->words_max);
     add_last(to, &row);
-}
-
-/* Returns where the first line of the unit's item begins, or NONE. Further lines of an item are
- * indented, and may have lists and code between them. */
-static size_t find_item(const struct unit_cutter *c, const struct unit *unit, size_t group)
-{
-    const struct slice text = c->document->text;
-    const size_t from = unit->begin > ITEM_BYTES_MAX ? unit->begin - ITEM_BYTES_MAX : 0;
-    for (size_t end = unit->begin; end >= from && end >= c->document->groups[group].begin;) {
-        const char *newline = memrchr(text.data + from, '\n', end - from);
-        if (newline == NULL && from > 0) {
-            break;
-        }
-        const size_t begin = newline == NULL ? 0 : (size_t)(newline - text.data) + 1;
-        const size_t first = begin + line_indent(part(c, begin, end));
-        if (first < text.len && sentence_block_begins(text, first) &&
-            group_at(c->document, first) == group) {
-            return first < unit->begin ? begin : NONE;
-        }
-        if (begin == 0) {
-            break;
-        }
-        end = begin - 1;
-    }
-    return NONE;
 }
 
 /* Returns the beginning of a line up to its colon, if that is a term or several: "-a, --all:". */
@@ -237,13 +207,13 @@ static struct slice term_of(struct slice line)
 }
 
 /* "- Berth:" when the unit lies further on in that item. */
-static void add_term(struct unit_cutter *c, const struct unit *unit, size_t group,
-                     struct context *to)
+static void add_term(struct unit_cutter *c, const struct unit *unit, struct context *to)
 {
-    const size_t item = find_item(c, unit, group);
+    const uint32_t item = document_enclosing(c->document, unit->block, BLOCK_ITEM);
     struct context term = { .len = 0 };
-    if (item != NONE) {
-        add_first(&term, term_of(part(c, item, unit->begin)), c->words_max);
+    if (item != BLOCK_NONE) {
+        add_first(&term, term_of(part(c, c->document->blocks[item].begin, unit->begin)),
+                  c->words_max);
         add_last(to, &term);
     }
 }
@@ -251,15 +221,12 @@ static void add_term(struct unit_cutter *c, const struct unit *unit, size_t grou
 struct context unit__context(struct unit_cutter *c, const struct section *section,
                              const struct unit *unit)
 {
-    struct context context = { .len = 0 };
-    size_t group = group_at(c->document, unit->begin);
-    if (group != NONE) {
-        context = *group_context(c, section, group);
-    }
-    if (unit->row != NONE && unit->row < unit->begin) {
+    const struct block *blocks = c->document->blocks;
+    struct context context = *group_context(c, section, unit->group);
+    if (blocks[unit->block].kind == BLOCK_ROW && blocks[unit->block].body < unit->begin) {
         add_row(c, unit, &context);
-    } else if (group != NONE && c->document->groups[group].kind == GROUP_LIST) {
-        add_term(c, unit, group, &context);
+    } else if (unit->group != BLOCK_NONE && blocks[unit->group].kind == BLOCK_LIST) {
+        add_term(c, unit, &context);
     }
     assert(context.words <= 2 * CONTEXT_WORDS_MAX(c->words_max)); /* half is left for what is new */
     return context;
@@ -321,11 +288,11 @@ static void put_unit(struct unit_cutter *c, struct unit u)
 {
     const struct unit *units = (const void *)c->units.data;
     size_t len = c->units.len / sizeof(*units);
-    u.size = unit__measure(part(c, u.begin, u.end));
     if (len > 0) {
         assert(units[len - 1].end <= u.begin);
         struct slice gap = part(c, units[len - 1].end, u.begin);
         u.gap = unit__measure(gap);
+        u.opens = gap.len >= 2 && memmem(gap.data, gap.len, "\n\n", 2) != NULL;
         u.on_line = gap.len == 0 || memchr(gap.data, '\n', gap.len) == NULL;
     }
     buf_append(&c->units, &u, sizeof(u));
@@ -338,71 +305,95 @@ static void put_pieces(struct unit_cutter *c, struct unit whole, uint32_t words_
     while (whole.begin < end) {
         whole.end = piece_end(c, whole.begin, end, words_max);
         assert(whole.end > whole.begin && whole.end <= end);
+        whole.size = unit__measure(part(c, whole.begin, whole.end));
         put_unit(c, whole);
-        whole.opens = false;
         whole.indent = 0;
         whole.begin = whole.end;
-        while (whole.begin < end &&
-               (is_blank(c->document->text.data[whole.begin]) ||
-                (whole.row != NONE && c->document->text.data[whole.begin] == '|'))) {
+        while (whole.begin < end && (is_blank(c->document->text.data[whole.begin]) ||
+                                     (c->document->blocks[whole.block].kind == BLOCK_ROW &&
+                                      c->document->text.data[whole.begin] == '|'))) {
             whole.begin++;
         }
     }
 }
 
-/* Marks the units that introduce the group whose first one comes next. */
-static void mark_leads(struct unit_cutter *c, const struct group *group)
+/* Marks the last units if they introduce the group that comes next. */
+static void mark_leads(struct unit_cutter *c)
 {
     struct unit *units = (void *)c->units.data;
-    size_t i = c->units.len / sizeof(*units);
-    while (i > 0 && units[i - 1].begin >= group->intro_begin &&
-           group->intro_begin < group->intro_end) {
-        units[--i].leads = true;
+    for (size_t i = c->units.len / sizeof(*units);
+         i > 0 && text_holds(c->introduction, part(c, units[i - 1].begin, units[i - 1].end)); i--) {
+        units[i - 1].leads = true;
     }
 }
 
-/* A sentence, or the whole of a block of code, whose end is returned then. */
-static size_t put_sentence(struct unit_cutter *c, const struct section *section, size_t begin,
-                           size_t end, bool opens)
+/* Puts a text of the block that `u` names, without the blanks around it. If it does not fit, that
+ * is done in pieces, or not at all if it must stay whole. */
+static bool put_text(struct unit_cutter *c, struct unit u, struct slice text, bool must_stay_whole)
 {
-    struct unit u = { .begin = begin, .end = end, .row = NONE, .opens = opens };
-    size_t at = group_at(c->document, begin);
-    const struct group *group = at == NONE ? NULL : &c->document->groups[at];
-    uint32_t words_max = c->words_max - (group == NULL ? 0 : group_context(c, section, at)->words);
-    u.is_grouped = group != NULL;
-    u.indent = item_indent(c->document, begin);
-    words_max -= unit__words((struct measure){ .weight = u.indent });
-    if (group != NULL && group->begin == begin) {
-        mark_leads(c, group);
+    text = line_strip(text, " \t\n");
+    if (line_has_only(text, "\r")) {
+        return true;
     }
-    if (group != NULL && group->kind == GROUP_CODE && group->begin == begin &&
-        group->end <= section->end && group->end - begin <= (size_t)words_max * CHUNK_WORD_BYTES &&
-        unit__words(unit__measure(part(c, begin, group->end))) <= words_max) {
-        u.end = group->end;
+    const enum block_kind kind = c->document->blocks[u.block].kind;
+    u.begin = (size_t)(text.data - c->document->text.data);
+    u.end = u.begin + text.len;
+    u.indent = indent_at(c, u.block, u.begin);
+    const uint32_t words_max = c->words_max - c->context.words -
+                               unit__words((struct measure){ .weight = u.indent });
+    u.size = text.len <= (size_t)words_max * CHUNK_WORD_BYTES
+                 ? unit__measure(text)
+                 : (struct measure){ .weight = text.len };
+    if (u.indent == 0 || kind == BLOCK_CODE) {
+        mark_leads(c);
     }
-    if (u.end - begin <= (size_t)words_max * CHUNK_WORD_BYTES &&
-        unit__words(unit__measure(part(c, begin, u.end))) <= words_max) {
+    if (unit__words(u.size) <= words_max) {
         put_unit(c, u);
-        return u.end;
+    } else if (must_stay_whole) {
+        return false;
+    } else {
+        put_pieces(c, u, words_max - (kind == BLOCK_ROW ? CONTEXT_WORDS_MAX(c->words_max) : 0));
     }
-    bool is_row = group != NULL && group->kind == GROUP_TABLE;
-    u.row = is_row ? begin : NONE;
-    put_pieces(c, u, is_row ? words_max - CONTEXT_WORDS_MAX(c->words_max) : words_max);
-    return end;
+    return true;
+}
+
+static void put_block(struct unit_cutter *c, const struct section *section, uint32_t block)
+{
+    const struct document *d = c->document;
+    const struct block *b = &d->blocks[block];
+    const struct slice text = part(c, b->begin > section->begin ? b->begin : section->begin,
+                                   b->end < section->end ? b->end : section->end);
+    const struct unit u = {
+        .block = block,
+        .group = group_of(d, b->kind == BLOCK_CAPTION ? d->blocks[b->parent].parent : block)
+    };
+    (void)group_context(c, section, u.group);
+    if (b->kind == BLOCK_ROW) {
+        (void)put_text(c, u, text, false);
+    } else if (b->kind != BLOCK_CODE) {
+        struct sentence_iter it = sentence_iter(text);
+        for (struct sentence s; sentence_next(&it, &s);) {
+            (void)put_text(c, u, slice_make(text.data + s.begin, s.end - s.begin), false);
+        }
+    } else if (!put_text(c, u, text, true)) {
+        for (struct text_lines l = lines_of(text); lines_next(&l);) {
+            (void)put_text(c, u, l.line, false);
+        }
+    }
 }
 
 void unit__cut(struct unit_cutter *c, const struct section *section)
 {
-    struct slice text = part(c, section->begin, section->end);
-    struct sentence_iter it = sentence_iter(text);
-    struct sentence s;
-    size_t before = 0;
+    const struct document *d = c->document;
+    uint32_t i = document_block_at(d, section->begin);
+    i = d->blocks[i].kind == BLOCK_DEFINITION ? group_of(d, i) : i;
     buf_reset(&c->units);
-    while (sentence_next(&it, &s) && c->units.failed == SHOAL_OK) {
-        struct slice gap = slice_make(text.data + before, s.begin - before);
-        bool opens = gap.len >= 2 && memmem(gap.data, gap.len, "\n\n", 2) != NULL;
-        before = put_sentence(c, section, section->begin + s.begin, section->begin + s.end, opens) -
-                 section->begin;
-        it.at = before > it.at ? before : it.at;
+    while (i < d->blocks_len && d->blocks[i].begin < section->end && c->units.failed == SHOAL_OK) {
+        if (block_is_container(&d->blocks[i])) {
+            i++;
+        } else {
+            put_block(c, section, i);
+            i = document_skip(d, i);
+        }
     }
 }

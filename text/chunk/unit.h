@@ -10,7 +10,7 @@
 
 #include "base/buf.h"
 #include "base/slice.h"
-#include "text/document.h"
+#include "text/chunk/section.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,13 +29,13 @@ struct unit {
     size_t end;
     struct measure gap; /* of what stands between the unit before and this one */
     struct measure size;
-    size_t indent;   /* blanks before a nested item, which a chunk keeps; the budget has room */
-    size_t row;      /* begin of the row that it is a piece of; SIZE_MAX: none */
-    bool is_piece;   /* of something that was too long */
-    bool is_grouped; /* lies in a list, a table or code */
-    bool opens;      /* a paragraph */
-    bool on_line;    /* begins on the line where the unit before ends */
-    bool leads;      /* introduces the next unit */
+    size_t indent;  /* blanks before an item or code, which a chunk keeps; the budget has room */
+    uint32_t block; /* that it is, or is a part of */
+    uint32_t group; /* the innermost list, table or code that it lies in; BLOCK_NONE: none */
+    bool is_piece;  /* of something that was too long */
+    bool opens;     /* a paragraph */
+    bool on_line;   /* begins on the line where the unit before ends */
+    bool leads;     /* introduces the next unit */
 };
 
 /* Lines from before a unit without which it means little: what introduces the list, table or code
@@ -52,7 +52,8 @@ struct unit_cutter {
     struct buf units; /* of the section under way: array of struct unit */
     /* The context of the group that was last asked for. */
     const struct section *section;
-    size_t group;
+    uint32_t group;
+    struct slice introduction;
     struct context context;
 };
 

@@ -14,7 +14,7 @@
 #define FRONT_MATTER_BYTES_MAX (64u << 10)
 
 struct front_matter_reader {
-    struct outline *outline;
+    struct block_writer *writer;
     struct slice text;
     size_t at;
     struct slice key; /* whose lines are read */
@@ -55,11 +55,11 @@ static void put(struct front_matter_reader *r, struct slice value)
         struct buf clean;
         buf_init(&clean, 4 * value.len + 1);
         clean_line(value, &clean);
-        r->outline->failed = r->outline->failed != SHOAL_OK ? r->outline->failed : clean.failed;
-        outline__title(r->outline, buf_slice(&clean));
+        r->writer->failed = r->writer->failed != SHOAL_OK ? r->writer->failed : clean.failed;
+        block_writer_title(r->writer, buf_slice(&clean));
         buf_release(&clean);
     } else {
-        metadata__put(&r->outline->metadata, r->key, value);
+        metadata__put(&r->writer->metadata, r->key, value);
     }
 }
 
@@ -235,7 +235,7 @@ static bool begins_with_key(struct slice text)
     return false;
 }
 
-struct slice front_matter__take(struct slice source, struct outline *o)
+struct slice front_matter__take(struct slice source, struct block_writer *o)
 {
     struct slice mark = line_trim(line_at(source, 0));
     size_t begin = line_at(source, 0).len + 1;
@@ -253,7 +253,7 @@ struct slice front_matter__take(struct slice source, struct outline *o)
             break;
         }
     }
-    struct front_matter_reader r = { .outline = o,
+    struct front_matter_reader r = { .writer = o,
                                      .text = slice_make(source.data + begin, end - begin) };
     if (end >= source.len || end > FRONT_MATTER_BYTES_MAX || !begins_with_key(r.text)) {
         return source;

@@ -4,10 +4,10 @@
 #define SHOAL_TEXT_PARSE_FRONT_MATTER_H
 
 #include "base/slice.h"
-#include "text/parse/outline.h"
+#include "text/parse/block_writer.h"
 
 /* Takes title and metadata from the front matter that the source begins with, and returns the rest;
  * the whole source when there is none. */
-struct slice front_matter__take(struct slice source, struct outline *o);
+struct slice front_matter__take(struct slice source, struct block_writer *o);
 
 #endif

@@ -77,7 +77,7 @@ static void take_host(const GumboNode *node, struct found *found)
     }
 }
 
-static void look_at(const GumboNode *node, struct found *found, struct outline *o)
+static void look_at(const GumboNode *node, struct found *found, struct block_writer *o)
 {
     switch (node->v.element.tag) {
     case GUMBO_TAG_HTML:
@@ -112,7 +112,7 @@ static void look_at(const GumboNode *node, struct found *found, struct outline *
     }
 }
 
-static void look_through(const GumboNode *node, struct found *found, struct outline *o)
+static void look_through(const GumboNode *node, struct found *found, struct block_writer *o)
 {
     if (node->type != GUMBO_NODE_ELEMENT) {
         return;
@@ -157,7 +157,7 @@ static void put_title(struct html_walk *w, const struct found *found)
         w->names--;
     }
     bool is_short = is_short_title(buf_slice(&heading), buf_slice(&w->line));
-    outline__title(w->outline, is_short ? buf_slice(&heading) : buf_slice(&w->line));
+    block_writer_title(w->writer, is_short ? buf_slice(&heading) : buf_slice(&w->line));
     html__keep_error(w, &heading);
     buf_release(&heading);
 }
@@ -184,9 +184,9 @@ static void put_content(struct html_walk *w, const GumboNode *root, const struct
     html__flush(w);
 }
 
-static enum shoal_err walk(const GumboNode *root, const struct found *found, struct outline *o)
+static enum shoal_err walk(const GumboNode *root, const struct found *found, struct block_writer *o)
 {
-    struct html_walk w = { .outline = o,
+    struct html_walk w = { .writer = o,
                            .is_placed = found->has_places,
                            .is_markdown = found->is_markdown,
                            .host = found->host,
@@ -205,7 +205,7 @@ static enum shoal_err walk(const GumboNode *root, const struct found *found, str
     return w.failed;
 }
 
-enum shoal_err html__put(struct slice source, struct outline *o, struct errbuf *why)
+enum shoal_err html__put(struct slice source, struct block_writer *o, struct errbuf *why)
 {
     struct parse_heap heap;
     struct found found = { .title = NULL };

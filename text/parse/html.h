@@ -16,15 +16,15 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/slice.h"
-#include "text/parse/outline.h"
+#include "text/parse/block_writer.h"
 #include "text/parse/parse_heap.h"
 
 #include <gumbo.h>
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Puts what the source says into the outline. SHOAL_ENOMEM; SHOAL_ETOOBIG too large to parse. */
-SHOAL_MUST_CHECK enum shoal_err html__put(struct slice source, struct outline *o,
+/* Puts what the source says into the writer. SHOAL_ENOMEM; SHOAL_ETOOBIG too large to parse. */
+SHOAL_MUST_CHECK enum shoal_err html__put(struct slice source, struct block_writer *o,
                                           struct errbuf *why);
 
 #define HTML_HOSTS_MAX 64
@@ -43,13 +43,11 @@ struct html_hosts {
 };
 
 struct html_walk {
-    struct outline *outline;
+    struct block_writer *writer;
     /* Emptied by setting len, so that a failure stays known. */
     struct buf raw;   /* text of the block under way, not yet clean */
     struct buf label; /* "Tip", "term": stands before the next block */
     struct buf line;  /* scratch: a clean block */
-    size_t items;     /* lists the block lies in */
-    char marker[16];  /* of the item whose first block is to come; empty: none */
     unsigned breaks;  /* <br> since the last text */
     unsigned names;   /* > 0: the text becomes a name (heading, term, column): words alone */
     unsigned links;   /* that the text lies in */
@@ -76,7 +74,7 @@ static inline void html__keep_error(struct html_walk *w, const struct buf *b)
 /* Recursive: html__flatten() bounds the depth. */
 void html__walk(struct html_walk *w, const GumboNode *node);
 void html__walk_children(struct html_walk *w, const GumboNode *node);
-/* Ends the block under way and hands it to the outline. */
+/* Ends the block under way and hands it to the writer. */
 void html__flush(struct html_walk *w);
 /* Appends the children's text to *out as one clean line. Only between blocks. */
 void html__flat(struct html_walk *w, const GumboNode *node, struct buf *out);

@@ -89,7 +89,7 @@ static void read_boxes(struct html_walk *w, const char *text)
         if (box.page == 0 || !page_box_is_valid(box)) {
             return;
         }
-        outline__box(w->outline, box, &w->place);
+        block_writer_box(w->writer, box, &w->place);
     }
 }
 

@@ -295,8 +295,15 @@ static void take_names(struct html_grid *g)
 
 static void put_line(struct html_walk *w, struct html_grid *g)
 {
-    outline__place(w->outline, 0, w->place);
-    outline__block(w->outline, buf_slice(&g->line), true);
+    block_writer_place(w->writer, 0, w->place);
+    block_writer_row(w->writer, &(struct written_row){ .text = buf_slice(&g->line) });
+    g->line.len = 0;
+}
+
+static void put_as_caption(struct html_walk *w, struct html_grid *g)
+{
+    block_writer_paragraph(
+        w->writer, &(struct written_paragraph){ .text = buf_slice(&g->line), .place = w->place });
     g->line.len = 0;
 }
 
@@ -387,8 +394,7 @@ static void put_head_row(struct html_walk *w, struct html_grid *g, size_t row)
         }
     }
     if (is_caption) {
-        put_line(w, g);
-        outline__group_intro(w->outline);
+        put_as_caption(w, g);
     }
     if (!is_title) {
         g->len = g->width = g->sample.width;
@@ -459,13 +465,12 @@ static void put_data_row(struct html_walk *w, const GumboNode *row, void *arg)
         g->about = without_colon(g, g->columns[0].cell);
     } else if (g->has_names) {
         put_grouped_row(w, g);
+    } else if (is_about && g->rows == 0) {
+        buf_append_slice(&g->line, text_of(g, g->columns[0].cell));
+        put_as_caption(w, g);
     } else {
         put_bare_row(w, g);
-        if (is_about && g->rows == 0) {
-            outline__group_intro(w->outline);
-        } else {
-            g->rows++;
-        }
+        g->rows++;
     }
 }
 
@@ -571,14 +576,14 @@ static void put_layout_row(struct html_walk *w, const GumboNode *row, void *arg)
 
 static void put_layout(struct html_walk *w, const GumboNode *table)
 {
-    outline__break(w->outline);
+    block_writer_break(w->writer);
     each_row(w, table, put_layout_row, NULL);
     if (w->label.len > 0) { /* named nothing */
         buf_append_slice(&w->raw, buf_slice(&w->label));
         w->label.len = 0;
     }
     html__flush(w);
-    outline__break(w->outline);
+    block_writer_break(w->writer);
 }
 
 /* --- all ------------------------------------------------------------------------------------ */
@@ -612,9 +617,8 @@ void html__table(struct html_walk *w, const GumboNode *table)
     if (grid == NULL) {
         return;
     }
-    outline__group_begin(w->outline, GROUP_TABLE, false);
+    block_writer_table(w->writer, SLICE_LIT(""));
     put_caption(w, table);
-    outline__group_intro(w->outline);
     put_data(w, table, grid);
-    outline__group_end(w->outline, false);
+    block_writer_close(w->writer);
 }

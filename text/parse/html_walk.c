@@ -1,6 +1,5 @@
 /* Text gathers in `raw` until a block element begins or ends; then it is cleaned and becomes a
- * block of the outline. Within a list the first block of an item carries the item's marker, the
- * others are indented under it. A label (a term of a definition list, the name of a note) waits for
+ * block. A label (a term of a definition list, the name of a note) waits for
  * the block it stands before. In flat mode no block ends: what would be one is a word's end. */
 #include "text/parse/html.h"
 
@@ -10,38 +9,13 @@
 #include "text/styled.h"
 
 #include <assert.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define INDENT 2
 #define BREAK '\x1E' /* stands for <br> in raw: a record's end in ASCII */
 #define LIST_START_MAX 1000000
-#define INDENTED_LISTS_MAX 8 /* deeper ones are not indented further */
 
 /* --- blocks --------------------------------------------------------------------------------- */
-
-static void put_indent(struct html_walk *w, struct buf *out)
-{
-    size_t lists = w->items < INDENTED_LISTS_MAX ? w->items : INDENTED_LISTS_MAX;
-    bool has_marker = w->marker[0] != '\0';
-    for (size_t i = has_marker ? 1 : 0; i < lists; i++) {
-        buf_append(out, "  ", INDENT);
-    }
-    if (has_marker) {
-        buf_append_str(out, w->marker);
-    }
-    w->marker[0] = '\0';
-}
-
-static void put_label(struct html_walk *w, struct buf *out)
-{
-    if (w->label.len > 0) {
-        buf_append_slice(out, buf_slice(&w->label));
-        buf_append_str(out, w->label.data[w->label.len - 1] == ':' ? " " : ": ");
-        w->label.len = 0;
-    }
-}
 
 /* Cleans the words into w->line; where <br> parts them there are lines then. */
 static void clean_words(struct html_walk *w, struct slice rest)
@@ -60,56 +34,26 @@ static void clean_words(struct html_walk *w, struct slice rest)
     }
 }
 
-/* Appends the lines of w->line: joined where they only were wrapped, else below one another. */
-static void put_lines(struct html_walk *w, struct buf *block)
-{
-    struct slice text = buf_slice(&w->line);
-    struct lines lines = text_lines_of(text);
-    lines.is_rendered = true;
-    struct slice before = slice_make(NULL, 0);
-    struct place place = w->place;
-    for (size_t at = 0; at < text.len;) {
-        size_t end = line_end(text, at);
-        struct slice line = slice_make(text.data + at, end - at);
-        if (before.len == 0) {
-            buf_append_slice(block, line);
-        } else if (text_lines_go_on(&lines, before, line)) {
-            clean_next_line(line, block);
-        } else {
-            buf_append_char(block, '\n');
-            put_indent(w, block);
-            buf_append_slice(block, line);
-        }
-        outline__place(w->outline, before.len == 0 ? 0 : block->len - line.len, place);
-        place.line += w->is_markdown && place.line > 0;
-        before = line;
-        at = end + 1;
-    }
-}
-
 static void flush_line(struct html_walk *w)
 {
     clean_words(w, buf_slice(&w->raw));
     if (!clean_says_something(buf_slice(&w->line))) {
         return;
     }
-    bool tight = w->marker[0] != '\0';
-    struct buf block;
-    buf_init(&block, w->raw.max);
-    put_indent(w, &block);
-    put_label(w, &block);
-    put_lines(w, &block);
-    html__keep_error(w, &block);
-    outline__block(w->outline, buf_slice(&block), tight);
-    buf_release(&block);
+    block_writer_paragraph(w->writer,
+                           &(struct written_paragraph){ .text = buf_slice(&w->line),
+                                                        .name = buf_slice(&w->label),
+                                                        .place = w->place,
+                                                        .counts_lines = w->is_markdown });
+    w->label.len = 0;
 }
 
 static void flush_lines(struct html_walk *w)
 {
     w->line.len = 0;
     clean_lines(buf_slice(&w->raw), &w->line);
-    outline__place(w->outline, 0, w->place);
-    outline__block(w->outline, buf_slice(&w->line), false);
+    block_writer_place(w->writer, 0, w->place);
+    block_writer_code(w->writer, buf_slice(&w->line), SLICE_LIT(""), NULL, 0);
 }
 
 void html__flush(struct html_walk *w)
@@ -208,8 +152,8 @@ static void walk_heading(struct html_walk *w, const GumboNode *node, unsigned le
     }
     html__keep_error(w, &text);
     html__place(w, node);
-    outline__place(w->outline, 0, w->place);
-    outline__heading(w->outline, level, buf_slice(&text));
+    block_writer_place(w->writer, 0, w->place);
+    block_writer_heading(w->writer, level, buf_slice(&text));
     buf_release(&text);
 }
 
@@ -220,12 +164,10 @@ static void walk_pre(struct html_walk *w, const GumboNode *node)
         html__walk_children(w, node);
         return;
     }
-    outline__group_begin(w->outline, GROUP_CODE, false);
     w->pre++;
     html__walk_children(w, node);
     html__flush(w);
     w->pre--;
-    outline__group_end(w->outline, false);
 }
 
 static int list_start(const GumboNode *list)
@@ -235,24 +177,26 @@ static int list_start(const GumboNode *list)
     return number >= 0 && number <= LIST_START_MAX ? (int)number : 1;
 }
 
+/* An item lasts until the next one, since lists and paragraphs often stand between two <li>. */
+static void next_item(struct html_walk *w, int number)
+{
+    block_writer_close(w->writer);
+    block_writer_item(w->writer, number);
+}
+
 static void walk_list(struct html_walk *w, const GumboNode *list)
 {
     bool ordered = list->v.element.tag == GUMBO_TAG_OL;
     int number = ordered ? list_start(list) : 0;
-    w->items++;
     for (unsigned i = 0; i < html__children(list); i++) {
         const GumboNode *child = html__child(list, i);
         bool item = html__is(child, GUMBO_TAG_LI) && !html__is_left_out(child);
-        if (item && ordered) {
-            snprintf(w->marker, sizeof(w->marker), "%d. ", number++);
-        } else if (item) {
-            snprintf(w->marker, sizeof(w->marker), "- ");
+        if (item && w->flat == 0) {
+            next_item(w, ordered ? number++ : ITEM_BULLET);
         }
         html__walk(w, child);
         html__flush(w);
     }
-    w->marker[0] = '\0';
-    w->items--;
 }
 
 static void walk_term(struct html_walk *w, const GumboNode *node)
@@ -269,12 +213,11 @@ static void walk_term(struct html_walk *w, const GumboNode *node)
 static void walk_definitions(struct html_walk *w, const GumboNode *list)
 {
     w->label.len = 0;
-    w->items++;
     for (unsigned i = 0; i < html__children(list); i++) {
         const GumboNode *child = html__child(list, i);
         if (w->flat == 0 && html__is(child, GUMBO_TAG_DT) && !html__is_left_out(child)) {
             walk_term(w, child);
-            snprintf(w->marker, sizeof(w->marker), "- ");
+            next_item(w, ITEM_BULLET);
         } else {
             html__walk(w, child);
             html__flush(w);
@@ -285,17 +228,14 @@ static void walk_definitions(struct html_walk *w, const GumboNode *list)
         w->label.len = 0;
         html__flush(w);
     }
-    w->marker[0] = '\0';
-    w->items--;
 }
 
-/* Lists within lists stay together. */
 static void walk_any_list(struct html_walk *w, const GumboNode *list)
 {
-    bool is_tight = w->items > 0;
     html__flush(w);
     if (w->flat == 0) {
-        outline__group_begin(w->outline, GROUP_LIST, is_tight);
+        block_writer_list(w->writer);
+        block_writer_item(w->writer, ITEM_UNMARKED);
     }
     if (list->v.element.tag == GUMBO_TAG_DL) {
         walk_definitions(w, list);
@@ -303,7 +243,8 @@ static void walk_any_list(struct html_walk *w, const GumboNode *list)
         walk_list(w, list);
     }
     if (w->flat == 0) {
-        outline__group_end(w->outline, is_tight);
+        block_writer_close(w->writer);
+        block_writer_close(w->writer);
     }
 }
 

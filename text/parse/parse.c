@@ -1,10 +1,12 @@
 #include "text/parse/parse.h"
 
 #include "base/buf.h"
+#include "text/encoded.h"
+#include "text/fragment.h"
+#include "text/parse/block_writer.h"
 #include "text/parse/front_matter.h"
 #include "text/parse/html.h"
 #include "text/parse/markdown.h"
-#include "text/parse/outline.h"
 #include "text/parse/plain.h"
 
 #include <string.h>
@@ -14,7 +16,7 @@
 /* Escapes make Markdown's HTML longer than its source. */
 #define MARKDOWN_HTML_BYTES_MAX (8 * (size_t)DOCUMENT_BYTES_MAX)
 
-static enum shoal_err put_markdown(struct slice source, struct outline *o, struct errbuf *why)
+static enum shoal_err put_markdown(struct slice source, struct block_writer *o, struct errbuf *why)
 {
     struct buf html;
     buf_init(&html, MARKDOWN_HTML_BYTES_MAX);
@@ -28,13 +30,14 @@ done:
     return rc;
 }
 
-static enum shoal_err put(struct slice source, enum document_format format, struct outline *o,
+static enum shoal_err put(struct slice source, enum document_format format, struct block_writer *o,
                           struct errbuf *why)
 {
     switch (format) {
     case DOCUMENT_TEXT: return plain__put(source, o);
     case DOCUMENT_MARKDOWN: return put_markdown(source, o, why);
     case DOCUMENT_HTML: return html__put(source, o, why);
+    case DOCUMENT_BLOCKS: break;
     }
     return err_set(why, SHOAL_EINVAL, "unknown document format %d", (int)format);
 }
@@ -48,19 +51,26 @@ static struct slice without_bom(struct slice source)
 enum shoal_err document_parse(struct slice source, enum document_format format, struct arena *arena,
                               struct document *out, struct errbuf *why)
 {
-    struct outline o;
-    *out = (struct document){ .sections = NULL };
+    struct block_writer o;
+    struct buf room;
+    *out = (struct document){ .blocks = NULL };
     if (source.len > DOCUMENT_BYTES_MAX) {
         return err_set(why, SHOAL_ETOOBIG, "the document has %zu bytes, at most %u are taken",
                        source.len, DOCUMENT_BYTES_MAX);
     }
-    outline__init(&o, TEXT_BYTES_MAX);
-    enum shoal_err rc = put(front_matter__take(without_bom(source), &o), format, &o, why);
+    if (format == DOCUMENT_BLOCKS) {
+        return document_decode(source, arena, out, why);
+    }
+    block_writer_init(&o, TEXT_BYTES_MAX);
+    buf_init(&room, source.len);
+    source = front_matter__take(encoded_omit(without_bom(source), &room), &o);
+    enum shoal_err rc = room.failed != SHOAL_OK ? room.failed : put(source, format, &o, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = outline__finish(&o, arena, out, why);
+    rc = block_writer_finish(&o, arena, out, why);
 done:
-    outline__release(&o);
+    block_writer_release(&o);
+    buf_release(&room);
     return rc;
 }

@@ -1,4 +1,4 @@
-/* Parse: HTML, Markdown or plain text to sections of plain text under their headings.
+/* Parse: HTML, Markdown or plain text to a document of blocks (text/document.h).
  *
  * Kept: headings, paragraphs, lists, tables, preformatted text, formulas, the targets of links that
  * the text does not say, alternative texts of pictures. Left out of HTML: script, style,
@@ -7,13 +7,13 @@
  * no UTF-8 become U+FFFD, control characters blanks.
  *
  * A row of a table carries the names of its columns ("App: Mail | Size: 17 MB"); without names the
- * cells stand between bars. A heading without text of its own is text of the section above it.
+ * cells stand between bars.
  * Settings at the top of the source (front matter) are no text but metadata.
  *
  * Where a page says which part is its own content (<main>), the rest is left out. A table without
  * columns is taken for layout, and its cells for blocks.
  *
- * Input is untrusted: its size and number of sections are bounded, and so are the memory and the
+ * Input is untrusted: its size and number of blocks are bounded, and so are the memory and the
  * CPU time of the parsers. What lies beyond is an error, never a crash or silence. Elements that
  * are nested too deeply are read as if they stood side by side.
  *
@@ -27,8 +27,9 @@
 #include "base/arena.h"
 #include "text/document.h"
 
-/* All of *out lies in the arena. SHOAL_ETOOBIG over a bound; SHOAL_ENOMEM (the arena's ceiling
- * counts). A document without text gives no section and is no error. */
+/* All of *out lies in the arena, or for DOCUMENT_BLOCKS in the source, with the errors of
+ * document_decode(). SHOAL_ETOOBIG over a bound; SHOAL_ENOMEM (the arena's ceiling
+ * counts). A document without text gives no block and is no error. */
 SHOAL_MUST_CHECK enum shoal_err document_parse(struct slice source, enum document_format format,
                                                struct arena *arena, struct document *out,
                                                struct errbuf *why);

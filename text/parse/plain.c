@@ -15,6 +15,7 @@
 
 #include <string.h>
 
+#define LISTS_MAX 8
 #define RULE_COLUMNS_MIN 3
 #define TITLE_COLUMNS_MAX 120
 #define ALONE_COLUMNS_MAX 80 /* of a heading without a line below it */
@@ -25,16 +26,17 @@ struct line {
 };
 
 struct plain_reader {
-    struct outline *outline;
+    struct block_writer *writer;
     struct slice source;
     size_t at;
-    uint32_t number;                /* of the line at `at` */
-    struct buf paragraph;           /* array of struct line */
-    struct buf block;               /* the text of the one under way */
-    size_t indents[OUTLINE_LEVELS]; /* of the headings above, by standing to the left */
+    uint32_t number;                 /* of the line at `at` */
+    struct buf paragraph;            /* array of struct line */
+    struct buf block;                /* the text of the one under way */
+    size_t indents[DOCUMENT_LEVELS]; /* of the headings above, by standing to the left */
     unsigned depth;
-    char rules[OUTLINE_LEVELS + 1]; /* kinds of underlines, by level */
-    bool in_list;
+    char rules[DOCUMENT_LEVELS + 1]; /* kinds of underlines, by level */
+    size_t lists[LISTS_MAX];         /* the indents of those that are open */
+    size_t lists_len;
     size_t item_indent; /* of the last block */
     bool in_code;
     bool after_colon; /* the last block ends with one */
@@ -119,18 +121,26 @@ static unsigned level_of(struct plain_reader *r, char rule)
     if (known != NULL) {
         return (unsigned)(known - r->rules) + 1;
     }
-    if (len < OUTLINE_LEVELS) {
+    if (len < DOCUMENT_LEVELS) {
         r->rules[len++] = rule;
     }
     return (unsigned)len;
 }
 
+/* Ends the innermost list, with its last item. */
+static void end_list(struct plain_reader *r)
+{
+    block_writer_close(r->writer);
+    block_writer_close(r->writer);
+    r->lists_len--;
+}
+
 static void end_groups(struct plain_reader *r)
 {
-    if (r->in_list || r->in_code) {
-        outline__group_end(r->outline, false);
+    while (r->lists_len > 0) {
+        end_list(r);
     }
-    r->in_list = r->in_code = false;
+    r->in_code = false;
 }
 
 /* How many numbers stand before the line's words: 2 for "2.1. General rules"; 0 when it cannot be a
@@ -185,7 +195,7 @@ static bool is_numbered_heading(const struct plain_reader *r, struct slice line,
     bool is_followed = is_item(next) && text_lines_indent(next) <= indent &&
                        count_numbers(next) < 2;
     return numbers > 1 ||
-           (numbers == 1 && !is_followed && !(r->in_list && r->item_indent == indent));
+           (numbers == 1 && !is_followed && !(r->lists_len > 0 && r->item_indent == indent));
 }
 
 /* Headings that stand further to the left are above this one. */
@@ -194,7 +204,7 @@ static unsigned depth_of(struct plain_reader *r, size_t indent)
     while (r->depth > 0 && r->indents[r->depth - 1] >= indent) {
         r->depth--;
     }
-    r->depth = r->depth < OUTLINE_LEVELS ? r->depth + 1 : OUTLINE_LEVELS;
+    r->depth = r->depth < DOCUMENT_LEVELS ? r->depth + 1 : DOCUMENT_LEVELS;
     r->indents[r->depth - 1] = indent;
     return r->depth;
 }
@@ -208,8 +218,8 @@ static bool take_alone(struct plain_reader *r, struct line line)
     if (!stands_above(r, line.text)) {
         return false;
     }
-    if (r->outline->text.len == 0 && numbers == 0) {
-        outline__title(r->outline, buf_slice(&r->block));
+    if (r->writer->text.len == 0 && numbers == 0) {
+        block_writer_title(r->writer, buf_slice(&r->block));
     }
     bool is_left = !is_item(line.text) && text_lines_indent(peek(r)) > indent;
     if (!is_left && !is_numbered_heading(r, line.text, numbers)) {
@@ -217,9 +227,9 @@ static bool take_alone(struct plain_reader *r, struct line line)
     }
     size_t level = strlen(r->rules) + (numbers > 0 ? numbers : depth_of(r, indent));
     end_groups(r);
-    outline__place(r->outline, 0, (struct place){ .line = line.number });
-    outline__heading(r->outline, level < OUTLINE_LEVELS ? (unsigned)level : OUTLINE_LEVELS,
-                     buf_slice(&r->block));
+    block_writer_place(r->writer, 0, (struct place){ .line = line.number });
+    block_writer_heading(r->writer, level < DOCUMENT_LEVELS ? (unsigned)level : DOCUMENT_LEVELS,
+                         buf_slice(&r->block));
     return true;
 }
 
@@ -233,8 +243,9 @@ static size_t take_heading(struct plain_reader *r, const struct line *lines, siz
         return 0;
     }
     end_groups(r);
-    outline__place(r->outline, 0, (struct place){ .line = lines[over].number });
-    outline__heading(r->outline, level_of(r, rule_of(lines[over + 1].text)), buf_slice(&r->block));
+    block_writer_place(r->writer, 0, (struct place){ .line = lines[over].number });
+    block_writer_heading(r->writer, level_of(r, rule_of(lines[over + 1].text)),
+                         buf_slice(&r->block));
     return over + 2;
 }
 
@@ -275,24 +286,44 @@ static void put_block(struct plain_reader *r, const struct line *lines, size_t l
             put_line(r, line, indent);
             begin += i > 0;
         }
-        outline__place(r->outline, begin, (struct place){ .line = lines[i].number });
+        block_writer_place(r->writer, begin, (struct place){ .line = lines[i].number });
     }
     r->after_colon = r->block.len > 0 && r->block.data[r->block.len - 1] == ':';
-    outline__block(r->outline, buf_slice(&r->block), is_item_block);
+    const char *blank = is_item_block && r->block.len > 0 ? memchr(r->block.data, ' ', r->block.len)
+                                                          : NULL;
+    block_writer_text(r->writer, r->in_code ? BLOCK_CODE : BLOCK_PARAGRAPH, buf_slice(&r->block),
+                      blank == NULL ? 0 : (size_t)(blank + 1 - r->block.data), is_item_block);
+}
+
+static void begin_item(struct plain_reader *r, struct slice line)
+{
+    const size_t indent = text_lines_indent(line);
+    int number = ITEM_BULLET;
+    for (size_t i = indent; i < line.len && line.data[i] >= '0' && line.data[i] <= '9'; i++) {
+        number = (number < 0 ? 0 : 10 * number) + (line.data[i] - '0');
+    }
+    while (r->lists_len > 1 && indent <= r->lists[r->lists_len - 2]) {
+        end_list(r);
+    }
+    if (r->lists_len == 0 || (r->lists_len < LISTS_MAX && indent > r->lists[r->lists_len - 1])) {
+        r->lists[r->lists_len++] = indent;
+        block_writer_list(r->writer);
+    } else {
+        block_writer_close(r->writer);
+    }
+    block_writer_item(r->writer, number);
+    r->in_code = false;
 }
 
 /* Opens and closes the groups around a block. */
 static void put_around(struct plain_reader *r, struct slice first, bool item)
 {
     bool indented = text_lines_indent(first) > 1;
-    if (item && !r->in_list) {
+    if (item) {
+        begin_item(r, first);
+    } else if (!indented) {
         end_groups(r);
-        outline__group_begin(r->outline, GROUP_LIST, false);
-        r->in_list = true;
-    } else if (!item && !indented) {
-        end_groups(r);
-    } else if (!item && r->after_colon && !r->in_list && !r->in_code) {
-        outline__group_begin(r->outline, GROUP_CODE, false);
+    } else if (r->after_colon && r->lists_len == 0) {
         r->in_code = true;
     }
 }
@@ -315,12 +346,12 @@ static void put_paragraph(struct plain_reader *r, const struct line *lines, size
         put_block(r, lines + at, end - at, item);
         at = end;
     }
-    outline__break(r->outline);
+    block_writer_break(r->writer);
 }
 
-enum shoal_err plain__put(struct slice source, struct outline *o)
+enum shoal_err plain__put(struct slice source, struct block_writer *o)
 {
-    struct plain_reader r = { .outline = o, .source = source, .number = 1 };
+    struct plain_reader r = { .writer = o, .source = source, .number = 1 };
     buf_init(&r.paragraph, SIZE_MAX / 2);
     buf_init(&r.block, o->text.max);
     while (read_paragraph(&r) && r.paragraph.failed == SHOAL_OK && r.block.failed == SHOAL_OK) {

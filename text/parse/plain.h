@@ -4,9 +4,9 @@
 
 #include "base/err.h"
 #include "base/slice.h"
-#include "text/parse/outline.h"
+#include "text/parse/block_writer.h"
 
-/* Puts what the source says into the outline. SHOAL_ENOMEM; SHOAL_ETOOBIG. */
-SHOAL_MUST_CHECK enum shoal_err plain__put(struct slice source, struct outline *o);
+/* Puts what the source says into the writer. SHOAL_ENOMEM; SHOAL_ETOOBIG. */
+SHOAL_MUST_CHECK enum shoal_err plain__put(struct slice source, struct block_writer *o);
 
 #endif

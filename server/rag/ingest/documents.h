@@ -3,8 +3,8 @@
  *
  *     payload: {"document", "path_words", "title", "section", "text", "chunk", "chunks", "begin",
  *               "end", "page"?, "line"?, "gap"?, "lines"?, "boxes"?, "spans"?, "ocr"?, "source"?,
- *               "metadata"?, "text_digest" (documents_reuse.h), "pending_vector"?
- *               (server/rag/backlog.h), and in heads what documents_head.h lists}
+ *               "metadata"?, "blocks" (text/fragment.h), "text_digest" (documents_reuse.h),
+ *               "pending_vector"? (server/rag/backlog.h), and in heads what documents_head.h lists}
  *
  * "begin" and "end" are offsets in the document's plain text. "chunks" counts those of the
  * document; in one that came in parts, it counts up to the end of the chunk's part.

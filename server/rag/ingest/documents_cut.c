@@ -3,6 +3,7 @@
 #include "extract/extract.h"
 #include "query/own.h"
 #include "server/rag/ingest/documents_head.h"
+#include "server/rag/ingest/documents_named.h"
 #include "server/rag/ingest/documents_scan.h"
 #include "shard/state/op.h"
 
@@ -265,12 +266,21 @@ static enum shoal_err copy_or_cut(const struct documents_cutter *c, struct docum
                          : cut_file(c, d, why);
 }
 
+/* Only the last part tells its reader. */
+static bool is_from_file(const struct document_in *d)
+{
+    return d->reader.len > 0 || (d->is_part && d->line > 0);
+}
+
 enum shoal_err documents_cut(const struct documents_cutter *c, struct document_in *d,
                              struct errbuf *why)
 {
     struct arena *arena = c->ctx->arena;
     enum shoal_err rc = copy_or_cut(c, d, why);
     d->title = d->title.len == 0 && d->file_title.data != NULL ? d->file_title : d->title;
+    if (d->title.len == 0 && d->part == 0 && is_from_file(d)) {
+        d->title = document_file(d->name.len > 0 ? d->name : d->id);
+    }
     rc = rc == SHOAL_OK ? documents_merge(d->file_metadata, d->metadata, arena, &d->metadata) : rc;
     if (rc == SHOAL_OK && d->chunks_len == 0 && d->original.len > 0 && !d->is_original_only) {
         /* The original needs a head. A chunk without text gets no vector, and is no passage. */

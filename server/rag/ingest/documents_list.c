@@ -41,12 +41,15 @@ static enum shoal_err read_payload(struct slice payload, const struct kept_membe
 static enum shoal_err read_info(const struct collection *c, const struct shard_record *head,
                                 bool with_original, struct arena *arena, struct document_info *out)
 {
+    struct slice blocks = { NULL, 0 };
     const struct kept_member members[] = {
-        { "title", &out->title },       { "pages", &out->pages },   { "size", &out->size },
-        { "stored", &out->stored },     { "hash", &out->hash },     { "source", &out->source },
-        { "metadata", &out->metadata }, { "chunks", &out->chunks }, { "reader", &out->reader },
-        { "warnings", &out->warnings }, { "file", &out->file },     { TENANT_MEMBER, &out->tenant },
-        { "original", &out->original },
+        { "title", &out->title },       { "pages", &out->pages },
+        { "size", &out->size },         { "stored", &out->stored },
+        { "hash", &out->hash },         { "source", &out->source },
+        { "metadata", &out->metadata }, { "chunks", &out->chunks },
+        { "reader", &out->reader },     { "warnings", &out->warnings },
+        { "file", &out->file },         { TENANT_MEMBER, &out->tenant },
+        { "blocks", &blocks },          { "original", &out->original },
     };
     const size_t len = sizeof(members) / sizeof(members[0]) - !with_original;
     const enum shoal_err rc = read_payload(head->payload, members, len, arena, &out->id);
@@ -57,7 +60,9 @@ static enum shoal_err read_info(const struct collection *c, const struct shard_r
         out->tenant = slice_make(NULL, 0);
     }
     out->is_whole = out->hash.len > 0 && out->hash.data[0] == '"';
-    if (slice_is(out->reader, "\"\"")) {
+    /* A server that stored no blocks has not kept all that a reader of version 3 or later gave. */
+    if (slice_is(out->reader, "\"\"") ||
+        (blocks.len == 0 && out->reader.len > 1 && out->reader.data[1] >= '3')) {
         out->reader = slice_make(NULL, 0);
     }
     if (slice_is(out->warnings, "[]")) {

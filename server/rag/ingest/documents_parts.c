@@ -15,7 +15,7 @@ static void hash_part(const struct documents_batch *b, struct document_in *d)
 {
     struct hash64_stream h;
     const struct slice texts[] = { d->text, d->type, d->title, d->metadata, d->source };
-    const uint64_t begin[] = { d->first_chunk, d->first_begin, d->line };
+    const uint64_t begin[] = { d->first_chunk, d->first_begin, d->line, DOCUMENT_VERSION };
     hash64_init(&h);
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         hash64_update(&h, &texts[i].len, sizeof(texts[i].len));

@@ -207,6 +207,9 @@ enum shoal_err documents_payload(const struct documents_batch *b, const struct d
     if (c->lines.data != NULL) {
         json_member_string(&w, "lines", c->lines);
     }
+    if (c->blocks.len > 0) {
+        json_member_string(&w, "blocks", c->blocks);
+    }
     put_boxes(&w, c);
     spans_put(&w, c->spans, c->spans_len);
     if (d->places != NULL && d->places[chunk].boxes.len > 0) {

@@ -6,6 +6,7 @@
 #include "extract/reader.h"
 #include "query/own.h"
 #include "server/auth/caller.h"
+#include "server/rag/ingest/documents_excerpt.h"
 #include "server/rag/ingest/documents_named.h"
 #include "server/rag/ingest/documents_reuse.h"
 #include "server/rag/retrieve/passages.h"
@@ -84,6 +85,7 @@ static enum shoal_err read_chunk(struct json_value payload, struct arena *arena,
     if (passage_keep_text(payload, "section", arena, &chunk->heading) != SHOAL_OK ||
         passage_keep_text(payload, "text", arena, &chunk->text) != SHOAL_OK ||
         passage_keep_text(payload, "gap", arena, &chunk->gap) != SHOAL_OK ||
+        passage_keep_text(payload, "blocks", arena, &chunk->blocks) != SHOAL_OK ||
         (json_get(payload, "lines", &lines) &&
          passage_keep_text(payload, "lines", arena, &chunk->lines) != SHOAL_OK) ||
         keep_json(payload, "boxes", arena, &places->boxes) != SHOAL_OK ||
@@ -119,19 +121,18 @@ static enum shoal_err copy_document(const struct collection *c, const struct que
                                     struct errbuf *why)
 {
     const struct shard_fetch what = { .with_payload = true };
-    struct document_name name = { .id.len = 0 };
-    struct document_points points = { .len = 0 };
+    struct open_document scan = { .collection = c, .ctx = ctx };
     struct query_records found = { .len = 0 };
-    enum shoal_err rc = read_point(c, head, 0, ctx->arena, d, &name.id);
-    rc = rc == SHOAL_OK ? documents_points(c, ctx, &name, &points, why) : rc;
+    enum shoal_err rc = read_point(c, head, 0, ctx->arena, d, &scan.id);
+    rc = rc == SHOAL_OK ? documents_open(&scan, why) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (!points.is_whole || points.is_cut || points.len == 0 || points.len > OP_POINTS_MAX) {
+    if (!scan.is_whole || scan.chunks_len == 0 || scan.chunks_len > OP_POINTS_MAX) {
         return SHOAL_ENOTFOUND;
     }
-    rc = query_fetch(c, ctx, points.ids, points.len, &what, &found, why);
-    if (rc != SHOAL_OK || found.len != points.len) {
+    rc = query_fetch(c, ctx, scan.chunks, scan.chunks_len, &what, &found, why);
+    if (rc != SHOAL_OK || found.len != scan.chunks_len) {
         return rc != SHOAL_OK ? rc : SHOAL_ENOTFOUND;
     }
     d->chunks_len = found.len;
@@ -139,7 +140,7 @@ static enum shoal_err copy_document(const struct collection *c, const struct que
     d->places = arena_array(ctx->arena, found.len, sizeof(*d->places));
     rc = d->chunks == NULL || d->places == NULL ? SHOAL_ENOMEM : SHOAL_OK;
     for (size_t k = 0; k < found.len && rc == SHOAL_OK; k++) {
-        rc = read_point(c, &found.records[k], k, ctx->arena, d, &name.id);
+        rc = read_point(c, &found.records[k], k, ctx->arena, d, &scan.id);
     }
     return rc;
 }

@@ -116,9 +116,10 @@ enum shoal_err passage_read(const struct collection *c, const struct query_hit *
     out->is_ocr = json_is_true(payload, "ocr");
     rc = read_boxes(payload, arena, out);
     rc = rc == SHOAL_OK ? passage_keep_tenant(c, &hit->id, payload, arena, &out->tenant) : rc;
-    static const char *const keys[] = { "document", "title", "section", "text", "source", "spans" };
-    struct slice *const texts[] = { &out->document, &out->title,  &out->section,
-                                    &out->text,     &out->source, &out->spans };
+    static const char *const keys[] = { "document", "title", "section", "text",
+                                        "source",   "spans", "blocks" };
+    struct slice *const texts[] = { &out->document, &out->title, &out->section, &out->text,
+                                    &out->source,   &out->spans, &out->blocks };
     for (size_t i = 0; rc == SHOAL_OK && i < sizeof(texts) / sizeof(*texts); i++) {
         rc = passage_keep_text(payload, keys[i], arena, texts[i]);
     }
@@ -129,6 +130,17 @@ enum shoal_err passage_read(const struct collection *c, const struct query_hit *
         out->context = slice_make(out->text.data, out->text.len - (size_t)own);
     }
     return rc == SHOAL_OK ? passage_set_place(out, arena) : rc;
+}
+
+enum shoal_err passage_blocks(const struct passage *p, struct arena *arena, struct document *out)
+{
+    const struct fragment f = { .text = p->text,
+                                .blocks = p->blocks,
+                                .begin = p->begin,
+                                .end = p->end,
+                                .page = (uint32_t)p->page,
+                                .line = (uint32_t)p->line };
+    return fragment_read(&f, arena, out);
 }
 
 static enum shoal_err embed(struct gateway *g, const struct collection *c,

@@ -11,6 +11,7 @@
 #include "query/query.h"
 #include "server/gateway/gateway.h"
 #include "server/rag/backlog.h"
+#include "text/fragment.h"
 #include "text/snippet.h"
 
 #include <stddef.h>
@@ -45,6 +46,7 @@ struct passage {
     const struct passage_box *boxes; /* that its text fills; in a citation, its quotes */
     size_t boxes_len;
     struct slice spans;   /* as its payload has them (spans.h); empty: none */
+    struct slice blocks;  /* as its payload has them; see passage_blocks() */
     struct slice place;   /* the words of its path, and its title, as the models are shown them */
     float overlap;        /* 0..1: how much of the question its place and text have */
     float topic;          /* 0..1: the same for the topic of the conversation */
@@ -120,6 +122,9 @@ SHOAL_MUST_CHECK enum shoal_err passages_find(struct gateway *g, const struct co
 SHOAL_MUST_CHECK enum shoal_err passage_read(const struct collection *c,
                                              const struct query_hit *hit, struct arena *arena,
                                              struct passage *out, bool *is_passage);
+/* Gives the blocks of p->text, as fragment_read() does. */
+SHOAL_MUST_CHECK enum shoal_err passage_blocks(const struct passage *p, struct arena *arena,
+                                               struct document *out);
 /* Copies a text of a chunk's payload into the arena. A member that is no text gives an empty one.
  * SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err passage_keep_text(struct json_value payload, const char *key,

@@ -1,0 +1,15 @@
+/* Legacy blocks: the adapter for passages that were stored without blocks, by an earlier release or
+ * as a client's own points. Nothing else guesses structure back from a passage's text.
+ *
+ * Pure. Threads: any. */
+#ifndef SHOAL_TEXT_LEGACY_BLOCKS_H
+#define SHOAL_TEXT_LEGACY_BLOCKS_H
+
+#include "text/document.h"
+
+/* Makes a document whose text is `text` itself, without pages and lines. SHOAL_ENOMEM,
+ * SHOAL_ETOOBIG. */
+SHOAL_MUST_CHECK enum shoal_err legacy_blocks(struct slice text, struct arena *arena,
+                                              struct document *out);
+
+#endif
