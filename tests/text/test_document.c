@@ -118,7 +118,10 @@ static void test_titles(void **state)
     (void)state;
     static const struct row rows[] = {
         { "<title> T\n t </title><h1>A</h1>", "T t" },
-        { "<h2>B</h2><h1>A</h1><h1>C</h1>", "A" },
+        { "<h2>B</h2><h1>A</h1><h2>C</h2>", "A" },
+        { "<h2>B</h2><h1>A</h1><h1>C</h1>", "" }, /* These are sections. */
+        { "<p>x<h2>General</h2>y", "" },
+        { "<h2>A</h2><h3>B</h3>x", "A" },
         { "<p>x", "" },
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {

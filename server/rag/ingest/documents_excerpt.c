@@ -1,6 +1,7 @@
 #include "server/rag/ingest/documents_excerpt.h"
 
 #include "base/hash.h"
+#include "base/json/json_body.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/retrieve/passages.h"
 
