@@ -1,0 +1,14 @@
+/* SQL decimal: sum(), total() and avg() that add as text/decimal.h does, also over windows.
+ *
+ * Threads: that of the connection. */
+#ifndef SHOAL_SERVER_RAG_TABLES_SQL_DECIMAL_H
+#define SHOAL_SERVER_RAG_TABLES_SQL_DECIMAL_H
+
+struct sqlite3;
+
+/* Replaces SQLite's functions, and returns its result code. A sum of integers is an integer if it
+ * fits one, and any other result is the nearest real. A text that is no number is an error, where
+ * SQLite would take it for 0. */
+int sql_decimal_register(struct sqlite3 *db);
+
+#endif
