@@ -7,8 +7,12 @@
     bench/tables.py search --reports FILE    tries other values for the constants of GRID
     bench/tables.py fit --reports FILE       fits the weights of the doubts; run it after a search
 
-The last two write into server/rag/calibration_tables.c. A search varies one constant at a time, and
-keeps a value if it gains more than one answer, and more than its standard error.
+--wiki DIR adds WikiTableQuestions (Pasupat and Liang, 2015; CC BY-SA 4.0), from a copy of
+github.com/ppasupat/WikiTableQuestions. Only `judge` reads its test split. --workbooks DIR asks a
+whole server, that in --bin, the questions of answers/workbooks.txt instead. DIR has those files.
+
+`search` and `fit` write into server/rag/calibration_tables.c. A search varies one constant at a
+time, and keeps a value if it gains more than one answer, and more than its standard error.
 
 FILE is a set of TAT-QA with its answers (Zhu and others, 2021; CC BY 4.0), such as
 dataset_raw/tatqa_dataset_test_gold.json of github.com/NExTplusplus/TAT-QA. Every third report is
@@ -25,12 +29,16 @@ import random
 import re
 import sqlite3
 import subprocess
+import tempfile
+import unicodedata
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from functools import partial
 from pathlib import Path
 from typing import Any
+
+from server import Server
 
 HERE = Path(__file__).resolve().parent
 CALIBRATION = HERE.parent / "server/rag/calibration_tables.c"
@@ -195,6 +203,67 @@ def read_sheets() -> Iterator[Document]:
                        [sheet_question(db, line) for line in lines if " => " in line])
 
 
+# --- tables of Wikipedia, and workbooks ----------------------------------------------------------
+
+
+def without_accents(text: str) -> str:
+    return "".join(c for c in unicodedata.normalize("NFKD", text) if not unicodedata.combining(c))
+
+
+def gives(wanted: list[str], answer: str) -> bool:
+    """Only the result of a calculation counts. A row counts if it has what is wanted, and a list if
+    each of its lines does. Signs are not compared."""
+    answer = re.sub(r" ?\[\d+\]|\n+\(.*", "", answer)
+    head = re.match(r"((Count|Sum|Average|None) \(.*?\)|(Number of|Sum of|Average of|Values of"
+                    r"|No rows|Highest|Lowest|Latest|Earliest) .*?)(:\s|$)", answer)
+    body = answer[head.end():] if head else answer
+    result = re.search(r"[\d)] = \D{0,4}(\d[\d,.]*)[^=]*$", body) or (
+        head and re.match(r"-?\W?(\d[\d,.]*)( \(.*|[^:|]*)$", body))
+    numbers = [float(w) for w in words(" ".join(wanted)) if w[0].isdigit()]
+    if result and len(wanted) == 1:
+        return len(numbers) == 1 and abs(float(words(result[1])[0]) - numbers[0]) < 0.011
+    found = [[contains(without_accents(line), without_accents(w)) or (
+                  re.fullmatch(r"[\d.]+", w) is not None and has_result(line, numbers[0]))
+              for w in wanted] for line in body.split("\n- ")]
+    return all(map(any, found)) and all(map(any, zip(*found, strict=True)))
+
+
+def read_tsv(path: Path) -> list[list[str]]:
+    text = path.read_text().replace(r"\n", " ").replace(r"\p", r"\|")
+    return [line.split("\t") for line in text.split("\n") if line]
+
+
+def read_wiki(root: Path, is_for_judging: bool) -> list[Document]:
+    documents: dict[str, Document] = {}
+    split = "pristine-unseen-tables" if is_for_judging else "training"
+    for _, text, name, target in read_tsv(root / f"data/{split}.tsv")[1:]:
+        if name not in documents:
+            rows = read_tsv((root / name).with_suffix(".tsv"))
+            documents[name] = Document("table", markdown_table(rows), is_for_judging, [])
+        documents[name].questions.append(
+            Question(text, "wiki", f"{target} ({name})", partial(gives, target.split("|"))))
+    return list(documents.values())
+
+
+def ask_workbooks(programs: Path, folder: Path, half: str) -> Iterator[Question]:
+    """Each workbook has a collection of its own."""
+    sections = (HERE / "answers/workbooks.txt").read_text().split("\n== ")[1:]
+    with tempfile.TemporaryDirectory() as home, Server(
+            programs / "shoald", Path(home) / "data", "gateway,node,catalog,generator") as server:
+        server.wait_models()
+        for i, section in enumerate(s for s in sections if s.startswith(half)):
+            head, *lines = section.strip().split("\n")
+            subprocess.run([programs.resolve() / "shoal", "--url", server.http, "ingest", f"c{i}",
+                            Path(head.split(" ", 2)[2]).name],
+                           cwd=folder, check=True, capture_output=True)
+            for text, label in (line.split(" => ") for line in lines):
+                wanted = json.loads(label) if label[0] == "[" else [label.removesuffix(".0")]
+                reply = server.call("POST", f"/v1/collections/c{i}/ask", {"question": text})
+                confidence = {"verified": 1, "no_answer": 0}.get(reply["verdict"], ANSWER_MIN)
+                yield Question(text, "workbooks", label, partial(gives, wanted), reply["answer"],
+                               confidence)
+
+
 # --- measuring and fitting -----------------------------------------------------------------------
 
 
@@ -282,18 +351,23 @@ def main() -> None:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("action", choices=["judge", "tune", "search", "fit"])
     parser.add_argument("--reports", type=Path)
+    parser.add_argument("--wiki", type=Path)
+    parser.add_argument("--workbooks", type=Path)
+    parser.add_argument("--bin", type=Path, default=HERE.parent / "build/bin")
     parser.add_argument("--program", type=Path,
                         default=HERE.parent / "build/release/bench/bench_tables")
     parser.add_argument("--show", choices=["wrong", "missed"])
     args = parser.parse_args()
     documents = [*read_sheets(), *(read_reports(args.reports) if args.reports else [])]
     documents = [d for d in documents if d.is_for_judging == (args.action == "judge")]
+    documents += read_wiki(args.wiki, args.action == "judge") if args.wiki else []
     if args.action in ("search", "fit") and not args.reports:
         parser.error("the sheets alone are too few to tune with; give --reports")
     if args.action == "search":
         search(args.program, documents)
         return
-    questions = ask(args.program, documents)
+    questions = (list(ask_workbooks(args.bin, args.workbooks, args.action)) if args.workbooks
+                 else ask(args.program, documents))
     if args.action == "fit":
         fit_weights(questions)
         return
