@@ -316,6 +316,91 @@ bool date_find(struct slice text, struct date *out)
     return out->year > 0;
 }
 
+/* --- a whole text as a date ------------------------------------------------------------------ */
+
+static bool is_weekday(struct slice text, const struct date_field *f)
+{
+    char room[WORD_BYTES_MAX];
+    return f->kind == FIELD_OTHER &&
+           line_is_one_of(fold_word(slice_make(text.data + f->begin, f->end - f->begin), room),
+                          "monday tuesday wednesday thursday friday saturday sunday mon tue wed "
+                          "thu fri sat sun montag dienstag mittwoch donnerstag freitag samstag "
+                          "sonntag mo di mi do fr sa so lundi mardi mercredi jeudi vendredi samedi "
+                          "dimanche lunes martes miercoles jueves viernes sabado domingo");
+}
+
+static unsigned days_of_month(const struct date *d)
+{
+    const bool is_leap = d->year % 4 == 0 && (d->year % 100 != 0 || d->year % 400 == 0);
+    return d->month == 2 ? 28u + is_leap : 30 + (d->month + d->month / 8) % 2;
+}
+
+/* Returns what the fields stand for, as "dmy", or NULL if they are no date in this order. */
+static const char *name_fields(struct slice text, const struct date_field *f, const char *shape,
+                               enum date_order order)
+{
+    static const char *const fixed[][2] = {
+        { "YNN", "ymd" }, { "YMN", "ymd" }, { "NMY", "dmy" }, { "NMN", "dmy" }, { "MNY", "mdy" },
+        { "MY", "my" },   { "NY", "my" },   { "YM", "ym" },   { "YN", "ym" },
+    };
+    for (size_t i = 0; i < sizeof(fixed) / sizeof(*fixed); i++) {
+        if (strcmp(shape, fixed[i][0]) == 0) {
+            return fixed[i][1];
+        }
+    }
+    const char sign = joint(text, f);
+    const bool is_short = strcmp(shape, "NNN") == 0;
+    const bool is_padded = f[2].end - f[0].begin == strlen("22.02.25");
+    if (!is_short && strcmp(shape, "NNY") != 0) {
+        return strcmp(shape, "MN") == 0 && sign == '-' ? "my" : NULL;
+    }
+    if (sign == '.') { /* "3.10.12" is the number of a version. */
+        return is_short && !is_padded                         ? NULL
+               : order == DATE_MONTH_FIRST && f[1].value > 12 ? "mdy"
+                                                              : "dmy";
+    }
+    if (is_short && sign != '/' && !is_padded) {
+        return NULL; /* "3-1-12" is a score. */
+    }
+    if (order == DATE_YEAR_FIRST) {
+        return is_short && sign == '-' ? "ymd" : NULL;
+    }
+    return order == DATE_DAY_FIRST ? "dmy" : "mdy";
+}
+
+bool date_parse(struct slice text, enum date_order order, struct date *out)
+{
+    struct date_field f[FIELDS_MAX] = { { 0 } };
+    char shape[FIELDS_MAX + 1];
+    if (!next_field(text, 0, f) || f->begin > 0 ||
+        (is_weekday(text, f) && !next_field(text, f->end, f)) ||
+        (f->kind == FIELD_OTHER && f->value == 0)) {
+        return false;
+    }
+    read_shape(text, f, shape);
+    const size_t len = strlen(shape);
+    for (size_t i = 0; i < len && (len == 3 || shape[0] == FIELD_MONTH); i++) {
+        shape[i] = f[i].value >= 1000 && f[i].value <= 9999 ? FIELD_YEAR : shape[i];
+    }
+    const struct slice rest = line_from(text, f[len - 1].end);
+    if (len < 2 || (rest.len > 0 && !line_is_one_of(rest, ". 日 月")) ||
+        !is_joined(text, f, shape)) {
+        return false;
+    }
+    const char *names = name_fields(text, f, shape, order);
+    *out = (struct date){ .end = text.len };
+    for (size_t i = 0; names != NULL && names[i] != '\0'; i++) {
+        const unsigned value = f[i].value;
+        if (names[i] != 'y') {
+            *(names[i] == 'm' ? &out->month : &out->day) = value;
+        } else {
+            out->year = f[i].end - f[i].begin == 2 ? 1950 + (value + 50) % 100 : value;
+        }
+    }
+    return out->year >= 1000 && is_valid(out) && out->day <= days_of_month(out) &&
+           (out->day > 0 || len == 2);
+}
+
 /* --- versions ------------------------------------------------------------------------------- */
 
 size_t version_read(struct slice text, size_t at, struct version_number *out)

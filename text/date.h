@@ -33,6 +33,13 @@ bool date_next(struct slice text, size_t from, struct date *out);
  * counts for more than its folder. */
 bool date_find(struct slice text, struct date *out);
 
+enum date_order { DATE_DAY_FIRST, DATE_MONTH_FIRST, DATE_YEAR_FIRST, DATE_ORDERS };
+
+/* Returns whether the whole text is a day or a month of the calendar, with its numbers in this
+ * order. A form that allows only one, such as "2024-03-05", is read in any. A weekday may stand
+ * before it. The year has four digits, or two for 1950 to 2049. */
+bool date_parse(struct slice text, enum date_order order, struct date *out);
+
 /* Returns a number that sorts as dates do: 20240305, or 20240000 for a year. */
 static inline uint32_t date_key(const struct date *d)
 {

@@ -13,6 +13,7 @@
 #include "text/block_look.h"
 #include "text/date.h"
 #include "text/number.h"
+#include "text/table_types.h"
 
 #include <stdlib.h>
 
@@ -480,5 +481,9 @@ enum shoal_err legacy_blocks(struct slice text, struct arena *arena, struct docu
     if (out->blocks == NULL || out->columns == NULL || out->cells == NULL) {
         return SHOAL_ENOMEM;
     }
-    return SHOAL_OK;
+    enum shoal_err rc = SHOAL_OK;
+    for (uint32_t i = 0; i < out->blocks_len && rc == SHOAL_OK; i++) {
+        rc = out->blocks[i].kind == BLOCK_TABLE ? table_types_infer(out, i, arena) : SHOAL_OK;
+    }
+    return rc;
 }

@@ -6,8 +6,9 @@
 #include <math.h>
 #include <stdio.h>
 
-/* A double holds every integer of so many digits. A longer run is a code, and no amount. */
-#define DIGITS_MAX 15
+#define SIGNIFICAND_MAX 1000000000000000000u /* Further digits do not change a double. */
+#define DECIMALS_MAX 15                      /* that number_print() is asked for */
+#define EXPONENT_DIGITS_MAX 3
 #define UNIT_BYTES_MAX 10
 
 static const char *const currency_signs[] = { "$", "€", "£", "¥", "₹", "₩", "₽" };
@@ -63,17 +64,22 @@ static struct slice take_currency(struct slice *rest)
     return taken;
 }
 
-bool number_has_currency(struct slice text)
+struct slice number_find_currency(struct slice text)
 {
     for (size_t at = 0; at < text.len; at++) {
         struct slice rest = line_from(text, at);
         const bool begins_word = at == 0 || text.data[at - 1] < 'A' || text.data[at - 1] > 'Z';
         if (begins_word && take_currency(&rest).len > 0 &&
             (rest.len == 0 || rest.data[0] < 'A' || rest.data[0] > 'Z')) {
-            return true;
+            return slice_make(text.data + at, text.len - at - rest.len);
         }
     }
-    return false;
+    return slice_make(NULL, 0);
+}
+
+bool number_has_currency(struct slice text)
+{
+    return number_find_currency(text).len > 0;
 }
 
 bool number_is_nil(struct slice text)
@@ -109,11 +115,12 @@ bool number_names_total(struct slice label)
 /* The digits of a number, and the signs between them. A blank or an apostrophe counts as ' '. */
 struct digit_groups {
     uint64_t digits;
-    size_t digits_len;
+    size_t dropped;             /* digits behind those */
     size_t first_len, last_len; /* of the first and the last group */
     size_t signs_len;
     char first_sign, last_sign;
-    bool is_regular; /* All signs but the last are alike, and three digits stand between them. */
+    bool is_regular;  /* All signs but the last are alike, and three digits stand between them. */
+    size_t inner_len; /* of the last group between two signs. India has two digits in the others. */
 };
 
 static size_t count_digits(struct slice text)
@@ -129,19 +136,26 @@ static struct digit_groups take_groups(struct slice *rest)
 {
     struct digit_groups g = { .first_len = count_digits(*rest), .is_regular = true };
     for (g.last_len = g.first_len;;) {
-        for (size_t i = 0; i < g.last_len && g.digits_len++ < DIGITS_MAX; i++) {
-            g.digits = g.digits * 10 + (uint64_t)(rest->data[i] - '0');
+        for (size_t i = 0; i < g.last_len; i++) {
+            if (g.digits < SIGNIFICAND_MAX) {
+                g.digits = g.digits * 10 + (uint64_t)(rest->data[i] - '0');
+            } else {
+                g.dropped++;
+            }
         }
         *rest = line_from(*rest, g.last_len);
         struct slice behind = *rest;
         const bool is_blank = take_blank(&behind) || take(&behind, "'") || take(&behind, "’");
         const char sign = is_blank ? ' ' : take(&behind, ".") ? '.' : take(&behind, ",") ? ',' : 0;
         const size_t len = count_digits(behind);
-        if (sign == 0 || len == 0 || (is_blank && len != 3)) {
+        if (sign == 0 || len == 0 || (is_blank && (len != 3 || g.first_len == 0))) {
             return g;
         }
-        g.is_regular = g.is_regular &&
-                       (g.signs_len == 0 || (g.last_len == 3 && g.last_sign == g.first_sign));
+        const bool is_lakh = g.last_len == 2 && g.first_len <= 2 && g.inner_len < 3 &&
+                             sign == ',' && g.last_sign == ',';
+        g.inner_len = g.signs_len > 0 ? g.last_len : 0;
+        g.is_regular = g.is_regular && (g.signs_len == 0 || ((g.last_len == 3 || is_lakh) &&
+                                                             g.last_sign == g.first_sign));
         g.first_sign = g.signs_len++ == 0 ? sign : g.first_sign;
         g.last_sign = sign;
         g.last_len = len;
@@ -150,27 +164,63 @@ static struct digit_groups take_groups(struct slice *rest)
 }
 
 /* Decides whether the last sign begins a fraction or parts thousands. */
-static bool read_groups(const struct digit_groups *g, bool begins_with_zero, enum decimal_mark mark,
+static bool read_groups(const struct digit_groups *g, bool cannot_group, enum decimal_mark mark,
                         struct quantity *out)
 {
     const bool may_group = g->last_len == 3 && g->first_len >= 1 && g->first_len <= 3 &&
-                           !begins_with_zero && g->last_sign == g->first_sign;
+                           !cannot_group && g->last_sign == g->first_sign;
     const bool is_ambiguous = g->signs_len == 1 && may_group;
     const char decimal_sign = mark == DECIMAL_COMMA ? ',' : '.';
     const bool has_fraction = g->signs_len > 0 && g->last_sign != ' ' &&
                               (is_ambiguous ? g->last_sign == decimal_sign : !may_group);
     out->is_grouped = g->signs_len > (size_t)has_fraction;
-    if (g->digits_len == 0 || g->digits_len > DIGITS_MAX || !g->is_regular ||
-        (out->is_grouped && (g->first_len > 3 || begins_with_zero)) ||
+    if (g->last_len == 0 || !g->is_regular ||
+        (out->is_grouped && (g->first_len > 3 || cannot_group)) ||
         (out->is_grouped && has_fraction && g->first_sign == g->last_sign)) {
         return false;
     }
     if (g->signs_len > 0 && g->last_sign != ' ' && !is_ambiguous) {
         out->mark = (g->last_sign == ',') == has_fraction ? DECIMAL_COMMA : DECIMAL_POINT;
     }
-    out->decimals = has_fraction ? (unsigned)g->last_len : 0;
-    out->value = (double)g->digits / pow(10, out->decimals);
+    out->is_ambiguous = is_ambiguous && g->last_sign != ' ';
+    out->scale -= has_fraction ? (int64_t)g->last_len : 0;
+    out->decimals = (unsigned)fmin(fmax(0, (double)-out->scale), DECIMALS_MAX);
+    const double power = (double)out->scale + (double)g->dropped;
+    out->value = power < 0 ? (double)g->digits / pow(10, -power)
+                           : (double)g->digits * pow(10, power);
+    return isfinite(out->value);
+}
+
+static bool take_exponent(struct slice *rest, int64_t *out)
+{
+    struct slice behind = *rest;
+    if (!take(&behind, "e") && !take(&behind, "E")) {
+        return false;
+    }
+    const int sign = !take(&behind, "+") && take_dash(&behind) ? -1 : 1;
+    const size_t len = count_digits(behind);
+    if (len == 0 || len > EXPONENT_DIGITS_MAX) {
+        return false;
+    }
+    for (size_t i = 0; i < len; i++) {
+        *out = *out * 10 + sign * (behind.data[i] - '0');
+    }
+    *rest = line_from(behind, len);
     return true;
+}
+
+/* Bookkeeping programs write a minus behind the number. But "75,-" has no cents, and "1998-" or
+ * "3-year" go on. */
+static bool take_last_minus(struct slice *rest, const struct digit_groups *g)
+{
+    struct slice behind = *rest;
+    const bool has_mark = take(&behind, ",") || take(&behind, ".");
+    if ((!has_mark && g->signs_len == 0 && g->first_len == 4) || !take_dash(&behind) ||
+        (behind.len > 0 && !take_blank(&behind))) {
+        return false;
+    }
+    *rest = behind;
+    return !has_mark;
 }
 
 /* A unit is one short word or sign. "3 May" is a date, and "1st" is no amount. */
@@ -216,8 +266,12 @@ bool number_parse(struct slice text, enum decimal_mark mark, struct quantity *ou
         take_blanks(&rest);
     }
     const bool begins_with_zero = rest.len > 0 && rest.data[0] == '0';
+    out->digits = rest;
     const struct digit_groups groups = take_groups(&rest);
-    if (!read_groups(&groups, begins_with_zero, mark, out)) {
+    out->digits.len -= rest.len;
+    const bool has_exponent = take_exponent(&rest, &out->scale);
+    has_minus = has_minus || take_last_minus(&rest, &groups);
+    if (!read_groups(&groups, begins_with_zero || has_exponent, mark, out)) {
         return false;
     }
     take_blanks(&rest);
@@ -257,4 +311,38 @@ void number_print(const struct quantity *n, struct buf *out)
     }
     (void)buf_append_str(out, n->unit.len == 0 || slice_is(n->unit, "%") ? "" : " ");
     (void)buf_append_slice(out, n->unit);
+}
+
+void number_print_exact(const struct quantity *n, struct buf *out)
+{
+    struct slice digits = n->digits;
+    while (digits.len > 0 && (digits.data[0] == '0' || !is_digit(digits.data[0]))) {
+        digits = line_from(digits, 1);
+    }
+    if (digits.len == 0) {
+        (void)buf_append_char(out, '0');
+        return;
+    }
+    int64_t whole = n->scale; /* digits that are still to come before the point */
+    for (size_t i = 0; i < digits.len; i++) {
+        whole += is_digit(digits.data[i]);
+    }
+    while (digits.data[digits.len - 1] == '0' || !is_digit(digits.data[digits.len - 1])) {
+        digits.len--;
+    }
+    (void)buf_append_str(out, signbit(n->value) ? "-" : "");
+    (void)buf_append_str(out, whole < 0 ? "0." : whole == 0 ? "0" : "");
+    for (int64_t i = whole; i < 0; i++) {
+        (void)buf_append_char(out, '0');
+    }
+    for (size_t i = 0; i < digits.len || whole > 0; i++) {
+        const char c = i < digits.len ? digits.data[i] : '0';
+        if (!is_digit(c)) {
+            continue;
+        }
+        if (whole-- == 0) {
+            (void)buf_append_char(out, '.');
+        }
+        (void)buf_append_char(out, c);
+    }
 }

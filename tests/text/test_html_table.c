@@ -28,7 +28,7 @@ static void test_rows_carry_column_names(void **state)
         { "<table><tr><th>a<td>1<tr><th>b<td>2</table>", "[]a | 1\nb | 2" },
         { "<table><tr><th><th>b<tr><th>x<td>1</table>", "[]x | b: 1" },
         { "<table><tr><th>a<th>b<tr><td>1<td>2<tr><th>c<th>d<tr><td>3<td>4</table>",
-          "[]a: 1 | b: 2\nc: 3 | d: 4" },
+          "[]a: 1 | b: 2\n\nc: 3 | d: 4" },
     };
     CHECK(DOCUMENT_HTML, rows);
 }

@@ -29,6 +29,7 @@ static void test_numbers_are_read_and_written_in_their_form(void **state)
         { "(4.5)%", DECIMAL_UNKNOWN, -4.5, "-4.5%" },
         { "(5.0%)", DECIMAL_UNKNOWN, -5, "-5.0%" },
         { "−US$0.25", DECIMAL_UNKNOWN, -0.25, "-US$0.25" },
+        { "1234567890123456", DECIMAL_UNKNOWN, 1234567890123456, "1234567890123456" },
         { "17.8 MB", DECIMAL_UNKNOWN, 17.8, "17.8 MB" },
         { "1,200 (3)", DECIMAL_UNKNOWN, 1200, "1,200" },
     };
@@ -47,10 +48,10 @@ static void test_numbers_are_read_and_written_in_their_form(void **state)
 static void test_other_texts_are_no_numbers(void **state)
 {
     (void)state;
-    static const char *const texts[] = {
-        "",    "-",   "$",          "A1",       "5.3.2024", "1.2.3", "3 May",
-        "1st", "(12", "2024-03-05", "12 345 6", "1-3",      "9:30",  "1234567890123456"
-    };
+    static const char *const texts[] = { "",         "-",          "$",        "A1",
+                                         "5.3.2024", "1.2.3",      "3 May",    "1st",
+                                         "(12",      "2024-03-05", "12 345 6", "1-3",
+                                         "9:30",     "$'000",      "1998-",    "1e999" };
     for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
         struct quantity n;
         assert_false(number_parse(slice_from_str(texts[i]), DECIMAL_UNKNOWN, &n));

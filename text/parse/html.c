@@ -201,7 +201,6 @@ static enum shoal_err walk(const GumboNode *root, const struct found *found, str
         html__keep_error(&w, bufs[i]);
         buf_release(bufs[i]);
     }
-    html__grid_free(w.grid);
     return w.failed;
 }
 

@@ -31,8 +31,6 @@ SHOAL_MUST_CHECK enum shoal_err html__put(struct slice source, struct block_writ
 
 /* --- within these files --------------------------------------------------------------------- */
 
-struct html_grid; /* a table under way */
-
 /* The sites that a page links to, and how often; the first ones it names. */
 struct html_hosts {
     struct {
@@ -54,16 +52,15 @@ struct html_walk {
     unsigned style;   /* of the text (styled.h); `raw` is resolved before it is cleaned */
     size_t blocks;    /* ended so far */
     const struct html_hosts *hosts;
-    struct slice host;      /* of the page's own address; empty: unknown */
-    struct buf caption;     /* of the picture under way */
-    unsigned flat;          /* > 0: blocks are words of one line (heading, cell) */
-    unsigned cells;         /* > 0: line ends part the things in a cell */
-    unsigned pre;           /* > 0: white space stands */
-    bool is_placed;         /* elements say where they stand, not their position in the HTML */
-    bool is_markdown;       /* each <br> ends a line of the source */
-    struct place place;     /* of the text under way */
-    struct html_grid *grid; /* kept from table to table; NULL before the first */
-    enum shoal_err failed;  /* of buffers that are gone */
+    struct slice host;     /* of the page's own address; empty: unknown */
+    struct buf caption;    /* of the picture under way */
+    unsigned flat;         /* > 0: blocks are words of one line (heading, cell) */
+    unsigned cells;        /* > 0: line ends part the things in a cell */
+    unsigned pre;          /* > 0: white space stands */
+    bool is_placed;        /* elements say where they stand, not their position in the HTML */
+    bool is_markdown;      /* each <br> ends a line of the source */
+    struct place place;    /* of the text under way */
+    enum shoal_err failed; /* of buffers that are gone */
 };
 
 static inline void html__keep_error(struct html_walk *w, const struct buf *b)
@@ -105,7 +102,6 @@ void html__count_link(struct html_hosts *hosts, const GumboNode *link);
 struct slice html__host(struct slice address);
 
 void html__table(struct html_walk *w, const GumboNode *table);
-void html__grid_free(struct html_grid *grid);
 
 /* Does the element say where in a file it stands (data-page, data-line, data-sourcepos)? */
 bool html__has_place(const GumboNode *element);

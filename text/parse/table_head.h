@@ -1,7 +1,7 @@
-/* Table head: how many of a table's first rows name its columns, judged by what they say.
+/* Table head: which of a table's first rows name its columns. No reader decides that itself.
  *
- * Markdown marks one row as the head, and much HTML marks none. But a row without numbers that
- * stands above columns of numbers belongs to the head, whether it is marked or not:
+ * The evidence is what people see: marks, bold type, rules, merged cells, and words above numbers.
+ * A head may be longer than its source marks it, as Markdown marks only one row:
  *
  *     |      |      | Year ended 31 March |      |     a caption, because it is about all columns
  *     |      | 2026 | 2025                | 2024 |     names
@@ -10,37 +10,50 @@
  * Such sources have also lost their merged cells, so a label is spread over the empty cells beside
  * it.
  *
- * Private to the room. Pure. Threads: any. */
+ * Pure. Threads: any. */
 #ifndef SHOAL_TEXT_PARSE_TABLE_HEAD_H
 #define SHOAL_TEXT_PARSE_TABLE_HEAD_H
 
-#include "base/slice.h"
+#include "text/parse/table_area.h"
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#define TABLE_HEAD_ROWS_MAX 8
+#define TABLE_SAMPLE_ROWS 32 /* No row behind these is looked at. */
 
-#define TABLE_HEAD_ROWS_MAX 6
-#define TABLE_SAMPLE_ROWS 12
-#define TABLE_SAMPLE_COLUMNS 64 /* A wider table has the head that it marks. */
+enum head_verdict { HEAD_NONE, HEAD_LIKELY, HEAD_SURE };
 
-/* The first rows of a table. A merged cell stands in each of its columns. */
-struct table_sample {
-    struct slice cells[TABLE_SAMPLE_ROWS][TABLE_SAMPLE_COLUMNS];
-    size_t rows, width;
-    size_t marked; /* So many rows are marked as the head. */
+/* How a table's first row looks beside the others. */
+struct head_evidence {
+    enum head_prior prior;
+    size_t columns;
+    bool is_marked;
+    bool is_bolder;
+    bool is_ruled_off; /* The table's only inner rule is below it. */
+    bool is_over_numbers;
+    bool is_over_categories; /* Texts repeat in a column, but its own does not come again. */
+    bool is_short;           /* Its last cell is much shorter than those below. */
+    bool is_title;           /* It is one cell. */
+    bool is_field;           /* It has a label with its value, as the fields of a form have. */
+    bool is_record;          /* It has numbers as the other rows have. */
+    bool has_measures;       /* These are such as "12.5", which hardly name a column. */
+    bool is_unfit;           /* Its cells are too long or too few for names, or come again below. */
 };
+
+/* For a reader that needs the verdict before it has cells, as that of PDF does to join lines. */
+enum head_verdict table_head_judge(const struct head_evidence *e);
 
 struct table_head {
-    size_t rows; /* 0: the head is as the source marks it */
-    struct {
-        bool is_caption;                      /* Its label is said once, and names no column. */
-        uint8_t source[TABLE_SAMPLE_COLUMNS]; /* the column whose text each column takes */
-    } row[TABLE_HEAD_ROWS_MAX];
-    bool has_numbers; /* below the head */
-    bool has_periods; /* Several columns are named by dates, as those of a report are. */
+    size_t rows; /* with the captions among them; 0: there is no head */
+    enum head_prior prior;
+    bool is_guessed;
+    bool is_as_marked;
+    struct column_sample columns;
 };
 
-void table_head__find(const struct table_sample *sample, struct table_head *out);
+/* Gathers the evidence from the cells of the table that begins with the area's first row. */
+void table_head_find(struct table_area area, enum head_prior prior, struct table_head *out);
+/* Sets what a row of the head adds to the names of the columns [0, head->columns.end). Returns its
+ * caption, or an empty slice. */
+struct slice table_head_names(struct table_area area, const struct table_head *head, size_t row,
+                              struct slice *names);
 
 #endif
