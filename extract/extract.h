@@ -1,10 +1,10 @@
 /* Extract: what a file of any kind says, as text that text/parse/parse.h reads.
  *
  * People have PDF files, Word files, tables, mail, notes in odd encodings. kind.h lists the kinds;
- * each has a converter that writes UTF-8: plain text and Markdown as they are, all else as HTML
- * (markup.h). A converter runs in a child process, the program shoal-extract, which has no network,
- * opens no file but the one it is given, and is bounded in memory, CPU time and what it writes. So
- * a file made to hurt costs its own text and nothing else.
+ * each has a converter that writes UTF-8: plain text, Markdown and HTML as they are, all else as
+ * blocks (markup.h). A converter runs in a child process, the program shoal-extract, which has no
+ * network, opens no file but the one it is given, and is bounded in memory, CPU time and what it
+ * writes. So a file made to hurt costs its own text and nothing else.
  *
  * A large file comes in parts, each a document that can be read alone: it begins with the title,
  * the headings and the column names that hold where the part before ended. Nobody ever has the
@@ -57,11 +57,10 @@ struct extract_source {
 };
 
 struct extract_part {
-    const char *type;  /* "text/plain", "text/markdown" or "text/html"; the same for all parts */
+    const char *type;  /* for document_format_parse(); the same for all parts */
     struct slice text; /* UTF-8, borrowed during the call */
     uint32_t number;   /* from 0 */
-    uint32_t line;     /* of the file, with which the text begins, from 1; the HTML of a converted
-                          file says itself where it stands (markup.h) */
+    uint32_t line;     /* of the file, with which the text begins, from 1; 1 for blocks */
     bool is_last;
     /* The last part tells what was not read of the file: a line for each warning, which ends in a
      * newline. UTF-8 without other control characters, borrowed during the call. */

@@ -22,8 +22,6 @@ struct tag {
 
 struct html_page {
     struct part_writer *parts;
-    void (*cut)(void *arg);
-    void *arg;
     struct slice rest;
     struct tag open[OPEN_MAX]; /* outermost first */
     size_t open_len;
@@ -191,7 +189,9 @@ static void cut(struct html_page *page)
 {
     struct buf *out = &page->parts->text;
     bool has_headings = false;
-    page->cut(page->arg);
+    const size_t lines = lines_count_ends(buf_slice(out));
+    part_writer__cut(page->parts, false);
+    page->parts->line += (uint32_t)lines;
     buf_append_slice(out, page->title);
     for (size_t i = 0; i < page->metas_len; i++) {
         buf_append_slice(out, page->metas[i]);
@@ -295,11 +295,14 @@ static void put_element(struct html_page *page, const struct tag *tag)
     put_tag(&page->parts->text, tag->source);
 }
 
-void html_parts__put(struct part_writer *p, struct slice html, void (*cut_part)(void *arg),
-                     void *arg)
+void html_parts__put(struct part_writer *p, struct slice html)
 {
-    struct html_page page = { .parts = p, .cut = cut_part, .arg = arg, .rest = html };
+    struct html_page page = { .parts = p, .rest = html };
     struct tag tag;
+    if (html.len <= PARTS_PIECE_BYTES) {
+        buf_append_slice(&p->text, html);
+        return;
+    }
     while (page.rest.len > 0 && p->failed == SHOAL_OK) {
         const char *angle = memchr(page.rest.data, '<', page.rest.len);
         size_t len = angle == NULL ? page.rest.len : (size_t)(angle - page.rest.data);

@@ -10,7 +10,7 @@
 #include "base/slice.h"
 #include "extract/part_writer.h"
 
-/* `cut` ends the part under way and begins the next one. */
-void html_parts__put(struct part_writer *p, struct slice html, void (*cut)(void *arg), void *arg);
+/* A short page is written as it is. */
+void html_parts__put(struct part_writer *p, struct slice html);
 
 #endif

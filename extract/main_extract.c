@@ -1,13 +1,13 @@
 /* shoal-extract: the text of one file, read by a process without rights.
  *
  *     shoal-extract FILE           prints it, for people
- *     --parts=2 NAME TYPE OCR      for extract_file(): the file is the standard input, and the
+ *     --parts=3 NAME TYPE OCR      for extract_file(): the file is the standard input, and the
  *                                  messages of pipe.h are the standard output
- *     --parts-by-ocr=2 ..          the same with Tesseract
- *     --many-parts=1               for session.h: the same for one text after the other
+ *     --parts-by-ocr=3 ..          the same with Tesseract
+ *     --many-parts=2               for session.h: the same for one text after the other
  *     --page=1 NUMBER ..           for extract_page(), likewise
  *     --languages=1                for extract_languages()
- *     --parse=3                    for parser/pool.h: parses and chunks batches of texts
+ *     --parse=4                    for parser/pool.h: parses and chunks batches of texts
  *
  * The file is mapped, not read: that needs no memory of our own, however large it is, and leaves no
  * descriptor of it. Then all rights go, and only then somebody looks at its bytes. */
@@ -23,6 +23,7 @@
 #include "extract/pdf/pdf_render.h"
 #include "extract/pipe.h"
 #include "extract/sandbox.h"
+#include "text/render_html.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -43,7 +44,7 @@
 #define CPU_S_PER_MIB_OCR 1000 /* A page needs 2 s, and may have as little as 3 KiB. */
 #define CPU_S_OF_PAGE 20
 #define TEXT_BYTES (256ull << 20)
-#define TEXT_BYTES_PER_BYTE 32
+#define TEXT_BYTES_PER_BYTE 128 /* Each row of a table repeats the names of its columns. */
 
 #define LANGUAGES_BYTES_MAX (64u << 10)
 
@@ -68,7 +69,14 @@ static enum shoal_err print_part(struct extract_job *job, const struct extract_p
         return SHOAL_OK;
     }
     ++*job->printed;
-    const enum shoal_err rc = pipe__write_bytes(STDOUT_FILENO, part->text, &job->why);
+    struct buf html;
+    buf_init(&html, TEXT_BYTES);
+    const bool is_blocks = strcmp(part->type, DOCUMENT_BLOCKS_TYPE) == 0;
+    enum shoal_err rc = is_blocks ? render_html(part->text, &html, &job->why) : SHOAL_OK;
+    if (rc == SHOAL_OK) {
+        rc = pipe__write_bytes(STDOUT_FILENO, is_blocks ? buf_slice(&html) : part->text, &job->why);
+    }
+    buf_release(&html);
     for (struct text_lines l = lines_of(part->warnings); lines_next(&l);) {
         fprintf(stderr, "%s: warning: %.*s\n", job->name, (int)l.line.len, l.line.data);
     }

@@ -1,60 +1,53 @@
 #include "extract/markup.h"
 
-#include "base/buf.h"
 #include "base/mem.h"
 #include "base/scan.h"
 #include "extract/html_parts.h"
-#include "extract/part_writer.h"
-#include "extract/prose.h"
+#include "extract/inner_text.h"
 #include "extract/text_parts.h"
 #include "extract/warnings.h"
+#include "text/clean.h"
+#include "text/encoded.h"
+#include "text/parse/table_writer.h"
+#include "text/utf8.h"
 
 #include <assert.h>
 #include <ctype.h>
-#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#define LEVELS 6
-#define LISTS_MAX 8                 /* deeper items stand in the innermost of these */
-#define OCR_PAGES 64                /* that a reader may be ahead of its blocks */
-#define BOXES_BYTES_MAX (64u << 10) /* about 2,000; a longer block names its first ones */
-#define HEAD_BYTES_MAX (64u << 10)
+#define LISTS_MAX 8  /* deeper items stand in the innermost of these */
+#define OCR_PAGES 64 /* that a reader may be ahead of its blocks */
+#define SCRATCH_BYTES_MAX (512u << 20)
 
-static const char html_type[] = "text/html";
-
-struct markup_list {
-    bool is_ordered;
-    uint32_t next; /* number of the next item, if it is */
-};
+static const char blocks_type[] = DOCUMENT_BLOCKS_TYPE;
 
 struct markup {
     const char *names[1 + MARKUP_INNER_MAX]; /* of the file and of the documents open within it */
     unsigned inner;                          /* how many these are */
     struct part_writer parts;
+    struct block_parts blocks;
     struct text_parts lines; /* of plain text and Markdown */
     struct warnings warnings;
 
-    /* What every part begins with. */
-    struct buf head;             /* <title> and <meta> */
-    struct buf headings[LEVELS]; /* escaped; empty: none holds */
-    struct buf columns;          /* of the table under way: its name and columns */
-
+    struct buf inner_title; /* is written before the next block, unless that says the same */
     unsigned resumed_level; /* of a heading to write again before the next block; 0: none */
 
-    struct markup_list lists[LISTS_MAX]; /* that are open, outermost first */
+    /* The open lists, outermost first, as the numbers of their next items; 0: it has bullets. */
+    uint32_t lists[LISTS_MAX];
     size_t lists_len;
     bool is_within_item; /* the next paragraph or listing */
-    bool is_in_table;
+    bool is_pasted;
+    struct table_writer *table; /* NULL: none is open */
+    struct buf long_rows;       /* of that table, whose cells follow it as paragraphs */
 
-    uint32_t page;                 /* 0: not known */
-    uint32_t ocr_pages[OCR_PAGES]; /* each at its number modulo OCR_PAGES */
-    uint32_t line;
-    bool is_place_new; /* the next element says page and line... */
-    bool had_page;     /* ...even that they are not known, if they were */
-    bool had_line;
-    struct buf boxes; /* of the next block, as its attribute has them */
+    uint32_t ocr_pages[OCR_PAGES];                   /* each at its number modulo OCR_PAGES */
+    struct page_box boxes[DOCUMENT_BLOCK_BOXES_MAX]; /* the first ones of the next block */
+    size_t boxes_len;
+
+    /* Scratch. It is emptied by setting len, so that a failure stays known. */
+    struct buf raw, text, array;
 };
 
 struct markup *markup_new(const char *name, markup_take *take, void *arg)
@@ -65,13 +58,13 @@ struct markup *markup_new(const char *name, markup_take *take, void *arg)
     }
     m->names[0] = name;
     part_writer__init(&m->parts, take, arg);
+    block_parts__init(&m->blocks, &m->parts);
     text_parts__init(&m->lines);
-    buf_init(&m->head, HEAD_BYTES_MAX);
-    buf_init(&m->boxes, 2 * BOXES_BYTES_MAX);
-    buf_init(&m->columns, MARKUP_COLUMNS_BYTES_MAX);
-    for (size_t i = 0; i < LEVELS; i++) {
-        buf_init(&m->headings[i], 5 * MARKUP_HEADING_BYTES_MAX);
-    }
+    buf_init(&m->long_rows, SCRATCH_BYTES_MAX);
+    buf_init(&m->inner_title, DOCUMENT_TITLE_BYTES_MAX);
+    buf_init(&m->raw, SCRATCH_BYTES_MAX);
+    buf_init(&m->text, SCRATCH_BYTES_MAX);
+    buf_init(&m->array, SCRATCH_BYTES_MAX);
     return m;
 }
 
@@ -80,15 +73,33 @@ void markup_free(struct markup *m)
     if (m == NULL) {
         return;
     }
+    m->blocks.writer.failed = m->parts.failed = SHOAL_ECANCELED;
+    table_writer_close(m->table);
     part_writer__release(&m->parts);
+    block_parts__release(&m->blocks);
     text_parts__release(&m->lines);
-    buf_release(&m->head);
-    buf_release(&m->boxes);
-    buf_release(&m->columns);
-    for (size_t i = 0; i < LEVELS; i++) {
-        buf_release(&m->headings[i]);
-    }
+    buf_release(&m->long_rows);
+    buf_release(&m->inner_title);
+    buf_release(&m->raw);
+    buf_release(&m->text);
+    buf_release(&m->array);
     mem_free(m);
+}
+
+enum shoal_err markup_end(struct markup *m, struct errbuf *why)
+{
+    assert(m->table == NULL && m->inner == 0);
+    markup_fail(m, m->raw.failed);
+    markup_fail(m, m->text.failed);
+    warnings__print(&m->warnings, &m->parts.warnings);
+    m->parts.type = m->parts.type == NULL ? blocks_type : m->parts.type;
+    if (m->parts.type == blocks_type) {
+        block_parts__cut(&m->blocks, true);
+    } else {
+        part_writer__cut(&m->parts, true);
+    }
+    enum shoal_err rc = m->parts.failed;
+    return rc == SHOAL_OK ? rc : err_set(why, rc, "the text cannot be taken: %s", err_text(rc));
 }
 
 const char *markup_name(const struct markup *m)
@@ -99,19 +110,23 @@ const char *markup_name(const struct markup *m)
 
 void markup_fail(struct markup *m, enum shoal_err rc)
 {
-    if (m->parts.failed == SHOAL_OK) {
-        m->parts.failed = rc;
-    }
+    part_writer__fail(&m->parts, rc);
 }
 
 bool markup_is_wanted(const struct markup *m)
 {
-    return m->parts.failed == SHOAL_OK;
+    return m->parts.failed == SHOAL_OK && m->blocks.writer.failed == SHOAL_OK;
 }
 
 void markup_warn_page(struct markup *m, uint32_t page, const char *text)
 {
     const char *name = markup_name(m);
+    char of_picture[EXTRACT_WARNING_BYTES_MAX];
+    if (m->is_pasted) {
+        (void)snprintf(of_picture, sizeof(of_picture), "a picture: %s", text);
+        text = of_picture;
+        page = m->blocks.place.page;
+    }
     warnings__add(&m->warnings,
                   m->inner == 0     ? ""
                   : name[0] != '\0' ? name
@@ -129,7 +144,7 @@ void markup_warn(struct markup *m, const char *format, ...)
     markup_warn_page(m, 0, text);
 }
 
-/* --- text within elements --------------------------------------------------------------------- */
+/* --- clean text ------------------------------------------------------------------------------- */
 
 /* Bytes of what tells a terminal the colour of the text behind it; it begins with an escape. */
 static size_t colour_len(struct slice text)
@@ -141,172 +156,60 @@ static size_t colour_len(struct slice text)
     return len > 1 && len < text.len && isascii(text.data[len]) ? len + 1 : 1;
 }
 
-/* newline: what stands for one. Control characters become blanks. */
-static void put_escaped(struct buf *out, struct slice text, const char *newline)
+/* Returns the text without colours and carriage returns, until the next call. */
+static struct slice without_colours(struct markup *m, struct slice text)
 {
-    size_t begin = 0; /* of what is not written yet */
+    size_t begin = 0; /* of what is not copied yet */
+    m->raw.len = 0;
     for (size_t i = 0; i < text.len; i++) {
-        const char *instead = NULL;
-        switch (text.data[i]) {
-        case '&': instead = "&amp;"; break;
-        case '<': instead = "&lt;"; break;
-        case '>': instead = "&gt;"; break;
-        case '"': instead = "&quot;"; break;
-        case '\n': instead = newline; break;
-        case '\r': instead = ""; break;
-        case '\t': break;
-        case '\x1B': {
-            buf_append(out, text.data + begin, i - begin);
-            begin = i + colour_len(slice_make(text.data + i, text.len - i));
+        if (text.data[i] == '\x1B' || text.data[i] == '\r') {
+            buf_append(&m->raw, text.data + begin, i - begin);
+            begin = i + (text.data[i] == '\r' ? 1 : colour_len(line_from(text, i)));
             i = begin - 1;
-            break;
-        }
-        default: instead = (unsigned char)text.data[i] < ' ' ? " " : NULL;
-        }
-        if (instead != NULL) {
-            buf_append(out, text.data + begin, i - begin);
-            buf_append_str(out, instead);
-            begin = i + 1;
         }
     }
-    buf_append(out, text.data + begin, text.len - begin);
+    if (begin == 0) {
+        return text;
+    }
+    buf_append_slice(&m->raw, line_from(text, begin));
+    return buf_slice(&m->raw);
 }
 
-/* The text, or as much of it as a heading may have. */
-static struct slice as_heading(struct slice text)
+/* The result is m->text. */
+static struct slice as_line(struct markup *m, struct slice text)
 {
-    text = line_trim(text);
-    return part_writer__piece(&text, MARKUP_HEADING_BYTES_MAX);
-}
-
-/* --- elements --------------------------------------------------------------------------------- */
-
-/* Without attributes: <tag>. The first element behind a new place says it. */
-static void open_tag(struct markup *m, const char *tag)
-{
-    struct buf *out = &m->parts.text;
-    buf_append_char(out, '<');
-    buf_append_str(out, tag);
-    if (m->is_place_new && (m->page != 0 || m->had_page)) {
-        buf_printf(out, " data-page=\"%" PRIu32 "\"", m->page);
-        m->had_page = m->page != 0;
-        if (m->page != 0 && m->ocr_pages[m->page % OCR_PAGES] == m->page) {
-            buf_append_str(out, " data-ocr=\"1\"");
-        }
-    }
-    if (m->is_place_new && (m->line != 0 || m->had_line)) {
-        buf_printf(out, " data-line=\"%" PRIu32 "\"", m->line);
-        m->had_line = m->line != 0;
-    }
-    m->is_place_new = false;
-    buf_append_char(out, '>');
-}
-
-static void open_block(struct markup *m, const char *tag)
-{
-    struct buf *out = &m->parts.text;
-    open_tag(m, tag);
-    if (m->boxes.len > 0 && out->failed == SHOAL_OK) {
-        out->len--;
-        buf_printf(out, " data-boxes=\"%.*s\">", (int)m->boxes.len, m->boxes.data);
-    }
-    buf_reset(&m->boxes);
-}
-
-static void put_element(struct markup *m, const char *tag, struct slice text, const char *end)
-{
-    open_block(m, tag);
-    put_escaped(&m->parts.text, line_trim(text), "<br>");
-    buf_append_str(&m->parts.text, end);
-}
-
-static void close_lists(struct markup *m, size_t left_open)
-{
-    while (m->lists_len > left_open) {
-        m->lists_len--;
-        buf_append_str(&m->parts.text, m->lists[m->lists_len].is_ordered ? "</ol>\n" : "</ul>\n");
-    }
-}
-
-static void put_heading(struct markup *m, unsigned level)
-{
-    const char tag[] = { 'h', (char)('0' + level), '\0' };
-    open_block(m, tag);
-    buf_append_slice(&m->parts.text, buf_slice(&m->headings[level - 1]));
-    buf_printf(&m->parts.text, "</%s>\n", tag);
-}
-
-/* Puts what holds at this place at the beginning of a part. */
-static void begin_part(struct markup *m)
-{
-    assert(m->lists_len == 0); /* a list ends with its part */
-    struct buf *out = &m->parts.text;
-    m->is_place_new = true;
-    m->had_line = m->had_line || m->page == 0; /* so that it is said, even if it is 0 */
-    buf_append_slice(out, buf_slice(&m->head));
-    for (unsigned i = 0; i < LEVELS; i++) {
-        if (m->headings[i].len > 0) {
-            const char tag[] = { 'h', (char)('1' + i), '\0' };
-            open_tag(m, tag);
-            buf_append_slice(out, buf_slice(&m->headings[i]));
-            buf_printf(out, "</%s>\n", tag);
-        }
-    }
-    if (m->is_in_table) {
-        open_tag(m, "table");
-        buf_append_slice(out, buf_slice(&m->columns));
-    }
-}
-
-/* Every block but a row begins here, and a part ends here. */
-static void begin_block(struct markup *m)
-{
-    assert(m->parts.type == NULL || m->parts.type == html_type);
-    if (m->parts.type == NULL) {
-        m->parts.type = html_type;
-        begin_part(m);
-    } else if (part_writer__is_full(&m->parts)) {
-        close_lists(m, 0);
-        part_writer__cut(&m->parts, false);
-        begin_part(m);
-    } else if (m->resumed_level > 0) {
-        close_lists(m, 0);
-        put_heading(m, m->resumed_level);
-    }
-    m->resumed_level = 0;
-}
-
-enum shoal_err markup_end(struct markup *m, struct errbuf *why)
-{
-    assert(!m->is_in_table && m->inner == 0);
-    if (m->parts.type == NULL) {
-        begin_block(m);
-    }
-    if (m->parts.type == html_type) {
-        close_lists(m, 0);
-    }
-    warnings__print(&m->warnings, &m->parts.warnings);
-    part_writer__cut(&m->parts, true);
-    enum shoal_err rc = m->parts.failed;
-    return rc == SHOAL_OK ? rc : err_set(why, rc, "the text cannot be taken: %s", err_text(rc));
+    m->text.len = 0;
+    clean_line(without_colours(m, text), &m->text);
+    return buf_slice(&m->text);
 }
 
 /* --- about the document ----------------------------------------------------------------------- */
 
-/* A document within the document has its name; and what has been written cannot be changed. */
+/* A document within the document has its name. */
 static bool takes_about(const struct markup *m)
 {
-    return m->inner == 0 && m->parts.type == NULL;
+    return m->inner == 0 && !m->is_pasted;
+}
+
+static void drop_title_if_said(struct markup *m, struct slice text)
+{
+    if (slice_equal(buf_slice(&m->inner_title), line_trim(text))) {
+        m->inner_title.len = 0;
+    }
 }
 
 void markup_title(struct markup *m, struct slice text)
 {
-    if (!takes_about(m) || line_is_blank(text)) {
+    struct buf *title = m->inner > 0 ? &m->inner_title : &m->blocks.writer.title;
+    if (m->is_pasted || title->len > 0) {
         return;
     }
-    buf_append_str(&m->head, "<title>");
-    put_escaped(&m->head, as_heading(text), " ");
-    buf_append_str(&m->head, "</title>\n");
+    text = as_line(m, text);
+    markup_fail(m, buf_append(title, text.data, utf8_cut(text, DOCUMENT_TITLE_BYTES_MAX)));
+    drop_title_if_said(m, slice_from_str(markup_name(m)));
+    if (text.len > DOCUMENT_TITLE_BYTES_MAX) {
+        markup_warn(m, "its title is cut after %d bytes", DOCUMENT_TITLE_BYTES_MAX);
+    }
 }
 
 void markup_title_file(struct markup *m)
@@ -319,23 +222,30 @@ void markup_title_file(struct markup *m)
             break;
         }
     }
-    markup_title(m, slice_from_str(begin));
+    if (m->inner == 0) {
+        markup_title(m, slice_from_str(begin));
+    }
+}
+
+void markup_untitled(struct markup *m)
+{
+    m->blocks.writer.is_untitled = m->blocks.writer.is_untitled || takes_about(m);
 }
 
 void markup_meta(struct markup *m, const char *name, struct slice text)
 {
-    if (!takes_about(m) || line_is_blank(text)) {
-        return;
+    if (takes_about(m) && m->parts.type == NULL) {
+        metadata__put(&m->blocks.writer.metadata, slice_from_str(name), as_line(m, text));
     }
-    buf_printf(&m->head, "<meta name=\"%s\" content=\"", name);
-    put_escaped(&m->head, as_heading(text), " ");
-    buf_append_str(&m->head, "\">\n");
 }
 
 void markup_page(struct markup *m, uint32_t number)
 {
-    m->is_place_new = m->is_place_new || m->page != number;
-    m->page = number;
+    if (m->is_pasted) {
+        return;
+    }
+    m->blocks.place.page = number;
+    m->blocks.place.is_ocr = number != 0 && m->ocr_pages[number % OCR_PAGES] == number;
     if (m->inner == 0 && number > m->parts.pages) {
         m->parts.pages = number;
     }
@@ -343,76 +253,222 @@ void markup_page(struct markup *m, uint32_t number)
 
 void markup_ocr_page(struct markup *m, uint32_t number)
 {
-    m->ocr_pages[number % OCR_PAGES] = number;
+    if (!m->is_pasted) {
+        m->ocr_pages[number % OCR_PAGES] = number;
+        markup_page(m, m->blocks.place.page);
+    }
 }
 
 void markup_line(struct markup *m, uint32_t number)
 {
-    m->is_place_new = m->is_place_new || m->line != number;
-    m->line = number;
+    m->blocks.place.line = number;
 }
 
-static unsigned ten_thousandths(float part)
+static uint16_t box_units(float part)
 {
-    return part > 1 ? 10000 : part > 0 ? (unsigned)(10000 * part + 0.5f) : 0;
+    return part > 1 ? PAGE_BOX_UNITS : part > 0 ? (uint16_t)(PAGE_BOX_UNITS * part + 0.5f) : 0;
 }
 
 void markup_box(struct markup *m, struct markup_box box)
 {
-    if (m->boxes.len < BOXES_BYTES_MAX) {
-        buf_printf(&m->boxes, "%s%" PRIu32 " %u %u %u %u", m->boxes.len > 0 ? "," : "", box.page,
-                   ten_thousandths(box.left), ten_thousandths(box.top), ten_thousandths(box.right),
-                   ten_thousandths(box.bottom));
-        if (box.end > 0) {
-            buf_printf(&m->boxes, " %" PRIu32, box.end);
-        }
+    const uint32_t before = m->boxes_len == 0 ? 0 : m->boxes[m->boxes_len - 1].end;
+    const struct page_box made = { box.page,
+                                   box_units(box.left),
+                                   box_units(box.top),
+                                   box_units(box.right),
+                                   box_units(box.bottom),
+                                   box.end > before ? box.end : before + 1 };
+    if (m->boxes_len < DOCUMENT_BLOCK_BOXES_MAX && !m->is_pasted && made.page > 0 &&
+        page_box_is_valid(made)) {
+        m->boxes[m->boxes_len++] = made;
     }
+}
+
+/* Returns the place of the block that has begun, which takes the boxes. */
+static struct place take_place(struct markup *m)
+{
+    struct place place = m->blocks.place;
+    for (size_t i = 0; i < m->boxes_len; i++) {
+        block_writer_box(&m->blocks.writer, m->boxes[i], &place);
+    }
+    m->boxes_len = 0;
+    return place;
 }
 
 /* --- blocks ----------------------------------------------------------------------------------- */
 
-/* Ends the headings from this level down, in this part and the next. Returns the level that it has
- * within the outermost document. */
-static unsigned end_headings(struct markup *m, unsigned level)
+/* An open list always has an open item. */
+static void open_list(struct markup *m)
 {
-    assert(level >= 1 && level <= LEVELS);
-    level = level + m->inner < LEVELS ? level + m->inner : LEVELS;
-    for (unsigned i = level - 1; i < LEVELS; i++) {
-        buf_reset(&m->headings[i]);
+    block_writer_list(&m->blocks.writer);
+    block_writer_item(&m->blocks.writer, ITEM_UNMARKED);
+}
+
+static void close_lists(struct markup *m, size_t left_open)
+{
+    for (; m->lists_len > left_open; m->lists_len--) {
+        block_writer_close(&m->blocks.writer);
+        block_writer_close(&m->blocks.writer);
     }
-    m->resumed_level = 0;
-    return level;
+}
+
+static void put_heading(struct markup *m, unsigned level, struct place place)
+{
+    block_writer_place(&m->blocks.writer, 0, place);
+    block_writer_heading(&m->blocks.writer, level, buf_slice(&m->blocks.headings[level - 1]));
+}
+
+/* Every block but a row begins here, within so many lists at most. A part ends here. */
+static void begin_block(struct markup *m, size_t lists)
+{
+    assert(m->parts.type == NULL || m->parts.type == blocks_type);
+    m->parts.type = blocks_type;
+    if (m->table != NULL) {
+        markup_table_end(m);
+    }
+    close_lists(m, m->resumed_level > 0 ? 0 : lists);
+    if (m->resumed_level > 0) {
+        put_heading(m, m->resumed_level, m->blocks.place);
+        m->resumed_level = 0;
+    } else if (block_parts__is_full(&m->blocks)) {
+        block_parts__cut(&m->blocks, false);
+        m->blocks.writer.repeats = true;
+        for (size_t i = 0; i < m->lists_len; i++) {
+            open_list(m);
+        }
+        m->blocks.writer.repeats = false;
+    }
+    block_writer_paragraph(&m->blocks.writer,
+                           &(struct written_paragraph){ .text = buf_slice(&m->inner_title),
+                                                        .place = m->blocks.place });
+    m->inner_title.len = 0;
+}
+
+/* Returns the level that a heading has within the outermost document. */
+static unsigned outer_level(const struct markup *m, unsigned level)
+{
+    assert(level >= 1 && level <= DOCUMENT_LEVELS);
+    return level + m->inner < DOCUMENT_LEVELS ? level + m->inner : DOCUMENT_LEVELS;
 }
 
 void markup_heading(struct markup *m, unsigned level, struct slice text)
 {
-    if (line_is_blank(text)) {
-        return;
+    text = line_trim(text);
+    if (text.len > 0 && !m->is_pasted) {
+        drop_title_if_said(m, text);
+        level = outer_level(m, level);
+        m->resumed_level = 0;
+        begin_block(m, 0);
+        block_parts__set_heading(&m->blocks, level,
+                                 as_line(m, part_writer__piece(&text, MARKUP_HEADING_BYTES_MAX)));
+        put_heading(m, level, take_place(m));
     }
-    level = end_headings(m, level);
-    begin_block(m);
-    close_lists(m, 0);
-    put_escaped(&m->headings[level - 1], as_heading(text), " ");
-    put_heading(m, level);
+    markup_paragraph(m, text);
 }
 
 void markup_heading_resume(struct markup *m, unsigned level, struct slice text)
 {
     if (!line_is_blank(text)) {
-        m->resumed_level = end_headings(m, level);
-        put_escaped(&m->headings[m->resumed_level - 1], as_heading(text), " ");
+        m->resumed_level = outer_level(m, level);
+        block_parts__set_heading(&m->blocks, m->resumed_level, as_line(m, text));
     }
+}
+
+/* Appends the clean lines up to an empty one, which ends a paragraph. */
+static void take_lines(struct text_lines *l, struct buf *out)
+{
+    const size_t begin = out->len;
+    while (lines_next(l) && !line_is_blank(l->line)) {
+        const size_t end = out->len;
+        buf_append_str(out, end > begin ? "\n" : "");
+        const size_t line = out->len;
+        clean_line(l->line, out);
+        out->len = out->len > line ? out->len : end;
+    }
+}
+
+/* Writes paragraphs. m->text has what the first one begins with: so many bytes of its name, and a
+ * marker. */
+static void put_words(struct markup *m, size_t name_len, struct slice text)
+{
+    struct written_paragraph p = { .place = take_place(m) };
+    for (struct text_lines l = lines_of(line_trim(without_colours(m, text))); l.rest.len > 0;) {
+        take_lines(&l, &m->text);
+        p.name = buf_part(&m->text, 0, name_len);
+        p.text = line_trim(line_from(buf_slice(&m->text), name_len));
+        if (p.text.len == 0) {
+            p.text = p.name;
+            p.name.len = 0;
+        }
+        if (clean_says_something(buf_slice(&m->text))) {
+            block_writer_paragraph(&m->blocks.writer, &p);
+        }
+        m->text.len = name_len = 0;
+    }
+}
+
+static void put_listing(struct markup *m, struct slice text)
+{
+    struct place place = take_place(m);
+    text = without_colours(m, text);
+    if (place.line > 0) {
+        place.line += (uint32_t)lines_count_ends(slice_make(text.data, line_indent(text)));
+    }
+    clean_lines(text, &m->text);
+    block_writer_place(&m->blocks.writer, 0, place);
+    block_writer_code(&m->blocks.writer, buf_slice(&m->text), SLICE_LIT(""), NULL, 0);
+}
+
+static void pass_lines(struct markup *m, struct slice piece, struct slice rest)
+{
+    if (m->blocks.place.line > 0 && rest.len > 0) {
+        m->blocks.place.line += (uint32_t)lines_count_ends(piece);
+    }
+}
+
+/* Writes a paragraph or a listing of any length. */
+static void put_pieces(struct markup *m, enum block_kind kind, struct slice name, struct slice text)
+{
+    struct buf room;
+    drop_title_if_said(m, text);
+    buf_init(&room, text.len);
+    text = m->boxes_len == 0 ? encoded_omit(text, &room) : text;
+    markup_fail(m, room.failed);
+    for (text = kind == BLOCK_CODE ? text : line_trim(text); !line_is_blank(text); name.len = 0) {
+        const struct slice piece = part_writer__piece(&text, PARTS_PIECE_BYTES);
+        begin_block(m, m->is_within_item);
+        const size_t name_len = as_line(m, name).len;
+        if (kind == BLOCK_CODE) {
+            put_listing(m, piece);
+            pass_lines(m, piece, text);
+        } else {
+            put_words(m, name_len, piece);
+        }
+    }
+    m->is_within_item = false;
+    buf_release(&room);
 }
 
 void markup_paragraph(struct markup *m, struct slice text)
 {
-    while (!line_is_blank(text)) {
-        struct slice piece = part_writer__piece(&text, PARTS_PIECE_BYTES);
-        begin_block(m);
-        close_lists(m, m->is_within_item ? 1 : 0);
-        put_element(m, "p", piece, "</p>\n");
+    put_pieces(m, BLOCK_PARAGRAPH, SLICE_LIT(""), text);
+}
+
+void markup_labelled(struct markup *m, struct slice name, struct slice value)
+{
+    if (line_is_blank(value) || name.len > MARKUP_HEADING_BYTES_MAX) {
+        markup_paragraph(m, name);
+        name.len = 0;
     }
-    m->is_within_item = false;
+    put_pieces(m, BLOCK_PARAGRAPH, name, value);
+}
+
+void markup_paragraphs(struct markup *m, struct buf *lines)
+{
+    for (struct text_lines l = lines_of(buf_slice(lines)); lines_next(&l);) {
+        markup_paragraph(m, l.line);
+    }
+    buf_reset(lines);
 }
 
 /* "12." or "12)" gives 12, all else 0. */
@@ -427,78 +483,54 @@ static uint32_t item_number(struct slice marker)
     return is_end ? number : 0;
 }
 
-/* Opens and closes lists until the innermost is the one for the item. */
-static void find_list(struct markup *m, size_t depth, uint32_t number)
-{
-    assert(depth > 0 && depth <= LISTS_MAX);
-    close_lists(m, depth);
-    if (m->lists_len == depth) {
-        const struct markup_list *list = &m->lists[depth - 1];
-        if (list->is_ordered != (number != 0) || (number != 0 && list->next != number)) {
-            close_lists(m, depth - 1);
-        }
-    }
-    while (m->lists_len < depth) {
-        bool is_ordered = number != 0 && m->lists_len == depth - 1;
-        m->lists[m->lists_len++] = (struct markup_list){ .is_ordered = is_ordered, .next = number };
-        if (is_ordered && number > 1) {
-            buf_printf(&m->parts.text, "<ol start=\"%" PRIu32 "\">", number);
-        } else {
-            buf_append_str(&m->parts.text, is_ordered ? "<ol>" : "<ul>");
-        }
-    }
-    assert(m->lists_len == depth);
-}
-
-void markup_paragraphs(struct markup *m, struct buf *lines)
-{
-    for (struct text_lines l = lines_of(buf_slice(lines)); lines_next(&l);) {
-        markup_paragraph(m, l.line);
-    }
-    buf_reset(lines);
-}
-
 void markup_item(struct markup *m, unsigned depth, struct slice marker, struct slice text)
 {
-    uint32_t number = item_number(marker);
-    struct slice piece = part_writer__piece(&text, PARTS_PIECE_BYTES);
+    const uint32_t number = item_number(marker);
     assert(depth > 0);
-    if (line_is_blank(piece)) {
+    text = line_trim(text);
+    if (text.len == 0) {
         return;
     }
-    begin_block(m);
-    find_list(m, depth < LISTS_MAX ? depth : LISTS_MAX, number);
-    m->lists[m->lists_len - 1].next++;
-    open_block(m, "li");
-    if (number == 0 && marker.len > 0) { /* "a)", "2.1": no list of HTML counts like that */
-        put_escaped(&m->parts.text, as_heading(marker), " ");
-        buf_append_char(&m->parts.text, ' ');
+    depth = depth < LISTS_MAX ? depth : LISTS_MAX;
+    begin_block(m, m->lists[depth - 1] == number ? depth : depth - 1);
+    while (m->lists_len < depth) {
+        m->lists[m->lists_len++] = 0;
+        open_list(m);
     }
-    put_escaped(&m->parts.text, line_trim(piece), "<br>");
-    buf_append_str(&m->parts.text, "</li>\n");
+    m->lists[depth - 1] = number == 0 ? 0 : number + 1;
+    block_writer_close(&m->blocks.writer);
+    block_writer_item(&m->blocks.writer, number == 0 ? ITEM_BULLET : (int)number);
+    (void)as_line(m, number == 0 ? marker : SLICE_LIT("")); /* "a)" and "2.1" are words. */
+    buf_append_char(&m->text, ' ');
+    put_words(m, 0, part_writer__piece(&text, PARTS_PIECE_BYTES));
     markup_paragraph(m, text); /* what is left of a very long one */
 }
 
 void markup_lines(struct markup *m, struct slice text)
 {
-    while (text.len > 0 && (unsigned char)text.data[text.len - 1] <= ' ') {
-        text.len--;
-    }
-    while (!line_is_blank(text)) {
-        struct slice piece = part_writer__piece(&text, PARTS_PIECE_BYTES);
-        begin_block(m);
-        close_lists(m, m->is_within_item ? 1 : 0);
-        open_block(m, "pre");
-        buf_append_char(&m->parts.text, '\n'); /* the first one within <pre> does not count */
-        put_escaped(&m->parts.text, piece, "\n");
-        buf_append_str(&m->parts.text, "</pre>\n");
-        if (m->line != 0 && text.len > 0) {
-            uint32_t line = m->line;
-            for (size_t i = 0; i < piece.len; i++) {
-                line += piece.data[i] == '\n';
+    put_pieces(m, BLOCK_CODE, SLICE_LIT(""), text);
+}
+
+void markup_code(struct markup *m, struct slice text, struct slice language,
+                 const struct code_definition *definitions, size_t len)
+{
+    for (size_t at = 0; text.len > 0;) {
+        const struct slice piece = part_writer__piece(&text, PARTS_PIECE_BYTES);
+        begin_block(m, m->is_within_item);
+        m->array.len = 0;
+        for (size_t i = 0; i < len && definitions[i].begin < at + piece.len; i++) {
+            const struct code_definition d = definitions[i];
+            if (d.end > at) {
+                const struct code_definition cut = { d.name, d.begin > at ? d.begin - at : 0,
+                                                     d.end - at };
+                markup_fail(m, buf_append(&m->array, &cut, sizeof(cut)));
             }
-            markup_line(m, line);
         }
+        block_writer_place(&m->blocks.writer, 0, take_place(m));
+        block_writer_code(&m->blocks.writer, piece, language, (const void *)m->array.data,
+                          m->array.len / sizeof(*definitions));
+        pass_lines(m, piece, text);
+        at += piece.len;
     }
     m->is_within_item = false;
 }
@@ -508,161 +540,147 @@ void markup_within_item(struct markup *m)
     m->is_within_item = true;
 }
 
-/* Says the place where there is no element of ours to say it. */
-static void put_place(struct markup *m)
+/* --- tables ----------------------------------------------------------------------------------- */
+
+static bool is_full(void *blocks)
 {
-    if (m->is_place_new) {
-        open_tag(m, "div");
-        buf_append_str(&m->parts.text, "</div>");
+    return block_parts__is_full(blocks);
+}
+
+static void cut_table(void *blocks)
+{
+    block_parts__cut(blocks, false);
+}
+
+void markup_table_open(struct markup *m, const struct input_table *table)
+{
+    const struct table_parts parts = { is_full, cut_table, &m->blocks };
+    struct input_table bounded = *table;
+    if (table->caption.len > MARKUP_HEADING_BYTES_MAX) {
+        markup_paragraph(m, table->caption);
+        bounded.caption.len = 0;
     }
+    begin_block(m, 0);
+    m->table = table_writer_open(&m->blocks.writer, &bounded, &parts);
 }
 
-/* Each ends a part within HTML of the file's own. */
-static void cut_html(void *arg)
+void markup_table_row(struct markup *m, const struct input_row *row)
 {
-    struct markup *m = arg;
-    part_writer__cut(&m->parts, false);
-    begin_part(m);
-    put_place(m);
-}
-
-static void cut_web_page(void *arg)
-{
-    struct markup *m = arg;
-    const size_t lines = lines_count_ends(buf_slice(&m->parts.text));
-    part_writer__cut(&m->parts, false);
-    m->parts.line += (uint32_t)lines;
-}
-
-static void put_html(struct markup *m, struct slice html, void (*cut)(void *arg))
-{
-    if (html.len > PARTS_PIECE_BYTES) {
-        html_parts__put(&m->parts, html, cut, m);
-    } else {
-        buf_append_slice(&m->parts.text, html);
+    struct input_row placed = *row;
+    size_t bytes = 0;
+    if (m->table == NULL) { /* Another block has ended it. */
+        markup_table_open(m, &(struct input_table){ .prior = HEAD_RARE });
     }
-    buf_append_char(&m->parts.text, '\n');
-}
-
-void markup_html(struct markup *m, struct slice html)
-{
-    begin_block(m);
-    close_lists(m, 0);
-    put_place(m);
-    put_html(m, html, cut_html);
-}
-
-void markup_web_page(struct markup *m, struct slice html)
-{
-    if (m->inner > 0) {
-        markup_html(m, html);
+    placed.place = m->blocks.place;
+    for (size_t i = 0; i < m->boxes_len && m->boxes[i].page == m->boxes[0].page; i++) {
+        placed.box = i == 0 ? m->boxes[0] : placed.box;
+        page_box_add(&placed.box, m->boxes[i]);
+    }
+    m->boxes_len = 0;
+    for (size_t i = 0; i < row->len; i++) {
+        bytes += row->cells[i].text.len;
+    }
+    markup_fail(m, row->is_head && bytes > MARKUP_COLUMNS_BYTES_MAX ? SHOAL_ETOOBIG : SHOAL_OK);
+    if (bytes <= PARTS_PIECE_BYTES) {
+        table_writer_row(m->table, &placed);
         return;
     }
-    assert(m->parts.type == NULL);
-    m->parts.type = html_type;
-    put_html(m, html, cut_web_page);
+    markup_warn(
+        m, "a row of more than %u MiB stands as text behind its table, and is in no calculation",
+        PARTS_PIECE_BYTES >> 20);
+    for (size_t i = 0; i < row->len; i++) {
+        buf_append_slice(&m->long_rows, row->cells[i].text);
+        markup_fail(m, buf_append_str(&m->long_rows, "\n\n"));
+    }
 }
 
-/* --- tables ----------------------------------------------------------------------------------- */
+static void put_texts(struct markup *m, const struct slice *texts, size_t len, bool is_head)
+{
+    m->array.len = 0;
+    for (size_t i = 0; i < len; i++) {
+        const struct input_cell cell = { .text = texts[i], .is_heading = is_head };
+        markup_fail(m, buf_append(&m->array, &cell, sizeof(cell)));
+    }
+    if (len > 0 && m->array.failed == SHOAL_OK) {
+        markup_table_row(m, &(struct input_row){ .cells = (const void *)m->array.data,
+                                                 .len = len,
+                                                 .is_head = is_head });
+    }
+}
 
 void markup_table_begin(struct markup *m, struct slice name, const struct slice *columns,
                         size_t len)
 {
-    assert(!m->is_in_table);
-    begin_block(m);
-    close_lists(m, 0);
-    buf_reset(&m->columns);
-    if (!line_is_blank(name)) {
-        buf_append_str(&m->columns, "<caption>");
-        put_escaped(&m->columns, as_heading(name), " ");
-        buf_append_str(&m->columns, "</caption>");
-    }
-    if (len > 0) {
-        buf_append_str(&m->columns, "<thead><tr>");
-        for (size_t i = 0; i < len; i++) {
-            buf_append_str(&m->columns, "<th>");
-            put_escaped(&m->columns, line_trim(columns[i]), " ");
-        }
-        buf_append_str(&m->columns, "</thead>");
-    }
-    buf_append_char(&m->columns, '\n');
-    markup_fail(m, m->columns.failed);
-    m->is_in_table = true;
-    open_tag(m, "table");
-    buf_append_slice(&m->parts.text, buf_slice(&m->columns));
-}
-
-/* A row longer than a piece: its cells become paragraphs between two tables. */
-static void put_long_row(struct markup *m, const struct slice *cells, size_t len)
-{
-    m->is_in_table = false;
-    buf_append_str(&m->parts.text, "</table>\n");
-    for (size_t i = 0; i < len; i++) {
-        markup_paragraph(m, cells[i]);
-    }
-    m->is_in_table = true;
-    open_tag(m, "table");
-    buf_append_slice(&m->parts.text, buf_slice(&m->columns));
+    markup_table_open(m, &(struct input_table){ .caption = name });
+    put_texts(m, columns, len, true);
 }
 
 void markup_row(struct markup *m, const struct slice *cells, size_t len)
 {
-    size_t bytes = 0;
-    bool is_empty = true;
-    assert(m->is_in_table);
-    for (size_t i = 0; i < len; i++) {
-        bytes += cells[i].len + strlen("<td>");
-        is_empty = is_empty && line_is_blank(cells[i]);
-    }
-    if (is_empty) {
-        return;
-    }
-    if (bytes > PARTS_PIECE_BYTES) {
-        put_long_row(m, cells, len);
-        return;
-    }
-    if (part_writer__is_full(&m->parts)) {
-        buf_append_str(&m->parts.text, "</table>\n");
-        part_writer__cut(&m->parts, false);
-        begin_part(m);
-    }
-    open_block(m, "tr");
-    for (size_t i = 0; i < len; i++) {
-        buf_append_str(&m->parts.text, "<td>");
-        put_escaped(&m->parts.text, line_trim(cells[i]), "<br>");
-    }
-    buf_append_char(&m->parts.text, '\n');
+    put_texts(m, cells, len, false);
 }
 
 void markup_table_end(struct markup *m)
 {
-    assert(m->is_in_table);
-    m->is_in_table = false;
-    buf_append_str(&m->parts.text, "</table>\n");
+    table_writer_close(m->table);
+    m->table = NULL;
+    markup_paragraph(m, buf_slice(&m->long_rows));
+    m->long_rows.len = 0;
 }
 
-/* --- plain text and Markdown ------------------------------------------------------------------ */
+/* --- HTML, Markdown and plain text ------------------------------------------------------------ */
 
-static void put_text(struct markup *m, const char *type, struct slice text)
+static void put_inner_text(struct markup *m, enum document_format format, struct slice text)
 {
-    if (m->inner > 0) { /* within HTML */
-        prose__put(m, text, "");
+    struct errbuf why = { .code = SHOAL_OK };
+    if (line_is_blank(text)) {
+        return;
+    }
+    begin_block(m, 0);
+    const enum shoal_err rc = inner_text__put(&m->blocks, text, format, m->inner, &why);
+    if (rc == SHOAL_ETOOBIG) {
+        markup_warn(m, "some text is not read: %s", err_why(&why, rc));
+    } else {
+        markup_fail(m, rc);
+    }
+}
+
+static void put_text(struct markup *m, enum document_format format, const char *type,
+                     struct slice text)
+{
+    if (m->parts.type == blocks_type || m->inner > 0) {
+        put_inner_text(m, format, text);
         return;
     }
     assert(m->parts.type == NULL || strcmp(m->parts.type, type) == 0);
     m->parts.type = type;
-    text_parts__put(&m->lines, &m->parts, text);
+    m->lines.is_markdown = format == DOCUMENT_MARKDOWN;
+    if (format == DOCUMENT_HTML) {
+        html_parts__put(&m->parts, text);
+        buf_append_char(&m->parts.text, '\n');
+    } else {
+        text_parts__put(&m->lines, &m->parts, text);
+    }
+}
+
+void markup_html(struct markup *m, struct slice html)
+{
+    put_inner_text(m, DOCUMENT_HTML, html);
+}
+
+void markup_web_page(struct markup *m, struct slice html)
+{
+    put_text(m, DOCUMENT_HTML, "text/html", html);
 }
 
 void markup_plain(struct markup *m, struct slice text)
 {
-    put_text(m, "text/plain", text);
+    put_text(m, DOCUMENT_TEXT, "text/plain", text);
 }
 
 void markup_markdown(struct markup *m, struct slice text)
 {
-    m->lines.is_markdown = true;
-    put_text(m, "text/markdown", text);
+    put_text(m, DOCUMENT_MARKDOWN, "text/markdown", text);
 }
 
 /* --- a document within the document ----------------------------------------------------------- */
@@ -682,11 +700,24 @@ bool markup_inner_begin(struct markup *m, const char *name)
 void markup_inner_end(struct markup *m)
 {
     assert(m->inner > 0);
-    if (m->is_in_table) { /* its converter failed there */
-        markup_table_end(m);
+    markup_table_end(m); /* Its converter may have failed there. */
+    if (m->inner_title.len > 0) {
+        begin_block(m, 0);
     }
     m->inner--;
     memset(m->ocr_pages, 0, sizeof(m->ocr_pages));
     markup_page(m, 0);
     markup_line(m, 0);
+}
+
+void markup_pasted_begin(struct markup *m)
+{
+    m->is_pasted = m->blocks.place.is_ocr = true;
+}
+
+void markup_pasted_end(struct markup *m)
+{
+    markup_table_end(m);
+    m->is_pasted = false;
+    markup_page(m, m->blocks.place.page);
 }

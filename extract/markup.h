@@ -1,15 +1,7 @@
-/* Markup: the HTML that converters write, and where it is cut into parts.
+/* Markup: what converters write. It becomes the blocks of a document (text/document.h), in parts.
  *
- * Texts are given as they are and escaped here. A newline in one is a line break that the author
- * made; lines that only wrap are joined by the converter. The reader of it (text/document.h) knows
- * besides the usual elements:
- *     <title>, <meta name="author|date|keywords|description|language" content="..">
- *     data-page="3", data-line="120" on any element: where in the file it stands, from there on;
- *     0: that is not known from there on. The first element of each part says one of them, by which
- *     the reader knows this HTML from a page of the web, with its menus and frames
- *     data-boxes="3 1176 905 8824 1432,4 ..." on a block: the rectangles that it fills, each as its
- *     page and its left, top, right and bottom in ten-thousandths of the page. A sixth number is
- *     the `end` of struct markup_box
+ * Texts are given as they are and cleaned here. A newline in one is a line break that the author
+ * made; lines that only wrap are joined by the converter.
  *
  * A part begins with the title, the headings and the column names that hold at its beginning.
  *
@@ -21,12 +13,14 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "extract/extract.h"
+#include "text/parse/block_writer.h"
+#include "text/parse/table_input.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-/* Longer titles and headings are cut, longer column names refused: each part repeats them. */
+/* Each part repeats these. A longer heading goes on as a paragraph; longer names are refused. */
 #define MARKUP_HEADING_BYTES_MAX 4096u
 #define MARKUP_COLUMNS_BYTES_MAX (512u << 10)
 
@@ -46,19 +40,22 @@ SHOAL_MUST_CHECK enum shoal_err markup_end(struct markup *m, struct errbuf *why)
 /* The file's name, or that of the document within it; "" when it is not known. */
 const char *markup_name(const struct markup *m);
 
-/* --- about the document; left out behind its first block -------------------------------------- */
+/* --- about the document ----------------------------------------------------------------------- */
 
+/* The first one counts. That of a document within the document becomes a paragraph. */
 void markup_title(struct markup *m, struct slice text);
 /* The file's name and the two directories above it: for kinds that say no title. */
 void markup_title_file(struct markup *m);
+/* No heading becomes the title, as that of a sheet should not. */
+void markup_untitled(struct markup *m);
 /* name: "author", "date" (as ISO 8601 where it can be), "keywords" (with commas between them),
- * "description", "language". Empty ones are left out. */
+ * "description", "language". Empty ones are left out, and so are those behind the first block. */
 void markup_meta(struct markup *m, const char *name, struct slice text);
 
 /* --- where in the file the next block stands -------------------------------------------------- */
 
 void markup_page(struct markup *m, uint32_t number); /* from 1: a page, a slide */
-/* Says that OCR has read this page, a little before its blocks come. They get data-ocr="1". */
+/* Says that OCR has read this page, a little before its blocks come. */
 void markup_ocr_page(struct markup *m, uint32_t number);
 void markup_line(struct markup *m, uint32_t number); /* from 1 */
 
@@ -83,24 +80,34 @@ void markup_heading(struct markup *m, unsigned level, struct slice text); /* lev
  * next heading. */
 void markup_heading_resume(struct markup *m, unsigned level, struct slice text);
 void markup_paragraph(struct markup *m, struct slice text);
+/* Writes the paragraph "name: value". Either may be empty. */
+void markup_labelled(struct markup *m, struct slice name, struct slice value);
 /* Writes each line as a paragraph, and empties the buffer. */
 void markup_paragraphs(struct markup *m, struct buf *lines);
 /* depth: 1 for an item of an outermost list. `marker`: "1." or "" for a bullet. */
 void markup_item(struct markup *m, unsigned depth, struct slice marker, struct slice text);
 /* Lines that stand as they are: code, listings. */
 void markup_lines(struct markup *m, struct slice text);
+/* Source code in UTF-8, of any size. It is kept byte for byte. */
+void markup_code(struct markup *m, struct slice text, struct slice language,
+                 const struct code_definition *definitions, size_t len);
 /* The next paragraph or listing continues the last item of depth 1, if its list is still open. */
 void markup_within_item(struct markup *m);
-/* A table is begun with its column names (len 0: it has none) and ended. Its name may be empty. */
+/* A table lasts until markup_table_end(). A row gets its place and its box here. */
+void markup_table_open(struct markup *m, const struct input_table *table);
+void markup_table_row(struct markup *m, const struct input_row *row);
+/* The same for cells that are mere texts. The caption `name` and the column names may be missing.
+ */
 void markup_table_begin(struct markup *m, struct slice name, const struct slice *columns,
                         size_t len);
 void markup_row(struct markup *m, const struct slice *cells, size_t len);
 void markup_table_end(struct markup *m);
-/* HTML of the file's own (a mail, a chapter of a book): taken as it is, between blocks. */
+/* HTML of the file's own (a mail, a chapter of a book), between blocks. */
 void markup_html(struct markup *m, struct slice html);
 /* In place of all of the above: the file is a page of the web, and stays that. */
 void markup_web_page(struct markup *m, struct slice html);
-/* Or it is plain text or Markdown. May come many times, each with whole lines. */
+/* Or it is plain text or Markdown. May come many times, each with whole lines.
+ * Behind a block, as within another document, these three become blocks too. */
 void markup_plain(struct markup *m, struct slice text);
 void markup_markdown(struct markup *m, struct slice text);
 
@@ -113,6 +120,10 @@ void markup_markdown(struct markup *m, struct slice text);
  * in one another; false when that is too deep, and then it has not begun. */
 SHOAL_MUST_CHECK bool markup_inner_begin(struct markup *m, const char *name);
 void markup_inner_end(struct markup *m);
+/* Between these two, OCR writes the text of a picture that stands in the document. It has no
+ * headings, pages or boxes of its own. */
+void markup_pasted_begin(struct markup *m);
+void markup_pasted_end(struct markup *m);
 
 /* --- what is not read ------------------------------------------------------------------------- */
 

@@ -12,8 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Of a text that is written at once. Escapes make a byte up to five, so that a full part and one
- * more piece stay below EXTRACT_PART_BYTES_MAX. */
+/* Of a text that is written at once. An invalid byte becomes three, and a full part with one more
+ * piece stays below EXTRACT_PART_BYTES_MAX. */
 #define PARTS_PIECE_BYTES (1u << 20)
 
 struct part_writer {
@@ -30,6 +30,12 @@ struct part_writer {
 
 void part_writer__init(struct part_writer *p, markup_take *take, void *arg);
 void part_writer__release(struct part_writer *p);
+
+/* The first error ends the document. */
+static inline void part_writer__fail(struct part_writer *p, enum shoal_err rc)
+{
+    p->failed = p->failed == SHOAL_OK ? rc : p->failed;
+}
 
 /* Is the part under way long enough to end before the next block? */
 bool part_writer__is_full(const struct part_writer *p);

@@ -1,5 +1,7 @@
 #include "extract/pipe.h"
 
+#include "text/document.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <limits.h>
@@ -7,7 +9,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-static const char *const types[PIPE_TYPES] = { "text/plain", "text/markdown", "text/html" };
+static const char *const types[PIPE_TYPES] = { "text/plain", "text/markdown", "text/html",
+                                               DOCUMENT_BLOCKS_TYPE };
 
 uint32_t pipe__type_number(const char *type)
 {

@@ -17,12 +17,12 @@
 #include <stdint.h>
 
 /* The first argument of shoal-extract; another number for other messages. */
-#define PIPE_VERSION "--parts=2"
-#define PIPE_VERSION_OCR "--parts-by-ocr=2"
-#define PIPE_VERSION_SESSION "--many-parts=1"
+#define PIPE_VERSION "--parts=3"
+#define PIPE_VERSION_OCR "--parts-by-ocr=3"
+#define PIPE_VERSION_SESSION "--many-parts=2"
 #define PIPE_VERSION_PAGE "--page=1"
 #define PIPE_VERSION_LANGUAGES "--languages=1"
-#define PIPE_VERSION_WORKER "--parse=3"
+#define PIPE_VERSION_WORKER "--parse=4"
 
 /* A session gets each file as a PIPE_BATCH: its name, NUL, the setting of OCR, NUL, its bytes. */
 #define PIPE_SESSION_FILE_MAX (1u << 20)
@@ -48,7 +48,7 @@ struct pipe_head {
 
 /* Of struct extract_part. The number of one that is no type, and the type of a number that is none,
  * are PIPE_TYPES and NULL. */
-#define PIPE_TYPES 3
+#define PIPE_TYPES 4
 uint32_t pipe__type_number(const char *type);
 const char *pipe__type(uint32_t number);
 

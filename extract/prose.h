@@ -1,4 +1,4 @@
-/* Prose: plain text within an HTML document. Its paragraphs end at empty lines. Lines that a
+/* Prose: plain text within a mail or a Word file. Its paragraphs end at empty lines. Lines that a
  * program wrapped are joined, those that somebody ended stand, and so do columns that blanks align.
  * Private to the room. */
 #ifndef SHOAL_EXTRACT_PROSE_H

@@ -1,43 +1,10 @@
 #include "extract/reader.h"
 
 #include "base/scan.h"
-#include "extract/endings.h"
 #include "extract/extract.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#define ENDING_BYTES_MAX 32
-
-/* The kinds whose reading has not changed since an earlier version. The caller never looks into a
- * file, so the name decides, and a name that is not here has the latest version. */
-static const struct {
-    unsigned long version;
-    const char *endings;
-} unchanged[] = {
-    { 1, ".txt .text .srt .vtt .yaml .yml " INI_ENDINGS " " JSON_ENDINGS },
-    { 1, SOURCE_ENDINGS },
-};
-
-static unsigned long version_for(const char *name)
-{
-    const char *slash = strrchr(name, '/');
-    const char *file = slash == NULL ? name : slash + 1;
-    const char *dot = strrchr(file, '.');
-    const char *ending = dot == NULL ? file : dot;
-    char lower[ENDING_BYTES_MAX];
-    size_t len = 0;
-    for (; ending[len] != '\0' && len < sizeof(lower); len++) {
-        lower[len] = (char)tolower((unsigned char)ending[len]);
-    }
-    for (size_t i = 0; i < sizeof(unchanged) / sizeof(unchanged[0]); i++) {
-        if (line_is_one_of(slice_make(lower, len), unchanged[i].endings)) {
-            return unchanged[i].version;
-        }
-    }
-    return READER_VERSION;
-}
 
 /* Returns what stands behind a key such as " ocr="; empty if the key is missing. */
 static struct slice value_of(const char *reader, const char *key)
@@ -64,20 +31,20 @@ void reader_print(const char *ocr, const char *lacks, char out[READER_BYTES_MAX]
                    lacks[0] == '\0' ? "" : " lacks=", lacks);
 }
 
-bool reader_is_outdated(const char *reader, const char *name, const char *ocr)
+bool reader_is_outdated(const char *reader, const char *ocr)
 {
     const unsigned long version = reader[0] == '\0' ? 1 : strtoul(reader, NULL, 10);
     const struct slice former = value_of(reader, " ocr=");
     const bool names_languages = strcmp(ocr, EXTRACT_OCR_AUTO) != 0 &&
                                  strcmp(ocr, EXTRACT_OCR_OFF) != 0;
-    return version < version_for(name) ||
+    return version < READER_VERSION ||
            (former.len > 0 && names_languages && !slice_is(former, ocr));
 }
 
 bool reader_has_all_scans(const char *reader, const char *ocr)
 {
     return value_of(reader, " ocr=").len > 0 && strcmp(ocr, EXTRACT_OCR_OFF) != 0 &&
-           !reader_is_outdated(reader, "", ocr) && !reader_lacks_language(reader);
+           !reader_is_outdated(reader, ocr) && !reader_lacks_language(reader);
 }
 
 bool reader_lacks_language(const char *reader)

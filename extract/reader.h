@@ -1,10 +1,10 @@
 /* Reader: how a file was read, as a short text that is stored with its document. It tells whether
  * reading the same bytes again would give a better document.
  *
- *     2                        the version of the readers
- *     2 ocr=auto               the file has scans, and this was the setting of OCR
- *     2 ocr=auto lacks=deu     they are in languages that were not installed
- *     2 ocr=off lacks=any      they were not read at all
+ *     3                        the version of the readers
+ *     3 ocr=auto               the file has scans, and this was the setting of OCR
+ *     3 ocr=auto lacks=deu     they are in languages that were not installed
+ *     3 ocr=off lacks=any      they were not read at all
  *
  * A document without this text is of version 1. Threads: any. */
 #ifndef SHOAL_EXTRACT_READER_H
@@ -14,16 +14,16 @@
 
 #include <stdbool.h>
 
-/* Raise it when files of some kind are read better, and see `unchanged` in reader.c. */
-#define READER_VERSION 2
+/* Raise it when files of some kind are read better. All files are then read again. */
+#define READER_VERSION 3
 #define READER_BYTES_MAX 160
 #define READER_LACKS_ANY "any"
 
 /* `ocr` is NULL for a file without scans. `lacks` may be empty. */
 void reader_print(const char *ocr, const char *lacks, char out[READER_BYTES_MAX]);
 
-/* Returns whether a file of this name is read better now, with this setting of OCR. */
-bool reader_is_outdated(const char *reader, const char *name, const char *ocr);
+/* Returns whether the file is read better now, with this setting of OCR. */
+bool reader_is_outdated(const char *reader, const char *ocr);
 /* Returns whether the file has scans, and OCR with this setting would read them no better now. */
 bool reader_has_all_scans(const char *reader, const char *ocr);
 /* Returns whether its scans would be read better if more were installed. */

@@ -163,7 +163,12 @@ static void cut(struct text_parts *t, struct part_writer *p)
     }
     part_writer__cut(p, false);
     p->line = t->line;
-    repeat(p, &t->settings);
+    for (struct text_lines l = lines_of(buf_slice(&t->settings)); lines_next(&l);) {
+        if (l.number == 1 || l.rest.len == 0 || line_begins(l.line, "title")) {
+            buf_append(&p->text, l.line.data, l.line.len + 1);
+            p->line--;
+        }
+    }
     for (size_t i = 0; i < TEXT_LEVELS; i++) {
         repeat(p, &t->headings[i]);
     }

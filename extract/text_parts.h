@@ -1,6 +1,6 @@
 /* Text parts: plain text and Markdown as they are, cut into parts between two paragraphs.
  *
- * A part of Markdown begins with the settings at the top of the file, the headings it stands under,
+ * A part of Markdown begins with the title of its front matter, the headings it stands under,
  * and the head of a table or the fence that it was cut in. Private to the room. Threads: one. */
 #ifndef SHOAL_EXTRACT_TEXT_PARTS_H
 #define SHOAL_EXTRACT_TEXT_PARTS_H

@@ -1,2 +1,2 @@
 shoal_room(sync
-    DEPENDS extract base)
+    DEPENDS extract text base)

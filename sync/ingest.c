@@ -85,11 +85,10 @@ static bool choose_id(const struct ingest *in, struct ingest_file *file)
     return file->id != NULL;
 }
 
-static bool is_read_better(struct ingest *in, const struct stored_document *d,
-                           const struct ingest_file *file)
+static bool is_read_better(struct ingest *in, const struct stored_document *d)
 {
     const char *ocr = extract_ocr(in->ocr);
-    if (reader_is_outdated(d->reader, file->path, ocr)) {
+    if (reader_is_outdated(d->reader, ocr)) {
         return true;
     }
     if (!reader_lacks_language(d->reader) || strcmp(ocr, EXTRACT_OCR_OFF) == 0) {
@@ -124,7 +123,7 @@ static bool is_done(struct ingest *in, struct ingest_file *file)
     if (file->is_edited || (lacks_original && !in->postpones)) {
         return false;
     }
-    if (is_read_better(in, d, file)) {
+    if (is_read_better(in, d)) {
         report_outdated(&in->report);
         return false;
     }

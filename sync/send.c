@@ -4,6 +4,7 @@
 #include "base/patience.h"
 #include "slm/hub/pull.h"
 #include "sync/shard_key.h"
+#include "text/render_html.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -12,6 +13,9 @@
 #define BODY_MAX (64u << 20)
 /* So many documents refused before one is stored: it is not their fault. */
 #define REFUSED_MAX 5
+/* What earlier servers say of a document: those up to commit 60f6744, and those without blocks. */
+#define REFUSES_READER "unknown key \"reader\""
+#define REFUSES_BLOCKS "document type \"" DOCUMENT_BLOCKS_TYPE "\" is not known"
 
 /* --- progress ------------------------------------------------------------------------------- */
 
@@ -82,14 +86,25 @@ static void put_original(struct json_writer *w, struct slice bytes)
     buf_release(&text);
 }
 
+static void put_html(struct json_writer *w, struct slice blocks)
+{
+    struct buf html;
+    buf_init(&html, BODY_MAX);
+    const enum shoal_err rc = render_html(blocks, &html, NULL);
+    json_member_string(w, "text", buf_slice(&html));
+    w->out->failed = w->out->failed != SHOAL_OK ? w->out->failed : rc;
+    buf_release(&html);
+}
+
 static void put_document(const struct sender *s, struct json_writer *w, const struct send_text *t)
 {
+    const bool is_html = s->wants_html && strcmp(t->type, DOCUMENT_BLOCKS_TYPE) == 0;
     json_begin_object(w);
     json_member_str(w, "id", t->file->id);
     if (t->file->copy == NULL) {
         json_member_str(w, "source", t->file->address);
     }
-    json_member_str(w, "type", t->type);
+    json_member_str(w, "type", is_html ? "text/html" : t->type);
     json_member_str(w, "hash", t->file->hash);
     json_member_u64(w, "size", t->file->bytes);
     if (t->line > 0) {
@@ -116,6 +131,8 @@ static void put_document(const struct sender *s, struct json_writer *w, const st
     if (t->kind == SEND_COPY) {
         json_member_bool(w, "reuse_ocr", true);
         json_member_str(w, "ocr", t->ocr);
+    } else if (is_html) {
+        put_html(w, buf_slice(&t->text));
     } else if (t->kind != SEND_ORIGINAL) {
         json_member_string(w, "text", buf_slice(&t->text));
     }
@@ -205,8 +222,7 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
     advance(s, file, t->text.len, chunks, t->is_last || file->is_refused);
 }
 
-/* Versions up to commit 60f6744 refuse each document that names its reader. */
-static bool is_of_old_server(struct json_value reply)
+static bool has_error(struct json_value reply, const char *words)
 {
     struct json_value list;
     struct json_value v;
@@ -214,7 +230,8 @@ static bool is_of_old_server(struct json_value reply)
         return false;
     }
     for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
-        if (slice_is(json_string_or(v, "error", ""), "unknown key \"reader\"")) {
+        const struct slice error = json_string_or(v, "error", "");
+        if (memmem(error.data, error.len, words, strlen(words)) != NULL) {
             return true;
         }
     }
@@ -264,16 +281,20 @@ static enum shoal_err call(struct sender *s, const struct send_text *texts, size
     struct buf body;
     struct json_doc *doc = NULL;
     struct json_value reply;
+    const bool sends_blocks = !s->wants_html;
     buf_init(&body, BODY_MAX);
     print_body(s, texts, len, &body);
     err_clear(why);
     enum shoal_err rc = s->to->call(s->to, STORE_PUT, &body, &doc, &reply, why);
     buf_release(&body);
-    if (rc == SHOAL_OK && !s->is_old_server && is_of_old_server(reply)) {
+    if (rc == SHOAL_OK && !s->is_old_server && has_error(reply, REFUSES_READER)) {
         report_note(s->report, NULL,
                     "this server is too old to keep warnings and the version of the reader, so "
                     "each run reads most kinds of files again");
         s->is_old_server = true;
+        rc = call(s, texts, len, why);
+    } else if (rc == SHOAL_OK && sends_blocks && has_error(reply, REFUSES_BLOCKS)) {
+        s->wants_html = true;
         rc = call(s, texts, len, why);
     } else if (rc == SHOAL_OK) {
         rc = take_answer(s, texts, len, reply, why);

@@ -86,6 +86,7 @@ struct sender {
     atomic_bool has_collection;
     atomic_bool has_stored;
     atomic_bool is_old_server;         /* It keeps neither the reader nor the warnings. */
+    atomic_bool wants_html;            /* The server does not know blocks. */
     atomic_bool has_told_of_originals; /* that the collection does not keep them */
     atomic_uint refused;               /* documents, before the first that was stored */
 };

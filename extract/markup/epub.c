@@ -1,5 +1,6 @@
 /* Books (EPUB): an archive of chapters in XHTML, and a package file that lists them in order. */
 #include "base/mem.h"
+#include "base/scan.h"
 #include "extract/encoding.h"
 #include "extract/kind.h"
 #include "extract/markup/epub_page.h"
@@ -189,7 +190,8 @@ static enum shoal_err read_book(struct epub *e, struct zip *zip, struct markup *
 bool kind__is_epub(struct slice bytes)
 {
     static const char mark[] = "mimetypeapplication/epub+zip";
-    return (bytes.len > 100 && memmem(bytes.data, 100, mark, sizeof(mark) - 1) != NULL) ||
+    const size_t first_name = 30; /* Further on it may be that of a book within an archive. */
+    return line_begins(line_from(bytes, first_name), mark) ||
            zip__holds(bytes, "META-INF/container.xml");
 }
 

@@ -244,7 +244,7 @@ static void put_about(struct latex *t, struct slice text, const char *command)
     const char *at = memmem(text.data, text.len, command, strlen(command));
     struct slice rest = line_from(text, at == NULL ? text.len
                                                    : (size_t)(at - text.data) + strlen(command));
-    buf_init(&shown, MARKUP_HEADING_BYTES_MAX);
+    buf_init(&shown, DOCUMENT_BYTES_MAX);
     tex__clean(tex__group(rest), &shown, NULL);
     if (strcmp(command, "\\title") == 0) {
         markup_title(t->paragraph.out, buf_slice(&shown));

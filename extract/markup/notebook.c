@@ -48,8 +48,8 @@ static void append_code(struct slice text, const char *language, struct buf *out
     buf_append_str(out, "\n\n");
 }
 
-/* What a cell printed, or the value it ended with. */
-static void append_output(struct json_value output, struct buf *room, struct buf *out)
+/* What a cell printed, or the value it ended with. Returns whether it is cut. */
+static bool append_output(struct json_value output, struct buf *room, struct buf *out)
 {
     struct json_value text;
     struct json_value data;
@@ -64,10 +64,11 @@ static void append_output(struct json_value output, struct buf *room, struct buf
         printed.len = end == NULL ? 0 : (size_t)(end - printed.data);
     }
     append_code(printed, "", out);
+    return printed.len < room->len;
 }
 
-static void append_cell(struct json_value cell, const char *language, struct buf *room,
-                        struct buf *out)
+static void append_cell(struct markup *m, struct json_value cell, const char *language,
+                        struct buf *room, struct buf *out)
 {
     struct slice type = slice_make("", 0);
     struct json_value source;
@@ -89,7 +90,9 @@ static void append_cell(struct json_value cell, const char *language, struct buf
     if (json_get(cell, "outputs", &value)) {
         struct json_iter it = json_iter(value);
         while (json_next(&it, NULL, &output)) {
-            append_output(output, room, out);
+            if (append_output(output, room, out)) {
+                markup_warn(m, "outputs of cells are cut after %u KiB", OUTPUT_BYTES_MAX >> 10);
+            }
         }
     }
 }
@@ -141,7 +144,7 @@ enum shoal_err kind__notebook(struct slice bytes, struct markup *out, struct err
     find_language(json_root(doc), language, sizeof(language));
     struct json_iter it = json_iter(cells);
     while (json_next(&it, NULL, &cell)) {
-        append_cell(cell, language, &room, &text);
+        append_cell(out, cell, language, &room, &text);
         markup_markdown(out, buf_slice(&text));
         text.len = 0;
     }

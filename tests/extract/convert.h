@@ -1,4 +1,5 @@
-/* For the tests of kinds: what a file becomes, its parts one behind the other. */
+/* For the tests of kinds: what a file becomes, its parts one behind the other. Blocks are shown as
+ * HTML. */
 #ifndef SHOAL_TESTS_EXTRACT_CONVERT_H
 #define SHOAL_TESTS_EXTRACT_CONVERT_H
 
@@ -6,6 +7,8 @@
 #include "extract/extract.h"
 #include "extract/kind.h"
 #include "extract/markup.h"
+#include "text/parse/parse.h"
+#include "text/render_html.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -45,7 +48,9 @@ static inline enum shoal_err take_part(void *arg, const struct extract_part *par
     if (c->parts++ > 0) {
         buf_printf(&c->text, "\n=== %u\n", part->number);
     }
-    return buf_append_slice(&c->text, part->text);
+    return strcmp(part->type, DOCUMENT_BLOCKS_TYPE) == 0
+               ? render_html(part->text, &c->text, &c->why)
+               : buf_append_slice(&c->text, part->text);
 }
 
 /* Ends with buf_release(&c->text). */
@@ -63,6 +68,35 @@ static inline enum shoal_err convert(struct converted *c, const char *name, cons
     }
     markup_free(m);
     return rc;
+}
+
+struct converted_document {
+    struct arena *arena;
+    struct document *document;
+};
+
+static inline enum shoal_err take_document(void *arg, const struct extract_part *part)
+{
+    const struct converted_document *c = arg;
+    enum document_format format;
+    const char *copy = arena_strndup(c->arena, part->text.data, part->text.len);
+    assert_true(part->is_last && copy != NULL);
+    assert_int_equal(document_format_parse(slice_from_str(part->type), &format, NULL), SHOAL_OK);
+    return document_parse(slice_make(copy, part->text.len), format, c->arena, c->document, NULL);
+}
+
+/* Gives the blocks of a file of one part, as a server gets them. */
+static inline void convert_document(const char *name, struct slice bytes, struct arena *arena,
+                                    struct document *out)
+{
+    struct errbuf why = { .code = SHOAL_OK };
+    struct converted_document c = { arena, out };
+    struct markup *m = markup_new(name, take_document, &c);
+    assert_non_null(m);
+    if (kind_convert(bytes, NULL, m, &why) != SHOAL_OK || markup_end(m, &why) != SHOAL_OK) {
+        fail_msg("%s: %s", name, why.text);
+    }
+    markup_free(m);
 }
 
 static inline void drop_boxes(char *text)

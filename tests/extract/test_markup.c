@@ -40,6 +40,7 @@ static void test_blocks(void **state)
     markup_paragraph(m, SLICE_LIT(" \n "));
     markup_line(m, 7);
     markup_lines(m, SLICE_LIT("\n  x\n\ty"));
+    markup_line(m, 8);
     markup_table_begin(m, SLICE_LIT("T"), columns, 2);
     markup_row(m, cells, 2);
     markup_table_end(m);
@@ -48,12 +49,12 @@ static void test_blocks(void **state)
                         "<meta name=\"author\" content=\"A &quot;B&quot; "
                         "&lt;c@d&gt;\">\n"
                         "<h1>Top</h1>\n"
-                        "<p data-page=\"2\">if a &lt; b<br>then   c</p>\n"
-                        "<pre data-page=\"2\" data-line=\"7\">\n\n  x\n\ty</pre>\n"
+                        "<p data-page=\"2\">if a &lt; b<br>then c</p>\n"
+                        "<pre data-page=\"2\" data-line=\"8\">\n  x\n\ty</pre>\n"
                         "<table><caption>T</caption><thead><tr><th>a<th>b&lt;c</thead>\n"
-                        "<tr><td>1<td>2<br>3\n"
+                        "<tr><td>1<td>2; 3\n"
                         "</table>\n");
-    assert_string_equal(c.type, "text/html");
+    assert_string_equal(c.type, DOCUMENT_BLOCKS_TYPE);
     buf_release(&c.text);
 }
 
@@ -72,7 +73,7 @@ static void test_our_html_says_where_it_stands(void **state)
     m = begin(&c);
     markup_html(m, SLICE_LIT("<p>a"));
     assert_int_equal(markup_end(m, &c.why), SHOAL_OK);
-    assert_string_equal(buf_cstr(&c.text), "<div data-line=\"0\"></div><p>a\n");
+    assert_string_equal(buf_cstr(&c.text), "<p data-line=\"0\">a</p>\n");
     buf_release(&c.text);
     markup_free(m);
 
@@ -147,10 +148,12 @@ static void test_part_repeats_what_holds(void **state)
     char expected[256];
     assert_non_null(line);
     unsigned long number = strtoul(line + strlen("data-line=\""), NULL, 10);
-    snprintf(expected, sizeof(expected),
-             "<title>T</title>\n<h1 data-line=\"%lu\">One</h1>\n<h2>Two</h2>\n"
-             "<table><thead><tr><th>id<th>name</thead>\n<tr><td>%lu<td>somebody\n<tr data-line",
-             number, number - 1);
+    snprintf(
+        expected, sizeof(expected),
+        "<title>T</title>\n<h1 data-line=\"%lu\">One</h1>\n<h2>Two</h2>\n"
+        "<table data-line=\"%lu\"><thead><tr><th>id<th>name</thead>\n<tr><td>%lu<td>somebody\n<tr "
+        "data-line",
+        number, number + 1, number);
     assert_begins(last, expected);
     buf_release(&c.text);
 }
@@ -175,7 +178,7 @@ static void test_huge_blocks(void **state)
     markup_row(m, &text, 1);
     markup_table_end(m);
     assert_non_null(end(&c, m));
-    assert_true(count_words(&c, "&amp;") >= 4 * len);
+    assert_true(count_words(&c, "&amp;") >= 5 * len);
     buf_release(&c.text);
     mem_free(bytes);
 }
@@ -290,10 +293,11 @@ static void test_document_within_the_document(void **state)
     assert_true(markup_inner_begin(m, NULL));
     markup_paragraph(m, SLICE_LIT("p"));
     markup_inner_end(m);
-    assert_string_equal(end(&c, m), "<title>Mail</title>\n<p>Hello</p>\n<h1>b.txt</h1>\n"
-                                    "<h2 data-page=\"3\">H</h2>\n<p>one<br>two</p>\n"
-                                    "<p>three</p>\n"
-                                    "<h1 data-page=\"0\">Attachment</h1>\n<p>p</p>\n");
+    assert_string_equal(end(&c, m),
+                        "<title>Mail</title>\n<p>Hello</p>\n<h1>b.txt</h1>\n"
+                        "<p data-page=\"3\">not the mail's</p>\n<h2>H</h2>\n<p>one<br>two</p>\n"
+                        "<p>three</p>\n"
+                        "<h1 data-page=\"0\">Attachment</h1>\n<p>p</p>\n");
     buf_release(&c.text);
 }
 

@@ -42,11 +42,10 @@ struct found {
     const GumboNode *body;    /* of an article, by schema.org's name, in the same way */
     unsigned mains;
     unsigned bodies;
-    bool is_markdown;
     bool is_article;   /* says the page */
     bool has_places;   /* it is a converter's, not a page of the web */
     struct slice host; /* of the page's own address */
-    struct html_hosts hosts;
+    struct html_hosts *hosts;
 };
 
 /* <meta name="author" content="Ada">, also by "property", "http-equiv" or "itemprop". */
@@ -92,7 +91,7 @@ static void look_at(const GumboNode *node, struct found *found, struct block_wri
             found->title = node;
         }
         break;
-    case GUMBO_TAG_A: html__count_link(&found->hosts, node); break;
+    case GUMBO_TAG_A: html__count_link(found->hosts, html__attribute(node, "href")); break;
     case GUMBO_TAG_H1:
         if (found->heading == NULL && !html__is_left_out(node)) {
             found->heading = node;
@@ -100,7 +99,6 @@ static void look_at(const GumboNode *node, struct found *found, struct block_wri
         break;
     default: break;
     }
-    found->is_markdown = found->is_markdown || html__attribute(node, "data-sourcepos")[0] != '\0';
     found->has_places = found->has_places || html__has_place(node);
     if (strcasecmp(html__attribute(node, "itemprop"), "articleBody") == 0) {
         found->bodies++;
@@ -150,6 +148,7 @@ static void put_title(struct html_walk *w, const struct found *found)
         return;
     }
     buf_init(&heading, RAW_BYTES_MAX);
+    w->line.len = 0;
     html__flat(w, found->title, &w->line);
     if (found->heading != NULL) {
         w->names++;
@@ -173,10 +172,10 @@ static bool lies_in(const GumboNode *node, const GumboNode *outer)
 static void put_content(struct html_walk *w, const GumboNode *root, const struct found *found)
 {
     /* A converter's HTML may hold a page among other files, as an archive does. */
-    const GumboNode *content = found->has_places && !found->is_markdown ? root
-                               : found->bodies == 1                     ? found->body
-                               : found->mains == 1                      ? found->main
-                                                                        : root;
+    const GumboNode *content = found->has_places    ? root
+                               : found->bodies == 1 ? found->body
+                               : found->mains == 1  ? found->main
+                                                    : root;
     if (found->heading != NULL && !lies_in(found->heading, content)) {
         html__walk(w, found->heading);
     }
@@ -184,30 +183,63 @@ static void put_content(struct html_walk *w, const GumboNode *root, const struct
     html__flush(w);
 }
 
-static enum shoal_err walk(const GumboNode *root, const struct found *found, struct block_writer *o)
+void html__walk_begin(struct html_walk *w)
 {
-    struct html_walk w = { .writer = o,
-                           .is_placed = found->has_places,
-                           .is_markdown = found->is_markdown,
-                           .host = found->host,
-                           .hosts = &found->hosts };
-    struct buf *const bufs[] = { &w.raw, &w.label, &w.line, &w.caption };
-    for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
-        buf_init(bufs[i], RAW_BYTES_MAX);
-    }
-    put_title(&w, found);
-    put_content(&w, root, found);
-    for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
-        html__keep_error(&w, bufs[i]);
-        buf_release(bufs[i]);
-    }
-    return w.failed;
+    buf_init(&w->raw, RAW_BYTES_MAX);
+    w->label = w->line = w->caption = w->raw;
 }
 
-enum shoal_err html__put(struct slice source, struct block_writer *o, struct errbuf *why)
+enum shoal_err html__walk_end(struct html_walk *w)
+{
+    struct buf *const bufs[] = { &w->raw, &w->label, &w->line, &w->caption };
+    for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
+        html__keep_error(w, bufs[i]);
+        buf_release(bufs[i]);
+    }
+    return w->failed;
+}
+
+void html__walk_raw(struct html_walk *w, struct slice source, const struct buf *stand_ins)
 {
     struct parse_heap heap;
-    struct found found = { .title = NULL };
+    struct found found = { .hosts = w->hosts };
+    struct html_job job = { .heap = &heap, .source = source };
+    const struct buf *outer = w->stand_ins;
+    if (w->failed != SHOAL_OK) {
+        return;
+    }
+    parse_heap__init(&heap, source.len);
+    heap.cpu_end_ns = w->cpu_end_ns;
+    w->failed = w->depth > 2 * DOCUMENT_DEPTH_MAX ? SHOAL_ETOOBIG
+                                                  : parse_heap__run(&heap, parse, &job);
+    if (w->failed == SHOAL_OK) {
+        w->stand_ins = stand_ins;
+        look_through(job.output->root, &found, w->writer);
+        found.heading = NULL;
+        put_title(w, &found);
+        html__walk_children(w, html__child(job.output->root, 1)); /* behind the empty head */
+        w->stand_ins = outer;
+    }
+    parse_heap__release(&heap);
+}
+
+static enum shoal_err walk(const GumboNode *root, const struct found *found, struct block_writer *o)
+{
+    struct html_walk w = {
+        .writer = o, .is_placed = found->has_places, .host = found->host, .hosts = found->hosts
+    };
+    html__walk_begin(&w);
+    put_title(&w, found);
+    put_content(&w, root, found);
+    return html__walk_end(&w);
+}
+
+static enum shoal_err put(struct slice source, bool is_whole, struct block_writer *o,
+                          struct errbuf *why)
+{
+    struct parse_heap heap;
+    struct html_hosts hosts = { .len = 0 };
+    struct found found = { .has_places = is_whole, .hosts = &hosts };
     struct html_job job = { .heap = &heap, .source = source };
     parse_heap__init(&heap, source.len);
     enum shoal_err rc = parse_heap__run(&heap, parse, &job);
@@ -228,4 +260,14 @@ enum shoal_err html__put(struct slice source, struct block_writer *o, struct err
 done:
     parse_heap__release(&heap);
     return rc;
+}
+
+enum shoal_err html__put(struct slice source, struct block_writer *o, struct errbuf *why)
+{
+    return put(source, false, o, why);
+}
+
+enum shoal_err html__put_whole(struct slice source, struct block_writer *o, struct errbuf *why)
+{
+    return put(source, true, o, why);
 }

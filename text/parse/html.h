@@ -26,6 +26,9 @@
 /* Puts what the source says into the writer. SHOAL_ENOMEM; SHOAL_ETOOBIG too large to parse. */
 SHOAL_MUST_CHECK enum shoal_err html__put(struct slice source, struct block_writer *o,
                                           struct errbuf *why);
+/* The same for HTML that is no page of the web, so that nothing stands beside its content. */
+SHOAL_MUST_CHECK enum shoal_err html__put_whole(struct slice source, struct block_writer *o,
+                                                struct errbuf *why);
 
 #define HTML_HOSTS_MAX 64
 
@@ -34,7 +37,7 @@ SHOAL_MUST_CHECK enum shoal_err html__put(struct slice source, struct block_writ
 /* The sites that a page links to, and how often; the first ones it names. */
 struct html_hosts {
     struct {
-        struct slice name;
+        uint64_t hash; /* of its name */
         unsigned links;
     } list[HTML_HOSTS_MAX];
     size_t len;
@@ -51,22 +54,43 @@ struct html_walk {
     unsigned links;   /* that the text lies in */
     unsigned style;   /* of the text (styled.h); `raw` is resolved before it is cleaned */
     size_t blocks;    /* ended so far */
-    const struct html_hosts *hosts;
-    struct slice host;     /* of the page's own address; empty: unknown */
-    struct buf caption;    /* of the picture under way */
-    unsigned flat;         /* > 0: blocks are words of one line (heading, cell) */
-    unsigned cells;        /* > 0: line ends part the things in a cell */
-    unsigned pre;          /* > 0: white space stands */
-    bool is_placed;        /* elements say where they stand, not their position in the HTML */
-    bool is_markdown;      /* each <br> ends a line of the source */
-    struct place place;    /* of the text under way */
-    enum shoal_err failed; /* of buffers that are gone */
+    struct html_hosts *hosts;
+    const struct buf *stand_ins; /* of the raw HTML under way, in order; NULL: none */
+    unsigned depth;              /* of the recursion */
+    uint64_t cpu_end_ns;         /* for parsing raw HTML */
+    struct slice host;           /* of the page's own address; empty: unknown */
+    struct buf caption;          /* of the picture under way */
+    unsigned flat;               /* > 0: blocks are words of one line (heading, cell) */
+    unsigned cells;              /* > 0: line ends part the things in a cell */
+    unsigned pre;                /* > 0: white space stands */
+    bool is_placed;              /* elements say where they stand, not their position in the HTML */
+    bool is_markdown;            /* each <br> ends a line of the source */
+    struct place place;          /* of the text under way */
+    enum shoal_err failed;       /* of buffers that are gone */
 };
 
 static inline void html__keep_error(struct html_walk *w, const struct buf *b)
 {
     w->failed = w->failed != SHOAL_OK ? w->failed : b->failed;
 }
+
+/* An element in the raw HTML of a Markdown file that stands for a node of the Markdown. */
+struct html_stand_in {
+    size_t offset; /* of its tag */
+    void (*walk)(struct html_walk *w, void *node);
+    void *node;
+};
+
+/* Prepares the buffers of a walk. Its end releases them, and returns its first error. */
+void html__walk_begin(struct html_walk *w);
+SHOAL_MUST_CHECK enum shoal_err html__walk_end(struct html_walk *w);
+/* Parses HTML that begins with <body>, and goes on through it. */
+void html__walk_raw(struct html_walk *w, struct slice source, const struct buf *stand_ins);
+/* Cleans raw words into w->line, which has lines where breaks part them. */
+void html__clean_words(struct html_walk *w, struct slice rest);
+void html__break(struct html_walk *w);
+/* The text is one clean line. */
+void html__heading(struct html_walk *w, unsigned level, struct slice text);
 
 /* Recursive: html__flatten() bounds the depth. */
 void html__walk(struct html_walk *w, const GumboNode *node);
@@ -76,12 +100,19 @@ void html__flush(struct html_walk *w);
 /* Appends the children's text to *out as one clean line. Only between blocks. */
 void html__flat(struct html_walk *w, const GumboNode *node, struct buf *out);
 
-/* The same for a cell of a table, which may hold several things. */
+/* The same for a cell of a table, which may have several lines. */
 void html__cell(struct html_walk *w, const GumboNode *cell, struct buf *out);
 
+/* A link whose text is being walked. */
+struct html_link {
+    struct slice target;
+    size_t begin, block; /* raw.len and `blocks` before it */
+};
+
 /* Elements within a line. */
-void html__link(struct html_walk *w, const GumboNode *node);
-void html__image(struct html_walk *w, const GumboNode *node);
+struct html_link html__link_begin(struct html_walk *w, const char *target);
+void html__link_end(struct html_walk *w, struct html_link link);
+void html__image(struct html_walk *w, struct slice alt);
 void html__figure(struct html_walk *w, const GumboNode *node);
 void html__raised(struct html_walk *w, const GumboNode *node);
 /* Returns the style that the element adds to the text in it (styled.h). */
@@ -97,13 +128,13 @@ void html__placeholder(struct html_walk *w, const GumboNode *node);
 /* Puts the formula that the element is, in whatever form, and returns true; false: it is none. */
 bool html__formula(struct html_walk *w, const GumboNode *node);
 
-void html__count_link(struct html_hosts *hosts, const GumboNode *link);
+void html__count_link(struct html_hosts *hosts, const char *target);
 /* "example.org" of "https://www.example.org/a"; empty when there is none. */
 struct slice html__host(struct slice address);
 
 void html__table(struct html_walk *w, const GumboNode *table);
 
-/* Does the element say where in a file it stands (data-page, data-line, data-sourcepos)? */
+/* Does the element say where in a file it stands (data-page, data-line)? */
 bool html__has_place(const GumboNode *element);
 /* The text to come begins with this node. */
 void html__place(struct html_walk *w, const GumboNode *node);

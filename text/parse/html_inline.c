@@ -9,6 +9,7 @@
  * picture, or the file. */
 #include "text/parse/html.h"
 
+#include "base/hash.h"
 #include "base/scan.h"
 #include "text/clean.h"
 #include "text/shown_text.h"
@@ -103,26 +104,28 @@ static bool begins_with(struct slice s, const char *prefix)
     return s.len > strlen(prefix) && strncasecmp(s.data, prefix, strlen(prefix)) == 0;
 }
 
-void html__count_link(struct html_hosts *hosts, const GumboNode *link)
+void html__count_link(struct html_hosts *hosts, const char *target)
 {
-    struct slice host = html__host(trimmed(slice_from_str(html__attribute(link, "href"))));
+    struct slice host = html__host(trimmed(slice_from_str(target)));
+    const uint64_t hash = hash64(host.data, host.len);
     size_t i = 0;
-    while (i < hosts->len && !slice_equal(hosts->list[i].name, host)) {
+    while (i < hosts->len && hosts->list[i].hash != hash) {
         i++;
     }
     if (host.len == 0 || i == HTML_HOSTS_MAX) {
         return;
     }
     hosts->len += i == hosts->len;
-    hosts->list[i].name = host;
+    hosts->list[i].hash = hash;
     hosts->list[i].links++;
 }
 
 /* Is it the page's own site, or one that it refers to again and again, as to a dictionary? */
 static bool is_usual(const struct html_walk *w, struct slice host)
 {
+    const uint64_t hash = hash64(host.data, host.len);
     for (size_t i = 0; i < w->hosts->len; i++) {
-        if (slice_equal(w->hosts->list[i].name, host)) {
+        if (w->hosts->list[i].hash == hash) {
             return w->hosts->list[i].links >= USUAL_MIN || slice_equal(host, w->host);
         }
     }
@@ -144,7 +147,8 @@ static bool is_file(struct slice text, struct slice target)
            memchr(name.data, ':', name.len) == NULL && !WORD_IS_AMONG(slice_make(dot, len), pages);
 }
 
-/* Markdown escapes the target of a link but not its text, and the case of a host does not count. */
+/* The target of a link may be escaped where its text is not, and the case of a host does not count.
+ */
 static bool says_target(struct slice text, struct slice target)
 {
     struct slice said = spoken(target);
@@ -176,27 +180,32 @@ static bool is_kept(const struct html_walk *w, struct slice shown, struct slice 
     return host.len > 0 ? !is_usual(w, host) : is_file(text, target);
 }
 
-void html__link(struct html_walk *w, const GumboNode *node)
+struct html_link html__link_begin(struct html_walk *w, const char *target)
 {
-    size_t begin = w->raw.len;
-    size_t block = w->blocks;
-    struct slice target = slice_from_str(html__attribute(node, "href"));
-    while (target.len > 0 && (unsigned char)target.data[0] <= ' ') {
-        target = slice_make(target.data + 1, target.len - 1);
-    }
-    while (target.len > 0 && (unsigned char)target.data[target.len - 1] <= ' ') {
-        target.len--;
-    }
-    w->links += target.len > 0;
-    html__walk_children(w, node);
+    const struct html_link link = { line_trim(slice_from_str(target)), w->raw.len, w->blocks };
+    w->links += link.target.len > 0;
+    return link;
+}
+
+void html__link_end(struct html_walk *w, struct html_link link)
+{
+    const struct slice target = link.target;
     w->links -= target.len > 0;
-    if (w->blocks != block || w->names > 0 || w->pre > 0 || w->links > 0 ||
-        !is_kept(w, text_since(w, begin), target)) {
+    if (w->blocks != link.block || w->names > 0 || w->pre > 0 || w->links > 0 ||
+        !is_kept(w, text_since(w, link.begin), target)) {
         return;
     }
     bool is_address = begins_with(target, "mailto:") || begins_with(target, "tel:");
     buf_append_str(&w->raw, " (");
-    buf_append_slice(&w->raw, is_address ? spoken(target) : target);
+    const struct slice shown = is_address ? spoken(target) : target;
+    for (size_t i = 0; i < shown.len; i++) {
+        const unsigned char c = (unsigned char)shown.data[i];
+        if (w->is_markdown && (c <= ' ' || c > '~' || strchr("\"<>[\\]^`{|}", c) != NULL)) {
+            buf_printf(&w->raw, "%%%02X", c); /* CommonMark makes a valid address of it. */
+        } else {
+            buf_append_char(&w->raw, (char)c);
+        }
+    }
     buf_append_char(&w->raw, ')');
 }
 
@@ -230,9 +239,9 @@ static bool says_something(const struct html_walk *w, struct slice alt)
            (w->links == 0 || shown_text_count_words(alt) >= LINKED_WORDS_MIN);
 }
 
-void html__image(struct html_walk *w, const GumboNode *node)
+void html__image(struct html_walk *w, struct slice alt)
 {
-    struct slice alt = trimmed(slice_from_str(html__attribute(node, "alt")));
+    alt = trimmed(alt);
     if (w->names == 0 && says_something(w, alt) &&
         (w->caption.len == 0 ||
          memmem(w->caption.data, w->caption.len, alt.data, alt.len) == NULL)) {

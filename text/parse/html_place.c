@@ -1,5 +1,5 @@
-/* Converters write where in a file their HTML comes from: data-page="3", data-line="120", and for
- * Markdown data-sourcepos="12:1-14:20". It holds from there on. Without any of these the position
+/* Clients of earlier releases send files as HTML, which says where in the file it comes from:
+ * data-page="3", data-line="120". It holds from there on. Without any of these the position
  * in the HTML itself counts. data-ocr="1" beside a page says that OCR has read it, and
  * data-boxes="3 1176 905 8824 1432,4 ..." lists the rectangles of a block (struct page_box), each
  * perhaps with its `end` as a sixth number. */
@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char *const attributes[] = { "data-page", "data-line", "data-sourcepos" };
+static const char *const attributes[] = { "data-page", "data-line" };
 
 static bool read_number(const GumboNode *element, const char *name, uint32_t *out)
 {
@@ -40,31 +40,6 @@ static uint32_t lines_before(const char *text)
         lines += *text == '\n';
     }
     return lines;
-}
-
-static size_t count_lines(const GumboNode *node)
-{
-    size_t lines = 0;
-    if (node->type != GUMBO_NODE_ELEMENT) {
-        for (const char *p = node->v.text.text; *p != '\0'; p++) {
-            lines += *p == '\n';
-        }
-    }
-    for (unsigned i = 0; i < html__children(node); i++) {
-        lines += count_lines(html__child(node, i));
-    }
-    return lines;
-}
-
-/* Markdown's code between fences is said to begin with the fence. */
-static uint32_t fences_before(const GumboNode *node)
-{
-    const GumboAttribute *a = gumbo_get_attribute(&node->v.element.attributes, "data-sourcepos");
-    const char *dash = a == NULL ? NULL : strchr(a->value, '-');
-    if (!html__is(node, GUMBO_TAG_PRE) || dash == NULL) {
-        return 0;
-    }
-    return strtoul(dash + 1, NULL, 10) - strtoul(a->value, NULL, 10) > count_lines(node);
 }
 
 /* Reads them up to the first one that is not valid. */
@@ -116,8 +91,5 @@ void html__place(struct html_walk *w, const GumboNode *node)
     }
     if (read_number(node, "data-line", &number)) {
         w->place.line = number;
-    }
-    if (read_number(node, "data-sourcepos", &number) && number > 0) {
-        w->place.line = number + fences_before(node);
     }
 }

@@ -5,7 +5,6 @@
 
 #include "base/scan.h"
 #include "text/clean.h"
-#include "text/lines.h"
 #include "text/styled.h"
 
 #include <assert.h>
@@ -17,8 +16,7 @@
 
 /* --- blocks --------------------------------------------------------------------------------- */
 
-/* Cleans the words into w->line; where <br> parts them there are lines then. */
-static void clean_words(struct html_walk *w, struct slice rest)
+void html__clean_words(struct html_walk *w, struct slice rest)
 {
     w->line.len = 0;
     while (rest.len > 0) {
@@ -36,7 +34,7 @@ static void clean_words(struct html_walk *w, struct slice rest)
 
 static void flush_line(struct html_walk *w)
 {
-    clean_words(w, buf_slice(&w->raw));
+    html__clean_words(w, buf_slice(&w->raw));
     if (!clean_says_something(buf_slice(&w->line))) {
         return;
     }
@@ -89,7 +87,6 @@ void html__flat(struct html_walk *w, const GumboNode *node, struct buf *out)
     w->raw.len = begin;
 }
 
-/* Lines of a cell that do not go on with one another are things of their own: "Ada; Bo". */
 void html__cell(struct html_walk *w, const GumboNode *cell, struct buf *out)
 {
     size_t begin = w->raw.len;
@@ -103,27 +100,22 @@ void html__cell(struct html_walk *w, const GumboNode *cell, struct buf *out)
     if (w->raw.len == begin) {
         return;
     }
-    clean_words(w, slice_make(w->raw.data + begin, w->raw.len - begin));
+    html__clean_words(w, slice_make(w->raw.data + begin, w->raw.len - begin));
     w->raw.len = begin;
-    struct slice rest = buf_slice(&w->line);
-    struct slice before = slice_make(NULL, 0);
-    struct lines lines = text_lines_of(rest);
-    lines.is_rendered = true;
-    while (rest.len > 0) {
-        const char *newline = memchr(rest.data, '\n', rest.len);
-        size_t len = newline == NULL ? rest.len : (size_t)(newline - rest.data);
-        struct slice line = slice_make(rest.data, len);
-        bool goes_on = before.len > 0 && (strchr(".,;:!?", before.data[before.len - 1]) != NULL ||
-                                          text_lines_go_on(&lines, before, line));
-        buf_append_str(out, before.len == 0 ? "" : goes_on ? " " : "; ");
-        buf_append_slice(out, line);
-        before = line;
-        len += newline != NULL;
-        rest = slice_make(rest.data + len, rest.len - len);
-    }
+    buf_append_slice(out, buf_slice(&w->line));
 }
 
 /* --- elements ------------------------------------------------------------------------------- */
+
+/* A label that no paragraph follows is one itself. */
+static void flush_label(struct html_walk *w)
+{
+    if (w->label.len > 0 && w->flat == 0) {
+        buf_append_slice(&w->raw, buf_slice(&w->label));
+        w->label.len = 0;
+        html__flush(w);
+    }
+}
 
 static void walk_block(struct html_walk *w, const GumboNode *node)
 {
@@ -132,9 +124,18 @@ static void walk_block(struct html_walk *w, const GumboNode *node)
     html__flush(w);
 }
 
-static void walk_heading(struct html_walk *w, const GumboNode *node, unsigned level)
+void html__heading(struct html_walk *w, unsigned level, struct slice text)
 {
     static const char pilcrow[] = "\xC2\xB6"; /* of a link to the heading itself */
+    while (text.len >= 2 && memcmp(text.data + text.len - 2, pilcrow, 2) == 0) {
+        text = line_trim(slice_make(text.data, text.len - 2));
+    }
+    block_writer_place(w->writer, 0, w->place);
+    block_writer_heading(w->writer, level, text);
+}
+
+static void walk_heading(struct html_walk *w, const GumboNode *node, unsigned level)
+{
     struct buf text;
     html__flush(w);
     if (w->flat > 0) {
@@ -146,14 +147,9 @@ static void walk_heading(struct html_walk *w, const GumboNode *node, unsigned le
     w->names++;
     html__flat(w, node, &text);
     w->names--;
-    while (text.len >= 2 && memcmp(text.data + text.len - 2, pilcrow, 2) == 0) {
-        text.len -= 2;
-        text.len -= text.len > 0 && text.data[text.len - 1] == ' ';
-    }
     html__keep_error(w, &text);
     html__place(w, node);
-    block_writer_place(w->writer, 0, w->place);
-    block_writer_heading(w->writer, level, buf_slice(&text));
+    html__heading(w, level, buf_slice(&text));
     buf_release(&text);
 }
 
@@ -164,6 +160,7 @@ static void walk_pre(struct html_walk *w, const GumboNode *node)
         html__walk_children(w, node);
         return;
     }
+    flush_label(w);
     w->pre++;
     html__walk_children(w, node);
     html__flush(w);
@@ -212,7 +209,6 @@ static void walk_term(struct html_walk *w, const GumboNode *node)
 
 static void walk_definitions(struct html_walk *w, const GumboNode *list)
 {
-    w->label.len = 0;
     for (unsigned i = 0; i < html__children(list); i++) {
         const GumboNode *child = html__child(list, i);
         if (w->flat == 0 && html__is(child, GUMBO_TAG_DT) && !html__is_left_out(child)) {
@@ -223,16 +219,15 @@ static void walk_definitions(struct html_walk *w, const GumboNode *list)
             html__flush(w);
         }
     }
-    if (w->label.len > 0 && w->flat == 0) { /* a term without a definition */
-        buf_append_slice(&w->raw, buf_slice(&w->label));
-        w->label.len = 0;
-        html__flush(w);
-    }
+    flush_label(w);
 }
 
 static void walk_any_list(struct html_walk *w, const GumboNode *list)
 {
     html__flush(w);
+    if (list->v.element.tag == GUMBO_TAG_DL) {
+        flush_label(w);
+    }
     if (w->flat == 0) {
         block_writer_list(w->writer);
         block_writer_item(w->writer, ITEM_UNMARKED);
@@ -249,7 +244,7 @@ static void walk_any_list(struct html_walk *w, const GumboNode *list)
 }
 
 /* Two breaks in a row are how some pages part paragraphs. */
-static void walk_break(struct html_walk *w)
+void html__break(struct html_walk *w)
 {
     if (w->pre == 0 && w->flat == 0 && ++w->breaks > 1) {
         html__flush(w);
@@ -295,9 +290,14 @@ static void walk_element(struct html_walk *w, const GumboNode *node)
     case GUMBO_TAG_OL: /* fall through */
     case GUMBO_TAG_DL: walk_any_list(w, node); break;
     case GUMBO_TAG_TABLE: html__table(w, node); break;
-    case GUMBO_TAG_BR: walk_break(w); break;
-    case GUMBO_TAG_A: html__link(w, node); break;
-    case GUMBO_TAG_IMG: html__image(w, node); break;
+    case GUMBO_TAG_BR: html__break(w); break;
+    case GUMBO_TAG_A: {
+        const struct html_link link = html__link_begin(w, html__attribute(node, "href"));
+        html__walk_children(w, node);
+        html__link_end(w, link);
+        break;
+    }
+    case GUMBO_TAG_IMG: html__image(w, slice_from_str(html__attribute(node, "alt"))); break;
     case GUMBO_TAG_SUP: html__raised(w, node); break;
     case GUMBO_TAG_INPUT:  /* fall through */
     case GUMBO_TAG_SELECT: /* fall through */
@@ -318,6 +318,28 @@ static void walk_element(struct html_walk *w, const GumboNode *node)
     }
 }
 
+static int compare_offsets(const void *offset, const void *stand_in)
+{
+    const size_t x = *(const unsigned *)offset;
+    const size_t y = ((const struct html_stand_in *)stand_in)->offset;
+    return (x > y) - (x < y);
+}
+
+static bool walk_stand_in(struct html_walk *w, const GumboNode *node)
+{
+    if (w->stand_ins == NULL || w->stand_ins->len == 0 ||
+        (node->parse_flags & GUMBO_INSERTION_BY_PARSER) != 0) {
+        return false;
+    }
+    const struct html_stand_in *found = bsearch(
+        &node->v.element.start_pos.offset, w->stand_ins->data, w->stand_ins->len / sizeof(*found),
+        sizeof(*found), compare_offsets);
+    if (found != NULL) {
+        found->walk(w, found->node);
+    }
+    return found != NULL;
+}
+
 void html__walk(struct html_walk *w, const GumboNode *node)
 {
     switch (node->type) {
@@ -335,7 +357,7 @@ void html__walk(struct html_walk *w, const GumboNode *node)
         }
         break;
     case GUMBO_NODE_ELEMENT:
-        if (!html__formula(w, node) && !html__is_left_out(node)) {
+        if (!walk_stand_in(w, node) && !html__formula(w, node) && !html__is_left_out(node)) {
             if (w->is_placed) {
                 html__place(w, node);
             }
@@ -343,7 +365,9 @@ void html__walk(struct html_walk *w, const GumboNode *node)
             /* An unclosed <s> in a manual is a word to fill in, and strikes nothing. */
             const bool is_closed = node->v.element.original_end_tag.length > 0;
             w->style |= is_closed || !html__is(node, GUMBO_TAG_S) ? html__style(node) : 0;
+            w->depth++;
             walk_element(w, node);
+            w->depth--;
             w->style = outer;
         }
         break;

@@ -1,5 +1,5 @@
-/* Markdown goes through HTML, because a Markdown file may hold HTML anywhere. libcmark's memory
- * calls have no argument, so the heap of the parse under way is a variable of the thread. */
+/* libcmark's memory calls have no argument, so the heap of the parse under way is a variable of the
+ * thread. */
 #include "text/parse/markdown.h"
 
 #include "base/scan.h"
@@ -7,18 +7,18 @@
 #include "text/parse/markdown_directives.h"
 #include "text/parse/markdown_math.h"
 #include "text/parse/parse_heap.h"
+#include "text/utf8.h"
 
 #include <assert.h>
 #include <cmark-gfm-core-extensions.h>
 #include <cmark-gfm.h>
 #include <pthread.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-/* Line ends become <br>, and these are lines only where they mean something (lines.h). */
-#define OPTIONS                                                                               \
-    (CMARK_OPT_UNSAFE | CMARK_OPT_VALIDATE_UTF8 | CMARK_OPT_SOURCEPOS | CMARK_OPT_FOOTNOTES | \
-     CMARK_OPT_HARDBREAKS)
+#define LINES_BEFORE 2 /* that cmark reads before the source */
+#define OPTIONS (CMARK_OPT_VALIDATE_UTF8 | CMARK_OPT_FOOTNOTES)
 
 static _Thread_local struct parse_heap *current;
 
@@ -51,9 +51,18 @@ static void find_tables(void)
     tables = cmark_find_syntax_extension("table");
 }
 
+struct changed_line {
+    size_t number;
+    struct slice written, prepared;
+};
+
 struct markdown_job {
     struct slice source;
-    const char *html;
+    struct slice prepared;        /* Its lines are those of the source. */
+    struct changed_line *changes; /* in order */
+    size_t changes_len;
+    struct html_hosts hosts;
+    cmark_node *root;
     bool is_deep;
 };
 
@@ -120,19 +129,115 @@ static void keep_placeholders(cmark_node *root)
     }
 }
 
-/* --- all ------------------------------------------------------------------------------------ */
+/* --- code ------------------------------------------------------------------------------------- */
 
-static void convert(void *arg)
+uint32_t markdown__line(cmark_node *node)
+{
+    int len = 0;
+    int indent = 0;
+    char sign = '\0';
+    const int line = cmark_node_get_start_line(node) - LINES_BEFORE;
+    return line > 0 ? (uint32_t)line + (cmark_node_get_fenced(node, &len, &indent, &sign) != 0) : 0;
+}
+
+static void find_changes(struct markdown_job *job)
+{
+    struct text_lines prepared = lines_of(job->prepared);
+    for (struct text_lines l = lines_of(job->source); lines_next(&l) && lines_next(&prepared);) {
+        if (!slice_equal(l.line, prepared.line) && utf8_valid(l.line) &&
+            memchr(l.line.data, '\0', l.line.len) == NULL) {
+            job->changes = mem_resized(job->changes,
+                                       (job->changes_len + 1) * sizeof(*job->changes));
+            job->changes[job->changes_len++] = (struct changed_line){ l.number, l.line,
+                                                                      prepared.line };
+        }
+    }
+}
+
+static int compare_numbers(const void *number, const void *change)
+{
+    const size_t x = *(const size_t *)number;
+    const size_t y = ((const struct changed_line *)change)->number;
+    return (x > y) - (x < y);
+}
+
+/* cmark has taken the marks of quotations and lists off the beginning of the line. */
+static struct slice as_written(const struct markdown_job *job, size_t number, struct slice line)
+{
+    const struct changed_line *c = bsearch(&number, job->changes, job->changes_len, sizeof(*c),
+                                           compare_numbers);
+    if (c == NULL || c->prepared.len < line.len ||
+        !slice_equal(line_from(c->prepared, c->prepared.len - line.len), line)) {
+        return line;
+    }
+    return line_from(c->written, c->prepared.len - line.len + line_indent(c->written) -
+                                     line_indent(c->prepared));
+}
+
+/* Only cmark knows for sure which lines are code, so prepare() may have rewritten some. */
+static void restore_code(const struct markdown_job *job, cmark_node *node)
+{
+    if (job->changes_len == 0 || cmark_node_get_type(node) != CMARK_NODE_CODE_BLOCK) {
+        return;
+    }
+    const size_t before = markdown__line(node) - 1;
+    char *code = NULL;
+    size_t end = 0;
+    for (struct text_lines l = lines_of(slice_from_str(cmark_node_get_literal(node)));
+         lines_next(&l);) {
+        const struct slice line = as_written(job, before + l.number, l.line);
+        code = mem_resized(code, end + line.len + 2);
+        memcpy(mempcpy(code + end, line.data, line.len), "\n", 2);
+        end += line.len + 1;
+    }
+    cmark_node_set_literal(node, code == NULL ? "" : code);
+    mem_given(code);
+}
+
+/* --- all -------------------------------------------------------------------------------------- */
+
+/* cmark drops a footnote that nothing refers to. So a first paragraph refers to all. */
+static void feed_references(cmark_parser *parser, struct slice source)
+{
+    for (struct text_lines l = lines_of(source); lines_next(&l);) {
+        const char *end = line_begins(l.line, "[^") ? memchr(l.line.data, ']', l.line.len) : NULL;
+        if (end != NULL && memchr(l.line.data, '\r', l.line.len) == NULL) {
+            cmark_parser_feed(parser, l.line.data, (size_t)(end - l.line.data));
+            cmark_parser_feed(parser, "], ", 3);
+        }
+    }
+    cmark_parser_feed(parser, ".\n\n", 1 + LINES_BEFORE);
+}
+
+/* cmark allocates a node's text when it is first asked for, which the heap allows only here. */
+static void finish_node(struct markdown_job *job, cmark_node *node)
+{
+    const char *target = cmark_node_get_url(node);
+    if (cmark_node_get_type(node) == CMARK_NODE_LINK) {
+        html__count_link(&job->hosts, target);
+    }
+    (void)cmark_node_get_literal(node);
+    (void)cmark_node_get_fence_info(node);
+    restore_code(job, node);
+    for (node = cmark_node_first_child(node); node != NULL; node = cmark_node_next(node)) {
+        finish_node(job, node);
+    }
+}
+
+static void parse(void *arg)
 {
     struct markdown_job *job = arg;
     cmark_parser *parser = cmark_parser_new_with_mem(OPTIONS, &memory);
     cmark_parser_attach_syntax_extension(parser, tables);
-    cmark_parser_feed(parser, job->source.data, job->source.len);
-    cmark_node *root = cmark_parser_finish(parser);
-    job->is_deep = is_deep(root);
+    feed_references(parser, job->prepared);
+    cmark_parser_feed(parser, job->prepared.data, job->prepared.len);
+    job->root = cmark_parser_finish(parser);
+    cmark_node_unlink(cmark_node_first_child(job->root));
+    job->is_deep = is_deep(job->root);
     if (!job->is_deep) {
-        keep_placeholders(root);
-        job->html = cmark_render_html(root, OPTIONS, cmark_parser_get_syntax_extensions(parser));
+        keep_placeholders(job->root);
+        find_changes(job);
+        finish_node(job, job->root);
     }
 }
 
@@ -149,12 +254,12 @@ static enum shoal_err prepare(struct slice source, struct buf *out)
     return rc;
 }
 
-enum shoal_err markdown__to_html(struct slice source, struct buf *out, struct errbuf *why)
+enum shoal_err markdown__put(struct slice source, struct block_writer *out, struct errbuf *why)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     struct parse_heap heap;
     struct buf guarded;
-    struct markdown_job job = { .html = NULL };
+    struct markdown_job job = { .source = source };
     assert(current == NULL);
     pthread_once(&once, find_tables);
     enum shoal_err rc = prepare(source, &guarded);
@@ -162,21 +267,26 @@ enum shoal_err markdown__to_html(struct slice source, struct buf *out, struct er
         buf_release(&guarded);
         return rc;
     }
-    job.source = buf_slice(&guarded);
+    job.prepared = buf_slice(&guarded);
     parse_heap__init(&heap, source.len);
     current = &heap;
-    rc = parse_heap__run(&heap, convert, &job);
+    rc = parse_heap__run(&heap, parse, &job);
     current = NULL;
-    if (rc == SHOAL_ETOOBIG) {
+    if (rc == SHOAL_OK && !job.is_deep) {
+        struct html_walk w = { .writer = out,
+                               .is_placed = true,
+                               .is_markdown = true,
+                               .hosts = &job.hosts,
+                               .cpu_end_ns = heap.cpu_end_ns };
+        html__walk_begin(&w);
+        markdown__walk(&w, job.root);
+        rc = html__walk_end(&w);
+    }
+    if (job.is_deep) {
+        rc = err_set(why, SHOAL_ETOOBIG, "blocks are nested more than %d deep", DOCUMENT_DEPTH_MAX);
+    } else if (rc == SHOAL_ETOOBIG) {
         err_set(why, rc, "the Markdown takes too much memory or time to parse; split it");
     }
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = job.is_deep ? err_set(why, SHOAL_ETOOBIG, "blocks are nested more than %d deep",
-                               DOCUMENT_DEPTH_MAX)
-                     : buf_append_str(out, job.html);
-done:
     parse_heap__release(&heap);
     buf_release(&guarded);
     return rc;

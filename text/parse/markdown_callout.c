@@ -3,6 +3,8 @@
 #include "base/scan.h"
 #include "text/admonition.h"
 
+#include <ctype.h>
+
 #define SIGNS_MIN 3
 
 /* Takes the word off the beginning of the text. In "::: tip.models" that is the whole path. */
@@ -115,6 +117,29 @@ static bool put_hugo(struct slice tag, struct buf *out)
     return is_known;
 }
 
+/* Obsidian takes any name, and shows it. A sign behind it says that the box folds. */
+static bool put_quoted(struct slice line, struct buf *out)
+{
+    const struct slice text = line_strip(line, "> \t");
+    const char *end = line_begins(text, "[!") ? memchr(text.data, ']', text.len) : NULL;
+    if (end == NULL || !isalpha((unsigned char)text.data[2])) {
+        return false;
+    }
+    const struct slice name = slice_make(text.data + 2, strcspn(text.data + 2, "|]"));
+    struct slice title = line_from(line, (size_t)(end + 1 - line.data));
+    if (line_begins(title, "(")) {
+        return false;
+    }
+    title = line_trim(line_from(title, line_begins(title, "-") || line_begins(title, "+")));
+    (void)buf_append(out, line.data, (size_t)(text.data - line.data));
+    if (!put_titled(name, title, out)) {
+        (void)buf_printf(out, "%c%.*s: ", toupper(name.data[0]), (int)name.len - 1, name.data + 1);
+        (void)buf_append_slice(out, title);
+        (void)buf_append_str(out, title.len == 0 || line_ends_with_any(title, ".!?:") ? "" : ".");
+    }
+    return true;
+}
+
 enum callout markdown__put_callout(struct slice line, struct buf *out)
 {
     if (line.len < SIGNS_MIN) {
@@ -128,13 +153,7 @@ enum callout markdown__put_callout(struct slice line, struct buf *out)
         return line_run(line) == SIGNS_MIN && put_mkdocs(line, out) ? CALLOUT_INDENTED
                                                                     : CALLOUT_NONE;
     case ':': is_flat = line_run(line) >= SIGNS_MIN && put_colons(line, out); break;
-    case '>': {
-        const size_t begin = out->len;
-        (void)buf_append_str(out, "> ");
-        is_flat = put_titled(between(line_trim(line_from(line, 1)), "[!", "]"), SLICE_LIT(""), out);
-        out->len = is_flat ? out->len : begin;
-        break;
-    }
+    case '>': is_flat = put_quoted(line, out); break;
     case '{':
         is_flat = put_gitbook(between(line, "{%", "%}"), out) ||
                   put_hugo(between(line, "{{<", ">}}"), out) ||

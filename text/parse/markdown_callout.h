@@ -2,7 +2,7 @@
  *
  *     :::note Title  ..  :::                       Docusaurus, VitePress, MyST
  *     !!! note "Title"     === "Linux"             MkDocs; the content is indented
- *     > [!NOTE]                                    GitHub
+ *     > [!NOTE]            > [!tip]- Title         GitHub, Obsidian
  *     {% hint style="info" %}  ..  {% endhint %}   GitBook
  *     {{< note >}}  ..  {{< /note >}}              Hugo
  *

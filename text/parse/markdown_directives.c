@@ -54,6 +54,38 @@ static size_t role_len(struct slice text)
     return end > 1 && opens_span ? end + 1 : 0;
 }
 
+/* Returns what stands within the "[[" at `at` and its "]]". It is empty if that is no link to a
+ * note, as in "x[[1]]", "[[ -f x ]]" and "[[1]](url)". */
+static struct slice wiki_link(struct slice line, size_t at)
+{
+    if (!line_begins(line_from(line, at), "[[") ||
+        (at > 0 && (isalnum((unsigned char)line.data[at - 1]) ||
+                    strchr("\\$[", line.data[at - 1]) != NULL))) {
+        return SLICE_LIT("");
+    }
+    size_t end = at + 2;
+    while (end < line.len && line.data[end] != '[' && line.data[end] != ']') {
+        end++;
+    }
+    const struct slice rest = line_from(line, end);
+    const bool is_link = line_begins(rest, "]]") && !line_begins(rest, "]](") &&
+                         !line_begins(rest, "]]</code") && !line_has_blank(line, at + 2);
+    return slice_make(line.data + at + 2, is_link ? end - at - 2 : 0);
+}
+
+/* It becomes a link or, behind "!", a picture of CommonMark, whose label may be a size. */
+static void put_wiki_link(struct slice link, bool is_embedded, struct buf *out)
+{
+    const char *bar = memchr(link.data, '|', link.len);
+    const struct slice target = slice_make(link.data,
+                                           bar == NULL ? link.len : (size_t)(bar - link.data));
+    const struct slice label = line_from(link, target.len + 1);
+    const bool has_label = label.len > 0 && !(is_embedded && line_has_only(label, "0123456789x "));
+    (void)buf_append_char(out, '[');
+    (void)buf_append_slice(out, has_label ? label : line_strip(target, "#\\"));
+    (void)buf_append_str(out, "]()");
+}
+
 /* A backtick in a span of code may end it, as in "`{name}`s", so no role begins there. */
 static void put_without_roles(struct slice line, struct buf *out)
 {
@@ -63,6 +95,14 @@ static void put_without_roles(struct slice line, struct buf *out)
         const struct slice rest = line_from(line, at);
         const size_t ticks = rest.data[0] == '`' ? line_run(rest) : 0;
         const size_t role = span == 0 && rest.data[0] == '{' ? role_len(rest) : 0;
+        const struct slice link = span == 0 && rest.data[0] == '[' ? wiki_link(line, at)
+                                                                   : SLICE_LIT("");
+        if (link.len > 0) {
+            (void)buf_append(out, line.data + from, at - from);
+            put_wiki_link(link, at > 0 && line.data[at - 1] == '!', out);
+            from = at += link.len + strlen("[[]]");
+            continue;
+        }
         if (role > 0) {
             (void)buf_append(out, line.data + from, at - from);
             from = at + role;

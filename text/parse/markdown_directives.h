@@ -11,8 +11,8 @@
 #include "base/slice.h"
 
 /* Appends the source, in which each directive or callout that holds prose has its title in place of
- * its fences, and roles have no names. The lines stay where they are, and the text grows to twice
- * its length at most. */
+ * its fences, and roles have no names. "[[Target|label]]" is its label. The lines stay where they
+ * are, and the text grows to twice its length at most. */
 void markdown__open_directives(struct slice source, struct buf *out);
 
 #endif

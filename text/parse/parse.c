@@ -13,29 +13,13 @@
 
 /* An invalid byte becomes three; markers and blank lines come in addition. */
 #define TEXT_BYTES_MAX (4 * (size_t)DOCUMENT_BYTES_MAX)
-/* Escapes make Markdown's HTML longer than its source. */
-#define MARKDOWN_HTML_BYTES_MAX (8 * (size_t)DOCUMENT_BYTES_MAX)
-
-static enum shoal_err put_markdown(struct slice source, struct block_writer *o, struct errbuf *why)
-{
-    struct buf html;
-    buf_init(&html, MARKDOWN_HTML_BYTES_MAX);
-    enum shoal_err rc = markdown__to_html(source, &html, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = html__put(buf_slice(&html), o, why);
-done:
-    buf_release(&html);
-    return rc;
-}
 
 static enum shoal_err put(struct slice source, enum document_format format, struct block_writer *o,
                           struct errbuf *why)
 {
     switch (format) {
     case DOCUMENT_TEXT: return plain__put(source, o);
-    case DOCUMENT_MARKDOWN: return put_markdown(source, o, why);
+    case DOCUMENT_MARKDOWN: return markdown__put(source, o, why);
     case DOCUMENT_HTML: return html__put(source, o, why);
     case DOCUMENT_BLOCKS: break;
     }

@@ -54,7 +54,7 @@ static void test_separators_and_quotes(void **state)
         { "sep=;\r\na;b\r\n1;2\r\n", NAMED "<tr><td>1<td>2\n</table>\n" },
         { "\xEF\xBB\xBF\"a\",\"b\"\n\"1, 2\",\"say \"\"hi\"\"\"\n",
           NAMED "<tr><td>1, 2<td>say &quot;hi&quot;\n</table>\n" },
-        { "a,b\n\"one\ntwo\",2\n", NAMED "<tr><td>one<br>two<td>2\n</table>\n" },
+        { "a,b\n\"one\ntwo\",2\n", NAMED "<tr><td>one; two<td>2\n</table>\n" },
         { "'a','b'\n'1, 2','3'\n", NAMED "<tr><td>1, 2<td>3\n</table>\n" },
         { "\"a\", \"b\"\n\"1\", \"2\"\n", NAMED "<tr><td>1<td>2\n</table>\n" },
         /* Quotes that are none, or were forgotten. */
@@ -102,7 +102,7 @@ static void test_lines_of_records(void **state)
     (void)state;
     check_converted("t.tsv", SLICE_LIT("a\tb\n\"1\n2\"\t3\n\n4\t5\n"),
                     "<title>t.tsv</title>\n<table data-line=\"1\"><thead><tr><th>a<th>b</thead>\n"
-                    "<tr data-line=\"2\"><td>1<br>2<td>3\n"
+                    "<tr data-line=\"2\"><td>1; 2<td>3\n"
                     "<tr data-line=\"5\"><td>4<td>5\n</table>\n");
 }
 

@@ -94,7 +94,7 @@ static void test_drawings(void **state)
         SLICE_LIT("<?xml version=\"1.0\"?>\n<!-- x > y "
                   "-->\n<svg><style>a{b:c}</style><title>Flow</title>\n"
                   "<path d=\"M1 2\"/><text x=\"1\">Start &amp; <tspan>end</tspan></text></svg>"),
-        "<title>a.svg</title>\n<p>Flow</p>\n<p>Start &amp;  end</p>\n");
+        "<title>a.svg</title>\n<p>Flow</p>\n<p>Start &amp; end</p>\n");
     assert_int_equal(convert(&c, "a", NULL, SLICE_LIT("<svg><path d='M1'/></svg>")),
                      SHOAL_EUNSUPPORTED);
     buf_release(&c.text);

@@ -104,7 +104,7 @@ static void test_html_alone(void **state)
                        "--c\r\n\r\n\r\n--c\r\nContent-Type: text/html; charset=iso-8859-1\r\n"
                        "\r\n<p>Gr\xF6\xDF"
                        "e</p>\r\n--c--\r\n"),
-        HEAD("S") "<p>Größe</p>\r\n\n");
+        HEAD("S") "<p>Größe</p>\n");
 }
 
 static void test_mailbox(void **state)

@@ -38,8 +38,8 @@ static void test_chapters_come_in_order(void **state)
     };
     check_archive("test.epub", files,
                   "<title>Trees</title>\n<meta name=\"author\" content=\"Ann Lee\">\n"
-                  "<h1><a id='top'></a>Larches</h1><p title='a > b'>They<br>turn yellow.</p>\n"
-                  "<div ><p>Pines.</p></div>\n");
+                  "<h1>Larches</h1>\n<p>They turn yellow.</p>\n"
+                  "<p>Pines.</p>\n");
 }
 
 static void test_locked_book_is_refused(void **state)

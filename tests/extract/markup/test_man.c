@@ -33,7 +33,7 @@ static void test_table_of_a_manual_page(void **state)
         SLICE_LIT(
             ".TH T 7\n.TS\nallbox tab(:);\nlb l\nl l.\nName:Size\n_\na:T{\nseveral\nlines\nT}\n"
             ".TE\nend\n"),
-        "<title>T(7)</title>\n<table>\n<tr data-line=\"6\"><td>Name<td>Size\n"
+        "<title>T(7)</title>\n<table data-line=\"6\">\n<tr><td>Name<td>Size\n"
         "<tr data-line=\"8\"><td>a<td>several lines\n</table>\n<p data-line=\"13\">end</p>\n");
 }
 

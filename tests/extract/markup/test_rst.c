@@ -97,7 +97,7 @@ static void test_tables(void **state)
           "|\n"
           "+------+-------+\n| over both    |\n+------+-------+\n\nend\n",
           "<table data-line=\"2\"><thead><tr><th>Größe<th>b</thead>\n"
-          "<tr data-line=\"4\"><td>1<td>two<br>lines\n"
+          "<tr data-line=\"4\"><td>1<td>two; lines\n"
           "<tr data-line=\"7\"><td>over both<td>\n</table>\n<p data-line=\"10\">end</p>\n" },
         { "+-------+-------+\n| **a** | **b** |\n+-------+-------+\n| 1     | 2     "
           "|\n+-------+-------+\n",
@@ -106,7 +106,7 @@ static void test_tables(void **state)
         { "=====  ====\nä      b\n=====  ====\n1      2\n3      four and more\n       lines\n===== "
           " ====\n",
           "<table data-line=\"2\"><thead><tr><th>ä<th>b</thead>\n<tr data-line=\"4\"><td>1<td>2\n"
-          "<tr data-line=\"5\"><td>3<td>four and more<br>lines\n</table>\n" },
+          "<tr data-line=\"5\"><td>3<td>four and more; lines\n</table>\n" },
     };
     check_rows(rows, sizeof(rows) / sizeof(rows[0]));
 }
@@ -185,7 +185,7 @@ static void test_list_tables(void **state)
           "   * - App\n     - Size\n\n   * - ``Mail``\n     - 17\n       MB\n\n       - or less\n"
           "   * -\n     - -1\n\nend\n",
           "<table data-line=\"6\"><caption>Sizes</caption><thead><tr><th>App<th>Size</thead>\n"
-          "<tr data-line=\"9\"><td>Mail<td>17 MB<br>- or less\n<tr data-line=\"14\"><td><td>-1\n"
+          "<tr data-line=\"9\"><td>Mail<td>17 MB; - or less\n<tr data-line=\"14\"><td><td>-1\n"
           "</table>\n<p data-line=\"17\">end</p>\n" },
         { ".. list-table::\n  :header-rows: 2\n\n  * - a\n    - b\n  * -\n    - kg\n  *\n    - 1\n"
           "    - 2\n",
@@ -206,7 +206,7 @@ static void test_csv_tables(void **state)
         { ".. csv-table:: Sizes\n   :header: \"App\",\n      \"Size\"\n\n"
           "   \"Mail, *new*\", \"17\" \n\n   \"a\n   b\", 2\n",
           "<table data-line=\"1\"><caption>Sizes</caption><thead><tr><th>App<th>Size</thead>\n"
-          "<tr data-line=\"5\"><td>Mail, new<td>17\n<tr data-line=\"7\"><td>a<br>b<td>2\n"
+          "<tr data-line=\"5\"><td>Mail, new<td>17\n<tr data-line=\"7\"><td>a; b<td>2\n"
           "</table>\n" },
         { ".. csv-table::\n   :header: a, b\n   :delim: tab\n\n   1\t2\n",
           "<table data-line=\"1\"><thead><tr><th>a<th>b</thead>\n"
@@ -288,7 +288,7 @@ static void test_substitutions(void **state)
           ".. |V| replace:: vendor\n.. _v: https://a.b\n",
           "<p data-line=\"1\">Mail 2.0 (2.0), vendor (https://a.b).</p>\n" },
         { "a |br| b |nl| c\n\n.. |nl| raw:: html\n\n   <br/>\n",
-          "<p data-line=\"1\">a <br> b <br> c</p>\n" },
+          "<p data-line=\"1\">a<br>b<br>c</p>\n" },
         { "|ok| |logo|\n\n.. |ok| image:: a.png\n.. |logo| image:: b.png\n   :alt: A\n      fish\n"
           "   :width: 2\n",
           "<p data-line=\"1\">ok A fish</p>\n" },
@@ -326,13 +326,14 @@ static void test_line_blocks(void **state)
     (void)state;
     static const struct row rows[] = {
         { "| one\n  more\n|\n|   two\n\n- | a\n  | b\n\nc\n| d\n",
-          "<p data-line=\"1\">one more<br><br>two</p>\n<ul><li data-line=\"6\">a<br>b</li>\n</ul>\n"
+          "<p data-line=\"1\">one more</p>\n<p>two</p>\n<ul><li "
+          "data-line=\"6\">a<br>b</li>\n</ul>\n"
           "<p data-line=\"9\">c | d</p>\n" },
         { ".. list-table::\n\n   * - | a\n         b\n       | c\n\n       d\n       | e\n     - "
           "|\n",
-          "<table data-line=\"3\">\n<tr><td>a b<br>c d | e<td>|\n</table>\n" },
+          "<table data-line=\"3\">\n<tr><td>a b; c d | e<td>|\n</table>\n" },
         { "+---+-----+\n| a | | b |\n|   | | c |\n+---+-----+\n",
-          "<table data-line=\"2\">\n<tr><td>a<td>b<br>c\n</table>\n" },
+          "<table data-line=\"2\">\n<tr><td>a<td>b; c\n</table>\n" },
     };
     check_rows(rows, sizeof(rows) / sizeof(rows[0]));
 }
@@ -353,7 +354,7 @@ static void test_cells_with_blocks(void **state)
           "</table>\n" },
         { "+---+--------+---+\n| A | Type:: | z |\n|   |        |   |\n|   |   a    |   |\n"
           "|   |    b   |   |\n+---+--------+---+\n\nend\n",
-          "<p data-line=\"2\">A: Type:</p>\n<pre data-line=\"4\">\n   a    \n    b</pre>\n"
+          "<p data-line=\"2\">A: Type:</p>\n<pre data-line=\"4\">\n   a\n    b</pre>\n"
           "<p data-line=\"2\">z</p>\n<p data-line=\"8\">end</p>\n" },
         { "= =====\nA >>> 1\n  1\n= =====\n",
           "<p data-line=\"2\">A:</p>\n<pre>\n&gt;&gt;&gt; 1\n1</pre>\n" },

@@ -198,7 +198,7 @@ static void test_word_95_is_bare_text_with_a_warning(void **state)
          "7\x15.\r\r");
     binary_write(&file, BINARY_DOC, streams);
     assert_int_equal(convert(&c, "file", NULL, buf_slice(&file)), SHOAL_OK);
-    assert_string_equal(without_mark(&c.text), "<p>A\tB</p>\n<p>p7.</p>\n");
+    assert_string_equal(without_mark(&c.text), "<p>A B</p>\n<p>p7.</p>\n");
     assert_non_null(strstr(c.warnings, "Word 6 or 95"));
     buf_release(&c.text);
     buf_release(&file);

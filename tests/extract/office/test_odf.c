@@ -38,7 +38,7 @@ static void test_text_is_read_as_shown(void **state)
         "<text:p text:style-name='P1'>if x:</text:p>"
         "<text:p text:style-name='P1'><text:s text:c='2'/>rest()</text:p></office:text>" END;
     check_odf("text", content,
-              "<h2>Pay and leave</h2>\n<p>Paid[1] on  Friday.</p>\n<p>[1] Not in August.</p>\n"
+              "<h2>Pay and leave</h2>\n<p>Paid[1] on Friday.</p>\n<p>[1] Not in August.</p>\n"
               "<ol><li>call</li>\n<ul><li>early</li>\n</ul>\n<li>rest</li>\n</ol>\n"
               "<pre>\nif x:\n  rest()</pre>\n");
 }
@@ -123,9 +123,9 @@ static void test_slides_are_pages(void **state)
 static void test_formats_and_repeated_cells(void **state)
 {
     (void)state;
-    check_odf("text",
-              BEGIN
-              "<style:style style:name='U'>"
+    check_odf(
+        "text",
+        BEGIN "<style:style style:name='U'>"
               "<style:text-properties style:text-position='super 58%'/></style:style>"
               "<style:style style:name='S'>"
               "<style:text-properties style:text-line-through-style='solid'/></style:style>"
@@ -139,7 +139,7 @@ static void test_formats_and_repeated_cells(void **state)
               "<table:table-cell table:number-columns-repeated='2'><text:p>1</text:p>"
               "</table:table-cell></table:table-row><table:table-row><table:table-cell><text:p>"
               "2</text:p></table:table-cell></table:table-row></table:table>" END,
-              "<p>10^5 [struck out: or less]</p>\n<table>\n<tr><td>1<td>1\n<tr><td>2\n</table>\n");
+        "<p>10^5 [struck out: or less]</p>\n<table>\n<tr><td>1<td>1\n<tr><td>2<td>\n</table>\n");
 }
 
 int main(void)

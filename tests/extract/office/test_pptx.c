@@ -98,7 +98,7 @@ static void test_slides_are_pages_in_order(void **state)
                   "<table><thead><tr><th>City<th>Staff</thead>\n<tr><td>Oslo<td>cooks\n"
                   "<tr><td>Oslo<td>waiters\n</table>\n"
                   "<table><caption>Sales</caption><thead><tr><th><th>North<th>South</thead>\n"
-                  "<tr><td>Q1<td>0.45\n<tr><td>Q2<td>2<td>7%\n</table>\n");
+                  "<tr><td>Q1<td>0.45<td>\n<tr><td>Q2<td>2<td>7%\n</table>\n");
 }
 
 #define BOX(x, y, width, text)                                             \

@@ -91,7 +91,7 @@ static void test_sheet_has_titles_and_tables(void **state)
                 "<h1>Prices</h1>\n<p data-line=\"1\">Our trees</p>\n"
                 "<table data-line=\"3\"><thead><tr><th>Tree<th>Price<th>Since</thead>\n"
                 "<tr data-line=\"4\"><td>Larch<td>12.50 EUR<td>2024-01-31\n"
-                "<tr data-line=\"6\"><td>Pine<td>9.00 EUR\n</table>\n");
+                "<tr data-line=\"6\"><td>Pine<td>9.00 EUR<td>\n</table>\n");
 }
 
 static void test_merged_cells_and_links_are_filled_in(void **state)

@@ -250,7 +250,7 @@ static void test_a_slash_joins_only_a_line_that_wraps(void **state)
     (void)state;
     check_content(T(50, 700, "All of our trees are listed at https://x.org/") T(50, 688, "trees/")
                   T(50, 676, "You may add one."),
-                  "<p>All of our trees are listed at https://x.org/trees/<br>"
+                  "<p>All of our trees are listed at https://x.org/trees/ "
                   "You may add one.</p>\n");
 }
 

@@ -56,7 +56,7 @@ static void test_names_stand_over_the_columns_of_their_rule(void **state)
         T(60, 628, "Source: the tills"),
         "<p>Table 2: Visitors</p>\n"
         "<table><thead><tr><th>Site<th>2023 Adults (000)<th>2023 Pupils<th>2024 Adults (000)"
-        "<th>2024 Others</thead>\n<tr><td>Indoors:\n"
+        "<th>2024 Others</thead>\n<tr><td>Indoors\n"
         "<tr><td>Castle<td>4.1<td>950<td>5.2<td>1,310\n"
         "<tr><td>Mill with the workshop of the miller<td>0.7<td>-<td>0.9<td>340\n"
         "<tr><td>Garden<td>2.6<td><td>1.8<td>605\n</table>\n<p>Source: the tills</p>\n");
@@ -245,7 +245,7 @@ static void test_groups_that_are_drawn_by_rows_are_a_table(void **state)
         T(65, 620, "Harbour master") T(300, 620, "John Backus, 2020")
         T(65, 608, "Ticket seller") T(300, 608, "Jean Sammet, 2021"),
         "<table>\n<tr><td>Captain of the ferry<td>Alan Turing, 2017\n"
-        "<tr><td>Mate of the ferry<td>Ada Byron, 2016\n<tr><td>On land\n"
+        "<tr><td>Mate of the ferry<td>Ada Byron, 2016\n<tr><td>On land<td>\n"
         "<tr><td>Harbour master<td>John Backus, 2020\n"
         "<tr><td>Ticket seller<td>Jean Sammet, 2021\n</table>\n");
 }

@@ -1,0 +1,34 @@
+/* Block parts: the blocks of a file, handed out in parts of DOCUMENT_BLOCKS_TYPE.
+ *
+ * Each part has the title and the metadata, and repeats the headings that it begins under.
+ *
+ * Errors stay in the writer until the part ends. Private to the room. Threads: one. */
+#ifndef SHOAL_EXTRACT_BLOCK_PARTS_H
+#define SHOAL_EXTRACT_BLOCK_PARTS_H
+
+#include "extract/part_writer.h"
+#include "text/parse/block_writer.h"
+
+struct block_parts {
+    struct part_writer *out;
+    struct block_writer writer;           /* of the part under way */
+    struct place place;                   /* of the next block, without boxes */
+    struct buf headings[DOCUMENT_LEVELS]; /* that it stands under; empty: none of this level */
+};
+
+void block_parts__init(struct block_parts *p, struct part_writer *out);
+void block_parts__release(struct block_parts *p);
+
+bool block_parts__is_full(const struct block_parts *p);
+/* Hands out the part under way, and begins the next one. No list or table is open in that. */
+void block_parts__cut(struct block_parts *p, bool is_last);
+
+/* Makes this the heading that later parts repeat, and ends those below it. It writes nothing. */
+void block_parts__set_heading(struct block_parts *p, unsigned level, struct slice text);
+
+/* Adds the blocks of another document at p->place, with its headings so many levels lower. If it
+ * `goes_on` with the one before, the headings that it repeats are left out. */
+void block_parts__copy(struct block_parts *p, const struct document *d, unsigned levels,
+                       bool goes_on);
+
+#endif
