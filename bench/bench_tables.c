@@ -5,6 +5,7 @@
  * {"answer", "query", "confidence", "doubts": {..}}. */
 #include "base/json/json.h"
 #include "server/rag/compute/table_answer.h"
+#include "server/rag/compute/table_types.h"
 #include "server/rag/compute/table_wording.h"
 #include "text/parse/parse.h"
 
@@ -90,11 +91,16 @@ static enum shoal_err answer_all(struct json_value input, struct arena *arena, s
         return rc;
     }
     d.context.prose = document.text;
-    struct table_extent extent;
-    for (size_t at = 0;
-         rc == SHOAL_OK && d.len < TABLES_MAX && table_find(document.text, at, &extent);) {
-        rc = table_read(&extent, arena, &d.tables[d.len++]);
-        at = (size_t)(extent.rows.data - document.text.data) + extent.rows.len;
+    for (uint32_t i = 0; i < document.blocks_len && d.len < TABLES_MAX; i++) {
+        if (document.blocks[i].kind != BLOCK_TABLE) {
+            continue;
+        }
+        rc = table_read(&document, i, arena, &d.tables[d.len]);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        table_infer_types(&d.tables[d.len]);
+        d.len += d.tables[d.len].rows_len > 0;
     }
     struct json_value item;
     struct slice question;

@@ -9,6 +9,7 @@
 #include "server/node/eraser.h"
 #include "server/node/log_loss.h"
 #include "server/rag/ingest/backfill.h"
+#include "server/rag/tables/table_cache.h"
 #include "server/snapshot/snapshots.h"
 
 #include <assert.h>
@@ -38,6 +39,7 @@ struct engine {
     struct eraser *eraser;
     struct gateway *gateway;
     struct snapshots *snapshots;
+    struct table_cache tables;
     struct backfill backfill;
     struct background rollouts;
     char identity[IDENTITY_LEN + 1];
@@ -225,6 +227,7 @@ static enum shoal_err open_gateway(struct engine *e, const struct engine_config 
         .helpers = e->helpers,
         .model_router = config->model_router,
         .backlog = &e->backfill.backlog,
+        .tables = &e->tables,
         .metrics = config->metrics,
         .clock = config->clock,
         .rand = config->rand,
@@ -321,6 +324,7 @@ enum shoal_err engine_open(const struct engine_config *config, struct engine **o
     }
     e->clock = config->clock;
     backfill_init(&e->backfill);
+    table_cache_init(&e->tables, (size_t)TABLE_CACHE_MIB << 20, config->metrics);
     enum shoal_err rc = open_parts(e, config, why);
     if (rc != SHOAL_OK) {
         engine_close(e);
@@ -385,6 +389,7 @@ void engine_close(struct engine *e)
     snapshots_free(e->snapshots);
     gateway_free(e->gateway);
     backfill_release(&e->backfill);
+    table_cache_release(&e->tables);
     node_close(e->node);
     catalog_seat_close(e->seat);
     directory_close(e->directory);

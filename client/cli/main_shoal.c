@@ -65,7 +65,7 @@ static const struct config_option table[] = {
     { FLAG("yes"), .help = "cluster recover: does not ask first." },
     { OPTION("limit", CONFIG_U64, "N", "5"), .min = 1, .max = 1000,
       .help = "search, ask, chat, eval: how many results or passages. grep: how many lines; all "
-              "unless given." },
+              "unless given. sql: how many rows." },
     { OPTION("effort", CONFIG_STRING, "NAME", "auto"),
       .help =
           "ask, chat, eval, examples: quick, auto or thorough; how much work an answer may take." },
@@ -83,7 +83,7 @@ static const struct config_option table[] = {
     { OPTION("format", CONFIG_STRING, "NAME", NULL),
       .help = "export, import: jsonl, parquet, npy or fvecs, where the file's name does not say." },
     { OPTION("filter", CONFIG_STRING, "JSON", NULL),
-      .help = "export, grep: only the points or documents that it lets through." },
+      .help = "export, grep, tables, sql: only the points or documents that it lets through." },
     { OPTION("vector-name", CONFIG_STRING, "NAME", NULL),
       .help = "export, import: which one, of several vectors a point." },
     { OPTION("ids", CONFIG_STRING, "FILE", NULL),
@@ -144,7 +144,8 @@ static const struct config_option table[] = {
     { FLAG("inherit"),
       .help = "tenant create: it gets the points, quotas and costs of a deleted one of its name." },
     { OPTION("tenant", CONFIG_STRING, "NAME", NULL),
-      .help = "documents, erase, search, grep, ask, chat, eval: only this tenant's documents." },
+      .help = "documents, erase, search, grep, tables, sql, ask, chat, eval: only this tenant's "
+              "documents." },
     { FLAG("read"), .help = "key create: the key changes nothing." },
     { FLAG("manage"), .help = "key create: the key also makes, changes and deletes collections." },
     { OPTION("collections", CONFIG_STRING, "NAMES", NULL),
@@ -189,14 +190,16 @@ extern const struct cli_command cli_collection_command, cli_ingest_command, cli_
     cli_mcp_command;
 extern const struct cli_command cli_examples_command, cli_embedder_command, cli_provider_command;
 extern const struct cli_command cli_erase_command, cli_grep_command;
+extern const struct cli_command cli_tables_command, cli_sql_command;
 
 const struct cli_command *const cli_commands[] = {
-    &cli_ask_command,      &cli_chat_command,     &cli_ui_command,         &cli_mcp_command,
-    &cli_search_command,   &cli_grep_command,     &cli_ingest_command,     &cli_documents_command,
-    &cli_eval_command,     &cli_examples_command, &cli_collection_command, &cli_export_command,
-    &cli_import_command,   &cli_snapshot_command, &cli_model_command,      &cli_status_command,
-    &cli_cluster_command,  &cli_limits_command,   &cli_tenant_command,     &cli_key_command,
-    &cli_embedder_command, &cli_provider_command, &cli_erase_command,
+    &cli_ask_command,        &cli_chat_command,      &cli_ui_command,       &cli_mcp_command,
+    &cli_search_command,     &cli_grep_command,      &cli_tables_command,   &cli_sql_command,
+    &cli_ingest_command,     &cli_documents_command, &cli_eval_command,     &cli_examples_command,
+    &cli_collection_command, &cli_export_command,    &cli_import_command,   &cli_snapshot_command,
+    &cli_model_command,      &cli_status_command,    &cli_cluster_command,  &cli_limits_command,
+    &cli_tenant_command,     &cli_key_command,       &cli_embedder_command, &cli_provider_command,
+    &cli_erase_command,
 };
 const size_t cli_commands_len = sizeof(cli_commands) / sizeof(cli_commands[0]);
 
@@ -496,7 +499,8 @@ static bool takes_tenant(const struct cli_command *command)
     return command == &cli_documents_command || command == &cli_search_command ||
            command == &cli_ask_command || command == &cli_chat_command ||
            command == &cli_eval_command || command == &cli_erase_command ||
-           command == &cli_grep_command;
+           command == &cli_grep_command || command == &cli_tables_command ||
+           command == &cli_sql_command;
 }
 
 static int run_command(const struct config *options)
@@ -541,7 +545,7 @@ static int run_command(const struct config *options)
     }
     if (config_is_set(options, "tenant") && !takes_tenant(command)) {
         return cli_fail("--tenant is for `shoal documents`, `erase`, `search`, `grep`, `ask`, "
-                        "`chat` and `eval`");
+                        "`tables`, `sql`, `chat` and `eval`");
     }
     const bool may_be_folder = command->takes_folder && n > 1;
     if (may_be_folder && folder_is_path(words[1])) {

@@ -11,6 +11,7 @@
 
 struct backlog;
 struct catalog_seat;
+struct table_cache;
 
 /* All outlive the gateway. */
 struct gateway_config {
@@ -23,6 +24,7 @@ struct gateway_config {
     struct limiter *limiter; /* NULL: no limits */
     struct model_router *model_router;
     struct backlog *backlog;
+    struct table_cache *tables; /* NULL: none are kept */
     struct metrics *metrics;
     const struct clock *clock;
     const struct rand_source *rand;

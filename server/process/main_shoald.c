@@ -9,6 +9,7 @@
 #include "server/process/process.h"
 #include "server/process/signals.h"
 #include "server/process/supervisor.h"
+#include "server/rag/tables/sql_sandbox.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -272,6 +273,7 @@ int main(int argc, char **argv)
     struct options o;
     struct errbuf why = { 0 };
     mem_return_large();
+    sql_sandbox_count_memory();
     enum shoal_err rc = options_read(argc, argv, environ, &o, &why);
     if (rc != SHOAL_OK) {
         return fail(EXIT_OPTIONS, rc, &why);

@@ -6,6 +6,7 @@
 #include "server/directory/record_change.h"
 #include "server/gateway/gateway_config.h"
 #include "server/node/eraser.h"
+#include "server/rag/tables/table_cache.h"
 #include "server/service/documents.h"
 #include "server/service/service.h"
 
@@ -254,6 +255,9 @@ enum shoal_err erasure_run(struct call *call, struct slice collection,
                                            : arena_array(call->arena, m->nodes_len, sizeof(*nodes));
     if (receipt == NULL || nodes == NULL) {
         return SHOAL_ENOMEM;
+    }
+    if (gateway_parts(call->gateway)->tables != NULL) {
+        table_cache_clear(gateway_parts(call->gateway)->tables);
     }
     /* The nodes end a little early, so that the client still gets its receipt. */
     const uint64_t end_ns = call->ctx.deadline_ns;

@@ -45,6 +45,7 @@ extern const struct handler erase_documents_handler;
 extern const struct handler list_rollouts_handler, start_rollout_handler, roll_back_rollout_handler;
 extern const struct handler get_backlog_handler, get_embedder_handler, change_embedder_handler;
 extern const struct handler search_passages_handler, grep_handler, ask_handler;
+extern const struct handler list_tables_handler, sql_handler;
 
 const char *const option_names[OPTIONS_LEN] = {
     "wait", "ordering",      "timeout",        "consistency", "priority", "checksum", "trace",
@@ -335,6 +336,10 @@ const struct operation operation_table[] = {
       OPTIONS_READ | OPTION_TENANT, READS | SLOW, &search_passages_handler },
     { "grep", "POST", "/v1/collections/{c}/grep", NEEDS_READ, OPTIONS_READ | OPTION_TENANT,
       READS | SLOW, &grep_handler },
+    { "list_tables", "POST", "/v1/collections/{c}/tables", NEEDS_READ, OPTIONS_READ | OPTION_TENANT,
+      READS | SLOW, &list_tables_handler },
+    { "sql", "POST", "/v1/collections/{c}/sql", NEEDS_READ, OPTIONS_READ | OPTION_TENANT,
+      READS | SLOW, &sql_handler },
     { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_SEARCH | OPTION_TENANT,
       READS | SLOW | GENERATES, &ask_handler },
 

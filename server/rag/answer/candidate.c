@@ -4,7 +4,6 @@
 #include "server/rag/answer/quote.h"
 #include "server/rag/answer/statement.h"
 #include "server/rag/answer/verify.h"
-#include "server/rag/compute/table.h"
 #include "server/rag/compute/terms.h"
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/ranking.h"
@@ -164,7 +163,7 @@ static bool role_calculates(enum word_role role)
 static bool is_uncalculated(const struct candidates *all, const struct candidate_quote *q)
 {
     struct question_terms terms;
-    if (!table_is_in(q->passage->text) || !terms_read(all->asking, &terms)) {
+    if (!parts_is_row(q->passage->text) || !terms_read(all->asking, &terms)) {
         return false;
     }
     return terms_where(&terms, role_calculates) != 0 ||

@@ -4,177 +4,43 @@
 #include "server/rag/calibration_tables.h"
 #include "server/rag/compute/citing.h"
 #include "server/rag/compute/model_query.h"
-#include "server/rag/compute/table_source.h"
+#include "server/rag/compute/table_choice.h"
 #include "server/rag/compute/table_wording.h"
 
 #include <math.h>
 
-#define SOURCES_MAX 5 /* the first passages with rows, whose tables are asked */
-#define CANDIDATES_MAX 12
 #define RIVALS_MAX 3 /* answers that are shown side by side */
 #define MARKS_MAX 4  /* citations behind one calculation */
 #define TEXT_BYTES_MAX (1u << 20)
-#define PROSE_BYTES_MAX \
-    (16u << 10) /* A longer source is a sheet, whose rows need not be scanned. */
-
-struct table_candidate {
-    const struct table_source *source;
-    struct table table;
-    struct table_answer answer;
-    float confidence; /* that of the answer, by the rank of its document */
-};
-
-struct table_search {
-    const struct compute_request *request;
-    struct arena *arena;
-    struct passages *found;
-    struct question_terms terms;
-    struct table_source sources[SOURCES_MAX];
-    size_t sources_len;
-    struct table_candidate *candidates[CANDIDATES_MAX]; /* in the order of the passages */
-    size_t len;
-    struct errbuf *why;
-};
-
-/* --- asking the tables ---------------------------------------------------------------------- */
-
-static enum shoal_err read_context(const struct table_search *s, const struct table_source *source,
-                                   struct table_context *out)
-{
-    const struct passage *p = &source->passage;
-    struct buf text;
-    struct slice own;
-    buf_init(&text, s->arena->max);
-    (void)buf_printf(&text, "%.*s\n%.*s\n%.*s\n", (int)p->document.len, p->document.data,
-                     (int)p->title.len, p->title.data, (int)p->section.len, p->section.data);
-    (void)buf_append_slice(&text, p->context);
-    const enum shoal_err rc = buf_keep(&text, s->arena, &out->place);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    const bool is_short = source->text.len <= PROSE_BYTES_MAX;
-    buf_init(&text, s->arena->max);
-    (void)buf_append_slice(&text, is_short ? source->text : SLICE_LIT(""));
-    for (size_t i = 0; i < s->found->len; i++) {
-        const struct passage *other = &s->found->list[i];
-        if (passages_share_document(other, p) &&
-            !(is_short && table_source_has(source, other, &own))) {
-            (void)buf_append_str(&text, "\n\n");
-            (void)buf_append_slice(&text, other->text);
-        }
-    }
-    return buf_keep(&text, s->arena, &out->prose);
-}
-
-static bool is_among_passages(const struct table_search *s, const struct table_source *source,
-                              struct slice rows)
-{
-    for (size_t i = 0; i < s->found->len; i++) {
-        struct slice own;
-        if (table_source_has(source, &s->found->list[i], &own) && own.data < rows.data + rows.len &&
-            rows.data < own.data + own.len) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Adds a candidate for each table of the source that a passage shows a part of. */
-static enum shoal_err ask_tables(struct table_search *s, const struct table_source *source)
-{
-    struct table_context context;
-    struct table_extent extent;
-    const bool is_first = passages_share_document(&source->passage, &s->found->list[0]);
-    enum shoal_err rc = read_context(s, source, &context);
-    for (size_t at = 0;
-         rc == SHOAL_OK && s->len < CANDIDATES_MAX && table_find(source->text, at, &extent);) {
-        at = (size_t)(extent.rows.data - source->text.data) + extent.rows.len;
-        if (!is_among_passages(s, source, extent.rows)) {
-            continue;
-        }
-        struct table_candidate *c = arena_array(s->arena, 1, sizeof(*c));
-        rc = c == NULL ? SHOAL_ENOMEM : table_read(&extent, s->arena, &c->table);
-        rc = rc != SHOAL_OK ? rc
-                            : table_answer_find(&c->table, &s->terms, &context, &c->answer, s->why);
-        if (rc == SHOAL_OK) {
-            c->source = source;
-            c->confidence = c->answer.confidence *
-                            (is_first ? 1 : calibration_tables.choice.other_document_factor);
-            s->candidates[s->len++] = c;
-        }
-    }
-    return rc;
-}
-
-/* Asks the rows of the passage first. Only if they have to do with the question are the others
- * fetched. Of a table that is too large, the answer from the passage's rows is kept. */
-static enum shoal_err ask_passage(struct table_search *s, const struct passage *p)
-{
-    struct table_source *source = &s->sources[s->sources_len++];
-    const size_t before = s->len;
-    bool is_worth = false;
-    enum shoal_err rc = table_source_of(p, s->arena, source);
-    rc = rc != SHOAL_OK ? rc : ask_tables(s, source);
-    for (size_t i = before; i < s->len; i++) {
-        const struct table_answer *a = &s->candidates[i]->answer;
-        is_worth = is_worth || a->is_linked || a->confidence >= calibration.fitted.answer_min;
-    }
-    s->len = before;
-    if (rc != SHOAL_OK || !is_worth) {
-        return rc == SHOAL_ETOOBIG ? SHOAL_OK : rc;
-    }
-    rc = table_source_fetch(s->request, p, source, s->why);
-    rc = rc != SHOAL_OK ? rc : ask_tables(s, source);
-    if (rc != SHOAL_ETOOBIG) {
-        return rc;
-    }
-    s->len = before;
-    err_clear(s->why);
-    rc = table_source_of(p, s->arena, source);
-    source->state = SOURCE_TOO_LARGE;
-    return rc != SHOAL_OK ? rc : ask_tables(s, source);
-}
-
-static enum shoal_err ask_passages(struct table_search *s)
-{
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < s->found->len && s->sources_len < SOURCES_MAX && rc == SHOAL_OK; i++) {
-        const struct passage *p = &s->found->list[i];
-        struct slice own;
-        bool is_new = table_is_in(p->text);
-        for (size_t k = 0; k < s->sources_len && is_new; k++) {
-            is_new = !table_source_has(&s->sources[k], p, &own);
-        }
-        rc = is_new ? ask_passage(s, p) : SHOAL_OK;
-    }
-    return rc;
-}
-
-/* --- the answer ----------------------------------------------------------------------------- */
 
 struct answer_texts {
     struct buf text, quote, query;
 };
 
-/* Cites the passages of some rows, and returns how many different numbers it has put in `marks`. */
-static size_t cite_rows(struct table_search *s, const struct table_candidate *c,
-                        const struct worded_source *rows, size_t len, size_t marks[MARKS_MAX],
-                        struct computation *out)
+/* Cites the passages of some rows, and puts their different numbers in `marks`, which is zeroed. */
+static enum shoal_err cite_rows(struct table_search *s, const struct table_candidate *c,
+                                const struct worded_source *rows, size_t len,
+                                size_t marks[MARKS_MAX], struct computation *out)
 {
     size_t marks_len = 0;
     for (size_t i = 0; i < len && marks_len < MARKS_MAX; i++) {
         const struct slice line = c->table.lines[rows[i].row];
-        const struct passage p = table_source_passage(c->source, line);
-        const char *in_chunk = memmem(p.text.data, p.text.len, line.data, line.len);
-        marks[marks_len] = compute__cite(
-            s->found, out, &p, in_chunk == NULL ? p.text : slice_make(in_chunk, line.len));
-        size_t first = 0;
-        while (marks[first] != marks[marks_len]) {
-            first++;
+        struct passage p;
+        const enum shoal_err rc = table_choice_passage(s, c, rows[i].row, &p);
+        if (rc != SHOAL_OK) {
+            return rc;
         }
-        marks_len += first == marks_len && marks[first] > 0;
+        const char *in_chunk = memmem(p.text.data, p.text.len, line.data, line.len);
+        const size_t mark = compute__cite(
+            s->found, out, &p, in_chunk == NULL ? p.text : slice_make(in_chunk, line.len));
+        size_t at = 0;
+        while (at < marks_len && marks[at] != mark) {
+            at++;
+        }
+        marks[at] = mark;
+        marks_len += at == marks_len && mark > 0;
     }
-    return marks_len;
+    return SHOAL_OK;
 }
 
 static enum shoal_err quote_rows(const struct table_search *s, const struct table *t,
@@ -205,11 +71,14 @@ static enum shoal_err put_cited(struct table_search *s, const struct table_candi
             len++;
         }
         const size_t begin = t->text.len + rows->begin - said;
-        const size_t marks_len = cite_rows(s, c, rows, len, marks, out);
+        rc = cite_rows(s, c, rows, len, marks, out);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
         rc = quote_rows(s, &c->table, rows, len, &quote);
         (void)buf_append_slice(&t->text, buf_part(&w->text, said, rows->end - said));
         compute__add_sentence(out, &t->text, begin, marks[0], quote);
-        for (size_t k = 0; k < marks_len; k++) {
+        for (size_t k = 0; k < MARKS_MAX && marks[k] > 0; k++) {
             (void)buf_printf(&t->text, k == 0 ? " [%zu]" : "[%zu]", marks[k]);
         }
         (void)buf_append_str(&t->quote, t->quote.len > 0 ? "\n" : "");
@@ -226,19 +95,16 @@ static enum shoal_err put_candidate(struct table_search *s, const struct table_c
 {
     (void)buf_append_str(&t->query, t->query.len > 0 ? "; " : "");
     table_wording_put_query(&c->table, &c->answer.query, &t->query);
-    const enum source_state state = c->answer.names_rows ? SOURCE_WHOLE : c->source->state;
+    const enum source_state state = c->answer.names_rows ? SOURCE_WHOLE : c->state;
     if (state != SOURCE_WHOLE) {
         out->confidence = fminf(out->confidence, calibration_unverified_max());
     }
     if (state == SOURCE_TOO_LARGE) {
-        const struct passage *p = &c->source->passage;
+        const struct passage *p = &c->passage;
         const size_t begin = t->text.len;
         const size_t number = compute__cite(s->found, out, p, p->text);
-        (void)buf_printf(&t->text,
-                         "The table is too large to calculate with: it has more than %d MiB of "
-                         "text, %d cells or %d columns. Split it into several files.",
-                         TABLE_SOURCE_MIB_MAX, TABLE_CELLS_MAX,
-                         TABLE_COLUMNS_MAX - TABLE_LABEL - 1);
+        (void)buf_append_str(&t->text, "The table is too large to calculate with: " TABLE_LIMITS
+                                       ". Split it into several files.");
         compute__add_sentence(out, &t->text, begin, number, p->text);
         return buf_printf(&t->text, " [%zu]", number);
     }
@@ -249,6 +115,14 @@ static enum shoal_err put_candidate(struct table_search *s, const struct table_c
         (void)buf_printf(&t->text,
                          "\n(Only %zu rows of the table could be read; it may have more.)",
                          c->table.rows_len);
+    } else if (state == SOURCE_ONE_OF_SEVERAL) {
+        (void)buf_printf(&t->text, "\n(This is one table of %.*s; others have the same columns.)",
+                         (int)c->passage.document.len, c->passage.document.data);
+    }
+    if (c->series.len > 1 && !c->answer.names_rows) {
+        (void)buf_printf(&t->text, "\n(From %zu tables, %s to %s%s.)", c->series.len,
+                         c->series.tables[0].name, c->series.tables[c->series.len - 1].name,
+                         state == SOURCE_MAY_OVERLAP ? ", which may repeat each other's rows" : "");
     }
     return rc;
 }
@@ -311,7 +185,7 @@ static enum shoal_err put_answers(struct table_search *s, const struct table_can
         }
     }
     for (size_t i = 0; i < len; i++) {
-        const struct passage *p = &chosen[i]->source->passage;
+        const struct passage *p = &chosen[i]->passage;
         if (len > 1 && i < RIVALS_MAX) {
             (void)buf_printf(&t->text, "%s%.*s%s%.*s:\n", i == 0 ? "" : "\n\n",
                              (int)p->document.len, p->document.data, p->section.len > 0 ? ", " : "",
@@ -368,32 +242,18 @@ static struct table_candidate *find_best(const struct table_search *s)
     return best;
 }
 
-enum shoal_err compute_answer(const struct compute_request *r, struct passages *found,
-                              struct computation *out, struct errbuf *why)
+static enum shoal_err answer_from_tables(struct table_search *s, struct computation *out)
 {
-    bool has_rows = false;
-    *out = (struct computation){ .confidence = 0 };
-    for (size_t i = 0; i < found->len && !has_rows; i++) {
-        has_rows = table_is_in(found->list[i].text);
-    }
-    struct table_search *s = has_rows ? arena_array(r->ctx->arena, 1, sizeof(*s)) : NULL;
-    if (s == NULL) {
-        return has_rows ? SHOAL_ENOMEM : SHOAL_OK;
-    }
-    *s = (struct table_search){ .request = r, .arena = r->ctx->arena, .found = found, .why = why };
-    if (!terms_read(r->question, &s->terms) || s->terms.is_yes_no) {
-        return SHOAL_OK;
-    }
-    enum shoal_err rc = ask_passages(s);
+    const struct compute_request *r = s->request;
+    enum shoal_err rc = table_choice_ask(s);
     struct table_candidate *best = find_best(s);
     if (rc != SHOAL_OK || best == NULL) {
         return rc;
     }
     /* No model can add to an answer that only its cap keeps from being verified. */
     if (best->confidence < calibration_unverified_max() && r->may_generate &&
-        best->answer.is_linked &&
-        passages_share_document(&best->source->passage, &found->list[0])) {
-        rc = model_query_answer(r, &best->table, &s->terms, &best->answer, why);
+        best->answer.is_linked && best->is_first) {
+        rc = model_query_answer(r, &best->table, &s->terms, &best->answer, s->why);
         best->confidence = best->answer.confidence;
     }
     if (rc != SHOAL_OK || best->confidence == 0) {
@@ -401,4 +261,17 @@ enum shoal_err compute_answer(const struct compute_request *r, struct passages *
     }
     return best->confidence < calibration.fitted.answer_min ? put_dropped(s, best, out)
                                                             : put_computation(s, best, out);
+}
+
+enum shoal_err compute_answer(const struct compute_request *r, struct passages *found,
+                              struct computation *out, struct errbuf *why)
+{
+    struct table_search s = { .request = r, .arena = r->ctx->arena, .found = found, .why = why };
+    *out = (struct computation){ .confidence = 0 };
+    if (!terms_read(r->question, &s.terms) || s.terms.is_yes_no) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = answer_from_tables(&s, out);
+    table_choice_release(&s);
+    return rc;
 }

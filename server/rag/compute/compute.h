@@ -1,8 +1,8 @@
 /* Compute: answers that are looked up or calculated in a table, and not read from prose.
  *
- * The tables among the passages are read back into rows and columns. The question becomes a typed
- * query on one of them, which runs over all its rows, also those in chunks that the search has not
- * found. A language model may choose the query, but it never does the arithmetic.
+ * The question becomes a typed query on one of the tables that the passages show. It runs over all
+ * rows, also those in chunks and files that the search has not found (table_choice.h). A language
+ * model may choose the query, but it never does the arithmetic.
  *
  * Threads: any; blocks. Results lie in ctx->arena. */
 #ifndef SHOAL_SERVER_RAG_COMPUTE_COMPUTE_H
@@ -49,7 +49,7 @@ struct computation {
 
 /* Answers from the tables among `found`, and moves the passages that it cites to the front of that
  * list, adding them if need be. An empty out->text means that no table answers; `found` is then
- * unchanged. Without a table among the passages, it only scans their text. Errors are those of
+ * unchanged. Without a table among the passages, it fetches nothing. Errors are those of
  * query_fetch() and metered_chat(). */
 SHOAL_MUST_CHECK enum shoal_err compute_answer(const struct compute_request *r,
                                                struct passages *found, struct computation *out,

@@ -8,8 +8,8 @@
 #ifndef SHOAL_SERVER_RAG_COMPUTE_LINKING_H
 #define SHOAL_SERVER_RAG_COMPUTE_LINKING_H
 
-#include "server/rag/compute/table.h"
 #include "server/rag/compute/terms.h"
+#include "server/rag/tables/table.h"
 
 #define LINK_CANDIDATES_MAX 192 /* The best ones are kept. */
 #define LINKS_MAX 12

@@ -7,7 +7,7 @@
 #ifndef SHOAL_SERVER_RAG_COMPUTE_TABLE_QUERY_H
 #define SHOAL_SERVER_RAG_COMPUTE_TABLE_QUERY_H
 
-#include "server/rag/compute/table.h"
+#include "server/rag/tables/table.h"
 
 #define CONDITIONS_MAX 8
 #define CONDITION_VALUES_MAX 64

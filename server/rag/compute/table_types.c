@@ -1,31 +1,10 @@
 #include "server/rag/compute/table_types.h"
 
-#include "base/hash.h"
 #include "base/scan.h"
 #include "server/rag/compute/lexicon.h"
 #include "text/date.h"
 
-#include <math.h>
-
-#define SAMPLE_VALUES 200   /* of each column, for the decimal mark */
-#define DATED_BYTES_MAX 120 /* of a cell in which a date is looked for */
-#define TIME_BYTES_MAX 16   /* behind a date, as in "T12:30:00+01:00" */
-
-/* Words in the name of a column whose numbers are no amounts, or are years. */
-static const char code_words[] =
-    "id no nr code zip plz phone sku isbn note notes nummer numero codigo";
-static const char year_words[] = "year years fy period jahr annee ano exercice ejercicio";
-
-static bool has_word(struct slice name, const char *words)
-{
-    struct word_token token;
-    for (struct tokenizer it = { .text = name }; token_next(&it, &token);) {
-        if (line_is_one_of(token_slice(&token), words)) {
-            return true;
-        }
-    }
-    return false;
-}
+#define SAMPLE_VALUES 200 /* of each column, for the decimal mark */
 
 static enum decimal_mark find_mark(const struct table *t)
 {
@@ -42,73 +21,6 @@ static enum decimal_mark find_mark(const struct table *t)
 }
 
 /* --- columns -------------------------------------------------------------------------------- */
-
-/* Counts of the different values of a column. */
-struct value_counts {
-    size_t numbers, nils, dates, texts;
-    size_t integers; /* numbers that are digits alone */
-    size_t years;    /* integers that may be years */
-    bool is_month_first;
-    uint32_t unit;
-};
-
-static void read_number(const struct quantity *n, struct typed_column *column,
-                        struct table_value *v, struct value_counts *counts)
-{
-    const struct slice unit = n->unit.len > 0 ? n->unit : n->currency;
-    const bool is_integer = line_has_only(v->text, "0123456789");
-    v->number = n->value;
-    v->unit = unit.len == 0 ? 0 : (uint32_t)hash64(unit.data, unit.len) | 1;
-    column->has_mixed_units |= v->unit != 0 && counts->unit != 0 && v->unit != counts->unit;
-    counts->unit = v->unit != 0 ? v->unit : counts->unit;
-    counts->numbers++;
-    counts->integers += is_integer;
-    if (is_integer && n->value >= 1900 && n->value <= 2099) {
-        v->date = (uint32_t)n->value * 10000;
-        counts->years++;
-    }
-}
-
-static void read_date(struct table_value *v, struct value_counts *counts)
-{
-    struct date d;
-    if (v->text.len > DATED_BYTES_MAX || !date_find(v->text, &d)) {
-        counts->texts++;
-        return;
-    }
-    const struct slice rest = line_from(v->text, d.end);
-    const bool is_whole = d.begin == 0 && (rest.len == 0 || (rest.len <= TIME_BYTES_MAX &&
-                                                             memchr(rest.data, ':', rest.len)));
-    v->date = date_key(&d);
-    counts->dates += is_whole;
-    counts->texts += !is_whole;
-    counts->is_month_first |= d.is_month_first;
-}
-
-static struct value_counts read_values(struct typed_column *column, enum decimal_mark mark)
-{
-    struct value_counts counts = { .numbers = 0 };
-    column->values[0].number = NAN;
-    for (size_t i = 1; i < column->values_len; i++) {
-        struct table_value *v = &column->values[i];
-        struct quantity n;
-        v->number = NAN;
-        if (number_parse(v->text, mark, &n)) {
-            read_number(&n, column, v, &counts);
-        } else if (number_is_nil(v->text)) {
-            counts.nils++;
-        } else {
-            read_date(v, &counts);
-        }
-    }
-    for (size_t i = 1; counts.is_month_first && i < column->values_len; i++) {
-        struct date d;
-        if (date_find(column->values[i].text, &d) && d.is_ambiguous) {
-            column->values[i].date = d.year * 10000 + d.day * 100 + d.month;
-        }
-    }
-    return counts;
-}
 
 /* The mark of a footnote may have run into a year, as in "20181" and "FY181". */
 static uint32_t date_in_name(struct slice name)
@@ -165,40 +77,15 @@ static uint32_t find_yes(const struct typed_column *column)
 {
     uint32_t yes = 0;
     for (uint32_t v = 1; v < column->values_len; v++) {
-        if (yes == 0 && is_among(column->values[v].text, LIST_YES)) {
+        const struct table_value *value = &column->values[v];
+        const struct slice truth = value->type == CELL_BOOLEAN ? value->exact : SLICE_LIT("");
+        if (yes == 0 && (slice_is(truth, "1") || is_among(value->text, LIST_YES))) {
             yes = v;
-        } else if (!is_among(column->values[v].text, LIST_NO)) {
+        } else if (!slice_is(truth, "0") && !is_among(value->text, LIST_NO)) {
             return 0;
         }
     }
     return yes;
-}
-
-static void infer_column(struct table *t, size_t c, bool is_first)
-{
-    struct typed_column *column = &t->columns[c];
-    const struct value_counts n = read_values(column, t->mark);
-    const bool are_years = n.years > 0 && n.years == n.numbers && column->date == 0 &&
-                           (!is_first || has_word(column->name, year_words));
-    const bool are_codes = (n.integers == n.numbers || has_word(column->name, "note notes")) &&
-                           ((is_first && table_is_unique(t, c)) ||
-                            (has_word(column->name, code_words) &&
-                             !has_word(column->name, "of de")));
-    if (c <= TABLE_LABEL) {
-        column->kind = COLUMN_TEXT;
-    } else if (n.dates + (are_years ? n.years : 0) > n.texts + (are_years ? 0 : n.numbers)) {
-        column->kind = COLUMN_DATE;
-    } else if (n.numbers + n.nils > 0 && n.numbers + n.nils >= n.texts &&
-               !(are_codes && n.numbers > 0)) {
-        column->kind = COLUMN_NUMBER;
-    }
-    column->yes = column->kind == COLUMN_TEXT ? find_yes(column) : 0;
-    const bool has_years = column->kind == COLUMN_DATE || c <= TABLE_LABEL;
-    for (size_t i = 1; i < column->values_len; i++) {
-        struct table_value *v = &column->values[i];
-        v->date = column->kind != COLUMN_NUMBER && (has_years || isnan(v->number)) ? v->date : 0;
-        column->has_dates |= v->date != 0;
-    }
 }
 
 /* --- rows ----------------------------------------------------------------------------------- */
@@ -218,38 +105,14 @@ static size_t find_key(const struct table *t)
     return key;
 }
 
-/* In a list of records, "Total Energies" may be a customer. A total there has no other text than
- * its label, which is one word unless the row is the last. */
-static bool is_total(const struct table *t, size_t row)
-{
-    struct slice label = { NULL, 0 };
-    size_t texts = 0;
-    for (size_t c = TABLE_LABEL; c < t->columns_len; c++) {
-        const struct slice text = table_cell(t, row, c)->text;
-        if (t->columns[c].kind != COLUMN_NUMBER && text.len > 0 && texts++ == 0) {
-            label = text;
-        }
-    }
-    if (texts == 0) {
-        return t->key != TABLE_NONE && (t->is_report || row + 1 == t->rows_len);
-    }
-    if (!t->is_report) {
-        return texts == 1 && number_names_total(label) &&
-               (row + 1 == t->rows_len || memchr(label.data, ' ', label.len) == NULL);
-    }
-    /* A row without a label begins with the name of its group. */
-    return number_names_total(label) ||
-           (row > 0 && slice_equal(label, table_cell(t, row - 1, TABLE_GROUP)->text));
-}
-
-void table__infer_types(struct table *t)
+void table_infer_types(struct table *t)
 {
     size_t periods = 0;
     t->mark = find_mark(t);
     for (size_t c = 0; c < t->columns_len; c++) {
         struct typed_column *column = &t->columns[c];
         column->date = date_in_name(column->name);
-        infer_column(t, c, c == TABLE_LABEL + 1 && t->columns[TABLE_LABEL].filled == 0);
+        column->yes = column->kind == COLUMN_TEXT ? find_yes(column) : 0;
         periods += column->kind == COLUMN_NUMBER && column->date != 0;
     }
     /* Before a named first column, a cell without a name is the group. */
@@ -268,7 +131,6 @@ void table__infer_types(struct table *t)
     t->key = find_key(t);
     size_t totals = 0;
     for (size_t row = 0; row < t->rows_len; row++) {
-        t->is_total[row] = is_total(t, row);
         totals += t->is_total[row];
     }
     t->ends_with_total = totals == 1 && t->is_total[t->rows_len - 1];

@@ -1,12 +1,12 @@
-/* Table types: what the cells, columns and rows of a table are, judged by their text.
+/* Table types: what the planner must know of a table beyond the types of its cells.
  *
- * Private to table.c. Pure. Threads: any. */
+ * Pure. Threads: any. */
 #ifndef SHOAL_SERVER_RAG_COMPUTE_TABLE_TYPES_H
 #define SHOAL_SERVER_RAG_COMPUTE_TABLE_TYPES_H
 
-#include "server/rag/compute/table.h"
+#include "server/rag/tables/table.h"
 
-/* Takes a table that has names and texts alone, and fills in all else. */
-void table__infer_types(struct table *t);
+/* Sets the members that table.h leaves to it. It writes only to *t and to the array t->columns. */
+void table_infer_types(struct table *t);
 
 #endif

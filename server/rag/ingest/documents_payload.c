@@ -5,6 +5,7 @@
 #include "server/rag/backlog.h"
 #include "server/rag/ingest/documents_reuse.h"
 #include "server/rag/ingest/documents_scan.h"
+#include "server/rag/ingest/documents_tables.h"
 #include "server/rag/retrieve/spans.h"
 #include "server/rag/retrieve/word_index.h"
 
@@ -114,6 +115,7 @@ static void put_head(struct json_writer *w, const struct documents_batch *b,
     if (documents_is_scan(d)) {
         documents_scan_put(w, d);
     }
+    documents_put_tables(w, d);
     json_member_string(w, "embedder", b->embedder);
     json_key(w, "chunk_ids");
     json_begin_array(w);

@@ -78,8 +78,10 @@ static bool changes_something(const struct operation *r)
         "/v1/limits/check",
         "/v1/limits/settle",
     };
-    static const char *const v1[] = { "/search",          "/grep",           "/ask",
-                                      "/documents/check", "/documents/list", "/documents/show" };
+    static const char *const v1[] = {
+        "/search",          "/grep",           "/tables",        "/sql", "/ask",
+        "/documents/check", "/documents/list", "/documents/show"
+    };
     if (strcmp(r->method, "POST") != 0) {
         return strcmp(r->method, "GET") != 0;
     }

@@ -11,7 +11,9 @@
 
 #include "server/rag/calibration.h"
 #include "server/rag/compute/table_answer.h"
+#include "server/rag/compute/table_types.h"
 #include "server/rag/compute/table_wording.h"
+#include "text/legacy_blocks.h"
 
 #include <math.h>
 
@@ -33,10 +35,20 @@ struct table_case {
 
 static inline void read_table(struct slice text, struct arena *arena, struct table *out)
 {
-    struct table_extent extent;
+    struct document d;
+    struct table_builder b;
     arena_init(arena, ARENA_MAX);
-    assert_true(table_find(text, 0, &extent));
-    assert_int_equal(table_read(&extent, arena, out), SHOAL_OK);
+    assert_int_equal(legacy_blocks(text, arena, &d), SHOAL_OK);
+    table_builder_init(&b, arena);
+    for (uint32_t i = 0; i < d.blocks_len; i++) {
+        if (d.blocks[i].kind == BLOCK_TABLE) {
+            assert_int_equal(table_builder_add(&b, &d, i), SHOAL_OK);
+        }
+    }
+    assert_int_equal(table_builder_finish(&b, out), SHOAL_OK);
+    table_builder_release(&b);
+    assert_true(out->rows_len > 0);
+    table_infer_types(out);
 }
 
 static inline struct table_answer answer_of(const char *text, const char *question)

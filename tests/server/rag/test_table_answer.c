@@ -236,15 +236,15 @@ static void test_a_table_with_too_many_columns_is_refused(void **state)
     (void)state;
     struct buf text;
     struct arena arena;
-    struct table_extent extent;
+    struct document d;
     struct table table;
     buf_init(&text, ARENA_MAX);
     arena_init(&arena, ARENA_MAX);
     for (int i = 0; i < TABLE_COLUMNS_MAX; i++) {
         (void)buf_printf(&text, "%sC%d: 1", i == 0 ? "" : " | ", i);
     }
-    assert_true(table_find(buf_slice(&text), 0, &extent));
-    assert_int_equal(table_read(&extent, &arena, &table), SHOAL_ETOOBIG);
+    assert_int_equal(legacy_blocks(buf_slice(&text), &arena, &d), SHOAL_OK);
+    assert_int_equal(table_read(&d, 0, &arena, &table), SHOAL_ETOOBIG);
     arena_release(&arena);
     buf_release(&text);
 }

@@ -1,0 +1,324 @@
+#include "server/rag/tables/table_list.h"
+
+#include "base/json/json_body.h"
+#include "server/auth/caller.h"
+#include "server/rag/ingest/documents_head.h"
+#include "server/rag/ingest/documents_named.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define PAGE_HEADS 128
+#define REACH_MIN 16 /* chunks on each side of a passage */
+#define REACH_MAX 65536
+#define EDGE_CHUNKS \
+    4 /* They are longer than any sensible cell, so a table before them has ended. */
+#define SCRATCH_BYTES_MAX (1U << 30)
+
+struct table_lister {
+    const struct table_scope *scope;
+    const struct collection *group; /* its part with one shard key */
+    const struct passage *passage;  /* whose document is meant; NULL: those of `heads` */
+    const struct filter *heads;
+    struct query_context ctx; /* with the scratch arena */
+    struct arena scratch;
+    struct buf tables;
+    struct stored_table common; /* what the tables of the present document share */
+    struct slice owner;         /* its tenant, as struct passage has it */
+    struct stored_piece *open;  /* the piece with which the part before has ended; may be NULL */
+    struct table_list *out;
+    struct errbuf *why;
+};
+
+static void add_piece(struct table_lister *r, struct stored_piece *s)
+{
+    const struct table_piece *p = &s->piece;
+    if (r->open != NULL && p->is_first && p->columns == r->open->piece.columns &&
+        (p->title.len == 0 || slice_equal(p->title, r->common.whole.title))) {
+        struct stored_table *end = (void *)(r->tables.data + r->tables.len);
+        struct table_piece *whole = &end[-1].whole;
+        r->open->next = s;
+        whole->end = p->end;
+        whole->rows += p->rows;
+        whole->totals += p->totals;
+        whole->digest += p->digest;
+        whole->first_date = p->first_date < whole->first_date ? p->first_date : whole->first_date;
+        whole->last_date = p->last_date > whole->last_date ? p->last_date : whole->last_date;
+    } else {
+        r->common.pieces = s;
+        r->common.whole = *p;
+        (void)buf_append(&r->tables, &r->common, sizeof(r->common));
+    }
+    r->open = p->is_last && r->tables.failed == SHOAL_OK ? s : NULL;
+}
+
+/* Clients may have changed the payload, so nothing in it is trusted. */
+static enum shoal_err add_pieces(struct table_lister *r, struct json_value payload,
+                                 const struct documents_head *head)
+{
+    struct arena *arena = r->scope->ctx->arena;
+    struct json_value list;
+    struct json_value v;
+    const bool has_list = json_get(payload, "tables", &list);
+    if (!has_list || json_len(list) == 0 || head->points_len == 0) {
+        r->out->oversized += has_list && json_kind(list) == JSON_BOOL;
+        r->open = NULL;
+        return SHOAL_OK;
+    }
+    struct point_id *chunks = arena_array(arena, head->points_len, sizeof(*chunks));
+    struct stored_piece *s = arena_array(arena, json_len(list), sizeof(*s));
+    if (chunks == NULL || s == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    memcpy(chunks, head->points, head->points_len * sizeof(*chunks));
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v); s++) {
+        *s = (struct stored_piece){ documents_read_table(v), chunks, head->points_len, NULL };
+        if (passage_keep_text(v, "title", arena, &s->piece.title) != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
+        if (s->piece.chunk < s->chunks_len &&
+            s->piece.chunks - 1 < s->chunks_len - s->piece.chunk) {
+            add_piece(r, s);
+        } else {
+            r->common.is_partial = true;
+        }
+    }
+    return r->tables.failed;
+}
+
+static enum shoal_err read_head(struct table_lister *r, const struct shard_record *point,
+                                struct documents_head *head)
+{
+    struct arena *arena = r->scope->ctx->arena;
+    struct stored_table *t = &r->common;
+    struct json_doc *doc = NULL;
+    enum shoal_err rc = json_parse(point->payload.len > 0 ? point->payload : SLICE_LIT("{}"), &doc,
+                                   r->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct json_value root = json_root(doc);
+    if (documents_head_read(point->payload, &r->scratch, head) != SHOAL_OK ||
+        (t->document.len == 0 &&
+         (passage_keep_text(root, "document", arena, &t->document) != SHOAL_OK ||
+          passage_keep_text(root, TENANT_MEMBER, arena, &t->tenant) != SHOAL_OK ||
+          passage_keep_tenant(t->collection, &point->id, root, arena, &r->owner) != SHOAL_OK))) {
+        rc = SHOAL_ENOMEM;
+    } else if (t->document.len > 0) {
+        rc = add_pieces(r, root, head);
+    }
+    json_free(doc);
+    return rc;
+}
+
+static enum shoal_err fetch_head(struct table_lister *r, struct slice key,
+                                 struct query_records *out)
+{
+    const struct shard_fetch what = { .with_payload = true };
+    struct documents_head head;
+    if (key.data == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    const enum shoal_err rc = documents_head_fetch_of(r->group, r->owner, &r->ctx, &key, 1, &head,
+                                                      r->why);
+    return rc != SHOAL_OK ? rc : query_fetch(r->group, &r->ctx, &head.id, 1, &what, out, r->why);
+}
+
+static enum shoal_err read_document(struct table_lister *r, const struct shard_record *first)
+{
+    const size_t before = r->tables.len;
+    struct stored_table *t = &r->common;
+    struct documents_head head = { .parts = 1 };
+    *t = (struct stored_table){ .collection = r->group,
+                                .shard_key = slice_from_str(r->group->shards[0].key) };
+    r->open = NULL;
+    enum shoal_err rc = read_head(r, first, &head);
+    for (uint32_t part = 1; part < head.parts && rc == SHOAL_OK && !t->is_partial; part++) {
+        struct query_records found = { .len = 0 };
+        rc = fetch_head(r, documents_key(t->document, part, &r->scratch), &found);
+        t->is_partial = found.len == 0;
+        if (rc == SHOAL_OK && found.len > 0) {
+            rc = read_head(r, found.records, &(struct documents_head){ .parts = 1 });
+        }
+    }
+    for (size_t at = before; at < r->tables.len; at += sizeof(*t)) {
+        struct stored_table *own = (void *)(r->tables.data + at);
+        own->is_partial = t->is_partial || head.hash.len == 0 || head.revision.len > 0;
+        own->has_siblings = r->tables.len - before > sizeof(*t);
+    }
+    return rc;
+}
+
+static enum shoal_err read_documents(struct table_lister *r)
+{
+    struct query_records page = { .has_next = true, .next = point_id_num(0) };
+    enum shoal_err rc = SHOAL_OK;
+    while (rc == SHOAL_OK && page.has_next) {
+        const struct point_id offset = page.next;
+        const struct shard_scroll q = {
+            .offset = &offset, .limit = PAGE_HEADS, .filter = r->heads, .what.with_payload = true
+        };
+        arena_reset(&r->scratch);
+        rc = query_scroll(r->group, &r->ctx, &q, &page, r->why);
+        for (size_t i = 0; rc == SHOAL_OK && i < page.len; i++) {
+            rc = read_document(r, &page.records[i]);
+        }
+    }
+    return rc;
+}
+
+/* Adds the tables with the chunk `at`, as far as they lie within `reach` of it. SHOAL_ETOOBIG: one
+ * may go on beyond that. */
+static enum shoal_err read_window(struct table_lister *r, const struct open_document *d, size_t at,
+                                  size_t reach)
+{
+    const size_t first = at > reach ? at - reach : 0;
+    struct excerpt e;
+    struct buf pieces;
+    arena_reset(&r->scratch);
+    enum shoal_err rc = documents_excerpt(d, first, at + reach + 1, &e, r->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    r->common = (struct stored_table){ .collection = r->group,
+                                       .document = d->id,
+                                       .tenant = d->tenant,
+                                       .is_partial = e.has_holes || !d->is_whole };
+    buf_init(&pieces, SCRATCH_BYTES_MAX);
+    documents_find_tables(&e, &pieces);
+    rc = pieces.failed;
+    for (size_t i = 0; i < pieces.len && rc == SHOAL_OK; i += sizeof(struct table_piece)) {
+        struct table_piece *p = (void *)(pieces.data + i);
+        if (p->end <= r->passage->begin || p->begin >= r->passage->end) {
+            continue;
+        }
+        const size_t last = documents_find_chunk(d, &e.records[p->chunk + p->chunks - 1].id);
+        struct stored_piece *s = arena_alloc(r->scope->ctx->arena, sizeof(*s));
+        p->chunk = documents_find_chunk(d, &e.records[p->chunk].id);
+        p->chunks = last + 1 - p->chunk;
+        p->title = r->passage->section;
+        p->columns = 0; /* It is in no series. */
+        p->is_first = false;
+        if (p->chunk + reach < at + EDGE_CHUNKS || last + EDGE_CHUNKS > at + reach || s == NULL) {
+            rc = s == NULL ? SHOAL_ENOMEM : SHOAL_ETOOBIG;
+        } else {
+            *s = (struct stored_piece){ *p, d->chunks, d->chunks_len, NULL };
+            add_piece(r, s);
+        }
+    }
+    buf_release(&pieces);
+    return rc;
+}
+
+static enum shoal_err read_around(struct table_lister *r)
+{
+    const struct passage *p = r->passage;
+    const size_t before = r->tables.len;
+    struct open_document d = { .collection = r->group,
+                               .ctx = r->scope->ctx,
+                               .filter = r->scope->filter,
+                               .id = p->document,
+                               .tenant = p->tenant };
+    struct query_records head = { .len = 0 };
+    r->owner = p->tenant;
+    enum shoal_err rc = d.id.len == 0 ? SHOAL_OK : fetch_head(r, d.id, &head);
+    if (rc != SHOAL_OK || head.len == 0) {
+        return rc;
+    }
+    rc = read_document(r, head.records);
+    if (rc != SHOAL_OK || r->tables.len > before) {
+        return rc;
+    }
+    rc = documents_open(&d, r->why);
+    const size_t at = documents_find_chunk(&d, &p->id);
+    if (rc != SHOAL_OK || at == d.chunks_len) { /* It may have been replaced or deleted by now. */
+        return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+    }
+    d.ctx = &r->ctx;
+    rc = SHOAL_ETOOBIG;
+    for (size_t reach = REACH_MIN; reach <= REACH_MAX && rc == SHOAL_ETOOBIG; reach *= 8) {
+        r->tables.len = before;
+        rc = read_window(r, &d, at, reach);
+    }
+    return rc;
+}
+
+/* Each shard key is read by itself, since two may have documents with one id. */
+static enum shoal_err read_list(struct table_lister *r)
+{
+    const struct collection *c = r->scope->collection;
+    enum shoal_err rc = SHOAL_OK;
+    struct slice all;
+    *r->out = (struct table_list){ .len = 0 };
+    r->ctx = *r->scope->ctx;
+    r->ctx.arena = &r->scratch;
+    r->group = c;
+    arena_init(&r->scratch, SCRATCH_BYTES_MAX);
+    buf_init(&r->tables, TABLE_LIST_MAX * sizeof(struct stored_table));
+    for (size_t g = 0; g < c->groups_len && rc == SHOAL_OK; g++) {
+        const struct slice key = slice_from_str(c->shards[c->groups[g].first].key);
+        if (key.len > 0) {
+            rc = collection_choose(c, &(struct collection_keys){ .list = &key, .len = 1 },
+                                   r->scope->ctx->arena, &r->group, r->why);
+        }
+        if (rc == SHOAL_OK && (key.len > 0 || c->groups_len == 1)) {
+            rc = r->passage != NULL ? read_around(r) : read_documents(r);
+        }
+    }
+    arena_release(&r->scratch);
+    const enum shoal_err kept = buf_keep(&r->tables, r->scope->ctx->arena, &all);
+    if (kept == SHOAL_ETOOBIG) {
+        return err_set(r->why, kept, "there are over %d tables; choose documents by a filter",
+                       TABLE_LIST_MAX);
+    }
+    if (rc != SHOAL_OK || kept != SHOAL_OK) {
+        return rc != SHOAL_OK ? rc : kept;
+    }
+    return table_list__unite((void *)all.data, all.len / sizeof(struct stored_table),
+                             r->scope->ctx->arena, r->out);
+}
+
+/* Makes the filter for the scope's first chunks that meet a condition. */
+static enum shoal_err choose_heads(const struct table_scope *scope, const char *condition,
+                                   const struct filter **out)
+{
+    struct arena *arena = scope->ctx->arena;
+    const struct filter *parts[2] = { NULL, NULL };
+    if (documents_beginnings(scope->filter, arena, &parts[0]) != SHOAL_OK ||
+        filter_parse_text(slice_from_str(condition), arena, &parts[1], NULL) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    return filter_all(parts, 2, arena, out);
+}
+
+enum shoal_err table_list_read(const struct table_scope *scope, uint64_t columns,
+                               struct table_list *out, struct errbuf *why)
+{
+    struct table_lister r = { .scope = scope, .out = out, .why = why };
+    char condition[256];
+    (void)snprintf(condition, sizeof(condition),
+                   "{\"should\":[{\"key\":\"parts\",\"range\":{\"gt\":1}},"
+                   "{\"key\":\"tables\",\"match\":{\"value\":false}},"
+                   "{\"key\":\"tables[].columns\",%s:%" PRIu64 "}}]}",
+                   columns == 0 ? "\"range\":{\"gte\"" : "\"match\":{\"value\"", columns);
+    const enum shoal_err rc = choose_heads(scope, condition, &r.heads);
+    return rc != SHOAL_OK ? rc : read_list(&r);
+}
+
+enum shoal_err table_list_around(const struct table_scope *scope, const struct passage *p,
+                                 struct table_list *out, struct errbuf *why)
+{
+    return read_list(
+        &(struct table_lister){ .scope = scope, .passage = p, .out = out, .why = why });
+}
+
+enum shoal_err table_list_count_earlier(const struct table_scope *scope, uint64_t *out,
+                                        struct errbuf *why)
+{
+    const struct filter *filter = NULL;
+    const enum shoal_err rc = choose_heads(
+        scope,
+        "{\"must\":[{\"is_empty\":{\"key\":\"blocks\"}},{\"key\":\"end\",\"range\":{\"gt\":0}}]}",
+        &filter);
+    return rc != SHOAL_OK ? rc : query_count(scope->collection, scope->ctx, filter, out, why);
+}

@@ -1,0 +1,292 @@
+"""The tables of a collection: their list, SQL on them, and answers from several files."""
+
+import json
+import re
+import subprocess
+
+import pytest
+from provider import Provider
+from shoald import BIN, Shoald, rounds, until
+from test_access import OPERATOR, token
+
+FEES = "Boat,Fee\nTern,10.10\nPike,20.20\n"
+FOREVER = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) "
+
+
+def sales(count):
+    return "Sale,Shop,Amount\n" + "".join(f"S{i},Shop {i % 7},{i % 97}\n" for i in range(count))
+
+
+def export(month):
+    return "Date,Customer,Amount\n" + "".join(
+        f"2025-0{month}-{day},Birch Cafe,{10 * month + 1}\n" for day in (13, 17, 21))
+
+
+def markdown(csv):
+    head, *rows = (f"| {line.replace(',', ' | ')} |\n" for line in csv.splitlines())
+    return head + re.sub(r"[^|\n]", "-", head) + "".join(rows)
+
+
+def only(key, **condition):
+    return {"must": [{"key": key, **condition}]}
+
+
+class Tables:
+    def __init__(self, server, name, headers=OPERATOR):
+        self.server, self.name, self.headers = server, name, headers
+
+    def ok(self, method, rest, body=None, prefix="/v1"):
+        return self.server.ok(method, f"{prefix}/collections/{self.name}{rest}", body,
+                              headers=self.headers)
+
+    def points(self, rest, **body):
+        return self.ok("POST", f"/points/{rest}?wait=true", body, prefix="")
+
+    def put(self, files, **more):
+        """Each is a table in CSV, or Markdown that begins with a heading."""
+        self.ok("PUT", "/documents", {**more, "documents": [
+            {"id": name, "type": "md", "text": text if text[0] == "#" else markdown(text)}
+            for name, text in files.items()]})
+
+    def listed(self, **more):
+        return {table["name"]: table for table in self.ok("POST", "/tables", more)["tables"]}
+
+    def sql(self, query, **more):
+        return self.ok("POST", "/sql", {"query": query, **more})
+
+    def one(self, query, **more):
+        [[value]] = self.sql(query, **more)["rows"]
+        return value
+
+    def refusal(self, query, options="", **more):
+        status, reply = self.server.call("POST", f"/v1/collections/{self.name}/sql{options}",
+                                         {"query": query, **more}, headers=self.headers)
+        assert status != 200, reply
+        return json.dumps(reply)
+
+    def ask(self, question):
+        answer = self.ok("POST", "/ask", {"question": question, "effort": "quick"})
+        return answer["verdict"], answer["answer"]
+
+    def cli(self, command, *words, cwd=None):
+        return subprocess.run(
+            [BIN / "shoal", "--url", f"http://{self.server.http}", "--api-key",
+             OPERATOR["api-key"], command, self.name, *words],
+            cwd=cwd, check=True, capture_output=True, text=True)
+
+    def chunks_read(self):
+        metrics = str(self.server.ok("GET", "/metrics", headers=OPERATOR))
+        return int(re.search(r"shoal_table_chunks_read_total (\d+)", metrics)[1])
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    with Provider() as provider, Shoald(tmp_path_factory.mktemp("sql") / "data", args=[
+            "--api-key", OPERATOR["api-key"],
+            "--provider", f"{provider.url},generator=big-chat,embedder=word-embed"]) as running:
+        until(lambda: running.ok("GET", "/v1/status", headers=OPERATOR)["providers"][0]["up"],
+              [running])
+        yield running
+
+
+@pytest.fixture
+def c(server, request):
+    tables = Tables(server, request.node.name[:60])
+    tables.ok("PUT", "", {"embedder": "word-embed"})
+    return tables
+
+
+def test_the_list_has_names_types_and_sources(c):
+    c.put({"books/2025 Aufträge.md": "# Open\n\n" + markdown(
+        "Order,Due date,Net amount,Net amount\nA1,4 March 2025,$5.50,1\nA2,5 March 2025,$7,2"),
+        "prose.md": "# Notes\n\nNo table.", "a/fees.md": FEES, "b/fees.md": FEES})
+    listed = c.listed()
+    assert list(listed) == ["_2025_auftrage", "a_fees", "b_fees"]
+    table = listed["_2025_auftrage"]
+    assert [(x["name"], x["type"], x.get("unit"), x["examples"][0]) for x in table["columns"]] == [
+        ("order_", "text", None, "A1"), ("due_date", "date", None, "2025-03-04"),
+        ("net_amount", "number", "$", "5.5"), ("net_amount_2", "number", None, "1")]
+    assert table["sources"] == [{"table": "_2025_auftrage", "document": "books/2025 Aufträge.md",
+                                 "sheet": "Open", "line": 5, "rows": 2}]
+    assert c.sql("SELECT *, _sheet, _line FROM _2025_auftrage WHERE due_date > '2025-03-04'")[
+        "rows"] == [["A2", "2025-03-05", 7, 2, "Open", 6]]
+    assert c.ok("POST", "/tables", {"limit": 2})["next_offset"] == "b_fees"
+    assert list(c.listed(offset="b_fees")) == ["b_fees"]
+
+
+def test_money_adds_exactly_and_without_totals(c):
+    c.put({"fees": FEES + "Total,30.30\n"})
+    result = c.sql("SELECT sum(fee), sum(fee) = 30.3 FROM fees")
+    assert result["rows"] == [[30.3, 1]] and "total rows (1) are left out" in result["warnings"][0]
+    assert c.one("SELECT boat FROM fees WHERE _total") == "Total"
+
+
+def test_unread_cells_and_unlike_units_are_told(c):
+    c.put({"fees": "Boat,Fee\nTern,$1\nPike,€2\nSwan,$4\nOtter,ask Ada\nGull,$8\n"})
+    unread, units = c.sql("SELECT sum(fee) FROM fees")["warnings"]
+    assert '(1), such as "ask Ada"' in unread and "different units" in units
+    assert c.one("SELECT fee__text FROM fees WHERE fee IS NULL") == "ask Ada"
+    assert c.one("SELECT sum(fee) FROM fees WHERE fee__unit = '$'") == 13
+    assert c.sql("SELECT boat FROM fees")["warnings"] == []
+
+
+def test_lookups_and_joins_compare_as_sqlite_does(c):
+    c.put({"fees": FEES, "boats": "Boat,Seats\nPike,2\nTern,6\nSwan,6\n"})
+    assert c.one("SELECT sum(fee) FROM fees JOIN boats USING (boat) WHERE seats = '6'") == 10.1
+    for where, count in (("boat = 'pike' COLLATE NOCASE", 1), ("seats IN (2.0, 6)", 3),
+                         ("boat = 'Pike' OR seats = 6", 3), ("boat LIKE '%N'", 2),
+                         ("replace(boat, 'P', 'B') = 'Bike'", 1)):
+        assert c.one(f"SELECT count(*) FROM boats WHERE {where}") == count, where
+
+
+def test_monthly_files_are_one_table_and_a_copy_counts_once(c):
+    c.put({"export-1.md": export(1)})
+    assert c.one("SELECT sum(amount) FROM export") == 33
+    c.put({**{f"export-{m}.md": export(m) for m in range(2, 8)},
+           "export-3 (1).md": export(3), "Copy of export-4.md": export(4)})
+    listed = c.listed()
+    assert (listed["export"]["rows"], listed["export_3_1"]["copy_of"]) == (21, "export_3")
+    assert c.sql("SELECT sum(amount), count(DISTINCT _document) AS n FROM export") == {
+        "columns": ["sum(amount)", "n"], "rows": [[861, 7]], "truncated": False, "warnings": []}
+    assert c.one("SELECT sum(amount) FROM export_2") == 63
+    for question, total in ("in 2025", 861), ("in April 2025", 123), ("in export-2", 63):
+        verdict, answer = c.ask(f"What is the total amount {question}?")
+        assert verdict == "verified" and f" {total} " in answer, answer
+
+
+def test_editions_are_not_added_in_an_answer(c):
+    later = export(1) + "2025-02-02,Mill Bakery,100\n"
+    c.put({"ledger-2025-01-31.md": export(1), "ledger-2025-02-28.md": later,
+           "fees v1.md": FEES, "fees v2.md": FEES + "Swan,1\n"})
+    assert {name: t.get("may_overlap") for name, t in c.listed().items()} == {
+        "fees_v1": None, "fees_v2": None, "ledger": True}
+    assert "may repeat" in c.sql("SELECT count(*) FROM ledger")["warnings"][0]
+    verdict, answer = c.ask("What is the total amount?")
+    assert verdict != "verified" and "166" not in answer
+
+
+def test_months_without_dates_are_chosen_by_name_and_added_with_a_doubt(c):
+    c.put({"fees.md": "".join(f"# {month}\n\n" + markdown(f"Boat,Fee\nTern,{n}\nPike,100") + "\n"
+                              for n, month in enumerate(("January", "February", "March"), 1))})
+    assert c.one("SELECT sum(fee) FROM fees WHERE _sheet <> 'March'") == 203
+    verdict, answer = c.ask("What is the total fee in February?")
+    assert verdict == "verified" and " 102 " in answer, answer
+    verdict, answer = c.ask("What is the total fee?")
+    assert verdict == "unverified" and " 306 " in answer and "may repeat" in answer, answer
+
+
+def test_only_one_select_is_run(c, tmp_path):
+    c.put({"fees": FEES})
+    for query in ("DELETE FROM fees", "CREATE TABLE t(x)", "PRAGMA temp_store = FILE", "BEGIN",
+                  f"ATTACH '{tmp_path}/a' AS a", f"VACUUM INTO '{tmp_path}/b'", "-- nothing", "",
+                  f"SELECT load_extension('{tmp_path}/c')", "SELECT fts3_tokenizer('simple')",
+                  "SELECT * FROM pragma_database_list", "SELECT * FROM sqlite_stmt",
+                  "SELECT 1; SELECT 2", "EXPLAIN SELECT 1"):
+        assert "query: " in c.refusal(query), query
+    assert not list(tmp_path.iterdir())
+    assert "fees has boat fee" in c.refusal('SELECT "price" FROM fees')
+    assert c.one("select count(*) from FEES; -- all") == 2
+
+
+def test_a_query_over_a_bound_is_refused(c):
+    assert "was stopped" in c.refusal(FOREVER + "SELECT count(*) FROM n", "?timeout=1")
+    assert "MiB of memory" in c.refusal(FOREVER + "SELECT zeroblob(200000 + i) FROM n ORDER BY -i")
+    assert "result has more" in c.refusal(FOREVER + "SELECT hex(zeroblob(100000)) FROM n")
+    assert "a value" in c.refusal("SELECT zeroblob(1000000)")
+    assert "too long" in c.refusal("SELECT trim(hex(zeroblob(9000)), hex(zeroblob(9000)))")
+    result = c.sql(FOREVER + "SELECT i FROM n", limit=2)
+    assert (result["rows"], result["truncated"]) == ([[1], [2]], True)
+
+
+def test_a_second_query_parses_nothing(c, tmp_path):
+    count = rounds(40000, 100000)
+    (tmp_path / "sales.csv").write_text(sales(count))
+    c.cli("ingest", "sales.csv", cwd=tmp_path)
+    assert c.ok("GET", "/documents/sales.csv")["next_offset"] == 1  # It has several parts.
+    before = c.chunks_read()
+    assert c.listed()["sales"]["rows"] == count
+    total = sum(i % 97 for i in range(count))
+    assert c.sql("SELECT sum(amount), max(_line) FROM sales")["rows"] == [[total, count + 1]]
+    read = c.chunks_read()
+    assert c.one("SELECT count(*) FROM sales a JOIN sales b USING (sale)") == count
+    assert c.one("SELECT count(*) FROM sales", filter=only("chunk", range={"gte": 0})) == count
+    assert f"{total:,}" in c.ask("What is the total amount?")[1]
+    assert before < read == c.chunks_read()
+
+
+def test_the_cache_follows_every_change(c):
+    count = "SELECT count(*) FROM sales"
+    second = only("chunk", match={"value": 1})
+    c.put({"sales": sales(90)})
+    assert c.one(count) == 90
+    snapshot = c.ok("POST", "/snapshots", prefix="")["name"]
+    c.put({"sales": sales(80)})
+    assert c.one(count) == 80
+
+    c.points("payload", payload={"hidden": True}, filter=second)
+    shown = c.sql(count, filter={"must_not": [{"key": "hidden", "match": {"value": True}}]})
+    assert shown["rows"] < [[c.one(count)]] == [[80]] and "could be read" in shown["warnings"][0]
+    [point] = c.ok("POST", "/points/scroll", {"filter": second}, prefix="")["points"]
+    c.points("payload", payload={"text": point["payload"]["text"].replace("Shop 3", "Shop X")},
+             filter=second)
+    assert c.one(count + " WHERE shop = 'Shop X'") > 0
+    c.points("delete", filter=second)
+    assert c.sql(count) == shown
+
+    c.ok("PUT", "/snapshots/recover?wait=true", prefix="",
+         body={"location": f"file://{c.server.data}/snapshots/{c.name}/{snapshot}"})
+    assert c.one(count) == 90
+    c.ok("POST", "/documents/erase", {"documents": ["sales"]})
+    assert "no such table" in c.refusal(count) and not c.listed()
+
+
+def test_callers_have_only_their_own_tables(c, server):
+    keys = [token({"access": [{"collection": c.name, "access": "rw", "payload": {"user": 1}}]})]
+    for tenant in "ada", "bo":
+        server.ok("PUT", f"/v1/tenants/{tenant}", {}, headers=OPERATOR)
+        keys.append(server.ok("POST", f"/v1/tenants/{tenant}/keys", {}, headers=OPERATOR)["key"])
+    callers = [Tables(server, c.name, {"api-key": key}) for key in keys]
+    for month, caller in enumerate(callers, 1):
+        assert "no such table" in caller.refusal("SELECT * FROM export")
+        caller.put({"export": export(month)})
+    assert [(t.get("tenant"), t["rows"]) for t in c.listed().values()] == [
+        (None, 3), ("ada", 3), ("bo", 3)]
+    assert [c.one(f"SELECT max(amount) FROM {name}") for name in c.listed()] == [11, 21, 31]
+    assert [x.one("SELECT max(amount) FROM export") for x in callers] == [11, 21, 31]
+    assert c.cli("sql", "SELECT max(amount) m FROM export", "--tenant", "bo").stdout == "m\n31\n"
+
+
+def test_shard_keys_keep_their_tables_apart(server):
+    c = Tables(server, "keyed")
+    c.ok("PUT", "", {"embedder": "word-embed", "sharding_method": "custom"})
+    for month, key in enumerate(("north", "south"), 1):
+        c.ok("PUT", "/shards", {"shard_key": key}, prefix="")
+        c.put({"export": export(month)}, shard_key=key)
+    assert [c.one(f"SELECT max(amount) FROM {name}") for name in c.listed()] == [11, 21]
+    assert c.one("SELECT sum(amount) FROM export", shard_key="south") == 63
+
+
+def test_strict_mode_holds(c):
+    c.ok("PATCH", "", {"strict_mode_config": {
+        "enabled": True, "max_query_limit": 5, "unindexed_filtering_retrieve": False}}, prefix="")
+    assert "imit" in c.refusal("SELECT 1", limit=6)
+    assert "ndex" in c.refusal("SELECT 1", limit=5, filter=only("a", match={"value": 1}))
+
+
+def test_a_document_without_blocks_answers_and_the_list_says_that_it_lacks_it(c):
+    c.put({"sales": sales(900)})
+    c.points("payload/delete", keys=["blocks", "tables"], filter={})
+    page = c.ok("POST", "/tables")
+    assert not page["tables"] and "earlier release has stored (1)" in page["warnings"][0]
+    verdict, answer = c.ask("What is the total amount?")
+    assert verdict == "verified" and f"{sum(i % 97 for i in range(900)):,}" in answer, answer
+
+
+def test_the_command_line_prints_tables_and_warnings(c):
+    c.put({"fees.md": FEES + "Total,30.30\n"})
+    assert [line.split() for line in c.cli("tables").stdout.splitlines()] == [
+        ["fees:", "2", "rows", "from", "fees.md"], ["boat", "text", "Tern", "Pike"],
+        ["fee", "number", "10.1", "20.2"]]
+    done = c.cli("sql", "SELECT * FROM fees", "--limit", "1")
+    assert done.stdout.split() == ["boat", "fee", "Tern", "10.1"]
+    assert "total rows" in done.stderr and "more rows" in done.stderr
