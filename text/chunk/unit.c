@@ -332,7 +332,7 @@ static void mark_leads(struct unit_cutter *c)
 static bool put_text(struct unit_cutter *c, struct unit u, struct slice text, bool must_stay_whole)
 {
     text = line_strip(text, " \t\n");
-    if (line_has_only(text, "\r")) {
+    if (text.len == 0 || line_has_only(text, "\r")) {
         return true;
     }
     const enum block_kind kind = c->document->blocks[u.block].kind;
