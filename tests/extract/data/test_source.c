@@ -10,12 +10,12 @@ static void test_functions_stay_whole(void **state)
         SLICE_LIT("#!/usr/bin/python3\nimport os\n\n# Adds.\ndef add(a, b):\n    c = a\n\n"
                   "    return c + b\n\n\ndef no():\n    pass\n"),
         "<title>src/a.py</title>\n"
-        "<pre data-line=\"1\">\n#!/usr/bin/python3\nimport os</pre>\n"
-        "<pre data-line=\"4\">\n# Adds.\ndef add(a, b):\n    c = a\n\n    return c + b</pre>\n"
-        "<pre data-line=\"11\">\ndef no():\n    pass</pre>\n");
+        "<pre data-line=\"1\">\n#!/usr/bin/python3\nimport os\n\n"
+        "# Adds.\ndef add(a, b):\n    c = a\n\n    return c + b\n\n\n"
+        "def no():\n    pass</pre>\n");
     check_converted("a.js", SLICE_LIT("f({\r\n  a: 1 < 2,\r\n\r\n});\r\n\r\ng()"),
-                    "<title>a.js</title>\n<pre data-line=\"1\">\nf({\n  a: 1 &lt; 2,\n\n});</pre>\n"
-                    "<pre data-line=\"6\">\ng()</pre>\n");
+                    "<title>a.js</title>\n<pre data-line=\"1\">\nf({\n  a: 1 &lt; 2,\n\n});\n"
+                    "\ng()</pre>\n");
 }
 
 static void test_names_of_files(void **state)

@@ -145,7 +145,7 @@ static void test_what_is_no_mail(void **state)
                   "From: A\nDate: B\nSubject: C\n\n+x\n"),
         "<title>a.patch</title>\n<pre data-line=\"1\">\n"
         "From 0123456789012345678901234567890123456789 Mon Sep 17 00:00:00 2001\n"
-        "From: A\nDate: B\nSubject: C</pre>\n<pre data-line=\"6\">\n+x</pre>\n");
+        "From: A\nDate: B\nSubject: C\n\n+x</pre>\n");
 }
 
 static void test_what_is_not_read_gets_a_warning(void **state)
