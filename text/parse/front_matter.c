@@ -1,73 +1,177 @@
-/* Only a few keys are of interest, and people write what no parser of YAML accepts ("title: Larch:
- * a manual"), so this reads lines and not the language: a key at the begin of a line, and behind it
- * a text, a list in brackets, or indented lines. A key that was given indented lines with keys of
- * their own has the value of the first ("author:", "  name: Ada"). What cannot be understood is
- * left out; it is never text. */
+/* People write what no parser of YAML accepts ("title: Larch: a manual"), so this reads entries and
+ * not the language. An entry is a line with a key or a dash, and the lines indented below it. Its
+ * value is a scalar, a list or an object in brackets, or entries again. What has no key is text.
+ *
+ * Each property is written twice in one pass: as JSON with its types, and as words. */
 #include "text/parse/front_matter.h"
 
 #include "base/json/json.h"
 #include "base/scan.h"
 #include "text/clean.h"
 
-#include <string.h>
-
 #define FRONT_MATTER_BYTES_MAX (64u << 10)
+#define WRITTEN_BYTES_MAX (16 * (size_t)FRONT_MATTER_BYTES_MAX)
+#define DEPTH_MAX 8 /* A deeper value is a string. */
 
 struct front_matter_reader {
-    struct block_writer *writer;
-    struct slice text;
-    size_t at;
-    struct slice key; /* whose lines are read */
-    bool is_skipped;  /* a table of TOML that is not about the document */
-    struct buf value; /* of several lines */
+    struct block_writer *out;
+    bool is_toml;
+    struct slice counted; /* the source up to the last property */
+    uint32_t line;        /* of that property */
+    struct slice name;    /* under which scalars go to metadata__put(); may be empty */
+    struct buf json, words, scalar;
+    struct json_writer w;
 };
 
-static struct slice line_at(struct slice text, size_t at)
+/* --- entries ---------------------------------------------------------------------------------- */
+
+static bool is_long_quote(struct slice s)
 {
-    return slice_make(text.data + at, line_end(text, at) - at);
+    return line_begins(s, "\"\"\"") || line_begins(s, "'''");
 }
 
-/* "key: .." or "key = ..": *key and what stands behind the sign. */
-static bool split_key(struct slice line, struct slice *key, struct slice *rest)
+/* Returns where the quoted text ends that `s` begins with, or 0. */
+static size_t quoted_len(struct slice s)
 {
+    if (is_long_quote(s)) {
+        const char *end = memmem(s.data + 3, s.len - 3, s.data, 3);
+        return end == NULL ? 0 : (size_t)(end - s.data) + 3;
+    }
+    for (size_t at = 1; at < s.len && (s.data[0] == '"' || s.data[0] == '\''); at++) {
+        if (line_begins(line_from(s, at), s.data[0] == '"' ? "\\" : "''")) {
+            at++;
+        } else if (s.data[at] == s.data[0]) {
+            return at + 1;
+        }
+    }
+    return 0;
+}
+
+/* Returns where the first comma or closing bracket stands outside quotes and brackets. */
+static size_t element_len(struct slice s)
+{
+    size_t open = 0;
+    for (size_t at = 0; at < s.len; at++) {
+        const char c = s.data[at];
+        if (open == 0 && (c == ',' || c == ']' || c == '}')) {
+            return at;
+        }
+        open += (size_t)((c == '[' || c == '{') - (c == ']' || c == '}'));
+        if (at == 0 || strchr(" \t\n[{,=", s.data[at - 1]) != NULL) {
+            const size_t quoted = quoted_len(line_from(s, at));
+            at += quoted - (quoted > 0);
+        }
+    }
+    return s.len;
+}
+
+static bool is_item(struct slice s)
+{
+    return line_begins(s, "-") && (s.len == 1 || line_has_blank(s, 1));
+}
+
+/* Skips white space and comments. */
+static struct slice skip_blanks(struct slice s)
+{
+    for (s = line_from(s, line_indent(s)); line_begins(s, "#"); s = line_from(s, line_indent(s))) {
+        s = line_from(s, line_end(s, 0));
+    }
+    return s;
+}
+
+/* Splits "key: value", "key = value", or a table of TOML. False leaves the results as they are. */
+static bool split_key(bool is_toml, struct slice entry, struct slice *key, struct slice *value)
+{
+    const size_t end = line_end(entry, 0);
+    size_t at = is_toml && line_begins(entry, "[") ? end : quoted_len(entry);
+    while (at < end && !line_begins(line_from(entry, at), is_toml ? "=" : " = ") &&
+           !(entry.data[at] == ':' && (at + 1 == end || line_has_blank(entry, at + 1)))) {
+        at++;
+    }
+    const bool is_bracket = line_begins(entry, "[") || line_begins(entry, "{");
+    if (at == 0 || is_item(entry) || (is_bracket ? !is_toml : at >= end)) {
+        return false;
+    }
+    *key = line_strip(slice_make(entry.data, at), " \t\r\"'[]");
+    *value = line_from(entry, at >= end ? at : at + 1 + (entry.data[at] == ' '));
+    return true;
+}
+
+/* Takes an entry off *rest, which begins with one and lies behind a newline of the source. */
+static struct slice take_entry(bool is_toml, struct slice *rest)
+{
+    const struct slice all = *rest;
+    const bool is_table = is_toml && all.data[0] == '[';
+    struct slice key;
+    struct slice value;
+    size_t column = 0;
     size_t end = 0;
-    while (end < line.len && strchr(":= \t\r", line.data[end]) == NULL) {
-        end++;
+    while (*(all.data - column - 1) != '\n') {
+        column++;
     }
-    size_t sign = end;
-    while (sign < line.len && (line.data[sign] == ' ' || line.data[sign] == '\t')) {
-        sign++;
+    if (!is_table && split_key(is_toml, all, &key, &value) && is_long_quote(line_trim(value))) {
+        end = (size_t)(line_trim(value).data - all.data) + quoted_len(line_trim(value));
     }
-    bool is_key = sign < line.len && end > 0 && strchr("#[{-\"'", line.data[0]) == NULL &&
-                  (line.data[sign] == '=' ||
-                   (line.data[sign] == ':' &&
-                    (sign + 1 == line.len || (unsigned char)line.data[sign + 1] <= ' ')));
-    *key = slice_make(line.data, end);
-    *rest = is_key ? line_trim(slice_make(line.data + sign + 1, line.len - sign - 1)) : line;
-    return is_key;
+    for (end = line_end(all, end); end < all.len; end = line_end(all, end + 1)) {
+        const struct slice line = line_from(slice_make(all.data, line_end(all, end + 1)), end + 1);
+        const struct slice words = skip_blanks(line);
+        const bool is_below = line_indent(line) > column || words.len == 0 ||
+                              strchr(is_toml ? "]}\"'" : "]}", words.data[0]) != NULL ||
+                              (is_item(words) && !is_item(all));
+        if (is_table ? line_begins(line, "[") : !is_below) {
+            break;
+        }
+    }
+    *rest = skip_blanks(line_from(all, end));
+    return slice_make(all.data, end);
 }
 
-/* --- values --------------------------------------------------------------------------------- */
+/* --- values ----------------------------------------------------------------------------------- */
 
-static void put(struct front_matter_reader *r, struct slice value)
+static void put_words(struct front_matter_reader *r, struct slice text)
 {
-    if (slice_is(r->key, "title")) {
-        struct buf clean;
-        buf_init(&clean, 4 * value.len + 1);
-        clean_line(value, &clean);
-        r->writer->failed = r->writer->failed != SHOAL_OK ? r->writer->failed : clean.failed;
-        block_writer_title(r->writer, buf_slice(&clean));
-        buf_release(&clean);
+    if (r->words.len > 0 && !line_ends_with_any(buf_slice(&r->words), " ")) {
+        buf_append_str(&r->words, ", ");
+    }
+    clean_line(line_begins(text, "[[") ? line_strip(text, "[]") : text, &r->words);
+}
+
+/* A scalar without quotes is a number or a boolean if it is one in JSON. So 007 stays a string, as
+ * a date does, which filters compare as such. */
+static void put_scalar(struct front_matter_reader *r, struct slice text, bool is_plain)
+{
+    static const char *const booleans[] = { "true", "false" };
+    struct json_doc *doc = NULL;
+    r->scalar.len = 0;
+    clean_line(text, &r->scalar);
+    text = buf_slice(&r->scalar);
+    if (is_plain && (text.len == 0 || line_is_one_of(text, "null ~"))) {
+        json_put_null(&r->w);
+        return;
+    }
+    if (is_plain && WORD_IS_AMONG(text, booleans)) {
+        json_put_bool(&r->w, line_begins(text, "t"));
+    } else if (is_plain && text.len < SLICE_DECIMAL_MAX && line_has_only(text, "-.0123456789") &&
+               json_parse(text, &doc, NULL) == SHOAL_OK) {
+        json_put_raw(&r->w, text);
     } else {
-        metadata__put(&r->writer->metadata, r->key, value);
+        json_put_string(&r->w, text);
+    }
+    json_free(doc);
+    metadata__put(&r->out->metadata, r->name, text);
+    /* Sites list a page's addresses and pictures by the dozen, and they answer nothing. */
+    const bool is_path = line_begins(text, "/") && memchr(text.data, ' ', text.len) == NULL;
+    if (text.len > 0 && (!is_path || slice_is(r->name, "title"))) {
+        put_words(r, text);
     }
 }
 
 /* Escapes between double quotes are those of JSON. Between single ones two stand for one. */
 static void put_quoted(struct front_matter_reader *r, struct slice quoted)
 {
+    const size_t mark = is_long_quote(quoted) ? 3 : 1;
     struct json_doc *doc = NULL;
-    struct slice value = slice_make(quoted.data + 1, quoted.len - 2);
+    struct slice value = slice_make(quoted.data + mark, quoted.len - 2 * mark);
     struct buf single;
     buf_init(&single, quoted.len);
     if (quoted.data[0] == '"' && json_parse(quoted, &doc, NULL) == SHOAL_OK) {
@@ -75,194 +179,172 @@ static void put_quoted(struct front_matter_reader *r, struct slice quoted)
     } else if (quoted.data[0] == '\'') {
         for (size_t i = 0; i < value.len; i++) {
             buf_append_char(&single, value.data[i]);
-            i += value.data[i] == '\'' && i + 1 < value.len && value.data[i + 1] == '\'';
+            i += line_begins(line_from(value, i), "''");
         }
         value = buf_slice(&single);
     }
-    put(r, value);
-    r->value.failed = r->value.failed != SHOAL_OK ? r->value.failed : single.failed;
+    put_scalar(r, value, false);
+    r->json.failed = r->json.failed != SHOAL_OK ? r->json.failed : single.failed;
     buf_release(&single);
     json_free(doc);
 }
 
-/* Where the quoted text that `s` begins with ends; 0: it does not begin with one. */
-static size_t quoted_len(struct slice s)
+static void put_value(struct front_matter_reader *r, struct slice value, bool may_nest);
+
+/* Of an object only the member "name" is an author. */
+static void put_member(struct front_matter_reader *r, struct slice entry)
 {
-    if (s.len < 2 || (s.data[0] != '"' && s.data[0] != '\'')) {
-        return 0;
-    }
-    size_t at = 1;
-    while (at < s.len) {
-        bool doubled = s.data[0] == '\'' && at + 1 < s.len && memcmp(s.data + at, "\'\'", 2) == 0;
-        bool escapes = s.data[0] == '"' && s.data[at] == '\\' && at + 1 < s.len;
-        if (s.data[at] == s.data[0] && !doubled) {
-            break;
-        }
-        at += doubled || escapes ? 2 : 1;
-    }
-    return at < s.len ? at + 1 : 0;
+    const struct slice name = r->name;
+    struct slice value = SLICE_LIT("");
+    (void)split_key(r->is_toml, entry, &entry, &value);
+    json_key_slice(&r->w, entry);
+    put_words(r, entry);
+    buf_append_char(&r->words, ' ');
+    r->name.len = slice_is(entry, "name") ? name.len : 0;
+    put_value(r, value, false);
+    r->name = name;
 }
 
-static void put_scalar(struct front_matter_reader *r, struct slice value)
+/* Writes entries, or what stands between two brackets. */
+static void put_several(struct front_matter_reader *r, struct slice rest, bool is_list,
+                        bool has_commas)
 {
-    value = line_trim(value);
-    if (value.len == 0) {
-        return;
-    }
-    size_t quoted = quoted_len(value);
-    const char *comment = memmem(value.data, value.len, " #", 2);
-    if (quoted > 0) {
-        put_quoted(r, slice_make(value.data, quoted));
-    } else if (value.data[0] != '#') {
-        put(r, comment == NULL ? value : slice_make(value.data, (size_t)(comment - value.data)));
-    }
-}
-
-/* "a, 'b, c', d]" */
-static void put_list(struct front_matter_reader *r, struct slice list)
-{
-    while (list.len > 0 && list.data[0] != ']') {
-        size_t end = quoted_len(list);
-        while (end < list.len && list.data[end] != ',' && list.data[end] != ']') {
-            end++;
-        }
-        put_scalar(r, slice_make(list.data, end));
-        end += end < list.len && list.data[end] == ',';
-        list = line_trim(slice_make(list.data + end, list.len - end));
-    }
-}
-
-/* --- lines ---------------------------------------------------------------------------------- */
-
-/* Does the line belong to the key above? */
-static bool is_below(struct slice line)
-{
-    return line.len == 0 || (unsigned char)line.data[0] <= ' ' || line.data[0] == '-' ||
-           line.data[0] == ']';
-}
-
-/* Items ("- a"), keys of its own ("name: Ada"), or more words of the value. */
-static void read_below(struct front_matter_reader *r, bool is_text)
-{
-    r->value.len = 0;
-    while (r->at < r->text.len && is_below(line_at(r->text, r->at))) {
-        struct slice line = line_at(r->text, r->at);
-        struct slice inner = line_trim(line);
-        struct slice key;
-        r->at += line.len + 1;
-        bool is_item = !is_text && inner.len > 1 && inner.data[0] == '-' && inner.data[1] == ' ';
-        if (is_item) {
-            inner = line_trim(slice_make(inner.data + 1, inner.len - 1));
-        }
-        if (!is_text && split_key(inner, &key, &inner) && !slice_is(key, "name")) {
-            continue;
-        }
-        if (is_item) {
-            put_scalar(r, inner);
+    (is_list ? json_begin_array : json_begin_object)(&r->w);
+    while (rest.len > 0) {
+        const struct slice one = has_commas ? slice_make(rest.data, element_len(rest))
+                                            : take_entry(r->is_toml, &rest);
+        rest = skip_blanks(line_from(rest, has_commas ? one.len + 1 : 0));
+        if (is_list) {
+            put_value(r, line_from(one, is_item(one)), !has_commas);
         } else {
-            buf_append_char(&r->value, ' ');
-            buf_append_slice(&r->value, inner);
+            put_member(r, one);
         }
     }
+    (is_list ? json_end_array : json_end_object)(&r->w);
 }
 
-static void read_value(struct front_matter_reader *r, struct slice rest)
+static struct slice without_comment(struct slice text, size_t from)
 {
-    bool is_block = rest.len > 0 && (rest.data[0] == '|' || rest.data[0] == '>');
-    bool is_long = rest.len > 2 &&
-                   (memcmp(rest.data, "\"\"\"", 3) == 0 || memcmp(rest.data, "'''", 3) == 0);
-    if (rest.len > 0 && rest.data[0] == '[') {
-        const char *end = memchr(rest.data, ']', (size_t)(r->text.data + r->text.len - rest.data));
-        size_t len = end == NULL ? rest.len : (size_t)(end + 1 - rest.data);
-        put_list(r, line_trim(slice_make(rest.data + 1, len - 1)));
-        while (end != NULL && r->text.data + r->at <= end) {
-            r->at += line_at(r->text, r->at).len + 1;
-        }
-    } else if (is_long) {
-        struct slice all = slice_make(rest.data + 3,
-                                      (size_t)(r->text.data + r->text.len - rest.data) - 3);
-        const char *end = memmem(all.data, all.len, rest.data, 3);
-        put(r, slice_make(all.data, end == NULL ? all.len : (size_t)(end - all.data)));
-        while (end != NULL && r->text.data + r->at <= end) {
-            r->at += line_at(r->text, r->at).len + 1;
-        }
-    } else {
-        size_t quoted = quoted_len(rest);
-        read_below(r, is_block || rest.len > 0);
-        if (is_block || rest.len == 0) {
-            put_scalar(r, buf_slice(&r->value));
-        } else if (r->value.len == 0 || quoted > 0) {
-            put_scalar(r, rest);
-        } else {
-            struct buf all;
-            buf_init(&all, 2 * FRONT_MATTER_BYTES_MAX);
-            buf_append_slice(&all, rest);
-            buf_append_slice(&all, buf_slice(&r->value));
-            put_scalar(r, buf_slice(&all));
-            buf_release(&all);
+    for (size_t at = from; at + 1 < text.len; at++) {
+        if (line_has_blank(text, at) && text.data[at + 1] == '#') {
+            return line_trim(slice_make(text.data, at));
         }
     }
+    return text;
 }
 
-static void read_all(struct front_matter_reader *r)
-{
-    while (r->at < r->text.len) {
-        struct slice line = line_at(r->text, r->at);
-        struct slice rest;
-        r->at += line.len + 1;
-        if (line.len > 0 && line.data[0] == '[') { /* Zola's tags are in a table of their own */
-            r->is_skipped = !slice_is(line_trim(line), "[taxonomies]");
-        } else if (split_key(line, &r->key, &rest) && !r->is_skipped) {
-            read_value(r, rest);
-        }
-    }
-}
-
-/* --- where it ends -------------------------------------------------------------------------- */
-
-/* Has the text a key at the begin of its first line that is neither empty nor a comment? */
-static bool begins_with_key(struct slice text)
+/* Entries begin on a line of their own, or with `may_nest` at once, as they do behind a dash. */
+static void put_value(struct front_matter_reader *r, struct slice value, bool may_nest)
 {
     struct slice key;
-    struct slice rest;
-    for (size_t at = 0; at < text.len;) {
-        struct slice line = line_at(text, at);
-        if (line_trim(line).len > 0 && line.data[0] != '#') {
-            return split_key(line, &key, &rest) || line.data[0] == '[';
+    const struct slice text = line_trim(skip_blanks(value));
+    const struct slice plain = without_comment(text, quoted_len(text));
+    const bool has_room = text.len > 0 && r->w.depth < DEPTH_MAX;
+    const bool is_link = line_begins(text, "[[") && !r->is_toml;
+    const struct slice whole = line_ends_with_any(text, "]}") ? text : plain;
+    may_nest = has_room && (may_nest || text.data > value.data + line_end(value, 0));
+    if (has_room && (text.data[0] == '[' || text.data[0] == '{') && !is_link &&
+        !line_begins(text, "{{") && line_ends_with_any(whole, "]}")) {
+        put_several(r, skip_blanks(slice_make(whole.data + 1, whole.len - 2)), text.data[0] == '[',
+                    true);
+    } else if (may_nest && (is_item(text) || split_key(r->is_toml, text, &key, &value))) {
+        put_several(r, text, is_item(text), false);
+    } else if (line_is_one_of(line_trim(slice_make(plain.data, line_end(plain, 0))),
+                              "| |- |+ |2 > >- >+ >2")) {
+        put_scalar(r, line_from(text, line_end(text, 0)), false);
+    } else if (plain.len > 0 && quoted_len(plain) == plain.len) {
+        put_quoted(r, plain);
+    } else {
+        put_scalar(r, plain, true);
+    }
+}
+
+/* --- properties ------------------------------------------------------------------------------- */
+
+static void put_property(struct front_matter_reader *r, struct slice key, struct slice value)
+{
+    r->name = key;
+    r->json.len = 0;
+    r->words.len = 0;
+    json_writer_init(&r->w, &r->json);
+    put_value(r, value, false);
+    const struct slice words = line_trim(buf_slice(&r->words));
+    if (slice_is(key, "title")) {
+        block_writer_title(r->out, words);
+        return;
+    }
+    r->scalar.len = 0;
+    clean_line(key, &r->scalar);
+    metadata__property(&r->out->metadata, buf_slice(&r->scalar), buf_slice(&r->json));
+    if (words.len > 0) {
+        const struct written_paragraph p = { .name = buf_slice(&r->scalar),
+                                             .text = words,
+                                             .place = { .line = r->line } };
+        block_writer_paragraph(r->out, &p);
+    }
+}
+
+static void put_properties(struct front_matter_reader *r, struct slice rest)
+{
+    while (rest.len > 0) {
+        if (line_begins(rest, "[taxonomies]")) { /* Zola's tags are in a table of their own. */
+            rest = skip_blanks(line_from(rest, line_end(rest, 0)));
+            continue;
         }
-        at += line.len + 1;
+        struct slice key = SLICE_LIT("");
+        struct slice value = take_entry(r->is_toml, &rest);
+        for (; r->counted.data + r->counted.len < value.data; r->counted.len++) {
+            r->line += r->counted.data[r->counted.len] == '\n';
+        }
+        (void)split_key(r->is_toml, value, &key, &value);
+        put_property(r, key, value);
+    }
+}
+
+/* Moves to the line that ends the front matter. */
+static bool find_end(struct text_lines *lines, struct slice mark)
+{
+    while (lines_next(lines) && (size_t)(lines->line.data - mark.data) <= FRONT_MATTER_BYTES_MAX) {
+        const struct slice line = line_trim(lines->line);
+        if (slice_equal(line, mark) || (mark.data[0] == '-' && slice_is(line, "..."))) {
+            return true;
+        }
     }
     return false;
 }
 
 struct slice front_matter__take(struct slice source, struct block_writer *o)
 {
-    struct slice mark = line_trim(line_at(source, 0));
-    size_t begin = line_at(source, 0).len + 1;
-    size_t end = begin;
-    uint32_t lines = 1;
-    if (!slice_is(mark, "---") && !slice_is(mark, "+++")) {
+    struct text_lines lines = lines_of(source);
+    struct slice key;
+    struct slice value;
+    (void)lines_next(&lines);
+    const struct slice mark = line_trim(lines.line);
+    const char *begin = lines.rest.data;
+    if (!line_is_one_of(mark, "--- +++") || !find_end(&lines, mark)) {
         return source;
     }
-    for (struct slice line = mark; end < source.len; end += line.len + 1) {
-        line = line_at(source, end);
-        lines++;
-        bool is_end = slice_equal(line_trim(line), mark) ||
-                      (mark.data[0] == '-' && slice_is(line_trim(line), "..."));
-        if (is_end || end > FRONT_MATTER_BYTES_MAX) {
-            break;
-        }
-    }
-    struct front_matter_reader r = { .writer = o,
-                                     .text = slice_make(source.data + begin, end - begin) };
-    if (end >= source.len || end > FRONT_MATTER_BYTES_MAX || !begins_with_key(r.text)) {
+    struct front_matter_reader r = {
+        .out = o, .is_toml = mark.data[0] == '+', .counted = { source.data, 0 }, .line = 1
+    };
+    const struct slice text = skip_blanks(slice_make(begin, (size_t)(lines.line.data - begin)));
+    /* Behind an empty line or a heading, words before a colon are prose between two rules. */
+    if (!split_key(r.is_toml, text, &key, &value) ||
+        (text.data != begin && memchr(key.data, ' ', key.len) != NULL)) {
         return source;
     }
-    buf_init(&r.value, 2 * FRONT_MATTER_BYTES_MAX);
-    read_all(&r);
-    o->failed = o->failed != SHOAL_OK ? o->failed : r.value.failed;
-    buf_release(&r.value);
-    o->lines_before = lines - 1; /* the rest begins with the end of the last one */
-    end += line_at(source, end).len;
-    return slice_make(source.data + end, source.len - end);
+    struct buf *const bufs[] = { &r.json, &r.words, &r.scalar };
+    for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
+        buf_init(bufs[i], WRITTEN_BYTES_MAX);
+    }
+    put_properties(&r, text);
+    for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
+        o->failed = o->failed != SHOAL_OK ? o->failed : bufs[i]->failed;
+        buf_release(bufs[i]);
+    }
+    if (o->text.len == 0 && line_is_blank(lines.rest)) { /* or no passage would have the title */
+        block_writer_paragraph(o, &(struct written_paragraph){ .text = buf_slice(&o->title) });
+    }
+    o->lines_before = lines.number - 1; /* The rest begins with the end of the last one. */
+    return line_from(source, (size_t)(lines.line.data - source.data) + lines.line.len);
 }

@@ -6,8 +6,8 @@
 #include "base/slice.h"
 #include "text/parse/block_writer.h"
 
-/* Takes title and metadata from the front matter that the source begins with, and returns the rest;
- * the whole source when there is none. */
+/* Takes the title from the front matter that the source begins with, and writes each other property
+ * into the metadata and as a labelled paragraph. Returns the rest of the source. */
 struct slice front_matter__take(struct slice source, struct block_writer *o);
 
 #endif

@@ -68,10 +68,13 @@ void metadata__init(struct metadata *m)
         m->ranks[i] = NAMES;
     }
     m->tags = 0;
+    m->properties_left_out = 0;
+    buf_init(&m->properties, 2 * METADATA_PROPERTIES_BYTES_MAX);
 }
 
 void metadata__release(struct metadata *m)
 {
+    buf_release(&m->properties);
     for (size_t i = 0; i < METADATA_KEYS; i++) {
         buf_release(&m->values[i]);
     }
@@ -152,6 +155,33 @@ void metadata__put(struct metadata *m, struct slice name, struct slice value)
     add(to, ", ", value);
 }
 
+void metadata__property(struct metadata *m, struct slice name, struct slice json)
+{
+    const size_t rank = rank_of(name);
+    if (name.len == 0 || (rank < NAMES && slice_is(name, keys[names[rank].key]))) {
+        return;
+    }
+    bool has_room = m->properties.len + name.len + json.len <= METADATA_PROPERTIES_BYTES_MAX;
+    for (struct text_lines l = lines_of(buf_slice(&m->properties)); has_room && lines_next(&l);) {
+        has_room = l.number % 2 == 0 || !slice_equal(l.line, name);
+    }
+    if (has_room) {
+        buf_printf(&m->properties, "%.*s\n%.*s\n", (int)name.len, name.data, (int)json.len,
+                   json.data);
+    }
+    m->properties_left_out += !has_room;
+}
+
+static void put_properties(struct json_writer *w, const struct metadata *m)
+{
+    for (struct text_lines l = lines_of(buf_slice(&m->properties)); lines_next(&l);) {
+        (l.number % 2 == 1 ? json_key_slice : json_put_raw)(w, l.line);
+    }
+    if (m->properties_left_out > 0) {
+        json_member_u64(w, "properties_left_out", m->properties_left_out);
+    }
+}
+
 static void put_tags(struct json_writer *w, struct slice lines)
 {
     json_begin_array(w);
@@ -167,9 +197,10 @@ enum shoal_err metadata__finish(struct metadata *m, struct arena *arena, struct 
 {
     struct buf json;
     struct json_writer w;
-    size_t known = 0;
+    size_t known = m->properties.len + m->properties_left_out;
     *out = slice_make(NULL, 0);
     buf_init(&json, SIZE_MAX / 2);
+    json.failed = m->properties.failed;
     json_writer_init(&w, &json);
     json_begin_object(&w);
     for (size_t i = 0; i < METADATA_KEYS; i++) {
@@ -186,6 +217,7 @@ enum shoal_err metadata__finish(struct metadata *m, struct arena *arena, struct 
             json_put_string(&w, value);
         }
     }
+    put_properties(&w, m);
     json_end_object(&w);
     if (known > 0 || json.failed != SHOAL_OK) {
         return buf_keep(&json, arena, out);
