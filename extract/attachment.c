@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#define LOGO_BYTES_MAX (16u << 10)
+
 enum shoal_err attachment__write(struct markup *out, const char *name, const char *type,
                                  struct slice bytes)
 {
@@ -23,6 +25,14 @@ enum shoal_err attachment__write(struct markup *out, const char *name, const cha
                     name == NULL || name[0] == '\0' ? "an attachment" : name, (int)len, reason);
     }
     return rc;
+}
+
+void attachment__warn_picture(struct markup *out, size_t bytes)
+{
+    if (bytes > LOGO_BYTES_MAX) {
+        markup_warn(out, "pictures within its text are not read: if one shows text, save it as a "
+                         "picture file, which OCR reads");
+    }
 }
 
 void attachment__warn_embedded(struct markup *out, size_t count)

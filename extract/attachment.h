@@ -16,5 +16,7 @@ enum shoal_err attachment__write(struct markup *out, const char *name, const cha
                                  struct slice bytes);
 /* Warns of the objects of other programs that a document shows, if there are any. */
 void attachment__warn_embedded(struct markup *out, size_t count);
+/* Warns that a picture within a text is not read, unless it has as few bytes as a logo. */
+void attachment__warn_picture(struct markup *out, size_t bytes);
 
 #endif

@@ -353,6 +353,9 @@ static void write_story(struct doc *d, enum doc_story story)
         if (word_flow__paragraph(&d->flow, &r.paragraph) && tables == 0) {
             markup_paragraphs(d->flow.out, &d->flow.notes);
         }
+        if (r.paragraph.style.role == DOCX_TITLE) {
+            markup_title(d->flow.out, buf_slice(&r.paragraph.text));
+        }
         if (tables > 1 && (format.ends_row || format.ends_inner_cell)) {
             buf_append_str(&d->flow.cell, format.ends_row ? "\n" : " | ");
         } else if (ends_cell && format.ends_row) {
@@ -443,6 +446,11 @@ enum shoal_err compound__doc(struct compound *c, struct markup *out, struct errb
     if (rc == SHOAL_OK) {
         compound__about(c, out);
         attachment__warn_embedded(out, compound__list(c, "ObjectPool", "_", NULL));
+        const struct slice data = line_from(buf_slice(&d.file.data), 0);
+        if (memmem(data.data, data.len, "\x89PNG", 4) != NULL ||
+            memmem(data.data, data.len, "\xFF\xD8\xFF", 3) != NULL) {
+            attachment__warn_picture(out, data.len);
+        }
         rc = doc_file__is_word_95(&d.file) ? write_word_95(&d, why) : write_document(&d);
     }
     doc_file__release(&d.file);

@@ -5,6 +5,7 @@
  * but is still there for review, hidden text and tables of contents are left out. */
 #include "base/mem.h"
 #include "base/scan.h"
+#include "extract/about.h"
 #include "extract/attachment.h"
 #include "extract/encoding.h"
 #include "extract/kind.h"
@@ -12,6 +13,7 @@
 #include "extract/office/margins.h"
 #include "extract/office/office.h"
 #include "extract/office/office_drawing.h"
+#include "extract/office/pasted.h"
 #include "extract/office/word_flow.h"
 #include "extract/prose.h"
 #include "extract/xml.h"
@@ -24,8 +26,9 @@
 #define ARENA_BYTES_MAX (256u << 20)
 #define PARAGRAPHS_MAX 8 /* in one another */
 #define NOTES_MAX 100000
-#define EMU_PER_CM 360000.0
-#define LARGE_PICTURE_CM2 150 /* about a quarter of a page */
+#define TITLE_BYTES_MAX 150
+#define TITLE_HALF_POINTS_MIN 32
+#define POINTS_PER_CM 28.35
 
 struct note {
     long id;
@@ -41,6 +44,7 @@ struct docx_paragraph {
     struct word_paragraph content;
     size_t link_begin;
     const char *link; /* NULL: in none */
+    bool stands_out;  /* It is centred, or in large type. */
 };
 
 struct docx {
@@ -57,10 +61,11 @@ struct docx {
     size_t rows; /* of the outermost table, so far */
     enum grid_cell cell_kind;
     long cell_span;
-    uint32_t page;         /* 0: not known */
-    bool is_page_due;      /* it began within the block under way */
-    bool in_large_drawing; /* that has had no picture yet */
-    size_t large_pictures;
+    uint32_t page;    /* 0: not known */
+    bool is_page_due; /* it began within the block under way */
+    bool has_text;
+    double drawing_cm2; /* of the last drawing */
+    struct pasted_pictures pictures;
 };
 
 /* What was deleted, how things were before they were changed, a second version of a drawing for old
@@ -205,9 +210,28 @@ static void say_note(struct docx *d, struct docx_paragraph *p, const struct note
 
 /* --- paragraphs ------------------------------------------------------------------------------- */
 
+static void write_pictures(struct docx *d)
+{
+    if (d->pictures.written < d->pictures.len) {
+        word_flow__end_code(&d->flow);
+    }
+    pasted__write(&d->pictures, d->drawings, d->flow.out);
+}
+
+/* People who know no styles set their first line apart. */
+static bool is_title(const struct docx *d, const struct docx_paragraph *p)
+{
+    const struct slice text = line_trim(buf_slice(&p->content.text));
+    return p->content.style.role == DOCX_TITLE ||
+           (!d->has_text && p->stands_out && d->depth == 0 && d->flow.tables == 0 &&
+            p->content.style.list == 0 && p->content.style.heading == 0 &&
+            text.len <= TITLE_BYTES_MAX && !line_ends_with_any(text, ".,;:"));
+}
+
 static void tell_page(struct docx *d)
 {
     if (d->is_page_due) {
+        write_pictures(d);
         markup_page(d->flow.out, d->page);
         d->is_page_due = false;
     }
@@ -218,9 +242,23 @@ static void end_paragraph(struct docx *d)
     assert(d->depth > 0); /* expat closes only what was open */
     struct docx_paragraph *p = &d->paragraphs[--d->depth];
     d->run.is_open = d->depth > 0; /* of a text box: back in the run that it hangs in */
+    const bool names_file = is_title(d, p);
+    if (!line_is_blank(buf_slice(&p->content.text))) {
+        if (!d->has_text && p->content.style.heading == 0) { /* Later headings name sections. */
+            markup_untitled(d->flow.out);
+        }
+        d->has_text = true;
+        /* The pictures of a list wait for its end, so that its steps stay together. */
+        if (p->content.style.list == 0 || p->content.style.heading > 0) {
+            write_pictures(d);
+        }
+    }
     if (word_flow__paragraph(&d->flow, &p->content) && d->flow.tables == 0 && d->depth == 0) {
         markup_paragraphs(d->flow.out, &d->flow.notes);
         tell_page(d);
+    }
+    if (names_file) {
+        about__title(d->flow.out, buf_slice(&p->content.text));
     }
 }
 
@@ -235,6 +273,7 @@ static void begin_paragraph(struct docx *d, struct xml *xml)
     p->content.style = docx_styles__find(&d->styles, NULL);
     p->content.bold = 0;
     p->link_begin = 0;
+    p->stands_out = false;
     p->link = NULL;
     d->run = (struct docx_run){ .styles = &d->styles };
 }
@@ -318,6 +357,8 @@ static void open_in_run(struct docx *d, struct docx_paragraph *p, struct xml *xm
         say_note(d, p, &d->footnotes, id);
     } else if (strcmp(name, "w:endnoteReference") == 0) {
         say_note(d, p, &d->endnotes, id);
+    } else if (strcmp(name, "w:sz") == 0 && xml__get(xml, "w:val") != NULL) {
+        p->stands_out |= strtol(xml__get(xml, "w:val"), NULL, 10) >= TITLE_HALF_POINTS_MIN;
     } else if (strcmp(name, "w:lastRenderedPageBreak") == 0 && d->page > 0) {
         d->page++;
         d->is_page_due = true;
@@ -335,6 +376,8 @@ static void open_in_paragraph(struct docx *d, struct docx_paragraph *p, struct x
         p->content.style = docx_styles__find(&d->styles, value);
     } else if (strcmp(name, "w:outlineLvl") == 0 && value != NULL) {
         p->content.style.heading = value[0] >= '0' && value[0] < '9' ? value[0] - '0' + 1 : 0;
+    } else if (strcmp(name, "w:jc") == 0 && value != NULL) {
+        p->stands_out = strcmp(value, "center") == 0;
     } else if (strcmp(name, "w:numId") == 0 && value != NULL) {
         p->content.style.list = strtol(value, NULL, 10);
     } else if (strcmp(name, "w:ilvl") == 0 && value != NULL) {
@@ -370,27 +413,32 @@ static void write_sign(struct docx_paragraph *p, const char *name, bool is_open)
 static double centimetres(struct xml *xml, const char *name)
 {
     const char *value = xml__get(xml, name);
-    return value == NULL ? 0 : strtod(value, NULL) / EMU_PER_CM;
+    return value == NULL ? 0 : strtod(value, NULL) / PASTED_EMU_PER_CM;
 }
 
-/* A large picture may be a pasted scan. A drawing tells its size before what it holds. */
-static void count_picture(struct docx *d, struct xml *xml, const char *name)
+/* The older kind of drawing, VML, has a style such as "width:415pt;height:2in". */
+static double styled_centimetres(struct xml *xml, const char *property)
+{
+    char *unit = NULL;
+    const char *style = xml__get(xml, "style");
+    const char *found = style == NULL ? NULL : strstr(style, property);
+    const double length = found == NULL ? 0 : strtod(found + strlen(property), &unit);
+    return (unit != NULL && unit[0] == 'i' ? 72 * length : length) / POINTS_PER_CM;
+}
+
+/* A drawing tells its size before what it holds. */
+static void note_picture(struct docx *d, struct xml *xml, const char *name)
 {
     if (strcmp(name, "wp:extent") == 0) {
-        d->in_large_drawing = centimetres(xml, "cx") * centimetres(xml, "cy") >= LARGE_PICTURE_CM2;
-    } else if (strcmp(name, "a:blip") == 0 && d->in_large_drawing) {
-        d->in_large_drawing = false;
-        d->large_pictures++;
-    }
-}
-
-static void warn_of_pictures(struct markup *out, size_t count)
-{
-    if (count > 0) {
-        markup_warn(
-            out,
-            "%zu large %s not read: if %s shows text, save it as a picture file, which OCR reads",
-            count, count == 1 ? "picture is" : "pictures are", count == 1 ? "it" : "one");
+        d->drawing_cm2 = centimetres(xml, "cx") * centimetres(xml, "cy");
+    } else if (strcmp(name, "?:shape") == 0) {
+        d->drawing_cm2 = styled_centimetres(xml, "width:") * styled_centimetres(xml, "height:");
+    } else if (strcmp(name, "a:blip") == 0 || strcmp(name, "?:imagedata") == 0) {
+        const struct office_link *link = office__link(
+            &d->links, xml__get(xml, name[0] == 'a' ? "r:embed" : "r:id"));
+        if (link != NULL && (d->run.format & RUN_HIDDEN) == 0) {
+            pasted__add(&d->pictures, link->target, d->drawing_cm2);
+        }
     }
 }
 
@@ -473,7 +521,7 @@ static void open_element(void *arg, struct xml *xml, const char *name)
     } else if (strncmp(name, "m:", 2) == 0) {
         write_sign(p, name, true);
     } else if (d->run.is_open) {
-        count_picture(d, xml, name);
+        note_picture(d, xml, name);
         open_in_run(d, p, xml, name);
     } else {
         open_in_paragraph(d, p, xml, name);
@@ -608,7 +656,7 @@ static enum shoal_err read_parts(struct docx *d, struct zip *zip, struct errbuf 
     };
     rc = xml__read(zip, part, &reader, why);
     word_flow__end_code(&d->flow);
-    warn_of_pictures(d->flow.out, d->large_pictures);
+    write_pictures(d);
     return rc != SHOAL_OK ? rc : d->flow.rc;
 }
 

@@ -24,6 +24,7 @@ void docx_style__read_name(struct docx_style *style, const char *name)
         style->heading = name[8] - '0';
     } else if (strcasecmp(name, "title") == 0) {
         style->heading = 1;
+        style->role = DOCX_TITLE;
     } else if (strncasecmp(name, "toc ", 4) == 0) {
         style->role = DOCX_CONTENTS;
     }

@@ -16,6 +16,7 @@ enum docx_role {
     DOCX_TEXT,
     DOCX_CODE,     /* its lines stand as they are */
     DOCX_CONTENTS, /* an entry of a table of contents */
+    DOCX_TITLE,
 };
 
 struct docx_style {

@@ -10,6 +10,7 @@
 #include "extract/kind.h"
 #include "extract/office/odf_text.h"
 #include "extract/office/office.h"
+#include "extract/office/pasted.h"
 #include "extract/office/slide.h"
 
 #include <assert.h>
@@ -26,6 +27,7 @@ struct odf_paragraph {
     struct odf_text text;
     unsigned heading; /* level; 0: none */
     bool is_code;
+    bool is_title;
 };
 
 struct odf_list {
@@ -54,6 +56,9 @@ struct odf {
     struct buf cell;
     long repeated; /* times that the cell stands */
     size_t embedded;
+    struct zip *files; /* the archive again: the text is open while its pictures are read */
+    struct pasted_pictures pictures;
+    double frame_cm2; /* 0 once the frame has had its content */
     struct margins margins;
     bool in_margin;
     bool has_sheets;
@@ -113,6 +118,12 @@ static void write_paragraph(struct odf *o, const struct odf_paragraph *p)
         return;
     }
     end_code(o);
+    if (!o->has_slides && (o->lists_len == 0 || p->heading > 0)) {
+        pasted__write(&o->pictures, o->files, o->out);
+    }
+    if (p->is_title) {
+        markup_title(o->out, text);
+    }
     if (p->heading > 0 && !o->has_slides) {
         markup_heading(o->out, p->heading < 6 ? p->heading : 6, text);
     } else if (o->lists_len > 0) {
@@ -164,6 +175,7 @@ static void begin_paragraph(struct odf *o, struct xml *xml, bool is_heading)
     odf_text__reset(&p->text, style.run);
     p->heading = is_heading ? (unsigned)(n > 0 && n < 100 ? n : 1) : style.is_title;
     p->is_code = style.is_code;
+    p->is_title = style.is_title;
 }
 
 /* The number stands in the text, the note behind the paragraph. */
@@ -353,9 +365,21 @@ static bool is_hidden(struct xml *xml, const char *name)
            (hidden != NULL && strcmp(hidden, "true") == 0);
 }
 
+/* Later children of a frame only stand in for its first one. */
+static void note_picture(struct odf *o, struct xml *xml, const char *name)
+{
+    if (strcmp(name, "draw:image") == 0 && !o->in_margin) {
+        pasted__add(&o->pictures, xml__get(xml, "xlink:href"), o->frame_cm2);
+    }
+    o->frame_cm2 = strcmp(name, "draw:frame") == 0
+                       ? length_of(xml, "svg:width") * length_of(xml, "svg:height")
+                       : 0;
+}
+
 static void open_element(void *arg, struct xml *xml, const char *name)
 {
     struct odf *o = arg;
+    note_picture(o, xml, name);
     o->embedded += strcmp(name, "draw:object") == 0 || strcmp(name, "draw:object-ole") == 0;
     if (is_left_out(name) || is_hidden(xml, name)) {
         xml__skip(xml);
@@ -402,6 +426,7 @@ static void close_element(void *arg, const char *name)
         o->shape_text = NULL;
     } else if (strcmp(name, "draw:page") == 0 && o->has_slides && o->rc == SHOAL_OK) {
         o->rc = slide__write(&o->slide, o->page);
+        pasted__write(&o->pictures, o->files, o->out);
     }
     close_in_table(o, name);
 }
@@ -460,6 +485,7 @@ static enum shoal_err read_content(struct odf *o, struct zip *zip, struct errbuf
     const enum shoal_err rc = xml__read(zip, "content.xml", &reader, why);
     attachment__warn_embedded(o->out, o->embedded);
     end_code(o);
+    pasted__write(&o->pictures, o->files, o->out);
     return rc != SHOAL_OK ? rc : o->rc;
 }
 
@@ -510,7 +536,9 @@ enum shoal_err kind__odf(struct slice bytes, struct markup *out, struct errbuf *
     margins__init(&o->margins);
     grid__init(&o->grid);
     enum shoal_err rc = zip__open(bytes, &zip, why);
+    rc = rc == SHOAL_OK ? zip__open(bytes, &o->files, why) : rc;
     rc = rc == SHOAL_OK ? read_parts(o, zip, why) : rc;
+    zip__close(o->files);
     zip__close(zip);
     for (size_t i = 0; i < PARAGRAPHS_MAX; i++) {
         odf_text__release(&o->paragraphs[i].text);

@@ -384,6 +384,10 @@ static enum shoal_err read_streams(struct ppt *p, struct compound *c, struct buf
     }
     compound__about(c, p->slide.out);
     read_document(p, document);
+    if (compound__has(c, "Pictures")) {
+        const bool is_read = compound__read(c, "Pictures", stream, NULL) == SHOAL_OK;
+        attachment__warn_picture(p->slide.out, is_read ? stream->len : SIZE_MAX);
+    }
     return p->rc;
 }
 

@@ -8,6 +8,7 @@
 #include "extract/letter.h"
 #include "extract/office/office.h"
 #include "extract/office/office_drawing.h"
+#include "extract/office/pasted.h"
 #include "extract/office/pptx_place.h"
 #include "extract/office/run.h"
 #include "extract/xml.h"
@@ -45,6 +46,8 @@ struct pptx {
     size_t embedded;
     struct slide slide;
     struct pptx_places places;
+    struct pasted_pictures pictures;
+    const struct office_link *picture; /* of the shape under way; may be NULL */
     /* The paragraph under way. */
     struct buf text;
     unsigned level;
@@ -218,9 +221,14 @@ static void open_frame(struct pptx *p, struct xml *xml, const char *name)
 
 static void open_shape(struct pptx *p, struct xml *xml, const char *name)
 {
-    if (strcmp(name, "p:sp") == 0 || strcmp(name, "p:graphicFrame") == 0) {
+    if (strcmp(name, "p:sp") == 0 || strcmp(name, "p:pic") == 0 ||
+        strcmp(name, "p:graphicFrame") == 0) {
         p->shape = SHAPE_BOX;
         memset(p->numbers, 0, sizeof(p->numbers));
+        p->picture = NULL;
+    } else if (strcmp(name, "a:blip") == 0 && p->shape != SHAPE_OTHER && p->hidden_group == 0 &&
+               !p->is_notes) {
+        p->picture = office__link(&p->slide_links, xml__get(xml, "r:embed"));
     } else if (strcmp(name, "p:nvGrpSpPr") == 0) {
         p->shape = SHAPE_GROUP;
     } else if (strcmp(name, "p:cNvPr") == 0 && is_yes(xml__get(xml, "hidden"))) {
@@ -273,6 +281,10 @@ static void close_element(void *arg, const char *name)
     } else if (strcmp(name, "a:tbl") == 0) {
         p->in_table = false;
         slide__table(&p->slide, &p->grid, p->has_header ? 1 : GRID_LOOK);
+    } else if (strcmp(name, "p:pic") == 0 && p->picture != NULL) {
+        const struct slide_box box = pptx_places__box(&p->places);
+        pasted__add(&p->pictures, p->picture->target,
+                    box.size[0] / PASTED_EMU_PER_CM * box.size[1] / PASTED_EMU_PER_CM);
     } else if (strcmp(name, "p:grpSp") == 0) {
         p->shape = SHAPE_BOX;
         p->hidden_group = p->places.depth < p->hidden_group ? 0 : p->hidden_group;
@@ -354,6 +366,7 @@ static enum shoal_err read_slides(struct pptx *p, struct errbuf *why)
     for (size_t i = 0; i < len && rc == SHOAL_OK && markup_is_wanted(p->out); i++) {
         p->number++;
         rc = read_slide(p, parts[i], why);
+        pasted__write(&p->pictures, p->zip, p->out);
     }
     buf_release(&slides.parts);
     attachment__warn_embedded(p->out, p->embedded);

@@ -33,7 +33,8 @@ static void open_in_transform(struct pptx_places *p, struct xml *xml, const char
 
 void pptx_places__open(struct pptx_places *p, struct xml *xml, const char *name)
 {
-    if (strcmp(name, "p:sp") == 0 || strcmp(name, "p:graphicFrame") == 0) {
+    if (strcmp(name, "p:sp") == 0 || strcmp(name, "p:pic") == 0 ||
+        strcmp(name, "p:graphicFrame") == 0) {
         p->shape = (struct pptx_placeholder){ .index = -1 };
     } else if (strcmp(name, "p:ph") == 0) {
         const char *type = xml__get(xml, "type");

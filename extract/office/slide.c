@@ -273,11 +273,13 @@ enum shoal_err slide__write(struct slide *s, uint32_t number)
     const size_t len = s->shapes.len / sizeof(*shapes);
     const bool has_title = !line_is_blank(buf_slice(&s->title));
     markup_page(s->out, number);
+    if (!has_title) { /* or its text would stand under the title before */
+        buf_printf(&s->title, "Slide %u", number);
+    }
     if (has_title || len > 0) {
-        if (!has_title) { /* or its text would stand under the title before */
-            buf_printf(&s->title, "Slide %u", number);
-        }
         markup_heading(s->out, 1, buf_slice(&s->title));
+    } else { /* The text of its pictures may follow. */
+        markup_heading_resume(s->out, 1, buf_slice(&s->title));
     }
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; i < len; i++) {

@@ -278,12 +278,15 @@ static void test_large_pictures_warn(void **state)
         { "word/document.xml",
           "<w:document " WORD " xmlns:a='" DRAWINGML "main' xmlns:wp='" DRAWINGML
           "wordprocessingDrawing'><w:body><w:p>" DRAWING(SCAN_SIZE, "")
-              DRAWING(LOGO_SIZE, "<a:blip/>")
-                  DRAWING(SCAN_SIZE, "<a:blip/>") "</w:p></w:body></w:document>" },
+              DRAWING(LOGO_SIZE, "<a:blip r:embed='l'/>")
+                  DRAWING(SCAN_SIZE, "<a:blip r:embed='s'/>") "</w:p></w:body></w:document>" },
+        { "word/_rels/document.xml.rels",
+          LINKS(LINK("l", "image", "logo.emf") LINK("s", "image", "scan.emf")) },
+        { "word/scan.emf", "EMF" },
         END
     };
-    check_archive_warns(files, "1 large picture is not read: if it shows text, save it as a "
-                               "picture file, which OCR reads\n");
+    check_archive_warns(
+        files, "word/scan.emf is not read: if it shows text, save it as PNG, which OCR reads\n");
 }
 
 static void test_a_cut_file_is_refused_with_a_remedy(void **state)

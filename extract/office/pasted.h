@@ -1,0 +1,26 @@
+/* Pasted pictures: those within an office file, which may be scans or screenshots. OCR reads each
+ * one once, and what it cannot be given is named in a warning.
+ *
+ * Private to the room. Threads: one. */
+#ifndef SHOAL_EXTRACT_OFFICE_PASTED_H
+#define SHOAL_EXTRACT_OFFICE_PASTED_H
+
+#include "extract/office/office.h"
+
+#define PASTED_MAX 50 /* in one file; each takes about a second */
+#define PASTED_EMU_PER_CM 360000.0
+
+/* All zeros is an empty list. */
+struct pasted_pictures {
+    char parts[PASTED_MAX][OFFICE_PART_MAX];
+    size_t len;
+    size_t written;
+    bool has_more;
+};
+
+/* Notes a picture of the archive, unless it is shown as small as a logo. `part` may be NULL. */
+void pasted__add(struct pasted_pictures *p, const char *part, double area_cm2);
+/* Writes the text of those that were noted since the last call. `zip` must not be reading. */
+void pasted__write(struct pasted_pictures *p, struct zip *zip, struct markup *out);
+
+#endif
