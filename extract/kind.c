@@ -4,6 +4,7 @@
 #include "extract/encoding.h"
 #include "extract/endings.h"
 #include "extract/foreign.h"
+#include "text/encoded.h"
 
 #include <assert.h>
 #include <string.h>
@@ -120,6 +121,18 @@ static struct slice charset_of(const char *type)
     return slice_make(charset, strcspn(charset, "\"; "));
 }
 
+/* Only the reader of Evernote decodes the data in its text. */
+static enum shoal_err convert_words(const struct file_kind *kind, struct slice text,
+                                    struct markup *out, struct errbuf *why)
+{
+    struct buf room;
+    buf_init(&room, text.len);
+    text = kind->convert == kind__evernote ? text : encoded_omit(text, &room);
+    const enum shoal_err rc = room.failed != SHOAL_OK ? room.failed : kind->convert(text, out, why);
+    buf_release(&room);
+    return rc;
+}
+
 static enum shoal_err convert_text(struct slice bytes, const char *type, struct markup *out,
                                    struct errbuf *why)
 {
@@ -137,7 +150,7 @@ static enum shoal_err convert_text(struct slice bytes, const char *type, struct 
     } else if (rc != SHOAL_OK) {
         err_set(why, rc, "%s", reason.text);
     } else {
-        rc = find_text_kind(text, markup_name(out), type)->convert(text, out, why);
+        rc = convert_words(find_text_kind(text, markup_name(out), type), text, out, why);
     }
     buf_release(&room);
     return rc;

@@ -43,7 +43,7 @@ kind_convert_to kind__mail;
 kind_convert_to kind__html, kind__markdown, kind__plain, kind__csv;
 kind_is_it kind__is_source;
 kind_convert_to kind__source, kind__ini, kind__yaml, kind__json, kind__notebook;
-kind_convert_to kind__rst, kind__asciidoc, kind__subtitles;
+kind_convert_to kind__rst, kind__asciidoc, kind__subtitles, kind__evernote;
 kind_is_it kind__is_man, kind__is_gzip, kind__is_svg;
 kind_convert_to kind__man, kind__gzip, kind__latex, kind__svg;
 
@@ -83,32 +83,33 @@ kind_convert_to kind__man, kind__gzip, kind__latex, kind__svg;
     X("ZIP", ".zip", "application/zip", kind__is_zip, kind__zip, false)                           \
     X("PDF", ".pdf", "application/pdf", kind__is_pdf, kind__pdf, false)                           \
     X("RTF", ".rtf", "application/rtf text/rtf", kind__is_rtf, kind__rtf, false)
-#define KIND_TEXTS(X)                                                                            \
-    X("any of these in .gz", ".gz", "application/gzip", kind__is_gzip, kind__gzip, false)        \
-    X("mail (.eml, mbox)", ".eml .emlx .mbox .mht .mhtml", "message/rfc822 application/mbox",    \
-      kind__is_mail, kind__mail, false)                                                          \
-    X("HTML", ".html .htm .xhtml .xht .shtml", "text/html application/xhtml+xml", kind__is_html, \
-      kind__html, true)                                                                          \
-    X("Markdown", ".md .markdown .mdown .mkd .mdx .qmd .rmd", "text/markdown text/x-markdown",   \
-      NULL, kind__markdown, true)                                                                \
-    X("reStructuredText", ".rst .rest", "text/x-rst text/prs.fallenstein.rst", NULL, kind__rst,  \
-      true)                                                                                      \
-    X("AsciiDoc", ".adoc .asciidoc .asc", "text/asciidoc", NULL, kind__asciidoc, true)           \
-    X("manual pages", ".man .mdoc .roff", "text/troff", kind__is_man, kind__man, true)           \
-    X("subtitles (.srt, .vtt)", ".srt .vtt", "text/vtt application/x-subrip", NULL,              \
-      kind__subtitles, true)                                                                     \
-    X("LaTeX", ".tex .ltx .latex", "application/x-latex text/x-tex application/x-tex", NULL,     \
-      kind__latex, true)                                                                         \
-    X("SVG", ".svg", "image/svg+xml", kind__is_svg, kind__svg, true)                             \
-    X("CSV", ".csv .tsv .tab .psv", "text/csv text/tab-separated-values", NULL, kind__csv, true) \
-    X("notebooks (.ipynb)", ".ipynb", "application/x-ipynb+json", NULL, kind__notebook, true)    \
-    X("JSON", JSON_ENDINGS, "application/json application/x-ndjson application/jsonl", NULL,     \
-      kind__json, true)                                                                          \
-    X("settings (INI, TOML)", INI_ENDINGS, "application/toml", NULL, kind__ini, true)            \
-    X("YAML", ".yaml .yml", "application/yaml text/yaml application/x-yaml", NULL, kind__yaml,   \
-      true)                                                                                      \
-    X("source code, SQL, XML, logs", SOURCE_ENDINGS, "text/xml application/xml application/sql", \
-      kind__is_source, kind__source, true)                                                       \
+#define KIND_TEXTS(X)                                                                             \
+    X("any of these in .gz", ".gz", "application/gzip", kind__is_gzip, kind__gzip, false)         \
+    X("mail (.eml, mbox)", ".eml .emlx .mbox .mht .mhtml", "message/rfc822 application/mbox",     \
+      kind__is_mail, kind__mail, false)                                                           \
+    X("HTML", ".html .htm .xhtml .xht .shtml", "text/html application/xhtml+xml", kind__is_html,  \
+      kind__html, true)                                                                           \
+    X("Markdown", ".md .markdown .mdown .mkd .mdx .qmd .rmd", "text/markdown text/x-markdown",    \
+      NULL, kind__markdown, true)                                                                 \
+    X("reStructuredText", ".rst .rest", "text/x-rst text/prs.fallenstein.rst", NULL, kind__rst,   \
+      true)                                                                                       \
+    X("AsciiDoc", ".adoc .asciidoc .asc", "text/asciidoc", NULL, kind__asciidoc, true)            \
+    X("manual pages", ".man .mdoc .roff", "text/troff", kind__is_man, kind__man, true)            \
+    X("Evernote", ".enex", "application/enex+xml", NULL, kind__evernote, true)                    \
+    X("subtitles", ".srt .vtt .ass .ssa", "text/vtt application/x-subrip", NULL, kind__subtitles, \
+      true)                                                                                       \
+    X("LaTeX", ".tex .ltx .latex", "application/x-latex text/x-tex application/x-tex", NULL,      \
+      kind__latex, true)                                                                          \
+    X("SVG", ".svg", "image/svg+xml", kind__is_svg, kind__svg, true)                              \
+    X("CSV", ".csv .tsv .tab .psv", "text/csv text/tab-separated-values", NULL, kind__csv, true)  \
+    X("notebooks (.ipynb)", ".ipynb", "application/x-ipynb+json", NULL, kind__notebook, true)     \
+    X("JSON", JSON_ENDINGS, "application/json application/x-ndjson application/jsonl", NULL,      \
+      kind__json, true)                                                                           \
+    X("settings (INI, TOML)", INI_ENDINGS, "application/toml", NULL, kind__ini, true)             \
+    X("YAML", ".yaml .yml", "application/yaml text/yaml application/x-yaml", NULL, kind__yaml,    \
+      true)                                                                                       \
+    X("source code, SQL, XML, logs", SOURCE_ENDINGS, "text/xml application/xml application/sql",  \
+      kind__is_source, kind__source, true)                                                        \
     X("plain text", ".txt .text", "text/plain", NULL, kind__plain, true)
 
 #define KIND_LIST(X) KIND_FILES(X) KIND_TEXTS(X)

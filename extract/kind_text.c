@@ -1,4 +1,5 @@
 /* Plain text, Markdown and HTML: what text/document.h reads itself. */
+#include "base/scan.h"
 #include "extract/kind.h"
 
 #include <string.h>
@@ -14,6 +15,12 @@ enum shoal_err kind__plain(struct slice bytes, struct markup *out, struct errbuf
 enum shoal_err kind__markdown(struct slice bytes, struct markup *out, struct errbuf *why)
 {
     (void)why;
+    if (line_is_blank(bytes)) { /* People write a whole note into the name of its file. */
+        const char *name = basename(markup_name(out));
+        const char *dot = strrchr(name, '.');
+        markup_plain(out, slice_make(name, dot == NULL ? 0 : (size_t)(dot - name)));
+        return SHOAL_OK;
+    }
     markup_markdown(out, bytes);
     return SHOAL_OK;
 }

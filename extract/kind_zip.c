@@ -4,6 +4,7 @@
  * their ending, since their parts are no documents. */
 #include "base/scan.h"
 #include "extract/attachment.h"
+#include "extract/data/slack.h"
 #include "extract/encoding.h"
 #include "extract/kind.h"
 #include "extract/leftover.h"
@@ -46,8 +47,8 @@ static const char *decode_name(const char *path, struct buf *out)
 }
 
 /* Returns SHOAL_ETOOBIG only for what ends the whole archive, so that a bomb is refused soon. */
-static enum shoal_err write_file(struct zip *zip, size_t number, const char *name,
-                                 struct markup *out, struct errbuf *why)
+static enum shoal_err write_file(struct zip *zip, const struct slack_export *slack, size_t number,
+                                 const char *name, struct markup *out, struct errbuf *why)
 {
     if (zip__size(zip, number) > FILE_BYTES_MAX) {
         markup_warn(out, "%s is not read: it has more than %u MiB; unpack it first", name,
@@ -58,7 +59,9 @@ static enum shoal_err write_file(struct zip *zip, size_t number, const char *nam
     buf_init(&bytes, FILE_BYTES_MAX);
     enum shoal_err rc = zip__read_at(zip, number, &bytes, why);
     if (rc == SHOAL_OK) {
-        rc = attachment__write(out, name, NULL, buf_slice(&bytes));
+        rc = slack__write(slack, name, buf_slice(&bytes), out)
+                 ? SHOAL_OK
+                 : attachment__write(out, name, NULL, buf_slice(&bytes));
     } else {
         markup_warn(out, "%s is not read: %s", name, err_why(why, rc));
     }
@@ -66,7 +69,8 @@ static enum shoal_err write_file(struct zip *zip, size_t number, const char *nam
     return rc;
 }
 
-static enum shoal_err write_files(struct zip *zip, struct markup *out, struct errbuf *why)
+static enum shoal_err write_files(struct zip *zip, const struct slack_export *slack,
+                                  struct markup *out, struct errbuf *why)
 {
     struct buf name;
     size_t read = 0;
@@ -85,7 +89,7 @@ static enum shoal_err write_files(struct zip *zip, struct markup *out, struct er
         }
         rc = decode_name(zip__name(zip, i), &name) == NULL
                  ? SHOAL_ENOMEM
-                 : write_file(zip, i, name.data, out, &reason);
+                 : write_file(zip, slack, i, name.data, out, &reason);
         read += rc == SHOAL_OK;
         is_locked = is_locked || rc == SHOAL_EDENIED;
         if (reason.code == SHOAL_EUNSUPPORTED) {
@@ -122,7 +126,11 @@ enum shoal_err kind__zip(struct slice bytes, struct markup *out, struct errbuf *
                      "this is a ZIP archive of some program; name it .zip to have its files read");
     } else {
         markup_title_file(out);
-        rc = write_files(zip, out, why);
+        struct slack_export slack;
+        slack__init(&slack, zip);
+        markup_fail(out, slack.users.failed);
+        rc = write_files(zip, &slack, out, why);
+        slack__release(&slack);
     }
     zip__close(zip);
     return rc;

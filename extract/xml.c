@@ -5,7 +5,8 @@
 #include <string.h>
 
 #define NAME_BYTES_MAX 64
-#define SEPARATOR '|' /* between a namespace and a name, as expat gives them */
+#define PIECE_BYTES (1u << 20) /* Expat copies what it is given. */
+#define SEPARATOR '|'          /* between a namespace and a name, as expat gives them */
 
 struct xml {
     struct buf *gathers; /* takes the text; NULL: the reader does */
@@ -237,6 +238,19 @@ static enum shoal_err end(struct xml *xml, enum shoal_err rc)
 {
     XML_ParserFree(xml->expat);
     return xml->is_stopped && xml->rc == SHOAL_OK ? SHOAL_OK : rc;
+}
+
+enum shoal_err xml__read_text(struct slice text, const struct xml_reader *reader,
+                              struct errbuf *why)
+{
+    struct xml xml;
+    enum shoal_err rc = begin(&xml, reader);
+    for (size_t at = 0; rc == SHOAL_OK && at < text.len; at += PIECE_BYTES) {
+        const bool is_last = text.len - at <= PIECE_BYTES;
+        rc = parse(&xml, slice_make(text.data + at, is_last ? text.len - at : PIECE_BYTES), is_last,
+                   why);
+    }
+    return end(&xml, rc);
 }
 
 enum shoal_err xml__read(struct zip *zip, const char *name, const struct xml_reader *reader,

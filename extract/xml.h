@@ -31,6 +31,9 @@ struct xml_reader {
  * zip__read(), SHOAL_EPARSE, and what xml__stop() was given. */
 SHOAL_MUST_CHECK enum shoal_err xml__read(struct zip *zip, const char *name,
                                           const struct xml_reader *reader, struct errbuf *why);
+/* Reads a text in memory. SHOAL_EPARSE, SHOAL_ENOMEM, and what xml__stop() was given. */
+SHOAL_MUST_CHECK enum shoal_err xml__read_text(struct slice text, const struct xml_reader *reader,
+                                               struct errbuf *why);
 
 /* The following are for open(), about the element that opens. */
 

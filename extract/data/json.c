@@ -2,13 +2,14 @@
  *
  * An object that is small is one block. In a larger one the small members come first, together;
  * each large one follows under its name as a heading. The elements of an array are records of their
- * own.
+ * own, or the rows of a table if all are flat (json_table.h).
  *
  * A value longer than PARSE_BYTES_MAX is taken apart without being parsed, so that memory does not
  * grow with the file. What is no JSON, such as settings with comments, keeps its lines. */
 #include "base/json/json.h"
 #include "base/buf.h"
 #include "base/scan.h"
+#include "extract/data/json_table.h"
 #include "extract/kind.h"
 
 #include <inttypes.h>
@@ -24,9 +25,11 @@
 
 struct json_parts {
     struct markup *out;
-    struct buf lines; /* of the block under way */
-    struct buf path;  /* of the value under way, "address.city" */
-    unsigned depth;   /* of values that are taken apart without being parsed */
+    struct buf lines;        /* of the block under way */
+    struct buf path;         /* of the value under way, "address.city" */
+    unsigned depth;          /* of values that are taken apart without being parsed */
+    struct json_table table; /* of the last list that was looked at */
+    bool is_in_list;
 };
 
 /* --- small values ----------------------------------------------------------------------------- */
@@ -58,6 +61,17 @@ static bool is_long_series(struct json_value v)
     return true;
 }
 
+static bool is_table(struct json_table *t, struct json_value v)
+{
+    struct json_value element;
+    bool is_flat = json_kind(v) == JSON_ARRAY;
+    t->columns = t->rows = t->cells = 0;
+    for (struct json_iter it = json_iter(v); is_flat && json_next(&it, NULL, &element);) {
+        is_flat = json_table__learn(t, element);
+    }
+    return is_flat && json_table__is_full(t);
+}
+
 /* Takes the value's leaves and bytes off what is left for a block. False when there is not enough.
  */
 static bool fits(struct json_value v, size_t *leaves, size_t *bytes)
@@ -86,6 +100,12 @@ static bool is_small(struct json_value v)
     size_t leaves = BLOCK_LEAVES_MAX;
     size_t bytes = BLOCK_BYTES_MAX;
     return fits(v, &leaves, &bytes);
+}
+
+/* A short list within an outermost object is a table too. Within a record it stays with that. */
+static bool is_block(struct json_parts *w, struct json_value v)
+{
+    return is_small(v) && (w->is_in_list || !is_table(&w->table, v));
 }
 
 static void append_scalar(struct json_value v, struct buf *out)
@@ -182,7 +202,7 @@ static void put_object(struct json_parts *w, struct json_value v, unsigned level
     struct json_value member;
     struct json_iter it = json_iter(v);
     while (json_next(&it, &key, &member)) {
-        if (is_small(member)) {
+        if (is_block(w, member)) {
             buf_append_slice(&w->path, key);
             add_value(w, member);
             w->path.len = 0;
@@ -197,7 +217,7 @@ static void put_object(struct json_parts *w, struct json_value v, unsigned level
     }
     it = json_iter(v);
     while (json_next(&it, &key, &member)) {
-        if (!json_string(member, &text) && !is_small(member)) {
+        if (!json_string(member, &text) && !is_block(w, member)) {
             put_value(w, member, key, level);
         }
     }
@@ -213,15 +233,24 @@ static void put_value(struct json_parts *w, struct json_value v, struct slice na
         markup_heading(w->out, level < HEADINGS_MAX ? level : HEADINGS_MAX, name);
         level++;
     }
-    if (is_small(v)) {
+    if (is_table(&w->table, v)) {
+        json_table__open(&w->table, name, w->out);
+        while (json_next(&it, NULL, &element)) {
+            json_table__row(&w->table, element, w->out);
+        }
+        markup_table_end(w->out);
+    } else if (is_small(v) && json_kind(v) != JSON_OBJECT) {
         add_value(w, v);
         end_block(w);
     } else if (json_kind(v) == JSON_OBJECT) {
         put_object(w, v, level);
     } else if (json_kind(v) == JSON_ARRAY) {
+        const bool was_in_list = w->is_in_list;
+        w->is_in_list = true;
         while (markup_is_wanted(w->out) && json_next(&it, NULL, &element)) {
             put_value(w, element, slice_make("", 0), level);
         }
+        w->is_in_list = was_in_list;
     } else if (json_string(v, &text)) {
         put_long_text(w, slice_make("", 0), text);
     }
@@ -286,6 +315,45 @@ static void go_to(struct text_lines *place, const char *where)
     place->rest = line_from(place->rest, len);
 }
 
+/* Goes through the elements of an array, or through lines. It learns them, or with a `place`
+ * writes them. False: one is no flat record. */
+static bool pass_records(struct json_parts *w, struct slice text, struct text_lines *place)
+{
+    struct slice key;
+    struct text_lines l = lines_of(line_from(text, text.data[0] == '['));
+    bool is_flat = true;
+    while (is_flat &&
+           (text.data[0] == '[' ? next_element(&l.rest, &key, &l.line) : lines_next(&l))) {
+        struct json_doc *doc = NULL;
+        if (line_is_blank(l.line)) {
+            continue;
+        }
+        is_flat = l.line.len <= PARSE_BYTES_MAX && json_parse(l.line, &doc, NULL) == SHOAL_OK &&
+                  (place != NULL || json_table__learn(&w->table, json_root(doc)));
+        if (is_flat && place != NULL) {
+            go_to(place, l.line.data);
+            markup_line(w->out, place->number);
+            json_table__row(&w->table, json_root(doc), w->out);
+        }
+        json_free(doc);
+    }
+    return is_flat;
+}
+
+static bool put_table(struct json_parts *w, struct slice text, struct slice name,
+                      struct text_lines *place)
+{
+    w->table.columns = w->table.rows = w->table.cells = 0;
+    if (!pass_records(w, text, NULL) || !json_table__is_full(&w->table)) {
+        return false;
+    }
+    markup_line(w->out, place->number);
+    json_table__open(&w->table, name, w->out);
+    markup_fail(w->out, pass_records(w, text, place) ? SHOAL_OK : SHOAL_ENOMEM);
+    markup_table_end(w->out);
+    return true;
+}
+
 static void put_text(struct json_parts *w, struct slice text, struct slice name,
                      struct text_lines *place, unsigned level);
 
@@ -299,6 +367,10 @@ static void put_elements(struct json_parts *w, struct slice text, struct slice n
         markup_heading(w->out, level < HEADINGS_MAX ? level : HEADINGS_MAX, name);
         level++;
     }
+    if (text.data[0] == '[' && put_table(w, text, name, place)) {
+        return;
+    }
+    w->is_in_list = true;
     while (markup_is_wanted(w->out) && next_element(&rest, &key, &element)) {
         put_text(w, element, key, place, level);
     }
@@ -335,6 +407,11 @@ static bool is_json(struct slice text)
 static void put_json_lines(struct json_parts *w, struct slice bytes)
 {
     struct text_lines lines = lines_of(bytes);
+    if (bytes.data[0] != '[' &&
+        put_table(w, bytes, SLICE_LIT(""), &(struct text_lines){ .rest = bytes, .number = 1 })) {
+        return;
+    }
+    w->is_in_list = true;
     while (markup_is_wanted(w->out) && lines_next(&lines)) {
         struct json_doc *doc = NULL;
         if (line_is_blank(lines.line)) {

@@ -1,5 +1,6 @@
-/* Subtitles (.srt, .vtt): what is said, as paragraphs of some sentences with the time at which each
- * begins. Subtitles made by machines roll: a line comes again with the next one, and is taken once.
+/* Subtitles (.srt, .vtt, .ass): what is said, as paragraphs of some sentences with the time at
+ * which each begins. Subtitles made by machines roll: a line comes again with the next one, and is
+ * taken once.
  */
 #include "base/buf.h"
 #include "base/scan.h"
@@ -40,7 +41,10 @@ static void append_line(struct subtitles *s, struct slice line)
                                        line.len - at)
                               : NULL;
         if (end == NULL) {
-            buf_append_char(&s->text, line.data[at]);
+            const bool is_break = line.data[at] == '\\' && at + 1 < line.len &&
+                                  line.data[at + 1] == 'N';
+            buf_append(&s->text, is_break ? " " : line.data + at, 1);
+            at += is_break;
             continue;
         }
         struct slice tag = slice_make(line.data + at + 1, (size_t)(end - line.data) - at - 1);
@@ -62,8 +66,7 @@ static void end_paragraph(struct subtitles *s)
     s->text.len = 0;
 }
 
-/* Reads the lines of one subtitle, up to an empty one. */
-static void put_cue(struct subtitles *s, struct text_lines *lines, struct slice time)
+static void begin_cue(struct subtitles *s, const struct text_lines *lines, struct slice time)
 {
     char last = s->text.len > 0 ? s->text.data[s->text.len - 1] : '.';
     if (s->text.len >= PARAGRAPH_BYTES && strchr(".?!", last) != NULL) {
@@ -75,6 +78,34 @@ static void put_cue(struct subtitles *s, struct text_lines *lines, struct slice 
         buf_append_slice(&s->text, time);
         buf_append_char(&s->text, ']');
     }
+}
+
+/* ASS has "Dialogue: layer,begin,end,style,speaker,left,right,bottom,effect,text". */
+static void put_dialogue(struct subtitles *s, const struct text_lines *lines)
+{
+    struct slice fields[9];
+    struct slice text = lines->line;
+    for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+        const char *comma = memchr(text.data, ',', text.len);
+        fields[i] = slice_make(text.data, comma == NULL ? 0 : (size_t)(comma - text.data));
+        text = line_from(text, fields[i].len + (comma != NULL));
+    }
+    const bool is_drawing = memmem(text.data, text.len, "\\p1", 3) != NULL;
+    if (is_drawing || slice_equal(text, s->last)) {
+        return;
+    }
+    begin_cue(s, lines, fields[1]);
+    if (fields[4].len > 0) {
+        buf_printf(&s->text, " %.*s:", (int)fields[4].len, fields[4].data);
+    }
+    append_line(s, text);
+    s->last = text;
+}
+
+/* Reads the lines of one subtitle, up to an empty one. */
+static void put_cue(struct subtitles *s, struct text_lines *lines, struct slice time)
+{
+    begin_cue(s, lines, time);
     while (!line_is_blank(lines_peek(lines))) {
         (void)lines_next(lines);
         struct slice line = line_trim(lines->line);
@@ -96,6 +127,10 @@ enum shoal_err kind__subtitles(struct slice bytes, struct markup *out, struct er
         struct slice time = begin_time(lines.line);
         if (time.len > 0) {
             put_cue(&s, &lines, time);
+        } else if (line_begins(lines.line, "Dialogue:")) {
+            put_dialogue(&s, &lines);
+        } else if (line_is_one_of(lines.line, "[Fonts] [Graphics]")) {
+            markup_warn(out, "its embedded fonts and pictures are left out");
         }
         if (s.text.len > PARAGRAPH_BYTES_MAX / 2) {
             end_paragraph(&s);

@@ -245,6 +245,9 @@ static void put_attachment(struct mail *mail, const struct mime *m, const char *
     struct buf name;
     char full_type[2 * TYPE_BYTES_MAX];
     if (is_noise(mail, m, type)) {
+        if (strncmp(type, "image/", 6) == 0) {
+            attachment__warn_picture(mail->out, mime_body(m, &mail->room).len);
+        }
         return;
     }
     buf_init(&room, ENCODING_TEXT_BYTES_MAX);
@@ -268,8 +271,19 @@ static void put_attachment(struct mail *mail, const struct mime *m, const char *
 
 /* --- parts ------------------------------------------------------------------------------------ */
 
-/* Of a text in two forms the plain one, unless it says next to nothing. */
-static struct mime choose_text(struct slice parts, struct slice boundary)
+/* HTML with pictures is the first part of a multipart/related. */
+static bool has_table(struct mail *mail, struct mime part)
+{
+    struct slice rest = part.body;
+    if (mime_parameter(&part, "Content-Type", "boundary", &mail->value) &&
+        !mime_next(&rest, buf_slice(&mail->value), &part)) {
+        return false;
+    }
+    return mail_text__has_table(mime_body(&part, &mail->room));
+}
+
+/* Of a text in two forms the plain one, unless it says next to nothing or has lost a table. */
+static struct mime choose_text(struct mail *mail, struct slice parts, struct slice boundary)
 {
     char type[TYPE_BYTES_MAX];
     struct mime part;
@@ -284,7 +298,7 @@ static struct mime choose_text(struct slice parts, struct slice boundary)
         }
     }
     bool is_enough = !line_is_blank(plain.body) && plain.body.len > other.body.len / 50;
-    return is_enough || other.body.len == 0 ? plain : other;
+    return other.body.len == 0 || (is_enough && !has_table(mail, other)) ? plain : other;
 }
 
 /* Puts either the texts or the attachments: texts come first, as all behind an attachment would
@@ -315,7 +329,7 @@ static void put_part(struct mail *mail, const struct mime *m, bool wants_texts, 
                     strcmp(type, "multipart/encrypted") == 0 ? "encrypted" : "damaged");
     }
     if (is_readable && wants_texts && strcmp(type, "multipart/alternative") == 0) {
-        part = choose_text(rest, buf_slice(&boundary));
+        part = choose_text(mail, rest, buf_slice(&boundary));
         put_part(mail, &part, true, depth + 1);
     } else {
         while (is_readable && markup_is_wanted(mail->out) &&

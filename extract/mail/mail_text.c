@@ -4,6 +4,7 @@
 #include "base/scan.h"
 #include "extract/encoding.h"
 #include "extract/prose.h"
+#include "text/encoded.h"
 
 static size_t quote_len(struct slice line)
 {
@@ -42,8 +43,31 @@ static bool is_repeated(struct slice signature, struct buf *signatures)
 /* Puts the lines that are quoted, or those that are not, up to the next change. */
 static void put_passage(struct markup *out, struct buf *passage, bool is_quoted)
 {
-    prose__put(out, buf_slice(passage), is_quoted ? "> " : "");
+    struct buf room;
+    buf_init(&room, passage->len);
+    prose__put(out, encoded_omit(buf_slice(passage), &room), is_quoted ? "> " : "");
+    markup_fail(out, room.failed);
+    buf_release(&room);
     passage->len = 0;
+}
+
+bool mail_text__has_table(struct slice html)
+{
+    size_t rows = 0;
+    size_t cells = 0;
+    for (; html.len > 0 && rows < 2; html = line_from(html, 1)) {
+        if (html.data[0] != '<') {
+            continue;
+        }
+        if (line_begins(html, "<table") || line_begins(html, "</table")) {
+            rows = 0;
+        } else if (line_begins(html, "<tr")) {
+            cells = 0;
+        } else if (line_begins(html, "<td") || line_begins(html, "<th")) {
+            rows += ++cells == 2;
+        }
+    }
+    return rows == 2;
 }
 
 void mail_text__write(struct markup *out, struct slice text, enum mail_wrapping wrapping,

@@ -242,24 +242,35 @@ static void unpack_rtf(struct slice packed, struct buf *out)
     }
 }
 
+/* The plain text is taken, unless it has lost a table. RTF may have HTML within it. */
 static void put_body(struct msg *m, const char *storage)
 {
     struct errbuf why = { .code = SHOAL_OK };
-    if (read_text(m, storage, MSG_BODY, &m->value)) {
-        mail_text__write(m->out, buf_slice(&m->value), MAIL_FIXED, NULL);
-    } else if (read_text(m, storage, MSG_HTML, &m->value)) {
-        markup_html(m->out, buf_slice(&m->value));
-    } else if (read_bytes(m, storage, MSG_HTML, MSG_BYTES, &m->stream)) {
-        decode(m, buf_slice(&m->stream), &m->value);
-        markup_html(m->out, buf_slice(&m->value));
-    } else if (read_bytes(m, storage, MSG_RTF, MSG_BYTES, &m->stream)) {
-        buf_reset(&m->value);
-        unpack_rtf(buf_slice(&m->stream), &m->value);
-        if (!kind__is_rtf(buf_slice(&m->value)) ||
-            kind__rtf(buf_slice(&m->value), m->out, &why) != SHOAL_OK) {
-            markup_warn(m->out, "the text of the mail is damaged, and not read");
-        }
+    struct buf rich;
+    buf_init(&rich, COMPOUND_STREAM_BYTES_MAX);
+    if (!read_text(m, storage, MSG_HTML, &rich) &&
+        read_bytes(m, storage, MSG_HTML, MSG_BYTES, &m->stream)) {
+        decode(m, buf_slice(&m->stream), &rich);
     }
+    const bool is_rtf = line_is_blank(buf_slice(&rich)) &&
+                        read_bytes(m, storage, MSG_RTF, MSG_BYTES, &m->stream);
+    if (is_rtf) {
+        buf_reset(&rich);
+        unpack_rtf(buf_slice(&m->stream), &rich);
+    }
+    const struct slice text = buf_slice(&rich);
+    const bool has_table = mail_text__has_table(text) ||
+                           (kind__is_rtf(text) &&
+                            memmem(text.data, text.len, "\\trowd", 6) != NULL);
+    if (!has_table && read_text(m, storage, MSG_BODY, &m->value)) {
+        mail_text__write(m->out, buf_slice(&m->value), MAIL_FIXED, NULL);
+    } else if (!is_rtf && text.len > 0) {
+        markup_html(m->out, text);
+    } else if (is_rtf && (!kind__is_rtf(text) || kind__rtf(text, m->out, &why) != SHOAL_OK)) {
+        markup_warn(m->out, "the text of the mail is damaged, and not read");
+    }
+    markup_fail(m->out, rich.failed);
+    buf_release(&rich);
 }
 
 /* --- attachments ------------------------------------------------------------------------------ */
@@ -299,6 +310,8 @@ static void put_attachment(struct msg *m, const char *storage)
     const bool is_in_text = is_picture && read_text(m, storage, MSG_CONTENT_ID, &m->value);
     if (path_of(path, storage, MSG_DATA, MSG_STORAGE) && compound__has(m->file, path)) {
         put_storage(m, path, &name);
+    } else if (is_in_text && read_bytes(m, storage, MSG_DATA, MSG_BYTES, &m->stream)) {
+        attachment__warn_picture(m->out, m->stream.len);
     } else if (!is_in_text && read_bytes(m, storage, MSG_DATA, MSG_BYTES, &m->stream)) {
         (void)attachment__write(m->out, buf_cstr(&name), buf_cstr(&type), buf_slice(&m->stream));
     } else if (!is_in_text) {

@@ -49,9 +49,11 @@ enum rtf_place {
 struct rtf_group {
     enum rtf_place place;
     int code_page;
-    long fallback;   /* bytes behind a number of Unicode that stand for it */
-    unsigned format; /* see run.h */
-    bool is_link;    /* the text of one */
+    long fallback;         /* bytes behind a number of Unicode that stand for it */
+    unsigned format;       /* see run.h */
+    bool is_link;          /* the text of one */
+    bool is_not_html;      /* Its text only stands in for HTML. */
+    size_t picture_digits; /* from 1; 0: it is no picture */
 };
 
 struct rtf {
@@ -68,6 +70,7 @@ struct rtf {
     struct buf decoded;
     struct margins margins;
     size_t embedded;
+    bool is_html;      /* Outlook has wrapped a mail in RTF, after [MS-OXRTFEX]. */
     bool is_check_box; /* the field under way */
     long tick;         /* its \ffres */
     long default_tick;
@@ -105,6 +108,10 @@ static void put_text(struct rtf *r, struct slice text)
     const struct rtf_group *group = present_group(r);
     struct buf *to = &r->texts[group->place];
     const size_t before = to->len;
+    if (r->is_html) {
+        buf_append(to, text.data, group->is_not_html ? 0 : text.len);
+        return;
+    }
     const bool is_shown = group->place == IN_TEXT || group->place == IN_NOTE ||
                           group->place == IN_MARGIN;
     run__append(to, group->format & (is_shown ? ~0u : RUN_HIDDEN | RUN_DELETED), text);
@@ -156,6 +163,8 @@ static void put_byte(struct rtf *r, char byte)
         end_font(r);
     } else if (present_group(r)->place != IN_NOTHING) {
         buf_append_char(&r->bytes, byte);
+    } else if (present_group(r)->picture_digits > 0) {
+        present_group(r)->picture_digits++;
     }
 }
 
@@ -313,6 +322,7 @@ static void close_group(struct rtf *r)
     if (present_group(r)->is_link) {
         end_link(r);
     }
+    attachment__warn_picture(r->out, present_group(r)->picture_digits / 2);
     r->depth--;
     if (place == IN_STYLES) {
         end_style(r);
@@ -355,7 +365,7 @@ static bool change_place(struct rtf *r, const char *word)
         { "footerr", IN_MARGIN },     { "footerf", IN_MARGIN },    { "info", IN_NOTHING },
         { "nonshppict", IN_NOTHING }, { "bkmkstart", IN_NOTHING }, { "bkmkend", IN_NOTHING },
         { "listtable", IN_NOTHING },  { "revtbl", IN_NOTHING },    { "annotation", IN_NOTHING },
-        { "*", IN_NOTHING },
+        { "htmltag", IN_TEXT },       { "*", IN_NOTHING },
     };
     for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
         if (strcmp(word, places[i].word) == 0) {
@@ -459,6 +469,8 @@ static void note_object(struct rtf *r, const struct rtf_token *token)
 {
     if (strcmp(token->word, "object") == 0) {
         r->embedded++;
+    } else if (strcmp(token->word, "pict") == 0) {
+        present_group(r)->picture_digits = 1;
     } else if (strcmp(token->word, "formfield") == 0) {
         r->is_check_box = false;
         r->tick = TICK_DEFAULT;
@@ -562,6 +574,16 @@ static void read_word(struct rtf *r, const struct rtf_token *token)
     if (change_format(r, token) || change_letters(r, token) || put_sign(r, token->word)) {
         return;
     }
+    r->is_html = r->is_html || strcmp(token->word, "fromhtml") == 0;
+    if (r->is_html) {
+        decode(r);
+        if (strcmp(token->word, "htmlrtf") == 0) {
+            present_group(r)->is_not_html = token->number != 0;
+        } else if (strcmp(token->word, "par") == 0) {
+            put_letter(r, '\n');
+        }
+        return;
+    }
     if (present_group(r)->place == IN_MARGIN && strcmp(token->word, "cell") == 0) {
         put_letter(r, '\n');
     } else if (present_group(r)->place == IN_MARGIN || !change_table(r, token->word)) {
@@ -581,6 +603,10 @@ static enum shoal_err read_all(struct rtf *r, struct slice bytes)
         case RTF_WORD: read_word(r, &token); break;
         case RTF_BYTE: put_byte(r, token.byte); break;
         default:
+            if (r->is_html) {
+                markup_html(r->out, buf_slice(&r->texts[IN_TEXT]));
+                return r->texts[IN_TEXT].failed;
+            }
             r->in_table = false;
             end_paragraph(r);
             end_table(r);

@@ -119,6 +119,8 @@ void html__raised(struct html_walk *w, const GumboNode *node);
 unsigned html__style(const GumboNode *element);
 /* Puts the tick or the value of an <input>, a <select> or a <textarea>. */
 void html__field(struct html_walk *w, const GumboNode *node);
+/* Writes a check box that is no field, and what it holds. False: the element is another. */
+bool html__drawn_box(struct html_walk *w, const GumboNode *node);
 /* Has somebody typed into a field within the node, or ticked one? */
 bool html__is_filled_in(const GumboNode *node);
 /* Is it no element of HTML but a word in angle brackets, as manuals have them for what the reader

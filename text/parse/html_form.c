@@ -88,6 +88,26 @@ static void put_chosen(struct html_walk *w, const GumboNode *node)
     }
 }
 
+/* Notion draws a box by a class. Evernote has an element for it, or a style of the item. */
+bool html__drawn_box(struct html_walk *w, const GumboNode *node)
+{
+    const GumboStringPiece tag = node->v.element.original_tag;
+    const char *class = html__attribute(node, "class");
+    const bool begins_item = node->index_within_parent == 0 && html__is(node->parent, GUMBO_TAG_LI);
+    const char *item = begins_item ? html__attribute(node->parent, "style") : "";
+    if (strncmp(class, "checkbox checkbox-o", strlen("checkbox checkbox-o")) != 0 &&
+        strstr(item, "--en-checked:") == NULL &&
+        !line_begins(slice_make(tag.data, tag.length), "<en-todo")) {
+        return false;
+    }
+    const bool is_ticked = strstr(class, "checkbox-on") != NULL ||
+                           strstr(item, "checked:true") != NULL ||
+                           strcmp(html__attribute(node, "checked"), "true") == 0;
+    buf_append_str(&w->raw, is_ticked ? " ☒ " : " ☐ ");
+    html__walk_children(w, node);
+    return true;
+}
+
 void html__field(struct html_walk *w, const GumboNode *node)
 {
     if (!is_in_text(node)) {

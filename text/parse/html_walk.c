@@ -366,7 +366,9 @@ void html__walk(struct html_walk *w, const GumboNode *node)
             const bool is_closed = node->v.element.original_end_tag.length > 0;
             w->style |= is_closed || !html__is(node, GUMBO_TAG_S) ? html__style(node) : 0;
             w->depth++;
-            walk_element(w, node);
+            if (!html__drawn_box(w, node)) {
+                walk_element(w, node);
+            }
             w->depth--;
             w->style = outer;
         }

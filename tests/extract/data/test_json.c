@@ -64,10 +64,10 @@ static void test_beyond_what_is_parsed(void **state)
     buf_append_str(&text, "]\n}");
     assert_int_equal(convert(&c, "a.json", NULL, buf_slice(&text)), SHOAL_OK);
     assert_non_null(buf_cstr(&c.text));
-    assert_non_null(strstr(c.text.data,
-                           "<h1 data-line=\"2\">users</h1>\n<pre data-line=\"3\">\nid: 0\n"
-                           "name: ]},&quot;</pre>\n<pre data-line=\"4\">\nid: 1\n"));
-    assert_non_null(strstr(c.text.data, "<pre data-line=\"200002\">\nid: 199999\n"));
+    assert_non_null(strstr(
+        c.text.data, "<h1 data-line=\"2\">users</h1>\n<table><thead><tr><th>id<th>name</thead>\n"
+                     "<tr data-line=\"3\"><td>0<td>]},&quot;\n<tr data-line=\"4\"><td>1<td>"));
+    assert_non_null(strstr(c.text.data, "<tr data-line=\"200002\"><td>199999<td>"));
     buf_reset(&text);
     buf_release(&c.text);
 

@@ -369,6 +369,22 @@ static void test_outlook(void **state)
                       "<h1>menu.txt</h1>\n<p>Soup.</p>\n<h1>Earlier</h1>\n<p>At noon?</p>\n");
 }
 
+static void test_outlook_keeps_tables(void **state)
+{
+    (void)state;
+    static const struct compound_entry entries[3] = { { .name = "__substg1.0_1000001F" },
+                                                      { .name = "__substg1.0_10130102" } };
+    struct buf file;
+    struct converted c;
+    pack(&streams[0], "w", "Part\nPrice\nRope\n12");
+    pack(&streams[1], "s", "<table><tr><th>Part<th>Price<tr><td>Rope<td>12</table>");
+    compound_write(&file, entries, streams);
+    assert_int_equal(convert(&c, "file", NULL, buf_slice(&file)), SHOAL_OK);
+    assert_int_equal(count_words(&c, "<td>Rope<td>12"), 1);
+    buf_release(&c.text);
+    buf_release(&file);
+}
+
 static void test_other_compound_files_are_refused(void **state)
 {
     (void)state;
@@ -394,6 +410,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_binary_workbook, setup, teardown),
         cmocka_unit_test_setup_teardown(test_powerpoint_97, setup, teardown),
         cmocka_unit_test_setup_teardown(test_outlook, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_outlook_keeps_tables, setup, teardown),
         cmocka_unit_test_setup_teardown(test_other_compound_files_are_refused, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
