@@ -83,7 +83,8 @@ def compare(program: str, source: str, acorn: bool, verbose: bool) -> None:
     lines = lines_of([program, *paths])
     ours = defaultdict(list)
     for path, name, first, last in (line.split("\t") for line in lines):
-        ours[path, re.split("[.:#]", name)[-1]].append(Definition(path, name, int(first), int(last)))
+        bare = re.split("[.:#]", name)[-1]
+        ours[path, bare].append(Definition(path, name, int(first), int(last)))
     found, ends = 0, []
     for one in wanted:
         named = ours[one.path, one.name]

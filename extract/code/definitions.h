@@ -10,7 +10,7 @@
 
 #include "base/buf.h"
 #include "extract/code/syntax.h"
-#include "text/parse/block_writer.h"
+#include "extract/markup.h"
 
 /* Fills the empty `out` with a struct code_definition for each, whose name lies in the text. Any
  * text gives ranges that nest. SHOAL_ENOMEM, SHOAL_ETOOBIG. */

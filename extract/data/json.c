@@ -25,10 +25,10 @@
 
 struct json_parts {
     struct markup *out;
-    struct buf lines;        /* of the block under way */
-    struct buf path;         /* of the value under way, "address.city" */
-    unsigned depth;          /* of values that are taken apart without being parsed */
-    struct json_table table; /* of the last list that was looked at */
+    struct buf lines;          /* of the block under way */
+    struct buf path;           /* of the value under way, "address.city" */
+    unsigned depth;            /* of values that are taken apart without being parsed */
+    struct json_columns table; /* of the last list that was looked at */
     bool is_in_list;
 };
 
@@ -61,7 +61,7 @@ static bool is_long_series(struct json_value v)
     return true;
 }
 
-static bool is_table(struct json_table *t, struct json_value v)
+static bool is_table(struct json_columns *t, struct json_value v)
 {
     struct json_value element;
     bool is_flat = json_kind(v) == JSON_ARRAY;

@@ -3,7 +3,7 @@
 #define LITERAL_BYTES 32 /* of a number or a boolean */
 
 /* Returns t->columns for a new key. Most records have their keys in one order. */
-static size_t find_column(const struct json_table *t, struct slice key, size_t likely)
+static size_t find_column(const struct json_columns *t, struct slice key, size_t likely)
 {
     size_t column = likely < t->columns && slice_is(key, t->keys[likely]) ? likely : 0;
     while (column < t->columns && !slice_is(key, t->keys[column])) {
@@ -12,7 +12,7 @@ static size_t find_column(const struct json_table *t, struct slice key, size_t l
     return column;
 }
 
-bool json_table__learn(struct json_table *t, struct json_value record)
+bool json_table__learn(struct json_columns *t, struct json_value record)
 {
     bool is_taken[JSON_TABLE_COLUMNS_MAX] = { false };
     struct slice key;
@@ -37,12 +37,12 @@ bool json_table__learn(struct json_table *t, struct json_value record)
     return json_kind(record) == JSON_OBJECT;
 }
 
-bool json_table__is_full(const struct json_table *t)
+bool json_table__is_full(const struct json_columns *t)
 {
     return t->rows > 1 && t->columns > 1 && 3 * t->cells >= t->rows * t->columns;
 }
 
-void json_table__open(const struct json_table *t, struct slice name, struct markup *out)
+void json_table__open(const struct json_columns *t, struct slice name, struct markup *out)
 {
     struct input_cell cells[JSON_TABLE_COLUMNS_MAX];
     for (size_t i = 0; i < t->columns; i++) {
@@ -53,7 +53,7 @@ void json_table__open(const struct json_table *t, struct slice name, struct mark
                      &(struct input_row){ .cells = cells, .len = t->columns, .is_head = true });
 }
 
-void json_table__row(const struct json_table *t, struct json_value record, struct markup *out)
+void json_table__row(const struct json_columns *t, struct json_value record, struct markup *out)
 {
     struct input_cell cells[JSON_TABLE_COLUMNS_MAX];
     struct buf literals; /* It never moves, since cells point into it. */

@@ -15,18 +15,18 @@
 #define JSON_TABLE_TEXT_BYTES 1000 /* A record with a longer text is a document, and no row. */
 
 /* It has no records when its three counts are zero. */
-struct json_table {
+struct json_columns {
     char keys[JSON_TABLE_COLUMNS_MAX][JSON_TABLE_KEY_BYTES];
     size_t columns, rows, cells;
 };
 
 /* False: the value is no flat record, and so the list is no table. */
-bool json_table__learn(struct json_table *t, struct json_value record);
+bool json_table__learn(struct json_columns *t, struct json_value record);
 /* Returns whether the records have enough in common to be a table. */
-bool json_table__is_full(const struct json_table *t);
+bool json_table__is_full(const struct json_columns *t);
 /* Writes the head. The caller ends the table. */
-void json_table__open(const struct json_table *t, struct slice name, struct markup *out);
+void json_table__open(const struct json_columns *t, struct slice name, struct markup *out);
 /* Writes a record that was learnt. */
-void json_table__row(const struct json_table *t, struct json_value record, struct markup *out);
+void json_table__row(const struct json_columns *t, struct json_value record, struct markup *out);
 
 #endif

@@ -191,6 +191,20 @@ def test_documents_are_listed_page_by_page_without_their_chunks(server):
     assert info["payload_schema"]["chunk"]["data_type"] == "integer"  # which finds the heads
 
 
+def test_front_matter_is_filtered_by_its_types(server):
+    notes = {"a": "status: paused\nbudget: 1200\ndue: 2025-03-04\npaid: true\nwho: [Ada, Bo]",
+             "b": "status: done\nbudget: 90\ndue: 2024-12-01\npaid: false\nwho: [Ada]"}
+    put(server, *({"id": name, "type": "text/markdown", "text": f"---\n{note}\n---\nOak."}
+                  for name, note in notes.items()))
+    for key, condition in {"status": {"match": {"value": "paused"}},
+                           "budget": {"range": {"gt": 100}},
+                           "due": {"range": {"gte": "2025-01-01T00:00:00Z"}},
+                           "paid": {"match": {"value": True}},
+                           "who": {"match": {"value": "Bo"}}}.items():
+        only = {"must": [{"key": f"metadata.{key}", **condition}]}
+        assert [d["id"] for d in listed(server, filter=only)] == ["a"], key
+
+
 def test_a_document_is_shown_by_its_id(server):
     name = "notes/a b?#%.txt"
     put(server, {"id": name, "text": "# Top\n\nSome words.", "type": "text/markdown"})

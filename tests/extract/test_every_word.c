@@ -267,6 +267,10 @@ static const struct sample samples[] = {
         ".@\n|===\n|^ |@\n\n|@ |~\n|===\n" },
     { "a.man", .text = ".TH @ 1\n.SH ~\n@\n.SS \"^\"\n.B @\n.TP\n@\n~\n.nf\n@\n.fi\n"
         ".TS\nl l.\n~\t@\n@\t@\n.TE\n" },
+    { "a.enex", .text = "<en-export><note><title>@</title><content>&lt;div>~</content>"
+      "<tag>@</tag></note></en-export>" },
+    { "a.ass", .text = "Dialogue: 0,0:00:01.00,0:00:02.00,A,@,0,0,0,,@,\\N~\n" },
+    { "properties.md", .text = "---\n@: ^\n@: [@, '@']\n@:\n- @: @\n  @: |\n    ~\n@\n---\n@" },
     { "a.vtt", .text = "WEBVTT\n\n00:01.000 --> 00:02.000\n<v @>@\n@\n\n09:01.000 --> 09:02.000\n~\n" },
     { "a.tex", .text = "\\title{~}\\author{?}\n\\begin{document}\n\\section{^}\n@\\footnote{@}\n"
         "\\begin{itemize}\\item[@] ~\\end{itemize}\n\\begin{verbatim}\n@\n\\end{verbatim}\n"
