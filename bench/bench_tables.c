@@ -2,7 +2,7 @@
  * bench/tables.py feeds it and judges the answers.
  *
  * Each line of the input is {"name", "markdown", "questions": [..]}. For each question it prints
- * {"answer", "query", "confidence", "doubts": {..}}. */
+ * {"answer", "guess", "confidence", "doubts": {..}}. */
 #include "base/json/json.h"
 #include "server/rag/compute/table_answer.h"
 #include "server/rag/compute/table_types.h"
@@ -25,20 +25,17 @@ static void print_answer(const struct table *t, const struct table_answer *a,
                          enum lexicon_language language)
 {
     struct table_wording wording = { .sources_len = 0 };
-    struct buf query;
     struct buf line;
     struct json_writer w;
     buf_init(&wording.text, ARENA_MAX);
-    buf_init(&query, ARENA_MAX);
     buf_init(&line, ARENA_MAX);
     if (t != NULL) {
         table_wording_put(t, &a->query, &a->result, language, &wording);
-        table_wording_put_query(t, &a->query, &query);
     }
     json_writer_init(&w, &line);
     json_begin_object(&w);
     json_member_string(&w, "answer", buf_slice(&wording.text));
-    json_member_string(&w, "query", buf_slice(&query));
+    json_member_string(&w, "guess", slice_from_str(a->guess != NULL ? a->guess : ""));
     json_member_f32(&w, "confidence", a->confidence);
     json_key(&w, "doubts");
     json_begin_object(&w);
@@ -49,7 +46,6 @@ static void print_answer(const struct table *t, const struct table_answer *a,
     json_end_object(&w);
     printf("%.*s\n", (int)line.len, line.data);
     buf_release(&wording.text);
-    buf_release(&query);
     buf_release(&line);
 }
 
@@ -90,9 +86,17 @@ static enum shoal_err answer_all(struct json_value input, struct arena *arena, s
     if (rc != SHOAL_OK) {
         return rc;
     }
-    d.context.prose = document.text;
+    char *prose = arena_strndup(arena, document.text.data, document.text.len);
+    if (prose == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    d.context.prose = slice_make(prose, document.text.len);
     for (uint32_t i = 0; i < document.blocks_len && d.len < TABLES_MAX; i++) {
-        if (document.blocks[i].kind != BLOCK_TABLE) {
+        const struct block *b = &document.blocks[i];
+        if (b->kind == BLOCK_ROW) {
+            memset(prose + b->begin, '\n', b->end - b->begin);
+        }
+        if (b->kind != BLOCK_TABLE) {
             continue;
         }
         rc = table_read(&document, i, arena, &d.tables[d.len]);

@@ -48,7 +48,6 @@ PRIOR_STRENGTH = 1.0  # pulls each weight towards PRIOR, so that a rare doubt ke
 PRIOR = 1.5
 GRID = {
     "aside_weight": (0.05, 0.15, 0.3),
-    "tail_weight": (0.25, 0.5, 1.0),
     "missing_max": (0.67, 0.76, 1.0),
     "topic_missing_min": (0.15, 0.3, 0.5),
     "missing_penalty": (0.4, 0.7, 1.0),
@@ -69,6 +68,7 @@ class Question:
     is_right: Callable[[str], bool]
     answer: str = ""
     confidence: float = 0
+    guess: str = ""
     doubts: dict[str, float] = field(default_factory=dict)
 
 
@@ -175,7 +175,7 @@ def sheet_is_right(wanted: list[Any], is_list: bool, answer: str) -> bool:
     if is_list and wanted and max(1, f"\n{answer}".count("\n- ")) != len(wanted):
         return False
     if not wanted:
-        return bool(re.match(r"None|Keine|Aucun|Ninguno", answer))
+        return bool(re.match(r"No|Keine|Aucun|Pas de|Ninguno", answer))
     return all(contains(answer, str(w)) if is_list else has_result(answer, w) for w in wanted)
 
 
@@ -214,11 +214,12 @@ def gives(wanted: list[str], answer: str) -> bool:
     """Only the result of a calculation counts. A row counts if it has what is wanted, and a list if
     each of its lines does. Signs are not compared."""
     answer = re.sub(r" ?\[\d+\]|\n+\(.*", "", answer)
-    head = re.match(r"((Count|Sum|Average|None) \(.*?\)|(Number of|Sum of|Average of|Values of"
-                    r"|No rows|Highest|Lowest|Latest|Earliest) .*?)(:\s|$)", answer)
+    head = re.match(r"((Count|Sum|Average|None) \(.*?\)|(Number of|Sum of|Average of|Different"
+                    r"|No rows|Highest|Lowest) .*?)(:\s|$)", answer)
     body = answer[head.end():] if head else answer
-    result = re.search(r"[\d)] = \D{0,4}(\d[\d,.]*)[^=]*$", body) or (
-        head and re.match(r"-?\W?(\d[\d,.]*)( \(.*|[^:|]*)$", body))
+    result = re.search(r"[\d)] = \D{0,4}(\d[\d,.]*)[^=:]*$", body) or (
+        head and re.match(r"-?\W?(\d[\d,.]*)( \(.*|[^:|\d]*)$", body))
+    wanted = [re.sub(r"^\.", "0.", w) for w in wanted]
     numbers = [float(w) for w in words(" ".join(wanted)) if w[0].isdigit()]
     if result and len(wanted) == 1:
         return len(numbers) == 1 and abs(float(words(result[1])[0]) - numbers[0]) < 0.011
@@ -275,6 +276,7 @@ def ask(program: Path, documents: list[Document]) -> list[Question]:
     questions = [q for d in documents for q in d.questions]
     for q, reply in zip(questions, map(json.loads, output.strip().split("\n")), strict=True):
         q.answer, q.confidence, q.doubts = reply["answer"], reply["confidence"], reply["doubts"]
+        q.guess = reply.get("guess", "")
     return questions
 
 
@@ -377,7 +379,7 @@ def main() -> None:
         if is_wrong if args.show == "wrong" else is_missed:
             doubts = " ".join(f"{name}={n:.2g}" for name, n in q.doubts.items() if n)
             print(f"[{q.kind}] {q.text} => {q.expected[:80]}\n"
-                  f"    {q.confidence:.2f} {q.answer[:200]!r} {doubts}")
+                  f"    {q.confidence:.2f} {q.answer[:200]!r} {q.guess} {doubts}")
     print_table(questions)
 
 

@@ -71,17 +71,6 @@ struct decimal decimal_divide(struct decimal a, int64_t divisor)
     return (struct decimal){ a.units / divisor, (a.rest + remainder) / (double)divisor };
 }
 
-struct decimal decimal_round(struct decimal a, unsigned decimals)
-{
-    int64_t place = ONE;
-    for (unsigned i = 0; i < decimals && place > 1; i++) {
-        place /= 10;
-    }
-    a.units = (a.units + (a.units < 0 ? -place : place) / 2) / place * place;
-    a.rest = round(a.rest * pow(10, decimals)) / pow(10, decimals);
-    return a;
-}
-
 /* The text has no point, so the locale does not matter. */
 double decimal_to_double(struct decimal a)
 {

@@ -29,8 +29,6 @@ struct decimal decimal_add(struct decimal a, struct decimal b);
 struct decimal decimal_subtract(struct decimal a, struct decimal b);
 /* The divisor is above 0. */
 struct decimal decimal_divide(struct decimal a, int64_t divisor);
-/* Rounds halves away from zero. */
-struct decimal decimal_round(struct decimal a, unsigned decimals);
 
 /* Returns the nearest double. */
 double decimal_to_double(struct decimal a);

@@ -9,7 +9,6 @@ const struct calibration_tables calibration_tables = {
             [DOUBT_PROSE_WORD] = 2.18f,
             [DOUBT_CAPTION_WORD] = 0.17f,
             [DOUBT_OTHER_CELL] = 0.67f,
-            [DOUBT_MODIFIER] = 1.88f,
             [DOUBT_MISSING_WORDS] = 3.69f,
             [DOUBT_DISORDER] = 0.58f,
             [DOUBT_RIVAL_LABEL] = 1.68f,
@@ -29,7 +28,6 @@ const struct calibration_tables calibration_tables = {
     },
     .linking = {
         .aside_weight = 0.15f,
-        .tail_weight = 0.5f,
         .missing_max = 0.76f,
         .topic_missing_min = 0.3f,
         .missing_penalty = 0.7f,
@@ -38,5 +36,5 @@ const struct calibration_tables calibration_tables = {
     },
     .doubt = { .slight = 0.4f, .grave = 3.0f, .name_share = 0.5f, .alike_rows_max = 3 },
     .free_text = { .words_min = 4, .gain_share = 0.25f, .doubt = 0.7f },
-    .choice = { .linked_missing_max = 0.5f, .other_document_factor = 0.9f, .rival_margin = 0.02f },
+    .choice = { .linked_missing_max = 0.5f, .other_document_factor = 0.9f, .verified_min = 0.92f, .rival_margin = 0.02f },
 };

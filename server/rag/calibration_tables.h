@@ -1,6 +1,6 @@
 /* Calibration of tables: every tuned number that decides how a question is read against a table,
- * and how much confidence the answer has (compute/). The values are in calibration_tables.c, and
- * depend on no model. They are of three kinds:
+ * and whether the answer is given (compute/). Whether it is verified is not fitted. The values are
+ * in calibration_tables.c, and depend on no model. They are of three kinds:
  *
  * - `bench/tables.py fit` fits those of `fitted` to labelled questions, and writes them there.
  * - `bench/tables.py search` tries other values for those of `linking` and `doubt`.
@@ -14,14 +14,13 @@
 
 #include "server/rag/calibration.h"
 
-/* The reasons to distrust a query. The first five count words of the question that it does not use,
+/* The reasons to distrust a query. The first four count words of the question that it does not use,
  * the last four tell what came out, and the others how its rows and columns were chosen. */
 #define DOUBT_LIST(X)                                                                          \
-    X(UNKNOWN_WORD, unknown_word) /* It is an operator, or nothing near the table has it. */   \
-    X(PROSE_WORD, prose_word)     /* Only the prose beside the table has it. */                \
-    X(CAPTION_WORD, caption_word) /* The caption, the title or the head has it. */             \
-    X(OTHER_CELL, other_cell)     /* Other rows or columns have it. */                         \
-    X(MODIFIER, modifier) /* It stands right before a label, and may name another thing. */    \
+    X(UNKNOWN_WORD, unknown_word)   /* It is an operator, or nothing near the table has it. */ \
+    X(PROSE_WORD, prose_word)       /* Only the prose beside the table has it. */              \
+    X(CAPTION_WORD, caption_word)   /* The caption, the title or the head has it. */           \
+    X(OTHER_CELL, other_cell)       /* Other rows or columns have it. */                       \
     X(MISSING_WORDS, missing_words) /* the largest share of a label that the question lacks */ \
     X(DISORDER, disorder)           /* The words of a label are apart or mistyped. */          \
     X(RIVAL_LABEL, rival_label)     /* The query leaves out a further row that is named. */    \
@@ -49,9 +48,7 @@ struct calibration_tables {
 
     /* These choose the labels that a question names (compute/linking.c). */
     struct {
-        /* A word of a label weighs 1, or the first if people leave it out, as they do one in
-         * brackets, or the second if it follows a comma, as in "Receivables, net". */
-        float aside_weight, tail_weight;
+        float aside_weight;      /* in place of 1, of a word in brackets that people leave out */
         float missing_max;       /* A label is not named if the question lacks this share of it. */
         float topic_missing_min; /* Words of the caption do name a label that lacks no more. */
         /* A link gains 1 for each of its words, less the first times the share that is missing. It
@@ -60,7 +57,7 @@ struct calibration_tables {
         float weak_max; /* A link of so few words, times their share of its label, is no operand. */
     } linking;
 
-    /* A doubt is 1, unless the planner calls it slight or grave. */
+    /* A doubt is 1, which is a guess, unless the planner calls it slight or grave. */
     struct {
         float slight, grave;
         /* What a column's name or a record's value lacks counts only by this share, because they
@@ -80,6 +77,7 @@ struct calibration_tables {
     struct {
         float linked_missing_max;    /* A table is read whole if a label of it lacks no more. */
         float other_document_factor; /* of the confidence, if the search prefers another document */
+        float verified_min; /* of an answer without a guess, which that factor leaves verified */
         float rival_margin; /* Answers whose confidence differs by less are shown side by side. */
     } choice;
 };

@@ -65,7 +65,7 @@ def test_a_sum_has_all_rows_of_a_sheet_in_several_parts(running, ask):
     amounts = [amount for _, shop, amount, _ in SALES if shop == "Birch Cafe"]
     answer = ask("What is the total amount for Birch Cafe?")
     assert answer["answer"].startswith(
-        f"Sum (Amount; Shop: Birch Cafe): {sum(amounts):,} ({len(amounts)} rows) [1]")
+        f"Sum of Amount where Shop is Birch Cafe: {sum(amounts):,} ({len(amounts)} rows) [1]")
     assert answer["verdict"] == "verified"
 
 
@@ -147,7 +147,7 @@ def test_an_unlike_table_that_the_question_does_not_name_is_no_rival(ask):
 def test_a_filter_hides_rows_and_the_answer_says_so(ask):
     first = {"must": [{"key": "chunk", "range": {"lt": 3}}]}
     answer = ask("How many sales are paid?", filter=first)
-    count = int(answer["answer"].split("): ")[1].split()[0])
+    count = int(answer["answer"].split(": ")[1].split()[0])
     assert count < 100 and f"Only {count} rows of the table could be read" in answer["answer"]
     assert answer["verdict"] == "unverified"
 
@@ -194,6 +194,19 @@ def test_no_model_counts_records_to_tell_what_is_allowed(running, ask):
     answer = ask("How many majors can I have?", effort="thorough", filter=MAJORS)
     assert answer["passages"] and answer["step"] != "compute"
     assert not any("response_format" in sent for sent in running[1].sent("chat/completions"))
+
+
+def test_what_cannot_be_calculated_is_called_so(ask):
+    answer = ask("What is the median of students?", filter=MAJORS)
+    assert answer["abstained"] and answer["answer"].startswith("I cannot calculate this")
+    assert "cannot calculate" not in ask("Why is Mining so unpopular?", filter=MAJORS)["answer"]
+
+
+def test_a_quoted_row_is_no_verified_calculation(running, ask):
+    running[1].plan("chat/completions", stream(chunk(content="Biology has 900 students [1]."),
+                                               chunk("stop"), b"data: [DONE]\n\n"))
+    answer = ask("Which major has the second most students?", effort="thorough", filter=MAJORS)
+    assert "Biology" in answer["answer"] and answer["verdict"] == "unverified"
 
 
 def test_an_answer_for_a_mended_value_says_so(ask):

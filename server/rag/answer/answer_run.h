@@ -34,6 +34,7 @@ struct answer_run {
     struct slice question;     /* as it was understood */
     struct answer_draft draft; /* the best so far; its passages are set once ask_steps.c is done */
     bool has_several;          /* The message has more than one question. */
+    bool needs_calculation;    /* The question asks a table for one, and none is verified. */
     bool lacks_some;           /* What a language model has written may not answer them all. */
     bool has_left_out;         /* Some of its sentences have not been said. */
     bool has_writer;           /* The effort allows a language model, and there is one. */

@@ -29,6 +29,8 @@ static enum shoal_err compute(const struct step_state *s, enum answer_step step,
     struct computation result = { .cited_len = 0 };
     enum shoal_err rc = answer_draft_init(d, step, s->found, request.ctx->arena);
     rc = rc == SHOAL_OK ? run(&request, d->passages, &result, why) : rc;
+    s->run->needs_calculation = result.needs_calculation &&
+                                result.confidence < calibration.fitted.verified_min;
     if (rc == SHOAL_OK && result.dropped.len > 0) {
         (void)answer__trace(s->run, step, "%.*s", STEP_TEXT(result.dropped));
     }

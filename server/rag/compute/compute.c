@@ -109,8 +109,7 @@ static enum shoal_err put_candidate(struct table_search *s, const struct table_c
         return buf_printf(&t->text, " [%zu]", number);
     }
     const enum shoal_err rc = put_cited(s, c, w, t, out);
-    table_wording_put_left_out(&s->terms, c->answer.left_out, &t->text);
-    table_wording_put_mended(&c->table, &c->answer.query, &s->terms, c->answer.mended, &t->text);
+    table_wording_put_notes(&c->table, &c->answer, &s->terms, &t->text);
     if (state == SOURCE_PARTIAL) {
         (void)buf_printf(&t->text,
                          "\n(Only %zu rows of the table could be read; it may have more.)",
@@ -250,6 +249,7 @@ static enum shoal_err answer_from_tables(struct table_search *s, struct computat
     if (rc != SHOAL_OK || best == NULL) {
         return rc;
     }
+    out->needs_calculation = best->is_first && best->answer.needs_calculation;
     /* No model can add to an answer that only its cap keeps from being verified. */
     if (best->confidence < calibration_unverified_max() && r->may_generate &&
         best->answer.is_linked && best->is_first) {

@@ -43,6 +43,7 @@ struct computation {
     struct slice dropped; /* for the trace: the best query and its doubts, if it gives no answer */
     float confidence;     /* 0..1 */
     bool is_conflict;     /* Tables answer equally well, and their results differ. */
+    bool needs_calculation; /* No single row of the likeliest table is the answer. */
     struct computed_sentence sentences[COMPUTED_SENTENCES_MAX];
     size_t sentences_len;
 };

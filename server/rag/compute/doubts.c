@@ -15,6 +15,15 @@ float doubts_confidence(const struct doubts *d)
     return 1 / (1 + expf(-logit));
 }
 
+bool doubts_are_within(const struct doubts *a, const struct doubts *b)
+{
+    bool is_within = true;
+    for (size_t i = 0; i < DOUBTS; i++) {
+        is_within = is_within && a->of[i] <= b->of[i];
+    }
+    return is_within;
+}
+
 const char *doubt_name(enum doubt doubt)
 {
     return names[doubt];

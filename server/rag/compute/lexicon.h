@@ -76,6 +76,11 @@ static inline bool role_operates(enum word_role role)
     return role >= ROLE_PROSE;
 }
 
+static inline bool role_spans_rows(enum word_role role)
+{
+    return role >= ROLE_SUM;
+}
+
 static inline bool role_ranks(enum word_role role)
 {
     return role >= ROLE_MAX && role <= ROLE_EARLIEST;
@@ -122,7 +127,6 @@ enum lexicon_list {
     LIST_NUMBERS,      /* from two on */
     LIST_BY_PRICE,     /* superlatives that rank by money */
     LIST_BY_QUANTITY,  /* those that rank by how much there is of something */
-    LIST_BY_VALUE,     /* those that rank by the very column that follows */
     LIST_PREPOSITIONS, /* between a participle and its object */
     LIST_PARTICIPLES,  /* the irregular ones that have no role */
     LEXICON_LISTS
@@ -140,7 +144,19 @@ enum answer_word {
     SAY_SUM,
     SAY_AVERAGE,
     SAY_NONE,
-    SAY_NOT,
+    SAY_HIGHEST,
+    SAY_LOWEST,
+    SAY_VALUES,
+    SAY_BY,
+    SAY_WHERE,
+    SAY_IS,
+    SAY_IS_NOT,
+    SAY_AND,
+    SAY_OR,
+    SAY_CHANGE,
+    SAY_CELLS,
+    SAY_VALUE,
+    SAY_ROW,
     SAY_ROWS,
     SAY_MORE,
     SAY_POINTS,

@@ -15,8 +15,8 @@ struct label_words {
     float weights[LABEL_WORDS_MAX];
     size_t len;
     term_set typos, negated;
+    bool lacks_negation;
     term_set acronym; /* the term that matches one in brackets, which stands for the whole label */
-    bool lacks_percent; /* The name is "% of revenue", and the question asks for no percentage. */
 };
 
 struct linker {
@@ -27,10 +27,21 @@ struct linker {
     term_set operators;
     term_set content;
     term_set amounts; /* numbers that name no value */
+    bool splits_case; /* as in struct tokenizer */
 };
 
+static bool is_in_name(const struct table *t, const struct question_terms *q, size_t term,
+                       enum column_kind kind)
+{
+    bool is_there = false;
+    for (size_t c = 0; c < t->columns_len && term < q->len && !role_joins(q->roles[term]); c++) {
+        is_there |= t->columns[c].kind == kind && token_is_in(&q->tokens[term], t->columns[c].name);
+    }
+    return is_there;
+}
+
 /* Among many records, some have any number as their id. So a number names none in "over 100", "top
- * 3", "March 2024" or "in 2024". */
+ * 3", "floor 3", "March 2024" or "in 2024". */
 static term_set find_amounts(const struct table *t, const struct question_terms *q)
 {
     term_set amounts = 0;
@@ -42,7 +53,11 @@ static term_set find_amounts(const struct table *t, const struct question_terms 
         const bool is_limit = q->tokens[i].is_number &&
                               ((i > 0 && q->roles[i - 1] == ROLE_MAX) ||
                                (i + 1 < q->len && role_ranks(q->roles[i + 1])));
-        amounts |= is_limit                     ? term_bit(i)
+        const bool is_measured = q->tokens[i].is_number && !is_in_name(t, q, i - 1, COLUMN_TEXT) &&
+                                 (is_in_name(t, q, i - 1, COLUMN_NUMBER) ||
+                                  (i > 0 && role_joins(q->roles[i - 1]) &&
+                                   is_in_name(t, q, i + 1, COLUMN_NUMBER)));
+        amounts |= is_limit || is_measured      ? term_bit(i)
                    : role_compares(q->roles[i]) ? term_bit(terms_operand(q, i))
                                                 : 0;
     }
@@ -67,6 +82,10 @@ static struct linker linker_of(const struct table *t, const struct question_term
     }
     for (size_t i = 0; i < q->len; i++) {
         l.operators |= role_compares(q->roles[i]) ? term_bit(terms_operand(q, i)) : 0;
+        /* The sign of "above 20%" belongs to its number. */
+        l.matchable &= ~(q->roles[i] == ROLE_PERCENT && q->text.data[q->tokens[i].begin] == '%'
+                             ? term_bit(i) & l.amounts << 1
+                             : 0);
     }
     return l;
 }
@@ -135,21 +154,6 @@ static bool is_general(const struct linker *l, const struct word_token *word)
            lexicon_place(language, LIST_ANY_AMOUNT, token_slice(word)) > 0;
 }
 
-/* Returns whether several columns of numbers all have the word, so that it tells none apart. */
-static bool is_in_all_names(const struct table *t, const struct word_token *word)
-{
-    size_t count = 0;
-    for (size_t c = 0; c < t->columns_len; c++) {
-        if (t->columns[c].kind == COLUMN_NUMBER) {
-            if (!token_is_in(word, t->columns[c].name)) {
-                return false;
-            }
-            count++;
-        }
-    }
-    return count > 1;
-}
-
 /* Dates are compared as dates. So the date in the name of a column is no word of it, and neither is
  * the year in a value, unless that is all of the value. */
 static void read_label(const struct linker *l, struct slice text, size_t column, bool is_name,
@@ -159,13 +163,12 @@ static void read_label(const struct linker *l, struct slice text, size_t column,
     const bool is_measure = is_name && c->kind == COLUMN_NUMBER;
     struct date date = { .end = 0 };
     struct word_token word;
-    float weight = 1;
     out->len = out->typos = out->negated = out->acronym = 0;
-    out->lacks_percent = false;
+    out->lacks_negation = false;
     if ((is_name ? c->date != 0 : c->has_dates) && text.len > (is_name ? 0 : 4)) {
         (void)date_find(text, &date);
     }
-    for (struct tokenizer it = { .text = text };
+    for (struct tokenizer it = { .text = text, .splits_case = l->splits_case };
          out->len < LABEL_WORDS_MAX && token_next(&it, &word);) {
         const bool is_in_date = (word.begin < date.end && word.end > date.begin) ||
                                 (is_name && c->date / 10000 == TABLE_ANY_YEAR);
@@ -173,9 +176,7 @@ static void read_label(const struct linker *l, struct slice text, size_t column,
             continue;
         }
         const term_set matches = match_word(l, &word, out) & ~(is_name ? 0 : l->amounts);
-        weight = word.is_sign && out->len > 0 ? calibration_tables.linking.tail_weight : weight;
-        if ((matches == 0 && joins(l, text, &word)) ||
-            (is_measure && is_in_all_names(l->table, &word))) {
+        if (matches == 0 && joins(l, text, &word)) {
             continue;
         }
         const bool is_aside = word.is_aside || is_in_date ||
@@ -183,10 +184,10 @@ static void read_label(const struct linker *l, struct slice text, size_t column,
         out->matches[out->len] = c->kind == COLUMN_TEXT && text.len == word.end - word.begin
                                      ? matches
                                      : matches & ~(l->table->is_report ? l->years : 0);
-        out->weights[out->len++] = is_aside ? calibration_tables.linking.aside_weight : weight;
+        out->weights[out->len++] = is_aside ? calibration_tables.linking.aside_weight : 1;
+        out->lacks_negation |= !is_name && !is_aside && matches == 0 &&
+                               lexicon_has(l->question->language, ROLE_NOT, &word);
         out->acronym |= word.is_aside && word.is_upper && word.len > 2 && !is_name ? matches : 0;
-        out->lacks_percent |= is_measure && !word.is_aside && matches == 0 && it.at < text.len &&
-                              lexicon_has(l->question->language, ROLE_PERCENT, &word);
     }
 }
 
@@ -219,7 +220,7 @@ static size_t nearest(term_set set, size_t to)
 static struct link_candidate align(const struct linker *l, const struct label_words *label,
                                    size_t anchor)
 {
-    struct link_candidate c = { .terms = 0 };
+    struct link_candidate c = { .lacks_negation = label->lacks_negation };
     float whole = 0;
     size_t at = anchor;
     for (size_t i = 0; i < label->len; i++) {
@@ -338,7 +339,7 @@ static void add_candidates(const struct linker *l, struct slice text, size_t col
         c.is_free_text = value != 0 && !l->table->is_report && is_free_text(text);
         if (c.missing < (is_telling ? calibration_tables.linking.missing_max
                                     : calibration_tables.linking.aside_weight) &&
-            !label.lacks_percent && !(value == 0 && has_distant_operator(l, c.terms))) {
+            !(value == 0 && has_distant_operator(l, c.terms))) {
             keep(out, c);
         }
     }
@@ -348,10 +349,13 @@ void linking_find(const struct table *t, const struct question_terms *q,
                   struct link_candidates *out)
 {
     const struct linker l = linker_of(t, q);
+    struct linker splitter = l;
+    splitter.splits_case = true;
     out->len = out->in_names = out->in_values = 0;
     for (size_t c = 0; c < t->columns_len; c++) {
         out->in_names |= match_text(&l, t->columns[c].name);
         add_candidates(&l, t->columns[c].name, c, 0, out);
+        add_candidates(&splitter, t->columns[c].name, c, 0, out);
     }
     for (size_t c = 0; c < t->columns_len; c++) {
         const struct typed_column *column = &t->columns[c];
@@ -368,21 +372,11 @@ void linking_find(const struct table *t, const struct question_terms *q,
 
 /* --- choosing ------------------------------------------------------------------------------- */
 
-static bool is_allowed(const struct linker *l, const struct link_candidate *c,
-                       enum operator_reading reading)
-{
-    if ((c->terms & l->operators) == 0 || reading == OPERATORS_IN_ANY_LABEL) {
-        return true;
-    }
-    return reading == OPERATORS_IN_LONG_LABELS && (c->terms & ~l->operators) != 0 &&
-           c->disorder < 1;
-}
-
 /* Without its operators, a candidate is what its other words make it. */
 static struct link_candidate as_read(const struct linker *l, struct link_candidate c,
-                                     enum operator_reading reading)
+                                     bool frees_operators)
 {
-    if (!is_allowed(l, &c, reading)) {
+    if (frees_operators && (c.terms & l->operators) != 0) {
         const bool needs_operator = c.value == 0 &&
                                     (c.terms & terms_with(l->question, ROLE_PERCENT)) != 0;
         const float kept = needs_operator ? 0
@@ -474,7 +468,7 @@ void linking_choose(const struct table *t, const struct question_terms *q,
     struct link_candidate list[LINK_CANDIDATES_MAX];
     term_set taken = 0;
     for (size_t i = 0; i < candidates->len; i++) {
-        list[i] = as_read(&l, candidates->list[i], reading.operators);
+        list[i] = as_read(&l, candidates->list[i], reading.frees_operators);
         const bool is_topic = list[i].missing > calibration_tables.linking.topic_missing_min &&
                               (list[i].terms & ~reading.topic) == 0;
         if (reading.ignores_topic &&
@@ -499,6 +493,12 @@ void linking_choose(const struct table *t, const struct question_terms *q,
         }
         struct table_link *link = &out->list[out->len];
         link->own = best->terms & ~taken;
+        link->is_ambiguous = false;
+        for (const struct link_candidate *c = list; c < list + candidates->len; c++) {
+            link->is_ambiguous |= best->value != 0 && c->value != 0 && c->column != best->column &&
+                                  c->terms == best->terms && c->missing <= best->missing &&
+                                  !is_beside_name(&l, list, candidates->len, best);
+        }
         out->len += gather(list, candidates->len, best, link);
         taken |= best->terms;
     }

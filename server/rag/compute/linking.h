@@ -19,11 +19,12 @@ struct link_candidate {
     uint32_t column;
     uint32_t value; /* 0: the name of the column */
     term_set terms;
-    term_set negated;  /* terms that match without their prefix, as "unpaid" matches "paid" */
-    term_set typos;    /* terms that match only with a typing error */
-    float missing;     /* the share of its words that the question lacks */
-    float disorder;    /* words that stand in between, or have a typing error */
-    bool is_free_text; /* It is a value of a record that reads like a sentence, and is no name. */
+    term_set negated;    /* terms that match without their prefix, as "unpaid" matches "paid" */
+    term_set typos;      /* terms that match only with a typing error */
+    float missing;       /* the share of its words that the question lacks */
+    float disorder;      /* words that stand in between, or have a typing error */
+    bool lacks_negation; /* It is "Did not qualify", and the question has only "qualify". */
+    bool is_free_text;   /* It is a value of a record that reads like a sentence, and is no name. */
 };
 
 /* A few words of a note may well be in the question by chance. */
@@ -46,7 +47,8 @@ struct table_link {
     struct link_candidate members[LINK_MEMBERS_MAX]; /* best first */
     size_t members_len;
     term_set terms;
-    term_set own; /* those that no better link has */
+    term_set own;      /* those that no better link has */
+    bool is_ambiguous; /* A value of another column fits as well, and neither column is named. */
 };
 
 struct table_links {
@@ -54,16 +56,9 @@ struct table_links {
     size_t len;
 };
 
-/* "Total", "change" and "average" may be operators, or words of a label. */
-enum operator_reading {
-    OPERATORS_IN_ANY_LABEL,
-    OPERATORS_IN_LONG_LABELS,
-    OPERATORS_IN_NO_LABEL,
-    OPERATOR_READINGS
-};
-
 struct link_reading {
-    enum operator_reading operators;
+    /* "Total", "change" and "average" are operators, and no words of a label. */
+    bool frees_operators;
     /* Names of groups, and the words of `topic`, only say what the table is about. */
     bool ignores_topic;
     term_set topic;
@@ -76,8 +71,7 @@ void linking_choose(const struct table *t, const struct question_terms *q,
                     const struct link_candidates *candidates, struct link_reading reading,
                     struct table_links *out);
 
-/* Returns whether a column's name has a word that tells it from the other columns of numbers, its
- * date aside. "2019" has none, and neither has "Year ended 2019" beside its like. */
+/* Returns whether a column's name says more than its date. "Year ended 2019" does not. */
 bool linking_name_differs(const struct table *t, const struct question_terms *q, size_t column);
 
 #endif

@@ -272,23 +272,10 @@ bool model_query_read(const struct table *t, const struct question_terms *questi
 
 /* --- the whole ------------------------------------------------------------------------------ */
 
-/* Returns the confidence of a query that the model has chosen too. The model must choose some
- * column, and does not see which rows there are. So it cannot settle a doubt about either. */
-static float agreed_confidence(const struct table_answer *a)
-{
-    const float *doubts = a->doubts.of;
-    if (doubts[DOUBT_GUESSED_COLUMN] > 0 || doubts[DOUBT_NO_ROWS] > 0) {
-        return a->confidence;
-    }
-    const bool is_complete = !a->is_guess && doubts[DOUBT_UNKNOWN_WORD] == 0 &&
-                             doubts[DOUBT_LOST_FILTER] == 0 && doubts[DOUBT_RIVAL_LABEL] == 0;
-    return is_complete ? calibration_verified() : calibration_unverified();
-}
-
 static enum shoal_err take_query(const struct table *t, const struct question_terms *question,
-                                 struct slice said, struct table_answer *answer, struct errbuf *why)
+                                 struct slice said, struct table_answer *answer)
 {
-    struct table_answer chosen = { .is_linked = true };
+    struct table_answer chosen = { .is_linked = true, .guess = "a language model chose the query" };
     struct json_doc *doc = NULL;
     enum shoal_err rc = json_parse(said, &doc, NULL);
     const bool is_query = rc == SHOAL_OK &&
@@ -297,17 +284,15 @@ static enum shoal_err take_query(const struct table *t, const struct question_te
     if (!is_query) { /* A text that is no JSON has run out of tokens. */
         return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
     }
-    rc = table_query_run(t, &chosen.query, &chosen.result, why);
+    rc = table_query_run(t, &chosen.query, &chosen.result);
     if (rc != SHOAL_OK || chosen.result.first.cells == 0 ||
         !table_answer_is_sound(&chosen.query, &chosen.result)) {
         return rc;
     }
-    const bool is_agreed = answer->confidence > 0 &&
-                           table_query_is_equal(&chosen.query, &answer->query);
-    chosen.confidence = is_agreed ? agreed_confidence(answer) : calibration_unverified();
-    chosen.left_out = is_agreed ? answer->left_out : 0;
-    chosen.mended = answer->mended;
-    if (chosen.confidence > answer->confidence) {
+    chosen.confidence = calibration_unverified();
+    if (answer->confidence > 0 && table_answer_is_equal(t, &chosen, answer)) {
+        answer->confidence = fmaxf(answer->confidence, chosen.confidence);
+    } else if (chosen.confidence > answer->confidence) {
         *answer = chosen;
     }
     return SHOAL_OK;
@@ -353,7 +338,7 @@ enum shoal_err model_query_answer(const struct compute_request *r, const struct 
     if (rc == SHOAL_OK && served_model_size(&model) >= PARAMETERS_MIN) {
         rc = generate(r, t, &said, why);
         if (rc == SHOAL_OK) {
-            rc = take_query(t, question, object_in(buf_slice(&said)), answer, why);
+            rc = take_query(t, question, object_in(buf_slice(&said)), answer);
         } else if (rc != SHOAL_ENOMEM && rc != SHOAL_ECANCELED) { /* The rules' answer stands. */
             (void)err_set(r->model_trouble, rc, "%s", err_why(why, rc));
             budget_forget_refusal(r->ctx->budget);

@@ -1,5 +1,6 @@
 /* The operation of a query. The first of these that the question has words for is planned:
  * arithmetic on two operands, a ranking, a count, a sum or an average, and else a look-up. */
+#include "base/scan.h"
 #include "server/rag/compute/planner_state.h"
 
 #include <math.h>
@@ -132,6 +133,7 @@ void planner__take_row_noun(struct query_planner *p, size_t term)
         const bool is_restricted = p->out->query.first.conditions_len > 0 ||
                                    p->out->query.order != ORDER_AS_WRITTEN;
         p->out->used |= is_restricted ? term_bit(noun) : 0;
+        p->out->has_row_noun = true;
         p->out->doubts.of[DOUBT_UNKNOWN_WORD] += is_restricted ? SLIGHT_DOUBT : 0;
     }
 }
@@ -198,18 +200,6 @@ static size_t take_grouping(struct query_planner *p)
         }
     }
     return TABLE_NONE;
-}
-
-/* A calculation reads numbers. The name of another column in it may ask for something else. */
-void planner__doubt_open_names(struct query_planner *p)
-{
-    for (size_t i = 0; i < p->links_len; i++) {
-        const bool is_other = planner__names(p, i, COLUMN_TEXT) ||
-                              planner__names(p, i, COLUMN_DATE);
-        if (is_other && p->uses[i] == LINK_OPEN && p->links[i].column != p->table->key) {
-            p->out->doubts.of[DOUBT_OTHER_CELL] += 1;
-        }
-    }
 }
 
 /* The rows of a report may be revenue and profit, whose sum or order means nothing. They are of one
@@ -285,28 +275,10 @@ static void group_ranking(struct query_planner *p, size_t opener, size_t subject
         q->aggregate = adds ? AGGREGATE_SUM : AGGREGATE_COUNT;
     } else if (q->aggregate == AGGREGATE_NONE && (ranks_groups || q->period > 0)) {
         q->aggregate = AGGREGATE_SUM;
-        planner__doubt(p, DOUBT_GUESSED_OPERATION, SLIGHT_DOUBT);
     } else if (q->aggregate == AGGREGATE_NONE && planner__has_measure(p)) {
-        q->aggregate = p->in->takes_stated ? AGGREGATE_NONE : AGGREGATE_SUM;
-        planner__doubt(p, DOUBT_GUESSED_OPERATION, 1);
+        q->aggregate = p->in->takes_stated ? AGGREGATE_SUM : AGGREGATE_NONE;
     }
     q->group_by = q->aggregate == AGGREGATE_NONE ? TABLE_NONE : column;
-}
-
-/* Ranks and other codes are no amounts. "The highest rank" and "top ranked" ask for their order all
- * the same, whereas "the largest order" asks for that of an amount. */
-static bool ranks_by_code(const struct query_planner *p, size_t term)
-{
-    const struct question_terms *q = p->question;
-    const size_t link = planner__link_after(p, term);
-    if (!planner__names(p, link, COLUMN_TEXT) || p->uses[link] != LINK_OPEN ||
-        planner__has_measure(p)) {
-        return false;
-    }
-    const struct typed_column *column = &p->table->columns[p->links[link].column];
-    return column->values_len > 1 && !isnan(column->values[1].number) &&
-           (lexicon_place(q->language, LIST_BY_VALUE, token_slice(&q->tokens[term])) > 0 ||
-            lexicon_is_participle(q->language, &q->tokens[terms_first(p->links[link].own)]));
 }
 
 static bool plan_ranking(struct query_planner *p, enum word_role role, size_t opener,
@@ -346,8 +318,12 @@ static bool plan_ranking(struct query_planner *p, enum word_role role, size_t op
         planner__take_row_noun(p, term);
         return true;
     }
-    planner__doubt(p, DOUBT_GUESSED_COLUMN, ranks_by_code(p, term) ? 1 : 0);
     const bool is_valid = planner__select_measures(p, NOTHING_LEFT_OUT, &q->first);
+    /* Rates are added only where the question asks for that. */
+    if (is_valid && q->aggregate == AGGREGATE_SUM && !p->out->asks_total &&
+        p->table->columns[q->first.columns[0]].role == COLUMN_RATE) {
+        q->aggregate = AGGREGATE_AVERAGE;
+    }
     /* "The largest chocolate bar" is not any row that has a 1 there. */
     if (is_valid && q->group_by == TABLE_NONE && p->table->columns[q->first.columns[0]].yes != 0) {
         planner__doubt(p, DOUBT_GUESSED_COLUMN, GRAVE_DOUBT);
@@ -417,13 +393,12 @@ static bool plan_count(struct query_planner *p, size_t opener, size_t subject)
         q->first.totals = TOTALS_LEFT_OUT;
     }
     /* "How many beans were sold" may ask for a quantity. */
-    if ((counts_values && subject == LINK_NONE) || planner__has_measure(p)) {
+    if (counts_values && subject == LINK_NONE && planner__has_quantities(p)) {
         planner__doubt(p, DOUBT_GUESSED_OPERATION, 1);
-        planner__doubt(p, DOUBT_GUESSED_COLUMN, planner__has_quantities(p) ? SLIGHT_DOUBT : 0);
+        planner__doubt(p, DOUBT_GUESSED_COLUMN, SLIGHT_DOUBT);
     }
     planner__doubt_unlike_rows(p, of_periods ? 0 : has_cell_condition(p) ? 1 : GRAVE_DOUBT);
     planner__take_row_noun(p, opener);
-    planner__doubt_open_names(p);
     doubt_idle_measure(p);
     doubt_duration(p);
     *(of_periods ? &p->out->columns_named : &p->out->rows_named) = 0;
@@ -435,7 +410,6 @@ static bool plan_aggregate(struct query_planner *p, enum table_aggregate aggrega
     struct table_query *q = &p->out->query;
     q->aggregate = aggregate;
     q->group_by = take_grouping(p);
-    planner__doubt_open_names(p);
     if (!planner__select_numbers(p, NOTHING_LEFT_OUT, &q->first)) {
         return false;
     }
@@ -584,6 +558,12 @@ static bool plan_operation(struct query_planner *p, size_t opener, size_t subjec
         (is_how_many || planner__has(p, ROLE_HOW_MUCH))) {
         aggregate = AGGREGATE_SUM;
     }
+    /* "The revenue in July" is that of all its records, if there are several. */
+    if (aggregate == AGGREGATE_NONE && !p->table->is_report && p->in->takes_stated &&
+        p->periods_len == 1 && planner__has_measure(p) && subject == LINK_NONE) {
+        aggregate = AGGREGATE_SUM;
+        planner__doubt(p, DOUBT_GUESSED_OPERATION, 1);
+    }
     if (aggregate == AGGREGATE_SUM && planner__has(p, ROLE_RESPECTIVELY)) {
         aggregate = AGGREGATE_NONE;
     }
@@ -606,6 +586,31 @@ static bool asks_for_prose(struct query_planner *p)
     return planner__has(p, ROLE_PROSE);
 }
 
+/* A name must be that of a column which the query reads, or say what the rows are. Rows that are
+ * shown whole have each text that may be asked for. */
+static bool is_idle(const struct query_planner *p, size_t link)
+{
+    const struct table_query *q = &p->out->query;
+    const struct table_link *l = &p->links[link];
+    const bool shows_rows = q->aggregate == AGGREGATE_NONE && q->group_by == TABLE_NONE &&
+                            (q->first.columns_len == 0 || q->order != ORDER_AS_WRITTEN) && link < 2;
+    /* Each row has a cell "Ordered" or "Game", so it is an order or a game. */
+    const struct word_token *word = &p->question->tokens[terms_last(l->own)];
+    const struct typed_column *column = &p->table->columns[l->column];
+    const bool names_rows = word->text[word->len - 1] == 's' &&
+                            column->filled == p->table->rows_len &&
+                            q->aggregate == AGGREGATE_COUNT && l->members[0].missing == 0 &&
+                            !line_ends_with_any(column->name, "s)");
+    bool is_read = !l->names_columns || link == p->out->subject || l->column == p->table->key ||
+                   ((shows_rows || names_rows) && !planner__names(p, link, COLUMN_NUMBER));
+    for (size_t i = 0; i < l->members_len; i++) {
+        const size_t c = l->members[i].column;
+        is_read = is_read || c == q->group_by || table_selection_has(&q->first, c) ||
+                  table_selection_has(&q->second, c);
+    }
+    return !is_read;
+}
+
 static void doubt_links(struct query_planner *p)
 {
     for (size_t i = 0; i < p->links_len; i++) {
@@ -625,8 +630,7 @@ static void doubt_links(struct query_planner *p)
         planner__doubt(p, DOUBT_MISSING_WORDS, share * best->missing);
         planner__doubt(p, DOUBT_GUESSED_ROW,
                        link_is_fragment(best) ? calibration_tables.free_text.doubt : 0);
-        p->out->mended |= l->names_columns ? 0 : best->typos;
-        p->out->has_fragment |= link_is_fragment(best);
+        p->out->doubts.of[DOUBT_OTHER_CELL] += is_idle(p, i) ? 1 : 0;
     }
 }
 
@@ -643,14 +647,10 @@ bool planner_make(const struct planner_input *in, struct planned_query *out)
     for (size_t i = 0; i < p.links_len; i++) {
         p.linked |= p.links[i].terms;
     }
-    for (size_t i = 0; i < p.question->dates_len; i++) { /* "The second quarter" ranks nothing. */
-        const struct term_date *d = &p.question->dates[i];
-        out->used |= d->date.is_quarter ? d->all & ~d->year : 0;
-    }
     const term_set subjects = p.linked | terms_with(p.question, ROLE_CONTENT) |
                               terms_with(p.question, ROLE_MONEY) | terms_with(p.question, ROLE_ROW);
     if (subjects == 0 || p.question->is_yes_no || asks_for_prose(&p) ||
-        planner__has(&p, ROLE_UNSUPPORTED) || !planner__read_comparisons(&p)) {
+        !planner__read_comparisons(&p)) {
         return false;
     }
     out->query.arithmetic = planner__take_arithmetic(&p);
@@ -662,9 +662,9 @@ bool planner_make(const struct planner_input *in, struct planned_query *out)
                                  (p.periods_len < 2 || out->query.arithmetic >= ARITHMETIC_RATIO));
     planner__find_verbs(&p);
     const size_t opener = find_opener(&p);
-    const size_t subject = find_subject(&p, opener);
+    const size_t subject = out->subject = find_subject(&p, opener);
     if (!planner__read_negations(&p, subject) || !plan_operation(&p, opener, subject) ||
-        planner__has(&p, ROLE_YEAR_BEFORE) ||
+        planner__has(&p, ROLE_YEAR_BEFORE) || planner__has(&p, ROLE_UNSUPPORTED) ||
         (has_cell_condition(&p) && out->query.first.columns_len == 0)) {
         return false;
     }

@@ -26,12 +26,12 @@ struct planned_query {
     term_set used;
     term_set labels; /* those of them that name its rows and columns */
     term_set verbs;  /* unused participles that lead to a value, as in "done by Nina" */
-    term_set mended; /* words that name a value only with a typing error */
+    size_t subject;  /* the link to the column that "which" or "how many" asks about, or SIZE_MAX */
     struct doubts doubts;
     size_t rows_named, columns_named; /* so many of each are asked for; 0: any number */
     size_t operand_rows[2];           /* that are named for each operand of arithmetic */
     bool names_row;                   /* A value that only one row has is named. */
-    bool has_fragment;                /* A value is named by a part of free text. */
+    bool has_row_noun; /* A word that the table lacks was taken for the name of its rows. */
     bool asks_total;
     bool wants_percent; /* The cells must be percentages. */
 };

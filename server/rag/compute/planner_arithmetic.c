@@ -227,7 +227,6 @@ bool planner__plan_arithmetic(struct query_planner *p)
     } else if (!planner__has_measure(p) && planner__take(p, ROLE_NUMBER_OF)) {
         q->aggregate = AGGREGATE_COUNT;
     }
-    planner__doubt_open_names(p);
     if (is_division) {
         (void)planner__take(p, ROLE_MORE); /* as in "A over B" */
     }

@@ -4,8 +4,6 @@
 
 #include <math.h>
 
-#define MISFIT_DERIVED 3.0f /* more than that of any other column */
-
 bool planner__is_in_period(const struct typed_column *column, const struct asked_period *period)
 {
     /* They are compared as far as the name is precise. */
@@ -118,10 +116,10 @@ size_t planner__implied_measure(struct query_planner *p)
         /* A column "Monthly" may hold prices, but one of quantities does not. */
         const bool lacks_money = asks_money && is_quantity(p, &p->table->columns[only]);
         planner__doubt(p, DOUBT_GUESSED_COLUMN,
-                       lacks_money           ? GRAVE_DOUBT
-                       : p->table->is_report ? 0
-                       : asks_money          ? 1
-                                             : SLIGHT_DOUBT);
+                       lacks_money                         ? GRAVE_DOUBT
+                       : p->table->is_report               ? 0
+                       : asks_money || money == TABLE_NONE ? 1
+                                                           : SLIGHT_DOUBT);
         return only;
     }
     const size_t total = only_measure(p, is_total);
@@ -191,20 +189,6 @@ static bool add_column(struct table_selection *s, size_t column)
     return true;
 }
 
-/* Returns whether the column has changes or shares, which are derived from other columns. */
-static bool is_derived(const struct query_planner *p, const struct typed_column *column)
-{
-    struct word_token word;
-    for (struct tokenizer it = { .text = column->name }; token_next(&it, &word);) {
-        if (lexicon_has(p->question->language, ROLE_CHANGE, &word) ||
-            (lexicon_has(p->question->language, ROLE_PERCENT, &word) && !word.is_aside &&
-             !p->out->wants_percent)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Returns how badly the column fits a link and a period, of which either may be NULL. INFINITY: it
  * does not fit. Without a link, the column whose name says least beside its period fits best. */
 static float misfit(const struct query_planner *p, size_t c, const struct table_link *link,
@@ -219,7 +203,7 @@ static float misfit(const struct query_planner *p, size_t c, const struct table_
         const float rank = !linking_name_differs(p->table, p->question, c) ? 0
                            : is_total(p, column)                           ? 1
                                                                            : 2;
-        return column->date == 0 ? INFINITY : rank + (is_derived(p, column) ? MISFIT_DERIVED : 0);
+        return column->date == 0 ? INFINITY : rank;
     }
     for (size_t i = 0; i < link->members_len; i++) {
         if (link->members[i].column == c) {
@@ -238,7 +222,7 @@ static bool add_best(struct query_planner *p, const struct table_link *link,
     for (size_t c = 0; c < p->table->columns_len; c++) {
         misfits[c] = misfit(p, c, link, period);
         least = fminf(least, misfits[c]);
-        fitting += misfits[c] < MISFIT_DERIVED;
+        fitting += misfits[c] < INFINITY;
     }
     if (isinf(least)) {
         return false;
@@ -320,7 +304,11 @@ bool planner__select_measures(struct query_planner *p, struct left_out without,
     const size_t usual = only_measure(p, p->counts_things ? is_quantity : is_total);
     if (usual != TABLE_NONE && p->table->columns[usual].date == 0 && p->periods_len == 0 &&
         compared == LINK_NONE && !p->spans_periods) {
-        planner__doubt(p, DOUBT_GUESSED_COLUMN, p->out->asks_total ? 0 : SLIGHT_DOUBT);
+        planner__doubt(p, DOUBT_GUESSED_COLUMN,
+                       p->out->asks_total ? 0
+                       : p->table->is_report || p->out->query.order == ORDER_AS_WRITTEN
+                           ? SLIGHT_DOUBT
+                           : 1);
         p->out->columns_named = 1;
         return add_column(out, usual);
     }

@@ -3,6 +3,8 @@
 #include "base/scan.h"
 #include "server/rag/compute/planner_state.h"
 
+#include <stdio.h>
+
 static struct asked_period period_of(const struct term_date *d)
 {
     return (struct asked_period){ .low = date_key(&d->date),
@@ -92,6 +94,7 @@ static bool place_period(struct query_planner *p, struct asked_period *period, b
     period->column = planner__date_column(p, true);
     if (period->column != TABLE_NONE) {
         if (p->table->columns[period->column].kind == COLUMN_TEXT) {
+            planner__doubt(p, DOUBT_GUESSED_PERIOD, p->table->is_report ? 0 : 1);
             period->low -= period->low % 10000; /* The words of the label have the day. */
             period->high += 9999 - period->high % 10000;
         }
@@ -100,40 +103,61 @@ static bool place_period(struct query_planner *p, struct asked_period *period, b
     const uint32_t year = period->low / 10000;
     const bool is_in_caption = has_year(p->in->caption, year);
     *is_needed = false;
+    /* The month or quarter of the date is still to be accounted for. */
+    for (size_t i = 0; i < p->question->dates_len && !p->table->is_report; i++) {
+        p->out->used &= ~p->question->dates[i].all | p->question->dates[i].year;
+    }
     planner__doubt(p, DOUBT_UNUSED_PERIOD, is_in_caption ? SLIGHT_DOUBT : 1);
     return !has_dated_names && p->periods_len == 1 && !period->is_range &&
            (is_in_caption || has_year(p->in->prose, year));
 }
 
-/* Returns the month that an unused term names, or 0. "May" needs its capital. */
-static unsigned month_at(const struct query_planner *p, size_t term)
+/* Returns the month or the quarter that begins at an unused term, in TABLE_ANY_YEAR. It has no
+ * terms if there is none. "May" needs its capital. */
+static struct asked_period months_at(const struct query_planner *p, size_t term)
 {
-    const struct word_token *t = &p->question->tokens[term];
-    const bool is_open = (term_bit(term) & (p->linked | p->out->used)) == 0;
-    return is_open && (t->has_capital || !slice_is(token_slice(t), "may"))
-               ? date_month(token_slice(t))
-               : 0;
+    const struct question_terms *q = p->question;
+    const struct word_token *t = &q->tokens[term];
+    struct term_date d = { .all = term_bit(term) };
+    char text[2 * TOKEN_BYTES_MAX + 8]; /* With a year it is a date. */
+    const struct word_token *next = term + 1 < q->len ? t + 1 : t;
+    (void)snprintf(text, sizeof(text), "%s%s%s 2000", t->text, t->end == next->begin ? "" : " ",
+                   next->text);
+    if (date_next(slice_from_str(text), 0, &d.date) && d.date.is_quarter && d.date.begin == 0) {
+        d.all |= term_bit(term + 1);
+    } else {
+        const bool is_verb = !t->has_capital && slice_is(token_slice(t), "may");
+        d.date = (struct date){ .month = is_verb ? 0 : date_month(token_slice(t)) };
+    }
+    d.date.year = TABLE_ANY_YEAR;
+    d.all = d.date.month == 0 || (d.all & (p->linked | p->out->used)) != 0 ? 0 : d.all;
+    return period_of(&d);
 }
 
 /* Reads months that stand without a year, as in "the orders of March". */
 static bool read_months(struct query_planner *p)
 {
     for (size_t i = 0; i < p->question->len; i++) {
-        const unsigned month = month_at(p, i);
-        const size_t column = month == 0 ? TABLE_NONE : planner__date_column(p, false);
+        const struct asked_period months = months_at(p, i);
+        const unsigned month = months.high / 100 % 100;
+        const size_t named = table_query_months(p->table);
+        const size_t column = months.terms == 0     ? TABLE_NONE
+                              : named != TABLE_NONE ? named
+                                                    : planner__date_column(p, false);
         if (column == TABLE_NONE) {
             continue;
         }
         const size_t before = term_before(p, term_bit(i));
-        p->out->used |= term_bit(i);
+        p->out->used |= months.terms;
         struct table_condition *c = planner__condition_for(&p->shared, column, TEST_MONTH,
                                                            planner__take_negation(p, i, column));
         planner__mark_shared(p, c, i);
         const bool ends_range = c != NULL && c->values_len > 0 && before != TERM_NONE &&
                                 (p->question->roles[before] == ROLE_TO ||
                                  planner__has(p, ROLE_BETWEEN));
-        for (unsigned m = ends_range ? c->values[c->values_len - 1] % 12 + 1 : month; m != month;
-             m = m % 12 + 1) {
+        for (unsigned m = ends_range ? c->values[c->values_len - 1] % 12 + 1
+                                     : months.low / 100 % 100;
+             m != month; m = m % 12 + 1) {
             (void)planner__add_value(c, m);
         }
         if (!planner__add_value(c, month)) {
@@ -157,10 +181,10 @@ static void add_period(struct query_planner *p, struct asked_period period)
 static bool list_months(struct query_planner *p)
 {
     for (size_t i = 0; i < p->question->len; i++) {
-        const uint32_t key = TABLE_ANY_YEAR * 10000 + 100 * month_at(p, i);
-        if (month_at(p, i) != 0) {
-            add_period(p,
-                       (struct asked_period){ .low = key, .high = key + 99, .terms = term_bit(i) });
+        if (months_at(p, i).terms != 0) {
+            struct asked_period months = months_at(p, i);
+            months.is_range = terms_count(months.terms) > 1;
+            add_period(p, months);
         }
     }
     for (size_t i = 0; i < p->question->dates_len; i++) {

@@ -364,10 +364,13 @@ bool planner__read_comparisons(struct query_planner *p)
             is_valid = add_comparison(p, i, terms_operand(q, i), tests[role]);
         }
     }
-    /* A number right behind the name of a column is its value, as in "on floor 3". */
+    /* A number beside the name of a column is its value, as in "on floor 3" and "3 children". */
     for (size_t i = 0; i < p->links_len && is_valid && !p->table->is_report; i++) {
         const size_t last = terms_last(p->links[i].terms);
-        const size_t number = terms_operand(q, last);
+        const size_t first = terms_first(p->links[i].terms);
+        const bool is_before = first > 0 && q->tokens[first - 1].is_number &&
+                               terms_where(q, role_ranks) == 0;
+        const size_t number = is_before ? first - 1 : terms_operand(q, last);
         if (planner__names(p, i, COLUMN_NUMBER) && is_threshold(p, number) &&
             (q->dates_len == 0 || number == last + 1)) {
             is_valid = add_comparison(p, number, number, TEST_EQUAL);

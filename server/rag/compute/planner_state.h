@@ -61,7 +61,6 @@ void planner__take_row_noun(struct query_planner *p, size_t term);
 enum table_aggregate planner__take_aggregate(struct query_planner *p);
 /* Returns whether a column of numbers is named for its values, and not only in a condition. */
 bool planner__has_measure(const struct query_planner *p);
-void planner__doubt_open_names(struct query_planner *p);
 void planner__doubt_unlike_rows(struct query_planner *p, float amount);
 /* Selects both the rows and the columns of numbers. */
 bool planner__select_numbers(struct query_planner *p, struct left_out without,

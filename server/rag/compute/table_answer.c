@@ -3,13 +3,12 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/scan.h"
-#include "server/rag/compute/planner.h"
-#include "text/parts.h"
+#include "server/rag/compute/verification.h"
 #include "text/sentence.h"
 
 #include <math.h>
 
-#define READINGS ((size_t)OPERATOR_READINGS * 4)
+#define READINGS 8 /* for the two choices of a link_reading, and `takes_stated` */
 #define CAPTION_BYTES_MAX (1u << 20)
 #define ITEMS_READ_MAX 4 /* of a result, whose words may be those of the question */
 
@@ -21,8 +20,7 @@ struct table_solver {
     struct table_links links;
     term_set in_caption, in_prose;
     bool has_sentence;
-    struct planned_query plans[READINGS];
-    struct table_result results[READINGS];
+    struct table_answer answers[READINGS]; /* of the readings that have one */
     size_t len;
 };
 
@@ -69,7 +67,7 @@ static void read_prose(struct table_solver *s)
     for (struct sentence_iter it = sentence_iter(s->prose); sentence_next(&it, &found);) {
         const struct slice sentence = slice_make(s->prose.data + found.begin,
                                                  found.end - found.begin);
-        const term_set terms = parts_is_row(sentence) ? 0 : terms_in(s->question, sentence);
+        const term_set terms = terms_in(s->question, sentence);
         s->in_prose |= terms;
         s->has_sentence = s->has_sentence ||
                           (content != 0 && (content & ~terms) == 0 && has_amount(sentence));
@@ -99,8 +97,37 @@ static void put_caption(const struct table *t, struct slice place, struct buf *o
 
 static bool is_calculated(const struct table_query *q)
 {
-    return q->arithmetic != ARITHMETIC_NONE || q->order != ORDER_AS_WRITTEN ||
-           q->aggregate == AGGREGATE_SUM || q->aggregate == AGGREGATE_AVERAGE;
+    return table_query_calculates(q) && q->aggregate != AGGREGATE_COUNT;
+}
+
+bool table_answer_is_equal(const struct table *t, const struct table_answer *a,
+                           const struct table_answer *b)
+{
+    const struct selected *x = &a->result.first;
+    const struct selected *y = &b->result.first;
+    const size_t group = a->query.group_by != TABLE_NONE ? a->query.group_by : b->query.group_by;
+    const bool is_ranked = a->query.order != ORDER_AS_WRITTEN;
+    if (a->query.order != b->query.order || a->query.arithmetic != b->query.arithmetic ||
+        a->result.second.value != b->result.second.value) {
+        return false;
+    }
+    if (a->query.counts_groups || b->query.counts_groups) {
+        return x->count == y->count;
+    }
+    if (!is_ranked && group == TABLE_NONE && x->numbers > 0 &&
+        (table_query_calculates(&a->query) || table_query_calculates(&b->query))) {
+        return x->value == y->value;
+    }
+    bool is_equal = x->count == y->count;
+    for (size_t i = 0; i < x->items_len && is_equal; i++) {
+        const struct selected_item *u = &x->items[i];
+        const struct selected_item *v = &y->items[i];
+        is_equal = u->column == v->column && (is_ranked || !islessgreater(u->number, v->number)) &&
+                   (group == TABLE_NONE
+                        ? u->row == v->row
+                        : table_cell(t, u->row, group) == table_cell(t, v->row, group));
+    }
+    return is_equal;
 }
 
 bool table_answer_is_sound(const struct table_query *q, const struct table_result *r)
@@ -115,7 +142,10 @@ bool table_answer_is_sound(const struct table_query *q, const struct table_resul
         return false;
     }
     return q->arithmetic == ARITHMETIC_NONE ||
-           (r->second.numbers > 0 && !r->second.has_mixed_units &&
+           (r->second.numbers > 0 &&
+            (q->arithmetic == ARITHMETIC_RATIO || r->first.unit == r->second.unit ||
+             r->first.unit == 0 || r->second.unit == 0) &&
+            !r->second.has_mixed_units &&
             (q->arithmetic < ARITHMETIC_PERCENT_CHANGE || r->second.value != 0));
 }
 
@@ -250,7 +280,6 @@ static void doubt_words(const struct table_solver *s, const struct planned_query
             continue;
         }
         has_lost_word = has_lost_word || weight > 0;
-        d->of[DOUBT_MODIFIER] += (term_bit(i + 1) & plan->labels) != 0 ? weight : 0;
         if ((bit & (in_table | s->in_prose) & ~modals) != 0 && !t->is_number) {
             d->of[(bit & in_table) != 0 ? DOUBT_OTHER_CELL : DOUBT_PROSE_WORD] += weight;
         } else {
@@ -403,74 +432,82 @@ static bool judge_shape(const struct table *t, const struct planned_query *plan,
 
 /* --- the whole ------------------------------------------------------------------------------ */
 
-/* Plans one reading, and keeps its answer if that is the best so far. */
-static enum shoal_err try_reading(struct table_solver *s, const struct planner_input *in,
-                                  struct table_answer *best, struct errbuf *why)
+/* Plans one reading, and adds its answer if it has one. */
+static enum shoal_err try_reading(struct table_solver *s, const struct planner_input *in)
 {
-    struct planned_query *plan = &s->plans[s->len];
-    struct table_result *result = &s->results[s->len];
-    if (!planner_make(in, plan)) {
+    struct planned_query plan;
+    struct table_answer *a = &s->answers[s->len];
+    if (!planner_make(in, &plan)) {
         return SHOAL_OK;
     }
-    size_t same = 0;
-    while (!table_query_is_equal(&s->plans[same].query, &plan->query)) {
-        same++;
+    *a = (struct table_answer){ .query = plan.query, .doubts = plan.doubts };
+    const enum shoal_err rc = table_query_run(s->table, &a->query, &a->result);
+    if (rc != SHOAL_OK || !judge_shape(s->table, &plan, a)) {
+        return rc;
     }
-    if (same == s->len) {
-        const enum shoal_err rc = table_query_run(s->table, &plan->query, result, why);
+    if (table_query_misses_dates(s->table, &a->query, &(struct date_span){ 0, 0 })) {
+        a->doubts.of[DOUBT_NO_ROWS] = fmaxf(a->doubts.of[DOUBT_NO_ROWS], 1);
+    }
+    doubt_words(s, &plan, a);
+    a->doubts.of[DOUBT_SENTENCE] = s->has_sentence && !is_calculated(&a->query) ? 1 : 0;
+    a->names_rows = plan.names_row && plan.query.arithmetic != ARITHMETIC_SHARE;
+    a->confidence = doubts_confidence(&a->doubts);
+    s->len++;
+    return verification_check(in, &plan, a);
+}
+
+/* Takes the likeliest answer. It is verified unless it has a guess, or another reading that is as
+ * likely has another result. */
+static void choose(const struct table_solver *s, struct table_answer *out)
+{
+    for (const struct table_answer *a = s->answers; a < s->answers + s->len; a++) {
+        if (a->confidence > out->confidence ||
+            (a->confidence == out->confidence && out->guess != NULL && a->guess == NULL)) {
+            *out = *a;
+        }
+    }
+    for (const struct table_answer *a = s->answers; a < s->answers + s->len; a++) {
+        if (out->guess == NULL && doubts_are_within(&a->doubts, &out->doubts) &&
+            !table_answer_is_equal(s->table, a, out)) {
+            out->guess = "another reading of the question has another result";
+        }
+    }
+    if (out->confidence >= calibration.fitted.answer_min) {
+        out->confidence = out->guess == NULL
+                              ? fmaxf(out->confidence, calibration_tables.choice.verified_min)
+                              : fminf(out->confidence, calibration_unverified_max());
+    }
+}
+
+static enum shoal_err try_readings(struct table_solver *s, struct table_answer *out)
+{
+    const struct question_terms *q = s->question;
+    struct planner_input in = { s->table, q, &s->links, s->caption, s->prose, false };
+    term_set labels = 0;
+    for (unsigned i = 0; i < READINGS; i++) {
+        const struct link_reading reading = { .frees_operators = i / 4 == 1,
+                                              .ignores_topic = i / 2 % 2 == 1,
+                                              .topic = s->in_caption };
+        if (i % 2 == 0) {
+            linking_choose(s->table, q, &s->candidates, reading, &s->links);
+        }
+        for (const struct table_link *l = s->links.list; l < s->links.list + s->links.len; l++) {
+            labels |= l->members[0].missing <= calibration_tables.choice.linked_missing_max
+                          ? l->terms
+                          : 0;
+        }
+        in.takes_stated = (i % 2 == 0) == s->table->is_report;
+        const enum shoal_err rc = try_reading(s, &in);
         if (rc != SHOAL_OK) {
             return rc;
         }
-        s->len++;
     }
-    struct table_answer a = { .query = plan->query,
-                              .result = s->results[same],
-                              .doubts = plan->doubts,
-                              .mended = plan->mended,
-                              .names_rows = plan->names_row &&
-                                            plan->query.arithmetic != ARITHMETIC_SHARE,
-                              .is_linked = best->is_linked };
-    if (!judge_shape(s->table, plan, &a)) {
-        return SHOAL_OK;
-    }
-    struct date_span span;
-    if (table_query_misses_dates(s->table, &a.query, &span)) {
-        a.doubts.of[DOUBT_NO_ROWS] = fmaxf(a.doubts.of[DOUBT_NO_ROWS], 1);
-    }
-    doubt_words(s, plan, &a);
-    a.doubts.of[DOUBT_SENTENCE] = s->has_sentence && !is_calculated(&a.query) ? 1 : 0;
-    a.is_guess = a.left_out != 0 || a.mended != 0 || plan->has_fragment;
-    a.confidence = doubts_confidence(&a.doubts);
-    if (a.confidence > best->confidence) {
-        *best = a;
-    }
+    choose(s, out);
+    out->is_linked = labels != 0;
+    out->needs_calculation = labels != 0 && (terms_with(q, ROLE_PROSE) | terms_modals(q)) == 0 &&
+                             ((terms_where(q, role_spans_rows) & ~labels) != 0 ||
+                              (table_query_calculates(&out->query) && !out->names_rows));
     return SHOAL_OK;
-}
-
-static enum shoal_err try_readings(struct table_solver *s, struct table_answer *best,
-                                   struct errbuf *why)
-{
-    struct planner_input in = { .table = s->table,
-                                .question = s->question,
-                                .links = &s->links,
-                                .caption = s->caption,
-                                .prose = s->prose };
-    enum shoal_err rc = SHOAL_OK;
-    for (unsigned i = 0; i < 2 * OPERATOR_READINGS && rc == SHOAL_OK; i++) {
-        const struct link_reading reading = { .operators = (enum operator_reading)(i / 2),
-                                              .ignores_topic = i % 2 == 1,
-                                              .topic = s->in_caption };
-        linking_choose(s->table, s->question, &s->candidates, reading, &s->links);
-        for (size_t k = 0; k < s->links.len; k++) {
-            best->is_linked = best->is_linked || s->links.list[k].members[0].missing <=
-                                                     calibration_tables.choice.linked_missing_max;
-        }
-        for (unsigned k = 0; k < 2 && rc == SHOAL_OK; k++) {
-            in.takes_stated = (k == 0) == s->table->is_report;
-            rc = try_reading(s, &in, best, why);
-        }
-    }
-    return rc;
 }
 
 enum shoal_err table_answer_find(const struct table *t, const struct question_terms *question,
@@ -494,10 +531,9 @@ enum shoal_err table_answer_find(const struct table *t, const struct question_te
         s->in_caption = terms_in(question, s->caption);
         read_prose(s);
         linking_find(t, question, &s->candidates);
-        rc = try_readings(s, out, why);
-        out->confidence = fminf(out->confidence, out->is_guess ? calibration_unverified_max() : 1);
+        rc = try_readings(s, out);
     }
     mem_free(s);
     buf_release(&caption);
-    return rc;
+    return rc == SHOAL_OK ? rc : err_set(why, rc, "no memory is left for a query on a table");
 }

@@ -1,218 +1,41 @@
-/* The table is not copied into the database. SQL reads it through the functions value(), number(),
- * day(), unit() and is_total(), and only the selected cells are stored. */
 #include "server/rag/compute/table_query.h"
 
-#include "base/buf.h"
+#include "base/mem.h"
+#include "base/scan.h"
+#include "text/date.h"
+#include "text/decimal.h"
 
-#include <assert.h>
-#include <inttypes.h>
 #include <math.h>
-#include <sqlite3.h>
+#include <stdlib.h>
 
-#define SQL_BYTES_MAX (64u << 10)
-
-/* --- the table, as functions of a row and a column ------------------------------------------ */
-
-static const struct table_value *cell_of(sqlite3_context *ctx, sqlite3_value **args,
-                                         const struct typed_column **column)
+/* A cell that has only a year or a month covers all of it. */
+static uint32_t last_day(uint32_t date)
 {
-    const struct table *t = sqlite3_user_data(ctx);
-    const size_t row = (size_t)sqlite3_value_int64(args[0]);
-    const size_t c = (size_t)sqlite3_value_int64(args[1]);
-    assert(row < t->rows_len && c < t->columns_len);
-    *column = &t->columns[c];
-    return table_cell(t, row, c);
+    return date + (date % 10000 == 0 ? 9999 : date % 100 == 0 ? 99 : 0);
 }
 
-static void sql_value(sqlite3_context *ctx, int len, sqlite3_value **args)
+size_t table_query_months(const struct table *t)
 {
-    const struct typed_column *column = NULL;
-    const struct table_value *v = cell_of(ctx, args, &column);
-    (void)len;
-    sqlite3_result_int64(ctx, v - column->values);
-}
-
-/* A date is ordered by its key. SQLite makes NULL of NaN. */
-static void sql_number(sqlite3_context *ctx, int len, sqlite3_value **args)
-{
-    const struct table *t = sqlite3_user_data(ctx);
-    const struct typed_column *column = NULL;
-    const struct table_value *v = cell_of(ctx, args, &column);
-    (void)len;
-    if (column->kind == COLUMN_DATE) {
-        sqlite3_result_double(ctx, v->date == 0 ? (double)NAN : v->date);
-    } else {
-        sqlite3_result_double(ctx, t->is_report && number_is_nil(v->text) ? 0 : v->number);
-    }
-}
-
-static void sql_day(sqlite3_context *ctx, int len, sqlite3_value **args)
-{
-    const struct typed_column *column = NULL;
-    const uint32_t date = cell_of(ctx, args, &column)->date;
-    (void)len;
-    if (date != 0) {
-        sqlite3_result_int64(ctx, date);
-    }
-}
-
-static void sql_unit(sqlite3_context *ctx, int len, sqlite3_value **args)
-{
-    const struct typed_column *column = NULL;
-    const uint32_t unit = cell_of(ctx, args, &column)->unit;
-    (void)len;
-    if (unit != 0) {
-        sqlite3_result_int64(ctx, unit);
-    }
-}
-
-static void sql_is_total(sqlite3_context *ctx, int len, sqlite3_value **args)
-{
-    const struct table *t = sqlite3_user_data(ctx);
-    (void)len;
-    sqlite3_result_int(ctx, t->is_total[sqlite3_value_int64(args[0])]);
-}
-
-static int open_database(const struct table *t, sqlite3 **db)
-{
-    static const struct {
-        const char *name;
-        int args;
-        void (*call)(sqlite3_context *, int, sqlite3_value **);
-    } functions[] = {
-        { "value", 2, sql_value }, { "number", 2, sql_number },     { "day", 2, sql_day },
-        { "unit", 2, sql_unit },   { "is_total", 1, sql_is_total },
-    };
-    int rc = sqlite3_open_v2(":memory:", db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
-    for (size_t i = 0; i < sizeof(functions) / sizeof(*functions) && rc == SQLITE_OK; i++) {
-        rc = sqlite3_create_function(*db, functions[i].name, functions[i].args, SQLITE_UTF8,
-                                     (void *)t, functions[i].call, NULL, NULL);
-    }
-    return rc != SQLITE_OK ? rc : sqlite3_exec(*db, "PRAGMA temp_store = MEMORY", NULL, NULL, NULL);
-}
-
-/* --- SQL ------------------------------------------------------------------------------------ */
-
-static void print_call(struct buf *sql, const char *function, size_t column)
-{
-    if (column == TABLE_EACH_CELL) {
-        (void)buf_printf(sql, "%s(r, c)", function);
-    } else {
-        (void)buf_printf(sql, "%s(r, %zu)", function, column);
-    }
-}
-
-/* The number of condition i is parameter i + 1. */
-static void print_condition(struct buf *sql, const struct table_condition *c, size_t i)
-{
-    static const char *const signs[] = {
-        [TEST_EQUAL] = "=", [TEST_LESS] = "<",      [TEST_AT_MOST] = "<=",
-        [TEST_MORE] = ">",  [TEST_AT_LEAST] = ">=",
-    };
-    (void)buf_append_str(sql, c->is_negated ? " AND NOT (" : " AND (");
-    if (c->test == TEST_DURING) {
-        for (size_t k = 0; k + 1 < c->values_len; k += 2) {
-            print_call(sql, k == 0 ? "day" : " OR day", c->column);
-            (void)buf_printf(sql, " BETWEEN %" PRIu32 " AND %" PRIu32, c->values[k],
-                             c->values[k + 1]);
+    for (size_t c = 0; c < t->columns_len; c++) {
+        if (t->columns[c].role == COLUMN_PERIOD && t->columns[c].kind != COLUMN_DATE &&
+            !t->columns[c].has_dates) {
+            return c;
         }
-    } else if (c->test == TEST_IN || c->test == TEST_MONTH) {
-        print_call(sql, c->test == TEST_IN ? "value" : "day", c->column);
-        (void)buf_append_str(sql, c->test == TEST_IN ? " IN (" : " / 100 % 100 IN (");
-        for (size_t k = 0; k < c->values_len; k++) {
-            (void)buf_printf(sql, "%s%" PRIu32, k == 0 ? "" : ", ", c->values[k]);
-        }
-        (void)buf_append_char(sql, ')');
-    } else if (c->other_column != TABLE_GROUP) {
-        (void)buf_printf(sql, "number(r, %zu) %s number(r, %zu)", c->column, signs[c->test],
-                         c->other_column);
-    } else {
-        print_call(sql, "number", c->column);
-        (void)buf_printf(sql, " %s ?%zu", signs[c->test], i + 1);
     }
-    (void)buf_append_char(sql, ')');
+    return TABLE_NONE;
 }
 
-/* Stores each selected cell as its row r, column c, number x, unit u and group g. */
-static void print_selection(struct buf *sql, const struct table *t, const struct table_query *q,
-                            const struct table_selection *s)
+bool table_selection_has(const struct table_selection *s, size_t column)
 {
-    static const char *const totals[] = { [TOTALS_LEFT_OUT] = "NOT is_total(r)",
-                                          [TOTALS_INCLUDED] = "1",
-                                          [TOTALS_ONLY] = "is_total(r)" };
-    (void)buf_printf(sql,
-                     "CREATE TABLE cells AS WITH RECURSIVE lines(r) AS (VALUES (0) UNION ALL "
-                     "SELECT r + 1 FROM lines WHERE r + 1 < %zu), chosen(c) AS (VALUES %s",
-                     t->rows_len, s->columns_len == 0 ? "(-1)" : "");
+    bool is_there = false;
     for (size_t i = 0; i < s->columns_len; i++) {
-        (void)buf_printf(sql, "%s(%zu)", i == 0 ? "" : ", ", s->columns[i]);
+        is_there = is_there || s->columns[i] == column;
     }
-    (void)buf_printf(sql, ") SELECT r, c, %s, ",
-                     s->columns_len == 0 ? "1 AS x, NULL AS u"
-                                         : "number(r, c) AS x, unit(r, c) AS u");
-    print_call(sql, q->period > 0 ? "day" : "value",
-               q->group_by == TABLE_NONE ? TABLE_GROUP : q->group_by);
-    if (q->period > 0) {
-        (void)buf_printf(sql, " / %" PRIu32, q->period);
-    }
-    (void)buf_printf(sql, " AS g FROM lines CROSS JOIN chosen WHERE %s%s%s", totals[s->totals],
-                     s->columns_len == 0 ? "" : " AND value(r, c) > 0",
-                     q->group_by == TABLE_NONE ? "" : " AND g > 0");
     for (size_t i = 0; i < s->conditions_len; i++) {
-        print_condition(sql, &s->conditions[i], i);
+        is_there = is_there || s->conditions[i].column == column ||
+                   (s->conditions[i].other_column == column && column != TABLE_GROUP);
     }
-}
-
-static const char *const aggregates[] = { [AGGREGATE_NONE] = "total(x)",
-                                          [AGGREGATE_COUNT] = "count(*)",
-                                          [AGGREGATE_SUM] = "total(x)",
-                                          [AGGREGATE_AVERAGE] = "avg(x)" };
-
-static void print_items(struct buf *sql, const struct table_query *q)
-{
-    const char *direction = q->order == ORDER_LARGEST ? "DESC" : "ASC";
-    (void)buf_append_str(sql, "WITH items(r, c, x) AS (SELECT ");
-    if (q->group_by == TABLE_NONE) {
-        (void)buf_append_str(sql, "r, c, x FROM cells)");
-    } else {
-        (void)buf_printf(sql, "min(r), min(c), %s FROM cells GROUP BY g ORDER BY %s)",
-                         aggregates[q->aggregate], q->period > 0 ? "g" : "min(r)");
-    }
-    if (q->order == ORDER_AS_WRITTEN) {
-        (void)buf_append_str(sql, " SELECT * FROM items");
-
-        return;
-    }
-    (void)buf_printf(sql,
-                     ", best AS (SELECT x FROM items WHERE x NOT NULL ORDER BY x %s LIMIT %zu) "
-                     "SELECT * FROM items WHERE x IN best ORDER BY x %s, r",
-                     direction, q->limit, direction);
-}
-
-/* --- comparing ------------------------------------------------------------------------------ */
-
-static bool is_same_selection(const struct table_selection *a, const struct table_selection *b)
-{
-    bool is_same = a->conditions_len == b->conditions_len && a->columns_len == b->columns_len &&
-                   a->totals == b->totals &&
-                   memcmp(a->columns, b->columns, a->columns_len * sizeof(*a->columns)) == 0;
-    for (size_t i = 0; i < a->conditions_len && is_same; i++) {
-        const struct table_condition *x = &a->conditions[i];
-        const struct table_condition *y = &b->conditions[i];
-        is_same = x->column == y->column && x->test == y->test && x->is_negated == y->is_negated &&
-                  x->number == y->number && x->other_column == y->other_column &&
-                  x->values_len == y->values_len &&
-                  memcmp(x->values, y->values, x->values_len * sizeof(*x->values)) == 0;
-    }
-    return is_same;
-}
-
-bool table_query_is_equal(const struct table_query *a, const struct table_query *b)
-{
-    return a->aggregate == b->aggregate && a->arithmetic == b->arithmetic &&
-           a->group_by == b->group_by && a->period == b->period &&
-           a->counts_groups == b->counts_groups && a->order == b->order && a->limit == b->limit &&
-           is_same_selection(&a->first, &b->first) && is_same_selection(&a->second, &b->second);
+    return is_there;
 }
 
 static bool misses_dates(const struct table *t, const struct table_condition *c,
@@ -228,12 +51,8 @@ static bool misses_dates(const struct table *t, const struct table_condition *c,
         out->first = date != 0 && date < out->first ? date : out->first;
         out->last = date > out->last ? date : out->last;
     }
-    /* A cell that has only a year or a month covers all of it. */
-    const uint32_t end = out->last + (out->last % 10000 == 0 ? 9999
-                                      : out->last % 100 == 0 ? 99
-                                                             : 0);
     for (size_t i = 0; i + 1 < c->values_len; i += 2) {
-        if (c->values[i] > end || c->values[i + 1] < out->first) {
+        if (c->values[i] > last_day(out->last) || c->values[i + 1] < out->first) {
             return true;
         }
     }
@@ -255,110 +74,236 @@ bool table_query_misses_dates(const struct table *t, const struct table_query *q
 
 /* --- running -------------------------------------------------------------------------------- */
 
-/* Prepares the text that `sql` has, and empties that. */
-static int prepare(sqlite3 *db, struct buf *sql, sqlite3_stmt **out)
+/* The selected cells of one group, or all of them. */
+struct cell_group {
+    struct selected_item first;
+    struct decimal sum;
+    size_t cells, numbers;
+    uint32_t unit;
+    bool has_mixed_units;
+};
+
+struct table_scan {
+    const struct table *table;
+    const struct table_query *query;
+    size_t months; /* as table_query_months() */
+    size_t row;
+    const struct table_value *unsure; /* among the cells that were read for the current one */
+    struct cell_group all, *groups;
+    struct selected_item *items;
+    struct selected *out;
+};
+
+static uint32_t read_date(struct table_scan *s, size_t column)
 {
-    const char *text = buf_cstr(sql);
-    const int rc = text == NULL ? SQLITE_NOMEM : sqlite3_prepare_v2(db, text, -1, out, NULL);
-    buf_reset(sql);
-    return rc;
+    const struct table_value *v = table_cell(s->table, s->row, column);
+    s->unsure = v->is_unread || v->is_guessed ? v : s->unsure;
+    if (s->months == TABLE_NONE || v->date % 10000 != 0 || (v->date == 0 && column != s->months)) {
+        return v->date;
+    }
+    const struct table_value *month = table_cell(s->table, s->row, s->months);
+    const bool is_number = month->number >= 1 && month->number <= 12;
+    return (v->date != 0 ? v->date : TABLE_ANY_YEAR * 10000) +
+           100 * (is_number ? (unsigned)month->number : date_month(line_strip(month->text, ".")));
 }
 
-static double column_number(sqlite3_stmt *s, int i)
+/* A date is ordered by its key. */
+static double read_number(struct table_scan *s, size_t column)
 {
-    return sqlite3_column_type(s, i) == SQLITE_NULL ? (double)NAN : sqlite3_column_double(s, i);
+    const struct table_value *v = table_cell(s->table, s->row, column);
+    if (s->table->columns[column].kind == COLUMN_DATE) {
+        const uint32_t date = read_date(s, column);
+        return date == 0 ? (double)NAN : date;
+    }
+    s->unsure = v->is_unread || v->is_guessed ? v : s->unsure;
+    return s->table->is_report && number_is_nil(v->text) ? 0 : v->number;
 }
 
-static int store_cells(sqlite3 *db, struct buf *sql, const struct table_selection *selection)
+static bool passes(struct table_scan *s, const struct table_condition *c, size_t column)
 {
-    sqlite3_stmt *s = NULL;
-    int rc = prepare(db, sql, &s);
-    for (int i = 0; rc == SQLITE_OK && i < sqlite3_bind_parameter_count(s); i++) {
-        rc = sqlite3_bind_double(s, i + 1, selection->conditions[i].number);
+    if (c->test >= TEST_EQUAL) {
+        const double x = read_number(s, column);
+        const double y = c->other_column == TABLE_GROUP ? c->number
+                                                        : read_number(s, c->other_column);
+        return x < y   ? c->test == TEST_LESS || c->test == TEST_AT_MOST
+               : x > y ? c->test == TEST_MORE || c->test == TEST_AT_LEAST
+                       : x == y && c->test != TEST_LESS && c->test != TEST_MORE;
     }
-    if (rc != SQLITE_OK) {
-        (void)sqlite3_finalize(s);
-        return rc;
+    const uint32_t date = c->test == TEST_IN ? 0 : read_date(s, column);
+    const uint32_t key = c->test == TEST_IN ? s->table->columns[column].cells[s->row]
+                                            : date / 100 % 100;
+    bool is_coarse = c->test == TEST_MONTH && key == 0;
+    bool is_in = false;
+    for (size_t i = 0; i < c->values_len; i += c->test == TEST_DURING ? 2 : 1) {
+        const uint32_t *v = &c->values[i];
+        is_in |= c->test == TEST_DURING ? date >= v[0] && date <= v[1] : key == v[0];
+        is_coarse |= c->test == TEST_DURING && date <= v[1] && last_day(date) >= v[0] &&
+                     (date < v[0] || last_day(date) > v[1]);
     }
-    (void)sqlite3_step(s);
-    return sqlite3_finalize(s); /* It returns the error of the step. */
+    s->unsure = is_coarse && date != 0 ? table_cell(s->table, s->row, column) : s->unsure;
+    return is_in;
 }
 
-static int read_summary(sqlite3 *db, struct buf *sql, const struct table_query *q,
-                        struct selected *out)
+/* An unsure cell does not matter in a row that another condition rules out. */
+static bool is_selected(struct table_scan *s, const struct table_selection *selection,
+                        size_t column)
 {
-    sqlite3_stmt *s = NULL;
-    (void)buf_printf(sql,
-                     "SELECT count(*), count(x), count(DISTINCT c), min(u) <> max(u), "
-                     "count(DISTINCT r), %s, count(DISTINCT g) FROM cells",
-                     aggregates[q->aggregate]);
-    const int rc = prepare(db, sql, &s);
-    if (rc != SQLITE_OK) {
-        return rc;
+    const struct table_value *unsure = s->out->unsure;
+    bool meets_all = true;
+    for (size_t i = 0; i < selection->conditions_len; i++) {
+        const struct table_condition *c = &selection->conditions[i];
+        s->unsure = NULL;
+        const bool meets = passes(s, c, c->column == TABLE_EACH_CELL ? column : c->column) !=
+                           c->is_negated;
+        if (!meets && s->unsure == NULL) {
+            return false;
+        }
+        meets_all = meets_all && meets;
+        unsure = unsure != NULL ? unsure : s->unsure;
     }
-    if (sqlite3_step(s) == SQLITE_ROW) {
-        out->cells = (size_t)sqlite3_column_int64(s, 0);
-        out->numbers = (size_t)sqlite3_column_int64(s, 1);
-        out->columns = (size_t)sqlite3_column_int64(s, 2);
-        out->has_mixed_units = sqlite3_column_int(s, 3) != 0;
-        out->rows = (size_t)sqlite3_column_int64(s, 4);
-        out->value = column_number(s, 5);
-        out->groups = (size_t)sqlite3_column_int64(s, 6);
-    }
-    return sqlite3_finalize(s);
-}
-
-static int read_items(sqlite3 *db, struct buf *sql, const struct table_query *q,
-                      struct selected *out)
-{
-    sqlite3_stmt *s = NULL;
-    print_items(sql, q);
-    const int rc = prepare(db, sql, &s);
-    if (rc != SQLITE_OK) {
-        return rc;
-    }
-    for (; sqlite3_step(s) == SQLITE_ROW; out->count++) {
-        if (out->items_len < SELECTED_ITEMS_MAX) {
-            const sqlite3_int64 column = sqlite3_column_int64(s, 1);
-            out->items[out->items_len++] =
-                (struct selected_item){ .row = (size_t)sqlite3_column_int64(s, 0),
-                                        .column = column < 0 ? TABLE_NONE : (size_t)column,
-                                        .number = column_number(s, 2) };
+    if (selection->totals != TOTALS_INCLUDED) {
+        s->out->has_guessed_row |= s->table->sources[s->row].is_guessed;
+        if (s->table->is_total[s->row] != (selection->totals == TOTALS_ONLY)) {
+            return false;
         }
     }
-    return sqlite3_finalize(s);
+    s->out->unsure = unsure;
+    return meets_all;
 }
 
-static int select_cells(sqlite3 *db, const struct table *t, const struct table_query *q,
-                        const struct table_selection *selection, struct selected *out)
+static void add_to_group(struct cell_group *g, struct selected_item item, uint32_t unit)
 {
-    struct buf sql;
-    buf_init(&sql, SQL_BYTES_MAX);
-    print_selection(&sql, t, q, selection);
-    int rc = store_cells(db, &sql, selection);
-    rc = rc != SQLITE_OK ? rc : read_summary(db, &sql, q, out);
-    rc = rc != SQLITE_OK ? rc : read_items(db, &sql, q, out);
-    buf_release(&sql);
-    return rc != SQLITE_OK ? rc : sqlite3_exec(db, "DROP TABLE cells", NULL, NULL, NULL);
+    g->first = g->cells++ == 0 ? item : g->first;
+    g->has_mixed_units |= unit != 0 && g->unit != 0 && unit != g->unit;
+    g->unit = unit != 0 ? unit : g->unit;
+    if (!isnan(item.number)) {
+        g->sum = decimal_add(g->sum, decimal_from_double(item.number));
+        g->numbers++;
+    }
+}
+
+static double aggregate_of(const struct cell_group *g, enum table_aggregate aggregate)
+{
+    if (aggregate == AGGREGATE_COUNT || g->numbers == 0) {
+        return aggregate == AGGREGATE_COUNT ? (double)g->cells : (double)NAN;
+    }
+    return decimal_to_double(
+        decimal_divide(g->sum, aggregate == AGGREGATE_AVERAGE ? (int64_t)g->numbers : 1));
+}
+
+/* Returns the number of the row's group, or 0 if it is in none. A year has 13 numbers. */
+static size_t find_group(struct table_scan *s, uint32_t *date)
+{
+    const struct table_query *q = s->query;
+    if (q->period == 0) {
+        return q->group_by == TABLE_NONE ? 1 : s->table->columns[q->group_by].cells[s->row];
+    }
+    *date = read_date(s, q->group_by) / q->period * q->period;
+    return *date / 10000 * 13 + *date / 100 % 100;
+}
+
+static bool add_cell(struct table_scan *s, const struct table_selection *selection, size_t column)
+{
+    const bool is_row = column == TABLE_NONE;
+    if ((!is_row && s->table->columns[column].cells[s->row] == 0) ||
+        !is_selected(s, selection, column)) {
+        return false;
+    }
+    struct selected_item item = { s->row, column, is_row ? 1 : read_number(s, column), 0 };
+    const size_t group = find_group(s, &item.date);
+    const uint32_t unit = is_row ? 0 : table_cell(s->table, s->row, column)->unit;
+    /* A cell that is only shown need not be understood. */
+    if (s->out->unsure == NULL && table_query_calculates(s->query)) {
+        s->out->unsure = s->unsure;
+    }
+    if (group > 0) {
+        s->items[s->all.cells] = item;
+        add_to_group(&s->all, item, unit);
+        add_to_group(&s->groups[group], item, unit);
+    }
+    return group > 0;
+}
+
+static int compare_numbers(const void *a, const void *b)
+{
+    const struct selected_item *x = a;
+    const struct selected_item *y = b;
+    const bool is_before = x->number != y->number ? x->number < y->number
+                           : x->row != y->row     ? x->row < y->row
+                                                  : x->column < y->column;
+    return a == b ? 0 : is_before ? -1 : 1;
+}
+
+/* Puts the items within the query's limit first, and returns how many they are. */
+static size_t rank_items(const struct table_query *q, struct selected_item *items, size_t count)
+{
+    const double sign = q->order == ORDER_LARGEST ? -1 : 1;
+    size_t len = 0;
+    for (size_t i = 0; i < count; i++) {
+        items[len] = items[i];
+        items[len].number *= sign;
+        len += isnan(items[len].number) ? 0 : 1;
+    }
+    qsort(items, len, sizeof(*items), compare_numbers);
+    size_t kept = 0;
+    while (kept < len && (kept < q->limit || items[kept].number * sign == items[kept - 1].number)) {
+        items[kept++].number *= sign;
+    }
+    return kept;
+}
+
+static void scan(struct table_scan *s, const struct table_selection *selection, size_t groups_len)
+{
+    const struct table_query *q = s->query;
+    struct selected *out = s->out;
+    unsigned columns = 0;
+    for (s->row = 0; s->row < s->table->rows_len; s->row++) {
+        unsigned added = selection->columns_len == 0 && add_cell(s, selection, TABLE_NONE);
+        for (size_t i = 0; i < selection->columns_len; i++) {
+            added |= (unsigned)add_cell(s, selection, selection->columns[i]) << i;
+        }
+        out->rows += added != 0;
+        columns |= added;
+    }
+    out->columns = (size_t)__builtin_popcount(columns);
+    out->cells = s->all.cells;
+    out->numbers = s->all.numbers;
+    out->unit = s->all.unit;
+    out->value = aggregate_of(&s->all, q->aggregate);
+    out->has_mixed_units = s->all.has_mixed_units && q->order != ORDER_AS_WRITTEN;
+    for (const struct cell_group *g = s->groups; g < s->groups + groups_len; g++) {
+        out->has_mixed_units |= g->has_mixed_units;
+        if (g->cells > 0 && q->group_by != TABLE_NONE) {
+            s->items[out->groups] = g->first;
+            s->items[out->groups++].number = aggregate_of(g, q->aggregate);
+        }
+    }
+    out->count = q->group_by == TABLE_NONE ? out->cells : out->groups;
+    out->count = q->order == ORDER_AS_WRITTEN ? out->count : rank_items(q, s->items, out->count);
+    out->items_len = out->count < SELECTED_ITEMS_MAX ? out->count : SELECTED_ITEMS_MAX;
+    memcpy(out->items, s->items, out->items_len * sizeof(*s->items));
 }
 
 enum shoal_err table_query_run(const struct table *t, const struct table_query *q,
-                               struct table_result *out, struct errbuf *why)
+                               struct table_result *out)
 {
-    sqlite3 *db = NULL;
-    assert(t->rows_len > 0);
+    const size_t groups_len = q->period > 0               ? (DATE_KEY_MAX / 10000 + 1) * 13
+                              : q->group_by == TABLE_NONE ? 2
+                                                          : t->columns[q->group_by].values_len;
+    bool has_memory = true;
     memset(out, 0, sizeof(*out));
-    int rc = open_database(t, &db);
-    if (rc == SQLITE_OK) {
-        rc = select_cells(db, t, q, &q->first, &out->first);
+    for (size_t i = 0; i < (q->arithmetic == ARITHMETIC_NONE ? 1 : 2) && has_memory; i++) {
+        const struct table_selection *selection = i == 0 ? &q->first : &q->second;
+        struct table_scan s = { .table = t, .query = q, .months = table_query_months(t) };
+        s.out = i == 0 ? &out->first : &out->second;
+        s.groups = mem_calloc(groups_len, sizeof(*s.groups));
+        s.items = mem_array(t->rows_len * (selection->columns_len + 1), sizeof(*s.items));
+        has_memory = s.groups != NULL && s.items != NULL;
+        if (has_memory) {
+            scan(&s, selection, groups_len);
+        }
+        mem_free(s.groups);
+        mem_free(s.items);
     }
-    if (rc == SQLITE_OK && q->arithmetic != ARITHMETIC_NONE) {
-        rc = select_cells(db, t, q, &q->second, &out->second);
-    }
-    if (rc != SQLITE_OK) {
-        (void)err_set(why, rc == SQLITE_NOMEM ? SHOAL_ENOMEM : SHOAL_EINVAL,
-                      "the query on a table failed: %s", sqlite3_errmsg(db));
-    }
-    (void)sqlite3_close(db);
-    return rc == SQLITE_OK ? SHOAL_OK : rc == SQLITE_NOMEM ? SHOAL_ENOMEM : SHOAL_EINVAL;
+    return has_memory ? SHOAL_OK : SHOAL_ENOMEM;
 }

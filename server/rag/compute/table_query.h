@@ -1,9 +1,7 @@
-/* Table query: a typed query on one table, and its result. SQLite runs it.
+/* Table query: a typed query on one table, and its result. A query refers to columns and values by
+ * their numbers. Its sums are decimal (text/decimal.h).
  *
- * A query refers to columns and values by their numbers, so no text of a user or a model becomes
- * SQL.
- *
- * Threads: any. It uses no file. */
+ * Pure. Threads: any. */
 #ifndef SHOAL_SERVER_RAG_COMPUTE_TABLE_QUERY_H
 #define SHOAL_SERVER_RAG_COMPUTE_TABLE_QUERY_H
 
@@ -77,6 +75,7 @@ struct selected_item {
     size_t row;
     size_t column; /* TABLE_NONE: the whole row */
     double number; /* NaN: it has none */
+    uint32_t date; /* of a group by period */
 };
 
 struct selected {
@@ -88,14 +87,30 @@ struct selected {
     size_t rows, columns; /* that have a selected cell */
     size_t groups;        /* the same, also those that a limit leaves out */
     double value;         /* the aggregate, or else the sum */
-    bool has_mixed_units;
+    uint32_t unit;        /* of the numbers, as in struct table_value */
+    bool has_mixed_units; /* Numbers that are added or ranked differ in their unit. */
+    /* The result depends on this cell, which is unread, guessed or too coarse a date. May be NULL.
+     */
+    const struct table_value *unsure;
+    bool has_guessed_row; /* It depends on whether a row is a total, and that was guessed. */
 };
 
 struct table_result {
     struct selected first, second;
 };
 
-bool table_query_is_equal(const struct table_query *a, const struct table_query *b);
+/* Returns whether the selection reads the column or has a condition on it. */
+bool table_selection_has(const struct table_selection *s, size_t column);
+
+static inline bool table_query_calculates(const struct table_query *q)
+{
+    return q->arithmetic != ARITHMETIC_NONE || q->order != ORDER_AS_WRITTEN ||
+           q->aggregate != AGGREGATE_NONE;
+}
+
+/* Returns the column that has months without their year, or TABLE_NONE. It completes the dates of a
+ * column of years. */
+size_t table_query_months(const struct table *t);
 
 /* The earliest and the latest date of a column, as date_key(). */
 struct date_span {
@@ -107,9 +122,9 @@ struct date_span {
 bool table_query_misses_dates(const struct table *t, const struct table_query *q,
                               struct date_span *out);
 
-/* Empty cells are not selected. A dash counts as 0 in a report, and elsewhere as no number.
- * SHOAL_ENOMEM. */
+/* Empty cells are not selected, and meet every negated condition but "is not empty". A dash counts
+ * as 0 in a report, and elsewhere as no number. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err table_query_run(const struct table *t, const struct table_query *q,
-                                                struct table_result *out, struct errbuf *why);
+                                                struct table_result *out);
 
 #endif

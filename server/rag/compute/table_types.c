@@ -94,7 +94,10 @@ static size_t find_key(const struct table *t)
 {
     size_t key = TABLE_NONE;
     for (size_t c = TABLE_LABEL; c < t->columns_len; c++) {
-        if (t->columns[c].kind == COLUMN_NUMBER || 2 * t->columns[c].filled < t->rows_len) {
+        const bool is_rank = t->is_report && t->columns[c].role == COLUMN_IDENTIFIER &&
+                             c + 1 < t->columns_len && t->columns[c + 1].kind == COLUMN_TEXT;
+        if (t->columns[c].kind == COLUMN_NUMBER || is_rank ||
+            2 * t->columns[c].filled < t->rows_len) {
             continue;
         }
         if (t->is_report || table_is_unique(t, c)) {

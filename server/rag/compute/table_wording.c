@@ -2,13 +2,17 @@
 
 #include "base/scan.h"
 #include "text/date.h"
+#include "text/decimal.h"
+#include "text/utf8.h"
 
+#include <float.h>
 #include <math.h>
 
 #define OPERANDS_SHOWN_MAX 12 /* of a sum; of more, only their number is said */
 #define KEYS_SHOWN_MAX 10     /* behind a count */
 #define ROW_BYTES_MAX 240     /* Of a longer row, only the cells that the query names are shown. */
 #define UNIT_BYTES_MAX 40
+#define ZEROS_SHOWN_MAX 6 /* decimals up to which a result is filled as its cells are */
 #define RESULT_DECIMALS 2 /* at least, of a quotient */
 
 struct answer_writer {
@@ -23,6 +27,14 @@ struct answer_writer {
 static void put(const struct answer_writer *w, const char *text)
 {
     (void)buf_append_str(w->text, text);
+}
+
+/* The first word of an answer gets a capital. */
+static void say(const struct answer_writer *w, enum answer_word word)
+{
+    const char *text = lexicon_say(w->language, word);
+    const bool is_raised = w->text->len == 0 && text[0] >= 'a' && text[0] <= 'z';
+    (void)buf_printf(w->text, "%c%s", is_raised ? text[0] - 'a' + 'A' : text[0], text + 1);
 }
 
 /* Appends a text that is not empty, behind a separator unless *is_first. */
@@ -47,42 +59,51 @@ static void cite(const struct answer_writer *w, const struct selected_item *item
 
 /* --- numbers -------------------------------------------------------------------------------- */
 
-/* Takes the form of the cells: their unit, and the most decimals that one has. */
-static void take_form(const struct table *t, const struct selected *s, struct quantity *form)
+/* Takes the form of the cells: their unit, and the most decimals that one shows. */
+static void take_form(const struct table *t, const struct selected_item *items, size_t len,
+                      struct quantity *form)
 {
     form->mark = t->mark;
-    for (size_t i = 0; i < s->items_len && s->items[i].column != TABLE_NONE; i++) {
-        const struct typed_column *column = &t->columns[s->items[i].column];
-        const bool reads_column = s->cells > s->items_len;
-        for (size_t v = 1; v < (reads_column && i == 0 ? column->values_len : 2); v++) {
-            const size_t value = reads_column ? v : column->cells[s->items[i].row];
-            struct quantity n;
-            if (!number_parse(column->values[value].text, t->mark, &n)) {
-                continue;
-            }
-            form->decimals = n.decimals > form->decimals ? n.decimals : form->decimals;
-            form->is_grouped = form->is_grouped || n.is_grouped;
-            if (form->currency.len + form->unit.len == 0 &&
-                !(reads_column && column->has_mixed_units)) {
-                form->currency = n.currency;
-                form->unit = n.unit;
-            }
+    for (size_t i = 0; i < len && items[i].column != TABLE_NONE; i++) {
+        const struct table_value *cell = table_cell(t, items[i].row, items[i].column);
+        struct quantity n;
+        if (!number_parse(cell->text, t->mark, &n)) {
+            n = (struct quantity){ .unit = slice_from_str(cell->type == CELL_DURATION ? "h" : "") };
+        }
+        form->decimals = n.decimals > form->decimals && n.decimals <= ZEROS_SHOWN_MAX
+                             ? n.decimals
+                             : form->decimals;
+        form->is_grouped = form->is_grouped || n.is_grouped;
+        if (form->currency.len + form->unit.len == 0) {
+            form->currency = n.currency;
+            form->unit = n.currency.len + n.unit.len > 0 || t->is_report ||
+                                 !t->columns[items[i].column].has_mixed_units
+                             ? n.unit
+                             : cell->unit_name;
         }
     }
 }
 
-/* Digits that the cells do not have are shown only as far as they are not 0. */
+/* It shows up to RESULT_DIGITS_MAX digits, but no more zeros at the end than the cells have. */
 static void put_number(const struct answer_writer *w, struct quantity form, double value)
 {
     const unsigned own = form.decimals;
-    form.decimals = fabs(value) < 0.1 ? RESULT_DECIMALS + 2 : RESULT_DECIMALS;
+    form.decimals = (unsigned)fmin(fmax(RESULT_DIGITS_MAX - 1 - floor(log10(fabs(value))), 0),
+                                   2 * RESULT_DIGITS_MAX);
     while (form.decimals > own && fmod(round(fabs(value) * pow(10, form.decimals)), 10) == 0) {
         form.decimals--;
     }
-    form.decimals = form.decimals > own ? form.decimals : own;
     form.value = value;
     form.is_grouped = form.is_grouped || fabs(value) >= 1e4;
     number_print(&form, w->text);
+}
+
+/* A small quotient keeps three digits. A half is rounded up, also where its binary form is less. */
+static void put_quotient(const struct answer_writer *w, struct quantity form, double value)
+{
+    const double zeros = value == 0 || fabs(value) >= 0.1 ? 0 : -floor(log10(fabs(value)));
+    const double scale = pow(10, fmax(RESULT_DECIMALS + zeros, form.decimals));
+    put_number(w, form, round(value * scale * (1 + 2 * DBL_EPSILON)) / scale);
 }
 
 static void put_operand(const struct answer_writer *w, struct quantity form, double value)
@@ -95,7 +116,8 @@ static void put_operand(const struct answer_writer *w, struct quantity form, dou
 
 static void put_percent(const struct answer_writer *w, double share)
 {
-    put_number(w, (struct quantity){ .unit = SLICE_LIT("%"), .mark = w->table->mark }, 100 * share);
+    put_quotient(w, (struct quantity){ .unit = SLICE_LIT("%"), .mark = w->table->mark },
+                 100 * share);
 }
 
 /* Finds "in thousands of euros" in a text. */
@@ -198,34 +220,23 @@ static void put_period(const struct answer_writer *w, uint32_t low, uint32_t hig
 
 static void put_condition(const struct answer_writer *w, const struct table_condition *c)
 {
-    static const char *const signs[] = {
-        [TEST_EQUAL] = "=", [TEST_LESS] = "<",     [TEST_AT_MOST] = "≤",
-        [TEST_MORE] = ">",  [TEST_AT_LEAST] = "≥",
-    };
-    const struct typed_column *column = c->column == TABLE_EACH_CELL
-                                            ? NULL
-                                            : &w->table->columns[c->column];
-    if (column != NULL && column->name.len > 0 &&
-        !(w->table->is_report && c->column == w->table->key)) {
+    static const char *const signs[] = { [TEST_EQUAL] = "", "< ", "≤ ", "> ", "≥ " };
+    const struct table *t = w->table;
+    const struct typed_column *column = &t->columns[c->column == TABLE_EACH_CELL ? 0 : c->column];
+    if (column->name.len > 0 && !(t->is_report && c->column == t->key)) {
         (void)buf_append_slice(w->text, column->name);
-        put(w, c->test < TEST_EQUAL ? ": " : " ");
+    } else {
+        say(w, c->column == TABLE_EACH_CELL ? SAY_VALUE : SAY_ROW);
     }
-    if (c->is_negated) {
-        (void)buf_printf(w->text, "%s ", lexicon_say(w->language, SAY_NOT));
-    }
-    if (c->test >= TEST_EQUAL) {
-        (void)buf_printf(w->text, "%s ", signs[c->test]);
-    }
-    if (column != NULL && c->other_column != TABLE_GROUP) {
-        (void)buf_append_slice(w->text, w->table->columns[c->other_column].name);
+    say(w, c->is_negated ? SAY_IS_NOT : SAY_IS);
+    put(w, c->test >= TEST_EQUAL ? signs[c->test] : "");
+    if (c->other_column != TABLE_GROUP) {
+        (void)buf_append_slice(w->text, t->columns[c->other_column].name);
     } else if (c->test >= TEST_EQUAL) {
-        put_number(w, (struct quantity){ .mark = w->table->mark }, c->number);
+        put_number(w, (struct quantity){ .mark = t->mark }, c->number);
     }
-    for (size_t i = 0; column != NULL && i < c->values_len; i += c->test == TEST_DURING ? 2 : 1) {
-        put(w, i == 0 ? "" : ", ");
-        if (i > 0 && c->is_negated) {
-            (void)buf_printf(w->text, "%s ", lexicon_say(w->language, SAY_NOT));
-        }
+    for (size_t i = 0; i < c->values_len; i += c->test == TEST_DURING ? 2 : 1) {
+        put(w, i == 0 ? "" : lexicon_say(w->language, SAY_OR));
         if (c->test == TEST_DURING) {
             put_period(w, c->values[i], c->values[i + 1]);
         } else if (c->test == TEST_MONTH) {
@@ -237,64 +248,41 @@ static void put_condition(const struct answer_writer *w, const struct table_cond
     }
 }
 
-/* Appends "Amount; Customer: Birch Cafe". */
-static void put_selection(const struct answer_writer *w, const struct table_selection *s)
-{
-    bool is_first = true;
-    for (size_t i = 0; i < s->columns_len; i++) {
-        put_part(w, ", ", w->table->columns[s->columns[i]].name, &is_first);
-    }
-    for (size_t i = 0; i < s->conditions_len; i++) {
-        put(w, is_first ? "" : "; ");
-        put_condition(w, &s->conditions[i]);
-        is_first = false;
-    }
-    if (is_first) {
-        put(w, lexicon_say(w->language, SAY_ROWS));
-    }
-}
-
+/* Appends "highest sum of Amount by Customer where Status is open", or what the query has of it. */
 static void put_operation(const struct answer_writer *w, const struct table_selection *s)
 {
-    static const enum answer_word words[] = { [AGGREGATE_NONE] = SAY_SUM,
-                                              [AGGREGATE_COUNT] = SAY_COUNT,
-                                              [AGGREGATE_SUM] = SAY_SUM,
-                                              [AGGREGATE_AVERAGE] = SAY_AVERAGE };
+    static const enum answer_word words[] = { [AGGREGATE_COUNT] = SAY_COUNT, SAY_SUM, SAY_AVERAGE };
     const struct table_query *q = w->query;
-    const bool lists_values = q->group_by != TABLE_NONE && q->aggregate == AGGREGATE_NONE;
-    const struct slice grouped = q->group_by == TABLE_NONE ? SLICE_LIT("")
-                                                           : w->table->columns[q->group_by].name;
-    (void)buf_append_slice(
-        w->text,
-        lists_values ? grouped : slice_from_str(lexicon_say(w->language, words[q->aggregate])));
-    if (lists_values && s->conditions_len == 0) {
-        return;
+    const bool has_values = q->group_by != TABLE_NONE &&
+                            (q->counts_groups || q->aggregate == AGGREGATE_NONE);
+    bool is_first = true;
+    if (q->order != ORDER_AS_WRITTEN) {
+        say(w, q->order == ORDER_LARGEST ? SAY_HIGHEST : SAY_LOWEST);
     }
-    put(w, " (");
-    if (q->counts_groups) {
-        (void)buf_append_slice(w->text, grouped);
-        put(w, s->conditions_len > 0 ? "; " : "");
+    if (q->aggregate != AGGREGATE_NONE || (q->arithmetic != ARITHMETIC_NONE && w->out != NULL)) {
+        say(w, q->aggregate == AGGREGATE_NONE ? SAY_SUM : words[q->aggregate]);
     }
-    if (!q->counts_groups || s->conditions_len > 0) {
-        put_selection(w, s);
+    if (s->columns_len > 0 && w->table->is_report &&
+        (q->aggregate == AGGREGATE_COUNT || q->order != ORDER_AS_WRITTEN)) {
+        say(w, SAY_CELLS);
     }
-    put(w, ")");
+    for (size_t i = 0; i < s->columns_len && !has_values; i++) {
+        put_part(w, ", ", w->table->columns[s->columns[i]].name, &is_first);
+    }
+    if (is_first) {
+        say(w, has_values ? SAY_VALUES : SAY_ROWS);
+    }
+    if (q->group_by != TABLE_NONE) {
+        put(w, has_values ? "" : lexicon_say(w->language, SAY_BY));
+        (void)buf_append_slice(w->text, w->table->columns[q->group_by].name);
+    }
+    for (size_t i = 0; i < s->conditions_len; i++) {
+        say(w, i == 0 ? SAY_WHERE : SAY_AND);
+        put_condition(w, &s->conditions[i]);
+    }
 }
 
 /* --- lists ---------------------------------------------------------------------------------- */
-
-static bool is_named(const struct table_selection *s, size_t column)
-{
-    bool is_there = false;
-    for (size_t i = 0; i < s->columns_len; i++) {
-        is_there = is_there || s->columns[i] == column;
-    }
-    for (size_t i = 0; i < s->conditions_len; i++) {
-        is_there = is_there || s->conditions[i].column == column ||
-                   (s->conditions[i].other_column == column && column != TABLE_GROUP);
-    }
-    return is_there;
-}
 
 static void put_row(const struct answer_writer *w, size_t row)
 {
@@ -307,7 +295,7 @@ static void put_row(const struct answer_writer *w, size_t row)
     }
     for (size_t c = 0; c < t->columns_len; c++) {
         const struct slice cell = table_cell(t, row, c)->text;
-        if (cell.len > 0 && (c == t->key || is_named(&w->query->first, c) ||
+        if (cell.len > 0 && (c == t->key || table_selection_has(&w->query->first, c) ||
                              (t->columns[c].kind == COLUMN_TEXT && texts++ < 2))) {
             put_part(w, " | ", t->columns[c].name, &is_first);
             put_part(w, t->columns[c].name.len > 0 ? ": " : " | ", cell, &is_first);
@@ -315,28 +303,26 @@ static void put_row(const struct answer_writer *w, size_t row)
     }
 }
 
-static void put_group(const struct answer_writer *w, size_t row)
+static void put_group(const struct answer_writer *w, const struct selected_item *item,
+                      size_t column)
 {
-    const struct table_query *q = w->query;
-    const struct table_value *group = table_cell(w->table, row, q->group_by);
-    if (q->period > 0) {
-        date_print_key(group->date / q->period * q->period, w->text);
+    if (w->query->period > 0) {
+        date_print_key(item->date, w->text);
     } else {
-        (void)buf_append_slice(w->text, group->text);
+        (void)buf_append_slice(w->text, table_cell(w->table, item->row, column)->text);
     }
 }
 
-static void put_item(const struct answer_writer *w, const struct selected *s,
-                     const struct selected_item *item)
+static void put_item(const struct answer_writer *w, const struct selected_item *item)
 {
     const struct table_query *q = w->query;
     if (q->group_by != TABLE_NONE) {
         struct quantity form = { .mark = w->table->mark };
-        put_group(w, item->row);
+        put_group(w, item, q->group_by);
         if (q->aggregate != AGGREGATE_NONE && !isnan(item->number)) {
-            take_form(w->table, s, &form);
+            take_form(w->table, item, 1, &form);
             put(w, ": ");
-            put_number(w, form, item->number);
+            (q->aggregate == AGGREGATE_AVERAGE ? put_quotient : put_number)(w, form, item->number);
         }
     } else if (item->column == TABLE_NONE ||
                (q->order != ORDER_AS_WRITTEN && !w->table->is_report)) {
@@ -352,12 +338,11 @@ static void put_item(const struct answer_writer *w, const struct selected *s,
 static void put_items(const struct answer_writer *w, const struct selected *s)
 {
     if (s->count == 0) {
-        (void)buf_printf(w->text, "%s (", lexicon_say(w->language, SAY_NONE));
-        put_selection(w, &w->query->first);
-        put(w, ")");
+        say(w, SAY_NONE);
+        put_operation(w, &w->query->first);
         cite(w, &(const struct selected_item){ .row = 0 }, 1);
     }
-    if (s->count > 0 && w->query->group_by != TABLE_NONE) {
+    if (s->count > 0 && (w->query->group_by != TABLE_NONE || w->query->order != ORDER_AS_WRITTEN)) {
         put_operation(w, &w->query->first);
         put(w, s->count > 1 ? ":\n" : ": ");
     }
@@ -365,7 +350,7 @@ static void put_items(const struct answer_writer *w, const struct selected *s)
         put(w, s->count == 1 ? "" : i == 0 ? "- " : "\n- ");
         struct answer_writer line = *w;
         line.line_begin = s->count == 1 ? 0 : w->text->len;
-        put_item(w, s, &s->items[i]);
+        put_item(w, &s->items[i]);
         cite(&line, &s->items[i], 1);
     }
     if (s->count > s->items_len) {
@@ -380,25 +365,16 @@ static void put_count(const struct answer_writer *w, const struct selected *s)
 {
     const struct table *t = w->table;
     const size_t named_by = w->query->counts_groups ? w->query->group_by : t->key;
-    bool is_first = true;
     put_operation(w, &w->query->first);
     (void)buf_printf(w->text, ": %zu", s->count);
-    if (s->count > 0 && s->count <= KEYS_SHOWN_MAX && named_by != TABLE_NONE) {
-        put(w, " (");
-        for (size_t i = 0; i < s->items_len; i++) {
-            const struct selected_item *item = &s->items[i];
-            if (w->query->period > 0) {
-                put(w, i == 0 ? "" : ", ");
-                put_group(w, item->row);
-                continue;
-            }
-            const bool is_period = w->query->first.columns_len > 1 && s->rows == 1;
-            put_part(w, ", ",
-                     is_period ? t->columns[item->column].name
-                               : table_cell(t, item->row, named_by)->text,
-                     &is_first);
+    for (size_t i = 0; i < s->count && s->count <= KEYS_SHOWN_MAX && named_by != TABLE_NONE; i++) {
+        put(w, i == 0 ? " (" : ", ");
+        if (w->query->first.columns_len > 1 && s->rows == 1) {
+            (void)buf_append_slice(w->text, t->columns[s->items[i].column].name);
+        } else {
+            put_group(w, &s->items[i], named_by);
         }
-        put(w, ")");
+        put(w, i + 1 == s->count ? ")" : "");
     }
     cite(w, s->count > 0 ? s->items : &(const struct selected_item){ .row = 0 },
          s->count > 0 ? s->items_len : 1);
@@ -409,7 +385,7 @@ static void put_aggregate(const struct answer_writer *w, const struct selected *
     const bool is_average = w->query->aggregate == AGGREGATE_AVERAGE;
     struct quantity form = { .value = 0 };
     bool is_first = true;
-    take_form(w->table, s, &form);
+    take_form(w->table, s->items, s->items_len, &form);
     put_operation(w, &w->query->first);
     put(w, ": ");
     if (s->cells <= OPERANDS_SHOWN_MAX) {
@@ -429,7 +405,7 @@ static void put_aggregate(const struct answer_writer *w, const struct selected *
         (void)buf_printf(w->text, " / %zu", s->numbers);
     }
     put(w, is_average || s->cells <= OPERANDS_SHOWN_MAX ? " = " : "");
-    put_number(w, form, s->value);
+    (is_average ? put_quotient : put_number)(w, form, s->value);
     put_scale(w, s);
     if (s->cells > OPERANDS_SHOWN_MAX || s->numbers < s->cells) {
         /* "5 / 7 rows" tells that two cells had no number. */
@@ -458,6 +434,9 @@ static void put_operand_names(const struct answer_writer *w, const struct table_
     const bool is_change = op == ARITHMETIC_CHANGE || op == ARITHMETIC_PERCENT_CHANGE;
     const struct selected *left = is_change ? &r->second : &r->first;
     const struct selected *right = is_change ? &r->first : &r->second;
+    if (is_change) {
+        say(w, SAY_CHANGE);
+    }
     put_operand_name(w, is_change ? &w->query->second : &w->query->first, left);
     put(w, is_change ? " → " : op == ARITHMETIC_DIFFERENCE ? " - " : " / ");
     if (left->cells == 1 && right->cells == 1 && left->items[0].row == right->items[0].row &&
@@ -474,9 +453,11 @@ static void put_arithmetic(const struct answer_writer *w, const struct table_res
     const enum table_arithmetic op = w->query->arithmetic;
     const double a = r->first.value;
     const double b = r->second.value;
+    const double difference = decimal_to_double(
+        decimal_subtract(decimal_from_double(a), decimal_from_double(b)));
     struct quantity form = { .value = 0 };
-    take_form(w->table, &r->first, &form);
-    take_form(w->table, &r->second, &form);
+    take_form(w->table, r->first.items, r->first.items_len, &form);
+    take_form(w->table, r->second.items, r->second.items_len, &form);
     const bool are_percentages = slice_is(form.unit, "%");
     const bool is_relative = op == ARITHMETIC_PERCENT_CHANGE && !are_percentages;
     put_operand_names(w, r);
@@ -490,38 +471,22 @@ static void put_arithmetic(const struct answer_writer *w, const struct table_res
     }
     put(w, " = ");
     if (op == ARITHMETIC_RATIO) {
-        put_number(w, (struct quantity){ .mark = form.mark }, a / b);
+        put_quotient(w, (struct quantity){ .mark = form.mark }, a / b);
     } else if (op == ARITHMETIC_SHARE || is_relative) {
-        put_percent(w, is_relative ? (a - b) / fabs(b) : a / b);
+        put_percent(w, is_relative ? difference / fabs(b) : a / b);
     } else {
         form.unit = are_percentages ? slice_from_str(lexicon_say(w->language, SAY_POINTS))
                                     : form.unit;
-        put_number(w, form, a - b);
+        put_number(w, form, difference);
         put_scale(w, &r->first);
         if (op != ARITHMETIC_DIFFERENCE && b != 0 && a != b) {
             put(w, a > b ? " (+" : " (");
-            put_percent(w, (a - b) / fabs(b));
+            put_percent(w, difference / fabs(b));
             put(w, ")");
         }
     }
     cite(w, r->first.items, r->first.items_len);
     cite(w, r->second.items, r->second.items_len);
-}
-
-/* A count of 0 for a year that the table lacks does not mean that nothing happened then. */
-static void put_span(const struct answer_writer *w)
-{
-    struct date_span span;
-    if (!table_query_misses_dates(w->table, w->query, &span)) {
-        return;
-    }
-    (void)buf_printf(w->text, "\n(%s ", lexicon_say(w->language, SAY_COVERS));
-    date_print_key(span.first, w->text);
-    if (span.last != span.first) {
-        put(w, " … ");
-        date_print_key(span.last, w->text);
-    }
-    put(w, ".)");
 }
 
 void table_wording_put(const struct table *t, const struct table_query *q,
@@ -539,74 +504,50 @@ void table_wording_put(const struct table *t, const struct table_query *q,
     } else {
         put_items(&w, &r->first);
     }
-    put_span(&w);
 }
 
-void table_wording_put_left_out(const struct question_terms *q, term_set terms, struct buf *out)
+void table_wording_put_notes(const struct table *t, const struct table_answer *a,
+                             const struct question_terms *q, struct buf *out)
 {
-    for (; terms != 0; terms &= terms - 1) {
-        (void)buf_printf(out, "\n(The table does not say \"%s\", so that word was left out.)",
-                         q->tokens[terms_first(terms)].text);
-    }
-}
-
-/* Finds the word among the values of the selection that the term is a typing error for. */
-static bool find_meant(const struct table *t, const struct table_selection *s,
-                       const struct word_token *term, struct slice *out)
-{
-    for (size_t i = 0; i < s->conditions_len; i++) {
-        const struct table_condition *c = &s->conditions[i];
-        for (size_t k = 0; c->test == TEST_IN && k < c->values_len; k++) {
-            const struct slice text = t->columns[c->column].values[c->values[k]].text;
-            struct word_token word;
-            for (struct tokenizer it = { .text = text }; token_next(&it, &word);) {
-                if (token_is_typo(term, &word)) {
-                    *out = slice_make(text.data + word.begin, word.end - word.begin);
-                    return true;
-                }
-            }
+    const struct table_value *unsure = a->result.first.unsure != NULL ? a->result.first.unsure
+                                                                      : a->result.second.unsure;
+    const size_t before = out->len;
+    struct date_span span;
+    /* A count of 0 for a year that the table lacks does not mean that nothing happened then. */
+    if (table_query_misses_dates(t, &a->query, &span)) {
+        (void)buf_printf(out, "\n(%s ", lexicon_say(q->language, SAY_COVERS));
+        date_print_key(span.first, out);
+        if (span.last != span.first) {
+            (void)buf_append_str(out, " … ");
+            date_print_key(span.last, out);
         }
+        (void)buf_append_str(out, ".)");
     }
-    return false;
-}
-
-void table_wording_put_mended(const struct table *t, const struct table_query *query,
-                              const struct question_terms *q, term_set terms, struct buf *out)
-{
-    for (; terms != 0; terms &= terms - 1) {
-        const struct word_token *term = &q->tokens[terms_first(terms)];
-        struct slice meant;
-        if (find_meant(t, &query->first, term, &meant) ||
-            find_meant(t, &query->second, term, &meant)) {
-            (void)buf_printf(out,
-                             "\n(The table does not say \"%.*s\", so it was read as \"%.*s\".)",
-                             (int)(term->end - term->begin), q->text.data + term->begin,
-                             (int)meant.len, meant.data);
-        }
+    for (term_set rest = a->left_out | a->mended; rest != 0; rest &= rest - 1) {
+        const struct word_token *term = &q->tokens[terms_first(rest)];
+        const struct slice meant = a->meant[terms_first(rest)];
+        (void)buf_printf(out, "\n(The table does not say \"%.*s\", so %s",
+                         (int)(term->end - term->begin), q->text.data + term->begin,
+                         meant.len > 0 ? "it was read as \"" : "that word was left out");
+        (void)buf_append_slice(out, meant);
+        (void)buf_append_str(out, meant.len > 0 ? "\".)" : ".)");
+    }
+    if (unsure != NULL) {
+        (void)buf_printf(out, "\n(Not verified: the cell \"%.*s\" %s.)",
+                         (int)utf8_cut(unsure->text, ROW_BYTES_MAX), unsure->text.data,
+                         unsure->is_unread ? "could not be read" : "is ambiguous");
+    }
+    if (a->guess != NULL && out->len == before) {
+        (void)buf_printf(out, "\n(Not verified: %s.)", a->guess);
     }
 }
 
 void table_wording_put_query(const struct table *t, const struct table_query *q, struct buf *out)
 {
-    static const char *const aggregates[] = { "select", "count", "sum", "average" };
-    static const char *const operators[] = {
-        "", "minus", "change from", "percent change from", "divided by", "percent of"
-    };
     const struct answer_writer w = { .table = t, .query = q, .language = IN_ENGLISH, .text = out };
-    (void)buf_printf(out, "%s(", aggregates[q->aggregate]);
-    put_selection(&w, &q->first);
-    put(&w, ")");
+    put_operation(&w, &q->first);
     if (q->arithmetic != ARITHMETIC_NONE) {
-        (void)buf_printf(out, " %s %s(", operators[q->arithmetic], aggregates[q->aggregate]);
-        put_selection(&w, &q->second);
-        put(&w, ")");
-    }
-    if (q->group_by != TABLE_NONE) {
-        put(&w, q->counts_groups ? " distinct " : " group by ");
-        (void)buf_append_slice(out, t->columns[q->group_by].name);
-    }
-    if (q->order != ORDER_AS_WRITTEN) {
-        (void)buf_printf(out, " %s %zu", q->order == ORDER_LARGEST ? "largest" : "smallest",
-                         q->limit);
+        put(&w, q->arithmetic >= ARITHMETIC_RATIO ? " divided by " : " minus ");
+        put_operation(&w, &q->second);
     }
 }

@@ -1,8 +1,8 @@
 /* Table wording: the result of a query as an answer, with its calculation.
  *
  *     Rent of premises, 2025: 395 (in thousands of euros)
- *     Sum (Amount; Customer: Birch Cafe): 120 + 30 + 65 = 215
- *     Insurance, 2025 → 2026: 64 - 58 = 6 (+10.34%)
+ *     Sum of Amount where Customer is Birch Cafe: 120 + 30 + 65 = 215
+ *     Change of Insurance, 2025 → 2026: 64 - 58 = 6 (+10.34%)
  *
  * Names and values are the table's own, and the few other words are in the question's language.
  *
@@ -11,9 +11,7 @@
 #define SHOAL_SERVER_RAG_COMPUTE_TABLE_WORDING_H
 
 #include "base/buf.h"
-#include "server/rag/compute/lexicon.h"
-#include "server/rag/compute/table_query.h"
-#include "server/rag/compute/terms.h"
+#include "server/rag/compute/table_answer.h"
 
 #define WORDING_SOURCES_MAX (2 * SELECTED_ITEMS_MAX)
 
@@ -32,13 +30,10 @@ struct table_wording {
 void table_wording_put(const struct table *t, const struct table_query *q,
                        const struct table_result *r, enum lexicon_language language,
                        struct table_wording *out);
-/* Appends a line for each of these words of the question, which says that it was left out. */
-void table_wording_put_left_out(const struct question_terms *q, term_set terms, struct buf *out);
-/* Appends a line for each of these words of the question that a value of the query has with a
- * typing error, which says how it was read. */
-void table_wording_put_mended(const struct table *t, const struct table_query *query,
-                              const struct question_terms *q, term_set terms, struct buf *out);
-/* Appends the query in a notation like SQL's, for a trace. */
+/* Appends lines that say why the answer is not verified, if it is not. */
+void table_wording_put_notes(const struct table *t, const struct table_answer *a,
+                             const struct question_terms *q, struct buf *out);
+/* Appends the query in English, for a trace. */
 void table_wording_put_query(const struct table *t, const struct table_query *q, struct buf *out);
 
 #endif

@@ -59,7 +59,8 @@ static void read_word(struct tokenizer *it, struct word_token *out)
         append(out, utf8_fold(s.code));
         it->at += s.len;
         s = step_at(it->text, it->at);
-    } while (!is_ideograph && is_letter(s.code) && (s.code < 0x80 || !utf8_is_ideograph(s.code)));
+    } while (!is_ideograph && is_letter(s.code) && (s.code < 0x80 || !utf8_is_ideograph(s.code)) &&
+             !(it->splits_case && !out->is_upper && is_capital(s.code)));
     /* The "s" of "Clark's" is no word. */
     if ((s.code == '\'' || s.code == 0x2019) && step_at(it->text, it->at + s.len).code == 's' &&
         !is_letter(step_at(it->text, it->at + s.len + 1).code)) {

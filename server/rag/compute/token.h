@@ -29,6 +29,7 @@ struct word_token {
 /* Begin with { .text = text }. */
 struct tokenizer {
     struct slice text;
+    bool splits_case; /* "UnitPrice" is two words. */
     size_t at;
     unsigned brackets;
     size_t word_len; /* of the token that ends at `at`, if it is a word */

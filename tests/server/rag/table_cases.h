@@ -67,7 +67,7 @@ static inline struct table_answer answer_of(const char *text, const char *questi
 
 static inline void check(struct slice text, const struct table_case *cases, size_t len)
 {
-    const struct table_context context = { .prose = text.len < 4096 ? text : SLICE_LIT("") };
+    const struct table_context context = { .prose = SLICE_LIT("") };
     struct arena arena;
     struct table table;
     size_t failed = 0;
@@ -81,8 +81,7 @@ static inline void check(struct slice text, const struct table_case *cases, size
         buf_init(&w.text, 1u << 20);
         if (a.confidence > 0) {
             table_wording_put(&table, &a.query, &a.result, terms.language, &w);
-            table_wording_put_left_out(&terms, a.left_out, &w.text);
-            table_wording_put_mended(&table, &a.query, &terms, a.mended, &w.text);
+            table_wording_put_notes(&table, &a, &terms, &w.text);
             assert_true(w.sources_len > 0);
         }
         const bool is_verified = a.confidence >= calibration.fitted.verified_min;
@@ -97,6 +96,26 @@ static inline void check(struct slice text, const struct table_case *cases, size
     }
     arena_release(&arena);
     assert_int_equal(failed, 0);
+}
+
+/* Checks an answer that is given, but not verified. */
+static inline void check_draft(const char *text, const char *question, const char *answer)
+{
+    const struct table_answer a = answer_of(text, question);
+    struct arena arena;
+    struct table table;
+    struct question_terms terms;
+    struct table_wording w = { .sources_len = 0 };
+    assert_true(a.confidence >= calibration.fitted.answer_min);
+    assert_true(a.confidence < calibration.fitted.verified_min);
+    read_table(slice_from_str(text), &arena, &table);
+    assert_true(terms_read(slice_from_str(question), &terms));
+    buf_init(&w.text, 1u << 20);
+    table_wording_put(&table, &a.query, &a.result, terms.language, &w);
+    table_wording_put_notes(&table, &a, &terms, &w.text);
+    assert_string_equal(buf_cstr(&w.text), answer);
+    buf_release(&w.text);
+    arena_release(&arena);
 }
 
 #define CHECK(text, cases) check(slice_from_str(text), cases, sizeof(cases) / sizeof((cases)[0]))

@@ -17,32 +17,38 @@ static void test_records_are_filtered_counted_and_summed(void **state)
     static const struct table_case cases[] = {
         { "What is the amount of order 1004?", "Order 1004, Amount: 260" },
         { "What is the total amount for Birch Cafe?",
-          "Sum (Amount; Customer: Birch Cafe): 120 + 30 + 65 = 215" },
-        { "What is the average amount?", "Average (Amount): (120 + 45 + 30 + 260 + 65) / 5 = 104" },
-        { "How many orders are there?", "Count (rows): 5 (1001, 1002, 1003, 1004, 1005)" },
-        { "How many orders are not paid?", "Count (Status: not paid): 3 (1002, 1004, 1005)" },
+          "Sum of Amount where Customer is Birch Cafe: 120 + 30 + 65 = 215" },
+        { "What is the average amount?",
+          "Average of Amount: (120 + 45 + 30 + 260 + 65) / 5 = 104" },
+        { "How many orders are there?", "Number of rows: 5 (1001, 1002, 1003, 1004, 1005)" },
+        { "How many orders are not paid?",
+          "Number of rows where Status is not paid: 3 (1002, 1004, 1005)" },
         { "How many unpaid orders are over 50?",
-          "Count (Amount > 50; Status: not paid): 2 (1004, 1005)" },
+          "Number of rows where Amount is > 50 and Status is not paid: 2 (1004, 1005)" },
         { "How many customers are there?",
-          "Count (Customer): 3 (Birch Cafe, Harbour Inn, Mill Bakery)" },
-        { "How many orders were there in March 2025?", "Count (Day: 2025-03): 2 (1004, 1005)" },
-        { "How many orders were there before 2025?", "Count (Day: ≤ 2024): 2 (1001, 1002)" },
+          "Number of different values of Customer: 3 (Birch Cafe, Harbour Inn, Mill Bakery)" },
+        { "How many orders were there in March 2025?",
+          "Number of rows where Day is 2025-03: 2 (1004, 1005)" },
+        { "How many orders were there before 2025?",
+          "Number of rows where Day is ≤ 2024: 2 (1001, 1002)" },
         { "How many orders were there in the first quarter of 2025?",
-          "Count (Day: 2025-01 … 2025-03): 3 (1003, 1004, 1005)" },
+          "Number of rows where Day is 2025-01 … 2025-03: 3 (1003, 1004, 1005)" },
         { "How many orders are not paid and not overdue?",
-          "Count (Status: not paid, not overdue): 2 (1002, 1005)" },
+          "Number of rows where Status is not paid or overdue: 2 (1002, 1005)" },
         { "Which orders are over 900?", NULL },
         { "Which order has the highest amount?",
-          "Order: 1004 | Day: 2025-03-15 | Customer: Mill Bakery | Amount: 260 | Status: overdue" },
-        { "Which customer has the most orders?", "Count (rows): Birch Cafe: 3" },
+          "Highest Amount: Order: 1004 | Day: 2025-03-15 | Customer: Mill Bakery | Amount: 260 | "
+          "Status: overdue" },
+        { "Which customer has the most orders?",
+          "Highest number of rows by Customer: Birch Cafe: 3" },
         { "What is the total amount per status except paid?",
-          "Sum (Amount; Status: not paid):\n- open: 110\n- overdue: 260" },
-        { "What is the total amount per year?", "Sum (Amount):\n- 2024: 165\n- 2025: 355" },
-        { "Which month had the most orders?", "Count (rows): 2025-03: 2" },
-        { "Who is the biggest customer?", "Sum (Amount): Mill Bakery: 260" },
+          "Sum of Amount by Status where Status is not paid:\n- open: 110\n- overdue: 260" },
+        { "What is the total amount per year?", "Sum of Amount by Day:\n- 2024: 165\n- 2025: 355" },
+        { "Which month had the most orders?", "Highest number of rows by Day: 2025-03: 2" },
+        { "Who is the biggest customer?", "Highest sum of Amount by Customer: Mill Bakery: 260" },
         { "Which orders are open or from Mill Bakery?", NULL },
         { "What percentage of the orders is paid?",
-          "Count (Status: paid) / Count (rows): 2 / 5 = 40%" },
+          "Number of rows where Status is paid / number of rows: 2 / 5 = 40%" },
     };
     CHECK(orders, cases);
 }
@@ -55,7 +61,7 @@ static void test_the_second_quarter_is_a_period(void **state)
                                 "Sale: 3 | Day: 2025-06-30 | Amount: 9";
     static const struct table_case cases[] = {
         { "What is the total amount in the second quarter of 2025?",
-          "Sum (Amount; Day: 2025-04 … 2025-06): 7 + 9 = 16" },
+          "Sum of Amount where Day is 2025-04 … 2025-06: 7 + 9 = 16" },
     };
     CHECK(sales, cases);
 }
@@ -68,7 +74,7 @@ static void test_a_column_is_compared_with_another(void **state)
                                 "Part: Hinge | Stock: 7 | Minimum: 10 | Price: 9";
     static const struct table_case of_stock[] = {
         { "How many parts have a stock below the minimum?",
-          "Count (Stock < Minimum): 2 (Bolt, Hinge)" },
+          "Number of rows where Stock is < Minimum: 2 (Bolt, Hinge)" },
         { "Which parts have more stock than the minimum?",
           "Part: Nut | Stock: 90 | Minimum: 50 | Price: 1" },
         { "Which parts are below the minimum?", NULL },
@@ -86,7 +92,7 @@ static void test_a_column_is_compared_with_another(void **state)
                                    "Project: Fair | Budget: 8 | Spent: 9";
     static const struct table_case of_projects[] = {
         { "What is the total spent on projects that are over budget?",
-          "Sum (Spent; Spent > Budget): 12 + 9 = 21" },
+          "Sum of Spent where Spent is > Budget: 12 + 9 = 21" },
         { "Which projects are within budget?", NULL },
         { "How many projects are within budget?", NULL },
     };
@@ -111,15 +117,16 @@ static void test_reports_are_read_by_row_and_year(void **state)
         { "What did insurance cost abroad in 2026?",
           "Abroad, Insurance, 2026: 12 (in thousands of euros)" },
         { "What was the change in insurance abroad from 2025 to 2026?",
-          "Abroad, Insurance, 2025 → 2026: 12 - 0 = 12 (in thousands of euros)" },
+          "Change of Abroad, Insurance, 2025 → 2026: 12 - 0 = 12 (in thousands of euros)" },
         { "What was the percentage change in the rent of premises between 2026 and 2025?",
-          "Home, Rent of premises, 2025 → 2026: (1,418 - 1,395) / 1,395 = 1.65%" },
+          "Change of Home, Rent of premises, 2025 → 2026: (1,418 - 1,395) / 1,395 = 1.65%" },
         { "What was the change in insurance abroad in 2026 from the previous year?",
-          "Abroad, Insurance, 2025 → 2026: 12 - 0 = 12 (in thousands of euros)" },
+          "Change of Abroad, Insurance, 2025 → 2026: 12 - 0 = 12 (in thousands of euros)" },
         { "What is the ratio of the rent of premises to the total in 2026?",
           "Home, Rent of premises, 2026 / Total, 2026: 1,418 / 1,400 = 1.01" },
         { "In which year was the rent of premises higher?",
-          "Home, Rent of premises, 2026: 1,418 (in thousands of euros)" },
+          "Highest values in 2026, 2025 where the row is Rent of premises: Home, Rent of premises, "
+          "2026: 1,418 (in thousands of euros)" },
     };
     CHECK(report, cases);
 }
@@ -130,14 +137,15 @@ static void test_months_are_periods_and_numbers_are_no_ids(void **state)
     static const struct table_case months[] = {
         { "What was the rent in March?", "Rent, Mar: 950" },
         { "What is the average rent from January to March?",
-          "Average (Jan, Feb, Mar; Rent): (900 + 910 + 950) / 3 = 920" },
-        { "In which month was power highest?", "Power, Feb: 140" },
+          "Average of Jan, Feb, Mar where the row is Rent: (900 + 910 + 950) / 3 = 920" },
+        { "In which month was power highest?",
+          "Highest values in Jan, Feb, Mar where the row is Power: Power, Feb: 140" },
     };
     static const struct table_case ids[] = {
-        { "How many orders were there in 2024?", "Count (Day: 2024): 2 (3, 100)" },
-        { "How many orders are over 100?", "Count (Amount > 100): 1 (2024)" },
+        { "How many orders were there in 2024?", "Number of rows where Day is 2024: 2 (3, 100)" },
+        { "How many orders are over 100?", "Number of rows where Amount is > 100: 1 (2024)" },
         { "What is the amount of order 2024?", "Order 2024, Amount: 700" },
-        { "How many orders are unpaid?", "Count (Status: unpaid): 1 (100)" },
+        { "How many orders are unpaid?", "Number of rows where Status is unpaid: 1 (100)" },
     };
     CHECK("Item: Rent | Jan: 900 | Feb: 910 | Mar: 950 | Total: 2760\n"
           "Item: Power | Jan: 120 | Feb: 140 | Mar: 90 | Total: 350",
@@ -184,13 +192,14 @@ static void test_other_languages_have_their_words_and_numbers(void **state)
     (void)state;
     static const struct table_case german[] = {
         { "Wie hoch ist der Gesamtbetrag ohne Vogt?",
-          "Summe (Betrag; Kunde: nicht Vogt): 1.200,00 + 0,50 = 1.200,50 €" },
+          "Summe von Betrag mit Kunde nicht Vogt: 1.200,00 + 0,50 = 1.200,50 €" },
     };
     static const struct table_case french[] = {
-        { "Combien de ventes ne sont pas livrées ?", "Nombre (État: pas livrée): 1 (2)" },
+        { "Combien de ventes ne sont pas livrées ?",
+          "Nombre de lignes où État n'est pas livrée: 1 (2)" },
     };
     static const struct table_case spanish[] = {
-        { "¿Cuál es el importe medio?", "Promedio (Importe): (10 + 15) / 2 = 12.5" },
+        { "¿Cuál es el importe medio?", "Promedio de Importe: (10 + 15) / 2 = 12.5" },
     };
     CHECK("Kunde: Vogt | Betrag: 9,90 €\nKunde: Adler | Betrag: 1.200 €\nKunde: Roth | Betrag: "
           "0,50 €",
@@ -218,7 +227,7 @@ static void test_all_rows_count_also_behind_a_repeated_caption(void **state)
     (void)state;
     static const struct table_case cases[] = {
         { "What is the total amount for shop 7?",
-          "Sum (Amount; Shop: Shop 7): 250.00 (1000 rows)" },
+          "Sum of Amount where Shop is Shop 7: 250.00 (1000 rows)" },
         { "What is the amount of sale 99999?", "Sale 99999, Amount: 0.25" },
     };
     struct buf text;
@@ -276,7 +285,7 @@ static void test_a_model_may_only_name_what_table_and_question_have(void **state
                             "{\"column\":\"Amount\",\"is\":\">\",\"value\":\"100\"},"
                             "{\"column\":\"Status\",\"is\":\"!=\",\"value\":\"Paid\"}",
                             &q));
-    assert_int_equal(table_query_run(&t, &q, &r, NULL), SHOAL_OK);
+    assert_int_equal(table_query_run(&t, &q, &r), SHOAL_OK);
     assert_true(r.first.value == 260);
     assert_false(reads_query(&t, "{\"column\":\"Amount\",\"is\":\">\",\"value\":\"110\"}", &q));
     assert_false(reads_query(&t, "{\"column\":\"Status\",\"is\":\"=\",\"value\":\"lost\"}", &q));
@@ -306,7 +315,7 @@ static void test_a_part_of_free_text_gives_only_a_draft(void **state)
         "Ticket: 3 | Client: Mill | Hours: 1 | Notes: Waits for a new toner";
     static const struct table_case cases[] = {
         { "How many tickets wait for a new toner?",
-          "Count (Notes: Waits for a new toner): 2 (1, 3)" },
+          "Number of rows where Notes is Waits for a new toner: 2 (1, 3)" },
         { "What are the total hours for Harbour Inn?", "Ticket 1, Hours: 2" },
     };
     const float confidence = answer_of(tickets, "Total hours for the paper jam").confidence;
@@ -331,19 +340,19 @@ static void test_a_participle_before_a_value_is_left_out_unverified(void **state
     (void)state;
     static const struct table_case cases[] = {
         { "Total amount of orders sent to Birch Cafe",
-          "Sum (Amount; Customer: Birch Cafe): 120 + 30 + 65 = 215\n"
+          "Sum of Amount where Customer is Birch Cafe: 120 + 30 + 65 = 215\n"
           "(The table does not say \"sent\", so that word was left out.)" },
         { "Total amount of orders not sent to Birch Cafe",
-          "Sum (Amount; Customer: not Birch Cafe): 45 + 260 = 305\n"
+          "Sum of Amount where Customer is not Birch Cafe: 45 + 260 = 305\n"
           "(The table does not say \"sent\", so that word was left out.)" },
         { "How many orders were not received from the customer Birch Cafe or Harbour Inn?",
-          "Count (Customer: not Birch Cafe, not Harbour Inn): 1 (1004)\n"
+          "Number of rows where Customer is not Birch Cafe or Harbour Inn: 1 (1004)\n"
           "(The table does not say \"received\", so that word was left out.)" },
         { "Total amount of orders not collected by the customer Birch Cafe",
-          "Sum (Amount; Customer: not Birch Cafe): 45 + 260 = 305\n"
+          "Sum of Amount where Customer is not Birch Cafe: 45 + 260 = 305\n"
           "(The table does not say \"collected\", so that word was left out.)" },
         { "How many orders were paid by Birch Cafe?",
-          "Count (Status: paid; Customer: Birch Cafe): 2 (1001, 1003)" },
+          "Number of rows where Status is paid and Customer is Birch Cafe: 2 (1001, 1003)" },
     };
     CHECK(orders, cases);
 }

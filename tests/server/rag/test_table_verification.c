@@ -1,0 +1,216 @@
+/* An answer from a table is verified if nothing in it was guessed, and only then. */
+#include "tests/server/rag/table_cases.h"
+
+static void check_guess(const char *text, const char *question, const char *guess)
+{
+    const struct table_answer a = answer_of(text, question);
+    assert_string_equal(a.guess == NULL ? question : a.guess, guess);
+    assert_true(a.confidence < calibration.fitted.verified_min);
+}
+
+static void test_money_is_decimal(void **state)
+{
+    (void)state;
+    static const char rows[] = "Customer: Alder | Amount: 10.10\n"
+                               "Customer: Birch | Amount: 30.30\n"
+                               "Customer: Alder | Amount: 20.20\n"
+                               "Customer: Cedar | Amount: 1.00\n"
+                               "Customer: Cedar | Amount: 1.01";
+    static const struct table_case cases[] = {
+        { "Which customer has the highest total amount?",
+          "Highest sum of Amount by Customer:\n- Alder: 30.30\n- Birch: 30.30" },
+        { "Average amount for Cedar",
+          "Average of Amount where Customer is Cedar: (1.00 + 1.01) / 2 = 1.01" },
+    };
+    CHECK(rows, cases);
+}
+
+static void test_long_numbers_are_read_and_rounding_is_told(void **state)
+{
+    (void)state;
+    static const char rows[] =
+        "Shop: Quay | Revenue: 413.24000000000007 | Debt: 1234567890123456.5\n"
+        "Shop: Mill | Revenue: 19.799999999999997 | Debt: 1.25";
+    static const struct table_case cases[] = {
+        { "Total revenue", "Sum of Revenue: 413.24 + 19.8 = 433.04" },
+    };
+    CHECK(rows, cases);
+    check_guess(rows, "Total debt", "numbers of this size are rounded");
+}
+
+static void test_an_empty_cell_meets_a_negation(void **state)
+{
+    (void)state;
+    static const char rows[] = "Invoice: 1 | Client: Elm | Paid on: 2026-03-02 | Fee: 9\n"
+                               "Invoice: 2 | Client: Fir\n"
+                               "Invoice: 3 | Client: Oak | Paid on: 2026-04-02 | Fee: 2";
+    static const struct table_case cases[] = {
+        { "How many invoices were not paid in March?",
+          "Number of rows where Paid on is not *-03: 2 (2, 3)" },
+        { "How many invoices have a fee not over 5?",
+          "Number of rows where Fee is not > 5: 2 (2, 3)" },
+    };
+    CHECK(rows, cases);
+}
+
+static void test_an_unread_cell_matters_only_where_it_is_needed(void **state)
+{
+    (void)state;
+    static const char rows[] = "Shop: Quay | Town: Oslo | Sales: 15\n"
+                               "Shop: Mill | Town: Oslo | Sales: 7\n"
+                               "Shop: Dock | Town: Bern | Sales: 20 or 30";
+    static const struct table_case cases[] = {
+        { "Total sales in Oslo", "Sum of Sales where Town is Oslo: 15 + 7 = 22" },
+    };
+    CHECK(rows, cases);
+    check_draft(rows, "How many shops have sales over 10?",
+                "Number of rows where Sales is > 10: 1 (Quay)\n(Not verified: the cell \"20 or "
+                "30\" could not be read.)");
+    check_guess(rows, "Which shop has the highest sales?", "a cell could not be read");
+}
+
+static void test_a_date_must_be_sure_and_as_fine_as_the_period(void **state)
+{
+    (void)state;
+    static const char rows[] = "Item: Saw | Bought: 03/04/2025 | Made: 2021 | Price: 15\n"
+                               "Item: Axe | Bought: 05/06/2025 | Made: 2023 | Price: 7";
+    check_guess(rows, "How many items were bought in April 2025?", "a cell could not be read");
+    check_guess(rows, "How many items were made before March 2021?", "a cell could not be read");
+}
+
+static void test_rates_are_not_added(void **state)
+{
+    (void)state;
+    static const char rows[] = "Team: Red | Department: Sales | Attrition (%): 12\n"
+                               "Team: Blue | Department: Sales | Attrition (%): 14\n"
+                               "Team: Green | Department: Legal | Attrition (%): 25";
+    static const struct table_case cases[] = {
+        { "Which department has the highest attrition?",
+          "Highest Attrition (%): Team: Green | Department: Legal | Attrition (%): 25" },
+        { "How many teams have an attrition above 20%?",
+          "Number of rows where Attrition (%) is > 20: 1 (Green)" },
+    };
+    CHECK(rows, cases);
+    check_guess(rows, "Total attrition", "it adds rates or other numbers that are no amounts");
+}
+
+static void test_currencies_are_kept_apart(void **state)
+{
+    (void)state;
+    static const char rows[] = "Vendor: Quay | Fee: 100 | Currency: EUR\n"
+                               "Vendor: Mill | Fee: 2500 | Currency: JPY\n"
+                               "Vendor: Dock | Fee: 30 | Currency: EUR";
+    static const struct table_case cases[] = {
+        { "Total fee", NULL },
+        { "Difference in fee between Quay and Mill", NULL },
+        { "Total fee per currency", "Sum of Fee by Currency:\n- EUR: 130 EUR\n- JPY: 2500 JPY" },
+    };
+    CHECK(rows, cases);
+}
+
+static void test_a_month_and_a_year_make_one_date(void **state)
+{
+    (void)state;
+    static const char rows[] = "Month: July | Year: 2024 | Revenue: 11\n"
+                               "Month: July | Year: 2024 | Revenue: 26\n"
+                               "Month: March | Year: 2024 | Revenue: 30\n"
+                               "Month: July | Year: 2025 | Revenue: 40\n"
+                               "Month: January | Year: 2025 | Revenue: 5";
+    static const struct table_case cases[] = {
+        { "Total revenue in July 2024", "Sum of Revenue where Year is 2024-07: 11 + 26 = 37" },
+        { "Total revenue in Q1",
+          "Sum of Revenue where Month is *-01 or *-02 or *-03: 30 + 5 = 35" },
+    };
+    CHECK(rows, cases);
+}
+
+static void test_a_quarter_picks_columns_of_months(void **state)
+{
+    (void)state;
+    static const char rows[] = "Item: Rent | Jan: 90 | Feb: 91 | Mar: 95 | Apr: 80\n"
+                               "Item: Power | Jan: 12 | Feb: 14 | Mar: 9 | Apr: 7";
+    static const struct table_case cases[] = {
+        { "Total rent in the first quarter",
+          "Sum of Jan, Feb, Mar where the row is Rent: 90 + 91 + 95 = 276" },
+    };
+    CHECK(rows, cases);
+}
+
+static void test_a_number_beside_a_name_is_no_id(void **state)
+{
+    (void)state;
+    static const char rows[] = "Guest: 1 | Children: 3 | RoomPrice: 50\n"
+                               "Guest: 2 | Children: 3 | RoomPrice: 70\n"
+                               "Guest: 3 | Children: 0 | RoomPrice: 45";
+    static const struct table_case cases[] = {
+        { "How many guests have 3 children?", "Number of rows where Children is 3: 2 (1, 2)" },
+        { "Total room price", "Sum of RoomPrice: 50 + 70 + 45 = 165" },
+    };
+    CHECK(rows, cases);
+}
+
+static void test_another_reading_must_agree(void **state)
+{
+    (void)state;
+    static const char rows[] =
+        "Player: Ann | Club: Reds | Role: Guard | Age: 30 | Coach: Lee\n"
+        "Player: Ann | Club: Reds | Role: Point Guard | Age: 31 | Coach: Kim\n"
+        "Player: Eva | Club: Reds | Role: Guard | Age: 22 | Coach: Kim\n"
+        "Player: Lee | Club: Blues | Role: Did not start | Age: 40 | Coach: Kim";
+    static const struct table_case cases[] = {
+        { "How many different players are there?",
+          "Number of different values of Player: 3 (Ann, Eva, Lee)" },
+    };
+    CHECK(rows, cases);
+    check_guess(rows, "Which club has the highest age?",
+                "another reading of the question has another result");
+    check_guess(rows, "How many players are in the Reds?",
+                "the question may ask for rows or for different values");
+    check_guess(rows, "Average age of a guard", "further values have the same words");
+    check_guess(rows, "How many rows have Lee?", "a word fits several columns");
+    check_guess(rows, "How many rows start?", "a value is named only in part");
+    check_guess(rows, "How many veterans are in the Reds?",
+                "the table does not say what its rows are");
+    check_guess(rows, "Which club has an age over 20?",
+                "the question may ask for only one of these");
+}
+
+static void test_what_the_reader_has_guessed_is_not_verified(void **state)
+{
+    (void)state;
+    struct arena arena;
+    struct table t;
+    struct question_terms terms;
+    struct table_answer a;
+    read_table(SLICE_LIT(orders), &arena, &t);
+    assert_true(terms_read(SLICE_LIT("Average amount"), &terms));
+    bool *const flags[] = { &t.is_guessed, &t.is_ocr, &t.sources[1].is_guessed };
+    for (size_t i = 0; i < 2 * sizeof(flags) / sizeof(*flags); i++) {
+        *flags[i / 2] = i % 2 == 0;
+        assert_int_equal(table_answer_find(&t, &terms,
+                                           &(struct table_context){ .prose = SLICE_LIT("") }, &a,
+                                           NULL),
+                         SHOAL_OK);
+        assert_true((a.confidence < calibration.fitted.verified_min) == *flags[i / 2]);
+    }
+    arena_release(&arena);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_money_is_decimal),
+        cmocka_unit_test(test_long_numbers_are_read_and_rounding_is_told),
+        cmocka_unit_test(test_an_empty_cell_meets_a_negation),
+        cmocka_unit_test(test_an_unread_cell_matters_only_where_it_is_needed),
+        cmocka_unit_test(test_a_date_must_be_sure_and_as_fine_as_the_period),
+        cmocka_unit_test(test_rates_are_not_added),
+        cmocka_unit_test(test_currencies_are_kept_apart),
+        cmocka_unit_test(test_a_month_and_a_year_make_one_date),
+        cmocka_unit_test(test_a_quarter_picks_columns_of_months),
+        cmocka_unit_test(test_a_number_beside_a_name_is_no_id),
+        cmocka_unit_test(test_another_reading_must_agree),
+        cmocka_unit_test(test_what_the_reader_has_guessed_is_not_verified),
+    };
+    return cmocka_run_group_tests_name("table_verification", tests, NULL, NULL);
+}
