@@ -1,6 +1,7 @@
 """How well and how fast shoal-extract reads public PDF files, beside pdftotext (poppler-utils).
 
     pdf_files.py --extract build/bin/shoal-extract CAMELOT DOCLING
+    pdf_files.py --extract build/bin/shoal-extract --reports FILE...
 
 CAMELOT and DOCLING are checkouts of camelot-dev/camelot and docling-project/docling.
 
@@ -10,6 +11,9 @@ tables  The tables of the ICDAR 2013 competition, whose cells people wrote down.
         first row, the rows that its cells reach down to, and a row under cells that span columns.
 order   The share of the runs of four words in docling's expected paragraphs that stand so in the
         output, as a mean over files. The expected text is docling's own output.
+heads   With --reports, only this: the share of their text that stands under a false heading, which
+        begins like an item or reads like a sentence. The headings over 1 % of a file's text are
+        listed, since no pattern finds all false ones. patronus-ai/financebench has annual reports.
 speed   Pages a second of CPU time over all these files, one process a file, in turns.
 """
 
@@ -149,6 +153,32 @@ def measure_order(extract: Path, files: list[Path]) -> None:
           + ", ".join(f"{reader} {mean(values):.3f}" for reader, values in shares.items()))
 
 
+def is_false_heading(text: str) -> bool:
+    lower = sum(word[0].islower() and len(word) > 3 for word in text.split())
+    is_sentence = lower > 8 or (lower > 2 and text.endswith((".", ",", ";", ":")))
+    return is_sentence or bool(re.match(r"[-*\xb7\u2022\u25a0-\u27bf]", text))
+
+
+def measure_headings(extract: Path, files: list[Path]) -> None:
+    total, false = 0, 0
+    for file in files:
+        first, *rest = re.split(r"(?s)<h(\d)\b[^>]*>(.*?)</h\d>", output_of(extract, file))
+        size = len(plain(first).split())
+        path: dict[str, str] = {}
+        under: Counter[str] = Counter()
+        for level, heading, body in zip(rest[::3], rest[1::3], rest[2::3], strict=True):
+            path = {k: v for k, v in path.items() if k < level} | {level: plain(heading).strip()}
+            count = len(plain(body).split())
+            size += count
+            false += count * any(map(is_false_heading, path.values()))
+            under.update(dict.fromkeys(path.values(), count))
+        total += size
+        for heading, count in under.most_common():
+            if 100 * count > size:
+                print(f"{file.stem} {count / size:.3f} {heading[:100]}")
+    print(f"{len(files)} reports: {false / total:.3f} of {total} words are under a false heading")
+
+
 def cpu_s(*command: str | Path) -> float:
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     output_of(*command)
@@ -171,9 +201,15 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--extract", type=Path, required=True, help="the program shoal-extract")
-    parser.add_argument("camelot", type=Path)
-    parser.add_argument("docling", type=Path)
+    parser.add_argument("camelot", type=Path, nargs="?")
+    parser.add_argument("docling", type=Path, nargs="?")
+    parser.add_argument("--reports", type=Path, nargs="+", metavar="FILE")
     args = parser.parse_args()
+    if args.reports:
+        measure_headings(args.extract, args.reports)
+        return
+    if args.docling is None:
+        parser.error("name CAMELOT and DOCLING, or --reports")
     for half in "eu", "us":
         measure_tables(args.extract, args.camelot / (ICDAR + half))
     files = sorted(args.docling.glob("tests/data/*/sources/*.pdf"))

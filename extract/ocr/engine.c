@@ -324,7 +324,7 @@ bool engine__orient(PIX *gray, int dpi, struct ocr_orientation *out)
     tess.TessBaseAPISetImage2(api, gray);
     tess.TessBaseAPISetSourceResolution(api, dpi);
     out->script = NULL;
-    const bool is_known = tess.TessBaseAPIDetectOrientationScript(api, &degrees, &unused,
+    const bool is_known = tess.TessBaseAPIDetectOrientationScript(api, &degrees, &out->confidence,
                                                                   &out->script, &unused) != 0;
     tess.TessBaseAPIClear(api);
     out->turn = (4 - (unsigned)degrees / 90) % 4;

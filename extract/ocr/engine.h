@@ -34,6 +34,7 @@ SHOAL_MUST_CHECK enum shoal_err engine__read(const char *language, int layout, P
 struct ocr_orientation {
     unsigned turn;      /* quarters of a circle, clockwise, that set the picture upright */
     const char *script; /* as Tesseract names it: "Latin", "Cyrillic"; valid until the next call */
+    float confidence;   /* in the turn; it is low unless the shapes are known letters */
 };
 
 /* False: the picture has too little text, or the data for this ("osd") is not installed. */

@@ -1,5 +1,6 @@
 #include "extract/ocr/ocr.h"
 
+#include "base/scan.h"
 #include "extract/extract.h"
 #include "extract/ocr/cleanup.h"
 #include "extract/ocr/engine.h"
@@ -8,6 +9,7 @@
 #include "extract/ocr/ruling.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <stdio.h>
 
 /* Tesseract's confidence is about 95 for clean print, and below 50 for text that is upside down or
@@ -15,6 +17,11 @@
 #define CONFIDENCE_GOOD 80.0f
 #define CONFIDENCE_POOR 65.0f
 #define CONFIDENCE_NONSENSE 45.0f
+#define SCRIPT_CONFIDENCE_MIN 6.0f /* Handwriting and faded print get any script, with less. */
+#define CONFIDENCE_NUMBER 75.0f    /* No dictionary mends a number. */
+#define CONFIDENCE_SIGN 90.0f
+#define WORD_LETTERS_MIN 3 /* on average, in a line */
+#define NOISE_PER_LETTER_MAX 3
 #define LANGUAGES_TRIED_MAX 3 /* of one script */
 #define DROPPED_BYTES_MIN 40  /* that get a warning; a logo or a signature gives fewer */
 #define LIKELY_CAUSES ": they may be blurred, handwritten or in another language"
@@ -146,7 +153,7 @@ static enum shoal_err try_script(struct page_search *s, const struct ocr_orienta
             tried += l->words[0] != '\0' ? LANGUAGES_TRIED_MAX : 1;
         }
     }
-    s->missing = tried == 0 ? first : NULL;
+    s->missing = tried == 0 && found->confidence >= SCRIPT_CONFIDENCE_MIN ? first : NULL;
     return rc;
 }
 
@@ -215,27 +222,96 @@ static enum shoal_err search(struct page_search *s, const struct ocr_document *d
 
 /* --- the result ------------------------------------------------------------------------------- */
 
-/* Tesseract also reads letters into photos, stamps and handwriting. Returns the bytes dropped. */
-static size_t drop_nonsense(struct ocr_page *page)
+/* What a reading has lost or doubts. */
+struct page_losses {
+    size_t bytes; /* of the lines that were dropped */
+    size_t amounts;
+};
+
+static size_t count_letters(struct slice text)
 {
+    size_t letters = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        const unsigned char c = (unsigned char)text.data[i];
+        letters += isalnum(c) || (c >= 0xC3 && c != 0xE2); /* E2 begins signs and arrows. */
+    }
+    return letters;
+}
+
+static bool is_amount(struct slice text)
+{
+    size_t digits = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        digits += isdigit((unsigned char)text.data[i]) != 0;
+    }
+    return digits > 1 && 2 * digits >= text.len;
+}
+
+/* Tesseract also reads letters into photos, icons, stamps and handwriting. A line is kept if it is
+ * read well enough on average. The shorter it is, and the worse its page, the more that takes. */
+static struct page_losses drop_nonsense(struct ocr_page *page)
+{
+    struct page_losses losses = { 0 };
+    const bool is_poor = page->confidence < CONFIDENCE_POOR;
     size_t kept = 0;
-    size_t dropped = 0;
+    size_t kept_letters = 0;
     for (size_t begin = 0, end = 0; begin < page->len; begin = end) {
         size_t bytes = 0;
+        size_t letters = 0;
         float confidence = 0;
+        bool has_amount = false;
         for (; end < page->len && page->words[end].line == page->words[begin].line; end++) {
-            confidence += page->words[end].confidence * (float)page->words[end].text.len;
-            bytes += page->words[end].text.len;
+            const struct ocr_word *w = &page->words[end];
+            confidence += w->confidence * (float)w->text.len;
+            bytes += w->text.len;
+            letters += count_letters(w->text);
+            has_amount |= is_amount(w->text);
+            losses.amounts += is_amount(w->text) && w->confidence < CONFIDENCE_NUMBER;
         }
-        if (confidence < CONFIDENCE_NONSENSE * (float)bytes) {
-            dropped += bytes;
+        const bool is_scrap = letters < WORD_LETTERS_MIN * (end - begin);
+        const float needed = has_amount            ? CONFIDENCE_NONSENSE
+                             : letters == 0        ? CONFIDENCE_SIGN
+                             : is_scrap || is_poor ? CONFIDENCE_POOR
+                                                   : CONFIDENCE_NONSENSE;
+        if (confidence < needed * (float)bytes) {
+            losses.bytes += bytes;
+            losses.amounts += has_amount;
             continue;
         }
         memmove(page->words + kept, page->words + begin, (end - begin) * sizeof(*page->words));
         kept += end - begin;
+        kept_letters += is_scrap ? 0 : letters;
+    }
+    /* What little is left among noise is noise too. */
+    page->len = is_poor && NOISE_PER_LETTER_MAX * kept_letters < losses.bytes ? 0 : kept;
+    return losses;
+}
+
+/* A till gives the decimal point the width of a digit, and Tesseract reads "39. 80". */
+static enum shoal_err join_decimals(struct ocr_page *page, struct arena *arena)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < page->len; i++) {
+        struct ocr_word w = page->words[i];
+        const struct ocr_word *next = &page->words[i + 1];
+        if (i + 1 < page->len && next->line == w.line && next->x0 - w.x1 < w.size &&
+            (i + 2 == page->len || next[1].line != w.line || next[1].x0 - next->x1 > w.size) &&
+            w.text.len > 1 && line_has_only(w.text, "0123456789,.") &&
+            line_ends_with_any(w.text, ".") && next->text.len == 2 &&
+            line_has_only(next->text, "0123456789")) {
+            char *text = arena_alloc(arena, w.text.len + 2);
+            if (text == NULL) {
+                return SHOAL_ENOMEM;
+            }
+            memcpy(mempcpy(text, w.text.data, w.text.len), next->text.data, 2);
+            w.text = slice_make(text, w.text.len + 2);
+            w.x1 = next->x1;
+            i++;
+        }
+        page->words[kept++] = w;
     }
     page->len = kept;
-    return dropped;
+    return SHOAL_OK;
 }
 
 /* Among the lines of a table, a bar is the rest of a short one. */
@@ -269,16 +345,19 @@ static void place(const struct clean_picture *p, struct ocr_page *page)
     page->turn = (p->turn + page->turn) % 4;
 }
 
-static enum shoal_err warn(struct page_search *s, size_t dropped)
+static enum shoal_err warn(struct page_search *s, struct page_losses losses)
 {
     char text[WARNING_BYTES];
     char package[OCR_PACKAGE_BYTES];
     const bool is_poor = s->best.confidence < CONFIDENCE_POOR;
     if (s->missing == NULL) {
-        if (is_poor && dropped + s->best.len > 0) {
+        if (is_poor && losses.bytes + s->best.len > 0) {
             s->best.warning = "OCR reads its words poorly" LIKELY_CAUSES;
-        } else if (dropped >= DROPPED_BYTES_MIN) {
+        } else if (losses.bytes >= DROPPED_BYTES_MIN) {
             s->best.warning = "OCR cannot read some of its lines" LIKELY_CAUSES;
+        } else if (losses.amounts > 0) {
+            s->best.warning = "OCR may have misread or left out some of its numbers: compare them "
+                              "with the original";
         }
         return SHOAL_OK;
     }
@@ -317,6 +396,7 @@ enum shoal_err ocr_read(struct ocr_document *document, PIX *gray, struct arena *
         document->is_upside_down = s.best.turn == 2;
     }
     rc = warn(&s, drop_nonsense(&s.best));
+    rc = rc == SHOAL_OK ? join_decimals(&s.best, arena) : rc;
     *out = s.best;
     out->rules = rules;
     out->rules_len = rules_len;

@@ -7,6 +7,7 @@
  *     language.c   tells the language of what was read
  *     ocr.c        tries another turn or language where the result is poor
  *     scan.c       does all this for the pages of a PDF file
+ *     pasted.c     tells which pictures on typed pages are worth it
  *     picture.c    and for files that are pictures
  *
  * Tesseract is a part of the process, so the state here is too. The program says with ocr_setup()

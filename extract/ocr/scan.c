@@ -71,6 +71,25 @@ static bool is_scan(FPDF_PAGE pdfium, const struct pdf_page *page, size_t letter
     return covered > COVERED_MIN * FPDF_GetPageWidthF(pdfium) * FPDF_GetPageHeightF(pdfium);
 }
 
+/* Leaves in `pictures` those that show text. */
+static enum shoal_err find_pasted(struct scan *scan, FPDF_PAGE pdfium, struct pdf_page *page,
+                                  const struct buf *words, struct buf *pictures)
+{
+    struct pdf_box *boxes = (void *)pictures->data;
+    size_t kept = 0;
+    for (size_t i = 0; i < pictures->len / sizeof(*boxes); i++) {
+        enum pasted_kind kind;
+        if (pasted__classify(pdfium, page, words, boxes[i], &scan->seen, &kind) != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
+        page->has_figure |= kind == PASTED_FIGURE;
+        boxes[kept] = boxes[i];
+        kept += kind == PASTED_TEXT;
+    }
+    pictures->len = kept * sizeof(*boxes);
+    return SHOAL_OK;
+}
+
 /* --- the picture ------------------------------------------------------------------------------ */
 
 static void hide_text(FPDF_PAGEOBJECT object, unsigned depth)
@@ -116,12 +135,13 @@ static int pixels_of(float points, float scale)
     return (int)fminf(fmaxf(roundf(points * scale), 1), LONG_SIDE_MAX);
 }
 
-static enum shoal_err render(FPDF_PAGE pdfium, bool hides_text, PIX **out)
+static enum shoal_err render(FPDF_PAGE pdfium, const struct pdf_page *page,
+                             const struct buf *pasted, PIX **out)
 {
     const float scale = find_scale(pdfium, FPDF_GetPageWidthF(pdfium), FPDF_GetPageHeightF(pdfium));
     const int width = pixels_of(FPDF_GetPageWidthF(pdfium), scale);
     const int height = pixels_of(FPDF_GetPageHeightF(pdfium), scale);
-    for (int i = 0; hides_text && i < FPDFPage_CountObjects(pdfium); i++) {
+    for (int i = 0; page->is_readable && i < FPDFPage_CountObjects(pdfium); i++) {
         hide_text(FPDFPage_GetObject(pdfium, i), 0);
     }
     *out = tess.pixCreate(width, height, 8);
@@ -130,13 +150,22 @@ static enum shoal_err render(FPDF_PAGE pdfium, bool hides_text, PIX **out)
     }
     const int stride = 4 * tess.pixGetWpl(*out);
     memset(tess.pixGetData(*out), 0xFF, (size_t)stride * (size_t)height);
-    FPDF_BITMAP bitmap = FPDFBitmap_CreateEx(width, height, FPDFBitmap_Gray, tess.pixGetData(*out),
-                                             stride);
-    if (bitmap == NULL) {
-        return SHOAL_ENOMEM;
+    const struct pdf_box *boxes = pasted == NULL ? NULL : (const void *)pasted->data;
+    for (size_t i = 0; i < (pasted == NULL ? 1 : pasted->len / sizeof(*boxes)); i++) {
+        const struct pdf_box b = pasted == NULL ? (struct pdf_box){ 0, 0, INFINITY, INFINITY }
+                                                : pasted__pixels(page, boxes[i], scale);
+        const int x = (int)fminf(fmaxf(b.x0, 0), (float)width - 1);
+        const int y = (int)fminf(fmaxf(b.y0, 0), (float)height - 1);
+        FPDF_BITMAP bitmap = FPDFBitmap_CreateEx(
+            pixels_of(fminf(b.x1, (float)width) - (float)x, 1),
+            pixels_of(fminf(b.y1, (float)height) - (float)y, 1), FPDFBitmap_Gray,
+            (char *)tess.pixGetData(*out) + (ptrdiff_t)y * stride + x, stride);
+        if (bitmap == NULL) {
+            return SHOAL_ENOMEM;
+        }
+        FPDF_RenderPageBitmap(bitmap, pdfium, -x, -y, width, height, 0, 0);
+        FPDFBitmap_Destroy(bitmap);
     }
-    FPDF_RenderPageBitmap(bitmap, pdfium, 0, 0, width, height, 0, 0);
-    FPDFBitmap_Destroy(bitmap);
     (void)tess.pixEndianByteSwap(*out); /* Leptonica keeps four pixels as one number. */
     return SHOAL_OK;
 }
@@ -188,7 +217,7 @@ static enum shoal_err recognise(struct scan *scan, FPDF_PAGE pdfium, const struc
     *out = (struct ocr_page){ .len = 0 };
     enum shoal_err rc = scan->picture != NULL
                             ? scan->picture(scan->picture_arg, page->number, &gray, why)
-                            : render(pdfium, page->is_readable, &gray);
+                            : render(pdfium, page, scan->pasted, &gray);
     rc = rc == SHOAL_OK ? ocr_read(&scan->document, gray, arena, out, why) : rc;
     if (rc == SHOAL_OK && out->len > 0) {
         const float points = FPDF_GetPageWidthF(pdfium) / (float)tess.pixGetWidth(gray);
@@ -246,24 +275,21 @@ static struct slice copy_text(struct slice text, bool ends_line, struct arena *a
     return slice_make(copy, text.len);
 }
 
-static enum shoal_err add_rules(const struct ocr_page *read, unsigned turn, struct pdf_page *page)
+static enum shoal_err add_rules(const struct ocr_page *read, unsigned turn,
+                                struct pdf_drawing *drawing, struct pdf_page *page)
 {
     const struct pdf_box at = pdf_box__turn(page->box, 0, turn);
-    struct pdf_drawing drawing = { .lines = { 0 } };
-    buf_init(&drawing.lines, ARENA_BYTES_MAX);
     for (const struct ocr_rule *r = read->rules; r < read->rules + read->rules_len; r++) {
         const struct pdf_box line = { at.x0 + r->x0, at.y0 + r->y0, at.x0 + r->x1, at.y0 + r->y1 };
-        pdf_drawing__add_line(&drawing, pdf_box__turn(line, turn, 0));
+        pdf_drawing__add_line(drawing, pdf_box__turn(line, turn, 0));
     }
-    const enum shoal_err rc = drawing.lines.failed != SHOAL_OK
-                                  ? drawing.lines.failed
-                                  : pdf_rules__make(&drawing, turn, &page->arena,
-                                                    &page->rules[turn]);
-    buf_release(&drawing.lines);
-    return rc;
+    return drawing->lines.failed != SHOAL_OK
+               ? drawing->lines.failed
+               : pdf_rules__make(drawing, turn, &page->arena, &page->rules[turn]);
 }
 
-static enum shoal_err add_words(const struct ocr_page *read, struct pdf_page *page, struct buf *to)
+static enum shoal_err add_words(const struct ocr_page *read, bool is_pasted,
+                                struct pdf_drawing *drawing, struct pdf_page *page, struct buf *to)
 {
     const unsigned turn = (page->shown_turn + read->turn) % PDF_TURNS;
     const struct pdf_box upright = pdf_box__turn(page->box, 0, turn);
@@ -276,7 +302,8 @@ static enum shoal_err add_words(const struct ocr_page *read, struct pdf_page *pa
                               .x0 = upright.x0 + from->x0,
                               .x1 = upright.x0 + from->x1,
                               .y = upright.y0 + from->y,
-                              .size = from->size };
+                              .size = from->size,
+                              .is_pasted = is_pasted };
         if (w.text.len == 0) {
             return SHOAL_ENOMEM;
         }
@@ -286,7 +313,7 @@ static enum shoal_err add_words(const struct ocr_page *read, struct pdf_page *pa
         buf_append(to, &w, sizeof(w));
     }
     return to->failed != SHOAL_OK || read->rules_len == 0 ? to->failed
-                                                          : add_rules(read, turn, page);
+                                                          : add_rules(read, turn, drawing, page);
 }
 
 /* --- all -------------------------------------------------------------------------------------- */
@@ -302,16 +329,24 @@ static enum shoal_err warn(struct scan *scan, struct pdf_page *page, const char 
 }
 
 enum shoal_err scan__read(struct scan *scan, FPDF_PAGE pdfium, struct pdf_page *page,
-                          size_t letters, struct buf *words, struct errbuf *why)
+                          struct pdf_drawing *drawing, size_t letters, struct buf *words,
+                          struct errbuf *why)
 {
     static const char unreadable[] = "its fonts do not tell which letters they draw";
     struct ocr_page read;
     struct errbuf problem = { 0 };
-    if (scan->picture == NULL && !is_scan(pdfium, page, letters)) {
+    const bool is_typed = scan->picture == NULL && !is_scan(pdfium, page, letters);
+    scan->pasted = is_typed ? &drawing->pictures : NULL;
+    if (is_typed) {
         if (scan->usual_size == 0) {
             note_typed_size(scan, words);
         }
-        return SHOAL_OK;
+        const enum shoal_err rc = find_pasted(scan, pdfium, page, words, &drawing->pictures);
+        if (rc != SHOAL_OK || drawing->pictures.len == 0) {
+            return rc;
+        }
+    } else {
+        buf_reset(&drawing->lines); /* OCR sees them too. */
     }
     const char *obstacle = ocr_obstacle();
     if (obstacle != NULL) {
@@ -328,6 +363,7 @@ enum shoal_err scan__read(struct scan *scan, FPDF_PAGE pdfium, struct pdf_page *
     if (read.warning == NULL && read.len == 0 && (!page->is_readable || words->len == 0)) {
         read.warning = page->is_readable ? "OCR finds no text in it" : unreadable;
     }
+    page->has_figure |= is_typed && read.len == 0 && read.warning == NULL;
     rc = read.warning == NULL ? SHOAL_OK : warn(scan, page, read.warning, NULL);
     if (rc != SHOAL_OK || read.len == 0) {
         /* A file of one empty page is refused with this text, so it needs no warning. */
@@ -339,5 +375,5 @@ enum shoal_err scan__read(struct scan *scan, FPDF_PAGE pdfium, struct pdf_page *
     }
     page->is_readable = true;
     page->is_ocr = true;
-    return add_words(&read, page, words);
+    return add_words(&read, is_typed, drawing, page, words);
 }

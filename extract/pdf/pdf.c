@@ -6,7 +6,7 @@
  *       pdf_row.c      words become rows
  *     table/         finds tables and their cells
  *     pdf_margin.c   tells headers and footers from the text
- *     pdf_layout.c   finds the order of reading, with pdf_column.c and pdf_contents.c
+ *     pdf_layout.c   finds the order of reading, with pdf_column.c, pdf_segment.c, pdf_contents.c
  *     pdf_flow.c     makes paragraphs, headings and lists of the lines, with the sizes of the fonts
  *                    (pdf_font.c), the outline (pdf_outline.c) and the file's words
  *                    (pdf_vocabulary.c)
@@ -154,6 +154,9 @@ static enum shoal_err write_page(struct pdf *pdf, uint32_t number, struct pdf_la
     if (page->warning != NULL) {
         markup_warn_page(pdf->out, number, page->warning);
     }
+    if (page->has_figure) {
+        markup_warn_page(pdf->out, number, "the words in a figure are not read");
+    }
     if (page->has_attachment) {
         markup_warn_page(pdf->out, number,
                          "an attached file is not read: save it, and ingest it itself");
@@ -226,7 +229,6 @@ static enum shoal_err convert(struct pdf *pdf, struct errbuf *why)
         tell_about(pdf, "CreationDate", about__date);
     }
     tell_about(pdf, "Keywords", about__keywords);
-    pdf_attachment__warn(pdf->source.document, pdf->out);
     if (FPDF_GetFormType(pdf->source.document) == FORMTYPE_XFA_FULL) {
         markup_warn(pdf->out, "its XFA form is not read: print it to a new PDF file");
     }
@@ -243,6 +245,7 @@ static enum shoal_err convert(struct pdf *pdf, struct errbuf *why)
         return rc;
     }
     markup_page(pdf->out, pdf->file.pages); /* The last pages count, even if they have no text. */
+    pdf->has_text |= pdf_attachment__write(pdf->source.document, pdf->out);
     return pdf->has_text ? SHOAL_OK : name_lack_of_text(pdf, why);
 }
 

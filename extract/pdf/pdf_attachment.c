@@ -1,23 +1,44 @@
 #include "extract/pdf/pdf_attachment.h"
 
+#include "base/mem.h"
+#include "extract/attachment.h"
 #include "extract/letter.h"
 
 #define NAME_BYTES_MAX 1024
+#define FILE_BYTES_MAX (256u << 20)
 
-void pdf_attachment__warn(FPDF_DOCUMENT document, struct markup *out)
+/* Returns whether the file was read. */
+static bool write_file(FPDF_ATTACHMENT file, struct markup *out)
 {
-    struct buf name;
-    buf_init(&name, (size_t)2 * NAME_BYTES_MAX);
-    const int len = FPDFDoc_GetAttachmentCount(document);
-    for (int i = 0; i < len; i++) {
-        char utf16[NAME_BYTES_MAX] = { 0 };
-        (void)FPDFAttachment_GetName(FPDFDoc_GetAttachment(document, i), utf16, sizeof(utf16));
-        buf_reset(&name);
-        letter__append_utf16(&name, slice_make(utf16, sizeof(utf16)));
-        markup_warn(out, "the attached file \"%.*s\" is not read: save it, and ingest it itself",
-                    (int)name.len, name.len == 0 ? "" : name.data);
+    char utf16[NAME_BYTES_MAX] = { 0 };
+    struct buf text;
+    buf_init(&text, (size_t)2 * NAME_BYTES_MAX);
+    (void)FPDFAttachment_GetName(file, utf16, sizeof(utf16));
+    letter__append_utf16(&text, slice_make(utf16, sizeof(utf16)));
+    const char *name = buf_cstr(&text) == NULL ? "" : buf_cstr(&text);
+    unsigned long len = 0;
+    const bool fits = FPDFAttachment_GetFile(file, NULL, 0, &len) && len <= FILE_BYTES_MAX;
+    char *bytes = fits ? mem_alloc(len + 1) : NULL;
+    bool is_read = false;
+    if (bytes != NULL && FPDFAttachment_GetFile(file, bytes, len, &len)) {
+        is_read = attachment__write(out, name, NULL, slice_make(bytes, len)) == SHOAL_OK;
+    } else {
+        markup_warn(out, "the attached file \"%s\" is not read: save it, and ingest it itself",
+                    name);
     }
-    buf_release(&name);
+    mem_free(bytes);
+    buf_release(&text);
+    return is_read;
+}
+
+bool pdf_attachment__write(FPDF_DOCUMENT document, struct markup *out)
+{
+    const int len = FPDFDoc_GetAttachmentCount(document);
+    bool is_read = false;
+    for (int i = 0; i < len && markup_is_wanted(out); i++) {
+        is_read |= write_file(FPDFDoc_GetAttachment(document, i), out);
+    }
+    return is_read;
 }
 
 bool pdf_attachment__is_on(FPDF_PAGE page)

@@ -1,4 +1,4 @@
-/* Files within a PDF file. They are not read, so each is named in a warning.
+/* Files within a PDF file. They hold the data of an invoice, or the parts of a portfolio.
  *
  * Private to extract/pdf. */
 #ifndef SHOAL_EXTRACT_PDF_PDF_ATTACHMENT_H
@@ -9,8 +9,9 @@
 
 #include <stdbool.h>
 
-/* Warns of the files that are attached to the whole document, as those of a portfolio are. */
-void pdf_attachment__warn(FPDF_DOCUMENT document, struct markup *out);
+/* Writes the files that are attached to the whole document, and warns of those that cannot be read.
+ * Returns whether one was read. */
+bool pdf_attachment__write(FPDF_DOCUMENT document, struct markup *out);
 /* Is a file pinned to the page? */
 bool pdf_attachment__is_on(FPDF_PAGE page);
 

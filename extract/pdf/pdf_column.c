@@ -1,6 +1,7 @@
 #include "extract/pdf/pdf_column.h"
 
 #include "extract/letter.h"
+#include "extract/pdf/pdf_segment.h"
 #include "extract/pdf/table/table.h"
 
 #include <stdlib.h>
@@ -25,6 +26,7 @@ struct column_side {
     size_t tables;
     size_t bytes;
     size_t filled;
+    size_t with_digits;
     size_t lower;   /* lines that begin in lower case, or in a script without cases */
     size_t crowded; /* lines with a short piece farther out, as the key of a table is */
     size_t gaps;    /* blank lines */
@@ -76,6 +78,7 @@ static struct column_side measure(const struct pdf_row *rows, size_t len, float 
         s.lines++;
         s.bytes += p->table == NULL ? p->text.len : 0;
         s.lower += runs_on(p);
+        s.with_digits += pdf_segment__has_digit(p->text);
         s.right_to_left += p->is_right_to_left;
         const struct pdf_piece *outer = is_right ? &rows[i].pieces[rows[i].len - 1]
                                                  : rows[i].pieces;
@@ -202,6 +205,9 @@ static bool are_columns(const struct pdf_row *rows, size_t len, struct pdf_colum
         const bool is_wide = other->x1 - other->x0 > 0.6f * (prose->x1 - prose->x0);
         return !is_locked ? fewer >= 2 && (!is_drawn_by_rows || is_wide)
                           : !is_drawn_by_rows && is_wide && (r.shared > 1 || prose->lines > 5);
+    }
+    if (r.shared == left.lines && left.with_digits == 0 && 2 * right.with_digits > right.lines) {
+        return false; /* They are labels and their values. */
     }
     /* Lists, addresses and indexes. */
     c->has_whole_lines = left.lower + right.lower == 0 &&

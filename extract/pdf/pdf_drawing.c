@@ -167,6 +167,20 @@ static void add_picture(struct object_walk *w, FPDF_PAGEOBJECT object,
     }
 }
 
+static void add_image(struct buf *pictures, struct pdf_box b)
+{
+    struct pdf_box *last = pictures->len == 0
+                               ? NULL
+                               : (void *)(pictures->data + pictures->len - sizeof(b));
+    if (last != NULL && fabsf(last->x0 - b.x0) + fabsf(last->x1 - b.x1) < 1 &&
+        b.y0 < last->y1 + 1 && last->y0 < b.y1 + 1) {
+        *last = pdf_box__union(*last, b);
+    } else if (b.x1 - b.x0 > MARK_MAX_PT && b.y1 > b.y0 &&
+               pictures->len < PDF_DRAWING_MARKS_MAX * sizeof(b)) {
+        buf_append(pictures, &b, sizeof(b));
+    }
+}
+
 static void add_mark(struct buf *marks, struct pdf_box b)
 {
     if (b.x1 - b.x0 <= MARK_MAX_PT && b.y1 - b.y0 <= MARK_MAX_PT &&
@@ -381,6 +395,9 @@ static void read_object(struct object_walk *w, FPDF_PAGEOBJECT object,
         read_path(w, object, state);
     } else if (type != FPDF_PAGEOBJ_FORM || state.depth == FORM_DEPTH_MAX) {
         add_picture(w, object, &state);
+        if (type == FPDF_PAGEOBJ_IMAGE) {
+            add_image(&w->out->pictures, intersection(bounds(object, &state.matrix), state.clip));
+        }
     } else {
         state.matrix = matrix_within(object, &state.matrix);
         state.is_plain = state.is_plain && !FPDFPageObj_HasTransparency(object);
@@ -401,6 +418,7 @@ enum shoal_err pdf_drawing__read(FPDF_PAGE page, struct pdf_box visible, struct 
     buf_init(&out->lines, BYTES_MAX);
     buf_init(&out->squares, BYTES_MAX);
     buf_init(&out->slants, BYTES_MAX);
+    buf_init(&out->pictures, BYTES_MAX);
     buf_init(&out->hidden, BYTES_MAX);
     buf_init(&w.areas, BYTES_MAX);
     buf_init(&w.texts, BYTES_MAX);
@@ -412,7 +430,8 @@ enum shoal_err pdf_drawing__read(FPDF_PAGE page, struct pdf_box visible, struct 
     add_edges(&w);
     const bool is_whole = w.areas.failed == SHOAL_OK && w.texts.failed == SHOAL_OK &&
                           out->lines.failed == SHOAL_OK && out->hidden.failed == SHOAL_OK &&
-                          out->squares.failed == SHOAL_OK && out->slants.failed == SHOAL_OK;
+                          out->squares.failed == SHOAL_OK && out->slants.failed == SHOAL_OK &&
+                          out->pictures.failed == SHOAL_OK;
     buf_release(&w.areas);
     buf_release(&w.texts);
     return is_whole ? SHOAL_OK : SHOAL_ENOMEM;
@@ -423,5 +442,6 @@ void pdf_drawing__release(struct pdf_drawing *d)
     buf_release(&d->lines);
     buf_release(&d->squares);
     buf_release(&d->slants);
+    buf_release(&d->pictures);
     buf_release(&d->hidden);
 }

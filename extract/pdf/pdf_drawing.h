@@ -14,10 +14,11 @@
 #define PDF_DRAWING_MARKS_MAX 1000 /* squares, and slants */
 
 struct pdf_drawing {
-    struct buf lines;   /* thin boxes: straight strokes, and visible edges of filled rectangles */
-    struct buf squares; /* small stroked ones, which may be check boxes */
-    struct buf slants;  /* the boxes of short slanted strokes, which may be ticks */
-    struct buf hidden;  /* text objects, sorted by their address */
+    struct buf lines;    /* thin boxes: straight strokes, and visible edges of filled rectangles */
+    struct buf squares;  /* small stroked ones, which may be check boxes */
+    struct buf slants;   /* the boxes of short slanted strokes, which may be ticks */
+    struct buf pictures; /* their boxes; the strips of one picture are joined */
+    struct buf hidden;   /* text objects, sorted by their address */
 };
 
 /* Call it before FPDFText_LoadPage(): it mends text objects that PDFium would skip. *out ends with

@@ -13,6 +13,7 @@
 #define NEXT_LINE 1.35f       /* usual distances between lines: a paragraph ends at more */
 #define INDENT 0.9f           /* sizes */
 #define PITCH_MAX 2.6f        /* sizes from one line to the next, with double spacing */
+#define NARROW 15.0f          /* sizes: too little for a column of prose */
 #define LINE_BOXES_MAX 1000   /* further lines of a block share one box in each column */
 #define HEADING_BYTES_MAX 250 /* in a larger font */
 #define TERM_BYTES_MAX 80
@@ -22,6 +23,7 @@
 #define DEFINITION_INDENT_MAX 6.0f   /* sizes */
 #define DEFINITION_DISTANCE_MAX 2.2f /* usual distances between lines */
 #define LABEL_WORDS_MAX 3
+#define TITLE_SIZE_MIN 1.5f /* of the text's size; an address is not as large */
 #define BOLD_HEADING_BYTES_MAX 120
 #define LOWER_HEADING_BYTES_MAX 30 /* that begins with a small letter: "set terminal" */
 
@@ -88,6 +90,13 @@ static size_t find_marker(struct slice text, bool *is_number)
                      (text.data[at] == ')' || (text.data[at] == '.' && begin == 0)) &&
                      text.data[at + 1] == ' ';
     return is_marker ? at + 2 : 0;
+}
+
+/* Tells whether the text begins with a check box or a tick. */
+static bool is_choice(struct slice text)
+{
+    const uint32_t first = letter__take(&text);
+    return (first >= 0x2610 && first <= 0x2612) || (first >= 0x2713 && first <= 0x2718);
 }
 
 /* Had the first word of this line had room on the last one? Then the author broke the line. */
@@ -210,6 +219,33 @@ static unsigned numbered_level(struct slice text)
     return at < text.len && text.data[at] == ' ' && level > 1 ? level : 0;
 }
 
+/* A label such as "Chapter 3." is too short to be a sentence. */
+static bool is_sentence(struct slice text)
+{
+    return shown_text_count_words(text) > LABEL_WORDS_MAX && letter__last(text) == '.';
+}
+
+/* Items, sentences, remarks, addresses and values are no headings, whatever their font is. */
+static bool is_body_text(const struct pdf_flow *f, struct slice text)
+{
+    bool is_number;
+    size_t digits = 0;
+    for (size_t i = f->label_len; i < text.len; i++) {
+        digits += letter__is_digit((unsigned char)text.data[i]) || text.data[i] == '_';
+    }
+    const bool is_value = f->label_len > 0 &&
+                          (digits > strlen("20242025") || 3 * digits >= text.len - f->label_len);
+    const bool is_address = f->lines > 2 && digits > 0 && fabsf(f->last.x0 - f->item_x) < 1;
+    const bool is_long = shown_text_count_words(text) > 2 * LABEL_WORDS_MAX;
+    return (find_marker(text, &is_number) > 0 && !is_number) || is_choice(text) || f->last.is_sum ||
+           f->last.is_pasted ||
+           (line_begins(text, "(") &&
+            memchr(text.data, ')', text.len) == text.data + text.len - 1) ||
+           (is_prose(text) &&
+            (is_sentence(text) || (is_long && line_ends_with_any(text, ",;:")))) ||
+           ((is_value || is_address) && f->last.size < TITLE_SIZE_MIN * f->text_size);
+}
+
 static unsigned heading_level(struct pdf_flow *f, struct slice text)
 {
     if (text.len > HEADING_BYTES_MAX || f->lines > 4 || f->has_no_headings) {
@@ -229,8 +265,11 @@ static unsigned heading_level(struct pdf_flow *f, struct slice text)
     if (letter__is_lower(letter__take(&rest)) && text.len > LOWER_HEADING_BYTES_MAX) {
         return 0; /* the middle of a sentence */
     }
+    if (is_body_text(f, text)) {
+        return 0;
+    }
     unsigned number = numbered_level(text);
-    level = pdf_fonts__level(&f->file->fonts, f->last.size);
+    level = f->is_larger ? pdf_fonts__level(&f->file->fonts, f->last.size) : 0;
     if (!says_something || level > 0) {
         return !says_something ? 0 : number > 0 ? number : level;
     }
@@ -314,12 +353,6 @@ static void write_heading(struct pdf_flow *f)
         f->heading_level = 0;
         buf_reset(&f->heading);
     }
-}
-
-/* A label such as "Chapter 3." is too short to be a sentence. */
-static bool is_sentence(struct slice text)
-{
-    return shown_text_count_words(text) > LABEL_WORDS_MAX && letter__last(text) == '.';
 }
 
 /* Keeps the heading until the next block: "Chapter 3" is one with the larger "Storage" below it. */
@@ -424,6 +457,12 @@ static void write_definition(struct pdf_flow *f)
     f->depths_len = 0;
 }
 
+static bool has_value(const struct pdf_flow *f)
+{
+    return f->label_len > 0 && f->label_len < f->text.len &&
+           strchr(" \n", f->text.data[f->label_len]) != NULL;
+}
+
 static void write_block(struct pdf_flow *f)
 {
     struct markup_box *boxes = (void *)f->boxes.data;
@@ -447,7 +486,7 @@ static void write_block(struct pdf_flow *f)
         return;
     }
     write_heading(f);
-    if (f->may_be_terms && !is_defining && text.len > 0) {
+    if (f->may_be_terms && !has_value(f) && !is_defining && text.len > 0) {
         keep_term(f);
         return;
     }
@@ -461,6 +500,9 @@ static void write_block(struct pdf_flow *f)
     }
     if (f->last.advance > 0) {
         write_code(f, text);
+    } else if (has_value(f)) {
+        markup_labelled(f->out, line_strip(slice_make(text.data, f->label_len), ": "),
+                        line_strip(line_from(text, f->label_len), " \n"));
     } else {
         markup_paragraph(f->out, text);
     }
@@ -544,6 +586,16 @@ static bool is_next_item(const struct pdf_flow *f, const struct pdf_line *line, 
             line->text.data[last] == f->text.data[last] + 1);
 }
 
+/* A line of prose may have a colon too, but it is long or begins in lower case. */
+static bool is_labelled(const struct pdf_line *line)
+{
+    struct slice rest = line->text;
+    return line->advance == 0 && line->label_len > 0 &&
+           (line->is_sum ||
+            (!letter__is_lower(letter__take(&rest)) &&
+             shown_text_count_words(line_from(line->text, line->label_len)) <= TERM_WORDS_MAX));
+}
+
 static bool belongs_to_block(const struct pdf_flow *f, const struct pdf_line *line)
 {
     const struct pdf_line *last = &f->last;
@@ -558,15 +610,25 @@ static bool belongs_to_block(const struct pdf_flow *f, const struct pdf_line *li
     }
     struct slice before = buf_slice(&f->text);
     bool is_broken = is_broken_by_hand(last, line);
+    const bool is_narrow = isinf(line->column_right) ||
+                           line->column_right - line->column_left < NARROW * line->size;
+    const bool follows_value = has_value(f) && f->lines == 1;
+    const bool is_aside = distance > 0 && f->lines == 1 &&
+                          last->x0 > line->x1 + NARROW * line->size;
+    if (line->is_sum || last->is_sum || is_aside ||
+        (is_labelled(line) && (is_broken || follows_value)) ||
+        (follows_value && is_broken && line->x0 < last->x0 + line->size)) {
+        return false;
+    }
+    if (f->label_len == before.len && is_narrow && distance > 0 && distance < PITCH_MAX &&
+        find_marker(line->text, &is_number) == 0) {
+        return true; /* The value stands under its label. */
+    }
     if (line->is_bold != last->is_bold && (is_broken || ends_sentence(before))) {
         return false;
     }
     size_t marker = find_marker(line->text, &is_number);
-    struct slice rest = line->text;
-    const uint32_t first = letter__take(&rest);
-    const bool is_choice = (first >= 0x2610 && first <= 0x2612) ||
-                           (first >= 0x2713 && first <= 0x2718);
-    if (is_choice) {
+    if (is_choice(line->text)) {
         return false;
     }
     if (marker > 0 &&
@@ -660,6 +722,10 @@ void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
         f->text_page = f->page->number;
         f->marker_len = line.advance > 0 ? 0 : find_marker(line.text, &is_number);
         f->item_x = line.x0;
+        f->label_len = is_labelled(&line) ? line.label_len : 0;
+        const bool is_value = f->last.label_len > 0 && line.size == f->last.size &&
+                              fabsf(line.y - f->last.y) < NEXT_LINE * line.size;
+        f->is_larger = line.size > (1 + SAME_SIZE) * f->text_size && !is_value;
     }
     if (line.advance > 0 && !is_within_address(f)) {
         append_code(f, &line);

@@ -31,6 +31,9 @@ struct pdf_line {
     float advance;      /* see struct pdf_piece */
     float column_left;  /* where the lines around it begin */
     float column_right; /* and end at most */
+    size_t label_len;   /* bytes of a label at its beginning, with the colon; 0: it has none */
+    bool is_sum;        /* It is a label and an amount. */
+    bool is_pasted;     /* see struct pdf_word */
     bool is_bold;
     bool is_right_to_left;
 };
@@ -56,6 +59,7 @@ struct pdf_flow {
     const struct pdf_file *file;
     const struct pdf_page *page; /* of the lines that come */
     unsigned turn;               /* and their frame */
+    float text_size;             /* and the size of most of them */
     bool has_no_headings;
     size_t outline_next; /* see pdf_outline__next_level() */
     /* The block under way. */
@@ -64,6 +68,8 @@ struct pdf_flow {
     uint32_t text_page; /* on which it began */
     size_t lines;       /* 0: there is none */
     bool is_bold;       /* all of them */
+    bool is_larger;     /* than the text of its page */
+    size_t label_len;   /* of its first line, if that is a labelled value */
     bool may_be_terms;  /* Its lines are short, and begin below one another. */
     bool may_define;    /* Its lines are indented below `term`. */
     struct pdf_line last;

@@ -5,9 +5,10 @@
 
 #define SIZE_USUAL 10.0f
 #define PITCH_USUAL 1.2f
-#define PITCH_MAX 2.6f /* of double spacing; more is the distance of a form's lines */
-#define LARGER 1.08f   /* than the text: a heading */
-#define SAME 0.06f     /* sizes that differ less are one */
+#define PITCH_MAX 2.6f      /* of double spacing; more is the distance of a form's lines */
+#define LARGER 1.08f        /* than the text: a heading */
+#define RUNNING_LINES_MIN 4 /* under one of their own size; a title has fewer */
+#define SAME 0.06f          /* sizes that differ less are one */
 
 static size_t bucket(float value, float step, size_t len)
 {
@@ -68,6 +69,29 @@ void pdf_fonts__finish(struct pdf_fonts *fonts)
         }
     }
     assert(fonts->size > 0 && fonts->pitch > 0);
+}
+
+float pdf_fonts__page_size(const struct pdf_fonts *fonts, const struct pdf_page *page)
+{
+    const struct pdf_rows *rows = &page->turns[page->turn];
+    uint64_t lines[PDF_FONT_SIZES] = { 0 };
+    uint64_t all = 0;
+    for (size_t i = 1; i < rows->len; i++) {
+        const struct pdf_piece *p = rows->list[i].pieces;
+        const struct pdf_piece *above = rows->list[i - 1].pieces;
+        if (fabsf(p->size - above->size) < SAME * p->size &&
+            (page->is_ocr || (!p->is_bold && p->y - above->y < PITCH_MAX * p->size))) {
+            lines[bucket(p->size, 0.25f, PDF_FONT_SIZES)]++;
+            all++;
+        }
+    }
+    for (size_t i = PDF_FONT_SIZES - 1; i > 0 && all > 0; i--) {
+        if ((lines[i] >= RUNNING_LINES_MIN && 4 * lines[i] > all) ||
+            (page->is_ocr && lines[i] == all)) {
+            return fmaxf(0.25f * (float)i, fonts->size);
+        }
+    }
+    return fonts->size;
 }
 
 unsigned pdf_fonts__level(const struct pdf_fonts *fonts, float size)

@@ -28,6 +28,8 @@ struct pdf_fonts {
 void pdf_fonts__add(struct pdf_fonts *fonts, const struct pdf_page *page);
 /* After the last page: fills in the rest. */
 void pdf_fonts__finish(struct pdf_fonts *fonts);
+/* Returns the size of the page's text. An appendix or a scan may be set larger than the rest. */
+float pdf_fonts__page_size(const struct pdf_fonts *fonts, const struct pdf_page *page);
 /* Of a heading in this size, from 1; 0 for text that is not larger than the rest. */
 unsigned pdf_fonts__level(const struct pdf_fonts *fonts, float size);
 

@@ -1,8 +1,8 @@
 #include "extract/pdf/pdf_layout.h"
 
 #include "extract/letter.h"
-#include "extract/pdf/pdf_column.h"
 #include "extract/pdf/pdf_contents.h"
+#include "extract/pdf/pdf_segment.h"
 
 #include <assert.h>
 
@@ -36,6 +36,20 @@ static void find_right(const struct pdf_row *rows, size_t len, size_t at, struct
     assert(*end > at && *end <= len);
 }
 
+/* A bullet or an initial does not make a line larger than the page's text. Most letters must. */
+static float line_size(const struct pdf_row *row, float text_size)
+{
+    struct pdf_vote usual = { 0, 0 };
+    float largest = 0;
+    for (const struct pdf_piece *p = row->pieces; p < row->pieces + row->len; p++) {
+        for (const struct pdf_word *w = p->words; w < p->words + p->words_len; w++) {
+            pdf_word__vote(&usual, (struct pdf_vote){ w->size, w->letters });
+        }
+        largest = p->words_len > 1 || p->words->letters > 1 ? fmaxf(largest, p->size) : largest;
+    }
+    return fmaxf(usual.value, fminf(largest, text_size));
+}
+
 /* The pieces of a row as one line; code keeps the width of its blanks. */
 static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row, float left,
                                  float right)
@@ -46,7 +60,7 @@ static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row
                              .x0 = all.x0,
                              .x1 = all.x1,
                              .y = row->y,
-                             .size = first->size,
+                             .size = line_size(row, l->flow->text_size),
                              .advance = first->advance,
                              .column_left = left,
                              .column_right = l->has_whole_lines ? INFINITY : right,
@@ -57,7 +71,6 @@ static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row
     for (size_t i = 0; i < row->len; i++) {
         bool is_last_first = first->is_right_to_left;
         const struct pdf_piece *p = &row->pieces[is_last_first ? row->len - 1 - i : i];
-        line.size = fmaxf(line.size, p->size);
         bold += p->is_bold ? p->text.len : 0;
         line.advance = p->advance > 0 ? line.advance : 0;
         float blanks = i == 0 ? 0 : 1;
@@ -74,6 +87,10 @@ static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row
         goto done;
     }
     line.text = buf_slice(&text);
+    line.label_len = pdf_segment__label(line.text);
+    line.is_sum = pdf_segment__is_sum(row) && !line.is_right_to_left;
+    line.label_len = line.is_sum ? first->text.len : line.label_len;
+    line.is_pasted = first->words->is_pasted;
     line.is_bold = 4 * bold > 3 * text.len; /* the number before a heading may not be */
     if (l->is_aside) {
         pdf_table_writer__pause(&l->tables);
@@ -110,24 +127,6 @@ static enum shoal_err read_lines(struct pdf_layout *l, const struct pdf_row *row
 
 /* --- columns and tables ----------------------------------------------------------------------- */
 
-static enum shoal_err read_column(struct pdf_layout *l, const struct pdf_row *rows, size_t len,
-                                  struct pdf_box column)
-{
-    enum shoal_err rc = SHOAL_OK;
-    while (len > 0 && rc == SHOAL_OK) {
-        struct pdf_table_rows found;
-        rc = pdf_table__find_aligned(rows, len, &l->page->rules[l->flow->turn], &l->page->arena,
-                                     &found);
-        rc = rc == SHOAL_OK ? read_lines(l, rows, found.begin, column) : rc;
-        if (rc == SHOAL_OK && found.table != NULL) {
-            rc = pdf_table_writer__write(&l->tables, l->flow, found.table);
-        }
-        rows += found.end;
-        len -= found.end;
-    }
-    return rc;
-}
-
 static enum shoal_err read_rows(struct pdf_layout *l, const struct pdf_row *rows, size_t len,
                                 unsigned depth);
 
@@ -151,19 +150,48 @@ static enum shoal_err read_side(struct pdf_layout *l, const struct pdf_row *rows
     return rc;
 }
 
+static enum shoal_err read_sides(struct pdf_layout *l, const struct pdf_row *rows,
+                                 const struct pdf_columns *c, unsigned depth)
+{
+    const enum shoal_err rc = read_side(l, rows, c, c->is_right_to_left, depth + 1);
+    return rc == SHOAL_OK ? read_side(l, rows, c, !c->is_right_to_left, depth + 1) : rc;
+}
+
+static enum shoal_err read_column(struct pdf_layout *l, const struct pdf_row *rows, size_t len,
+                                  unsigned depth)
+{
+    const struct pdf_box column = pdf_rows__box(rows, len);
+    enum shoal_err rc = SHOAL_OK;
+    while (len > 0 && rc == SHOAL_OK) {
+        struct pdf_table_rows found;
+        rc = pdf_table__find_aligned(rows, len, &l->page->rules[l->flow->turn], &l->page->arena,
+                                     &found);
+        if (found.table == NULL && depth == DEPTH_MAX) {
+            found.begin = found.end;
+        }
+        rc = rc == SHOAL_OK ? read_lines(l, rows, found.begin, column) : rc;
+        if (rc == SHOAL_OK && found.begin < found.end) {
+            rc = found.table != NULL ? pdf_table_writer__write(&l->tables, l->flow, found.table)
+                                     : read_sides(l, rows, &found.sides, depth);
+        }
+        rows += found.end;
+        len -= found.end;
+    }
+    return rc;
+}
+
 static enum shoal_err read_rows(struct pdf_layout *l, const struct pdf_row *rows, size_t len,
                                 unsigned depth)
 {
     struct pdf_columns c;
     if (depth == DEPTH_MAX || !pdf_columns__find(rows, len, &l->page->rules[l->flow->turn], &c)) {
-        return read_column(l, rows, len, pdf_rows__box(rows, len));
+        return read_column(l, rows, len, depth);
     }
     enum shoal_err rc = read_rows(l, rows, c.begin, depth + 1);
     for (struct pdf_columns block = c; block.begin < c.end && rc == SHOAL_OK;
          block.begin = block.end) {
         block.end = pdf_columns__block_end(&c, rows, block.begin);
-        rc = read_side(l, rows, &block, c.is_right_to_left, depth + 1);
-        rc = rc == SHOAL_OK ? read_side(l, rows, &block, !c.is_right_to_left, depth + 1) : rc;
+        rc = read_sides(l, rows, &block, depth);
     }
     return rc == SHOAL_OK ? read_rows(l, rows + c.end, len - c.end, depth + 1) : rc;
 }
@@ -211,6 +239,7 @@ static enum shoal_err read_aside(struct pdf_layout *l, unsigned turn, const stru
     pdf_flow__init(&aside, text->out, text->file);
     aside.page = text->page;
     aside.turn = turn;
+    aside.text_size = text->text_size;
     aside.has_no_headings = len <= STAMP_ROWS_MAX;
     l->flow = &aside;
     l->is_aside = true;
@@ -279,6 +308,7 @@ enum shoal_err pdf_layout__read(struct pdf_layout *l, struct pdf_page *page)
     l->page = page;
     l->flow->page = page;
     l->flow->turn = page->turn;
+    l->flow->text_size = pdf_fonts__page_size(&l->flow->file->fonts, page);
     size_t len = page->body_end - page->body_begin;
     if (all->len == 0) {
         return read_turned(l);

@@ -192,7 +192,7 @@ static enum shoal_err read_page(struct pdf_source *source, struct scan *scan, st
     page->is_readable = is_readable(&r->glyphs);
     page->has_attachment = pdf_attachment__is_on(r->pdfium);
     page->lacks_letters = page->is_readable && r->glyphs.unreadable >= LOST_LETTERS_MIN;
-    rc = scan__read(scan, r->pdfium, page, r->glyphs.letters, &r->words, why);
+    rc = scan__read(scan, r->pdfium, page, &r->drawing, r->glyphs.letters, &r->words, why);
     page->turn = find_main_turn(&r->words, page->shown_turn);
     if (rc == SHOAL_OK) {
         rc = pdf_form__read(source->form, r->pdfium, page->turn, &page->arena, &r->words);

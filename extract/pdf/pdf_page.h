@@ -21,6 +21,7 @@ struct pdf_page {
     unsigned shown_turn; /* that a viewer shows upright */
     bool has_hidden_text;
     bool has_attachment;
+    bool has_figure;     /* The words in one of its pictures are not read. */
     bool lacks_letters;  /* One of its fonts does not tell them. */
     bool is_readable;    /* false when its fonts do not tell which letters they draw */
     bool is_ocr;         /* OCR has read some of its words. */

@@ -37,6 +37,7 @@ struct pdf_word {
     struct pdf_tag tag;
     bool is_bold;
     bool is_picture; /* see struct pdf_glyph */
+    bool is_pasted;  /* OCR has read it in a picture on a typed page. */
     bool is_right_to_left;
     bool has_leader; /* a row of dots follows it, which is no word */
     bool is_rule;    /* it is a typed line: "--------" */

@@ -161,6 +161,8 @@ unsigned long FPDFAnnot_GetOptionLabel(FPDF_FORMHANDLE form, FPDF_ANNOTATION ann
 int FPDFDoc_GetAttachmentCount(FPDF_DOCUMENT document);
 FPDF_ATTACHMENT FPDFDoc_GetAttachment(FPDF_DOCUMENT document, int index);
 unsigned long FPDFAttachment_GetName(FPDF_ATTACHMENT attachment, void *out, unsigned long size);
+int FPDFAttachment_GetFile(FPDF_ATTACHMENT attachment, void *out, unsigned long size,
+                           unsigned long *len_out);
 
 int FPDFLink_Enumerate(FPDF_PAGE page, int *at, FPDF_LINK *out);
 int FPDFLink_GetAnnotRect(FPDF_LINK link, FS_RECTF *out);

@@ -1,6 +1,7 @@
 /* A table without rules is a run of rows with several pieces. Rows of one piece may stand between
  * them: titles of groups, and lines of cells that wrap. Prose, captions and wide gaps end it. */
 #include "extract/letter.h"
+#include "extract/pdf/pdf_segment.h"
 #include "extract/pdf/table/draft.h"
 
 #include <string.h>
@@ -11,6 +12,7 @@
 #define HEAD_DISTANCE_MAX 2.3f
 #define LINE_DISTANCE_MAX 1.5f
 #define HEAD_ROWS_MAX 8
+#define DESCRIPTION_ROWS_MAX 8
 #define TITLES_MAX 4 /* rows in a row that have only a stub */
 
 /* The blanks of a justified line may be wide, but all are equally wide. */
@@ -175,6 +177,17 @@ static bool ends_cell(const struct pdf_row *row, const struct pdf_row *model)
            (p->x0 > model->pieces->x1 || table_phrase__begins_lower(p->text));
 }
 
+/* Tells whether the next row of several pieces has numbers in the columns of `model`. */
+static bool has_next_item(const struct pdf_row *rows, size_t len, const struct pdf_row *model)
+{
+    const struct pdf_row *row = rows;
+    while (row + 1 < rows + len && row < rows + DESCRIPTION_ROWS_MAX && row->len == 1) {
+        row++;
+    }
+    return row->len > 3 && row->len + 1 >= model->len && has_numbers(row) &&
+           count_covered(row, model) == 0;
+}
+
 /* Returns the row behind a table that has the row `model`, and reaches to `end` at least. */
 static size_t grow_down(const struct pdf_row *rows, size_t len, const struct pdf_row *model,
                         size_t end)
@@ -184,7 +197,10 @@ static size_t grow_down(const struct pdf_row *rows, size_t len, const struct pdf
     for (size_t i = end; i < len && titles <= TITLES_MAX; i++) {
         const struct pdf_row *row = &rows[i];
         gap = pdf_max(gap, distance(row - 1, row));
-        if (gap > ROW_DISTANCE_MAX || has_table(row) || table_row__is_caption(row)) {
+        /* The description of an item may have many lines, a note, and room for more. */
+        const bool is_described = has_next_item(row, len - i, model);
+        if (gap > (is_described ? 1.5f : 1) * ROW_DISTANCE_MAX || has_table(row) ||
+            (table_row__is_caption(row) && !is_described)) {
             break;
         }
         if (is_typed_rule(row)) {
@@ -206,7 +222,7 @@ static size_t grow_down(const struct pdf_row *rows, size_t len, const struct pdf
         } else if (end == i && ends_cell(row, model)) {
             end = i + 1;
         } else {
-            titles += row->pieces->x0 < model->pieces->x1;
+            titles += !is_described && row->pieces->x0 < model->pieces->x1;
         }
     }
     return end;
@@ -317,12 +333,19 @@ enum shoal_err pdf_table__find_aligned(const struct pdf_row *rows, size_t len,
             i++;
             continue;
         }
-        const size_t end = grow_down(rows, len, &rows[i], i + 1);
+        const size_t end = i + pdf_segment__end(rows + i, grow_down(rows, len, &rows[i], i + 1) - i,
+                                                rules);
         if (end == i + 1) {
             used = i = end;
             continue;
         }
         const size_t begin = used + grow_up(rows + used, i - used, end - used, rules);
+        out->sides = (struct pdf_columns){ .begin = begin, .end = end };
+        if (pdf_segment__find_sides(rows, len, &out->sides)) {
+            out->begin = out->sides.begin;
+            out->end = out->sides.end;
+            return SHOAL_OK;
+        }
         const enum shoal_err rc = make(rows + begin, end - begin, rules, arena, &out->table);
         if (rc != SHOAL_OK || out->table != NULL) {
             out->begin = begin;

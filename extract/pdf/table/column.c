@@ -256,10 +256,14 @@ static bool is_cell_gap(const struct table_draft *d, const struct table_borders 
                table_phrase__has_cell_at(&p->piece, (size_t)(word - p->piece.words),
                                          d->columns[right].x0);
     }
+    const float near = 0.06f * word->size;
+    if (line == d->lines && left + 1 < d->columns_len &&
+        fabsf(before->x1 - d->columns[left].x1) < near && word->x0 > before->x1) {
+        return true; /* A name ends where its numbers end. */
+    }
     if (right != left + 1) {
         return false;
     }
-    const float near = 0.06f * word->size;
     const bool is_wide = word->x0 - before->x1 > 0.42f * word->size &&
                          fabsf(word->advance.value - 0.6f) > 0.01f; /* of a typewriter */
     const bool is_value = table_phrase__kind(word->text) == PHRASE_NUMBER &&
@@ -297,7 +301,12 @@ static enum shoal_err split_line(struct table_draft *d, const struct table_borde
                 return SHOAL_ENOMEM;
             }
             out[len].kind = table_phrase__kind(out[len].piece.text);
-            place(b, &out[len++]);
+            place(b, &out[len]);
+            if (line == d->lines && i > 0 && out[len].first == out[len - 1].last &&
+                out[len].first < out[len].last) {
+                out[len].first++;
+            }
+            len++;
         }
     }
     if (line->len == 1 && len > 1) {

@@ -149,7 +149,12 @@ static bool continues_row(const struct row_finder *f, const struct table_line *l
                           const struct table_line *next)
 {
     const float distance = line->y - line[-1].y;
-    if (repeats_value(f, line) || distance > WRAPPED_MAX * line->size) {
+    const struct table_phrase *last = &line->phrases[line->len - 1];
+    /* The amount of an item may stand beside its second line. */
+    const bool completes = !has_stub(line) && f->open[0] != NULL &&
+                           2 * line->len < f->d->columns_len &&
+                           last->first + 1 == f->d->columns_len && f->open[last->first] == NULL;
+    if ((repeats_value(f, line) && !completes) || distance > WRAPPED_MAX * line->size) {
         return false;
     }
     if (distance < OVERLAPPING * line->size) {

@@ -1,6 +1,6 @@
 /* Tables that rules or tags show are taken out of a page before its columns are looked for, since
  * their cells may look like columns of prose. */
-#include "extract/pdf/pdf_column.h"
+#include "extract/pdf/pdf_segment.h"
 #include "extract/pdf/table/draft.h"
 
 #include <stdlib.h>
@@ -183,6 +183,40 @@ static enum shoal_err try_rows(struct region_finder *f, const struct pdf_row *ro
     return table == NULL ? rc : add_table(f, table);
 }
 
+/* The outer cells of a head with round corners have no rules. Alignment finds that table whole. */
+static bool lacks_outer_cells(const struct region_finder *f, const struct pdf_row *head)
+{
+    const struct pdf_rows *all = &f->turns[f->turn];
+    for (size_t i = 0; i < all->len; i++) {
+        if (all->list[i].pieces + 1 == head->pieces && all->list[i].len == head->len + 2) {
+            return pdf_segment__names_items(all->list + i, all->len - i);
+        }
+    }
+    return false;
+}
+
+/* Rules of one width may run through several blocks. Those that stand side by side are no table. */
+static enum shoal_err try_segments(struct region_finder *f, const struct pdf_row *rows, size_t len,
+                                   struct pdf_box region, enum pdf_evidence evidence)
+{
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t at = 0, end = 0; at < len && rc == SHOAL_OK; at = end) {
+        end = at + pdf_segment__end(rows + at, len - at, f->rules);
+        struct pdf_columns sides = { .begin = at, .end = end };
+        const bool is_cut = end - at < len;
+        const bool is_grid = evidence == PDF_BY_GRID;
+        /* The rules around a letterhead or totals say nothing about their cells. */
+        if ((is_cut && !is_grid && !pdf_segment__names_items(rows + at, end - at)) ||
+            ((is_cut || !is_grid) && pdf_segment__find_sides(rows, len, &sides))) {
+            continue;
+        }
+        if (!lacks_outer_cells(f, rows + at)) {
+            rc = try_rows(f, rows + at, end - at, region, evidence, 0);
+        }
+    }
+    return rc;
+}
+
 /* Collects the parts of the page's rows between two places. */
 static struct pdf_rows rows_between(struct region_finder *f, float x0, float x1)
 {
@@ -317,7 +351,7 @@ static enum shoal_err try_grid(struct region_finder *f, struct pdf_box grid)
         if (begin == first && end == last) {
             grow(f, rows, &begin, &end);
         }
-        rc = try_rows(f, rows.list + begin, end - begin, region, PDF_BY_GRID, 0);
+        rc = try_segments(f, rows.list + begin, end - begin, region, PDF_BY_GRID);
     }
     return rc;
 }
@@ -393,6 +427,9 @@ static bool is_as_wide(const struct pdf_rule *a, const struct pdf_rule *b)
 /* Returns 1 for rows of a table, -1 for other text, and 0 if they may be either. */
 static int judge_band(const struct pdf_row *rows, size_t len, const struct pdf_rule *rule)
 {
+    if (len > 0 && rows[len - 1].len == 1 && rule->at - rows[len - 1].y > 6 * rows->pieces->size) {
+        return -1; /* The rule under them is that of the page's footer. */
+    }
     size_t full = 0;
     size_t wide = 0;
     for (const struct pdf_row *row = rows; row < rows + len; row++) {
@@ -429,14 +466,14 @@ static enum shoal_err try_stack(struct region_finder *f, size_t top, bool *is_us
             continue;
         }
         const size_t next = i < h->len ? row_below(rows, at, h->rules[i].at) : at;
-        const int verdict = i < h->len ? judge_band(rows.list + at, next - at, rule) : -1;
+        const int verdict = i < h->len ? judge_band(rows.list + at, next - at, &h->rules[i]) : -1;
         const bool is_name = verdict == 0 && next > at &&
                              rows.list[at].pieces->x0 > (3 * rule->from + rule->to) / 4 &&
                              rows.list[at].pieces->x0 + rows.list[at].pieces->x1 >
                                  rule->from + rule->to + 0.1f * (rule->to - rule->from);
         if (verdict < 0 && end > begin && find_stub(f, region) == region.x0) {
             grow(f, rows, &begin, &end);
-            rc = try_rows(f, rows.list + begin, end - begin, region, PDF_BY_RULES, 0);
+            rc = try_segments(f, rows.list + begin, end - begin, region, PDF_BY_RULES);
         }
         if (i < h->len && (verdict < 0 || (verdict == 0 && end == begin && !is_name))) {
             begin = end = next;
@@ -483,16 +520,26 @@ static enum shoal_err find_tagged(struct region_finder *f)
     enum shoal_err rc = SHOAL_OK;
     for (uint32_t done = 0; rc == SHOAL_OK && f->tries++ < TRIES_MAX;) {
         uint32_t tag = UINT32_MAX;
+        struct pdf_columns span = { .begin = 0 };
         for (const struct pdf_row *row = rows->list; row < rows->list + rows->len; row++) {
             for (const struct pdf_piece *p = row->pieces; p < row->pieces + row->len; p++) {
                 const uint32_t own = p->words->tag.table;
-                tag = !p->is_taken && own > done && own < tag ? own : tag;
+                if (!p->is_taken && own > done && own < tag) {
+                    tag = own;
+                    span.begin = (size_t)(row - rows->list);
+                }
+                span.end = own == tag ? (size_t)(row - rows->list) + 1 : span.end;
             }
         }
         if (tag == UINT32_MAX) {
             break;
         }
-        rc = try_rows(f, rows->list, rows->len, PDF_BOX_NONE, PDF_BY_TAGS, tag);
+        /* Word processors lay out a whole letterhead as a table. */
+        const size_t len = span.end - span.begin;
+        if (pdf_segment__end(rows->list + span.begin, len, f->rules) == len &&
+            !pdf_segment__find_sides(rows->list, rows->len, &span)) {
+            rc = try_rows(f, rows->list, rows->len, PDF_BOX_NONE, PDF_BY_TAGS, tag);
+        }
         done = tag;
     }
     return rc;

@@ -14,7 +14,7 @@
 #ifndef SHOAL_EXTRACT_PDF_TABLE_TABLE_H
 #define SHOAL_EXTRACT_PDF_TABLE_TABLE_H
 
-#include "extract/pdf/pdf_row.h"
+#include "extract/pdf/pdf_column.h"
 
 #define PDF_TABLE_COLUMNS_MAX 128 /* text with more is read line by line */
 
@@ -59,11 +59,13 @@ SHOAL_MUST_CHECK enum shoal_err pdf_table__find_regions(struct pdf_rows *turns, 
                                                         const struct pdf_rules *rules,
                                                         struct arena *arena);
 
-/* The rows [begin, end) are this table. Without a table, both are the number of rows. */
+/* The rows [begin, end) are this table. Without a table they are blocks side by side, or both are
+ * the number of rows. */
 struct pdf_table_rows {
     struct pdf_table *table;
     size_t begin;
     size_t end;
+    struct pdf_columns sides;
 };
 
 /* Finds the first table that the alignment of the rows shows. SHOAL_ENOMEM. */

@@ -1,10 +1,13 @@
 #include "extract/pdf/table/writer.h"
 
 #include "base/scan.h"
+#include "extract/pdf/pdf_segment.h"
+#include "extract/pdf/table/draft.h"
 #include "text/styled.h"
 
 #include <string.h>
 
+#define NAME_BYTES_MAX 200 /* A longer name of a column has swallowed other text. */
 #define ROW_BYTES_MAX (64u << 20)
 
 void pdf_table_writer__init(struct pdf_table_writer *w, struct markup *out)
@@ -77,9 +80,86 @@ static bool repeats_names(const struct pdf_table_writer *w)
     return w->has_names && same == w->columns;
 }
 
+/* Tells whether the rows are labels with their values: they have colons, or they are the totals
+ * under a wider table. */
+static bool has_pairs(const struct pdf_table_writer *w, const struct pdf_table *t, uint32_t page)
+{
+    size_t labels = 0;
+    size_t sums = 0;
+    size_t cells = 0;
+    for (size_t i = 0; i < t->rows * t->columns && !t->is_right_to_left; i++) {
+        const struct slice cell = t->cells[i];
+        cells += cell.len > 0 && !slice_is(cell, ":");
+        labels += line_ends_with_any(cell, ":");
+        sums += t->columns == 2 && i % 2 == 1 && table_phrase__kind(cell) != PHRASE_TEXT;
+    }
+    const bool is_below = w->page == page && w->columns > 2 && t->spans->x0 > w->spans->x1;
+    return t->title.len == 0 &&
+           ((t->head == PDF_HEAD_NONE && (t->columns == 2 ? 4 : 3) * labels > cells) ||
+            (is_below && sums == t->rows));
+}
+
+/* A rule under the first of some amounts does not make it the name of the others. */
+static bool has_names(const struct pdf_table *t)
+{
+    return t->head != PDF_HEAD_NONE && (t->columns > 2 || t->cells[0].len == 0 ||
+                                        table_phrase__kind(t->cells[1]) != PHRASE_NUMBER);
+}
+
+static void open_table(struct pdf_table_writer *w, struct slice title, uint32_t page)
+{
+    struct input_cell names[PDF_TABLE_COLUMNS_MAX];
+    for (size_t i = 0; i < w->columns; i++) {
+        const struct slice name = w->names.list[i];
+        const size_t label = pdf_segment__label(name);
+        names[i] = (struct input_cell){ .text = name };
+        if (w->has_names && (name.len > NAME_BYTES_MAX ||
+                             (label > 0 && pdf_segment__has_digit(line_from(name, label))))) {
+            markup_warn_page(w->out, page, "other text may be mixed into the head of a table");
+            w->is_guessed = true;
+        }
+    }
+    markup_table_open(w->out,
+                      &(struct input_table){ .caption = title, .is_guessed = w->is_guessed });
+    if (w->has_names) {
+        markup_table_row(w->out,
+                         &(struct input_row){ .cells = names, .len = w->columns, .is_head = true });
+    }
+}
+
+static enum shoal_err write_pairs(struct pdf_table_writer *w, struct pdf_flow *flow,
+                                  const struct pdf_table *t)
+{
+    pdf_table_writer__end(w);
+    pdf_flow__begin_table(flow);
+    for (size_t row = 0; row < t->rows; row++) {
+        const enum shoal_err rc = read_row(t, row, &flow->file->vocabulary, &w->row);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        const struct slice *end = w->row.list + t->columns;
+        for (const struct slice *cell = w->row.list; cell < end;) {
+            const struct slice name = line_strip(*cell++, ": ");
+            while (cell < end && line_strip(*cell, ":").len == 0) {
+                cell++;
+            }
+            if (name.len == 0) {
+                continue;
+            }
+            const bool has_value = cell < end && !line_ends_with_any(*cell, ":");
+            markup_box(w->out, pdf_page__shown(flow->page, flow->turn, t->boxes[row]));
+            markup_labelled(w->out, name, has_value ? *cell++ : SLICE_LIT(""));
+        }
+    }
+    return SHOAL_OK;
+}
+
 enum shoal_err pdf_table_writer__write(struct pdf_table_writer *w, struct pdf_flow *flow,
                                        const struct pdf_table *t)
 {
+    if (has_pairs(w, t, flow->page->number)) {
+        return write_pairs(w, flow, t);
+    }
     const struct pdf_vocabulary *vocabulary = &flow->file->vocabulary;
     enum shoal_err rc = read_row(t, 0, vocabulary, &w->row);
     if (rc != SHOAL_OK) {
@@ -91,7 +171,8 @@ enum shoal_err pdf_table_writer__write(struct pdf_table_writer *w, struct pdf_fl
                          (is_next && t->head != PDF_HEAD_SURE && has_same_columns(w, t));
     if (!goes_on) {
         pdf_table_writer__end(w);
-        w->has_names = t->head != PDF_HEAD_NONE;
+        w->has_names = has_names(t);
+        w->is_guessed = w->has_names && t->head == PDF_HEAD_LIKELY;
         w->columns = t->columns;
         rc = read_row(t, 0, vocabulary, &w->names);
     }
@@ -100,7 +181,7 @@ enum shoal_err pdf_table_writer__write(struct pdf_table_writer *w, struct pdf_fl
     }
     pdf_flow__begin_table(flow);
     if (!w->is_open && rc == SHOAL_OK) {
-        markup_table_begin(w->out, t->title, w->names.list, w->has_names ? w->columns : 0);
+        open_table(w, t->title, flow->page->number);
         w->is_open = true;
     }
     for (size_t row = goes_on ? is_repeated : w->has_names; row < t->rows && rc == SHOAL_OK;

@@ -22,6 +22,7 @@ struct pdf_table_writer {
     size_t columns;
     struct pdf_span spans[PDF_TABLE_COLUMNS_MAX];
     bool has_names;
+    bool is_guessed; /* They may as well be data. */
     struct table_cells names;
     struct table_cells row;
 };

@@ -17,6 +17,7 @@ struct sheet {
     const char *content;
     const struct buf *picture;
     int rotation;
+    bool is_pasted; /* The picture fills a third of the page. */
 };
 
 /* The file has no table of its parts, which PDFium bears. */
@@ -33,7 +34,9 @@ static inline void write_pdf(const struct sheet *sheets, unsigned len, struct bu
     buf_append_str(out, "]>> endobj\n");
     for (unsigned i = 1; i <= len; i++) {
         const struct sheet *s = &sheets[i - 1];
-        const char *show = s->picture == NULL ? "" : "q 288 0 0 288 0 0 cm /I Do Q ";
+        const char *show = s->picture == NULL ? ""
+                           : s->is_pasted     ? "q 170 0 0 170 20 20 cm /I Do Q "
+                                              : "q 288 0 0 288 0 0 cm /I Do Q ";
         buf_printf(out,
                    "%u0 0 obj <</Type/Page/Parent 2 0 R/MediaBox[0 0 %d %d]/Rotate %d"
                    "/Contents %u1 0 R/Resources<</XObject<</I %u2 0 R>>/Font<<"

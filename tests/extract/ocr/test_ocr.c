@@ -293,6 +293,78 @@ static void test_a_picture_beyond_the_bound_is_not_decoded(void **state)
     buf_release(&c.text);
 }
 
+/* Pastes a picture of the content into the lower part of a typed page. */
+static void read_pasted(const char *content, struct converted *c)
+{
+    struct buf pixels;
+    struct buf file;
+    scan_sheet(content, 0, &pixels);
+    const struct sheet sheet = { .content = "BT /F 9 Tf 20 250 Td (See the notice.) Tj ET",
+                                 .picture = &pixels,
+                                 .is_pasted = true };
+    write_pdf(&sheet, 1, &file);
+    assert_int_equal(convert(c, "notice.pdf", NULL, buf_slice(&file)), SHOAL_OK);
+    buf_release(&file);
+    buf_release(&pixels);
+}
+
+static void test_a_pasted_picture_is_read_if_it_shows_text(void **state)
+{
+    (void)state;
+    char text[256];
+    struct converted c;
+    load("eng");
+    read_pasted("0.4 g 40 40 200 100 re f " LINES("(Acme)'"), &c);
+    assert_string_equal(c.warnings, "");
+    buf_release(&c.text);
+    snprintf(text, sizeof(text), "40 10 30 160 re 90 10 30 90 re f %s", lease);
+    read_pasted(text, &c);
+    assert_string_equal(c.warnings, "page 1: the words in a figure are not read\n");
+    check_reader(""); /* Neither has needed OCR. */
+    buf_release(&c.text);
+    read_pasted(lease, &c);
+    check_has(buf_cstr(&c.text), "waters the garden");
+    assert_int_equal(count_words(&c, "See the notice."), 1);
+    buf_release(&c.text);
+    ocr_unload();
+    read_pasted(lease, &c);
+    check_has(c.warnings, "picture that may hold text, and OCR is turned off");
+    buf_release(&c.text);
+}
+
+static void test_scribbles_are_no_text_and_no_language(void **state)
+{
+    (void)state;
+    struct buf strokes;
+    struct converted c;
+    buf_init(&strokes, 1u << 16);
+    for (uint32_t i = 0; i < 120; i++) {
+        const uint32_t r = (i + 7) * (i + 7) * 2654435761u;
+        buf_printf(&strokes, "q 1 0 0 1 %u %u cm 0.6 w 0 %u m %u 16 %u -8 7 %u c %u 0 l S Q\n",
+                   20 + i % 24 * 10, 240 - i / 24 * 20, r >> 29, r >> 25 & 15, r >> 22 & 7,
+                   r >> 19 & 7, r >> 16 & 7);
+    }
+    load_only((const char *[]){ "eng", "osd", NULL });
+    assert_int_equal(read_picture(buf_cstr(&strokes), 0, &c), SHOAL_EUNSUPPORTED);
+    check_has(c.why.text, "handwritten");
+    buf_release(&strokes);
+    buf_release(&c.text);
+}
+
+static void test_an_amount_is_joined_and_a_lost_one_warns(void **state)
+{
+    (void)state;
+    char text[512];
+    struct converted c;
+    load("eng");
+    snprintf(text, sizeof(text), "%s BT 30 150 Td (Total 39.  80) Tj ET", lease);
+    check_picture(text, 0, "39.80");
+    snprintf(text, sizeof(text), "%s BT 30 150 Td (Total 1739.80) Tj 31 3 Td (4652) Tj ET", lease);
+    assert_int_equal(read_picture(text, 0, &c), SHOAL_OK);
+    check_has(c.warnings, "some of its numbers");
+    buf_release(&c.text);
+}
+
 #define OCR_TEST(name) cmocka_unit_test_teardown(name, unload)
 
 int main(void)
@@ -306,6 +378,9 @@ int main(void)
         OCR_TEST(test_dots_that_lead_to_a_price_are_no_words),
         OCR_TEST(test_each_page_of_a_tiff_file_is_read_in_its_language),
         OCR_TEST(test_a_missing_language_is_named),
+        OCR_TEST(test_a_pasted_picture_is_read_if_it_shows_text),
+        OCR_TEST(test_scribbles_are_no_text_and_no_language),
+        OCR_TEST(test_an_amount_is_joined_and_a_lost_one_warns),
         OCR_TEST(test_given_languages_are_used_or_refused),
         OCR_TEST(test_a_picture_without_text_is_no_document),
         OCR_TEST(test_a_picture_beyond_the_bound_is_not_decoded),

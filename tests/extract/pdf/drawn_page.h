@@ -26,12 +26,11 @@ static inline const char *or_nothing(const char *text)
     return text == NULL ? "" : text;
 }
 
-/* The file has no table of its parts, which PDFium bears. It ends with buf_release(&c->text). */
-static inline void convert_page(struct converted *c, struct drawn_page p)
+/* The file has no table of its parts, which PDFium bears. */
+static inline void write_drawn_page(struct drawn_page p, struct buf *file)
 {
-    struct buf file;
-    buf_init(&file, 1u << 26);
-    buf_printf(&file,
+    buf_init(file, 1u << 26);
+    buf_printf(file,
                "%%PDF-1.5\n1 0 obj <</Type/Catalog/Pages 2 0 R %s>> endobj\n"
                "2 0 obj <</Type/Pages/Count 1/Kids[3 0 R]>> endobj\n"
                "3 0 obj <</Type/Page/Parent 2 0 R/MediaBox[0 0 600 800]/Contents 4 0 R %s"
@@ -42,6 +41,13 @@ static inline void convert_page(struct converted *c, struct drawn_page p)
                "trailer <</Root 1 0 R>>\n%%%%EOF\n",
                or_nothing(p.catalog), or_nothing(p.page), strlen(p.content), p.content,
                or_nothing(p.objects));
+}
+
+/* It ends with buf_release(&c->text). */
+static inline void convert_page(struct converted *c, struct drawn_page p)
+{
+    struct buf file;
+    write_drawn_page(p, &file);
     if (convert(c, "test.pdf", NULL, buf_slice(&file)) != SHOAL_OK) {
         fail_msg("%s", c->why.text);
     }

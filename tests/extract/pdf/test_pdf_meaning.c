@@ -97,9 +97,9 @@ static void test_attachments_and_xfa_are_named(void **state)
                    "/NeedsRendering true/AcroForm<</Fields[]/XFA[]>>",
     };
     check_page(page, "<p>Please wait.</p>\n",
-               "the attached file \"prices.xlsx\" is not read: save it, and ingest it itself\n"
                "its XFA form is not read: print it to a new PDF file\n"
-               "page 1: an attached file is not read: save it, and ingest it itself\n");
+               "page 1: an attached file is not read: save it, and ingest it itself\n"
+               "the attached file \"prices.xlsx\" is not read: save it, and ingest it itself\n");
 }
 
 /* A font whose letters "a", "b" and so on stand for these UTF-16 texts. */

@@ -85,7 +85,8 @@ static void test_labels_are_no_names_of_columns(void **state)
         T(50, 700, "Bill to:") T(300, 700, "Invoice date:") T(420, 700, "3 May 2024")
         T(50, 682, "Acme GmbH") T(300, 682, "Due date:") T(420, 682, "2 June 2024")
         T(50, 664, "Hauptstr. 5") T(300, 664, "Customer no.:") T(420, 664, "88231") });
-    assert_int_equal(count_words(&c, "<td>Invoice date:<td>3 May 2024"), 1);
+    assert_int_equal(count_words(&c, ">Invoice date: 3 May 2024</p>"), 1);
+    assert_int_equal(count_words(&c, ">Bill to: Acme GmbH<br>Hauptstr. 5</p>"), 1);
     assert_int_equal(count_words(&c, "<th>"), 0);
     buf_release(&c.text);
 }

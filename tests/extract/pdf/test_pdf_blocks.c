@@ -1,0 +1,176 @@
+/* PDF: the blocks of business papers, what is no heading, and that no word is lost. */
+#include "tests/extract/pdf/drawn_page.h"
+
+/* NULL ends the texts, each of which must stand once. */
+static void check_blocks(struct drawn_page page, size_t headings, const char *const *wanted)
+{
+    struct converted c;
+    convert_page(&c, page);
+    const char *got = without_mark(&c.text);
+    c.text.len = strlen(got);
+    for (; *wanted != NULL; wanted++) {
+        if (count_words(&c, *wanted) != 1 || count_words(&c, "</h") != headings) {
+            fail_msg("%zu headings and \"%s\" are not in\n%s", headings, *wanted, got);
+        }
+    }
+    assert_string_equal(c.warnings, "");
+    buf_release(&c.text);
+}
+
+#define CHECK(drawn, headings, ...)                                 \
+    check_blocks((struct drawn_page){ .content = drawn }, headings, \
+                 (const char *[]){ __VA_ARGS__, NULL })
+
+/* clang-format off */
+#define ITEMS \
+    ACROSS(612, 50, 550) \
+    BOLD(50, 600, "Item") BOLD(300, 600, "Count") BOLD(400, 600, "Price") BOLD(500, 600, "Amount") \
+    ACROSS(594, 50, 550) \
+    T(50, 582, "Oak plank") T(300, 582, "2") T(400, 582, "14.50") T(500, 582, "29.00") \
+    T(50, 568, "Ash beam") T(300, 568, "1") T(400, 568, "61.00") T(500, 568, "61.00") \
+    ACROSS(562, 50, 550)
+
+static void test_an_invoice_has_addresses_values_items_and_totals(void **state)
+{
+    (void)state;
+    CHECK(ACROSS(720, 50, 550)
+          T(50, 700, "Timber Ltd") T(50, 688, "4 Mill Road") T(50, 676, "Leeds")
+          T(400, 700, "Harbour Inn") T(400, 688, "18 Quay Street") T(400, 676, "Hull")
+          BOLD(50, 645, "Date:") T(50, 633, "17/04/2025")
+          BOLD(400, 645, "Due:") T(400, 633, "02/05/2025")
+          ITEMS
+          T(400, 548, "Tax") T(500, 548, "18.00") T(400, 534, "Total") T(500, 534, "108.00")
+          T(50, 500, "Thank you.") ACROSS(60, 50, 550),
+          0, "Timber Ltd<br>4 Mill Road<br>Leeds</p>", "<p>Harbour Inn<br>18 Quay Street<br>Hull</p>",
+          "<p>Date: 17/04/2025</p>", "<p>Due: 02/05/2025</p>",
+          "<th>Item<th>Count<th>Price<th>Amount</thead>", "<td>61.00<td>61.00\n</table>",
+          "<p>Tax: 18.00</p>", "<p>Total: 108.00</p>", "<p>Thank you.</p>");
+}
+
+static void test_the_notes_of_an_item_do_not_end_its_table(void **state)
+{
+    (void)state;
+    CHECK(BOLD(50, 600, "Item") BOLD(300, 600, "Count") BOLD(400, 600, "Price") BOLD(500, 600, "Sum")
+          T(50, 582, "Repair") T(300, 582, "2") T(400, 582, "14.50") T(500, 582, "29.00")
+          T(50, 570, "Note: on site")
+          T(50, 525, "Paint") T(300, 525, "1") T(400, 525, "61.00") T(500, 525, "61.00"),
+          0, "<table", "<td>Paint<td>1<td>61.00");
+}
+
+static void test_a_value_within_a_head_warns(void **state)
+{
+    (void)state;
+    struct converted c;
+    convert_page(&c, (struct drawn_page){ .content = ITEMS BOLD(74, 600, "of: 3 May") });
+    assert_string_equal(c.warnings, "page 1: other text may be mixed into the head of a table\n");
+    buf_release(&c.text);
+}
+
+#define LINE "(The sales of the shop were reviewed by the board and found in order)' "
+#define PROSE(size, y) "BT /F " #size " Tf 14 TL 50 " #y " Td " LINE LINE LINE LINE LINE " ET\n"
+
+static void test_larger_type_alone_makes_no_heading(void **state)
+{
+    (void)state;
+    CHECK(TEXT_IN(F, 14, 50, 760, "(Sales)") PROSE(10, 750)
+          TEXT_IN(F, 12, 50, 640, "(\267)") T(74, 640, "Bicycles")
+          "BT /F 16 Tf 50 600 Td (I) Tj /F 10 Tf (n the wet summer) Tj ET\n"
+          TEXT_IN(F, 14, 50, 560, "(The decline was caused by rain.)")
+          BOLD(50, 520, "\\(In millions\\)"),
+          1, "Sales</h", "Bicycles", "In the wet summer</p>");
+    CHECK(PROSE(10, 780) PROSE(10, 690) PROSE(12, 500) TEXT_IN(F, 12, 50, 380, "(Ann Lee)"),
+          0, "<p>Ann Lee</p>");
+}
+
+static void test_an_attached_file_is_read(void **state)
+{
+    (void)state;
+    const struct drawn_page page = {
+        .content = T(50, 700, "See the data."),
+        .catalog = "/Names<</EmbeddedFiles<</Names[(a)<</F(bill.xml)/EF<</F 6 0 R>>>>]>>>>",
+        .objects = "6 0 obj <<>> stream\n<?xml version=\"1.0\"?><Bill><Total>108.00</Total></Bill>"
+                   "\nendstream endobj\n",
+    };
+    check_blocks(page, 1, (const char *[]){ "bill.xml</h", "108.00", NULL });
+}
+/* clang-format on */
+
+/* --- no word is lost -------------------------------------------------------------------------- */
+
+static unsigned next_random(uint32_t *seed, unsigned below)
+{
+    *seed = *seed * 1664525u + 1013904223u;
+    return (*seed >> 16) % below;
+}
+
+/* Draws blocks of words, labels and amounts in columns, with rules anywhere. Each text has a number
+ * of its own, from 1000 on. Returns the next one. */
+static unsigned draw_any_page(uint32_t seed, struct buf *out)
+{
+    static const char *const forms[][2] = {
+        { "Name", "" }, { "Label", ":" }, { "", ".50" }, { "Number: ", "" }, { "and more", "." }
+    };
+    unsigned number = 1000;
+    for (unsigned y = 760; y > 200; y -= next_random(&seed, 30)) {
+        const unsigned columns = 1 + next_random(&seed, 5);
+        const unsigned choices = next_random(&seed, 1u << 15);
+        for (unsigned rows = 1 + next_random(&seed, 7); rows > 0; rows--, y -= 14) {
+            const bool is_head = next_random(&seed, 5) == 0;
+            for (unsigned c = 0; c < columns; c++) {
+                const char *const *form = forms[is_head ? 0 : (choices >> 3 * c) % 5];
+                const unsigned x = 50 + 500 * c / columns;
+                if (next_random(&seed, 6) > 0) {
+                    buf_printf(out, "BT /%c 10 Tf %u %u Td (%s%u%s) Tj ET\n", is_head ? 'B' : 'F',
+                               x, y, form[0], number++, form[1]);
+                }
+                if (choices % 4 == 0) {
+                    buf_printf(out, "%u %u %u 14 re S\n", x - 3, y - 4, 500 / columns);
+                }
+            }
+            if (next_random(&seed, 4) == 0) {
+                buf_printf(out, "47 %u m 547 %u l S\n", y - 4, y - 4);
+            }
+        }
+    }
+    return number;
+}
+
+static void test_every_word_of_any_layout_is_in_a_block(void **state)
+{
+    (void)state;
+    for (uint32_t seed = 1; seed <= 200; seed++) {
+        struct buf content;
+        struct buf file;
+        struct arena arena;
+        struct document d;
+        buf_init(&content, 1u << 20);
+        arena_init(&arena, 1u << 26);
+        const unsigned end = draw_any_page(seed, &content);
+        write_drawn_page((struct drawn_page){ .content = buf_cstr(&content) }, &file);
+        convert_document("any.pdf", buf_slice(&file), &arena, &d);
+        for (unsigned number = 1000; number < end; number++) {
+            char word[16];
+            snprintf(word, sizeof(word), "%u", number);
+            const char *at = memmem(d.text.data, d.text.len, word, strlen(word));
+            if (at == NULL || document_block_at(&d, (size_t)(at - d.text.data)) == BLOCK_NONE) {
+                fail_msg("seed %u: %s is not in\n%.*s", seed, word, (int)d.text.len, d.text.data);
+            }
+        }
+        arena_release(&arena);
+        buf_release(&file);
+        buf_release(&content);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_an_invoice_has_addresses_values_items_and_totals),
+        cmocka_unit_test(test_the_notes_of_an_item_do_not_end_its_table),
+        cmocka_unit_test(test_larger_type_alone_makes_no_heading),
+        cmocka_unit_test(test_a_value_within_a_head_warns),
+        cmocka_unit_test(test_an_attached_file_is_read),
+        cmocka_unit_test(test_every_word_of_any_layout_is_in_a_block),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
