@@ -240,7 +240,8 @@ def test_a_file_may_come_as_its_bytes(server):
     put(server, file("page.html", page.encode("latin-1")),
         file("note.md", b"---\nauthor: Ada\ntags: [a]\n---\n# Top\n\nSome words.\n",
              metadata={"author": "Bea", "n": 1}))
-    note, html = chunks(server)
+    properties, note, html = chunks(server)
+    assert properties["text"] == "author: Ada\n\ntags: a"
     assert html["text"] == "Die Bäckerei öffnet."
     assert note["title"] == "Top" and note["line"] == 7
     assert note["metadata"] == {"author": "Bea", "n": 1, "tags": ["a"]}  # the request's wins
