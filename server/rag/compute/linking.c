@@ -2,6 +2,7 @@
 
 #include "base/scan.h"
 #include "server/rag/calibration_tables.h"
+#include "server/rag/compute/table_query.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -27,6 +28,7 @@ struct linker {
     term_set operators;
     term_set content;
     term_set amounts; /* numbers that name no value */
+    term_set glued;   /* numbers that end a word, as in "Q1" */
     bool splits_case; /* as in struct tokenizer */
 };
 
@@ -45,6 +47,11 @@ static bool is_in_name(const struct table *t, const struct question_terms *q, si
 static term_set find_amounts(const struct table *t, const struct question_terms *q)
 {
     term_set amounts = 0;
+    /* "From May to July" is a period, unless the two are compared. */
+    const bool has_range = (terms_with(q, ROLE_TO) | terms_with(q, ROLE_BETWEEN)) != 0 &&
+                           (terms_with(q, ROLE_CHANGE) | terms_with(q, ROLE_DIFFERENCE) |
+                            terms_with(q, ROLE_RATIO)) == 0 &&
+                           table_query_months(t) != TABLE_NONE;
     bool has_dates = false;
     for (size_t c = 0; c < t->columns_len; c++) {
         has_dates = has_dates || t->columns[c].kind == COLUMN_DATE;
@@ -57,6 +64,7 @@ static term_set find_amounts(const struct table *t, const struct question_terms 
                                  (is_in_name(t, q, i - 1, COLUMN_NUMBER) ||
                                   (i > 0 && role_joins(q->roles[i - 1]) &&
                                    is_in_name(t, q, i + 1, COLUMN_NUMBER)));
+        amounts |= has_range && date_month(token_slice(&q->tokens[i])) != 0 ? term_bit(i) : 0;
         amounts |= is_limit || is_measured      ? term_bit(i)
                    : role_compares(q->roles[i]) ? term_bit(terms_operand(q, i))
                                                 : 0;
@@ -82,6 +90,10 @@ static struct linker linker_of(const struct table *t, const struct question_term
     }
     for (size_t i = 0; i < q->len; i++) {
         l.operators |= role_compares(q->roles[i]) ? term_bit(terms_operand(q, i)) : 0;
+        l.glued |= i > 0 && q->tokens[i].is_number && q->tokens[i - 1].end == q->tokens[i].begin &&
+                           !q->tokens[i - 1].is_sign
+                       ? term_bit(i)
+                       : 0;
         /* The sign of "above 20%" belongs to its number. */
         l.matchable &= ~(q->roles[i] == ROLE_PERCENT && q->text.data[q->tokens[i].begin] == '%'
                              ? term_bit(i) & l.amounts << 1
@@ -175,7 +187,8 @@ static void read_label(const struct linker *l, struct slice text, size_t column,
         if (is_in_date && (is_name || (word.is_number && word.len == 4))) {
             continue;
         }
-        const term_set matches = match_word(l, &word, out) & ~(is_name ? 0 : l->amounts);
+        const term_set matches = match_word(l, &word, out) & ~(is_name ? 0 : l->amounts) &
+                                 ~(word.len == text.len ? l->glued : 0);
         if (matches == 0 && joins(l, text, &word)) {
             continue;
         }

@@ -128,7 +128,7 @@ void planner__take_row_noun(struct query_planner *p, size_t term)
     if ((noun == terms_last(p->question->phrases[term]) + 1 || is_plural) &&
         p->question->roles[noun] == ROLE_CONTENT &&
         (term_bit(noun) & (p->linked | p->out->used)) == 0 && !word->is_number &&
-        !lexicon_is_participle(p->question->language, word) &&
+        !is_period_word(p->question, noun) && !lexicon_is_participle(p->question->language, word) &&
         !token_is_in(&p->question->tokens[noun], p->in->caption)) {
         const bool is_restricted = p->out->query.first.conditions_len > 0 ||
                                    p->out->query.order != ORDER_AS_WRITTEN;
@@ -290,6 +290,14 @@ static bool plan_ranking(struct query_planner *p, enum word_role role, size_t op
     const bool by_period = asks_for_period(p, opener);
     q->order = role == ROLE_MAX || role == ROLE_MORE || role == ROLE_LATEST ? ORDER_LARGEST
                                                                             : ORDER_SMALLEST;
+    /* "More than Ann" compares with a row, which no query can. */
+    for (size_t i = term; i < p->question->len && !role_ranks(role); i++) {
+        if ((term_bit(i) & (p->linked | p->out->used)) == 0 &&
+            lexicon_place(p->question->language, LIST_AGAINST,
+                          token_slice(&p->question->tokens[i])) > 0) {
+            return false;
+        }
+    }
     q->limit = take_limit(p);
     (void)planner__take(p, role);
     q->aggregate = planner__take_aggregate(p);

@@ -98,6 +98,9 @@ static bool place_period(struct query_planner *p, struct asked_period *period, b
             period->low -= period->low % 10000; /* The words of the label have the day. */
             period->high += 9999 - period->high % 10000;
         }
+        period->is_negated = planner__take_negation(p, terms_first(period->terms),
+                                                    period->column) ||
+                             (period > p->periods && period[-1].is_negated);
         return !has_dated_names;
     }
     const uint32_t year = period->low / 10000;

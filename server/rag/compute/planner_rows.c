@@ -419,12 +419,13 @@ bool planner__select_rows(struct query_planner *p, struct left_out without,
         if (period->column == TABLE_NONE || (without.periods >> i & 1) != 0) {
             continue;
         }
-        struct table_condition *c = planner__condition_for(out, period->column, TEST_DURING, false);
+        struct table_condition *c = planner__condition_for(out, period->column, TEST_DURING,
+                                                           period->is_negated);
         if (!planner__add_value(c, period->low) || !planner__add_value(c, period->high)) {
             return false;
         }
-        dated++;
-        has_range = has_range || period->is_range;
+        dated += !period->is_negated;
+        has_range = has_range || period->is_range || period->is_negated;
     }
     const bool may_name_total = named + dated > 0 &&
                                 (p->table->is_report || out->conditions_len == 1);

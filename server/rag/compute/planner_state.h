@@ -19,7 +19,7 @@ struct asked_period {
     uint32_t low, high; /* as date_key() */
     term_set terms;
     size_t column; /* whose cells have it; TABLE_NONE: the names of columns have it */
-    bool is_range;
+    bool is_range, is_negated;
 };
 
 /* What one operand of a calculation leaves to the other: links and periods, a bit for each. */

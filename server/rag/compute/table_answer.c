@@ -200,9 +200,18 @@ static float weight_of(const struct table_solver *s, const struct planned_query 
     if (s->table->is_report || role == ROLE_CONTENT) {
         return role == ROLE_CONTENT ? 1 : 0;
     }
-    /* "Per year" asks for groups, and "how many people" does not ask for any number of a row. */
-    const bool follows_each = term > 0 && q->roles[term - 1] == ROLE_EACH;
-    return (follows_each && (role == ROLE_YEAR || role == ROLE_MONTH)) ||
+    /* "Per year" asks for groups, "this year" for a period, and "how many people" not for any
+     * number of a row. */
+    const enum word_role before = q->roles[term - (term > 0)];
+    bool has_period = !table_query_calculates(&plan->query) && plan->names_row;
+    for (size_t i = 0; i < plan->query.first.conditions_len; i++) {
+        const struct typed_column *c = &s->table->columns[plan->query.first.conditions[i].column];
+        has_period = has_period || c->has_dates || c->role == COLUMN_PERIOD;
+    }
+    const bool is_open = before == ROLE_EACH ||
+                         (before == ROLE_STOP && !has_period && q->dates_len == 0);
+    return (is_open && (role == ROLE_YEAR || role == ROLE_MONTH)) ||
+                   (role >= ROLE_THOUSAND && role <= ROLE_BILLION) ||
                    (role == ROLE_ROW && plan->names_row &&
                     plan->doubts.of[DOUBT_GUESSED_COLUMN] > 0)
                ? 1

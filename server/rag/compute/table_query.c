@@ -8,6 +8,8 @@
 #include <math.h>
 #include <stdlib.h>
 
+#define YEAR_GROUPS 13 /* a year alone, and with each month */
+
 /* A cell that has only a year or a month covers all of it. */
 static uint32_t last_day(uint32_t date)
 {
@@ -191,7 +193,7 @@ static double aggregate_of(const struct cell_group *g, enum table_aggregate aggr
         decimal_divide(g->sum, aggregate == AGGREGATE_AVERAGE ? (int64_t)g->numbers : 1));
 }
 
-/* Returns the number of the row's group, or 0 if it is in none. A year has 13 numbers. */
+/* Returns the number of the row's group, or 0 if it is in none. */
 static size_t find_group(struct table_scan *s, uint32_t *date)
 {
     const struct table_query *q = s->query;
@@ -199,7 +201,7 @@ static size_t find_group(struct table_scan *s, uint32_t *date)
         return q->group_by == TABLE_NONE ? 1 : s->table->columns[q->group_by].cells[s->row];
     }
     *date = read_date(s, q->group_by) / q->period * q->period;
-    return *date / 10000 * 13 + *date / 100 % 100;
+    return *date / 10000 * YEAR_GROUPS + *date / 100 % 100 % YEAR_GROUPS;
 }
 
 static bool add_cell(struct table_scan *s, const struct table_selection *selection, size_t column)
@@ -287,9 +289,12 @@ static void scan(struct table_scan *s, const struct table_selection *selection, 
 enum shoal_err table_query_run(const struct table *t, const struct table_query *q,
                                struct table_result *out)
 {
-    const size_t groups_len = q->period > 0               ? (DATE_KEY_MAX / 10000 + 1) * 13
-                              : q->group_by == TABLE_NONE ? 2
-                                                          : t->columns[q->group_by].values_len;
+    size_t groups_len = q->group_by == TABLE_NONE ? 2 : t->columns[q->group_by].values_len;
+    for (size_t v = 0; q->period > 0 && v < t->columns[q->group_by].values_len; v++) {
+        const size_t end = ((size_t)t->columns[q->group_by].values[v].date / 10000 + 2) *
+                           YEAR_GROUPS;
+        groups_len = end > groups_len ? end : groups_len;
+    }
     bool has_memory = true;
     memset(out, 0, sizeof(*out));
     for (size_t i = 0; i < (q->arithmetic == ARITHMETIC_NONE ? 1 : 2) && has_memory; i++) {

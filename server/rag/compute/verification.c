@@ -115,7 +115,8 @@ static void check_words(const struct verifier *v)
     for (size_t i = 1; i < q->len && !v->table->is_report; i++) {
         const term_set open = q->phrases[i] & ~v->plan->used;
         guess_if(v,
-                 q->roles[i] == ROLE_ROW && !counts && !is_plural(v, i) &&
+                 q->roles[i] == ROLE_ROW && q->roles[i - 1] != ROLE_HOW_MANY &&
+                     q->roles[i - 1] != ROLE_NUMBER_OF && !is_plural(v, i) &&
                      ((open << 1 | open >> 1) & v->plan->labels) != 0,
                  UNUSED_WORD);
     }
@@ -203,12 +204,6 @@ static void check_ranking(struct verifier *v)
     struct table_query rival = *q;
     guess_if(v, (says(v, ROLE_LATEST) || says(v, ROLE_EARLIEST)) && s->count > q->limit,
              "several rows have that date");
-    /* "Higher" chooses between two. */
-    guess_if(v,
-             (says(v, ROLE_MORE) || says(v, ROLE_LESS)) && !v->table->is_report &&
-                 terms_where(v->question, role_ranks) == 0 &&
-                 (q->group_by == TABLE_NONE ? s->cells : s->groups) != 2,
-             OTHER_OPERATION);
     if (q->aggregate == AGGREGATE_SUM && !v->plan->asks_total &&
         !says_one_of(v, LIST_BY_QUANTITY)) {
         rival.aggregate = AGGREGATE_AVERAGE;

@@ -47,6 +47,10 @@ static void test_an_empty_cell_meets_a_negation(void **state)
     static const struct table_case cases[] = {
         { "How many invoices were not paid in March?",
           "Number of rows where Paid on is not *-03: 2 (2, 3)" },
+        { "How many invoices were not paid in March 2026?",
+          "Number of rows where Paid on is not 2026-03: 2 (2, 3)" },
+        { "How many invoices were paid in Q1?",
+          "Number of rows where Paid on is *-01 or *-02 or *-03: 1 (1)" },
         { "How many invoices have a fee not over 5?",
           "Number of rows where Fee is not > 5: 2 (2, 3)" },
     };
@@ -118,6 +122,8 @@ static void test_a_month_and_a_year_make_one_date(void **state)
                                "Month: January | Year: 2025 | Revenue: 5";
     static const struct table_case cases[] = {
         { "Total revenue in July 2024", "Sum of Revenue where Year is 2024-07: 11 + 26 = 37" },
+        { "Total revenue between January and March",
+          "Sum of Revenue where Month is *-01 or *-02 or *-03: 30 + 5 = 35" },
         { "Total revenue in Q1",
           "Sum of Revenue where Month is *-01 or *-02 or *-03: 30 + 5 = 35" },
     };
@@ -175,6 +181,22 @@ static void test_another_reading_must_agree(void **state)
                 "the question may ask for only one of these");
 }
 
+static void test_small_words_are_accounted_for_too(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "Total amount this year", NULL },
+        { "Total amount in thousands", NULL },
+        { "Which customer has a higher amount than Birch Cafe?", NULL },
+        { "How many days between 2024-11-03 and 2025-01-09?", NULL },
+    };
+    CHECK("Order: 1 | Date: 2024-11-03 | Customer: Birch Cafe | Amount: 12\n"
+          "Order: 2 | Date: 2025-01-09 | Customer: Birch Cafe | Amount: 45",
+          cases);
+    check_guess(orders, "How many customers have only one order?",
+                "the query leaves out a word of the question");
+}
+
 static void test_what_the_reader_has_guessed_is_not_verified(void **state)
 {
     (void)state;
@@ -210,6 +232,7 @@ int main(void)
         cmocka_unit_test(test_a_quarter_picks_columns_of_months),
         cmocka_unit_test(test_a_number_beside_a_name_is_no_id),
         cmocka_unit_test(test_another_reading_must_agree),
+        cmocka_unit_test(test_small_words_are_accounted_for_too),
         cmocka_unit_test(test_what_the_reader_has_guessed_is_not_verified),
     };
     return cmocka_run_group_tests_name("table_verification", tests, NULL, NULL);
