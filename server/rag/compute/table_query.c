@@ -89,6 +89,7 @@ struct table_scan {
     const struct table *table;
     const struct table_query *query;
     size_t months; /* as table_query_months() */
+    enum total_rows totals;
     size_t row;
     const struct table_value *unsure; /* among the cells that were read for the current one */
     struct cell_group all, *groups;
@@ -163,9 +164,9 @@ static bool is_selected(struct table_scan *s, const struct table_selection *sele
         meets_all = meets_all && meets;
         unsure = unsure != NULL ? unsure : s->unsure;
     }
-    if (selection->totals != TOTALS_INCLUDED) {
+    if (s->totals != TOTALS_INCLUDED) {
         s->out->has_guessed_row |= s->table->sources[s->row].is_guessed;
-        if (s->table->is_total[s->row] != (selection->totals == TOTALS_ONLY)) {
+        if (s->table->is_total[s->row] != (s->totals == TOTALS_ONLY)) {
             return false;
         }
     }
@@ -304,7 +305,14 @@ enum shoal_err table_query_run(const struct table *t, const struct table_query *
         s.groups = mem_calloc(groups_len, sizeof(*s.groups));
         s.items = mem_array(t->rows_len * (selection->columns_len + 1), sizeof(*s.items));
         has_memory = s.groups != NULL && s.items != NULL;
+        /* Among records a total is selected only if no record is, so that nothing counts twice. */
+        s.totals = selection->totals == TOTALS_INCLUDED && !t->is_report ? TOTALS_LEFT_OUT
+                                                                         : selection->totals;
         if (has_memory) {
+            scan(&s, selection, groups_len);
+        }
+        if (has_memory && s.all.cells == 0 && s.totals != selection->totals) {
+            s.totals = selection->totals;
             scan(&s, selection, groups_len);
         }
         mem_free(s.groups);

@@ -64,10 +64,8 @@ static void check_cells(const struct verifier *v, const struct selected *s)
     guess_if(v, s->has_guessed_row, "a row may be a total of others");
     guess_if(v, t->is_guessed, "the names of the columns were guessed");
     guess_if(v, t->is_ocr && table_query_calculates(q), "the table was read from a picture");
-    guess_if(v,
-             table_query_calculates(q) &&
-                 fabs(s->value) >=
-                     pow(10, RESULT_DIGITS_MAX - (s->value == floor(s->value) ? 0 : 2)),
+    const double exact_max = pow(10, RESULT_DIGITS_MAX - (s->value == floor(s->value) ? 0 : 2));
+    guess_if(v, table_query_calculates(q) && fabs(s->value) >= exact_max,
              "numbers of this size are rounded");
     for (const struct selected_item *i = s->items; adds && i < s->items + s->items_len; i++) {
         guess_if(v,
@@ -107,11 +105,10 @@ static void check_words(const struct verifier *v)
     guess_if(v, counts && v->plan->has_row_noun, "the table does not say what its rows are");
     guess_if(v, (asks_degree || says(v, ROLE_HOW_MANY) || says(v, ROLE_NUMBER_OF)) && !has_numbers,
              OTHER_OPERATION);
-    guess_if(v,
-             (says(v, ROLE_HOW_MANY) && is_ranked) ||
-                 (says_one_of(v, LIST_WHO) && is_one_number && !counts),
-             OTHER_OPERATION);
+    guess_if(v, says(v, ROLE_HOW_MANY) && is_ranked, OTHER_OPERATION);
+    guess_if(v, says_one_of(v, LIST_WHO) && is_one_number && !counts, OTHER_OPERATION);
     guess_if(v, says_one_of(v, LIST_DISTINCT) && v->subject == NULL, UNUSED_WORD);
+    /* Beside a label, "one" is a number and no word for a row. */
     for (size_t i = 1; i < q->len && !v->table->is_report; i++) {
         const term_set open = q->phrases[i] & ~v->plan->used;
         guess_if(v,
@@ -145,17 +142,12 @@ static void check_link(struct verifier *v, const struct table_link *l)
     const struct slice name = v->table->columns[l->column].name;
     const size_t term = terms_first(l->own);
     const enum word_role before = v->question->roles[term - (term > 0)];
-    guess_if(v,
-             v->answer->query.aggregate == AGGREGATE_SUM && l->names_columns &&
-                 (before == ROLE_HOW_MANY || before == ROLE_NUMBER_OF) &&
-                 name.len < v->question->tokens[term].len,
-             OTHER_OPERATION);
+    const bool adds = l->names_columns && v->answer->query.aggregate == AGGREGATE_SUM;
+    const bool is_counted = before == ROLE_HOW_MANY || before == ROLE_NUMBER_OF;
+    guess_if(v, adds && is_counted && name.len < v->question->tokens[term].len, OTHER_OPERATION);
     /* "Per team" asks for several numbers. */
-    guess_if(v,
-             l->names_columns && before == ROLE_EACH && l->column == v->table->key &&
-                 v->answer->query.aggregate == AGGREGATE_SUM &&
-                 v->answer->query.group_by == TABLE_NONE && !v->plan->names_row,
-             OTHER_OPERATION);
+    const bool is_each = before == ROLE_EACH && l->column == v->table->key && !v->plan->names_row;
+    guess_if(v, adds && is_each && v->answer->query.group_by == TABLE_NONE, OTHER_OPERATION);
     if (l->names_columns || l->members_len == 1 ||
         (best->missing == 0 && l->column == v->table->key && v->plan->names_row)) {
         return;
@@ -214,12 +206,8 @@ static void check_ranking(struct verifier *v)
 enum shoal_err verification_check(const struct planner_input *in, const struct planned_query *plan,
                                   struct table_answer *a)
 {
-    struct verifier v = { in->table,
-                          in->question,
-                          plan->subject == SIZE_MAX ? NULL : &in->links->list[plan->subject],
-                          plan,
-                          a,
-                          SHOAL_OK };
+    struct verifier v = { in->table, in->question, NULL, plan, a, SHOAL_OK };
+    v.subject = plan->subject == SIZE_MAX ? NULL : &in->links->list[plan->subject];
     const struct table_query *q = &a->query;
     check_doubts(&v);
     check_words(&v);

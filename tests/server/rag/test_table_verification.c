@@ -197,6 +197,17 @@ static void test_small_words_are_accounted_for_too(void **state)
                 "the query leaves out a word of the question");
 }
 
+static void test_a_subtotal_is_not_added_to_its_rows(void **state)
+{
+    (void)state;
+    static const struct table_case cases[] = {
+        { "Sum of sales in North", "Sum of Sales where Region is North: 10 + 25 = 35" },
+    };
+    CHECK("Region: North | Shop: Quay | Sales: 10\nRegion: North | Shop: Mill | Sales: 25\n"
+          "Region: North | Shop: Total | Sales: 35\nRegion: South | Shop: Hill | Sales: 40",
+          cases);
+}
+
 static void test_what_the_reader_has_guessed_is_not_verified(void **state)
 {
     (void)state;
@@ -233,6 +244,7 @@ int main(void)
         cmocka_unit_test(test_a_number_beside_a_name_is_no_id),
         cmocka_unit_test(test_another_reading_must_agree),
         cmocka_unit_test(test_small_words_are_accounted_for_too),
+        cmocka_unit_test(test_a_subtotal_is_not_added_to_its_rows),
         cmocka_unit_test(test_what_the_reader_has_guessed_is_not_verified),
     };
     return cmocka_run_group_tests_name("table_verification", tests, NULL, NULL);
