@@ -8,16 +8,16 @@
 #define STRUCTURE_BYTES (4u << 20)
 #define FINISHED_BYTES_MAX (256u << 20)
 
-void block_parts__init(struct block_parts *p, struct part_writer *out)
+void block_parts__init(struct parted_blocks *p, struct part_writer *out)
 {
-    *p = (struct block_parts){ .out = out };
+    *p = (struct parted_blocks){ .out = out };
     block_writer_init(&p->writer, EXTRACT_PART_BYTES_MAX);
     for (size_t i = 0; i < DOCUMENT_LEVELS; i++) {
         buf_init(&p->headings[i], MARKUP_HEADING_BYTES_MAX);
     }
 }
 
-void block_parts__release(struct block_parts *p)
+void block_parts__release(struct parted_blocks *p)
 {
     block_writer_release(&p->writer);
     for (size_t i = 0; i < DOCUMENT_LEVELS; i++) {
@@ -25,7 +25,7 @@ void block_parts__release(struct block_parts *p)
     }
 }
 
-bool block_parts__is_full(const struct block_parts *p)
+bool block_parts__is_full(const struct parted_blocks *p)
 {
     const struct block_writer *w = &p->writer;
     return w->text.len >= EXTRACT_PART_BYTES || w->blocks.len + w->columns.len + w->cells.len +
@@ -34,7 +34,7 @@ bool block_parts__is_full(const struct block_parts *p)
                                                     STRUCTURE_BYTES;
 }
 
-static void begin_next(struct block_parts *p, struct slice title)
+static void begin_next(struct parted_blocks *p, struct slice title)
 {
     struct block_writer *w = &p->writer;
     const struct metadata metadata = w->metadata;
@@ -53,7 +53,7 @@ static void begin_next(struct block_parts *p, struct slice title)
     w->repeats = false;
 }
 
-void block_parts__cut(struct block_parts *p, bool is_last)
+void block_parts__cut(struct parted_blocks *p, bool is_last)
 {
     struct arena arena;
     struct document d = { .blocks = NULL };
@@ -69,7 +69,7 @@ void block_parts__cut(struct block_parts *p, bool is_last)
     arena_release(&arena);
 }
 
-void block_parts__set_heading(struct block_parts *p, unsigned level, struct slice text)
+void block_parts__set_heading(struct parted_blocks *p, unsigned level, struct slice text)
 {
     for (unsigned i = level - 1; i < DOCUMENT_LEVELS; i++) {
         buf_reset(&p->headings[i]);
@@ -80,7 +80,7 @@ void block_parts__set_heading(struct block_parts *p, unsigned level, struct slic
 
 /* --- the blocks of another document ----------------------------------------------------------- */
 
-static void copy_paragraph(struct block_parts *p, const struct document *d, const struct block *b)
+static void copy_paragraph(struct parted_blocks *p, const struct document *d, const struct block *b)
 {
     const struct slice words = slice_make(d->text.data + b->body, b->end - b->body);
     const bool has_name = b->name.len > 0 && line_begins(line_from(words, b->name.len), ": ");
@@ -96,7 +96,7 @@ static void copy_paragraph(struct block_parts *p, const struct document *d, cons
 }
 
 /* A list, an item or a table is left open. */
-static void copy_block(struct block_parts *p, const struct document *d, const struct block *b)
+static void copy_block(struct parted_blocks *p, const struct document *d, const struct block *b)
 {
     struct block_writer *w = &p->writer;
     const struct slice text = block_text(d, b);
@@ -135,7 +135,7 @@ static void copy_block(struct block_parts *p, const struct document *d, const st
 }
 
 /* Opens a block again with those that it lies in, and a table with its head. */
-static void reopen(struct block_parts *p, const struct document *d, uint32_t block)
+static void reopen(struct parted_blocks *p, const struct document *d, uint32_t block)
 {
     if (block == BLOCK_NONE) {
         return;
@@ -153,7 +153,7 @@ static void reopen(struct block_parts *p, const struct document *d, uint32_t blo
     }
 }
 
-void block_parts__copy(struct block_parts *p, const struct document *d, unsigned levels,
+void block_parts__copy(struct parted_blocks *p, const struct document *d, unsigned levels,
                        bool goes_on)
 {
     uint32_t open = BLOCK_NONE;

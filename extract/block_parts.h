@@ -9,26 +9,26 @@
 #include "extract/part_writer.h"
 #include "text/parse/block_writer.h"
 
-struct block_parts {
+struct parted_blocks {
     struct part_writer *out;
     struct block_writer writer;           /* of the part under way */
     struct place place;                   /* of the next block, without boxes */
     struct buf headings[DOCUMENT_LEVELS]; /* that it stands under; empty: none of this level */
 };
 
-void block_parts__init(struct block_parts *p, struct part_writer *out);
-void block_parts__release(struct block_parts *p);
+void block_parts__init(struct parted_blocks *p, struct part_writer *out);
+void block_parts__release(struct parted_blocks *p);
 
-bool block_parts__is_full(const struct block_parts *p);
+bool block_parts__is_full(const struct parted_blocks *p);
 /* Hands out the part under way, and begins the next one. No list or table is open in that. */
-void block_parts__cut(struct block_parts *p, bool is_last);
+void block_parts__cut(struct parted_blocks *p, bool is_last);
 
 /* Makes this the heading that later parts repeat, and ends those below it. It writes nothing. */
-void block_parts__set_heading(struct block_parts *p, unsigned level, struct slice text);
+void block_parts__set_heading(struct parted_blocks *p, unsigned level, struct slice text);
 
 /* Adds the blocks of another document at p->place, with its headings so many levels lower. If it
  * `goes_on` with the one before, the headings that it repeats are left out. */
-void block_parts__copy(struct block_parts *p, const struct document *d, unsigned levels,
+void block_parts__copy(struct parted_blocks *p, const struct document *d, unsigned levels,
                        bool goes_on);
 
 #endif

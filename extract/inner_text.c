@@ -8,7 +8,7 @@
 #define PARSED_BYTES_MAX (512u << 20)
 
 struct inner_text {
-    struct block_parts *out;
+    struct parted_blocks *out;
     enum document_format format;
     unsigned depth;
     struct errbuf *why;
@@ -68,7 +68,7 @@ static enum shoal_err take_piece(void *arg, const struct extract_part *piece)
     return rc == SHOAL_OK ? t->out->out->failed : rc;
 }
 
-enum shoal_err inner_text__put(struct block_parts *out, struct slice text,
+enum shoal_err inner_text__put(struct parted_blocks *out, struct slice text,
                                enum document_format format, unsigned depth, struct errbuf *why)
 {
     struct inner_text t = { .out = out, .format = format, .depth = depth, .why = why };

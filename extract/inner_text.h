@@ -9,7 +9,7 @@
 
 /* `depth` counts the attachments that it lies in. At 0 its title and metadata may become the
  * file's. The errors are those of document_parse(); the pieces before one are written. */
-SHOAL_MUST_CHECK enum shoal_err inner_text__put(struct block_parts *out, struct slice text,
+SHOAL_MUST_CHECK enum shoal_err inner_text__put(struct parted_blocks *out, struct slice text,
                                                 enum document_format format, unsigned depth,
                                                 struct errbuf *why);
 

@@ -12,7 +12,7 @@
 #include "text/utf8.h"
 
 #include <assert.h>
-#include <ctype.h>
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -27,7 +27,7 @@ struct markup {
     const char *names[1 + MARKUP_INNER_MAX]; /* of the file and of the documents open within it */
     unsigned inner;                          /* how many these are */
     struct part_writer parts;
-    struct block_parts blocks;
+    struct parted_blocks blocks;
     struct text_parts lines; /* of plain text and Markdown */
     struct warnings warnings;
 
@@ -144,42 +144,11 @@ void markup_warn(struct markup *m, const char *format, ...)
     markup_warn_page(m, 0, text);
 }
 
-/* --- clean text ------------------------------------------------------------------------------- */
-
-/* Bytes of what tells a terminal the colour of the text behind it; it begins with an escape. */
-static size_t colour_len(struct slice text)
-{
-    size_t len = text.len > 1 && text.data[1] == '[' ? 2 : 1;
-    while (len > 1 && len < text.len && (unsigned char)text.data[len] < '@') {
-        len++;
-    }
-    return len > 1 && len < text.len && isascii(text.data[len]) ? len + 1 : 1;
-}
-
-/* Returns the text without colours and carriage returns, until the next call. */
-static struct slice without_colours(struct markup *m, struct slice text)
-{
-    size_t begin = 0; /* of what is not copied yet */
-    m->raw.len = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] == '\x1B' || text.data[i] == '\r') {
-            buf_append(&m->raw, text.data + begin, i - begin);
-            begin = i + (text.data[i] == '\r' ? 1 : colour_len(line_from(text, i)));
-            i = begin - 1;
-        }
-    }
-    if (begin == 0) {
-        return text;
-    }
-    buf_append_slice(&m->raw, line_from(text, begin));
-    return buf_slice(&m->raw);
-}
-
 /* The result is m->text. */
 static struct slice as_line(struct markup *m, struct slice text)
 {
     m->text.len = 0;
-    clean_line(without_colours(m, text), &m->text);
+    clean_line(clean_colours(text, &m->raw), &m->text);
     return buf_slice(&m->text);
 }
 
@@ -266,7 +235,7 @@ void markup_line(struct markup *m, uint32_t number)
 
 static uint16_t box_units(float part)
 {
-    return part > 1 ? PAGE_BOX_UNITS : part > 0 ? (uint16_t)(PAGE_BOX_UNITS * part + 0.5f) : 0;
+    return part > 1 ? PAGE_BOX_UNITS : part > 0 ? (uint16_t)lroundf(PAGE_BOX_UNITS * part) : 0;
 }
 
 void markup_box(struct markup *m, struct markup_box box)
@@ -392,7 +361,7 @@ static void take_lines(struct text_lines *l, struct buf *out)
 static void put_words(struct markup *m, size_t name_len, struct slice text)
 {
     struct written_paragraph p = { .place = take_place(m) };
-    for (struct text_lines l = lines_of(line_trim(without_colours(m, text))); l.rest.len > 0;) {
+    for (struct text_lines l = lines_of(line_trim(clean_colours(text, &m->raw))); l.rest.len > 0;) {
         take_lines(&l, &m->text);
         p.name = buf_part(&m->text, 0, name_len);
         p.text = line_trim(line_from(buf_slice(&m->text), name_len));
@@ -410,7 +379,7 @@ static void put_words(struct markup *m, size_t name_len, struct slice text)
 static void put_listing(struct markup *m, struct slice text)
 {
     struct place place = take_place(m);
-    text = without_colours(m, text);
+    text = clean_colours(text, &m->raw);
     if (place.line > 0) {
         place.line += (uint32_t)lines_count_ends(slice_make(text.data, line_indent(text)));
     }

@@ -1,7 +1,9 @@
 #include "text/clean.h"
 
+#include "base/scan.h"
 #include "text/utf8.h"
 
+#include <ctype.h>
 #include <string.h>
 
 static bool is_control(uint32_t code)
@@ -140,4 +142,32 @@ bool clean_says_something(struct slice text)
         i += step.len;
     }
     return false;
+}
+
+/* Bytes of what tells a terminal the colour of the text behind it; it begins with an escape. */
+static size_t colour_len(struct slice text)
+{
+    size_t len = text.len > 1 && text.data[1] == '[' ? 2 : 1;
+    while (len > 1 && len < text.len && (unsigned char)text.data[len] < '@') {
+        len++;
+    }
+    return len > 1 && len < text.len && isascii(text.data[len]) ? len + 1 : 1;
+}
+
+struct slice clean_colours(struct slice text, struct buf *room)
+{
+    size_t begin = 0; /* of what is not copied yet */
+    room->len = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] == '\x1B' || text.data[i] == '\r') {
+            buf_append(room, text.data + begin, i - begin);
+            begin = i + (text.data[i] == '\r' ? 1 : colour_len(line_from(text, i)));
+            i = begin - 1;
+        }
+    }
+    if (begin == 0) {
+        return text;
+    }
+    buf_append_slice(room, line_from(text, begin));
+    return buf_slice(room);
 }

@@ -1,4 +1,4 @@
-/* Clean: bytes that may be anything to UTF-8 text without control characters. Private to the room.
+/* Clean: bytes that may be anything to UTF-8 text without control characters.
  * Errors stay in buf.failed. */
 #ifndef SHOAL_TEXT_CLEAN_H
 #define SHOAL_TEXT_CLEAN_H
@@ -22,5 +22,9 @@ void clean_lines(struct slice text, struct buf *out);
 
 /* Is there a letter, a digit or a symbol in it: anything but blanks, commas and the like? */
 bool clean_says_something(struct slice text);
+
+/* Returns the text without a terminal's colours and carriage returns. That is `text` itself, or
+ * replaces what `room` held. */
+struct slice clean_colours(struct slice text, struct buf *room);
 
 #endif

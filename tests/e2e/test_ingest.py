@@ -149,7 +149,7 @@ def test_what_an_earlier_reader_has_read_is_read_again_if_that_is_better(here):
     here.server.ok("POST", "/collections/c/points/payload/delete?wait=true",
                    {"keys": ["reader"], "filter": {}})
     out, _ = here.ingest("d")
-    assert out.startswith("1 documents stored") and "1 unchanged" in out and "1 read again" in out
+    assert out.startswith("2 documents stored") and "2 read again" in out
     assert "2 unchanged" in here.ingest("d")[0]
 
 

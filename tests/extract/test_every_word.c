@@ -40,7 +40,7 @@ static void put_word(const char *origin, struct buf *out)
 {
     assert_true(words.len < WORDS_MAX);
     char *word = words.list[words.len].text;
-    strcpy(word, "Zq.....");
+    memcpy(word, "Zq.....", WORD_LEN + 1);
     for (size_t i = 2, n = words.len; i < WORD_LEN; i++, n /= 16) {
         word[i] = (char)('a' + n % 16);
     }
@@ -85,7 +85,9 @@ static void as_picture(const char *text, struct buf *file)
     scan_sheet(content, 0, &pixels);
     write_tiff(&pixels, 1, SHEET_PIXELS, file);
     buf_release(&pixels);
-    for (int len = 0; sscanf(text, "%15s%n", words.list[words.len].text, &len) == 1; text += len) {
+    for (size_t len = 0; *text != '\0'; text += len + (text[len] == ' ')) {
+        len = strcspn(text, " ");
+        snprintf(words.list[words.len].text, sizeof(words.list->text), "%.*s", (int)len, text);
         words.list[words.len++].origin = "@";
     }
 }
@@ -261,7 +263,8 @@ static const struct sample samples[] = {
         "--b\nContent-Disposition: attachment; filename=@.md\n\n" MARKDOWN "\n--b--\n" },
     { "a.html", .text = "<title>~</title><meta name=author content=?>" HTML },
     { "a.md", .text = "---\ntitle: ~\nauthor: ?\n---\n" MARKDOWN },
-    { "a.rst", .text = "@\n=======\n\n:@: @\n\n@ ``@``\n\n- ~\n\n@\n  @\n\n.. note:: @\n\n::\n\n  @\n\n"
+    { "a.rst",
+      .text = "@\n=======\n\n:@: @\n\n@ ``@``\n\n- ~\n\n@\n  @\n\n.. note:: @\n\n::\n\n  @\n\n"
         ".. list-table:: ~\n  :header-rows: 1\n\n  * - ^\n    - @\n  * - @\n    - ~\n" },
     { "a.adoc", .text = "= ~\n\n== ^\n\n@ *@*\n\n* ~\n\n@:: @\n\nNOTE: @\n\n----\n@\n----\n\n"
         ".@\n|===\n|^ |@\n\n|@ |~\n|===\n" },
@@ -271,7 +274,8 @@ static const struct sample samples[] = {
       "<tag>@</tag></note></en-export>" },
     { "a.ass", .text = "Dialogue: 0,0:00:01.00,0:00:02.00,A,@,0,0,0,,@,\\N~\n" },
     { "properties.md", .text = "---\n@: ^\n@: [@, '@']\n@:\n- @: @\n  @: |\n    ~\n@\n---\n@" },
-    { "a.vtt", .text = "WEBVTT\n\n00:01.000 --> 00:02.000\n<v @>@\n@\n\n09:01.000 --> 09:02.000\n~\n" },
+    { "a.vtt",
+      .text = "WEBVTT\n\n00:01.000 --> 00:02.000\n<v @>@\n@\n\n09:01.000 --> 09:02.000\n~\n" },
     { "a.tex", .text = "\\title{~}\\author{?}\n\\begin{document}\n\\section{^}\n@\\footnote{@}\n"
         "\\begin{itemize}\\item[@] ~\\end{itemize}\n\\begin{verbatim}\n@\n\\end{verbatim}\n"
         "\\begin{table}\\caption{~}\\begin{tabular}{ll}^ & @\\\\\\hline @ & ~\\end{tabular}"

@@ -131,6 +131,7 @@ static bool put_quoted(struct slice line, struct buf *out)
         return false;
     }
     title = line_trim(line_from(title, line_begins(title, "-") || line_begins(title, "+")));
+    title.len -= line_ends_with_any(title, "\\"); /* a line break */
     (void)buf_append(out, line.data, (size_t)(text.data - line.data));
     if (!put_titled(name, title, out)) {
         (void)buf_printf(out, "%c%.*s: ", toupper(name.data[0]), (int)name.len - 1, name.data + 1);

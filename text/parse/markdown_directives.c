@@ -22,10 +22,22 @@ static struct fence fence_of(struct slice line)
 {
     const struct slice s = line_trim(line);
     const size_t len = line_run(s);
-    if (len < FENCE_MIN || (s.data[0] != '`' && s.data[0] != '~')) {
+    if (len < FENCE_MIN || (s.data[0] != '`' && s.data[0] != '~') ||
+        (s.data[0] == '`' && memchr(s.data + len, '`', s.len - len) != NULL &&
+         s.data[len] != '{')) {
         return (struct fence){ .len = 0 };
     }
     return (struct fence){ s.data[0], len, line_trim(line_from(s, len)) };
+}
+
+/* An item of a list may begin with code. */
+static struct fence fence_in_item(struct slice line)
+{
+    const char *blank = memchr(line.data, ' ', line.len);
+    const struct slice marker = slice_make(line.data,
+                                           blank == NULL ? 0 : (size_t)(blank - line.data));
+    return fence_of(line_has_only(marker, "-*+0123456789.)") ? line_from(line, marker.len)
+                                                             : SLICE_LIT(""));
 }
 
 static bool closes(struct fence f, struct fence open)
@@ -87,7 +99,7 @@ static void put_wiki_link(struct slice link, bool is_embedded, struct buf *out)
 }
 
 /* A backtick in a span of code may end it, as in "`{name}`s", so no role begins there. */
-static void put_without_roles(struct slice line, struct buf *out)
+static void put_words(struct slice line, struct buf *out)
 {
     size_t span = 0; /* the number of backticks that have opened one */
     size_t from = 0;
@@ -129,6 +141,7 @@ struct directive_reading {
     struct fence open[DEPTH_MAX];
     size_t depth;
     struct fence code;
+    struct buf title;          /* of a callout */
     size_t indents[DEPTH_MAX]; /* of the content of each callout that is open and indents it */
     size_t indents_len;
     size_t item_indent; /* of the content of the last item of a list; 0: there is no list */
@@ -175,25 +188,28 @@ static void put_line(struct directive_reading *r, struct slice whole, struct buf
     } else if (f.len > 0 && r->depth < DEPTH_MAX && put_title(f, out)) {
         r->open[r->depth++] = f;
     } else {
+        r->title.len = 0;
         const enum callout callout = may_be_code(r, line)
                                          ? CALLOUT_NONE
-                                         : markdown__put_callout(line_trim(text), out);
+                                         : markdown__put_callout(line_trim(text), &r->title);
         if (callout == CALLOUT_INDENTED && r->indents_len < DEPTH_MAX) {
             r->indents[r->indents_len++] = line_indent(whole) + CONTENT_INDENT;
-        } else if (callout == CALLOUT_NONE) {
-            put_without_roles(without_anchor(text), out);
         }
-        r->code = f;
+        put_words(callout == CALLOUT_NONE ? without_anchor(text) : buf_slice(&r->title), out);
+        r->code = f.len > 0 ? f : fence_in_item(text);
     }
 }
 
 void markdown__open_directives(struct slice source, struct buf *out)
 {
     struct directive_reading r = { .depth = 0 };
+    buf_init(&r.title, out->max);
     for (size_t at = 0; at < source.len;) {
         const size_t end = line_end(source, at);
         put_line(&r, slice_make(source.data + at, end - at), out);
         (void)buf_append_str(out, end < source.len ? "\n" : "");
         at = end + 1;
     }
+    out->failed = out->failed == SHOAL_OK ? r.title.failed : out->failed;
+    buf_release(&r.title);
 }
