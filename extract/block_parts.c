@@ -37,12 +37,13 @@ bool block_parts__is_full(const struct parted_blocks *p)
 static void begin_next(struct parted_blocks *p, struct slice title)
 {
     struct block_writer *w = &p->writer;
-    const struct metadata metadata = w->metadata;
+    struct block_writer full = *w;
     const struct place place = { .page = w->last.page, .line = w->last.line };
-    metadata__init(&w->metadata);
-    block_writer_release(w);
     block_writer_init(w, EXTRACT_PART_BYTES_MAX);
-    w->metadata = metadata;
+    const struct metadata empty = w->metadata;
+    w->metadata = full.metadata;
+    full.metadata = empty;
+    block_writer_release(&full);
     w->failed = p->out->failed;
     w->is_untitled = w->repeats = true;
     block_writer_title(w, title);

@@ -204,7 +204,7 @@ void markup_untitled(struct markup *m)
 void markup_meta(struct markup *m, const char *name, struct slice text)
 {
     if (takes_about(m) && m->parts.type == NULL) {
-        metadata__put(&m->blocks.writer.metadata, slice_from_str(name), as_line(m, text));
+        block_writer_meta(&m->blocks.writer, slice_from_str(name), as_line(m, text));
     }
 }
 

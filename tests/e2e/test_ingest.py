@@ -144,13 +144,14 @@ def test_files_over_http_have_warnings_and_marks(here):
 
 
 def test_what_an_earlier_reader_has_read_is_read_again_if_that_is_better(here):
-    here.write(d__a_txt="Apples are red.", d__b_csv="fruit,price\npear,3\n", d__c_md=" \n")
-    assert "d/c.md: it has no text" in here.ingest("d")[1]
+    here.write(d__a_txt="Apples are red.", d__b_csv="fruit,price\npear,3\n", d__c_md=" \n",
+               d__e_txt=" \n")  # An empty note is found by its name.
+    assert "d/e.txt: it has no text" in here.ingest("d")[1]
     here.server.ok("POST", "/collections/c/points/payload/delete?wait=true",
                    {"keys": ["reader"], "filter": {}})
     out, _ = here.ingest("d")
-    assert out.startswith("2 documents stored") and "2 read again" in out
-    assert "2 unchanged" in here.ingest("d")[0]
+    assert out.startswith("3 documents stored") and "3 read again" in out
+    assert "3 unchanged" in here.ingest("d")[0]
 
 
 def test_a_file_that_became_empty_is_named_when_its_document_is_removed(here):

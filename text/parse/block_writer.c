@@ -72,6 +72,11 @@ void block_writer_title(struct block_writer *w, struct slice text)
     }
 }
 
+void block_writer_meta(struct block_writer *w, struct slice name, struct slice value)
+{
+    metadata__put(&w->metadata, name, value);
+}
+
 /* --- places --------------------------------------------------------------------------------- */
 
 void block_writer_place(struct block_writer *w, size_t offset, struct place place)

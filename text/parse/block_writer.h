@@ -38,6 +38,8 @@ void block_writer_release(struct block_writer *w);
 
 /* The first title that is not empty counts. Without one, a heading above all else is the title. */
 void block_writer_title(struct block_writer *w, struct slice text);
+/* Adds to what the document says about itself (metadata.h). */
+void block_writer_meta(struct block_writer *w, struct slice name, struct slice value);
 /* Says where the byte at `offset` of the next block's text stands in the source, and what follows
  * it. Offsets ascend. Without a call the next block stands where the last one did. */
 void block_writer_place(struct block_writer *w, size_t offset, struct place place);

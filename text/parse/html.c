@@ -267,7 +267,7 @@ enum shoal_err html__put(struct slice source, struct block_writer *o, struct err
     return put(source, false, o, why);
 }
 
-enum shoal_err html__put_whole(struct slice source, struct block_writer *o, struct errbuf *why)
+enum shoal_err html_put_whole(struct slice source, struct block_writer *o, struct errbuf *why)
 {
     return put(source, true, o, why);
 }

@@ -27,8 +27,8 @@
 SHOAL_MUST_CHECK enum shoal_err html__put(struct slice source, struct block_writer *o,
                                           struct errbuf *why);
 /* The same for HTML that is no page of the web, so that nothing stands beside its content. */
-SHOAL_MUST_CHECK enum shoal_err html__put_whole(struct slice source, struct block_writer *o,
-                                                struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err html_put_whole(struct slice source, struct block_writer *o,
+                                               struct errbuf *why);
 
 #define HTML_HOSTS_MAX 64
 
