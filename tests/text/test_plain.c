@@ -119,6 +119,39 @@ static void test_each_source_line_is_known(void **state)
     arena_release(&arena);
 }
 
+/* `wanted` has a letter for the kind of each block. */
+static void check_kinds(const char *text, const char *wanted)
+{
+    struct arena arena;
+    struct document d;
+    char found[32] = "";
+    arena_init(&arena, 1u << 20);
+    assert_int_equal(document_parse(slice_from_str(text), DOCUMENT_TEXT, &arena, &d, NULL),
+                     SHOAL_OK);
+    for (uint32_t i = 0; i < d.blocks_len; i++) {
+        found[i] = "phlicdtnr"[d.blocks[i].kind];
+    }
+    assert_string_equal(found, wanted);
+    arena_release(&arena);
+}
+
+static void test_steps_rows_and_code_are_blocks(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { "Write:\n\n  def f():\n      a  = 1\n\n      return a\n\nDone.",
+          "[]Write:\n\ndef f():\n    a  = 1\n\n    return a\n\nDone." },
+    };
+    CHECK(DOCUMENT_TEXT, rows);
+    check_kinds("Step 1: Fetch.\nStep 2: Build.", "lipip");
+    check_kinds("Fees:\nBoat: Tern | Fee: 4\nBoat: Auk | Fee: 5", "ptrr");
+    check_kinds("Run:\n\n    ps aux | sort\n    ls | head", "pc");
+    check_kinds("It holds if:\n\n    (a) you give each of the other owners of the boat or of its\n "
+                "   Berth a copy; and",
+                "pp");
+    check_kinds("She said:\n\n    The boats are all red.", "pp");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -128,6 +161,7 @@ int main(void)
         cmocka_unit_test(test_lines_above_others_are_headings),
         cmocka_unit_test(test_first_line_alone_is_the_title),
         cmocka_unit_test(test_each_source_line_is_known),
+        cmocka_unit_test(test_steps_rows_and_code_are_blocks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* Plain text is read a paragraph at a time, up to an empty line. Within it each list item is a
  * block; of other lines those are joined that go on with one another (lines.h), and the rest stand
- * as they are. Indented lines behind a colon are code.
+ * as they are. Code is told by its signs, or by an indent behind a colon, and keeps its lines.
+ * Lines with bars are a table.
  *
  * Three kinds of lines are headings. One is underlined from end to end, as in reStructuredText;
  * which level it has is told by the order in which the kinds of underlines appear. The others stand
@@ -9,13 +10,17 @@
 #include "text/parse/plain.h"
 
 #include "base/scan.h"
+#include "text/block_look.h"
 #include "text/clean.h"
+#include "text/code_block.h"
+#include "text/legacy_blocks.h"
 #include "text/lines.h"
-#include "text/sentence.h"
 
 #include <string.h>
 
 #define LISTS_MAX 8
+#define WRAPPED_COLUMNS_MIN 60
+#define ROWS_SCRATCH_BYTES_MAX (1u << 30)
 #define RULE_COLUMNS_MIN 3
 #define TITLE_COLUMNS_MAX 120
 #define ALONE_COLUMNS_MAX 80 /* of a heading without a line below it */
@@ -37,7 +42,9 @@ struct plain_reader {
     char rules[DOCUMENT_LEVELS + 1]; /* kinds of underlines, by level */
     size_t lists[LISTS_MAX];         /* the indents of those that are open */
     size_t lists_len;
-    size_t item_indent; /* of the last block */
+    size_t item_indent;  /* of the last block */
+    size_t words_indent; /* where its words begin, behind a marker */
+    size_t code_indent;  /* that is taken off the lines of the open code */
     bool in_code;
     bool after_colon; /* the last block ends with one */
 };
@@ -54,8 +61,8 @@ static bool is_blank(struct slice line)
 
 static bool is_item(struct slice line)
 {
-    size_t at = text_lines_indent(line);
-    return line.data[at] != '#' && line.data[at] != '|' && sentence_block_begins(line, at);
+    uint32_t number = 0;
+    return block_marker(line, &number) > 0;
 }
 
 /* Does the line belong to the item that began with `item`? */
@@ -289,19 +296,113 @@ static void put_block(struct plain_reader *r, const struct line *lines, size_t l
         block_writer_place(r->writer, begin, (struct place){ .line = lines[i].number });
     }
     r->after_colon = r->block.len > 0 && r->block.data[r->block.len - 1] == ':';
-    const char *blank = is_item_block && r->block.len > 0 ? memchr(r->block.data, ' ', r->block.len)
-                                                          : NULL;
-    block_writer_text(r->writer, r->in_code ? BLOCK_CODE : BLOCK_PARAGRAPH, buf_slice(&r->block),
-                      blank == NULL ? 0 : (size_t)(blank + 1 - r->block.data), is_item_block);
+    uint32_t number = 0;
+    r->in_code = false;
+    r->words_indent = is_item_block ? block_marker(lines[0].text, &number) : indent;
+    block_writer_text(r->writer, BLOCK_PARAGRAPH, buf_slice(&r->block),
+                      is_item_block ? block_marker(buf_slice(&r->block), &number) : 0,
+                      is_item_block);
+}
+
+/* Behind a colon, an indented line in lower case and without labels is a command despite its bars.
+ */
+static bool is_pipeline(const struct plain_reader *r, struct slice line)
+{
+    return r->after_colon && line_indent(line) > r->words_indent && !is_item(line) &&
+           text_lines_begins_lower(line) && memmem(line.data, line.len, " | ", 3) != NULL &&
+           memmem(line.data, line.len, ": ", 2) == NULL;
+}
+
+/* Writes the lines as code if they are. Indented code goes on as long as it is indented. */
+static bool take_code(struct plain_reader *r, const struct line *lines, size_t len)
+{
+    const struct slice all = lines_between(lines[0].text, lines[len - 1].text);
+    size_t indent = SIZE_MAX;
+    for (size_t i = 0; i < len; i++) {
+        indent = line_indent(lines[i].text) < indent ? line_indent(lines[i].text) : indent;
+    }
+    const bool is_wrapped = len > 1 && (lines[0].text.len >= WRAPPED_COLUMNS_MIN ||
+                                        line_ends_with_any(line_trim(all), ".;"));
+    const bool is_set_off = indent > r->words_indent;
+    const enum code_likeness least = is_set_off && r->after_colon && !is_wrapped ? CODE_POSSIBLE
+                                                                                 : CODE_CERTAIN;
+    if (!(r->in_code && is_set_off && indent >= r->code_indent) && !is_pipeline(r, lines[0].text) &&
+        (is_item(lines[0].text) || code_block_likeness(all) < least)) {
+        return false;
+    }
+    r->code_indent = r->in_code && r->code_indent < indent ? r->code_indent : indent;
+    if (indent == 0) {
+        end_groups(r);
+    }
+    r->in_code = true;
+    r->after_colon = false;
+    r->block.len = 0;
+    for (size_t i = 0; i < len; i++) {
+        buf_append_str(&r->block, i > 0 ? "\n" : "");
+        clean_lines(line_from(lines[i].text, r->code_indent), &r->block);
+    }
+    block_writer_place(r->writer, 0, (struct place){ .line = lines[0].number });
+    block_writer_text(r->writer, BLOCK_CODE, buf_slice(&r->block), 0, false);
+    return true;
+}
+
+/* Writes the lines as a table if they are rows, in the form that passages have them. */
+static bool take_rows(struct plain_reader *r, const struct line *lines, size_t len)
+{
+    struct arena scratch;
+    struct document d;
+    r->block.len = 0;
+    for (size_t i = 0; i < len; i++) {
+        put_line(r, lines[i].text, text_lines_indent(lines[i].text));
+    }
+    arena_init(&scratch, ROWS_SCRATCH_BYTES_MAX);
+    const enum shoal_err rc = legacy_blocks(buf_slice(&r->block), &scratch, &d);
+    const bool is_table = rc == SHOAL_OK && d.blocks_len == len + 1 &&
+                          d.blocks[0].kind == BLOCK_TABLE && d.blocks[len].parent == 0;
+    if (is_table) {
+        end_groups(r);
+        r->after_colon = false;
+        block_writer_table(r->writer, SLICE_LIT(""));
+        block_writer_columns(r->writer, d.columns, d.columns_len, d.blocks[0].is_guessed);
+        for (size_t i = 0; i < len; i++) {
+            const struct block *b = &d.blocks[i + 1];
+            const struct written_row row = { (enum table_row_kind)b->number,
+                                             block_text(&d, b),
+                                             b->name,
+                                             d.cells + b->first,
+                                             b->len,
+                                             b->is_guessed };
+            block_writer_place(r->writer, 0, (struct place){ .line = lines[i].number });
+            block_writer_row(r->writer, &row);
+        }
+        block_writer_close(r->writer);
+    }
+    arena_release(&scratch);
+    r->block.failed = rc == SHOAL_OK ? r->block.failed : rc;
+    return is_table;
+}
+
+/* Returns the first line with a bar, if a later one has one too, and else `len`. */
+static size_t find_rows(const struct line *lines, size_t at, size_t len)
+{
+    size_t first = len;
+    for (; at < len; at++) {
+        if (!is_item(lines[at].text) &&
+            memmem(lines[at].text.data, lines[at].text.len, " | ", 3) != NULL) {
+            if (first < len) {
+                return first;
+            }
+            first = at;
+        }
+    }
+    return len;
 }
 
 static void begin_item(struct plain_reader *r, struct slice line)
 {
     const size_t indent = text_lines_indent(line);
-    int number = ITEM_BULLET;
-    for (size_t i = indent; i < line.len && line.data[i] >= '0' && line.data[i] <= '9'; i++) {
-        number = (number < 0 ? 0 : 10 * number) + (line.data[i] - '0');
-    }
+    uint32_t number = 0;
+    (void)block_marker(line, &number);
     while (r->lists_len > 1 && indent <= r->lists[r->lists_len - 2]) {
         end_list(r);
     }
@@ -311,8 +412,7 @@ static void begin_item(struct plain_reader *r, struct slice line)
     } else {
         block_writer_close(r->writer);
     }
-    block_writer_item(r->writer, number);
-    r->in_code = false;
+    block_writer_item(r->writer, number > 0 ? (int)number : ITEM_BULLET);
 }
 
 /* Opens and closes the groups around a block. */
@@ -323,21 +423,22 @@ static void put_around(struct plain_reader *r, struct slice first, bool item)
         begin_item(r, first);
     } else if (!indented) {
         end_groups(r);
-    } else if (r->after_colon && r->lists_len == 0) {
-        r->in_code = true;
     }
 }
 
 static void put_paragraph(struct plain_reader *r, const struct line *lines, size_t len)
 {
     size_t at = take_heading(r, lines, len);
-    if (len == 1 && take_alone(r, lines[0])) {
+    const size_t rows = is_pipeline(r, lines[0].text) ? len : find_rows(lines, at, len);
+    if (at == len || (len == 1 && !r->in_code && take_alone(r, lines[0])) ||
+        (at == rows && take_rows(r, lines + at, len - at)) || take_code(r, lines + at, len - at) ||
+        (len == 1 && r->in_code && take_alone(r, lines[0]))) {
         return;
     }
-    while (at < len) {
+    while (at < len && !(at == rows && take_rows(r, lines + at, len - at))) {
         bool item = is_item(lines[at].text);
         size_t end = at + 1;
-        while (end < len &&
+        while (end < len && end != rows &&
                (item ? is_of_item(lines[at].text, lines[end].text) : !is_item(lines[end].text))) {
             end++;
         }
