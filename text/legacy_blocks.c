@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "base/scan.h"
 #include "text/block_look.h"
+#include "text/code_block.h"
 #include "text/date.h"
 #include "text/number.h"
 #include "text/table_types.h"
@@ -431,7 +432,16 @@ static void read_runs(struct legacy_reader *r)
 {
     struct look_scan scan = { .follows_code = false };
     struct text_lines lines = lines_of(r->text);
-    for (struct slice run = take_run(&lines), next; run.len > 0; run = next) {
+    struct slice run = take_run(&lines);
+    /* A passage that begins within code has its introduction right above that. */
+    const struct slice first = head_of(run, line_end(run, 0));
+    const struct slice code = line_from(run, first.len + 1);
+    if (line_ends_with_any(first, ".:") && code_block_likeness(first) == CODE_UNLIKELY &&
+        code_block_likeness(code) == CODE_CERTAIN && !is_row(first)) {
+        add_lines(r, first, LOOK_PROSE);
+        run = code;
+    }
+    for (struct slice next; run.len > 0; run = next) {
         const bool is_continued = r->table.len > 0 && goes_on(&r->table, run, lines);
         next = take_run(&lines);
         if (is_continued) {

@@ -1,12 +1,6 @@
 #include "text/snippet.h"
 
 #include "base/buf.h"
-#include "text/parts.h"
-
-#include <assert.h>
-
-/* Passages with more parts are taken as far as this. */
-#define PARTS_MAX 256
 
 /* "It was built in 1901." says little without the sentence before it. */
 static size_t find_first(const struct parts *p, size_t i)
@@ -39,7 +33,7 @@ static size_t heading_from(const struct parts *p, size_t i)
     return i;
 }
 
-static struct snippet make(const struct parts *p, size_t i)
+struct snippet snippet_of(const struct parts *p, size_t i)
 {
     const size_t first = find_first(p, i);
     const size_t last = find_last(p, first, i);
@@ -59,26 +53,21 @@ static struct snippet make(const struct parts *p, size_t i)
     return s;
 }
 
-enum shoal_err snippet_list(struct slice passage, struct arena *arena, struct snippet **out,
+enum shoal_err snippet_list(const struct parts *parts, struct arena *arena, struct snippet **out,
                             size_t *len)
 {
-    struct parts parts;
     *len = 0;
-    const enum shoal_err rc = parts_of(passage, PARTS_MAX, arena, &parts);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    *out = arena_array(arena, parts.len, sizeof(**out));
+    *out = arena_array(arena, parts->len, sizeof(**out));
     if (*out == NULL) {
         return SHOAL_ENOMEM;
     }
-    for (size_t i = 0; i < parts.len; i++) {
+    for (size_t i = 0; i < parts->len; i++) {
         /* A heading comes with what it is above, and a question answers nothing. */
-        if (!parts.list[i].is_heading && !parts_asks(parts_text(&parts, i))) {
-            (*out)[(*len)++] = make(&parts, i);
+        if (!parts->list[i].is_heading && !parts_asks(parts_text(parts, i))) {
+            (*out)[(*len)++] = snippet_of(parts, i);
         }
     }
-    assert(*len <= parts.len);
+    assert(*len <= parts->len);
     return SHOAL_OK;
 }
 

@@ -8,11 +8,7 @@
 #ifndef SHOAL_TEXT_SNIPPET_H
 #define SHOAL_TEXT_SNIPPET_H
 
-#include "base/arena.h"
-#include "base/err.h"
-#include "base/slice.h"
-
-#include <stddef.h>
+#include "text/parts.h"
 
 /* Sentences are put together up to this length. One that is longer is a snippet by itself. */
 #define SNIPPET_BYTES_MAX 400
@@ -26,8 +22,10 @@ struct snippet {
     struct slice text;
 };
 
+/* Returns the snippet that is made for part i. */
+struct snippet snippet_of(const struct parts *p, size_t i);
 /* In the order of the passage. A text without sentences has none. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err snippet_list(struct slice passage, struct arena *arena,
+SHOAL_MUST_CHECK enum shoal_err snippet_list(const struct parts *parts, struct arena *arena,
                                              struct snippet **out, size_t *len);
 
 /* Place, headings, lead and text on lines of their own, as a model reads them. The text stands at

@@ -50,6 +50,7 @@ FILES = {
     "canoe.md": "# Canoe\n\nA canoe is an open boat. You kneel in it with a single paddle.\n",
     "words.md": "# Words\n\nWe summarize each season in a letter.\n",
 }
+BARE = {name: FILES[name] for name in ("release.md", "config.md")}
 BIRDS = [f"Ring {i} was seen on day {i} by the old warden at the hut." for i in range(90)]
 # The notes leave the search room for only some passages of the list.
 LARGE = {
@@ -63,11 +64,13 @@ def ask(tmp_path_factory):
     folder = tmp_path_factory.mktemp("lists")
     with Shoald(folder / "data", roles=ALL_ROLES, kinds=["embedder", "reranker"]) as server:
         server.wait_models()
-        for name, files in (("c", FILES), ("large", LARGE)):
+        for name, files in (("c", FILES), ("large", LARGE), ("bare", BARE)):
             path = f"/v1/collections/{name}"
             documents = [{"id": k, "text": v, "type": "text/markdown"} for k, v in files.items()]
             server.ok("PUT", path, {})
             server.ok("PUT", f"{path}/documents", {"documents": documents}, timeout=scaled(60))
+        body = {"keys": ["blocks", "gap"], "filter": {}}
+        server.ok("POST", "/collections/bare/points/payload/delete?wait=true", body)
         yield lambda question, collection="c": server.ok(
             "POST",
             f"/v1/collections/{collection}/ask?trace=true",
@@ -147,6 +150,13 @@ def test_a_procedure_is_quoted_whole_from_all_its_passages(ask):
 def test_each_step_keeps_the_lines_of_its_command(ask, question):
     lines = ask(question)["answer"].splitlines()
     assert [line.split()[1] for line in lines if line.startswith("relctl")] == COMMANDS
+
+
+def test_passages_without_blocks_give_their_lists_and_steps(ask):
+    for question in ("How do I release a version?", "List the paper settings"):
+        # Only its block tells that a bare command is code.
+        wanted = ask(question)["answer"].replace("```\n", "")
+        assert ask(question, collection="bare")["answer"] == wanted
 
 
 def test_a_question_about_one_step_gets_all_of_that_step(ask):

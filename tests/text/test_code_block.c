@@ -8,6 +8,7 @@
 
 #include "base/rand.h"
 #include "tests/support/seed.h"
+#include "tests/text/parts_of_text.h"
 #include "text/code_block.h"
 #include "text/parts.h"
 
@@ -69,7 +70,7 @@ static void check_blocks(const char *text, const char *wanted)
     char found[PARTS_MAX + 1] = { 0 };
     size_t len = 0;
     arena_init(&arena, 1u << 20);
-    assert_int_equal(parts_of(slice_from_str(text), PARTS_MAX, &arena, &p), SHOAL_OK);
+    p = *parts_of_text(slice_from_str(text), &arena);
     for (size_t i = 0; i < p.len; i = parts_block_end(&p, i)) {
         const struct part *last = &p.list[parts_block_end(&p, i) - 1];
         found[len++] = *(last->is_code      ? "c"
@@ -106,8 +107,9 @@ static void test_a_repeated_introduction_is_no_part_of_its_listing(void **state)
 static void test_any_text_has_its_parts_in_order(void **state)
 {
     (void)state;
-    static const char *const pieces[] = { "\n", "\n\n", " ",  "a",  "B c d.", ":", " = ",  "# ",
-                                          "(",  ")",    "$ ", "- ", " // ",   "{", "\xc3", " # " };
+    static const char *const pieces[] = { "\n",   "\n\n", " ",   "a",  "B c d.", ":",    " = ",
+                                          "# ",   "(",    ")",   "$ ", "- ",     " // ", "{",
+                                          "\xc3", " # ",  " | ", ": ", "1. ",    "2024", "Step 2" };
     struct rand_seeded r;
     rand_seeded_init(&r, test_seed());
     for (int round = 0; round < 3000; round++) {
@@ -121,7 +123,7 @@ static void test_any_text_has_its_parts_in_order(void **state)
         struct arena arena;
         struct parts p;
         arena_init(&arena, 1u << 20);
-        assert_int_equal(parts_of(slice_make(text, len), PARTS_MAX, &arena, &p), SHOAL_OK);
+        p = *parts_of_text(slice_make(text, len), &arena);
         for (size_t i = 1; i < p.len; i++) {
             assert_true(p.list[i - 1].end <= p.list[i].begin && p.list[i].end <= len);
             assert_in_range(p.list[i].block - p.list[i - 1].block, 0, 1);

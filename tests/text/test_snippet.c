@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "tests/text/parts_of_text.h"
 #include "text/snippet.h"
 
 #define TEXT                                                                            \
@@ -32,7 +33,8 @@ static int teardown(void **state)
 static size_t list(const char *text, struct snippet **out)
 {
     size_t len = 0;
-    assert_int_equal(snippet_list(slice_from_str(text), &arena, out, &len), SHOAL_OK);
+    assert_int_equal(snippet_list(parts_of_text(slice_from_str(text), &arena), &arena, out, &len),
+                     SHOAL_OK);
     return len;
 }
 
@@ -107,6 +109,21 @@ static void test_long_sentences_stay_alone(void **state)
     assert_true(slice_is(all[1].text, "It ends."));
 }
 
+static void test_declared_headings_count_by_their_levels(void **state)
+{
+    (void)state;
+    struct snippet *all = NULL;
+    size_t len = 0;
+    const struct parts *p = parts_of_source(
+        "# 2.0\n\nIt is new.\n\n## Added.\n\nMaps\n\n# 1.0\n\nIt is old.", DOCUMENT_MARKDOWN,
+        &arena);
+    assert_int_equal(snippet_list(p, &arena, &all, &len), SHOAL_OK);
+    assert_int_equal(len, 3);
+    assert_true(slice_is(find(all, len, "Maps")->heading, "Added."));
+    assert_true(slice_is(find(all, len, "Maps")->outer, "2.0"));
+    assert_int_equal(find(all, len, "It is old.")->outer.len, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -115,6 +132,7 @@ int main(void)
         cmocka_unit_test(test_headings_and_questions_answer_nothing),
         cmocka_unit_test(test_a_heading_comes_with_the_one_above_it),
         cmocka_unit_test(test_long_sentences_stay_alone),
+        cmocka_unit_test(test_declared_headings_count_by_their_levels),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }

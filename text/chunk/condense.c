@@ -1,12 +1,11 @@
 #include "text/chunk/condense.h"
 
 #include "base/scan.h"
-#include "text/parts.h"
+#include "text/fragment.h"
 
 #include <ctype.h>
-#include <string.h>
 
-#define BAR " | "
+#define SCRATCH_BYTES_MAX (64u << 20)
 
 static bool has_letter(struct slice text)
 {
@@ -18,58 +17,63 @@ static bool has_letter(struct slice text)
     return false;
 }
 
-/* Tells whether a cell of the text before it ends with this one. */
-static bool is_repeated(struct slice text, struct slice cell)
+static void put_value(struct slice text, struct buf *out)
 {
-    const char *at = text.data;
-    while ((at = memmem(at, (size_t)(cell.data - at), cell.data, cell.len)) != NULL) {
-        at += cell.len;
-        if (*at == '\n' || (at[0] == ' ' && at[1] == '|')) {
-            return true;
-        }
+    if (has_letter(text)) {
+        (void)buf_append_str(out, ", ");
+        (void)buf_append_slice(out, text);
     }
-    return false;
 }
 
-static void put_new_values(struct slice text, struct slice row, struct buf *out)
+/* `first` is the row that stays whole. */
+static void put_new_values(const struct document *d, const struct block *first,
+                           const struct block *row, struct buf *out)
 {
-    while (row.len > 0) {
-        const char *bar = memmem(row.data, row.len, BAR, strlen(BAR));
-        const struct slice cell = slice_make(row.data,
-                                             bar == NULL ? row.len : (size_t)(bar - row.data));
-        const char *colon = memmem(cell.data, cell.len, ": ", 2);
-        const struct slice value = line_from(cell,
-                                             colon == NULL ? 0 : (size_t)(colon - cell.data) + 2);
-        if (has_letter(value) && !is_repeated(text, cell)) {
-            (void)buf_append_str(out, ", ");
-            (void)buf_append_slice(out, value);
+    if (!slice_equal(row->name, row[-1].name)) {
+        put_value(row->name, out);
+    }
+    for (uint32_t i = row->first; i < row->first + row->len; i++) {
+        uint32_t same = first->first;
+        while (d->cells[same].column != d->cells[i].column ||
+               !slice_equal(d->cells[same].text, d->cells[i].text)) {
+            same++;
         }
-        row = line_from(row, bar == NULL ? row.len : cell.len + strlen(BAR));
+        if (same == i) {
+            put_value(d->cells[i].text, out);
+        }
     }
 }
 
 enum shoal_err chunk_condense(struct text_chunk *chunk, struct arena *arena)
 {
-    const struct slice text = chunk->text;
-    bool follows_row = false;
-    bool is_shorter = false;
+    const struct fragment f = {
+        .text = chunk->text, .blocks = chunk->blocks, .begin = chunk->begin, .end = chunk->end
+    };
+    const struct block *first = NULL;
+    size_t copied = 0;
+    struct arena scratch;
+    struct document d;
     struct buf out;
-    buf_init(&out, 2 * text.len + 1);
-    for (size_t at = 0; at < text.len; at = line_end(text, at) + 1) {
-        const struct slice line = slice_make(text.data + at, line_end(text, at) - at);
-        if (follows_row && parts_is_row(line)) {
-            put_new_values(text, line, &out);
-            is_shorter = true;
-        } else {
-            (void)buf_append_str(&out, at > 0 ? "\n" : "");
-            (void)buf_append_slice(&out, line);
+    arena_init(&scratch, SCRATCH_BYTES_MAX);
+    buf_init(&out, SCRATCH_BYTES_MAX);
+    const enum shoal_err rc = fragment_read(&f, &scratch, &d);
+    for (uint32_t i = 0; rc == SHOAL_OK && i < d.blocks_len; i++) {
+        const struct block *b = &d.blocks[i];
+        if (b->kind != BLOCK_ROW || first == NULL) {
+            first = b->kind == BLOCK_ROW && b->end > b->begin ? b : NULL;
+        } else if (b->end > b->begin) {
+            (void)buf_append(&out, f.text.data + copied,
+                             first->end > copied ? first->end - copied : 0);
+            put_new_values(&d, first, b, &out);
+            copied = b->end;
         }
-        follows_row = parts_is_row(line);
     }
-    if (!is_shorter) {
-        buf_release(&out);
-        return SHOAL_OK;
+    arena_release(&scratch);
+    if (copied == 0) {
+        return rc;
     }
+    (void)buf_append_slice(&out, line_from(f.text, line_end(f.text, copied)));
     chunk->end = chunk->begin + out.len;
+    chunk->blocks.len = 0;
     return buf_keep(&out, arena, &chunk->text);
 }

@@ -1,18 +1,20 @@
 #include "text/chunk/halve.h"
 
 #include "text/chunk/unit.h"
+#include "text/fragment.h"
 #include "text/parts.h"
 
 #include <string.h>
 
 #define HALVE_PARTS_MAX 1024
-#define SCRATCH_BYTES_MAX (1u << 20)
+#define SCRATCH_BYTES_MAX (64u << 20)
 
 /* Offsets in the chunk's text. */
 struct chunk_cut {
     size_t end;           /* of the first half */
     size_t begin;         /* of the second */
     struct slice context; /* of the second, without a line end */
+    struct slice blocks[2];
 };
 
 static size_t distance(size_t a, size_t b)
@@ -69,7 +71,7 @@ static struct slice context_at(const struct parts *parts, size_t own, size_t at)
     size_t first = 0;
     size_t i = 0;
     for (size_t k = 0; k < parts->len && parts->list[k].begin <= at; k++) {
-        first = parts->list[k].begin <= own ? k : first;
+        first = parts->list[k].begin - parts->list[k].indent <= own ? k : first;
         i = k;
     }
     if (own > 0 && (parts->len == 0 || parts->list[i].block == parts->list[first].block)) {
@@ -82,27 +84,47 @@ static struct slice context_at(const struct parts *parts, size_t own, size_t at)
                : slice_make(NULL, 0);
 }
 
-static enum shoal_err find_cut(struct slice text, size_t own, struct chunk_cut *out)
+static struct chunk_cut find_cut(const struct parts *parts, size_t own)
 {
-    const size_t middle = own + (text.len - own) / 2;
-    const size_t reach = (text.len - own) / 3;
-    struct arena scratch;
+    const size_t middle = own + (parts->text.len - own) / 2;
+    const size_t reach = (parts->text.len - own) / 3;
+    const size_t i = find_part(parts, middle, reach);
+    const bool is_between = i > 0 && parts->list[i - 1].end > own;
+    struct chunk_cut cut = is_between ? (struct chunk_cut){ .end = parts->list[i - 1].end,
+                                                            .begin = parts->list[i].begin }
+                                      : cut_within(parts->text, own, middle, reach);
+    cut.context = context_at(parts, own, cut.begin);
+    cut.begin -= is_between ? parts->list[i].indent : 0;
+    return cut;
+}
+
+static enum shoal_err keep_blocks(const struct document *d, size_t begin, size_t end,
+                                  struct arena *arena, struct slice *out)
+{
+    struct buf blocks;
+    buf_init(&blocks, SCRATCH_BYTES_MAX);
+    fragment_encode(d, begin, begin, end, &blocks);
+    return buf_keep(&blocks, arena, out);
+}
+
+static enum shoal_err cut_blocks(const struct text_chunk *chunk, size_t own, struct arena *scratch,
+                                 struct arena *arena, struct chunk_cut *out)
+{
+    const struct fragment f = {
+        .text = chunk->text, .blocks = chunk->blocks, .begin = chunk->begin, .end = chunk->end
+    };
+    struct document d;
     struct parts parts;
-    arena_init(&scratch, SCRATCH_BYTES_MAX);
-    const enum shoal_err rc = parts_of(text, HALVE_PARTS_MAX, &scratch, &parts);
-    if (rc == SHOAL_OK) {
-        const size_t i = find_part(&parts, middle, reach);
-        *out = i > 0 && parts.list[i - 1].end > own
-                   ? (struct chunk_cut){ .end = parts.list[i - 1].end,
-                                         .begin = parts.list[i].begin }
-                   : cut_within(text, own, middle, reach);
-        out->context = context_at(&parts, own, out->begin);
-        if (i > 0 && out->begin == parts.list[i].begin && parts.list[i].is_separate) {
-            out->begin -= parts_indent(&parts, i);
-        }
+    if (fragment_read(&f, scratch, &d) != SHOAL_OK ||
+        parts_of(&d, HALVE_PARTS_MAX, scratch, &parts) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
     }
-    arena_release(&scratch);
-    return rc;
+    *out = find_cut(&parts, own);
+    if (f.blocks.len == 0) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = keep_blocks(&d, own, out->end, arena, &out->blocks[0]);
+    return rc == SHOAL_OK ? keep_blocks(&d, out->begin, f.text.len, arena, &out->blocks[1]) : rc;
 }
 
 enum shoal_err chunk_halve(const struct text_chunk *chunk, struct arena *arena,
@@ -115,7 +137,10 @@ enum shoal_err chunk_halve(const struct text_chunk *chunk, struct arena *arena,
         return SHOAL_EINVAL;
     }
     const size_t own = text.len - own_len;
-    const enum shoal_err rc = find_cut(text, own, &cut);
+    struct arena scratch;
+    arena_init(&scratch, SCRATCH_BYTES_MAX);
+    const enum shoal_err rc = cut_blocks(chunk, own, &scratch, arena, &cut);
+    arena_release(&scratch);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -137,6 +162,7 @@ enum shoal_err chunk_halve(const struct text_chunk *chunk, struct arena *arena,
         out[1].text = slice_make(joined, cut.context.len + 1 + out[1].text.len);
     }
     for (size_t half = 0; half < 2; half++) {
+        out[half].blocks = cut.blocks[half];
         out[half].words = unit__words(unit__measure(out[half].text));
     }
     return SHOAL_OK;

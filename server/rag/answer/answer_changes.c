@@ -14,19 +14,6 @@ struct changelog_search {
     const struct passage *rival;  /* the same of another document; NULL: none */
 };
 
-static enum shoal_err has_version(const struct passage *p, uint64_t version, struct arena *arena,
-                                  bool *out)
-{
-    struct changelog_entry *changes = NULL;
-    size_t len = 0;
-    const enum shoal_err rc = changelog_list(p, 1, arena, &changes, &len);
-    *out = false;
-    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
-        *out = *out || changes[i].release.version == version;
-    }
-    return rc;
-}
-
 static enum shoal_err find_anchor(struct changelog_search *c, struct errbuf *why)
 {
     const struct answer_search *s = c->search;
@@ -43,8 +30,7 @@ static enum shoal_err find_anchor(struct changelog_search *c, struct errbuf *why
     rc = rc == SHOAL_OK ? passages_find(s->gateway, s->collection, s->ctx, &q, all, why) : rc;
     for (size_t i = 0; rc == SHOAL_OK && i < all->len && c->rival == NULL; i++) {
         const struct passage *p = &all->list[i];
-        bool fits = changelog_is(p);
-        rc = fits && !wants_latest ? has_version(p, c->wanted.high, s->ctx->arena, &fits) : rc;
+        const bool fits = changelog_is(p) && (wants_latest || changelog_has(p, c->wanted.high));
         if (fits && c->anchor == NULL) {
             c->anchor = p;
         } else if (fits && !slice_equal(p->document, c->anchor->document)) {
@@ -115,7 +101,7 @@ enum shoal_err answer_changes(const struct answer_search *s, struct passages *fo
                               struct answer_points *out, struct errbuf *why)
 {
     struct changelog_search c = { .search = s };
-    struct neighbours *around = NULL;
+    struct neighbours around;
     struct changelog_entry *changes = NULL;
     size_t len = 0;
     enum shoal_err rc = changelog_range_of(&s->question, &c.wanted) ? find_anchor(&c, why)
@@ -125,16 +111,16 @@ enum shoal_err answer_changes(const struct answer_search *s, struct passages *fo
     }
     rc = neighbours_find(s, c.anchor, &around, why);
     rc = rc == SHOAL_OK
-             ? changelog_list(around->found.list, around->found.len, s->ctx->arena, &changes, &len)
+             ? changelog_list(around.found->list, around.found->len, s->ctx->arena, &changes, &len)
              : rc;
     if (rc != SHOAL_OK || len == 0) {
         return rc;
     }
-    c.wanted = c.wanted.high_text.len == 0 ? find_latest(changes, len, !around->has_later)
+    c.wanted = c.wanted.high_text.len == 0 ? find_latest(changes, len, !around.has_later)
                                            : c.wanted;
     const bool has_more = !add_points(&c.wanted, changes, len, found, out) ||
-                          (around->has_earlier && is_wanted(&c.wanted, &changes[0])) ||
-                          (around->has_later && is_wanted(&c.wanted, &changes[len - 1]));
+                          (around.has_earlier && is_wanted(&c.wanted, &changes[0])) ||
+                          (around.has_later && is_wanted(&c.wanted, &changes[len - 1]));
     found->len = out->cited_len;
     out->confidence = calibration_unverified_max();
     return put_note(&c, has_more, &out->note);

@@ -5,8 +5,6 @@
 #include "server/rag/calibration.h"
 #include "server/rag/ingest/documents_named.h"
 #include "server/rag/retrieve/english.h"
-#include "text/parts.h"
-#include "text/sentence.h"
 
 #include <assert.h>
 #include <math.h>
@@ -54,26 +52,23 @@ static enum shoal_err has_all(const struct question *q, struct slice text, struc
 static enum shoal_err grow_quote(const struct answer_search *s, const struct compared_thing *side,
                                  struct compared_part *part)
 {
-    const struct slice paragraph = part->mention.paragraph;
-    struct sentence next;
-    enum shoal_err rc = SHOAL_OK;
-    bool is_of_other = false;
-    for (struct sentence_iter it = sentence_iter(paragraph);
-         (float)part->quote.len < calibration.reading.open_bytes_min &&
-         sentence_next(&it, &next);) {
-        const struct slice text = slice_make(paragraph.data + next.begin, next.end - next.begin);
-        for (size_t i = 0; i < s->question.subjects_len && next.end > part->quote.len; i++) {
+    const struct parts *p = &part->passage->parts;
+    const size_t first = (size_t)(part->mention.part - p->list);
+    for (size_t next = first + 1; next <= parts_paragraph_last(p, first) &&
+                                  (float)part->quote.len < calibration.reading.open_bytes_min;
+         next++) {
+        for (size_t i = 0; i < s->question.subjects_len; i++) {
             const struct slice name = s->question.subjects[i];
-            if (rc == SHOAL_OK && !is_of_other && name.data != side->name.data) {
-                rc = mention_begins(name, text, s->ctx->arena, &is_of_other);
+            bool begins = false;
+            const enum shoal_err rc = mention_begins(name, parts_text(p, next), s->ctx->arena,
+                                                     &begins);
+            if (rc != SHOAL_OK || (begins && name.data != side->name.data)) {
+                return rc;
             }
         }
-        if (rc != SHOAL_OK || is_of_other) {
-            break;
-        }
-        part->quote.len = next.end > part->quote.len ? next.end : part->quote.len;
+        part->quote = parts_span(p, first, next);
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* What the passage says of the thing. */
@@ -84,7 +79,7 @@ static enum shoal_err add_parts(const struct answer_search *s, struct compared_t
     struct arena *arena = s->ctx->arena;
     size_t len = 0;
     enum shoal_err rc = mention_list(side->name, p->section.len > 0 ? p->section : p->title,
-                                     p->text, PARTS_EACH, arena, mentions, &len);
+                                     &p->parts, PARTS_EACH, arena, mentions, &len);
     assert(side->parts_len + len <= PARTS_MAX);
     for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
         const struct mention *m = &mentions[i];
@@ -174,7 +169,7 @@ static enum shoal_err describe(const struct answer_search *s, const struct compa
                                   slice_equal(found->list[0].document, part->passage->document));
     f[FEATURE_BEGINS] = (float)m->is_begin;
     f[FEATURE_HAS_OTHERS] = (float)part->has_all;
-    f[FEATURE_NOT_PROSE] = (float)parts_is_row(m->text);
+    f[FEATURE_NOT_PROSE] = (float)m->part->is_row;
     f[FEATURE_ANSWER_BYTES] = logf((float)part->quote.len / 100);
     const struct slice headings[] = { m->above, passage_heading(part->passage, NULL) };
     enum shoal_err rc = SHOAL_OK;

@@ -2,14 +2,12 @@
 
 #include "server/rag/answer/candidate.h"
 #include "server/rag/answer/edition.h"
-#include "server/rag/answer/lists.h"
+#include "server/rag/answer/listing.h"
 #include "server/rag/answer/mention.h"
 #include "server/rag/answer/neighbours.h"
 #include "server/rag/calibration.h"
 #include "server/rag/compute/terms.h"
 #include "server/rag/retrieve/english.h"
-#include "text/parts.h"
-#include "text/sentence.h"
 #include "text/utf8.h"
 #include "text/words.h"
 
@@ -23,7 +21,8 @@
 
 struct list_candidate {
     struct found_list list;
-    struct slice text; /* its items, each in a line */
+    struct slice headings; /* the place of its document, its section, and what it stands under */
+    struct slice text;     /* its items, each in a line */
     float features[FEATURES_LEN];
     float confidence;
     bool is_asked;  /* Its heading says just what is asked. */
@@ -48,15 +47,10 @@ static void read_conditions(struct list_search *l)
     l->is_negated = is_read && terms_with(&terms, ROLE_NOT) != 0;
 }
 
-static bool is_nested(const struct list_item *item)
-{
-    return !item->is_section && item->text.data > item->passage->text.data &&
-           item->text.data[-1] == ' ';
-}
-
 /* Keeps the items that have what tells them apart from the others. Headings and paragraphs say
  * more than that, so they are only narrowed if the question excepts something. */
-static enum shoal_err narrow(const struct list_search *l, struct found_list *list)
+static enum shoal_err narrow(const struct list_search *l, struct slice headings,
+                             struct found_list *list)
 {
     if (list->kind == LISTING_ROWS || (list->kind != LISTING_ITEMS && !l->is_negated)) {
         return SHOAL_OK;
@@ -70,14 +64,16 @@ static enum shoal_err narrow(const struct list_search *l, struct found_list *lis
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0, top = 0; rc == SHOAL_OK && i < list->len; i++) {
         texts[i] = list->items[i].text;
-        top = is_nested(&list->items[i]) ? top : i;
-        if (top < i && !is_nested(&list->items[top])) { /* It has what the item above it says. */
+        top = list->kind == LISTING_ITEMS &&
+                      list->items[i].part->depth > list->items[top].part->depth
+                  ? top
+                  : i;
+        if (top < i) { /* It has what the item above it says. */
             rc = answer_join(texts[top], "\n", texts[i], arena, &texts[i]);
         }
     }
-    rc = rc == SHOAL_OK
-             ? listing_narrow(l->wanted, list->headings, texts, list->len, arena, is_wanted)
-             : rc;
+    rc = rc == SHOAL_OK ? listing_narrow(l->wanted, headings, texts, list->len, arena, is_wanted)
+                        : rc;
     size_t kept = 0;
     for (size_t i = 0; rc == SHOAL_OK && i < list->len; i++) {
         if (is_wanted[i]) {
@@ -127,7 +123,12 @@ static enum shoal_err describe(const struct list_search *l, struct list_candidat
     struct slice whole;
     struct buf text;
     float *f = c->features;
-    enum shoal_err rc = narrow(l, list);
+    const struct passage *p = list->items[0].passage;
+    const struct passage headed = { .title = p->title, .section = list->section };
+    const struct slice nearest = list->above.len > 0 ? list->above : passage_heading(&headed, NULL);
+    const struct snippet above = { p->place, list->section, .heading = list->above };
+    enum shoal_err rc = snippet_join(&above, arena, &c->headings);
+    rc = rc == SHOAL_OK ? narrow(l, c->headings, list) : rc;
     *can_answer = list->len > 1 && (list->kind != LISTING_ROWS || l->takes_rows) &&
                   (list->kind != LISTING_PARAGRAPHS || !l->search->question.in_doubt);
     if (rc != SHOAL_OK || !*can_answer) {
@@ -141,17 +142,14 @@ static enum shoal_err describe(const struct list_search *l, struct list_candidat
         (void)buf_append_char(&text, '\n');
     }
     rc = buf_keep(&text, arena, &c->text);
-    rc = rc == SHOAL_OK ? answer_join(list->headings, "", c->text, arena, &whole) : rc;
+    rc = rc == SHOAL_OK ? answer_join(c->headings, "\n", c->text, arena, &whole) : rc;
     rc = rc == SHOAL_OK && !has_exception
-             ? has_names(l, list->kind == LISTING_ROWS ? list->headings : whole, can_answer)
+             ? has_names(l, list->kind == LISTING_ROWS ? c->headings : whole, can_answer)
              : rc;
-    rc = rc == SHOAL_OK
-             ? listing_share(l->wanted, list->headings, arena, &f[FEATURE_HEADINGS_SHARE])
-             : rc;
-    rc = rc == SHOAL_OK ? listing_share(l->wanted, list->nearest, arena, &f[FEATURE_NEAREST_SHARE])
+    rc = rc == SHOAL_OK ? listing_share(l->wanted, c->headings, arena, &f[FEATURE_HEADINGS_SHARE])
                         : rc;
-    rc = rc == SHOAL_OK ? listing_share(list->nearest, l->wanted, arena, &f[FEATURE_HEADING_ASKED])
-                        : rc;
+    rc = rc == SHOAL_OK ? listing_share(l->wanted, nearest, arena, &f[FEATURE_NEAREST_SHARE]) : rc;
+    rc = rc == SHOAL_OK ? listing_share(nearest, l->wanted, arena, &f[FEATURE_HEADING_ASKED]) : rc;
     f[FEATURE_PASSAGE_LOGIT] = best_logit_of(l, list) / FEATURE_LOGIT_UNIT;
     f[FEATURE_ITEMS] = logf((float)list->len / 4);
     f[FEATURE_OF_HEADINGS] = (float)(list->kind == LISTING_HEADINGS);
@@ -181,7 +179,7 @@ static enum shoal_err read_lists(const struct list_search *l, struct list_candid
     bool is_read = false;
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
-        rc = answer_join(all[i].list.headings, "", all[i].text, s->ctx->arena, &texts[i]);
+        rc = answer_join(all[i].headings, "\n", all[i].text, s->ctx->arena, &texts[i]);
         texts[i].len = utf8_cut(texts[i], READ_BYTES);
     }
     const struct ranking_texts request = { s->text, l->first->is_english, texts, len, 0 };
@@ -215,7 +213,7 @@ static enum shoal_err find_lists(const struct list_search *l, struct passages *a
     struct arena *arena = l->search->ctx->arena;
     struct found_list *lists = NULL;
     size_t lists_len = 0;
-    enum shoal_err rc = lists_find(all, arena, &lists, &lists_len);
+    enum shoal_err rc = listing_find(all, arena, &lists, &lists_len);
     *out = arena_array(arena, lists_len + 1, sizeof(**out));
     *len = 0;
     rc = rc == SHOAL_OK && *out == NULL ? SHOAL_ENOMEM : rc;
@@ -233,34 +231,30 @@ static enum shoal_err find_lists(const struct list_search *l, struct passages *a
     return read_lists(l, *out, *len, points, why);
 }
 
-static bool has_item(const struct found_list *list, const struct list_item *item)
-{
-    for (const struct list_item *own = list->items; own < list->items + list->len; own++) {
-        if (own->passage->begin == item->passage->begin && slice_equal(own->text, item->text)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* In a large collection the search finds only some passages of a long list. */
 static enum shoal_err complete(const struct list_search *l, struct list_candidate *c,
                                struct errbuf *why)
 {
-    struct neighbours *around = NULL;
+    const struct list_item *first = c->list.items;
+    struct neighbours around;
     struct found_list *lists = NULL;
     size_t len = 0;
-    enum shoal_err rc = neighbours_find(l->search, c->list.items[0].passage, &around, why);
-    rc = rc == SHOAL_OK ? lists_find(&around->found, l->search->ctx->arena, &lists, &len) : rc;
+    enum shoal_err rc = neighbours_find(l->search, first->passage, &around, why);
+    rc = rc == SHOAL_OK ? listing_find(around.found, l->search->ctx->arena, &lists, &len) : rc;
     for (struct found_list *list = lists; rc == SHOAL_OK && list < lists + len; list++) {
-        if (list->kind != c->list.kind || !has_item(list, &c->list.items[0])) {
+        bool has_first = false;
+        for (const struct list_item *own = list->items; own < list->items + list->len; own++) {
+            has_first |= own->passage->begin == first->passage->begin &&
+                         slice_equal(own->text, first->text);
+        }
+        if (list->kind != c->list.kind || !has_first) {
             continue;
         }
-        const struct passages *found = &around->found;
-        c->may_go_on = (around->has_earlier && list->items[0].passage == found->list) ||
-                       (around->has_later &&
+        const struct passages *found = around.found;
+        c->may_go_on = (around.has_earlier && list->items[0].passage == found->list) ||
+                       (around.has_later &&
                         list->items[list->len - 1].passage == &found->list[found->len - 1]);
-        rc = narrow(l, list);
+        rc = narrow(l, c->headings, list);
         c->list = list->len > c->list.len ? *list : c->list;
         break;
     }
@@ -277,20 +271,19 @@ static enum shoal_err find_sentences(const struct list_search *l, const struct p
     const struct answer_search *s = l->search;
     struct mention m;
     struct slice texts[SENTENCES_MAX];
-    const struct passage *passages[SENTENCES_MAX];
     float likely[SENTENCES_MAX];
     const struct slice nothing = { NULL, 0 };
     size_t len = 0;
     size_t there = 0;
     for (size_t i = 0; i < all->len && len < SENTENCES_MAX; i++) {
-        enum shoal_err rc = mention_list(s->question.subjects[0], nothing, all->list[i].text, 1,
+        enum shoal_err rc = mention_list(s->question.subjects[0], nothing, &all->list[i].parts, 1,
                                          s->ctx->arena, &m, &there);
         if (rc != SHOAL_OK) {
             return rc;
         }
-        if (there > 0 && !parts_is_row(m.text)) {
+        if (there > 0 && !m.part->is_row) {
             texts[len] = m.text;
-            passages[len++] = &all->list[i];
+            out->items[len++] = (struct list_item){ m.text, &all->list[i], m.part };
         }
     }
     if (len < 2) {
@@ -302,7 +295,7 @@ static enum shoal_err find_sentences(const struct list_search *l, const struct p
     }
     for (size_t i = 0; i < len; i++) {
         if (likely[i] >= calibration.list.likely_min) {
-            out->items[out->len++] = (struct list_item){ .text = texts[i], .passage = passages[i] };
+            out->items[out->len++] = out->items[i];
         }
     }
     return SHOAL_OK;
@@ -319,12 +312,9 @@ static size_t add_points(const struct found_list *list, struct passages *found,
         const struct list_item *item = &list->items[i];
         struct answer_point point = { .passage = answer_points_cite(out, found, item->passage),
                                       .quote = item->text };
-        if (item->is_section) {
-            struct sentence first = { .end = item->passage->text.len };
-            struct sentence_iter it = sentence_iter(item->passage->text);
-            (void)sentence_next(&it, &first);
+        if (item->part == NULL) {
             point.about = item->text;
-            point.quote = slice_make(item->passage->text.data, first.end);
+            point.quote = parts_text(&item->passage->parts, 0);
             point.is_heading = true;
         }
         found->list[point.passage].quote = point.quote;

@@ -1,9 +1,9 @@
 /* Answer list: all things of a kind that the documents name.
  *
  * Mostly they stand in a list, a table or a run of headings, which may go on over many passages
- * (lists.h). A regression tells which one is meant. All of it is the answer, or the items that have
- * what was asked for. Where there is none, the answer is the sentences of several passages that
- * speak of the subject. The newest edition's list is preferred.
+ * (listing.h). A regression tells which one is meant. All of it is the answer, or the items that
+ * have what was asked for. Where there is none, the answer is the sentences of several passages
+ * that speak of the subject. The newest edition's list is preferred.
  *
  * Threads: any; blocks. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_ANSWER_LIST_H

@@ -30,22 +30,6 @@ enum shoal_err answer_points_find(struct answer_search *s, struct passages *foun
     return SHOAL_OK;
 }
 
-enum shoal_err answer_search_fetch(const struct answer_search *s, const struct point_id *ids,
-                                   size_t len, struct passages *out, struct errbuf *why)
-{
-    struct passages_query q = { .text = s->text,
-                                .limit = PASSAGES_MAX,
-                                .rerank = PASSAGES_RERANK_NOT };
-    const struct filter *parts[2] = { NULL, s->filter };
-    enum shoal_err rc = filter_has_id(ids, len, s->ctx->arena, &parts[0]);
-    rc = rc == SHOAL_OK ? filter_all(parts, 2, s->ctx->arena, &q.filter) : rc;
-    rc = rc == SHOAL_OK ? passages_find(s->gateway, s->collection, s->ctx, &q, out, why) : rc;
-    if (rc == SHOAL_OK) {
-        passages_sort_by_place(out);
-    }
-    return rc;
-}
-
 enum shoal_err answer_points_score(const struct answer_search *s, const struct ranking_texts *texts,
                                    float *logits, bool *is_read, struct errbuf *why)
 {

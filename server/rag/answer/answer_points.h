@@ -57,12 +57,6 @@ struct answer_search {
 SHOAL_MUST_CHECK enum shoal_err answer_points_find(struct answer_search *s, struct passages *found,
                                                    struct answer_points *out, struct errbuf *why);
 
-/* Reads those of at most PASSAGES_MAX points that the filter allows, in the order of their
- * documents. Errors as passages_find's. */
-SHOAL_MUST_CHECK enum shoal_err answer_search_fetch(const struct answer_search *s,
-                                                    const struct point_id *ids, size_t len,
-                                                    struct passages *out, struct errbuf *why);
-
 /* Has the reranker give each text a logit for the question. Without a reranker all are 0, and
  * *is_read is false. Errors as ranking_score's. */
 SHOAL_MUST_CHECK enum shoal_err answer_points_score(const struct answer_search *s,

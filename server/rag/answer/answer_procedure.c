@@ -1,10 +1,10 @@
 #include "server/rag/answer/answer_procedure.h"
 
+#include "base/scan.h"
 #include "server/rag/answer/answer_kind.h"
-#include "server/rag/answer/joined.h"
 #include "server/rag/answer/listing.h"
+#include "server/rag/answer/neighbours.h"
 #include "server/rag/answer/procedure.h"
-#include "server/rag/answer/quote.h"
 
 #define TEXT_BYTES_MAX (1u << 22)
 #define QUOTES_MAX 4 /* So many first quotes of a draft may be widened. */
@@ -12,67 +12,71 @@
 
 /* What is said in place of a quote. */
 struct widened_quote {
-    struct joined_passages joined;
-    struct slice text; /* a part of the joined text; empty: the quote stays as it is */
-    bool is_whole;     /* It has the procedure from its first step on. */
-    bool is_cut;
-    bool has_introduction;
+    struct neighbours around;
+    struct procedure procedure;
+    struct part_range said; /* of the neighbours' parts; empty: the quote stays as it is */
+    bool is_whole;          /* It has the procedure from its first step on. */
 };
 
 /* --- how much is meant ------------------------------------------------------------------------ */
 
-static bool has_within(struct slice text, struct slice part)
+static struct slice text_of(const struct widened_quote *w, struct part_range r)
 {
-    return part.len > 0 && part.data >= text.data && part.data + part.len <= text.data + text.len;
+    return r.first < r.end ? parts_span(&w->around.parts, r.first, r.end - 1) : SLICE_LIT("");
 }
 
-static enum shoal_err asks_for_heading(const struct answer_search *s, const struct passage *p,
-                                       const struct procedure *procedure, bool *out)
+/* All steps are meant if the question asks for their heading. */
+static enum shoal_err set_whole(const struct answer_search *s, const struct passage *p,
+                                struct widened_quote *w)
 {
     struct arena *arena = s->ctx->arena;
+    const struct part_range lead = { w->procedure.introduction, w->procedure.steps.first };
     struct slice above;
     float share = 0;
     float of_steps = 0;
-    enum shoal_err rc = answer_join(p->section, "\n", procedure->introduction, arena, &above);
+    enum shoal_err rc = answer_join(p->section, "\n", text_of(w, lead), arena, &above);
     rc = rc == SHOAL_OK ? listing_share(s->text, above, arena, &share) : rc;
-    rc = rc == SHOAL_OK ? listing_share(s->text, procedure->quoted, arena, &of_steps) : rc;
+    rc = rc == SHOAL_OK ? listing_share(s->text, text_of(w, w->procedure.quoted), arena, &of_steps)
+                        : rc;
     /* A quote of several steps already looks like all of them, so less of the heading will do. */
-    *out = procedure->quoted_len > 1 ? 3 * share > 1 : 2 * share > 1 && share >= of_steps;
+    w->is_whole = w->procedure.quoted_len > 1 ? 3 * share > 1 : 2 * share > 1 && share >= of_steps;
     return rc;
 }
 
 static enum shoal_err widen(const struct answer_search *s, const struct answer_draft *d, size_t i,
-                            enum answer_kind kind, struct widened_quote *out, struct errbuf *why)
+                            enum answer_kind kind, struct widened_quote *w, struct errbuf *why)
 {
     const struct passage *p = &d->passages->list[d->sentences[i].citation];
-    struct slice quote = d->sentences[i].quote;
-    const bool announces = quote.data[quote.len - 1] == ':';
+    const struct slice text = d->sentences[i].quote;
+    const bool announces = line_ends_with_any(text, ":");
     const bool is_list = d->step == ANSWER_STEP_POINTS;
-    struct neighbours *around = NULL;
-    struct procedure procedure;
-    if (!announces && !procedure_has_step(p->text)) {
-        return SHOAL_OK;
+    struct procedure *found = &w->procedure;
+    bool has_step = announces;
+    bool has_heading = false; /* Numbered sections are steps only if they are short. */
+    for (size_t k = 0; k < p->parts.len; k++) {
+        has_step |= p->parts.list[k].number > 0;
+        has_heading |= p->parts.list[k].number > 0 && p->parts.list[k].level > 0;
     }
-    enum shoal_err rc = neighbours_find(s, p, &around, why);
-    rc = rc == SHOAL_OK ? joined_make(around, s->ctx->arena, &out->joined) : rc;
-    quote = rc == SHOAL_OK ? joined_find(&out->joined, p, quote) : quote;
-    /* A list has only the first sentence of each step, and so has room for more of them. */
-    if (rc != SHOAL_OK || quote.len == 0 || !procedure_find(out->joined.text, quote, &procedure) ||
-        (is_list && procedure.is_cut)) {
+    enum shoal_err rc = has_step ? neighbours_find(s, p, &w->around, why) : SHOAL_OK;
+    if (rc != SHOAL_OK || !has_step) {
         return rc;
     }
-    out->is_whole = is_list || procedure.is_opened;
-    if (!out->is_whole && answer_kind_is_open(kind) && has_within(procedure.steps, quote)) {
-        rc = asks_for_heading(s, p, &procedure, &out->is_whole);
+    const struct part_range quote = neighbours_locate(&w->around, p, text);
+    /* A list has only the first sentence of each step, and so has room for more of them. */
+    if (!procedure_find(&w->around.parts, quote, found) || (is_list && found->is_cut) ||
+        (w->around.parts.list[found->steps.first].level > 0 && !has_heading)) {
+        return SHOAL_OK;
     }
-    if (out->is_whole) {
-        const char *begin = procedure.introduction.data;
-        out->text = slice_make(begin, (size_t)(procedure.steps.data + procedure.steps.len - begin));
-        out->is_cut = procedure.is_cut;
-        out->has_introduction = procedure.introduction.len > 0;
-    } else if ((kind == ANSWER_KIND_STEPS || announces) && procedure.quoted.len > quote.len &&
-               procedure.quoted.len <= STEP_BYTES_MAX) {
-        out->text = procedure.quoted;
+    w->is_whole = is_list || found->is_opened;
+    if (!w->is_whole && answer_kind_is_open(kind) && quote.end <= found->steps.end) {
+        rc = set_whole(s, p, w);
+    }
+    const size_t bytes = text_of(w, found->quoted).len;
+    if (w->is_whole) {
+        w->said = (struct part_range){ found->introduction, found->steps.end };
+    } else if ((kind == ANSWER_KIND_STEPS || announces) && bytes > text.len &&
+               bytes <= STEP_BYTES_MAX) {
+        w->said = found->quoted;
     }
     return rc;
 }
@@ -89,48 +93,48 @@ static size_t count_worth_widening(const struct answer_draft *d, enum answer_kin
     }
     bool counts_up = d->step == ANSWER_STEP_POINTS && d->sentences_len > 1;
     for (size_t i = 0; i < d->sentences_len; i++) {
-        counts_up = counts_up && procedure_step_number(d->sentences[i].quote) == i + 1;
+        const struct parts *p = &d->passages->list[d->sentences[i].citation].parts;
+        const struct part_range r = parts_in(p, d->sentences[i].quote);
+        counts_up = counts_up && r.first < r.end && p->list[r.first].number == i + 1;
     }
     return counts_up;
 }
 
 /* --- the new draft ---------------------------------------------------------------------------- */
 
-static struct answer_sentence *begin_sentence(struct answer_draft *d, const struct passage *p,
-                                              struct slice quote, const struct buf *text)
-{
-    const size_t cited = answer_draft_cite(d, p, quote);
-    d->sentences[d->sentences_len] =
-        (struct answer_sentence){ .begin = text->len, .citation = cited, .quote = quote };
-    return &d->sentences[d->sentences_len++];
-}
-
-static const char *gap_before(const char *at)
-{
-    size_t newlines = 0;
-    for (; (unsigned char)at[-1] <= ' '; at--) {
-        newlines += at[-1] == '\n';
-    }
-    return newlines > 1 ? "\n\n" : newlines > 0 ? "\n" : " ";
-}
-
 /* Each passage gives a sentence. The draft has room for them, unless its passages are tiny. */
 static enum shoal_err put_widened(const struct widened_quote *w, struct arena *arena,
                                   struct answer_draft *d, struct buf *out)
 {
-    enum shoal_err rc = SHOAL_OK;
-    struct slice rest = w->text;
-    while (rc == SHOAL_OK && rest.len > 0 && d->sentences_len < ANSWER_DRAFT_SENTENCES_MAX) {
-        struct slice quote;
-        (void)buf_append_str(out, rest.len < w->text.len ? gap_before(rest.data) : "");
-        const struct passage *p = joined_take(&w->joined, &rest, &quote);
-        struct answer_sentence *said = begin_sentence(d, p, quote, out);
-        rc = quote_put_lines(quote, arena, out);
-        said->end = out->len;
+    const struct neighbours *n = &w->around;
+    const struct part *parts = n->parts.list;
+    size_t i = w->said.first;
+    for (size_t k = 0; k < n->found->len && d->sentences_len < ANSWER_DRAFT_SENTENCES_MAX; k++) {
+        const struct passage *p = &n->found->list[k];
+        struct part_range own = neighbours_locate(n, p, p->text);
+        own = (struct part_range){ own.first > i ? own.first : i,
+                                   own.end < w->said.end ? own.end : w->said.end };
+        if (own.first >= own.end) {
+            continue;
+        }
+        if (i > w->said.first) {
+            const bool is_apart = parts[i].block != parts[i - 1].block || parts[i].is_code;
+            (void)buf_printf(out, "%s%*s",
+                             is_apart         ? "\n\n"
+                             : parts[i].opens ? "\n"
+                                              : " ",
+                             is_apart ? 0 : (int)parts[i].indent, "");
+        }
+        const struct slice text = text_of(w, (struct part_range){ i, own.end });
+        const bool is_within = memmem(p->text.data, p->text.len, text.data, text.len) != NULL;
+        const size_t begin = out->len;
+        quote_put_lines(&n->parts, text, out);
+        (void)answer_draft_add(d, p, is_within ? text : p->text, begin, out->len);
+        i = own.end;
     }
-    return rc == SHOAL_OK && (w->is_cut || rest.len > 0)
+    return (w->is_whole && w->procedure.is_cut) || i < w->said.end
                ? answer_draft_note(d, SLICE_LIT("(The document has further steps.)"), arena)
-               : rc;
+               : SHOAL_OK;
 }
 
 /* Tells whether quote i overlaps the widened text of another quote. The longer text is kept, and
@@ -139,16 +143,14 @@ static bool is_covered(const struct answer_draft *d, size_t i, const struct wide
                        size_t len)
 {
     const struct answer_sentence *s = &d->sentences[i];
-    const size_t own_len = i < len ? all[i].text.len : 0;
+    const size_t own_len = i < len ? all[i].said.end - all[i].said.first : 0;
+    const struct passage *p = &d->passages->list[s->citation];
     for (size_t k = 0; k < len; k++) {
-        const struct slice text = all[k].text;
-        if (text.len == 0 || text.len < own_len || (text.len == own_len && k >= i)) {
+        if (all[k].said.end == 0 || all[k].said.end - all[k].said.first < own_len + (k >= i)) {
             continue;
         }
-        const struct slice quote = joined_find(&all[k].joined, &d->passages->list[s->citation],
-                                               s->quote);
-        if (quote.len > 0 && quote.data < text.data + text.len &&
-            quote.data + quote.len > text.data) {
+        const struct part_range quote = neighbours_locate(&all[k].around, p, s->quote);
+        if (quote.first < all[k].said.end && quote.end > all[k].said.first) {
             return true;
         }
     }
@@ -166,22 +168,19 @@ static enum shoal_err put_quote(const struct answer_draft *old, size_t i,
     enum shoal_err rc = SHOAL_OK;
     (void)buf_append_str(out, first > 0 ? "\n\n" : is_alone ? "The documents say:\n\n" : "");
     if (w == NULL) {
-        struct answer_sentence *said = begin_sentence(d, p, s->quote, out);
+        (void)answer_draft_add(d, p, s->quote, out->len, out->len + s->end - s->begin);
         (void)buf_append(out, old->text.data + s->begin, s->end - s->begin);
-        said->end = out->len;
     } else {
         const struct slice heading = passage_heading(p, NULL);
-        if (!is_alone && w->is_whole && !w->has_introduction && heading.len > 0) {
+        if (!is_alone && w->is_whole && w->said.first == w->procedure.steps.first &&
+            heading.len > 0) {
             quote_put_line(heading, out);
             (void)buf_append_str(out, ":\n\n");
         }
         rc = put_widened(w, arena, d, out);
         d->is_verbatim |= w->is_whole;
     }
-    const char *gap = w == NULL &&
-                              memchr(old->text.data + s->begin, '\n', s->end - s->begin) == NULL
-                          ? " "
-                          : "\n\n";
+    const char *gap = w == NULL && line_end(old->text, s->begin) >= s->end ? " " : "\n\n";
     for (size_t k = first; k < d->sentences_len && (!is_alone || d->cited_len > 1); k++) {
         (void)buf_printf(out, "%s[%zu]", k == first ? gap : " ", d->sentences[k].citation + 1);
     }
@@ -208,12 +207,50 @@ static enum shoal_err say_widened(const struct widened_quote *all, size_t len, s
     buf_init(&text, TEXT_BYTES_MAX);
     for (size_t i = 0; rc == SHOAL_OK && i < old.sentences_len; i++) {
         if (!is_covered(&old, i, all, len) && d->sentences_len < ANSWER_DRAFT_SENTENCES_MAX) {
-            const struct widened_quote *w = i < len && all[i].text.len > 0 ? &all[i] : NULL;
+            const struct widened_quote *w = i < len && all[i].said.end > 0 ? &all[i] : NULL;
             rc = put_quote(&old, i, w, quotes == 1, arena, d, &text);
         }
     }
     const enum shoal_err kept = buf_keep(&text, arena, &d->text);
     return rc == SHOAL_OK ? kept : rc;
+}
+
+/* --- what stays cut --------------------------------------------------------------------------- */
+
+/* Tells whether part i goes on with the listing, list or table of the part before it. */
+static bool goes_on(const struct parts *p, size_t i)
+{
+    const struct part *part = i > 0 && i < p->len ? &p->list[i] : NULL;
+    return part != NULL &&
+           (part->block == part[-1].block || (part->group == part[-1].group && part->is_separate &&
+                                              part->depth > 0 && !part[-1].is_code));
+}
+
+/* One line or one item gets no note, for that was chosen and does not look like the whole. */
+static enum shoal_err note_cut(const struct answer_search *s, struct answer_draft *d, size_t i,
+                               struct errbuf *why)
+{
+    const struct passage *p = &d->passages->list[d->sentences[i].citation];
+    const struct part_range own = parts_in(&p->parts, d->sentences[i].quote);
+    if (d->step != ANSWER_STEP_READ || d->is_verbatim || own.end < own.first + 2) {
+        return SHOAL_OK;
+    }
+    const struct part *last = &p->parts.list[own.end - 1];
+    const bool is_introduced = last->above != PART_NONE && last->above >= own.first &&
+                               last->above != last->item && p->parts.list[last->above].introduces;
+    if (!last->is_code && !(is_introduced && (last->is_row || last->depth > 0))) {
+        return SHOAL_OK;
+    }
+    struct neighbours n;
+    const enum shoal_err rc = neighbours_find(s, p, &n, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct part_range r = neighbours_locate(&n, p, d->sentences[i].quote);
+    const bool skips = p->parts.list[own.first].is_repeated && goes_on(&n.parts, r.first);
+    const struct slice note = last->is_code ? SLICE_LIT("(That is a part of a longer listing.)")
+                                            : SLICE_LIT("(That is a part of a longer list.)");
+    return skips || goes_on(&n.parts, r.end) ? answer_draft_note(d, note, s->ctx->arena) : rc;
 }
 
 enum shoal_err answer_procedure(const struct answer_search *s, struct answer_draft *d,
@@ -227,7 +264,11 @@ enum shoal_err answer_procedure(const struct answer_search *s, struct answer_dra
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
         rc = widen(s, d, i, kind, &all[i], why);
-        is_any = is_any || all[i].text.len > 0;
+        is_any = is_any || all[i].said.end > 0;
     }
-    return rc == SHOAL_OK && is_any ? say_widened(all, len, s->ctx->arena, d) : rc;
+    rc = rc == SHOAL_OK && is_any ? say_widened(all, len, s->ctx->arena, d) : rc;
+    for (size_t i = 0; rc == SHOAL_OK && answer_draft_answers(d) && i < d->sentences_len; i++) {
+        rc = note_cut(s, d, i, why);
+    }
+    return rc;
 }

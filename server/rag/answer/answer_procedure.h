@@ -3,7 +3,8 @@
  *
  * All steps are quoted if the quote opens them, or if the question asks for their heading rather
  * than for the quoted step. Otherwise a quote that tells how to do something gets the rest of its
- * step, which may have the command.
+ * step, which may have the command. A note says if a listing, or a list behind its introduction, is
+ * quoted in part.
  *
  * Private to the directory. Threads: that of the answer; blocks. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_ANSWER_PROCEDURE_H

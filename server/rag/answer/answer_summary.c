@@ -110,9 +110,19 @@ static enum shoal_err read_document(const struct answer_search *s, const struct 
     struct point_id ids[PASSAGES_MAX];
     size_t len = 0;
     found->len = 0;
-    const enum shoal_err rc = documents_sample(s->collection, s->ctx, name, PASSAGES_MAX, ids, &len,
-                                               why);
-    return rc == SHOAL_OK && len > 0 ? answer_search_fetch(s, ids, len, found, why) : rc;
+    struct passages_query q = { .text = s->text,
+                                .limit = PASSAGES_MAX,
+                                .rerank = PASSAGES_RERANK_NOT };
+    const struct filter *parts[2] = { NULL, s->filter };
+    enum shoal_err rc = documents_sample(s->collection, s->ctx, name, PASSAGES_MAX, ids, &len, why);
+    if (rc != SHOAL_OK || len == 0) {
+        return rc;
+    }
+    rc = filter_has_id(ids, len, s->ctx->arena, &parts[0]);
+    rc = rc == SHOAL_OK ? filter_all(parts, 2, s->ctx->arena, &q.filter) : rc;
+    rc = rc == SHOAL_OK ? passages_find(s->gateway, s->collection, s->ctx, &q, found, why) : rc;
+    passages_sort_by_place(found);
+    return rc;
 }
 
 /* Keeps the passages that the chosen sentences stand in, and makes a point of each sentence. */
@@ -135,19 +145,12 @@ static void take_chosen(const struct summary_sentence *sentences, const size_t *
 static enum shoal_err choose_sentences(const struct answer_search *s, struct passages *found,
                                        struct answer_points *out, struct errbuf *why)
 {
-    struct summary_text texts[PASSAGES_MAX];
     struct summary_sentence sentences[SUMMARY_SENTENCES_MAX];
     struct slice plain[SUMMARY_SENTENCES_MAX];
     size_t chosen[SUMMARY_CHOSEN_MAX];
     size_t len = 0;
     size_t chosen_len = 0;
-    for (size_t i = 0; i < found->len; i++) {
-        const struct passage *p = &found->list[i];
-        texts[i] = (struct summary_text){ .section = p->section,
-                                          .text = p->text,
-                                          .context = p->context.len };
-    }
-    enum shoal_err rc = summary_list(texts, found->len, s->ctx->arena, sentences, &len);
+    enum shoal_err rc = summary_list(found->list, found->len, s->ctx->arena, sentences, &len);
     if (rc != SHOAL_OK || len == 0) {
         return rc;
     }
@@ -214,9 +217,8 @@ static enum shoal_err tell_of_each(const struct answer_search *s, struct passage
     }
     for (size_t i = 0; i < there && out->len < DOCUMENTS_TOLD_MAX; i++) {
         const struct passage p = found->list[i];
-        const struct summary_text text = { .section = p.section, .text = p.text };
         size_t len = 0;
-        rc = summary_list(&text, 1, s->ctx->arena, sentences, &len);
+        rc = summary_list(&p, 1, s->ctx->arena, sentences, &len);
         if (rc != SHOAL_OK) {
             return rc;
         }

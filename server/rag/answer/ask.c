@@ -14,17 +14,6 @@
 
 /* --- the answer ----------------------------------------------------------------------------- */
 
-static enum shoal_err wants_writer(const struct answer_run *a, bool *out)
-{
-    const struct answer_draft *d = &a->draft;
-    const bool is_verified = d->confidence >= calibration.fitted.verified_min;
-    bool is_verbatim = false;
-    const enum shoal_err rc = answer_draft_is_verbatim(d, a->ctx->arena, &is_verbatim);
-    *out = d->passages->len > 0 && !is_verbatim &&
-           (!is_verified || a->request->effort == ASK_EFFORT_THOROUGH);
-    return rc;
-}
-
 static enum shoal_err say_draft(struct answer_run *a)
 {
     const struct answer_draft *d = &a->draft;
@@ -34,7 +23,8 @@ static enum shoal_err say_draft(struct answer_run *a)
     if (d->text.len == 0 || d->confidence < a->draft_min) {
         out->abstained = true;
         out->nearest = out->passages.len > 0 ? &out->passages.list[0] : NULL;
-        return answer__say(a, SLICE_LIT(ASK_ABSTAIN_TEXT));
+        return answer__say(
+            a, slice_from_str(a->needs_calculation ? ASK_UNCALCULATED_TEXT : ASK_ABSTAIN_TEXT));
     }
     for (size_t i = 0; i < d->sentences_len; i++) {
         out->sentences[i] = d->sentences[i];
@@ -95,9 +85,8 @@ static enum shoal_err say_evidence(struct answer_run *a)
     struct buf text;
     buf_init(&text, ANSWER_BYTES_MAX);
     (void)buf_append_slice(&text, gap);
-    rc = quote_put(s.quote, a->ctx->arena, &text);
-    const enum shoal_err kept = buf_keep(&text, a->ctx->arena, &said);
-    rc = rc == SHOAL_OK ? kept : rc;
+    quote_put(&d->passages->list[s.citation].parts, s.quote, &text);
+    rc = buf_keep(&text, a->ctx->arena, &said);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -112,9 +101,11 @@ static enum shoal_err say_evidence(struct answer_run *a)
 
 static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
 {
-    bool is_wanted = false;
-    enum shoal_err rc = wants_writer(a, &is_wanted);
-    if (rc == SHOAL_OK && is_wanted && a->has_writer) {
+    const struct answer_draft *d = &a->draft;
+    enum shoal_err rc = SHOAL_OK;
+    if (a->has_writer && d->passages->len > 0 && !answer_draft_is_verbatim(d) &&
+        (d->confidence < calibration.fitted.verified_min ||
+         a->request->effort == ASK_EFFORT_THOROUGH)) {
         rc = answer__write_in_turn(a, why);
         a->out->step = ANSWER_STEP_WRITE;
     }

@@ -27,6 +27,9 @@
 #define ASK_QUESTION_MAX 8192
 /* This is the text of an answer that abstains. */
 #define ASK_ABSTAIN_TEXT "The documents do not say."
+#define ASK_UNCALCULATED_TEXT                                                                \
+    "I cannot calculate this from the table. Ask with the names of its columns and values, " \
+    "or use `shoal sql`."
 
 enum ask_effort {
     ASK_EFFORT_AUTO,     /* A large default generator writes unless an answer is verified. */

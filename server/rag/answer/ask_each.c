@@ -72,12 +72,8 @@ static void put_draft(struct joined_draft *j, const struct answer_draft *d)
         const struct answer_sentence *s = &d->sentences[i];
         has_citation |= put_renumbered(slice_make(d->text.data + at, s->begin - at), cited,
                                        d->cited_len, &j->text);
-        to->sentences[to->sentences_len++] = (struct answer_sentence){
-            .begin = j->text.len,
-            .end = j->text.len + s->end - s->begin,
-            .citation = cited[s->citation],
-            .quote = s->quote,
-        };
+        (void)answer_draft_add(to, &d->passages->list[s->citation], s->quote, j->text.len,
+                               j->text.len + s->end - s->begin);
         (void)buf_append(&j->text, d->text.data + s->begin, s->end - s->begin);
         at = s->end;
     }
@@ -134,14 +130,12 @@ static enum shoal_err add_draft(struct joined_draft *j, const struct answer_run 
     if (is_said(to, d)) {
         return SHOAL_OK;
     }
-    bool is_verbatim = false;
     put_draft(j, d);
-    const enum shoal_err rc = answer_draft_is_verbatim(d, a->ctx->arena, &is_verbatim);
-    to->is_verbatim |= is_verbatim;
+    to->is_verbatim |= answer_draft_is_verbatim(d);
     to->successor = d->successor.len > 0 ? d->successor : to->successor;
     to->is_conflict |= d->is_conflict;
     to->is_unverifiable |= d->is_unverifiable;
-    return rc == SHOAL_OK ? answer_draft_note(to, d->note, a->ctx->arena) : rc;
+    return answer_draft_note(to, d->note, a->ctx->arena);
 }
 
 static enum shoal_err draft_each(struct answer_run *a, struct subquestions *all,

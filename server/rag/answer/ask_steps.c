@@ -2,7 +2,6 @@
  * a question that are tried if the first one fails. ask.h lists the steps. */
 #include "limit/budget.h"
 #include "server/models/routing/alias_plan.h"
-#include "server/rag/answer/answer_cut.h"
 #include "server/rag/answer/answer_procedure.h"
 #include "server/rag/answer/step.h"
 #include "server/rag/answer/translate.h"
@@ -254,10 +253,10 @@ enum shoal_err answer__draft(struct answer_run *a, struct slice question,
         return SHOAL_ENOMEM;
     }
     a->question = question;
+    a->needs_calculation = false;
     a->draft = (struct answer_draft){ .step = ANSWER_STEP_RETRIEVE, .passages = s.found };
     enum shoal_err rc = understand(&s, history, history_len, why);
     rc = rc == SHOAL_OK ? run_steps(&s, why) : rc;
     const struct answer_search search = step__search(&s);
-    rc = rc == SHOAL_OK ? answer_procedure(&search, &a->draft, why) : rc;
-    return rc == SHOAL_OK ? answer_cut_note(&search, &a->draft, why) : rc;
+    return rc == SHOAL_OK ? answer_procedure(&search, &a->draft, why) : rc;
 }

@@ -9,7 +9,6 @@
 #include "server/rag/retrieve/ranking.h"
 #include "text/code.h"
 #include "text/overlap.h"
-#include "text/parts.h"
 
 #include <ctype.h>
 #include <math.h>
@@ -163,11 +162,12 @@ static bool role_calculates(enum word_role role)
 static bool is_uncalculated(const struct candidates *all, const struct candidate_quote *q)
 {
     struct question_terms terms;
-    if (!parts_is_row(q->passage->text) || !terms_read(all->asking, &terms)) {
+    const struct parts *p = &q->passage->parts;
+    if (!quote_form(p, p->text).has_row || !terms_read(all->asking, &terms)) {
         return false;
     }
     return terms_where(&terms, role_calculates) != 0 ||
-           (terms_with(&terms, ROLE_SUM) != 0 && parts_is_row(q->text) &&
+           (terms_with(&terms, ROLE_SUM) != 0 && quote_form(p, q->text).has_row &&
             terms_read(q->text, &terms) && terms_with(&terms, ROLE_SUM) == 0);
 }
 
@@ -179,7 +179,6 @@ static enum shoal_err describe(const struct candidates *all, struct answer_candi
     struct slice whole;
     struct words whole_words;
     bool has_kind = false;
-    bool is_prose = false;
     bool is_unfit = false;
     enum shoal_err rc = join(c, SCOPE_SAID, arena, &said);
     rc = rc == SHOAL_OK ? join(c, SCOPE_HEADED, arena, &headed) : rc;
@@ -187,7 +186,7 @@ static enum shoal_err describe(const struct candidates *all, struct answer_candi
     rc = rc == SHOAL_OK ? join(c, SCOPE_PASSAGE, arena, &whole) : rc;
     rc = rc == SHOAL_OK ? words_of(whole, arena, &whole_words) : rc;
     rc = rc == SHOAL_OK ? answer_kind_is_in(all->kind, &all->asked, said, arena, &has_kind) : rc;
-    rc = rc == SHOAL_OK ? quote_is_prose(c->quotes[0].text, arena, &is_prose) : rc;
+    const bool is_prose = quote_form(&c->quotes[0].passage->parts, c->quotes[0].text).is_prose;
     float *f = c->features;
     rc = rc == SHOAL_OK ? measure_rest(all, c->quotes[0].passage, headed, &f[FEATURE_REST_OVERLAP])
                         : rc;
@@ -272,20 +271,15 @@ const struct answer_candidate *candidates_best(const struct candidates *all)
 
 /* Prose is said as it stands. Anything else is shown as a quote, which keeps its lines. Before a
  * row stand the reader's words if it is sure of them, for a row says many things. */
-static enum shoal_err put_quote(const struct answer_candidate *c, const struct candidate_quote *q,
-                                bool has_lines, struct arena *arena, struct buf *out)
+static void put_quote(const struct answer_candidate *c, const struct candidate_quote *q,
+                      struct quote_form f, struct buf *out)
 {
-    bool is_prose = false;
-    const enum shoal_err rc = quote_is_prose(q->text, arena, &is_prose);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
     /* The number of a clause would read like the answer in "No. 3. Members pay nothing." */
     const bool is_numbered = c->opening != NULL && isdigit((unsigned char)q->text.data[0]);
-    const bool is_sentence = !has_lines && ((is_prose && !is_numbered) || c->quotes_len > 1);
-    const bool says_words = !is_sentence && !has_lines && parts_is_row(q->text) &&
-                            c->opening == NULL && c->words.len > 0 && c->words.len < q->text.len &&
-                            c->score > 0 && c->confidence >= calibration.fitted.verified_min;
+    const bool is_sentence = !f.has_lines && ((f.is_prose && !is_numbered) || c->quotes_len > 1);
+    const bool says_words = !is_sentence && !f.has_lines && f.has_row && c->opening == NULL &&
+                            c->words.len > 0 && c->words.len < q->text.len && c->score > 0 &&
+                            c->confidence >= calibration.fitted.verified_min;
     const struct slice before = q->heading.len > 0 || !says_words ? q->heading : c->words;
     if (before.len > 0) {
         quote_put_line(before, out);
@@ -296,10 +290,9 @@ static enum shoal_err put_quote(const struct answer_candidate *c, const struct c
     }
     if (is_sentence) {
         quote_put_line(q->text, out);
-        return out->failed;
+    } else {
+        (c->quotes_len > 1 ? quote_put_lines : quote_put)(&q->passage->parts, q->text, out);
     }
-    return c->quotes_len > 1 ? quote_put_lines(q->text, arena, out)
-                             : quote_put(q->text, arena, out);
 }
 
 enum shoal_err candidate_draft(const struct answer_candidate *c, const struct passages *found,
@@ -307,22 +300,20 @@ enum shoal_err candidate_draft(const struct answer_candidate *c, const struct pa
 {
     struct buf text;
     bool is_block = false;
-    enum shoal_err rc = answer_draft_init(out, c->step, found, arena);
+    const enum shoal_err rc = answer_draft_init(out, c->step, found, arena);
     buf_init(&text, TEXT_BYTES_MAX);
     for (size_t i = 0; rc == SHOAL_OK && i < c->quotes_len; i++) {
         const struct candidate_quote *q = &c->quotes[i];
-        const size_t cited = answer_draft_cite(out, q->passage, q->text);
         const bool follows_block = is_block;
-        rc = quote_has_lines(q->text, arena, &is_block);
+        const struct quote_form form = quote_form(&q->passage->parts, q->text);
+        is_block = form.has_lines;
         (void)buf_append_str(&text, i == 0 ? "" : is_block || follows_block ? "\n\n" : " ");
         const size_t begin = text.len;
         if (i == 0 && c->opening != NULL && !line_begins(q->text, c->opening)) {
             (void)buf_printf(&text, "%s ", c->opening);
         }
-        rc = rc == SHOAL_OK ? put_quote(c, q, is_block, arena, &text) : rc;
-        out->sentences[out->sentences_len++] = (struct answer_sentence){
-            .begin = begin, .end = text.len, .citation = cited, .quote = q->text
-        };
+        put_quote(c, q, form, &text);
+        const size_t cited = answer_draft_add(out, q->passage, q->text, begin, text.len);
         if (c->quotes_len > 1) {
             (void)buf_printf(&text, "%s[%zu]", is_block ? "\n\n" : " ", cited + 1);
         }
@@ -334,11 +325,7 @@ enum shoal_err candidate_draft(const struct answer_candidate *c, const struct pa
     if (c->opening != NULL && c->confidence < calibration_unverified_max()) {
         out->note = SLICE_LIT("(That is a guess; judge by the sentence.)");
     }
-    if (rc != SHOAL_OK) {
-        buf_release(&text);
-        return rc;
-    }
-    return buf_keep(&text, arena, &out->text);
+    return rc == SHOAL_OK ? buf_keep(&text, arena, &out->text) : rc;
 }
 
 enum shoal_err candidates_trace(const struct candidates *all, struct trace_step *out)

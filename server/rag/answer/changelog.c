@@ -7,8 +7,6 @@
 
 #include <ctype.h>
 
-#define PARTS_MAX 256
-
 static bool has_word(struct slice text, const char *word)
 {
     for (size_t at = 0; at < text.len; at++) {
@@ -82,6 +80,15 @@ static struct release release_of_section(const struct passage *p)
     return found;
 }
 
+bool changelog_has(const struct passage *p, uint64_t version)
+{
+    bool has = release_of_section(p).version == version;
+    for (size_t i = 0; i < p->parts.len; i++) {
+        has |= p->parts.list[i].is_line && changelog_version(parts_text(&p->parts, i)) == version;
+    }
+    return has;
+}
+
 struct release changelog_release_of(const struct passage *p, const struct snippet *s)
 {
     const struct slice above[] = { s->heading, s->outer };
@@ -96,52 +103,31 @@ struct release changelog_release_of(const struct passage *p, const struct snippe
     return release_of_section(p);
 }
 
-static bool begins_change(const struct parts *p, size_t i)
-{
-    const struct part *part = &p->list[i];
-    const bool begins_block = i == 0 || part[-1].block != part->block;
-    return !part->is_line && !part->is_code && !parts_announces(p, i) &&
-           (part->is_separate || begins_block);
-}
-
-/* A passage repeats the end of the one before, which `end` tells. */
-static void add_changes(const struct passage *p, const struct parts *parts, uint64_t end,
-                        struct release *under, struct changelog_entry *out, size_t *len)
-{
-    for (size_t i = 0; i < parts->len; i++) {
-        const struct slice text = parts_text(parts, i);
-        const size_t at = parts->list[i].begin;
-        if (parts->list[i].is_line && changelog_version(text) > 0) {
-            *under = (struct release){ changelog_version(text), text };
-        }
-        const bool is_new = at >= p->context.len && p->begin + (at - p->context.len) >= end;
-        if (under->version > 0 && is_new && begins_change(parts, i)) {
-            out[(*len)++] = (struct changelog_entry){ *under, p, focus_paragraph(parts, i) };
-        }
-    }
-}
-
 enum shoal_err changelog_list(const struct passage *passages, size_t len, struct arena *arena,
                               struct changelog_entry **out, size_t *out_len)
 {
-    struct parts *parts = arena_array(arena, len, sizeof(*parts));
-    enum shoal_err rc = parts == NULL ? SHOAL_ENOMEM : SHOAL_OK;
-    size_t most = 0;
-    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
-        rc = parts_of(passages[i].text, PARTS_MAX, arena, &parts[i]);
-        most += parts[i].len;
-    }
-    *out = rc == SHOAL_OK ? arena_array(arena, most, sizeof(**out)) : NULL;
-    *out_len = 0;
-    if (*out == NULL) {
-        return SHOAL_ENOMEM;
-    }
     struct release under = { .version = 0 };
-    for (size_t i = 0; i < len; i++) {
+    *out = arena_alloc(arena, len * PASSAGE_PARTS_MAX * sizeof(**out));
+    *out_len = 0;
+    for (const struct passage *p = passages; *out != NULL && p < passages + len; p++) {
         /* Plain text may have no sections, and then a release goes on in the next passage. */
-        under = passages[i].section.len > 0 ? release_of_section(&passages[i]) : under;
-        add_changes(&passages[i], &parts[i], i == 0 ? 0 : passages[i - 1].end, &under, *out,
-                    out_len);
+        under = p->section.len > 0 ? release_of_section(p) : under;
+        for (size_t i = 0; i < p->parts.len; i++) {
+            const struct part *part = &p->parts.list[i];
+            const struct slice text = parts_text(&p->parts, i);
+            if (part->is_line && changelog_version(text) > 0) {
+                under = (struct release){ changelog_version(text), text };
+            }
+            /* A passage repeats the end of the one before. */
+            const bool is_new = !part->is_repeated &&
+                                (p == passages ||
+                                 p->begin + part->begin >= p[-1].end + p->context.len);
+            if (under.version > 0 && is_new && part->opens && !part->is_line && !part->is_code &&
+                !part->announces) {
+                (*out)[(*out_len)++] = (struct changelog_entry){ under, p,
+                                                                 focus_paragraph(&p->parts, i) };
+            }
+        }
     }
-    return SHOAL_OK;
+    return *out == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }

@@ -34,6 +34,8 @@ struct changelog_entry {
 };
 
 bool changelog_is(const struct passage *p);
+/* Tells whether the passage stands under this version, or has it as a heading. */
+bool changelog_has(const struct passage *p, uint64_t version);
 /* Reads the version that the text has as its first or second word: "2.4", "Version 2.4.0" or
  * "[v2.4.0]". Returns 0 if there is none. */
 uint64_t changelog_version(struct slice text);

@@ -2,8 +2,6 @@
 
 #include "server/rag/answer/question.h"
 
-#include <ctype.h>
-
 #define ADDED_MAX 2
 #define REPEAT_BYTES 40 /* A quote repeats another if that has so much of its beginning. */
 
@@ -35,22 +33,17 @@ static bool repeats(struct slice a, struct slice b)
            memmem(b.data, b.len, a.data, a.len < REPEAT_BYTES ? a.len : REPEAT_BYTES) != NULL;
 }
 
-/* Widens *to by the other quote, if they overlap or have only blanks between them. */
+/* Widens *to by the other quote, if they overlap or touch. */
 static bool merge(struct candidate_quote *to, const struct candidate_quote *other)
 {
-    if (to->passage != other->passage) {
+    const struct parts *p = &to->passage->parts;
+    const struct part_range a = parts_in(p, to->text);
+    const struct part_range b = parts_in(p, other->text);
+    const size_t end = a.end > b.end ? a.end : b.end;
+    if (to->passage != other->passage || end == 0 || a.first > b.end || b.first > a.end) {
         return false;
     }
-    const struct slice first = to->text.data <= other->text.data ? to->text : other->text;
-    const struct slice second = to->text.data <= other->text.data ? other->text : to->text;
-    const char *end = first.data + first.len;
-    for (const char *at = end; at < second.data; at++) {
-        if (!isspace((unsigned char)*at)) {
-            return false;
-        }
-    }
-    end = second.data + second.len > end ? second.data + second.len : end;
-    to->text = slice_make(first.data, (size_t)(end - first.data));
+    to->text = parts_span(p, a.first < b.first ? a.first : b.first, end - 1);
     return true;
 }
 

@@ -1,8 +1,5 @@
 #include "server/rag/answer/draft.h"
 
-#include "base/buf.h"
-#include "server/rag/answer/quote.h"
-
 enum shoal_err answer_draft_init(struct answer_draft *d, enum answer_step step,
                                  const struct passages *found, struct arena *arena)
 {
@@ -23,22 +20,31 @@ size_t answer_draft_cite(struct answer_draft *d, const struct passage *p, struct
     return cited;
 }
 
+size_t answer_draft_add(struct answer_draft *d, const struct passage *p, struct slice quote,
+                        size_t begin, size_t end)
+{
+    const size_t cited = answer_draft_cite(d, p, quote);
+    d->sentences[d->sentences_len++] =
+        (struct answer_sentence){ .begin = begin, .end = end, .citation = cited, .quote = quote };
+    return cited;
+}
+
 bool answer_draft_answers(const struct answer_draft *d)
 {
     return d->text.len > 0 && d->confidence >= calibration.fitted.answer_min;
 }
 
-/* Steps and commands are never put into a model's words, nor is what has been calculated. */
-enum shoal_err answer_draft_is_verbatim(const struct answer_draft *d, struct arena *arena,
-                                        bool *out)
+struct quote_form answer_draft_form(const struct answer_draft *d, const struct answer_sentence *s)
 {
-    bool has_code = false;
-    const enum shoal_err rc = d->sentences_len == 0
-                                  ? SHOAL_OK
-                                  : quote_has_code(d->sentences[0].quote, arena, &has_code);
+    return quote_form(&d->passages->list[s->citation].parts, s->quote);
+}
+
+/* Steps and commands are never put into a model's words, nor is what has been calculated. */
+bool answer_draft_is_verbatim(const struct answer_draft *d)
+{
+    const bool has_code = d->sentences_len > 0 && answer_draft_form(d, d->sentences).has_code;
     const bool is_exact = d->is_verbatim || has_code || d->step == ANSWER_STEP_COMPUTE;
-    *out = d->step == ANSWER_STEP_FILES || (is_exact && answer_draft_answers(d));
-    return rc;
+    return d->step == ANSWER_STEP_FILES || (is_exact && answer_draft_answers(d));
 }
 
 enum shoal_err answer_draft_note(struct answer_draft *d, struct slice text, struct arena *arena)

@@ -5,6 +5,7 @@
 #define SHOAL_SERVER_RAG_ANSWER_DRAFT_H
 
 #include "server/rag/answer/answer.h"
+#include "server/rag/answer/quote.h"
 
 #define ANSWER_DRAFT_SENTENCES_MAX 64
 
@@ -32,11 +33,15 @@ SHOAL_MUST_CHECK enum shoal_err answer_draft_init(struct answer_draft *d, enum a
                                                   struct arena *arena);
 /* Puts the passage among the cited ones, and returns its index. A passage keeps its first quote. */
 size_t answer_draft_cite(struct answer_draft *d, const struct passage *p, struct slice quote);
+/* Cites it for a new sentence, which is bytes [begin, end) of the text. There must be room. */
+size_t answer_draft_add(struct answer_draft *d, const struct passage *p, struct slice quote,
+                        size_t begin, size_t end);
 /* Tells whether it has the confidence that an answer needs. */
 bool answer_draft_answers(const struct answer_draft *d);
-/* Tells whether no language model may put it into other words. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err answer_draft_is_verbatim(const struct answer_draft *d,
-                                                         struct arena *arena, bool *out);
+/* Tells whether no language model may put it into other words. */
+bool answer_draft_is_verbatim(const struct answer_draft *d);
+/* Describes the quote of a sentence that cites one of its passages. */
+struct quote_form answer_draft_form(const struct answer_draft *d, const struct answer_sentence *s);
 /* Adds a text to its note, unless that has it. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err answer_draft_note(struct answer_draft *d, struct slice text,
                                                   struct arena *arena);

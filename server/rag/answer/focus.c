@@ -1,7 +1,6 @@
 #include "server/rag/answer/focus.h"
 
 #include "server/rag/answer/phrase.h"
-#include "server/rag/answer/quote.h"
 #include "server/rag/calibration.h"
 
 #define PROSE_BYTES_MAX 560 /* A quote does not grow by further sentences beyond this. */
@@ -24,44 +23,16 @@ bool focus_leans_back(struct slice sentence)
     return phrase__opens(leaning, sentence);
 }
 
-/* Whether part i + 1 goes on with the paragraph or the item of part i. */
-static bool goes_on(const struct parts *p, size_t i)
-{
-    return i + 1 < p->len && p->list[i].block == p->list[i + 1].block &&
-           !p->list[i + 1].is_separate;
-}
-
-static bool shares_line(const struct parts *p, size_t i)
-{
-    return goes_on(p, i) && memchr(p->text.data + p->list[i].end, '\n',
-                                   p->list[i + 1].begin - p->list[i].end) == NULL;
-}
-
-/* Returns the part that begins the line of part i. Where that is a further paragraph of an item, it
- * returns the part that begins the item. */
-static size_t find_head(const struct parts *p, size_t i)
-{
-    while (i > 0 && shares_line(p, i - 1)) {
-        i--;
-    }
-    const size_t indent = p->list[i].is_separate ? 0 : parts_indent(p, i);
-    for (size_t k = i; indent > 0 && k-- > 0;) {
-        if ((k == 0 || !shares_line(p, k - 1)) && parts_indent(p, k) < indent) {
-            return p->list[k].is_separate ? k : i;
-        }
-    }
-    return i;
-}
-
 /* "Default: 5." says nothing without the option that its item begins with. */
 static void add_rest_of_item(const struct parts *p, size_t *first, size_t *last)
 {
-    const size_t head = find_head(p, *first);
-    if (!p->list[head].is_separate || parts_bytes(p, head, *last) > PROSE_BYTES_MAX) {
+    const size_t head = p->list[*first].is_code ? PART_NONE : p->list[*first].item;
+    if (head == PART_NONE || parts_bytes(p, head, *last) > PROSE_BYTES_MAX) {
         return;
     }
     *first = head;
-    while (shares_line(p, *last) && parts_bytes(p, head, *last + 1) <= PROSE_BYTES_MAX) {
+    while (*last < parts_paragraph_last(p, *last) &&
+           parts_bytes(p, head, *last + 1) <= PROSE_BYTES_MAX) {
         ++*last;
     }
 }
@@ -85,19 +56,12 @@ static size_t last_step(const struct parts *p, size_t first, size_t last)
     return last;
 }
 
-/* The first line of code keeps its indent, as the others do. */
-static struct slice text_of(const struct parts *p, size_t first, size_t last)
-{
-    const size_t indent = p->list[first].is_code ? parts_indent(p, first) : 0;
-    return slice_make(parts_text(p, first).data - indent, indent + parts_bytes(p, first, last));
-}
-
 /* Returns parts first..last with what a colon announces, as far as there is room for it. A listing
  * is of no use in part, so it is taken whole. With `wants_listing` it needs no colon. */
 static struct slice with_introduced(const struct parts *p, size_t first, size_t last,
                                     bool wants_listing)
 {
-    while (parts_announces(p, last) || (wants_listing && p->list[last].introduces)) {
+    while (p->list[last].announces || (wants_listing && p->list[last].introduces)) {
         const size_t end = parts_block_end(p, last + 1);
         while (last + 1 < end &&
                (p->list[last + 1].is_code || parts_bytes(p, first, last + 1) <= FOCUS_BYTES_MAX)) {
@@ -107,14 +71,7 @@ static struct slice with_introduced(const struct parts *p, size_t first, size_t 
             break;
         }
     }
-    return text_of(p, first, last);
-}
-
-/* Whether part i + 1 is the next line of code behind part i. */
-static bool is_next_line(const struct parts *p, size_t i)
-{
-    return goes_on(p, i) && memmem(p->text.data + p->list[i].end,
-                                   p->list[i + 1].begin - p->list[i].end, "\n\n", 2) == NULL;
+    return parts_span(p, first, last);
 }
 
 /* Returns the listing of part i with its introduction. A long one, such as a sample of all
@@ -122,26 +79,23 @@ static bool is_next_line(const struct parts *p, size_t i)
 static struct slice listing_around(const struct parts *p, size_t i)
 {
     size_t first = i;
-    size_t last = parts_block_end(p, i) - 1;
-    while (first > 0 && goes_on(p, first - 1)) {
+    const size_t last = parts_block_end(p, i) - 1;
+    while (first > 0 && p->list[first - 1].is_code) {
         first--;
     }
     if (parts_bytes(p, first, last) <= FOCUS_BYTES_MAX) {
-        return text_of(p, first - (first > 0 && p->list[first - 1].introduces), last);
+        return parts_span(p, first - (first > 0 && p->list[first - 1].introduces), last);
     }
-    for (first = i; first > 0 && is_next_line(p, first - 1);) {
-        first--;
+    while (i > first && !p->list[i].opens) {
+        i--;
     }
-    for (last = i; is_next_line(p, last);) {
-        last++;
-    }
-    return text_of(p, first, last);
+    return parts_span(p, i, parts_paragraph_last(p, i));
 }
 
 /* Whether parts i and i + 1 are sentences of one paragraph. */
 static bool are_prose(const struct parts *p, size_t i)
 {
-    return goes_on(p, i) && !p->list[i].is_separate;
+    return i < parts_paragraph_last(p, i) && !p->list[i].is_separate;
 }
 
 static bool wants_previous(const struct parts *p, size_t first, size_t last, const bool *is_likely)
@@ -164,16 +118,16 @@ struct slice focus_on(const struct parts *p, size_t i, enum answer_kind kind, co
         return listing_around(p, i);
     }
     add_rest_of_item(p, &first, &last);
-    const bool is_step = (p->list[first].is_separate || !quote_ends_sentence(parts_text(p, i))) &&
-                         !parts_is_row(parts_text(p, i));
+    const bool is_step = (p->list[first].is_separate || !parts_has_stop(parts_text(p, i))) &&
+                         !p->list[i].is_row;
     if (is_open && is_step && above != PART_NONE && p->list[above].introduces &&
-        parts_bytes(p, above, last) <= FOCUS_BYTES_MAX) {
+        !p->list[above].is_repeated && parts_bytes(p, above, last) <= FOCUS_BYTES_MAX) {
         first = last = above;
     }
     first -= wants_previous(p, first, last, is_likely);
     while (last + 1 < p->len && !p->list[last].introduces && !p->list[last + 1].is_line &&
            !p->list[last + 1].is_code && parts_bytes(p, first, last + 1) <= PROSE_BYTES_MAX) {
-        const bool is_short = is_open && !parts_is_row(parts_text(p, first)) &&
+        const bool is_short = is_open && !p->list[first].is_row &&
                               (float)parts_bytes(p, first, last) <
                                   calibration.reading.open_bytes_min;
         if (!is_short && (is_likely == NULL || !are_prose(p, last) || !is_likely[last + 1])) {
@@ -195,9 +149,5 @@ struct slice focus_alone(const struct parts *p, size_t i)
 
 struct slice focus_paragraph(const struct parts *p, size_t i)
 {
-    size_t last = i;
-    while (goes_on(p, last)) {
-        last++;
-    }
-    return with_introduced(p, i, last, false);
+    return with_introduced(p, i, parts_paragraph_last(p, i), false);
 }

@@ -4,7 +4,6 @@
 #include "server/rag/answer/read.h"
 #include "server/rag/retrieve/ranking.h"
 #include "text/overlap.h"
-#include "text/parts.h"
 
 #include <ctype.h>
 #include <math.h>
@@ -13,7 +12,6 @@
 #define SECONDS_FOUND 6
 #define POOL_MAX 14
 #define COMMON_TITLE_PASSAGES 3
-#define PARTS_MAX 64
 #define TEXT_BYTES_MAX (1u << 18)
 #define QUESTION_WORDS_MIN 3 /* A question with fewer that tell something has no two steps. */
 
@@ -213,42 +211,30 @@ static enum shoal_err choose_link(const struct hop *h, struct hop_link *out)
 
 /* --- the answer ------------------------------------------------------------------------------- */
 
-/* Finds the sentence of the passage that has byte `at`. With NULL it finds the one that has most of
- * the question, and of equal ones the first, which tells what its document is about. */
-static enum shoal_err find_sentence(const struct candidates *all, const char *at,
-                                    struct candidate_quote *q)
-{
-    const struct passage *p = q->passage;
-    struct overlap_text texts[PARTS_MAX];
-    float overlap[PARTS_MAX];
-    struct parts parts;
-    size_t best = 0;
-    q->text = p->text;
-    enum shoal_err rc = parts_of(p->text, PARTS_MAX, all->ctx->arena, &parts);
-    if (rc != SHOAL_OK || parts.len == 0) {
-        return rc;
-    }
-    for (size_t i = 0; i < parts.len; i++) {
-        texts[i] = (struct overlap_text){ { parts_text(&parts, i) } };
-    }
-    rc = overlap_measure(all->question, texts, parts.len, all->ctx->arena, overlap, NULL);
-    for (size_t i = 0; rc == SHOAL_OK && i < parts.len; i++) {
-        const bool is_better = at != NULL ? texts[i].parts[0].data <= at
-                                          : overlap[i] > overlap[best];
-        best = is_better ? i : best;
-    }
-    if (parts.list[best].is_heading) {
-        q->heading = parts_text(&parts, best++);
-    }
-    q->text = focus_alone(&parts, best);
-    return rc;
-}
-
+/* Quotes the sentence of the passage that has byte `at`. With NULL it takes the one that has most
+ * of the question, and of equal ones the first, which tells what its document is about. */
 static enum shoal_err add_quote(const struct candidates *all, const struct passage *p,
                                 const char *at, struct answer_candidate *c)
 {
     struct candidate_quote q = { .passage = p };
-    const enum shoal_err rc = find_sentence(all, at, &q);
+    struct overlap_text texts[PASSAGE_PARTS_MAX];
+    float overlap[PASSAGE_PARTS_MAX];
+    size_t best = 0;
+    for (size_t i = 0; i < p->parts.len; i++) {
+        texts[i] = (struct overlap_text){ { parts_text(&p->parts, i) } };
+    }
+    const enum shoal_err rc = overlap_measure(all->question, texts, p->parts.len, all->ctx->arena,
+                                              overlap, NULL);
+    if (rc != SHOAL_OK || p->parts.len == 0) {
+        return rc;
+    }
+    for (size_t i = 0; i < p->parts.len; i++) {
+        best = (at != NULL ? texts[i].parts[0].data <= at : overlap[i] > overlap[best]) ? i : best;
+    }
+    if (p->parts.list[best].is_heading) {
+        q.heading = parts_text(&p->parts, best++);
+    }
+    q.text = focus_alone(&p->parts, best);
     for (size_t i = 0; i < c->quotes_len; i++) {
         if (slice_equal(c->quotes[i].text, q.text)) {
             return rc;

@@ -1,76 +1,106 @@
 #include "server/rag/answer/listing.h"
 
+#include "base/scan.h"
 #include "server/rag/answer/phrase.h"
-#include "server/rag/answer/procedure.h"
-#include "server/rag/answer/quote.h"
 #include "server/rag/compute/terms.h"
-#include "text/parts.h"
+#include "text/heading_path.h"
 #include "text/words.h"
 
-#include <string.h>
-#include <strings.h>
-
-#define PARTS_MAX 256
+#define LISTS_MAX ((size_t)PASSAGES_MAX * 24)
 #define WORD_BYTES_MIN 3
 #define NEGATION_WORDS_MAX 3 /* In a document, "not" denies so many words behind it. */
 
 static const char conjunctions[] = "and|or|nor|und|oder|et|ou|ni|y|o";
 
-static bool is_of_kind(const struct parts *p, size_t i, enum listing_kind kind)
+/* Returns the kind of list in which the part begins an item, or LISTING_KINDS. */
+static enum listing_kind kind_of(const struct parts *p, size_t i)
 {
-    if (kind == LISTING_HEADINGS) {
-        return p->list[i].is_heading;
+    const struct part *part = &p->list[i];
+    if (part->is_repeated || part->is_code || !(part->opens || part->is_heading)) {
+        return LISTING_KINDS;
     }
-    if (kind == LISTING_PARAGRAPHS) {
-        return !p->list[i].is_separate && !p->list[i].is_line && !p->list[i].is_code &&
-               !parts_announces(p, i) && (i == 0 || p->list[i - 1].block != p->list[i].block) &&
-               quote_ends_sentence(parts_text(p, i));
+    if (part->is_separate || part->is_heading) {
+        return part->is_heading ? LISTING_HEADINGS : part->is_row ? LISTING_ROWS : LISTING_ITEMS;
     }
-    return p->list[i].is_separate && parts_is_row(parts_text(p, i)) == (kind == LISTING_ROWS);
+    return !part->is_line && !part->announces && parts_has_stop(parts_text(p, i))
+               ? LISTING_PARAGRAPHS
+               : LISTING_KINDS;
 }
 
-bool listing_counts_on(struct slice item, struct slice next)
+/* Items are of one list if they lie in one block, count on, or stand under the same words. A
+ * passage that begins within a list has those as its context. */
+static bool goes_on(const struct found_list *list, const struct found_list *next)
 {
-    const unsigned number = procedure_step_number(item);
-    return number > 0 && procedure_step_number(next) == number + 1;
+    const struct list_item *last = &list->items[list->len - 1];
+    const struct list_item *item = next->items;
+    const struct passage *p = item->passage;
+    if (list->kind != next->kind || !passages_share_document(last->passage, p) ||
+        !slice_equal(list->section, next->section)) {
+        return false;
+    }
+    if (slice_equal(list->above, next->above) || list->kind > LISTING_ROWS) {
+        return slice_equal(list->above, next->above);
+    }
+    const bool is_cut = p->context.len > 0 && (item->part->above == PART_NONE ||
+                                               p->parts.list[item->part->above].is_repeated);
+    return (last->passage == p && last->part->group == item->part->group) ||
+           (last->part->number > 0 && last->part->number + 1 == item->part->number) ||
+           (is_cut &&
+            memmem(p->context.data, p->context.len, list->above.data, list->above.len) != NULL);
 }
 
-enum shoal_err listing_find(struct slice text, enum listing_kind kind, size_t max,
-                            struct arena *arena, struct listing *out, size_t *len)
+/* `next` has one item. A passage may begin with the last item of the one before. */
+static enum shoal_err add(struct found_list next, struct arena *arena, struct found_list *lists,
+                          size_t *len)
 {
-    struct parts parts;
-    *len = 0;
-    const enum shoal_err rc = parts_of(text, PARTS_MAX, arena, &parts);
-    if (rc != SHOAL_OK) {
-        return rc;
+    size_t at = *len;
+    while (at > 0 && !goes_on(&lists[at - 1], &next)) {
+        at--;
     }
-    struct slice *items = arena_array(arena, parts.len + 1, sizeof(*items));
-    if (items == NULL) {
-        return SHOAL_ENOMEM;
+    if (at == 0 && *len < LISTS_MAX) {
+        lists[*len] = next;
+        at = ++*len;
+    } else if (at == 0 ||
+               slice_equal(lists[at - 1].items[lists[at - 1].len - 1].text, next.items->text)) {
+        return SHOAL_OK;
     }
-    const struct part *last = NULL; /* the item before, unless a paragraph has ended its list */
-    for (size_t i = 0; i < parts.len; i++) {
-        const struct part *part = &parts.list[i];
-        if (!is_of_kind(&parts, i, kind)) {
-            const bool is_between = last != NULL && last->block != part->block;
-            last = is_between && kind != LISTING_HEADINGS ? NULL : last;
-            continue;
+    struct found_list *list = &lists[at - 1];
+    if ((list->len & (list->len + 1)) == 0) {
+        void *larger = arena_array(arena, 2 * list->len + 1, sizeof(*list->items));
+        if (larger == NULL) {
+            return SHOAL_ENOMEM;
         }
-        const bool counts_on = *len > 0 && listing_counts_on(items[-1], parts_text(&parts, i));
-        if (!counts_on && (last == NULL || last->above != part->above)) {
-            if (*len == max) {
-                break;
-            }
-            out[(*len)++] = (struct listing){ .items = items };
-            if (part->above != PART_NONE) {
-                out[*len - 1].above = parts_text(&parts, part->above);
-            }
-        }
-        *items++ = parts_text(&parts, i);
-        out[*len - 1].items_len++;
-        last = part;
+        list->items = memcpy(larger, list->items, list->len * sizeof(*list->items));
     }
+    list->items[list->len++] = *next.items;
     return SHOAL_OK;
+}
+
+/* A passage takes in the short sections that follow its own, so their headings are its siblings. */
+enum shoal_err listing_find(struct passages *all, struct arena *arena, struct found_list **out,
+                            size_t *len)
+{
+    *out = arena_array(arena, LISTS_MAX, sizeof(**out));
+    *len = 0;
+    enum shoal_err rc = *out == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    passages_sort_by_place(all);
+    for (const struct passage *p = all->list; rc == SHOAL_OK && p < all->list + all->len; p++) {
+        struct list_item item = { passage_heading(p, NULL), p, NULL };
+        struct slice parent = p->section;
+        if (item.text.len < p->section.len && p->parts.len > 0) {
+            parent.len -= item.text.len + HEADING_PATH_SEPARATOR_LEN;
+            rc = add((struct found_list){ LISTING_HEADINGS, parent, .items = &item }, arena, *out,
+                     len);
+        }
+        for (size_t i = 0; rc == SHOAL_OK && i < p->parts.len; i++) {
+            struct found_list next = { kind_of(&p->parts, i), .items = &item };
+            item = (struct list_item){ parts_text(&p->parts, i), p, &p->parts.list[i] };
+            next.section = next.kind == LISTING_HEADINGS ? parent : p->section;
+            next.above = parts_text(&p->parts, item.part->above);
+            rc = next.kind == LISTING_KINDS ? SHOAL_OK : add(next, arena, *out, len);
+        }
+    }
+    return rc;
 }
 
 /* Does the word tell what is meant? Not "types" of "file types", nor "de" and "in". */
@@ -80,12 +110,7 @@ static bool tells(struct slice subject, const struct word *w)
                                            "sorts",   "arten",   "typen", "tipos", "method",
                                            "methods", "entries", "items" };
     const struct slice word = slice_make(subject.data + w->begin, w->end - w->begin);
-    bool is_general = word.len < WORD_BYTES_MIN;
-    for (size_t i = 0; i < sizeof(general) / sizeof(general[0]) && !is_general; i++) {
-        is_general = strlen(general[i]) == word.len &&
-                     strncasecmp(word.data, general[i], word.len) == 0;
-    }
-    return w->content && !is_general;
+    return w->content && word.len >= WORD_BYTES_MIN && !WORD_IS_AMONG(word, general);
 }
 
 enum shoal_err listing_share(struct slice subject, struct slice text, struct arena *arena,

@@ -1,17 +1,12 @@
-/* Listing: the lists of a text, each with what introduces it.
+/* Listing: the lists of some passages, and how well they and their items fit a question. Rows,
+ * paragraphs, and headings under one heading are lists too.
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_LISTING_H
 #define SHOAL_SERVER_RAG_ANSWER_LISTING_H
 
-#include "base/arena.h"
-#include "base/err.h"
-#include "base/slice.h"
+#include "server/rag/retrieve/passages.h"
 
-#include <stdbool.h>
-#include <stddef.h>
-
-/* What a list consists of. An item of several sentences is told by its first one. */
 enum listing_kind {
     LISTING_ITEMS,
     LISTING_ROWS,
@@ -20,21 +15,25 @@ enum listing_kind {
     LISTING_KINDS
 };
 
-/* Everything is a slice of the text. */
-struct listing {
-    struct slice above; /* the sentence or the heading that it stands under; empty: none */
-    struct slice *items;
-    size_t items_len;
+struct list_item {
+    struct slice text; /* its first sentence */
+    const struct passage *passage;
+    const struct part *part; /* NULL: it is the passage's heading, which its text does not have */
 };
 
-/* At most `max` of them, in order. A single item is one too: the others may be in the text before
- * or behind. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err listing_find(struct slice text, enum listing_kind kind, size_t max,
-                                             struct arena *arena, struct listing *out, size_t *len);
+struct found_list {
+    enum listing_kind kind;
+    struct slice section;
+    struct slice above;      /* the sentence or the heading that it stands under; empty: none */
+    struct list_item *items; /* in the order of the document; at least one */
+    size_t len;
+    size_t unwanted_len; /* So many further ones have been taken out. */
+};
 
-/* Tells whether two items have numbers, of which the second is the next. Such items are of one
- * list, whatever stands between them. */
-bool listing_counts_on(struct slice item, struct slice next);
+/* Sorts the passages by their places. The lists lie in the arena, and point into the passages.
+ * SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err listing_find(struct passages *all, struct arena *arena,
+                                             struct found_list **out, size_t *len);
 
 /* How much of the subject a text has, 0 to 1. Of "file types" it is "file" alone, since a list of
  * them may as well say "kinds of files". SHOAL_ENOMEM. */

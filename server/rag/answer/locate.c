@@ -63,14 +63,12 @@ enum shoal_err locate_answer(const struct candidates *all, struct located *list,
 void locate_describe(const struct located *list, size_t len, size_t own, struct slice quote,
                      float features[FEATURES_LEN])
 {
-    const size_t begin = (size_t)(quote.data - list[own].parts->text.data);
+    const struct part_range quoted = parts_in(list[own].parts, quote);
     float in_quote = 0;
     float in_all = 0;
     for (size_t k = 0; k < len; k++) {
         for (size_t i = 0; i < list[k].parts->len; i++) {
-            const struct part *part = &list[k].parts->list[i];
-            const bool is_quoted = k == own && part->end > begin && part->begin < begin + quote.len;
-            in_quote += is_quoted ? list[k].odds[i] : 0;
+            in_quote += k == own && i >= quoted.first && i < quoted.end ? list[k].odds[i] : 0;
             in_all += list[k].odds[i];
         }
     }

@@ -7,12 +7,7 @@
 #ifndef SHOAL_SERVER_RAG_ANSWER_MENTION_H
 #define SHOAL_SERVER_RAG_ANSWER_MENTION_H
 
-#include "base/arena.h"
-#include "base/err.h"
-#include "base/slice.h"
-
-#include <stdbool.h>
-#include <stddef.h>
+#include "text/parts.h"
 
 /* SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err mention_find(struct slice name, struct slice text,
@@ -26,15 +21,14 @@ struct mention {
     struct slice text;  /* a sentence, an item or a row */
     struct slice above; /* the heading or the sentence that it stands under; empty: none */
     bool is_begin;      /* it begins with the name, and so tells of the thing itself */
-    struct slice
-        paragraph; /* It begins with `text`, and goes to the end of that paragraph or item. */
+    const struct part *part;
 };
 
 /* The first `max` parts of the text that mention the thing, by themselves or by what they stand
  * under; all parts when `section`, the headings above the text, does. Not lines of code, which say
  * nothing by themselves. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err mention_list(struct slice name, struct slice section,
-                                             struct slice text, size_t max, struct arena *arena,
-                                             struct mention *out, size_t *len);
+                                             const struct parts *parts, size_t max,
+                                             struct arena *arena, struct mention *out, size_t *len);
 
 #endif

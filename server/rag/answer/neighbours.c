@@ -1,37 +1,57 @@
 #include "server/rag/answer/neighbours.h"
 
-#include "server/rag/ingest/documents_named.h"
-
 enum shoal_err neighbours_find(const struct answer_search *s, const struct passage *p,
-                               struct neighbours **out, struct errbuf *why)
+                               struct neighbours *out, struct errbuf *why)
 {
-    const struct document_name name = { .id = p->document, .tenant = p->tenant };
-    struct document_points points;
-    struct neighbours *n = *out = arena_array(s->ctx->arena, 1, sizeof(*n));
-    enum shoal_err rc = n == NULL ? SHOAL_ENOMEM
-                                  : documents_points(s->collection, s->ctx, &name, &points, why);
+    struct arena *arena = s->ctx->arena;
+    struct open_document d = { s->collection, s->ctx, s->filter, p->document, .tenant = p->tenant };
+    struct excerpt *e = &out->excerpt;
+    *out = (struct neighbours){ .found = arena_array(arena, 1, sizeof(*out->found)) };
+    enum shoal_err rc = out->found == NULL ? SHOAL_ENOMEM : documents_open(&d, why);
+    const size_t at = documents_find_chunk(&d, &p->id);
+    if (rc == SHOAL_ENOTFOUND || (rc == SHOAL_OK && at == d.chunks_len)) {
+        err_clear(why);
+        out->found->list[out->found->len++] = *p;
+        out->parts = p->parts;
+        return SHOAL_OK;
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }
-    size_t at = 0;
-    while (at < points.len && point_id_compare(&points.ids[at], &p->id) != 0) {
-        at++;
+    const size_t first = at > PASSAGES_MAX / 2 ? at - PASSAGES_MAX / 2 : 0;
+    out->has_earlier = first > 0;
+    out->has_later = first + PASSAGES_MAX < d.chunks_len;
+    rc = documents_excerpt(&d, first, first + PASSAGES_MAX, e, why);
+    for (size_t i = 0; rc == SHOAL_OK && i < e->len; i++) {
+        const struct query_hit hit = { .id = e->records[i].id,
+                                       .score = p->score,
+                                       .payload = e->records[i].payload };
+        struct passage *own = &out->found->list[out->found->len++];
+        bool is_passage = false;
+        rc = passage_read(s->collection, &hit, arena, own, &is_passage);
+        own->relevance = p->relevance;
+        rc = rc == SHOAL_OK ? passage_set_parts(own, arena) : rc;
     }
-    if (at < points.len && points.len > 1) {
-        const size_t first = at > PASSAGES_MAX / 2 ? at - PASSAGES_MAX / 2 : 0;
-        const size_t len = points.len - first < PASSAGES_MAX ? points.len - first : PASSAGES_MAX;
-        n->has_earlier = first > 0;
-        n->has_later = first + len < points.len;
-        rc = answer_search_fetch(s, points.ids + first, len, &n->found, why);
+    return rc == SHOAL_OK ? parts_of(&e->document, e->len * PASSAGE_PARTS_MAX, arena, &out->parts)
+                          : rc;
+}
+
+struct part_range neighbours_locate(const struct neighbours *n, const struct passage *p,
+                                    struct slice quote)
+{
+    struct part_range own = parts_in(&p->parts, quote);
+    while (own.first < own.end && p->parts.list[own.first].begin < p->context.len) {
+        own.first++;
     }
-    while (n->middle < n->found.len &&
-           point_id_compare(&n->found.list[n->middle].id, &p->id) != 0) {
-        n->middle++;
+    for (size_t i = 0; i < n->found->len && own.first < own.end; i++) {
+        if (point_id_compare(&n->found->list[i].id, &p->id) == 0) {
+            const size_t at = i < n->excerpt.len ? n->excerpt.fragments[i].at : p->context.len;
+            const size_t begin = at + p->parts.list[own.first].begin - p->context.len;
+            const size_t len = parts_bytes(&p->parts, own.first, own.end - 1);
+            if (begin + len <= n->parts.text.len) {
+                return parts_in(&n->parts, slice_make(n->parts.text.data + begin, len));
+            }
+        }
     }
-    if (n->middle == n->found.len) {
-        n->found.len = 1;
-        n->middle = 0;
-    }
-    n->found.list[n->middle] = *p; /* This one has what the reranker has found. */
-    return rc;
+    return (struct part_range){ 0, 0 };
 }

@@ -6,18 +6,22 @@
 #define SHOAL_SERVER_RAG_ANSWER_NEIGHBOURS_H
 
 #include "server/rag/answer/answer_points.h"
+#include "server/rag/ingest/documents_excerpt.h"
 
 struct neighbours {
-    struct passages found; /* in the order of the document */
-    size_t middle;         /* the index of the passage itself */
-    bool has_earlier;      /* The document has passages before the first, */
-    bool has_later;        /* or behind the last. */
+    struct passages *found;      /* in order; they have the passage's score and relevance */
+    struct excerpt excerpt;      /* Its chunks are those passages. */
+    struct parts parts;          /* of the excerpt */
+    bool has_earlier, has_later; /* The document has further passages. */
 };
 
-/* Finds up to PASSAGES_MAX that the search's filter allows. A point that was not stored as a part
- * of a document is its only neighbour. Errors as passages_find's. */
+/* Reads up to PASSAGES_MAX that the search's filter allows. A point that was not stored as a part
+ * of a document is its only neighbour. Errors as query_fetch's. */
 SHOAL_MUST_CHECK enum shoal_err neighbours_find(const struct answer_search *s,
-                                                const struct passage *p, struct neighbours **out,
+                                                const struct passage *p, struct neighbours *out,
                                                 struct errbuf *why);
+/* Returns those of n->parts that a quote of a passage has, if that is among the neighbours. */
+struct part_range neighbours_locate(const struct neighbours *n, const struct passage *p,
+                                    struct slice quote);
 
 #endif

@@ -16,6 +16,7 @@
  * code and tables need, indented. So nothing of a document can end its paragraph. */
 #include "server/rag/answer/prompt.h"
 
+#include "base/scan.h"
 #include "server/rag/answer/answer_kind.h"
 #include "server/rag/retrieve/english.h"
 #include "text/clean.h"
@@ -91,15 +92,12 @@ struct slice prompt_form(struct slice question)
 /* The lines that say something, indented: code and tables keep their form. */
 static void put_indented(struct slice text, struct buf *out)
 {
-    for (size_t at = 0; at < text.len;) {
-        const char *newline = memchr(text.data + at, '\n', text.len - at);
-        const size_t end = newline == NULL ? text.len : (size_t)(newline - text.data);
+    for (struct text_lines l = lines_of(text); lines_next(&l);) {
         const size_t before = out->len;
         (void)buf_append_str(out, before > 0 ? "\n  " : "  ");
         const size_t begin = out->len;
-        clean_lines(slice_make(text.data + at, end - at), out);
+        clean_lines(l.line, out);
         out->len = out->len > begin ? out->len : before;
-        at = end + 1;
     }
 }
 

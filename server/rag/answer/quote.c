@@ -2,120 +2,27 @@
 
 #include "base/scan.h"
 #include "text/clean.h"
-#include "text/code_block.h"
-#include "text/parts.h"
 
-#include <string.h>
-
-#define PARTS_MAX 256
-
-/* Is the block that begins with part i a command or a listing? Prose and lists are told by their
- * ends and beginnings; what a colon introduces and is neither, is meant to be typed or copied. */
-static bool is_code(const struct parts *p, size_t i)
+/* The lines of a paragraph that ends without a stop mean something, as those of an address do. */
+struct quote_form quote_form(const struct parts *p, struct slice quote)
 {
-    if (p->list[i].is_code || i == 0 || !parts_announces(p, i - 1)) {
-        return p->list[i].is_code;
+    const struct part_range r = parts_in(p, quote);
+    struct quote_form f = { .is_prose = r.first < r.end };
+    for (size_t i = r.first, run = i, items = 0; i < r.end; i++) {
+        const struct part *part = &p->list[i];
+        const bool has_stop = parts_has_stop(parts_text(p, i));
+        const bool ends_open = !has_stop && !part->announces &&
+                               (i + 1 == r.end || part[1].block != part->block);
+        run = p->list[run].block == part->block ? run : i;
+        items += part->is_separate;
+        f.has_code |= part->is_code;
+        f.has_row |= part->is_row;
+        f.has_lines |= part->is_code || items > 1 ||
+                       (ends_open && lines_count_ends(parts_span(p, run, i)) > 0);
+        f.is_prose &= has_stop && !part->is_code && !part->is_row &&
+                      (i == r.first || !part->is_separate);
     }
-    for (size_t k = i; k < parts_block_end(p, i); k++) {
-        if (line_ends_with_any(parts_text(p, k), ".!?")) {
-            return false;
-        }
-    }
-    return !p->list[i].is_separate && !parts_announces(p, i);
-}
-
-static struct slice block_at(const struct parts *p, size_t first)
-{
-    return slice_make(parts_text(p, first).data,
-                      parts_bytes(p, first, parts_block_end(p, first) - 1));
-}
-
-static bool is_prose(struct slice block)
-{
-    return quote_ends_sentence(block) || block.data[block.len - 1] == ':';
-}
-
-static size_t count_items(const struct parts *p, size_t first, size_t end)
-{
-    size_t items = 0;
-    for (size_t i = first; i < end; i++) {
-        items += p->list[i].is_separate;
-    }
-    return items;
-}
-
-enum shoal_err quote_has_lines(struct slice part, struct arena *arena, bool *out)
-{
-    struct parts p;
-    *out = false;
-    const enum shoal_err rc = parts_of(part, PARTS_MAX, arena, &p);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    for (size_t i = 0; i < p.len && !*out; i = parts_block_end(&p, i)) {
-        const struct slice block = block_at(&p, i);
-        *out = is_code(&p, i) || (!is_prose(block) && memchr(block.data, '\n', block.len) != NULL);
-    }
-    *out = *out || count_items(&p, 0, p.len) > 1;
-    return SHOAL_OK;
-}
-
-enum shoal_err quote_has_code(struct slice part, struct arena *arena, bool *out)
-{
-    struct parts p;
-    *out = false;
-    const enum shoal_err rc = parts_of(part, PARTS_MAX, arena, &p);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    for (size_t i = 0; i < p.len && !*out; i = parts_block_end(&p, i)) {
-        *out = is_code(&p, i);
-    }
-    return SHOAL_OK;
-}
-
-bool quote_ends_sentence(struct slice text)
-{
-    static const char *const stops[] = { ".",
-                                         "!",
-                                         "?",
-                                         ".\"",
-                                         "\xe3\x80\x82",
-                                         "\xef\xbc\x81",
-                                         "\xef\xbc\x9f",
-                                         "\xe0\xa5\xa4",
-                                         "\xd8\x9f",
-                                         ".\xe2\x80\x9d" };
-    for (size_t i = 0; i < sizeof(stops) / sizeof(stops[0]); i++) {
-        const size_t len = strlen(stops[i]);
-        if (text.len >= len && memcmp(text.data + text.len - len, stops[i], len) == 0) {
-            return !code_block_has_prompt(text); /* The stop of "$ pip install ." is an argument. */
-        }
-    }
-    return false;
-}
-
-/* An item without its bullet. */
-static struct slice without_bullet(struct slice text)
-{
-    const bool has = text.len > 2 && strchr("-*+", text.data[0]) != NULL && text.data[1] == ' ';
-    return has ? slice_make(text.data + 2, text.len - 2) : text;
-}
-
-enum shoal_err quote_is_prose(struct slice part, struct arena *arena, bool *out)
-{
-    struct parts p;
-    *out = false;
-    const enum shoal_err rc = parts_of(part, PARTS_MAX, arena, &p);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    *out = p.len > 0;
-    for (size_t i = 0; i < p.len && *out; i++) {
-        const bool stands_alone = !p.list[i].is_separate || (i == 0 && !parts_is_row(part));
-        *out = stands_alone && !p.list[i].is_code && quote_ends_sentence(parts_text(&p, i));
-    }
-    return SHOAL_OK;
+    return f;
 }
 
 /* Takes off the indent that all lines share, for Python and YAML would not run with it. */
@@ -134,52 +41,31 @@ static void put_code(struct slice code, struct buf *out)
     (void)buf_append_str(out, "```");
 }
 
-static void put_block(const struct parts *p, size_t first, struct buf *out)
+void quote_put_line(struct slice text, struct buf *out)
 {
-    const size_t end = parts_block_end(p, first);
-    const struct slice block = block_at(p, first);
-    if (is_code(p, first)) {
-        const size_t indent = parts_indent(p, first);
-        put_code(slice_make(block.data - indent, block.len + indent), out);
-    } else if (count_items(p, first, end) > 0 || !is_prose(block)) {
-        clean_lines(block, out);
-    } else {
-        clean_line(block, out);
+    const bool has_bullet = text.len > 2 && strchr("-*+", text.data[0]) != NULL &&
+                            text.data[1] == ' ';
+    clean_line(line_from(text, has_bullet ? 2 : 0), out);
+}
+
+void quote_put_lines(const struct parts *p, struct slice quote, struct buf *out)
+{
+    const struct part_range r = parts_in(p, quote);
+    for (size_t i = r.first, end = 0; i < r.end; i = end) {
+        end = parts_block_end(p, i) < r.end ? parts_block_end(p, i) : r.end;
+        (void)buf_append_str(out, i > r.first ? "\n\n" : "");
+        (p->list[i].is_code ? put_code : clean_lines)(parts_span(p, i, end - 1), out);
     }
 }
 
-void quote_put_line(struct slice part, struct buf *out)
+void quote_put(const struct parts *p, struct slice quote, struct buf *out)
 {
-    clean_line(without_bullet(part), out);
-}
-
-enum shoal_err quote_put_lines(struct slice part, struct arena *arena, struct buf *out)
-{
-    struct parts p;
-    const enum shoal_err rc = parts_of(part, PARTS_MAX, arena, &p);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    for (size_t i = 0; i < p.len; i = parts_block_end(&p, i)) {
-        (void)buf_append_str(out, i > 0 ? "\n\n" : "");
-        put_block(&p, i, out);
-    }
-    return out->failed;
-}
-
-enum shoal_err quote_put(struct slice part, struct arena *arena, struct buf *out)
-{
-    bool has_lines = false;
-    const enum shoal_err rc = quote_has_lines(part, arena, &has_lines);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (has_lines) {
+    if (quote_form(p, quote).has_lines) {
         (void)buf_append_str(out, "The documents say:\n\n");
-        return quote_put_lines(part, arena, out);
+        quote_put_lines(p, quote, out);
+        return;
     }
     (void)buf_append_str(out, "The documents say: \"");
-    quote_put_line(part, out);
+    quote_put_line(quote, out);
     (void)buf_append_char(out, '"');
-    return out->failed;
 }

@@ -8,33 +8,22 @@
 #ifndef SHOAL_SERVER_RAG_ANSWER_QUOTE_H
 #define SHOAL_SERVER_RAG_ANSWER_QUOTE_H
 
-#include "base/arena.h"
 #include "base/buf.h"
-#include "base/err.h"
-#include "base/slice.h"
+#include "text/parts.h"
 
-#include <stdbool.h>
+struct quote_form {
+    bool has_lines; /* that mean something: steps, a command, a list. One sentence cannot say it. */
+    bool has_code, has_row;
+    bool is_prose; /* It can stand as an answer: whole sentences, or one item of such. */
+};
 
-/* Does it have lines that mean something: steps, a command, a list? One sentence cannot say it. */
-SHOAL_MUST_CHECK enum shoal_err quote_has_lines(struct slice part, struct arena *arena, bool *out);
-
-/* Does it have a command or a listing? Then no line of it may be left out. */
-SHOAL_MUST_CHECK enum shoal_err quote_has_code(struct slice part, struct arena *arena, bool *out);
-
-/* Does it end with a full stop or the like, of any script? */
-bool quote_ends_sentence(struct slice text);
-
-/* Is it prose that can stand as an answer: whole sentences, or one item of such? */
-SHOAL_MUST_CHECK enum shoal_err quote_is_prose(struct slice part, struct arena *arena, bool *out);
-
-/* Appends it as one line, without quotation marks and bullet. Errors stay in buf.failed. */
-void quote_put_line(struct slice part, struct buf *out);
-
+/* The quote is a piece of the parts' text, here and below. */
+struct quote_form quote_form(const struct parts *p, struct slice quote);
+/* Appends any text as one line, without a bullet. Errors stay in buf.failed, as below. */
+void quote_put_line(struct slice text, struct buf *out);
 /* Appends it with its lines, and commands set as code. */
-SHOAL_MUST_CHECK enum shoal_err quote_put_lines(struct slice part, struct arena *arena,
-                                                struct buf *out);
-
+void quote_put_lines(const struct parts *p, struct slice quote, struct buf *out);
 /* Appends `The documents say: "..."`. */
-SHOAL_MUST_CHECK enum shoal_err quote_put(struct slice part, struct arena *arena, struct buf *out);
+void quote_put(const struct parts *p, struct slice quote, struct buf *out);
 
 #endif

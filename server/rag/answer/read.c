@@ -1,20 +1,18 @@
 #include "server/rag/answer/read.h"
 
+#include "base/scan.h"
 #include "server/rag/answer/changelog.h"
 #include "server/rag/answer/focus.h"
 #include "server/rag/answer/locate.h"
-#include "server/rag/answer/quote.h"
 #include "server/rag/answer/quote_heading.h"
 #include "server/rag/retrieve/keywords.h"
 #include "server/rag/retrieve/ranking.h"
 #include "text/heading_path.h"
-#include "text/parts.h"
 
 #include <math.h>
 
 #define PASSAGES_READ_MIN 2
 #define PASSAGES_READ_MAX 3
-#define PARTS_MAX 256
 /* At most so many sentences are scored of the best passage, and of each other one. */
 #define SENTENCES_OF_FIRST 24
 #define SENTENCES_OF_OTHER 10
@@ -24,11 +22,10 @@
 
 struct read_passage {
     const struct passage *passage;
-    struct slice body;        /* its place and its headings, each a paragraph, and its text */
-    struct parts parts;       /* of its text */
-    struct snippet *snippets; /* of those parts that are no headings and no questions */
-    size_t snippets_len;
+    struct slice body;  /* its place and its headings, each a paragraph, and its text */
+    struct parts parts; /* of its text */
     struct slice words; /* of the body, as the reader found them; empty: it has not read it */
+    size_t pointed;     /* the part in which they end; PART_NONE: none */
     float score;
     bool tells; /* A whole sentence of it has words of the question. */
 };
@@ -97,18 +94,18 @@ static enum shoal_err read_one(struct passage_reading *r, const struct passage *
 {
     const struct candidates *all = r->all;
     struct read_passage *p = &r->passages[r->passages_len++];
-    *p = (struct read_passage){ .passage = passage };
+    *p = (struct read_passage){ .passage = passage, .parts = passage->parts, .pointed = PART_NONE };
     enum shoal_err rc = put_body(passage, all->ctx->arena, &p->body);
-    rc = rc == SHOAL_OK ? parts_of(passage->text, PARTS_MAX, all->ctx->arena, &p->parts) : rc;
-    if (rc == SHOAL_OK) {
-        rc = ranking_snippets(passage, all->ctx->arena, &p->snippets, &p->snippets_len);
-    }
     if (rc != SHOAL_OK || !r->has_reader) {
         return rc;
     }
     rc = model_router_read(all->models, read_question(all), p->body, candidates_wait(all),
                            &p->words, &p->score, why);
     r->has_reader = rc == SHOAL_OK;
+    const char *text = p->body.data + p->body.len - passage->text.len;
+    for (size_t i = 0; r->has_reader && p->words.len > 0 && i < p->parts.len; i++) {
+        p->pointed = text + p->parts.list[i].begin < p->words.data + p->words.len ? i : p->pointed;
+    }
     return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
 }
 
@@ -123,14 +120,6 @@ static enum shoal_err locate(struct passage_reading *r, struct errbuf *why)
     const enum shoal_err rc = locate_answer(r->all, r->located, r->passages_len, why);
     r->has_probe = rc == SHOAL_OK;
     return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
-}
-
-/* Returns the offset of the reader's words in the passage's text, or SIZE_MAX if they are above. */
-static size_t words_at(const struct read_passage *p)
-{
-    const size_t above = p->body.len - p->passage->text.len;
-    const size_t end = (size_t)(p->words.data - p->body.data) + p->words.len;
-    return end <= above ? SIZE_MAX : end - 1 - above;
 }
 
 /* --- sentences -------------------------------------------------------------------------------- */
@@ -150,25 +139,15 @@ static bool has_part(struct slice piece, const struct parts *parts, size_t i)
 /* Whether the reader, the reranker or its probe has singled the part out. */
 static bool is_marked(const struct passage_reading *r, const struct read_passage *p, size_t i)
 {
-    const struct part *part = &p->parts.list[i];
-    const size_t at = r->has_reader && p->words.len > 0 ? words_at(p) : SIZE_MAX;
-    return (at >= part->begin && at < part->end) || has_part(p->passage->snippet, &p->parts, i) ||
+    return (r->has_reader && p->pointed == i) || has_part(p->passage->snippet, &p->parts, i) ||
            (r->has_probe && r->located[p - r->passages].likeliest == i);
 }
 
-/* Finds the snippet that was made for the sentence, and takes the sentence before it out. */
+/* Makes the snippet of the sentence, without the sentence before it. */
 static struct snippet find_snippet(const struct read_sentence *s)
 {
-    const struct slice own = parts_text(&s->of->parts, s->part);
-    struct snippet found = { .text = own };
-    size_t index = 0;
-    for (size_t i = 0; i < s->part; i++) {
-        index += !s->of->parts.list[i].is_heading && !parts_asks(parts_text(&s->of->parts, i));
-    }
-    if (index < s->of->snippets_len) {
-        found = s->of->snippets[index];
-        found.text = slice_make(own.data, (size_t)(found.text.data + found.text.len - own.data));
-    }
+    struct snippet found = ranking_snippet(s->of->passage, s->part);
+    found.text = lines_between(parts_text(&s->of->parts, s->part), found.text);
     return found;
 }
 
@@ -184,8 +163,7 @@ static bool may_answer(const struct passage_reading *r, const struct read_passag
 {
     const struct part *part = &p->parts.list[i];
     const struct slice text = parts_text(&p->parts, i);
-    const bool is_repeated = part->end <= p->passage->context.len && i + 1 < p->parts.len &&
-                             part[1].is_code;
+    const bool is_repeated = part->is_repeated && i + 1 < p->parts.len && part[1].is_code;
     if (part->is_heading || parts_asks(text) || read_is_struck(text) || is_repeated) {
         return false;
     }
@@ -197,14 +175,13 @@ static bool may_answer(const struct passage_reading *r, const struct read_passag
  * with the greatest overlap with the question. */
 static enum shoal_err add_sentences(struct passage_reading *r, struct read_passage *p)
 {
-    struct overlap_text texts[PARTS_MAX];
-    float worth[PARTS_MAX];
+    struct overlap_text texts[PASSAGE_PARTS_MAX] = { 0 };
+    float worth[PASSAGE_PARTS_MAX];
     const size_t len = p->parts.len;
     const size_t most = p == r->passages ? SENTENCES_OF_FIRST : SENTENCES_OF_OTHER;
     for (size_t i = 0; i < len; i++) {
-        const size_t above = p->parts.list[i].above;
-        texts[i] = (struct overlap_text){ { parts_text(&p->parts, i) } };
-        texts[i].parts[1] = above == PART_NONE ? texts[i].parts[1] : parts_text(&p->parts, above);
+        texts[i].parts[0] = parts_text(&p->parts, i);
+        texts[i].parts[1] = parts_text(&p->parts, p->parts.list[i].above);
     }
     const enum shoal_err rc = keywords_overlap(r->all->question, texts, len, r->all->ctx->arena,
                                                worth);
@@ -215,7 +192,7 @@ static enum shoal_err add_sentences(struct passage_reading *r, struct read_passa
         const struct part *part = &p->parts.list[i];
         const struct slice text = parts_text(&p->parts, i);
         const bool says = may_answer(r, p, i);
-        p->tells |= says && worth[i] > 0 && (part->introduces || quote_ends_sentence(text));
+        p->tells |= says && worth[i] > 0 && (part->introduces || parts_has_stop(text));
         const bool opens = r->keeps_to_heading && (i == 0 || worth[i - 1] < 0);
         worth[i] = says ? worth[i] + (float)(is_marked(r, p, i) || opens) : -1;
     }
@@ -267,12 +244,8 @@ static enum shoal_err score_sentences(struct passage_reading *r, struct errbuf *
 static struct slice heading_with_words(const struct read_passage *p, const struct snippet *s)
 {
     const struct slice above[] = { s->heading, s->outer, p->passage->title, s->place };
-    const size_t at = p->words.len == 0 ? 0 : words_at(p);
-    bool is_above = at == SIZE_MAX;
-    for (size_t i = 0; i < p->parts.len && p->words.len > 0; i++) {
-        const struct part *part = &p->parts.list[i];
-        is_above = is_above || (part->is_line && part->begin <= at && at < part->end);
-    }
+    const bool is_above = p->pointed == PART_NONE ? p->words.len > 0
+                                                  : p->parts.list[p->pointed].is_line;
     for (size_t i = 0; is_above && i < sizeof(above) / sizeof(above[0]); i++) {
         if (above[i].len > 0 && memmem(above[i].data, above[i].len, p->words.data, p->words.len)) {
             const bool is_path = !slice_equal(above[i], p->passage->title) &&
@@ -408,7 +381,7 @@ static enum shoal_err is_label(const struct candidates *all, const struct read_s
     struct words said;
     *out = false;
     if (all->kind == ANSWER_KIND_YES_NO || all->kind == ANSWER_KIND_STEPS || q->heading.len > 0 ||
-        quote_ends_sentence(q->text)) {
+        parts_has_stop(q->text)) {
         return SHOAL_OK;
     }
     const enum shoal_err rc = words_of(q->text, all->ctx->arena, &said);
@@ -437,14 +410,14 @@ static struct slice rest_of_section(const struct passage_reading *r, const struc
     while (last + 1 < parts->len && may_answer(r, s->of, last + 1)) {
         last++;
     }
-    return slice_make(parts_text(parts, s->part).data, parts_bytes(parts, s->part, last));
+    return parts_span(parts, s->part, last);
 }
 
 /* The reranker's doubts between neighbours do not count where the reader is sure. */
 static struct slice quote_of(const struct passage_reading *r, const struct read_sentence *s,
                              bool is_pointed)
 {
-    bool is_likely[PARTS_MAX] = { false };
+    bool is_likely[PASSAGE_PARTS_MAX] = { false };
     if (r->keeps_to_heading && r->all->kind == ANSWER_KIND_STEPS) {
         return rest_of_section(r, s);
     }
@@ -460,17 +433,14 @@ static enum shoal_err propose(const struct passage_reading *r, size_t i, struct 
 {
     const struct read_sentence *s = &r->sentences[i];
     const struct read_passage *p = s->of;
-    const struct part *part = &p->parts.list[s->part];
     struct answer_candidate c = { .step = ANSWER_STEP_READ,
                                   .regression = regression_of(r),
                                   .quotes = { { .passage = p->passage } },
                                   .quotes_len = 1 };
     struct candidate_quote *q = &c.quotes[0];
-    const size_t at = r->has_reader && p->words.len > 0 ? words_at(p) : SIZE_MAX;
-    const bool is_pointed = at >= part->begin && at < part->end && p->score > 0;
+    const bool is_pointed = r->has_reader && p->pointed == s->part && p->score > 0;
     q->text = quote_of(r, s, is_pointed);
-    const size_t begin = (size_t)(q->text.data - p->passage->text.data);
-    const bool is_in_text = at >= begin && at - begin < q->text.len;
+    const bool is_in_text = p->pointed != PART_NONE && has_part(q->text, &p->parts, p->pointed);
     const struct slice heading = r->has_reader && !is_in_text
                                      ? heading_with_words(p, &r->snippets[i])
                                      : q->heading;

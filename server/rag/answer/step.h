@@ -37,7 +37,15 @@ SHOAL_MUST_CHECK static inline enum shoal_err step__offer(const struct step_stat
     struct answer_draft *d = s->offer;
     const enum shoal_err rc = rival_set_successor(a->question, s->found, d->sentences,
                                                   d->sentences_len, a->ctx->arena, d);
-    if (rival_is_better(d, &a->draft)) {
+    /* A row has at best the operands of a calculation. */
+    const bool is_operand = a->needs_calculation && d->step != ANSWER_STEP_COMPUTE &&
+                            d->sentences_len > 0 && answer_draft_form(d, d->sentences).has_row;
+    const bool is_calculated = a->draft.step == ANSWER_STEP_COMPUTE &&
+                               answer_draft_answers(&a->draft);
+    if (is_operand && d->confidence > calibration_unverified_max()) {
+        d->confidence = calibration_unverified_max();
+    }
+    if (!(is_operand && is_calculated) && rival_is_better(d, &a->draft)) {
         a->draft = *d;
     }
     return rc;

@@ -1,17 +1,14 @@
 #include "server/rag/answer/summary.h"
 
+#include "base/scan.h"
 #include "server/rag/answer/quote.h"
 #include "server/rag/calibration.h"
 #include "text/lines.h"
-#include "text/parts.h"
 #include "text/utf8.h"
 
 #include <assert.h>
 #include <math.h>
-#include <string.h>
-#include <strings.h>
 
-#define PARTS_MAX 256
 /* Shorter ones say little, longer ones are no main points. */
 #define SENTENCE_BYTES_MIN 25
 #define SENTENCE_BYTES_MAX 400
@@ -33,12 +30,7 @@ static bool leans(struct slice sentence)
     while (len < sentence.len && strchr(" ,'", sentence.data[len]) == NULL) {
         len++;
     }
-    for (size_t i = 0; i < sizeof(leaning) / sizeof(leaning[0]); i++) {
-        if (strlen(leaning[i]) == len && strncasecmp(sentence.data, leaning[i], len) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return WORD_IS_AMONG(slice_make(sentence.data, len), leaning);
 }
 
 /* --- listing -------------------------------------------------------------------------------- */
@@ -50,18 +42,6 @@ enum sentence_source {
     ROWS_TOO
 };
 static const size_t enough[] = { [FIRST_SENTENCES] = CHOSEN_MIN, [SENTENCES] = 2, [ROWS_TOO] = 0 };
-
-/* An item without its number: "2. The fee is due in May." */
-static struct slice without_number(struct slice item)
-{
-    size_t at = 0;
-    while (at < item.len && item.data[at] >= '0' && item.data[at] <= '9') {
-        at++;
-    }
-    const bool has = at > 0 && at + 2 < item.len && strchr(".)", item.data[at]) != NULL &&
-                     item.data[at + 1] == ' ';
-    return has ? slice_make(item.data + at + 2, item.len - at - 2) : item;
-}
 
 /* Not with a number or a sign, as output of programs does. */
 static bool begins_as_prose(struct slice text)
@@ -86,48 +66,34 @@ static bool is_lead(const struct parts *p, size_t i, size_t text, const struct s
     return text == 0 && l->len > 0 && l->lead_block == p->list[i].block;
 }
 
-static enum shoal_err stands_alone(const struct parts *p, size_t i, struct slice text,
-                                   enum sentence_source wanted, struct arena *arena, bool *out)
+static bool stands_alone(const struct parts *p, size_t i, struct slice text,
+                         enum sentence_source wanted)
 {
     const struct part *part = &p->list[i];
-    *out = false;
-    if (part->is_heading || parts_announces(p, i) || text.len > SENTENCE_BYTES_MAX) {
-        return SHOAL_OK;
-    }
-    if (wanted == ROWS_TOO) {
-        *out = true;
-        return SHOAL_OK;
+    if (part->is_heading || part->announces || text.len > SENTENCE_BYTES_MAX) {
+        return false;
     }
     const bool is_first = i == 0 || p->list[i - 1].block != part->block;
     const bool is_introduced = part->above != PART_NONE && p->list[part->above].introduces;
-    if (text.len < SENTENCE_BYTES_MIN || text.data[text.len - 1] == '?' || !begins_as_prose(text) ||
-        leans(text) || (wanted == FIRST_SENTENCES && (!is_first || is_introduced))) {
-        return SHOAL_OK;
-    }
-    return quote_is_prose(text, arena, out);
+    return wanted == ROWS_TOO ||
+           (text.len >= SENTENCE_BYTES_MIN && !parts_asks(text) && begins_as_prose(text) &&
+            !leans(text) && !part->is_field &&
+            (wanted == SENTENCES || (is_first && !is_introduced)) && quote_form(p, text).is_prose);
 }
 
-static enum shoal_err list_text(const struct summary_text *texts, size_t t,
-                                enum sentence_source wanted, struct arena *arena,
-                                struct sentence_list *l)
+static void list_text(const struct passage *texts, size_t t, enum sentence_source wanted,
+                      struct sentence_list *l)
 {
-    struct parts parts;
+    const struct parts parts = texts[t].parts;
     const struct summary_sentence *last = l->len == 0 ? NULL : &l->list[l->len - 1];
     const bool goes_on = last != NULL && slice_equal(texts[last->text].section, texts[t].section);
     size_t before = goes_on ? last->before + 1 : 0;
-    enum shoal_err rc = parts_of(texts[t].text, PARTS_MAX, arena, &parts);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
     for (size_t i = 0; i < parts.len; i++) {
-        const struct slice text = without_number(parts_text(&parts, i));
-        bool alone = false;
+        const struct slice text = line_from(parts_text(&parts, i),
+                                            parts.list[i].number > 0 ? parts.list[i].marker : 0);
         const bool is_opening = wanted == FIRST_SENTENCES && is_lead(&parts, i, t, l);
-        rc = stands_alone(&parts, i, text, is_opening ? SENTENCES : wanted, arena, &alone);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        if (alone && parts.list[i].begin >= texts[t].context) {
+        if (text.len > 0 && !parts.list[i].is_repeated &&
+            stands_alone(&parts, i, text, is_opening ? SENTENCES : wanted)) {
             l->lead_len += is_opening;
             l->lead_block = l->len == 0 ? parts.list[i].block : l->lead_block;
             l->most_before = before > l->most_before ? before : l->most_before;
@@ -135,7 +101,6 @@ static enum shoal_err list_text(const struct summary_text *texts, size_t t,
                 (struct summary_sentence){ .text = t, .sentence = text, .before = before++ };
         }
     }
-    return SHOAL_OK;
 }
 
 /* Copies the sentences with fewest before them; of those with as many, some from everywhere. */
@@ -166,22 +131,22 @@ static void keep_first(const struct sentence_list *l, struct summary_sentence *o
     assert(*out_len <= SUMMARY_SENTENCES_MAX);
 }
 
-enum shoal_err summary_list(const struct summary_text *texts, size_t len, struct arena *arena,
+enum shoal_err summary_list(const struct passage *texts, size_t len, struct arena *arena,
                             struct summary_sentence *out, size_t *out_len)
 {
-    struct sentence_list l = { .list = arena_array(arena, len * PARTS_MAX, sizeof(*l.list)) };
-    enum shoal_err rc = l.list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    struct sentence_list l = { .list = arena_array(arena, len * PASSAGE_PARTS_MAX,
+                                                   sizeof(*l.list)) };
+    if (l.list == NULL) {
+        return SHOAL_ENOMEM;
+    }
     *out_len = 0;
     enum sentence_source w = FIRST_SENTENCES;
     do {
         l.len = l.most_before = l.lead_len = 0;
-        for (size_t t = 0; t < len && rc == SHOAL_OK; t++) {
-            rc = list_text(texts, t, w, arena, &l);
+        for (size_t t = 0; t < len; t++) {
+            list_text(texts, t, w, &l);
         }
-    } while (rc == SHOAL_OK && l.len - l.lead_len < enough[w++]);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    } while (l.len - l.lead_len < enough[w++]);
     keep_first(&l, out, out_len);
     return SHOAL_OK;
 }

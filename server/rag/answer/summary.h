@@ -10,23 +10,11 @@
 #ifndef SHOAL_SERVER_RAG_ANSWER_SUMMARY_H
 #define SHOAL_SERVER_RAG_ANSWER_SUMMARY_H
 
-#include "base/arena.h"
-#include "base/err.h"
-#include "base/slice.h"
-
-#include <stdbool.h>
-#include <stddef.h>
+#include "server/rag/retrieve/passages.h"
 
 /* Each needs a vector. So many take as long as storing four passages. */
 #define SUMMARY_SENTENCES_MAX 24
 #define SUMMARY_CHOSEN_MAX 7
-
-/* A piece of the document. */
-struct summary_text {
-    struct slice section;
-    struct slice text;
-    size_t context; /* bytes that it begins with, and that the piece before it has too */
-};
 
 struct summary_sentence {
     size_t text; /* which text it stands in */
@@ -37,7 +25,7 @@ struct summary_sentence {
 /* The sentences that mean something without those around them, in order. Where there are none
  * (tables), the rows and items. Of more than SUMMARY_SENTENCES_MAX those that stand nearest to the
  * beginning of their sections. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err summary_list(const struct summary_text *texts, size_t len,
+SHOAL_MUST_CHECK enum shoal_err summary_list(const struct passage *texts, size_t len,
                                              struct arena *arena, struct summary_sentence *out,
                                              size_t *out_len);
 

@@ -98,7 +98,8 @@ enum shoal_err answer__weigh_written(struct answer_run *a, struct trace_step *en
                                               a->out->sentences_len, a->ctx->arena, &a->draft)
                         : rc;
     if (!*passes || !is_read || !has_opening_of_draft(a) || a->lacks_some ||
-        a->draft.is_unverifiable || a->draft.successor.len > 0) {
+        a->draft.is_unverifiable || a->draft.successor.len > 0 ||
+        (a->needs_calculation && answer_draft_form(&a->draft, a->out->sentences).has_row)) {
         a->out->confidence = fminf(a->out->confidence, calibration_unverified_max());
     }
     return rc;

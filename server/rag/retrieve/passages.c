@@ -12,12 +12,16 @@
 #include "server/rag/retrieve/word_index.h"
 #include "text/document.h"
 #include "text/heading_path.h"
+#include "text/utf8.h"
 
 #include <assert.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
+/* Only a client's own point is longer, and its first parts lie within this. */
+#define PARTS_TEXT_BYTES_MAX (256u << 10)
+#define PARTS_SCRATCH_BYTES_MAX (128u << 20)
 /* Found each way, so that the right one is among them: of 625 it was always among the first 8. */
 #define CANDIDATES_MIN 16
 #define WAYS_MAX (3 + WORD_INDEX_FIELDS)
@@ -141,6 +145,26 @@ enum shoal_err passage_blocks(const struct passage *p, struct arena *arena, stru
                                 .page = (uint32_t)p->page,
                                 .line = (uint32_t)p->line };
     return fragment_read(&f, arena, out);
+}
+
+enum shoal_err passage_set_parts(struct passage *p, struct arena *arena)
+{
+    if (p->parts.list != NULL) {
+        return SHOAL_OK;
+    }
+    struct passage head = *p;
+    struct arena scratch;
+    struct document d;
+    head.text.len = utf8_cut(p->text, PARTS_TEXT_BYTES_MAX);
+    arena_init(&scratch, PARTS_SCRATCH_BYTES_MAX);
+    enum shoal_err rc = passage_blocks(&head, &scratch, &d);
+    rc = rc == SHOAL_OK ? parts_of(&d, PASSAGE_PARTS_MAX, arena, &p->parts) : rc;
+    /* A guessed block may reach from the context into the passage's own text. */
+    for (size_t i = 0; i < p->parts.len && p->parts.list[i].begin < p->context.len; i++) {
+        p->parts.list[i].is_repeated = true;
+    }
+    arena_release(&scratch);
+    return rc;
 }
 
 static enum shoal_err embed(struct gateway *g, const struct collection *c,
@@ -473,7 +497,11 @@ enum shoal_err passages_find(struct gateway *g, const struct collection *c,
     if (q->text.len == 0) {
         return err_set(why, SHOAL_EVALIDATION, "the text to look for is empty");
     }
-    return find(g, c, ctx, q, out, why);
+    enum shoal_err rc = find(g, c, ctx, q, out, why);
+    for (size_t i = 0; rc == SHOAL_OK && i < out->len; i++) {
+        rc = passage_set_parts(&out->list[i], ctx->arena);
+    }
+    return rc;
 }
 
 size_t passages_bring_forward(struct passages *found, size_t to, const struct passage *passage)

@@ -47,6 +47,7 @@ struct passage {
     size_t boxes_len;
     struct slice spans;   /* as its payload has them (spans.h); empty: none */
     struct slice blocks;  /* as its payload has them; see passage_blocks() */
+    struct parts parts;   /* of its text; passages_find() sets them */
     struct slice place;   /* the words of its path, and its title, as the models are shown them */
     float overlap;        /* 0..1: how much of the question its place and text have */
     float topic;          /* 0..1: the same for the topic of the conversation */
@@ -125,6 +126,8 @@ SHOAL_MUST_CHECK enum shoal_err passage_read(const struct collection *c,
 /* Gives the blocks of p->text, as fragment_read() does. */
 SHOAL_MUST_CHECK enum shoal_err passage_blocks(const struct passage *p, struct arena *arena,
                                                struct document *out);
+/* Sets p->parts by its blocks, unless they are set. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err passage_set_parts(struct passage *p, struct arena *arena);
 /* Copies a text of a chunk's payload into the arena. A member that is no text gives an empty one.
  * SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err passage_keep_text(struct json_value payload, const char *key,

@@ -274,18 +274,29 @@ enum shoal_err ranking_trim(struct slice question, struct snippet *list, size_t 
     return rc;
 }
 
-enum shoal_err ranking_snippets(const struct passage *p, struct arena *arena, struct snippet **out,
+static struct snippet with_place(const struct passage *p, struct snippet s)
+{
+    s.place = p->place;
+    if (s.heading.len == 0) {
+        s.heading = passage_heading(p, &s.outer);
+    } else if (s.outer.len == 0 && p->section.len > 0) {
+        s.outer = passage_heading(p, NULL);
+    }
+    return s;
+}
+
+struct snippet ranking_snippet(const struct passage *p, size_t part)
+{
+    return with_place(p, snippet_of(&p->parts, part));
+}
+
+enum shoal_err ranking_snippets(struct passage *p, struct arena *arena, struct snippet **out,
                                 size_t *len)
 {
-    const enum shoal_err rc = snippet_list(p->text, arena, out, len);
+    enum shoal_err rc = passage_set_parts(p, arena);
+    rc = rc == SHOAL_OK ? snippet_list(&p->parts, arena, out, len) : rc;
     for (size_t i = 0; rc == SHOAL_OK && i < *len; i++) {
-        struct snippet *s = &(*out)[i];
-        s->place = p->place;
-        if (s->heading.len == 0) {
-            s->heading = passage_heading(p, &s->outer);
-        } else if (s->outer.len == 0 && p->section.len > 0) {
-            s->outer = passage_heading(p, NULL);
-        }
+        (*out)[i] = with_place(p, (*out)[i]);
     }
     return rc;
 }

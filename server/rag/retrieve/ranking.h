@@ -29,8 +29,10 @@ SHOAL_MUST_CHECK enum shoal_err ranking_sort(struct model_router *models,
                                              const struct passage *list, size_t len,
                                              struct passages *out, struct errbuf *why);
 
-/* The snippets of a passage, each with its place and its headings. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err ranking_snippets(const struct passage *p, struct arena *arena,
+/* Returns the snippet of one of the passage's parts, with its place and its headings. */
+struct snippet ranking_snippet(const struct passage *p, size_t part);
+/* Sets the parts of a passage, and lists all its snippets in that form. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err ranking_snippets(struct passage *p, struct arena *arena,
                                                  struct snippet **out, size_t *len);
 /* Takes from each snippet what stands above it and has no word of the question that the snippet
  * lacks: a model would judge that instead. overlap_out[i] is how much of the question is in snippet

@@ -15,17 +15,17 @@
         s, sizeof(s) - 1 \
     }
 
-static const struct passage tower = {
+static struct passage tower = {
     .id = { .value.num = 1 },
     .document = TEXT("tower.md"),
     .text = TEXT("Ships see it. Anna built it. Gulls nest on it. Light it so:\n\nlamp --on"),
 };
-static const struct passage tower_later = { .id = { .value.num = 2 },
-                                            .document = TEXT("tower.md"),
-                                            .text = TEXT("Gulls nest on it. Berit painted it.") };
-static const struct passage mill = { .id = { .value.num = 3 },
-                                     .document = TEXT("mill.md"),
-                                     .text = TEXT("Carl built the mill.") };
+static struct passage tower_later = { .id = { .value.num = 2 },
+                                      .document = TEXT("tower.md"),
+                                      .text = TEXT("Gulls nest on it. Berit painted it.") };
+static struct passage mill = { .id = { .value.num = 3 },
+                               .document = TEXT("mill.md"),
+                               .text = TEXT("Carl built the mill.") };
 
 static const struct passages none;
 static struct candidates all = { .found = &none };
@@ -50,6 +50,11 @@ static void check(const char *wanted)
     static struct answer_draft draft;
     struct arena arena;
     arena_init(&arena, 1u << 20);
+    struct passage *const passages[] = { &tower, &tower_later, &mill };
+    for (size_t i = 0; i < 3; i++) {
+        passages[i]->parts.list = NULL;
+        assert_int_equal(passage_set_parts(passages[i], &arena), SHOAL_OK);
+    }
     combine_likeliest(&all);
     assert_int_equal(candidate_draft(candidates_best(&all), &none, &arena, &draft), SHOAL_OK);
     assert_string_equal(arena_strndup(&arena, draft.text.data, draft.text.len), wanted);

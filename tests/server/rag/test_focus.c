@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "server/rag/answer/focus.h"
+#include "tests/text/parts_of_text.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -37,7 +38,7 @@ static void check(struct quoting q, const char *wanted)
     struct parts parts;
     bool is_likely[PARTS_MAX] = { false };
     arena_init(&arena, 1u << 20);
-    assert_int_equal(parts_of(slice_from_str(q.text), PARTS_MAX, &arena, &parts), SHOAL_OK);
+    parts = *parts_of_text(slice_from_str(q.text), &arena);
     if (q.likely != NULL) {
         is_likely[find_part(&parts, q.likely)] = true;
     }

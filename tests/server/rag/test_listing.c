@@ -8,6 +8,24 @@
 
 #include "server/rag/answer/listing.h"
 
+/* Returns the number of the text's lists of this kind. */
+static size_t find(const char *text, enum listing_kind kind, struct arena *arena,
+                   struct found_list **out)
+{
+    static struct passages all = { .len = 1 };
+    size_t len = 0;
+    size_t kept = 0;
+    all.list[0] = (struct passage){ .text = slice_from_str(text) };
+    assert_int_equal(passage_set_parts(all.list, arena), SHOAL_OK);
+    assert_int_equal(listing_find(&all, arena, out, &len), SHOAL_OK);
+    for (size_t i = 0; i < len; i++) {
+        if ((*out)[i].kind == kind) {
+            (*out)[kept++] = (*out)[i];
+        }
+    }
+    return kept;
+}
+
 static void test_lists_are_found_with_what_introduces_them(void **state)
 {
     (void)state;
@@ -15,24 +33,16 @@ static void test_lists_are_found_with_what_introduces_them(void **state)
         "Bring these:\n\n- a vest\n- shoes\n\nThe boats are red. Nobody "
         "swims.\n\n- Pike\n- Heron\n\nIt is a table.\n\nBoat: Pike | Day: 20";
     struct arena arena;
-    struct listing lists[4];
-    size_t len = 0;
+    struct found_list *lists = NULL;
     arena_init(&arena, 1u << 20);
-    assert_int_equal(listing_find(SLICE_LIT(text), LISTING_ITEMS, 4, &arena, lists, &len),
-                     SHOAL_OK);
-    assert_int_equal(len, 2);
+    assert_int_equal(find(text, LISTING_ITEMS, &arena, &lists), 2);
     assert_true(slice_is(lists[0].above, "Bring these:"));
-    assert_true(slice_is(lists[0].items[0], "- a vest"));
-    assert_int_equal(lists[0].items_len, 2);
-    assert_true(slice_is(lists[0].items[1], "- shoes"));
+    assert_true(slice_is(lists[0].items[0].text, "- a vest"));
+    assert_int_equal(lists[0].len, 2);
+    assert_true(slice_is(lists[0].items[1].text, "- shoes"));
     assert_true(slice_is(lists[1].above, ""));
-    assert_true(slice_is(lists[1].items[1], "- Heron"));
-    assert_int_equal(listing_find(SLICE_LIT(text), LISTING_ITEMS, 1, &arena, lists, &len),
-                     SHOAL_OK);
-    assert_int_equal(len, 1);
-    assert_int_equal(
-        listing_find(SLICE_LIT("Nobody swims."), LISTING_ITEMS, 4, &arena, lists, &len), SHOAL_OK);
-    assert_int_equal(len, 0);
+    assert_true(slice_is(lists[1].items[1].text, "- Heron"));
+    assert_int_equal(find("Nobody swims.", LISTING_ITEMS, &arena, &lists), 0);
     arena_release(&arena);
 }
 
@@ -40,13 +50,11 @@ static void test_lists_are_found_with_what_introduces_them(void **state)
 static void check_second(const char *text, enum listing_kind kind, const char *second)
 {
     struct arena arena;
-    struct listing list;
-    size_t len = 0;
+    struct found_list *list = NULL;
     arena_init(&arena, 1u << 20);
-    assert_int_equal(listing_find(slice_from_str(text), kind, 1, &arena, &list, &len), SHOAL_OK);
-    assert_int_equal(len, 1);
-    assert_int_equal(list.items_len, 2);
-    assert_true(slice_is(list.items[1], second));
+    assert_int_equal(find(text, kind, &arena, &list), 1);
+    assert_int_equal(list->len, 2);
+    assert_true(slice_is(list->items[1].text, second));
     arena_release(&arena);
 }
 

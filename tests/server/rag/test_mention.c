@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "server/rag/answer/mention.h"
+#include "tests/text/parts_of_text.h"
 
 static bool is_mentioned(const char *name, const char *text)
 {
@@ -43,7 +44,7 @@ static size_t list(const char *name, const char *section, const char *text, stru
 {
     size_t len = 0;
     assert_int_equal(mention_list(slice_from_str(name), slice_from_str(section),
-                                  slice_from_str(text), 4, arena, out, &len),
+                                  parts_of_text(slice_from_str(text), arena), 4, arena, out, &len),
                      SHOAL_OK);
     return len;
 }

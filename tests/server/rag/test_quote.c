@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "server/rag/answer/quote.h"
+#include "tests/text/parts_of_text.h"
 
 static void check(const char *part, const char *wanted)
 {
@@ -14,7 +15,7 @@ static void check(const char *part, const char *wanted)
     struct buf out;
     arena_init(&arena, 1u << 20);
     buf_init(&out, 1u << 16);
-    assert_int_equal(quote_put(slice_from_str(part), &arena, &out), SHOAL_OK);
+    quote_put(parts_of_text(slice_from_str(part), &arena), slice_from_str(part), &out);
     assert_string_equal(buf_cstr(&out), wanted);
     buf_release(&out);
     arena_release(&arena);
@@ -67,9 +68,9 @@ static void test_an_indented_listing_is_whole_and_would_run(void **state)
 static bool has_code(const char *part)
 {
     struct arena arena;
-    bool found = false;
     arena_init(&arena, 1u << 20);
-    assert_int_equal(quote_has_code(slice_from_str(part), &arena, &found), SHOAL_OK);
+    const struct parts *p = parts_of_text(slice_from_str(part), &arena);
+    const bool found = quote_form(p, p->text).has_code;
     arena_release(&arena);
     return found;
 }
@@ -117,15 +118,37 @@ static void test_whole_sentences_can_stand_alone(void **state)
     arena_init(&arena, 1u << 20);
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct buf out;
-        bool is_prose = false;
         const struct slice part = slice_from_str(rows[i].part);
-        assert_int_equal(quote_is_prose(part, &arena, &is_prose), SHOAL_OK);
+        const bool is_prose = quote_form(parts_of_text(part, &arena), part).is_prose;
         assert_int_equal(is_prose, rows[i].is_prose);
         buf_init(&out, 1000);
         quote_put_line(part, &out);
         assert_string_equal(buf_cstr(&out), rows[i].line);
         buf_release(&out);
     }
+    arena_release(&arena);
+}
+
+static void test_declared_code_is_code_whatever_it_looks_like(void **state)
+{
+    (void)state;
+    static const char *const listings[] = { "```\nps aux | sort | head\n```",
+                                            "```\nIt reads as a sentence.\n```",
+                                            "```\n- name: Install it.\n  apt: larch\n```",
+                                            "```\n    return 1\n\nall:\n\tcc main.c\n```" };
+    struct arena arena;
+    arena_init(&arena, 1u << 20);
+    for (size_t i = 0; i < sizeof(listings) / sizeof(listings[0]); i++) {
+        const struct parts *p = parts_of_source(listings[i], DOCUMENT_MARKDOWN, &arena);
+        struct buf out;
+        buf_init(&out, 1000);
+        quote_put_lines(p, p->text, &out);
+        assert_string_equal(buf_cstr(&out), listings[i]);
+        assert_false(quote_form(p, p->text).has_row);
+        buf_release(&out);
+    }
+    const struct parts *typed = parts_of_source("<p>Run:<p>make install", DOCUMENT_HTML, &arena);
+    assert_true(quote_form(typed, typed->text).has_code);
     arena_release(&arena);
 }
 
@@ -140,6 +163,7 @@ int main(void)
         cmocka_unit_test(test_a_list_keeps_its_lines),
         cmocka_unit_test(test_a_note_behind_a_colon_is_no_command),
         cmocka_unit_test(test_whole_sentences_can_stand_alone),
+        cmocka_unit_test(test_declared_code_is_code_whatever_it_looks_like),
     };
     return cmocka_run_group_tests_name("quote", tests, NULL, NULL);
 }

@@ -8,10 +8,13 @@
 
 #include "server/rag/answer/summary.h"
 
-static size_t list(const struct summary_text *texts, size_t len, struct arena *arena,
+static size_t list(struct passage *texts, size_t len, struct arena *arena,
                    struct summary_sentence *out)
 {
     size_t found = 0;
+    for (size_t i = 0; i < len; i++) {
+        assert_int_equal(passage_set_parts(&texts[i], arena), SHOAL_OK);
+    }
     assert_int_equal(summary_list(texts, len, arena, out, &found), SHOAL_OK);
     return found;
 }
@@ -21,7 +24,7 @@ static void test_only_what_stands_alone_is_listed(void **state)
     (void)state;
     struct arena arena;
     struct summary_sentence found[SUMMARY_SENTENCES_MAX];
-    const struct summary_text texts[] = {
+    struct passage texts[] = {
         { .section = SLICE_LIT("House > Rules"),
           .text = SLICE_LIT(
               "House rules\n\nThe house has room for six guests. It was built in 1890. Is "
@@ -49,10 +52,10 @@ static void test_what_a_piece_repeats_is_listed_once(void **state)
     static const char again[] = "The old mill stands for sale. ";
     struct arena arena;
     struct summary_sentence found[SUMMARY_SENTENCES_MAX];
-    const struct summary_text texts[] = {
+    struct passage texts[] = {
         { .text = SLICE_LIT("The river is deep and cold. The old mill stands for sale.") },
         { .text = SLICE_LIT("The old mill stands for sale. Nobody wants to buy the mill."),
-          .context = sizeof(again) - 1 },
+          .context = SLICE_LIT(again) },
     };
     arena_init(&arena, 1u << 20);
     assert_int_equal(list(texts, 2, &arena, found), 3);
@@ -66,9 +69,8 @@ static void test_a_table_is_listed_by_its_rows(void **state)
     (void)state;
     struct arena arena;
     struct summary_sentence found[SUMMARY_SENTENCES_MAX];
-    const struct summary_text table = {
-        .text = SLICE_LIT("Repair: Puncture | Price: 14\nRepair: Chain | Price: 32")
-    };
+    struct passage table = { .text = SLICE_LIT(
+                                 "Repair: Puncture | Price: 14\nRepair: Chain | Price: 32") };
     arena_init(&arena, 1u << 20);
     assert_int_equal(list(&table, 1, &arena, found), 2);
     assert_true(slice_is(found[1].sentence, "Repair: Chain | Price: 32"));
@@ -80,7 +82,7 @@ static void test_a_numbered_clause_is_listed_without_its_number(void **state)
     (void)state;
     struct arena arena;
     struct summary_sentence found[SUMMARY_SENTENCES_MAX];
-    const struct summary_text clauses = {
+    struct passage clauses = {
         .text = SLICE_LIT("1. The tenant pays the rent in advance.\n2. make certain decisions "
                           "alone.\n3) Pets are allowed in the garden.")
     };
@@ -97,7 +99,7 @@ static void test_all_sections_are_listed_from_alike(void **state)
     (void)state;
     static char names[64][3];
     struct arena arena;
-    struct summary_text texts[64] = { 0 };
+    struct passage texts[64] = { 0 };
     struct summary_sentence found[SUMMARY_SENTENCES_MAX];
     for (size_t i = 0; i < 64; i++) {
         names[i][0] = (char)('0' + i / 8);
