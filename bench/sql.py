@@ -36,7 +36,7 @@ def server(programs: Path, data: Path, embedder_port: int) -> Iterator[list[str]
         address = f"127.0.0.1:{free.getsockname()[1]}"
     with subprocess.Popen(
             [programs / "shoald", "--data", data, "--http", address, "--nng", "tcp://127.0.0.1:0",
-             "--grpc", "off", "--models", "off",
+             "--models", "off",
              "--provider", f"http://127.0.0.1:{embedder_port},embedder=embed"],
             stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
         try:

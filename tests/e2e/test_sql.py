@@ -1,12 +1,13 @@
 """The tables of a collection: their list, SQL on them, and answers from several files."""
 
 import json
+import os
 import re
 import subprocess
 
 import pytest
 from provider import Provider
-from shoald import BIN, Shoald, rounds, until
+from shoald import BIN, Shoald, until
 from test_access import OPERATOR, token
 
 FEES = "Boat,Fee\nTern,10.10\nPike,20.20\n"
@@ -80,8 +81,14 @@ class Tables:
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory):
-    with Provider() as provider, Shoald(tmp_path_factory.mktemp("sql") / "data", args=[
+def provider():
+    with Provider() as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory, provider):
+    with Shoald(tmp_path_factory.mktemp("sql") / "data", args=[
             "--api-key", OPERATOR["api-key"],
             "--provider", f"{provider.url},generator=big-chat,embedder=word-embed"]) as running:
         until(lambda: running.ok("GET", "/v1/status", headers=OPERATOR)["providers"][0]["up"],
@@ -91,7 +98,7 @@ def server(tmp_path_factory):
 
 @pytest.fixture
 def c(server, request):
-    tables = Tables(server, request.node.name[:60])
+    tables = Tables(server, re.sub(r"\W", "_", request.node.name)[:60])
     tables.ok("PUT", "", {"embedder": "word-embed"})
     return tables
 
@@ -154,6 +161,14 @@ def test_monthly_files_are_one_table_and_a_copy_counts_once(c):
         assert verdict == "verified" and f" {total} " in answer, answer
 
 
+@pytest.mark.parametrize("name", ["export-3 v2", "export-3"])
+def test_a_month_that_is_not_united_is_told(c, name):
+    third = export(3) if "v2" in name else export(3).replace("Amount", "Net")
+    c.put({"export-1": export(1), "export-2": export(2), name: third})
+    assert "does not include export_3" in c.sql("SELECT count(*) FROM export")["warnings"][0]
+    assert c.ask("What is the total amount in 2025?")[0] != "verified"
+
+
 def test_editions_are_not_added_in_an_answer(c):
     later = export(1) + "2025-02-02,Mill Bakery,100\n"
     c.put({"ledger-2025-01-31.md": export(1), "ledger-2025-02-28.md": later,
@@ -194,12 +209,14 @@ def test_a_query_over_a_bound_is_refused(c):
     assert "result has more" in c.refusal(FOREVER + "SELECT hex(zeroblob(100000)) FROM n")
     assert "a value" in c.refusal("SELECT zeroblob(1000000)")
     assert "too long" in c.refusal("SELECT trim(hex(zeroblob(9000)), hex(zeroblob(9000)))")
+    assert "precision" in c.refusal("SELECT printf('%.*c', 2000000, 'x')")
+    assert c.one("SELECT printf('%.2f %s', 1.5, 'EUR')") == "1.50 EUR"
     result = c.sql(FOREVER + "SELECT i FROM n", limit=2)
     assert (result["rows"], result["truncated"]) == ([[1], [2]], True)
 
 
 def test_a_second_query_parses_nothing(c, tmp_path):
-    count = rounds(40000, 100000)
+    count = 100000
     (tmp_path / "sales.csv").write_text(sales(count))
     c.cli("ingest", "sales.csv", cwd=tmp_path)
     assert c.ok("GET", "/documents/sales.csv")["next_offset"] == 1  # It has several parts.
@@ -290,3 +307,15 @@ def test_the_command_line_prints_tables_and_warnings(c):
     done = c.cli("sql", "SELECT * FROM fees", "--limit", "1")
     assert done.stdout.split() == ["boat", "fee", "Tern", "10.1"]
     assert "total rows" in done.stderr and "more rows" in done.stderr
+
+
+def test_a_folder_is_queried_as_it_is_now(provider, tmp_path):
+    (tmp_path / "books").mkdir()
+    env = {"HOME": str(tmp_path), "PATH": os.environ["PATH"], "SHOALD_MODELS": "off",
+           "SHOALD_PROVIDER": f"{provider.url},embedder=word-embed"}
+    for month, total in (1, "33"), (2, "96"):
+        (tmp_path / f"books/export-{month}.csv").write_text(export(month))
+        printed = subprocess.check_output(
+            [BIN / "shoal", "sql", tmp_path / "books", "SELECT sum(amount) FROM export"],
+            env=env, text=True)
+        assert printed.split()[1:] == [total]

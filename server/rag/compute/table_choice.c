@@ -90,6 +90,7 @@ static enum shoal_err ask_series(struct table_search *s, struct table_candidate 
     if (rc != SHOAL_OK) {
         return rc;
     }
+    assert(c.loaded != NULL);
     c.table = c.loaded->table;
     c.state = c.loaded->is_partial ? SOURCE_PARTIAL : c.state;
     if (c.series.len < c.covered.len && c.table.rows_len > 0) { /* It need not have been found. */
@@ -162,9 +163,17 @@ static enum shoal_err ask_united(struct table_search *s, struct table_candidate 
 {
     const size_t before = s->len;
     const bool is_sure = c.covered.succession == SUCCESSION_SURE;
+    struct table_list all;
+    enum shoal_err rc = table_list_read(&s->scope, 0, &all, s->why);
+    if (rc != SHOAL_OK && rc != SHOAL_ETOOBIG) {
+        return rc;
+    }
     c.series = c.covered;
     c.state = is_sure ? SOURCE_WHOLE : SOURCE_MAY_OVERLAP;
-    const enum shoal_err rc = ask_series(s, c);
+    if (is_sure && (rc != SHOAL_OK || table_list_left_out(&all, &c.series) != NULL)) {
+        c.state = SOURCE_PARTIAL;
+    }
+    rc = ask_series(s, c);
     if (rc != SHOAL_OK || s->len == before) {
         return rc == SHOAL_ETOOBIG ? SHOAL_OK : rc;
     }

@@ -66,7 +66,8 @@ static void warn_of_column(const struct sql_table *s, size_t column, struct json
     }
 }
 
-static void warn_of_table(const struct sql_table *s, struct json_writer *w)
+static void warn_of_table(const struct table_list *list, const struct sql_table *s,
+                          struct json_writer *w)
 {
     const struct table *t = &s->loaded->table;
     const char *name = s->series.name;
@@ -87,6 +88,10 @@ static void warn_of_table(const struct sql_table *s, struct json_writer *w)
                  "%s: it unites %zu tables that may repeat each other's rows; _document and _sheet "
                  "tell them apart",
                  name, s->series.len);
+    }
+    const struct stored_table *other = table_list_left_out(list, &s->series);
+    if (other != NULL) {
+        sql_warn(w, "%s: it does not include %s, whose name or columns differ", name, other->name);
     }
     if (totals > 0 && s->hides_totals) {
         sql_warn(w, "%s: total rows (%zu) are left out; WHERE _total selects them", name, totals);
@@ -197,7 +202,7 @@ static enum shoal_err put_result(struct sql_tables *all, sqlite3_stmt *statement
     json_writer_init(&w, &text);
     json_begin_array(&w);
     for (const struct sql_table *s = all->used; s != NULL; s = s->next) {
-        warn_of_table(s, &w);
+        warn_of_table(&all->list, s, &w);
     }
     const enum shoal_err rc = code == SQLITE_ROW || code == SQLITE_DONE
                                   ? sql_warn_of_unlisted(all->scope, &all->list, &w, all->why)

@@ -7,6 +7,7 @@
 #define STEPS_BETWEEN_CHECKS 200
 #define LARGE_BYTES 4096
 #define PATTERN_BYTES_MAX 1024
+#define FORMAT_ARGS_MAX 16
 #define COMPARISONS_MAX (1 << 26) /* in one call of a function */
 
 static sqlite3_mem_methods system_memory; /* zeroed: nothing is counted */
@@ -87,7 +88,8 @@ static int authorize(void *arg, int action, const char *first, const char *secon
     return SQLITE_DENY;
 }
 
-/* The time of these grows with the product of two lengths, and a call cannot be interrupted. */
+/* The time of these grows with the product of two lengths, or with a number in a format, and a call
+ * cannot be interrupted. */
 static const struct guarded_function {
     const char *name;
     int args;
@@ -102,7 +104,29 @@ static const struct guarded_function {
     { "like", 2, "SELECT like(?, ?)" },
     { "like", 3, "SELECT like(?, ?, ?)" },
     { "json_patch", 2, "SELECT json_patch(?, ?)" },
+    { "printf", -1, "SELECT printf(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)" },
+    { "format", -1, "SELECT printf(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)" },
 };
+
+/* Returns why a call is refused, or NULL. "%.9c" repeats a character, even when the text is full.
+ */
+static const char *check_call(const struct guarded_function *f, int len, sqlite3_value **args)
+{
+    if (f->args > 0) {
+        const int64_t steps = (int64_t)sqlite3_value_bytes(args[0]) * sqlite3_value_bytes(args[1]);
+        return steps > COMPARISONS_MAX ? "two texts are too long to search one for the other"
+                                       : NULL;
+    }
+    const char *at = len == 0 ? NULL : (const char *)sqlite3_value_text(args[0]);
+    while (at != NULL && (at = strchr(at, '%')) != NULL) {
+        const size_t end = 1 + strspn(at + 1, "-+ #!,*.l0123456789");
+        if (at[end] == 'c' && memchr(at, '.', end) != NULL) {
+            return "printf() takes no precision for %c";
+        }
+        at += end + (at[end] != '\0');
+    }
+    return len > FORMAT_ARGS_MAX ? "printf() takes at most 15 values" : NULL;
+}
 
 static void call_guarded(sqlite3_context *ctx, int len, sqlite3_value **args)
 {
@@ -113,14 +137,18 @@ static void call_guarded(sqlite3_context *ctx, int len, sqlite3_value **args)
     for (int i = 0; i < len && rc == SQLITE_OK; i++) {
         rc = sqlite3_bind_value(*call, i + 1, args[i]);
     }
-    if ((int64_t)sqlite3_value_bytes(args[0]) * sqlite3_value_bytes(args[1]) > COMPARISONS_MAX) {
-        sqlite3_result_error(ctx, "two texts are too long to search one for the other", -1);
+    const char *refusal = check_call(f, len, args);
+    if (refusal != NULL) {
+        sqlite3_result_error(ctx, refusal, -1);
     } else if (rc == SQLITE_OK && !must_stop(current) && sqlite3_step(*call) == SQLITE_ROW) {
         sqlite3_result_value(ctx, sqlite3_column_value(*call, 0));
     } else {
         sqlite3_result_error(ctx, sqlite3_errmsg(current->plain), -1);
     }
-    (void)sqlite3_reset(*call);
+    if (*call != NULL) {
+        (void)sqlite3_reset(*call);
+        (void)sqlite3_clear_bindings(*call);
+    }
 }
 
 static int open_limited(sqlite3 **db)

@@ -11,7 +11,7 @@
 #include <sqlite3.h>
 
 #define SQL_SECONDS_MAX 10
-#define SQL_GUARDED_LEN 9
+#define SQL_GUARDED_LEN 11
 #define SQL_MEMORY_MIB_MAX 256
 #define SQL_QUERY_BYTES_MAX (64 << 10)
 #define SQL_VALUE_BYTES_MAX (256 << 10)

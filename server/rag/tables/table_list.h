@@ -39,6 +39,7 @@ struct stored_table {
     bool is_partial;          /* Its document is being written, or has lost a part. */
     bool has_siblings;        /* Its document has further tables. */
     const char *stem;         /* what the names in its series share; NULL: it stands alone */
+    const char *path_stem;    /* the same of its path alone; never NULL */
     const char *copy_of;      /* the name of a table with the same rows; may be NULL */
 };
 
@@ -75,6 +76,11 @@ SHOAL_MUST_CHECK enum shoal_err table_list_around(const struct table_scope *scop
 /* Counts the documents that were stored without blocks, whose tables are in no list. */
 SHOAL_MUST_CHECK enum shoal_err table_list_count_earlier(const struct table_scope *scope,
                                                          uint64_t *out, struct errbuf *why);
+
+/* Returns a table that is named as if it were of a united series, but has other columns or a longer
+ * name, as "export-3 final". NULL: there is none. */
+const struct stored_table *table_list_left_out(const struct table_list *list,
+                                               const struct table_series *series);
 
 /* Sorts the tables into series, and names both. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err table_list__unite(struct stored_table *tables, size_t len,

@@ -106,7 +106,9 @@ static enum shoal_err name_tables(struct stored_table *tables, size_t len, struc
         t->name = name_of(t, document_file(t->document), NAME_WHOLE, names->arena);
         t->stem = sql_name(without_ending(t->document), t->whole.title, NAME_WITHOUT_PERIODS,
                            names->arena);
-        if (t->name == NULL || t->stem == NULL) {
+        t->path_stem = sql_name(without_ending(t->document), SLICE_LIT(""), NAME_WITHOUT_PERIODS,
+                                names->arena);
+        if (t->name == NULL || t->stem == NULL || t->path_stem == NULL) {
             return SHOAL_ENOMEM;
         }
         if (t->whole.columns == 0 || version_find(document_file(t->document), &version) ||
@@ -205,7 +207,7 @@ enum shoal_err table_list__unite(struct stored_table *tables, size_t len, struct
     }
     /* A series of one table has a name too, so that a query outlasts the next month's file. */
     for (size_t i = 0; i < 2 * out->len; i++) {
-        struct table_series *s = &out->series[i % out->len];
+        struct table_series *s = &out->series[i < out->len ? i : i - out->len];
         const struct stored_table *t = s->tables;
         if ((s->len > 1) != (i < out->len)) { /* Longer ones choose first. */
             continue;
@@ -222,4 +224,33 @@ enum shoal_err table_list__unite(struct stored_table *tables, size_t len, struct
         }
     }
     return SHOAL_OK;
+}
+
+const struct stored_table *table_list_left_out(const struct table_list *list,
+                                               const struct table_series *series)
+{
+    const struct stored_table *first = series->tables;
+    const size_t len = strlen(first->path_stem);
+    for (size_t i = 0; series->len > 1 && i < list->tables_len; i++) {
+        const struct stored_table *t = &list->tables[i];
+        if (!slice_equal(t->tenant, first->tenant) ||
+            !slice_equal(t->shard_key, first->shard_key) ||
+            strncmp(t->path_stem, first->path_stem, len) != 0) {
+            continue;
+        }
+        bool is_left_out = t->whole.columns == first->whole.columns
+                               ? t->stem == NULL || t->path_stem[len] != '\0'
+                               : t->stem != NULL && strcmp(t->stem, first->stem) == 0;
+        /* Neither a copy nor a second table of a united sheet is missing. */
+        for (const struct stored_table *own = first; is_left_out && own < first + series->len;
+             own++) {
+            is_left_out = own->whole.digest != t->whole.digest &&
+                          !(slice_equal(own->document, t->document) &&
+                            slice_equal(own->whole.title, t->whole.title));
+        }
+        if (is_left_out) {
+            return t;
+        }
+    }
+    return NULL;
 }
