@@ -47,13 +47,13 @@ def server(programs: Path, data: Path, embedder_port: int) -> Iterator[list[str]
             process.terminate()
 
 
-def run_shoal(shoal: list[str], query: str) -> tuple[float, list]:
+def run_shoal(shoal: list[str], query: str) -> tuple[float, object]:
     begin = time.monotonic()
     reply = subprocess.check_output([*shoal, "sql", "c", query, "--json"])
     return time.monotonic() - begin, json.loads(reply)["rows"]
 
 
-def run_sqlite(db: sqlite3.Connection, load: Path | None) -> tuple[float, list]:
+def run_sqlite(db: sqlite3.Connection, load: Path | None) -> tuple[float, object]:
     begin = time.monotonic()
     if load:
         db.execute("CREATE TABLE sales(sale INT, day TEXT, shop TEXT, amount REAL)")
