@@ -27,14 +27,14 @@ static bool append_tenant(const struct cli *cli, char path[CLI_PATH_MAX])
     char name[CLI_PATH_MAX] = "";
     const char *tenant = config_string(cli->options, "tenant");
     const size_t len = strlen(path);
+    const char mark = strchr(path, '?') == NULL ? '?' : '&';
     return tenant == NULL || ((tenant[0] == '\0' || cli_escape(name, sizeof(name), tenant)) &&
-                              (size_t)snprintf(path + len, CLI_PATH_MAX - len, "?tenant=%s", name) <
-                                  CLI_PATH_MAX - len);
+                              (size_t)snprintf(path + len, CLI_PATH_MAX - len, "%ctenant=%s", mark,
+                                               name) < CLI_PATH_MAX - len);
 }
 
-/* Ends the body, sends it, and releases it. */
-static int send(struct cli *cli, const char *route, struct json_writer *w, struct buf *body,
-                struct json_doc **doc, struct json_value *result)
+int documents_send(struct cli *cli, const char *route, struct json_writer *w, struct buf *body,
+                   struct json_doc **doc, struct json_value *result)
 {
     char path[CLI_PATH_MAX];
     cli_put_shard_key(w, cli);
@@ -107,7 +107,7 @@ static int fetch_all(struct cli *cli, struct document_list *out)
         if (offset.len > 0) {
             json_member_string(&w, "offset", offset);
         }
-        const int code = send(cli, "/documents/list", &w, &body, &doc, &result);
+        const int code = documents_send(cli, "/documents/list", &w, &body, &doc, &result);
         if (code != CLI_OK) {
             return code;
         }
@@ -293,7 +293,7 @@ int documents_find_id(struct cli *cli, const char *word, char **id)
     json_end_object(&w);
     json_member_u64(&w, "limit", PAGE);
     mem_free(address);
-    int code = send(cli, "/documents/list", &w, &body, &doc, &result);
+    int code = documents_send(cli, "/documents/list", &w, &body, &doc, &result);
     if (code != CLI_OK) {
         return code;
     }
@@ -392,7 +392,7 @@ static int show_document(struct cli *cli, const char *id)
         json_begin_body(&w, &body, BODY_MAX);
         json_member_str(&w, "document", id);
         json_member_u64(&w, "offset", part);
-        int code = send(cli, "/documents/show", &w, &body, &doc, &result);
+        int code = documents_send(cli, "/documents/show", &w, &body, &doc, &result);
         if (code == CLI_OK && as_json) {
             code = cli_print_json(result, ANSWER_BYTES_MAX);
         } else if (code == CLI_OK) {
@@ -417,7 +417,7 @@ static int delete_document(struct cli *cli, const char *id)
     json_open_array(&w, "documents");
     json_put_str(&w, id);
     json_end_array(&w);
-    int code = send(cli, "/documents/delete", &w, &body, &doc, &result);
+    int code = documents_send(cli, "/documents/delete", &w, &body, &doc, &result);
     if (code == CLI_OK && cli_number(result, "deleted") == 0) {
         char text[SHOAL_WHY_MAX];
         (void)snprintf(text, sizeof(text),

@@ -148,6 +148,19 @@ const char *folder_index_dir(const struct folder *f)
     return f->index_dir;
 }
 
+const char *folder_file(const struct folder *f, const char *word, char room[DISK_PATH_MAX])
+{
+    struct stat st;
+    const size_t len = strlen(f->name);
+    if (word == NULL) {
+        return stat(f->path, &st) == 0 && S_ISREG(st.st_mode) ? f->name : NULL;
+    }
+    const bool is_id = strncmp(word, f->name, len) == 0 && word[len] == '/' && stat(word, &st) == 0;
+    const bool is_within = disk_join(room, DISK_PATH_MAX, f->name, word) == SHOAL_OK &&
+                           stat(room, &st) == 0;
+    return is_within && !is_id ? room : word;
+}
+
 /* --- the server ------------------------------------------------------------------------------- */
 
 static enum shoal_err join(struct folder *f, struct errbuf *why)

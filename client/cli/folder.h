@@ -32,6 +32,9 @@ SHOAL_MUST_CHECK enum shoal_err folder_new(const char *path, const struct config
 void folder_free(struct folder *f);
 /* Returns the directory of the index. */
 const char *folder_index_dir(const struct folder *f);
+/* Returns the path of the file that a word means: a document's id, or else a path within the
+ * folder. Without a word that is the folder itself if it is a file, and else NULL. */
+const char *folder_file(const struct folder *f, const char *word, char room[DISK_PATH_MAX]);
 
 /* Gives a new handle of the folder's server, which is started if none runs. `address` may be NULL.
  */

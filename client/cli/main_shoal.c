@@ -57,6 +57,14 @@ static const struct config_option table[] = {
     { FLAG("regex"), .help = "grep: the pattern is a regular expression." },
     { FLAG("ignore-case"), .help = "grep: capitals and small letters match each other." },
     { FLAG("files"), .help = "grep: prints only the ids of the documents." },
+    { OPTION("section", CONFIG_STRING, "NAME", NULL),
+      .help = "read: only this section, definition or table." },
+    { OPTION("pages", CONFIG_STRING, "RANGE", NULL), .help = "read: only these pages: 3, or 3-5." },
+    { OPTION("lines", CONFIG_STRING, "RANGE", NULL), .help = "read: only these lines: 10-20." },
+    { OPTION("bytes", CONFIG_STRING, "RANGE", NULL),
+      .help = "read: only these bytes, as `shoal outline` prints them." },
+    { OPTION("expand", CONFIG_STRING, "UNIT", NULL),
+      .help = "read: widens the range to a whole block or section." },
     { FLAG("write"), .help = "mcp: also offers the tools that store and delete documents." },
     { FLAG("dry-run"),
       .help = "cluster, model shrink, model adapt: shows what would happen, and changes nothing." },
@@ -81,9 +89,11 @@ static const struct config_option table[] = {
     { OPTION("distance", CONFIG_STRING, "NAME", "Cosine"),
       .help = "collection create, import: Cosine, Dot, Euclid or Manhattan." },
     { OPTION("format", CONFIG_STRING, "NAME", NULL),
-      .help = "export, import: jsonl, parquet, npy or fvecs, where the file's name does not say." },
+      .help = "export, import: jsonl, parquet, npy or fvecs, where the file's name does not say. "
+              "read: markdown, text or blocks." },
     { OPTION("filter", CONFIG_STRING, "JSON", NULL),
-      .help = "export, grep, tables, sql: only the points or documents that it lets through." },
+      .help = "export, grep, outline, read, tables, sql: only the points or documents that it lets "
+              "through." },
     { OPTION("vector-name", CONFIG_STRING, "NAME", NULL),
       .help = "export, import: which one, of several vectors a point." },
     { OPTION("ids", CONFIG_STRING, "FILE", NULL),
@@ -144,7 +154,8 @@ static const struct config_option table[] = {
     { FLAG("inherit"),
       .help = "tenant create: it gets the points, quotas and costs of a deleted one of its name." },
     { OPTION("tenant", CONFIG_STRING, "NAME", NULL),
-      .help = "documents, erase, search, grep, tables, sql, ask, chat, eval: only this tenant's "
+      .help = "documents, erase, search, grep, outline, read, tables, sql, ask, chat, eval: only "
+              "this tenant's "
               "documents." },
     { FLAG("read"), .help = "key create: the key changes nothing." },
     { FLAG("manage"), .help = "key create: the key also makes, changes and deletes collections." },
@@ -191,15 +202,16 @@ extern const struct cli_command cli_collection_command, cli_ingest_command, cli_
 extern const struct cli_command cli_examples_command, cli_embedder_command, cli_provider_command;
 extern const struct cli_command cli_erase_command, cli_grep_command;
 extern const struct cli_command cli_tables_command, cli_sql_command;
+extern const struct cli_command cli_outline_command, cli_read_command;
 
 const struct cli_command *const cli_commands[] = {
-    &cli_ask_command,        &cli_chat_command,      &cli_ui_command,       &cli_mcp_command,
-    &cli_search_command,     &cli_grep_command,      &cli_tables_command,   &cli_sql_command,
-    &cli_ingest_command,     &cli_documents_command, &cli_eval_command,     &cli_examples_command,
-    &cli_collection_command, &cli_export_command,    &cli_import_command,   &cli_snapshot_command,
-    &cli_model_command,      &cli_status_command,    &cli_cluster_command,  &cli_limits_command,
-    &cli_tenant_command,     &cli_key_command,       &cli_embedder_command, &cli_provider_command,
-    &cli_erase_command,
+    &cli_ask_command,      &cli_chat_command,     &cli_ui_command,         &cli_mcp_command,
+    &cli_search_command,   &cli_grep_command,     &cli_outline_command,    &cli_read_command,
+    &cli_tables_command,   &cli_sql_command,      &cli_ingest_command,     &cli_documents_command,
+    &cli_eval_command,     &cli_examples_command, &cli_collection_command, &cli_export_command,
+    &cli_import_command,   &cli_snapshot_command, &cli_model_command,      &cli_status_command,
+    &cli_cluster_command,  &cli_limits_command,   &cli_tenant_command,     &cli_key_command,
+    &cli_embedder_command, &cli_provider_command, &cli_erase_command,
 };
 const size_t cli_commands_len = sizeof(cli_commands) / sizeof(cli_commands[0]);
 
@@ -499,7 +511,8 @@ static bool takes_tenant(const struct cli_command *command)
     return command == &cli_documents_command || command == &cli_search_command ||
            command == &cli_ask_command || command == &cli_chat_command ||
            command == &cli_eval_command || command == &cli_erase_command ||
-           command == &cli_grep_command || command == &cli_tables_command ||
+           command == &cli_grep_command || command == &cli_outline_command ||
+           command == &cli_read_command || command == &cli_tables_command ||
            command == &cli_sql_command;
 }
 
@@ -544,7 +557,8 @@ static int run_command(const struct config *options)
         return cli_fail("--zones is for `shoal collection create` and `shoal tenant`");
     }
     if (config_is_set(options, "tenant") && !takes_tenant(command)) {
-        return cli_fail("--tenant is for `shoal documents`, `erase`, `search`, `grep`, `ask`, "
+        return cli_fail("--tenant is for `shoal documents`, `erase`, `search`, `grep`, `outline`, "
+                        "`read`, `ask`, "
                         "`tables`, `sql`, `chat` and `eval`");
     }
     const bool may_be_folder = command->takes_folder && n > 1;

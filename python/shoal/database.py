@@ -28,7 +28,7 @@ from ._arrays import (
 from ._connection import FILE, Connection
 from ._erasure import DocumentErasure, TenantErasure
 from ._library import Events, Why, check, interruptible, lib, text
-from ._lines import LineSearch
+from ._reading import DocumentReading
 from ._rollouts import EmbedderChanges, Rollouts
 from .errors import AlreadyExists, Error, InvalidRequest, NotFound, Unavailable
 from .results import (
@@ -131,7 +131,7 @@ class AnswerStream(Iterator[str]):
             self.close()
 
 
-class Collection(EmbedderChanges, DocumentErasure, LineSearch):
+class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
     """A collection of documents, or of vectors. It is made when something is stored in it."""
 
     def __init__(self, connection: Connection, name: str) -> None:

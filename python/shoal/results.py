@@ -118,6 +118,11 @@ class Passage:
     #: Where it stands in a PDF file: ``page``, and ``left``, ``top``, ``right`` and ``bottom``
     #: from 0 to 1.
     boxes: Sequence[Mapping[str, float]] = field(default=(), hash=False, repr=False)
+    #: Its bytes in the document's plain text.
+    begin: int | None = None
+    end: int | None = None
+    #: The tenant that has stored the document, if the caller sees all points.
+    tenant: str | None = None
 
     @property
     def place(self) -> str:
@@ -161,6 +166,50 @@ class Lines(Table[Line]):
     @classmethod
     def of(cls, answer: Iterable[Mapping[str, Any]]) -> Lines:
         return cls(_known(Line, line) for line in answer)
+
+
+@dataclass(frozen=True)
+class Section:
+    """An entry of an outline, which ``read`` takes. Its fields are those of the HTTP API."""
+
+    document: str
+    kind: str
+    name: str
+    begin: int
+    end: int
+    level: int | None = None
+    rows: int | None = None
+    page: int | None = None
+    last_page: int | None = None
+    line: int | None = None
+    last_line: int | None = None
+    tenant: str | None = None
+
+    def __str__(self) -> str:
+        return f"{'  ' * ((self.level or 1) - 1)}{self.name or self.kind}"
+
+
+class Outline(Table[Section]):
+    """The headings, definitions and tables of a document, in reading order."""
+
+    @classmethod
+    def of(cls, answer: Iterable[Mapping[str, Any]]) -> Outline:
+        return cls(_known(Section, entry) for entry in answer)
+
+
+class Rows(Table[tuple[Any, ...]]):
+    """The result of a query in SQL. Each row is a tuple in the order of ``columns``."""
+
+    def __init__(self, columns: Sequence[str], rows: Iterable[Any], truncated: bool) -> None:
+        super().__init__(map(tuple, rows))
+        self.columns = columns
+        #: The query has more rows than these.
+        self.truncated = truncated
+
+    def rows(self) -> list[dict[str, Any]]:
+        """Each row as a dictionary. A name that comes again gets its column's number."""
+        names = [f"{n}:{i}" if n in self.columns[:i] else n for i, n in enumerate(self.columns)]
+        return [{name: row[i] for i, name in enumerate(names)} for row in self]
 
 
 @dataclass(frozen=True, repr=False)

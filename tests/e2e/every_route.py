@@ -289,6 +289,7 @@ REQUESTS = {
     "POST /v1/limits/settle": ("/v1/limits/settle", {"reservation": "$LOAN",
                                                      "used": {"requests": 1}}),
 
+    "POST /v1/collections/{c}/sql": ("/v1" + C + "/sql", {"query": "SELECT 1", "limit": 2}),
     "POST /v1/collections/{c}/embedder": ("/v1" + C + "/embedder", {"action": "cancel"}),
     "GET /v1/tenants": ("/v1/tenants?limit=2&offset=a", None),
     "PUT /v1/tenants/{t}": ("/v1/tenants/made", {"limits": "search=requests:5/s", "parent": "ada"}),
@@ -316,6 +317,10 @@ MODEL_REQUESTS = {
     "GET /v1/collections/{c}/documents/{id}": ("/v1/collections/docs/documents/b?offset=0", None),
     "POST /v1/collections/{c}/documents/show": (
         "/v1/collections/docs/documents/show", {"document": "b", "offset": 0}),
+    "POST /v1/collections/{c}/outline": ("/v1/collections/docs/outline", {"document": "b"}),
+    "POST /v1/collections/{c}/read": ("/v1/collections/docs/read", {
+        "document": "b", "begin": 1, "end": 3, "expand": "section", "format": "blocks",
+        "max_bytes": 100}),
     "POST /v1/collections/{c}/documents/delete": ("/v1/collections/docs/documents/delete",
                                                   {"documents": ["a", "c"]}),
     "POST /v1/collections/{c}/documents/erase": ("/v1/collections/docs/documents/erase",

@@ -33,6 +33,18 @@ def check_documents(server, collection, notes):
     total = server.ok("POST", f"{path}/ask", {"question": "What is the total fee of all boats?"})
     assert "560" in total["answer"]
     check_lines_and_stems(server, collection)
+    check_reading(server, path)
+
+
+def check_reading(server, path):
+    def read(name, **part):
+        return server.ok("POST", f"{path}/read", {"document": f"notes/{name}", **part})["text"]
+
+    outline = server.ok("POST", f"{path}/outline", {"document": "notes/harbour.md"})["entries"]
+    assert "\n2. Tie up at the east pontoon.\n" in read("harbour.md", section=outline[0]["name"])
+    assert read("harbour.md", line=8) == "2. Tie up at the east pontoon.\n"
+    assert "\n| Skua | " in read("fees.csv")
+    assert "Pets" in read("lease.pdf", page=2) and "Pets" not in read("lease.pdf", page=1)
 
 
 def check_lines_and_stems(server, collection):

@@ -160,6 +160,13 @@ def test_two_commands_at_once_answer_and_leave_nothing_running(user):
     assert "noise.bin" in user.run("search", "./notes", "harbour")[1]
 
 
+def test_a_file_is_read_by_its_id_or_its_path(user):
+    user.write("plan.md", "# Plan\n\nSail.\n\n## Crew\n\n- Ada\n")
+    assert user.run("read", "./notes", "plan.md", "--section", "Crew")[0] == "## Crew\n\n- Ada\n"
+    assert "Crew" in user.run("outline", ".", "notes/plan.md", cwd=user.notes)[0]
+    assert user.run("read", "./notes/plan.md", "--lines", "3")[0] == "Sail.\n"
+
+
 def test_commands_share_the_server_of_an_assistant(user):
     with user.running("mcp", "./notes") as assistant:
         assert documents(assistant) == ["notes/bread.txt", "notes/harbour.txt"]

@@ -301,6 +301,8 @@ def test_no_tool_of_mcp_shows_or_changes_what_is_anothers(tmp_path: pathlib.Path
                  ("get_document", {"document": "code"}), ("search", {"text": "code of the gate"}),
                  ("search", {"text": "gate", "filter": bobs}),
                  ("grep", {"pattern": "gate"}), ("grep", {"pattern": "gate", "filter": bobs}),
+                 ("outline", {"document": "code"}), ("read", {"document": "code"}),
+                 ("tables", {"filter": bobs}), ("sql", {"query": "SELECT 1"}),
                  ("ask", {"question": "What is the code of the gate?"}),
                  ("delete_documents", {"documents": ["code"]}),
                  ("put_documents", {"documents": [{"id": "code", "text": "The gate is open."}]})]
@@ -310,7 +312,7 @@ def test_no_tool_of_mcp_shows_or_changes_what_is_anothers(tmp_path: pathlib.Path
             for tool, arguments in calls:
                 result = use("ada", tool, collection=name, **arguments)
                 assert CANARY not in str(result), (name, tool)
-                assert result["isError"] == (name == "bobs" or tool == "get_document"), result
+                assert result["isError"] == (name == "bobs" or "document" in arguments), result
         assert use("ada", "list_collections")["structuredContent"] == {
             "collections": [{"name": "victim"}]}
         assert "is open" in str(use("ada", "search", collection="victim", text="gate"))

@@ -11,7 +11,8 @@ from mcp_messages import NEWEST, call_tool, fields_of, message, post
 from schemas import faults
 from shoald import ALL_ROLES, BIN, Shoald, scaled
 
-READING = ["search", "grep", "ask", "get_document", "list_documents", "list_collections"]
+READING = ["search", "grep", "ask", "outline", "read", "tables", "sql", "get_document",
+           "list_documents", "list_collections"]
 HARBOUR = {"id": "harbour", "title": "Harbour", "metadata": {"year": 2024, "hash": "mine"},
            "text": "The harbour opens at six. Boats longer than forty metres need a pilot."}
 BREAD = {"id": "bread", "text": "Bake the rye bread for fifty minutes at 210 degrees."}

@@ -95,6 +95,8 @@ def test_only_nodes_and_gateways_in_the_zones_have_a_collection(site):
     a.ok("PUT", "/collections/kept/points?wait=true", POINT)
     until(lambda: holders(a, "kept") == {"a", "b"} and zones_of(c, "kept") == ["home"], [a, c])
     refused(c.call("POST", "/collections/kept/points/scroll", {}), 403, "in the zone cloud")
+    for route in "outline", "read":
+        refused(c.call("POST", f"/v1/collections/kept/{route}", {"document": "a"}), 403, "[home]")
     refused(c.call("POST", "/v1/chat/completions", {**CHAT, "model": "kept"}), 403, "[home]")
     refused(c.call("POST", "/snapshots"), 403, "[home]")
     move = {"move": {"collection": "kept", "shard": 0, "from": "b", "to": "c"}}

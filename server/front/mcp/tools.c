@@ -31,6 +31,8 @@ static const struct mcp_field passage_fields[] = {
     { .name = "section" },
     { .name = "page" },
     { .name = "line" },
+    { .name = "begin" },
+    { .name = "end" },
     { .name = "source", .description = "The address of the document's file." },
     { .name = "relevance", .description = "How likely it is that the passage answers, 0 to 1." },
     { .name = "text" },
@@ -56,6 +58,32 @@ static const struct mcp_field grep_results[] = {
     { .name = "lines" }, { .name = "stopped" }, { .name = "next_offset" }, { 0 }
 };
 
+static const struct mcp_field tables_arguments[] = {
+    { .name = "limit" },
+    { .name = "offset" },
+    { FILTER },
+    { 0 },
+};
+static const struct mcp_field tables_results[] = {
+    { .name = "tables" },
+    { .name = "warnings" },
+    { .name = "next_offset" },
+    { 0 },
+};
+static const struct mcp_field sql_arguments[] = {
+    { .name = "query", .is_required = true },
+    { .name = "limit" },
+    { FILTER },
+    { 0 },
+};
+static const struct mcp_field sql_results[] = {
+    { .name = "columns" },
+    { .name = "rows" },
+    { .name = "truncated" },
+    { .name = "warnings" },
+    { 0 },
+};
+
 /* --- ask -------------------------------------------------------------------------------------- */
 
 static const struct mcp_field ask_arguments[] = {
@@ -73,6 +101,8 @@ static const struct mcp_field citation_fields[] = {
     { .name = "section" },
     { .name = "page" },
     { .name = "line" },
+    { .name = "begin" },
+    { .name = "end" },
     { .name = "source", .description = "The address of the document's file." },
     { .name = "quote", .description = "The document's own words." },
     { 0 },
@@ -98,6 +128,44 @@ static const struct mcp_field ask_results[] = {
 };
 
 /* --- documents -------------------------------------------------------------------------------- */
+
+static const struct mcp_field outline_arguments[] = {
+    { .name = "document", .is_required = true },
+    { .name = "offset" },
+    { 0 },
+};
+static const struct mcp_field outline_results[] = {
+    { .name = "title" },
+    { .name = "bytes" },
+    { .name = "entries" },
+    { .name = "next_offset" },
+    { 0 },
+};
+
+static const struct mcp_field read_arguments[] = {
+    { .name = "document", .is_required = true },
+    { .name = "section", .description = "A name, or a path as search gives it." },
+    { .name = "begin" },
+    { .name = "end" },
+    { .name = "page" },
+    { .name = "last_page" },
+    { .name = "line" },
+    { .name = "last_line" },
+    { .name = "expand",
+      .description = "block: the whole list or table. section: the whole section or function." },
+    { .name = "max_bytes" },
+    { .name = "offset" },
+    { 0 },
+};
+static const struct mcp_field read_results[] = {
+    { .name = "page" },
+    { .name = "last_page" },
+    { .name = "line" },
+    { .name = "last_line" },
+    { .name = "text" },
+    { .name = "next_offset" },
+    { 0 },
+};
 
 static const struct mcp_field get_arguments[] = {
     { .name = "document",
@@ -179,7 +247,23 @@ static const struct mcp_tool tools[] = {
       "its verdict says whether the citations bear it out. It also counts and adds the rows of "
       "tables. If the verdict is not \"verified\", use search and read the passages.",
       "ask", ask_arguments, ask_results },
-    { "get_document", "Read a document",
+    { "outline", "Outline a document",
+      "Lists a document's headings, functions, classes and tables, with their places for read.",
+      "outline", outline_arguments, outline_results },
+    { "read", "Read a document",
+      "Returns a document as Markdown, or its section, pages or lines. For what surrounds a hit, "
+      "give its begin and end, or its line, with expand. If next_offset is not null, that offset "
+      "gives more.",
+      "read", read_arguments, read_results },
+    { "tables", "List the tables",
+      "Lists the tables of the documents, with the names, types and examples of their columns.",
+      "list_tables", tables_arguments, tables_results },
+    { "sql", "Query the tables",
+      "Runs one SELECT of SQLite over those tables. Dates are ISO text. The hidden columns "
+      "_document, _sheet, _page and _line tell a row's source. Rows of totals are left out unless "
+      "the query uses _total.",
+      "sql", sql_arguments, sql_results },
+    { "get_document", "Get a document's passages",
       "Returns the text of one document as passages in their order; neighbours may overlap. While "
       "the result has passages_left, call again with a higher skip. After that, if next_offset is "
       "not null, call again with that offset and without skip.",

@@ -574,8 +574,8 @@ static const struct json_key box_keys[] = {
     { JSON_OUT("bottom", struct passage_box, bottom),
       .description = "The lower edge, measured like `top`." },
 };
-static const struct json_type box_type = { .name = "Box",
-                                           JSON_OBJECT_TYPE(struct passage_box, box_keys) };
+const struct json_type passage_box_type = { .name = "Box",
+                                            JSON_OBJECT_TYPE(struct passage_box, box_keys) };
 
 static const struct json_key place_keys[] = {
     { JSON_OUT("number", struct passage, number),
@@ -599,7 +599,8 @@ static const struct json_key place_keys[] = {
       .description = "The page on which it begins, from 1." },
     { JSON_OUT("line", struct passage, line), .if_empty = JSON_LEFT_OUT,
       .description = "The line on which it begins, from 1." },
-    { JSON_OUT_LIST("boxes", struct passage, boxes, boxes_len, box_type), .if_empty = JSON_LEFT_OUT,
+    { JSON_OUT_LIST("boxes", struct passage, boxes, boxes_len, passage_box_type),
+      .if_empty = JSON_LEFT_OUT,
       .description = "The rectangles that it fills on its pages; in a citation, its quotes." },
     { JSON_OUT("ocr", struct passage, is_ocr), .if_empty = JSON_LEFT_OUT,
       .description = "It was read from a picture, so letters may be wrong." },

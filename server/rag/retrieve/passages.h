@@ -141,7 +141,7 @@ void passages_sort_by_place(struct passages *found);
  * before it, or empty. */
 struct slice passage_heading(const struct passage *p, struct slice *above);
 
-extern const struct json_type passage_type;
+extern const struct json_type passage_type, passage_box_type;
 extern const struct json_type passage_citation_type; /* a passage without its text */
 extern const struct json_type passages_type;
 extern const struct json_type passages_timings_type; /* the times of a struct passages */

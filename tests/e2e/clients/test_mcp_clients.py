@@ -49,7 +49,7 @@ async def use_every_tool(server, mode, revision):
             return result.structured_content
 
         assert client.protocol_version == revision
-        assert len((await client.list_tools()).tools) == 7
+        assert len((await client.list_tools()).tools) == 11
         assert await use("list_collections") == {"collections": [{"name": "notes"}]}
         await use("put_documents", collection="notes", documents=[{"id": "a", "text": HARBOUR}])
         assert (await use("list_documents", collection="notes"))["documents"][0]["id"] == "a"

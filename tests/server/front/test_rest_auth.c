@@ -79,8 +79,8 @@ static bool changes_something(const struct operation *r)
         "/v1/limits/settle",
     };
     static const char *const v1[] = {
-        "/search",          "/grep",           "/tables",        "/sql", "/ask",
-        "/documents/check", "/documents/list", "/documents/show"
+        "/search", "/grep", "/outline",         "/read",           "/tables",
+        "/sql",    "/ask",  "/documents/check", "/documents/list", "/documents/show"
     };
     if (strcmp(r->method, "POST") != 0) {
         return strcmp(r->method, "GET") != 0;
