@@ -6,8 +6,6 @@
 #include <stdbool.h>
 
 #define TEXT_BYTES_MAX (256u << 20)
-#define HEADER_ROWS_MAX 4
-#define NAME_BYTES_MAX 100 /* longer than the name of a column is */
 
 struct cell {
     size_t
@@ -114,196 +112,61 @@ void grid__append(struct grid *g, size_t column, struct slice text)
     }
 }
 
-/* --- what stands in a cell -------------------------------------------------------------------- */
+/* --- writing ---------------------------------------------------------------------------------- */
 
-/* A cell that was merged with its left neighbour says the same in a header, and nothing elsewhere:
- * once in a row is enough. */
-static struct slice text_at(const struct grid *g, size_t row, size_t column, bool is_header)
+static struct slice text_at(const struct grid *g, size_t row, size_t column)
 {
     const struct cell *cell = cell_at(g, row, column);
-    while (cell != NULL && cell->is_left && is_header && column > 0) {
-        cell = cell_at(g, row, --column);
-    }
-    return cell == NULL || cell->is_left ? slice_make(NULL, 0)
-                                         : buf_part(&g->text, cell->begin, cell->len);
+    return cell->is_left ? slice_make(NULL, 0) : buf_part(&g->text, cell->begin, cell->len);
 }
-
-static bool is_number(struct slice text)
-{
-    size_t digits = 0;
-    size_t letters = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        unsigned char c = (unsigned char)text.data[i];
-        digits += c >= '0' && c <= '9';
-        letters += (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
-    }
-    return digits > letters;
-}
-
-/* "2024" is a number, and a good name of a column. */
-static bool is_year(struct slice text)
-{
-    return text.len == 4 && (memcmp(text.data, "19", 2) == 0 || memcmp(text.data, "20", 2) == 0) &&
-           is_number(text);
-}
-
-/* Names of columns: words, short, all there but perhaps that of the first. With two columns the
- * first row names them only if numbers follow in the second: else it is as likely a list of pairs.
- */
-static bool looks_like_header(const struct grid *g, size_t first, size_t columns)
-{
-    for (size_t i = 0; i < columns; i++) {
-        struct slice text = text_at(g, first, i, true);
-        if ((text.len == 0 && i > 0) || text.len > NAME_BYTES_MAX ||
-            (is_number(text) && !is_year(text))) {
-            return false;
-        }
-    }
-    size_t numbers = 0;
-    size_t rows = rows_len(g) - first - 1;
-    for (size_t row = first + 1; row < rows_len(g); row++) {
-        numbers += is_number(text_at(g, row, columns - 1, false));
-    }
-    return columns > 2 || 2 * numbers >= rows;
-}
-
-static size_t count_merged(const struct grid *g, size_t row)
-{
-    size_t merged = 0;
-    for (size_t i = 0; i < row_len(g, row); i++) {
-        merged += cell_at(g, row, i)->is_left;
-    }
-    return merged;
-}
-
-/* Quarters under merged years go on with the names, and so do units: "(kg)" above numbers. */
-static bool has_more_names(const struct grid *g, size_t row, size_t columns)
-{
-    size_t parts = 0;
-    size_t units = 0;
-    for (size_t i = 1; i < columns; i++) {
-        const struct slice text = text_at(g, row, i, false);
-        const struct cell *above = cell_at(g, row - 1, i);
-        if (is_number(text) && !is_year(text)) {
-            return false;
-        }
-        parts += text.len > 0 && above != NULL && above->is_left;
-        units += text.len > 0 && !is_number(text) && is_number(text_at(g, row + 1, i, false));
-    }
-    const struct slice label = text_at(g, row, 0, false);
-    return parts > 0 ||
-           (units > 0 && (label.len == 0 || slice_equal(label, text_at(g, row - 1, 0, false))));
-}
-
-/* --- writing ---------------------------------------------------------------------------------- */
 
 static void write_paragraphs(const struct grid *g, struct markup *out)
 {
     for (size_t row = 0; row < rows_len(g); row++) {
         for (size_t i = 0; i < row_len(g, row); i++) {
-            markup_paragraph(out, text_at(g, row, i, false));
+            markup_paragraph(out, text_at(g, row, i));
         }
     }
 }
 
-/* "2024" above "Q1" and "Q2" gives "2024 Q1" and "2024 Q2". */
-static enum shoal_err begin_table(const struct grid *g, struct markup *out, struct slice name,
-                                  size_t first, size_t header_rows, size_t columns)
+static void write(const struct grid *g, struct markup *out, struct slice name, size_t header_rows)
 {
-    struct buf text;
-    struct slice names[GRID_COLUMNS_MAX];
-    size_t ends[GRID_COLUMNS_MAX];
-    assert(columns <= GRID_COLUMNS_MAX);
-    buf_init(&text, TEXT_BYTES_MAX);
-    for (size_t i = 0; i < columns; i++) {
-        size_t begin = text.len;
-        struct slice last = slice_make(NULL, 0);
-        for (size_t row = first; row < first + header_rows; row++) {
-            struct slice more = text_at(g, row, i, true);
-            if (more.len == 0 || slice_equal(more, last)) {
-                continue;
-            }
-            if (text.len > begin) {
-                buf_append_char(&text, ' ');
-            }
-            buf_append_slice(&text, more);
-            last = more;
-        }
-        ends[i] = text.len;
-    }
-    enum shoal_err rc = text.failed;
-    for (size_t i = 0; i < columns && rc == SHOAL_OK; i++) {
-        size_t begin = i == 0 ? 0 : ends[i - 1];
-        names[i] = buf_part(&text, begin, ends[i] - begin);
-    }
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    markup_table_begin(out, name, names, header_rows == 0 ? 0 : columns);
-done:
-    buf_release(&text);
-    return rc;
-}
-
-static void write_row(const struct grid *g, struct markup *out, size_t row)
-{
-    struct slice cells[GRID_COLUMNS_MAX];
-    size_t len = 0;
-    for (size_t i = 0; i < row_len(g, row); i++) {
-        cells[i] = text_at(g, row, i, false);
-        len = cells[i].len > 0 ? i + 1 : len;
-    }
-    if (len > 0) {
-        markup_row(out, cells, len);
-    }
-}
-
-static enum shoal_err write(const struct grid *g, struct markup *out, struct slice name,
-                            size_t header_rows)
-{
-    size_t columns = 0;
+    bool has_columns = false;
     for (size_t row = 0; row < rows_len(g); row++) {
-        for (size_t i = columns; i < row_len(g, row); i++) {
-            columns = text_at(g, row, i, true).len > 0 ? i + 1 : columns;
+        for (size_t i = 1; i < row_len(g, row); i++) {
+            has_columns = has_columns || text_at(g, row, i).len > 0;
         }
     }
-    if (columns < 2 || rows_len(g) < 2) {
+    if (!has_columns || rows_len(g) < 2) {
         write_paragraphs(g, out);
-        return SHOAL_OK;
+        return;
     }
-    /* One cell over all columns is the table's title. */
-    size_t first = rows_len(g) > 2 && count_merged(g, 0) + 1 == columns;
-    name = first == 1 ? text_at(g, 0, 0, false) : name;
-    const bool may_grow = header_rows == GRID_LOOK || header_rows == 1;
-    if (header_rows == GRID_LOOK) {
-        header_rows = looks_like_header(g, first, columns);
-    }
-    while (may_grow && header_rows > 0 && header_rows < HEADER_ROWS_MAX &&
-           rows_len(g) > first + header_rows + 1 &&
-           has_more_names(g, first + header_rows, columns)) {
-        header_rows++;
-    }
-    header_rows = header_rows < rows_len(g) - first ? header_rows : 1;
-    enum shoal_err rc = begin_table(g, out, name, first, header_rows, columns);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    for (size_t row = first + header_rows; row < rows_len(g); row++) {
-        write_row(g, out, row);
+    const size_t marked = header_rows == GRID_LOOK    ? 0
+                          : header_rows < rows_len(g) ? header_rows
+                                                      : 1;
+    markup_table_open(out,
+                      &(struct input_table){ .caption = name,
+                                             .prior = header_rows == 0 ? HEAD_RARE : HEAD_COMMON });
+    for (size_t row = 0; row < rows_len(g); row++) {
+        struct input_cell cells[GRID_COLUMNS_MAX];
+        for (size_t i = 0; i < row_len(g, row); i++) {
+            cells[i] = (struct input_cell){ .text = text_at(g, row, i),
+                                            .is_merged = cell_at(g, row, i)->is_left };
+        }
+        markup_table_row(
+            out,
+            &(struct input_row){ .cells = cells, .len = row_len(g, row), .is_head = row < marked });
     }
     markup_table_end(out);
-    return SHOAL_OK;
 }
 
 enum shoal_err grid__write(struct grid *g, struct markup *out, struct slice name,
                            size_t header_rows)
 {
-    enum shoal_err rc = failure(g);
-    if (rc != SHOAL_OK) {
-        goto done;
+    const enum shoal_err rc = failure(g);
+    if (rc == SHOAL_OK) {
+        write(g, out, name, header_rows);
     }
-    rc = write(g, out, name, header_rows);
-done:
     buf_reset(&g->text);
     buf_reset(&g->cells);
     buf_reset(&g->rows);

@@ -1,8 +1,6 @@
 /* Grid: a table that is gathered cell by cell and then written.
  *
- * Merged cells say their text wherever someone who reads one row needs it: again in each row below,
- * and in the names of the columns above which they stand. The first rows become those names if they
- * are told to be, or look like it.
+ * A cell that is merged downwards says its text again in each row.
  *
  * Private to the room. Threads: one. */
 #ifndef SHOAL_EXTRACT_GRID_H
@@ -42,7 +40,7 @@ void grid__cell(struct grid *g, enum grid_cell kind, struct slice text);
 /* Appends to the cell of this column in the last row, behind a blank; adds cells up to it. */
 void grid__append(struct grid *g, size_t column, struct slice text);
 
-#define GRID_LOOK SIZE_MAX /* the first row may hold the columns' names: have a look */
+#define GRID_LOOK SIZE_MAX /* The source marks no head, but there may be one. */
 
 /* Writes it and empties the grid. A table of one column or row is written as paragraphs.
  * SHOAL_ENOMEM, SHOAL_ETOOBIG. */

@@ -185,6 +185,10 @@ static bool find_readings(struct slice text, struct date_readings *out)
         return false;
     }
     text = without_time(text, &out->time);
+    if (text.len == 0 ||
+        (isalpha((unsigned char)text.data[0]) && !line_ends_with_any(text, DIGITS "."))) {
+        return false;
+    }
     const bool has_orders = text.len > 2 && isdigit((unsigned char)text.data[0]) &&
                             !line_has_only(slice_make(text.data, 3), DIGITS);
     for (enum date_order order = DATE_DAY_FIRST; order < DATE_ORDERS; order++) {

@@ -118,7 +118,7 @@ static struct date_field read_number(struct slice text, size_t at)
     const size_t digits = f.end - at;
     if (digits <= 2) {
         const struct slice ending = slice_make(text.data + f.end, word_end(text, f.end) - f.end);
-        f.end += WORD_IS_AMONG(ending, ordinals) ? ending.len : 0;
+        f.end += ending.len > 0 && WORD_IS_AMONG(ending, ordinals) ? ending.len : 0;
         f.kind = FIELD_SMALL;
     } else if (digits == 4 && is_year(f.value)) {
         f.kind = FIELD_YEAR;
@@ -321,7 +321,7 @@ bool date_find(struct slice text, struct date *out)
 static bool is_weekday(struct slice text, const struct date_field *f)
 {
     char room[WORD_BYTES_MAX];
-    return f->kind == FIELD_OTHER &&
+    return f->kind == FIELD_OTHER && f->value == 0 &&
            line_is_one_of(fold_word(slice_make(text.data + f->begin, f->end - f->begin), room),
                           "monday tuesday wednesday thursday friday saturday sunday mon tue wed "
                           "thu fri sat sun montag dienstag mittwoch donnerstag freitag samstag "

@@ -22,6 +22,9 @@ static bool is_digit(char c)
 /* Takes `word` off the front of the text, if it is there. */
 static bool take(struct slice *rest, const char *word)
 {
+    if (rest->len == 0 || rest->data[0] != word[0]) {
+        return false;
+    }
     const size_t len = strlen(word);
     if (rest->len < len || memcmp(rest->data, word, len) != 0) {
         return false;
@@ -229,7 +232,8 @@ static bool is_unit(struct slice text)
     for (size_t i = 0; i < text.len; i++) {
         const char c = text.data[i];
         const bool is_letter = (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
-        if (!is_letter && (unsigned char)c < 0x80 && c != '%' && c != '$' && (c != '/' || i == 0)) {
+        if (!is_letter && (unsigned char)c < 0x80 && c != '%' && c != '$' &&
+            (c != '/' || text.len == 1)) {
             return false;
         }
     }
@@ -284,7 +288,7 @@ bool number_parse(struct slice text, enum decimal_mark mark, struct quantity *ou
     take_blanks(&rest);
     out->unit = line_trim(rest);
     out->value = has_minus || has_bracket ? -out->value : out->value;
-    return is_unit(out->unit);
+    return out->unit.len == 0 || is_unit(out->unit);
 }
 
 /* --- writing -------------------------------------------------------------------------------- */

@@ -22,19 +22,20 @@ struct row_shape {
     size_t usual;        /* labels in the columns that most rows fill */
     bool has_key;        /* a date or an identifier */
     bool is_called;      /* "North Total", but also "Total Energies" */
-    bool is_only_called; /* "Total" */
+    bool is_only_called; /* "Total" or "Total cost:" */
 };
 
 struct totals_search {
     struct table_totals *totals;
     const struct row_batch *batch;
     struct row_shape *shapes;
-    size_t *filled; /* cells of each column */
-    size_t rows;    /* of data */
-    size_t bold;    /* of these */
-    size_t usual;   /* columns of labels that most rows fill */
-    size_t end;     /* behind the last row of data */
-    bool is_report; /* Its rows are different things, and its totals may subtract. */
+    size_t *filled;   /* cells of each column */
+    size_t rows;      /* of data */
+    size_t bold;      /* of these */
+    size_t usual;     /* columns of labels that most rows fill */
+    size_t end;       /* behind the last row of data */
+    bool has_periods; /* Several columns are named by dates. */
+    bool is_report;   /* Its rows are different things, and its totals may subtract. */
 };
 
 static bool is_measure(const struct document_column *column)
@@ -82,7 +83,8 @@ static void read_shape(const struct totals_search *s, const struct typed_row *ro
         if (out->labels++ < 3 && cell->type == CELL_TEXT && cell->text.len <= LABEL_BYTES_MAX &&
             number_names_total(cell->text)) {
             out->is_called = true;
-            out->is_only_called |= memchr(cell->text.data, ' ', cell->text.len) == NULL;
+            out->is_only_called |= memchr(cell->text.data, ' ', cell->text.len) == NULL ||
+                                   line_ends_with_any(cell->text, ":");
         }
         const bool fits = column->type == CELL_TEXT || cell->type == column->type;
         out->usual += fits && 2 * s->filled[cell->column] > s->rows;
@@ -140,7 +142,7 @@ static unsigned find_run(const struct totals_search *s, size_t row, ptrdiff_t st
         if (s->batch->rows[at].kind == ROW_DATA) {
             add_row(&sum, &s->shapes[at]);
             const unsigned digits = agreement(s, &s->shapes[row], &sum);
-            best = digits > best ? digits : best;
+            best = digits > best && (sum.rows > 1 || digits >= DIGITS_LIKELY) ? digits : best;
         }
     }
     return best;
@@ -188,15 +190,17 @@ static void judge_row(const struct totals_search *s, size_t r)
     bool is_sure;
     if (shape->is_called) {
         const bool stands_out = is_sparse || is_bold || shape->is_only_called || is_last ||
-                                s->is_report;
+                                (s->is_report && s->has_periods);
         const bool adds_up = digits >= (stands_out  ? 1
-                                        : is_record ? DIGITS_SURE
+                                        : is_record ? DIGITS_SURE - 1
                                                     : 2) ||
                              (s->totals->section.rows > 1 &&
                               agreement(s, shape, &s->totals->section) > is_record);
-        is_total = adds_up || (stands_out && !is_record);
-        is_sure = adds_up || s->is_report || shape->numbers == 0 ||
-                  (is_record && !shape->is_only_called);
+        is_total = adds_up || (stands_out && !is_record && !shape->has_key);
+        is_sure = adds_up ||
+                  (s->is_report && is_total && (s->has_periods || shape->is_only_called)) ||
+                  shape->numbers == 0 ||
+                  (is_record && !shape->is_only_called && !is_last && digits < DIGITS_LIKELY);
     } else if (is_bare || is_bold) {
         is_total = digits > 0 || (is_bare && (is_last || s->is_report));
         is_sure = !is_total || digits > 1 || (digits > 0 && is_last) || s->is_report;
@@ -205,7 +209,7 @@ static void judge_row(const struct totals_search *s, size_t r)
                                             : digits + 2u * is_sparse + s->is_report +
                                                   (is_last && s->totals->all.rows > 2);
         is_total = weight >= DIGITS_SURE - (unsigned)is_sparse && !shape->has_key;
-        is_sure = is_total || weight < DIGITS_LIKELY || shape->has_key;
+        is_sure = is_total || weight < DIGITS_LIKELY + (unsigned)!is_last || shape->has_key;
     }
     row->kind = is_total ? ROW_TOTAL : ROW_DATA;
     row->is_guessed |= !is_sure;
@@ -264,7 +268,8 @@ static void survey(struct totals_search *s)
         }
     }
     const bool has_stub = b->columns->name.len == 0 && b->columns[b->columns_len - 1].name.len > 0;
-    s->is_report = (periods > 1 || has_stub) && b->columns->type == CELL_TEXT && s->usual < 3;
+    s->has_periods = periods > 1;
+    s->is_report = (s->has_periods || has_stub) && b->columns->type == CELL_TEXT && s->usual < 3;
 }
 
 enum shoal_err table_totals__find(struct table_totals *t, const struct row_batch *b)

@@ -18,10 +18,10 @@ static const char rate_words[] = "per rate ratio percent percentage pct average 
 struct column_facts {
     struct notation notation;
     size_t types[CELL_TYPES];
-    size_t codes, months, currencies; /* texts such as "007", "May" and "EUR" */
-    size_t integers;                  /* numbers that are digits alone */
-    size_t rises, steps;              /* integers above the one before, and above it by one */
-    double least, most, last;         /* of the integers */
+    size_t codes, months, currencies;  /* texts such as "007", "May" and "EUR" */
+    size_t integers;                   /* numbers that are digits alone */
+    size_t rises, steps;               /* integers above the one before, and above it by one */
+    double least, most, last, squares; /* of the integers */
     bool has_fractions;
     struct slice unit; /* the first that a number has */
     size_t with_unit, with_other_unit;
@@ -75,14 +75,21 @@ static void count_cell(struct column_facts *f, const struct document_cell *cell)
     }
     f->has_fractions |= has_char(cell->value, '.') ||
                         (text.len > 3 && strchr(".,", text.data[text.len - 3]) != NULL);
-    if (!f->is_decided && line_has_only(text, DIGITS) && !has_char(cell->value, '.')) {
-        const double n = cell_value__number(cell);
+    if (f->is_decided || has_char(cell->value, '.') || cell->unit.len > 0) {
+        return;
+    }
+    const double n = cell_value__number(cell);
+    const double last = f->last;
+    f->steps += f->types[CELL_NUMBER] > 1 && n == last + 1;
+    f->last = n;
+    /* Scripts write "1001.0" in a column of integers that has gaps. */
+    if (line_has_only(text, DIGITS) ||
+        (n >= 0 && slice_is(line_from(text, cell->value.len), ".0"))) {
         f->codes += text.len > 2 && text.data[0] == '0';
-        f->rises += f->integers > 0 && n > f->last;
-        f->steps += f->integers > 0 && n == f->last + 1;
+        f->rises += f->integers > 0 && n > last;
         f->least = f->integers++ == 0 ? n : fmin(f->least, n);
         f->most = fmax(f->most, n);
-        f->last = n;
+        f->squares += n * n;
     }
 }
 
@@ -119,8 +126,15 @@ static bool are_identifiers(const struct column_facts *f, struct slice name, boo
     if (f->codes > 0 || (has_word(name, code_words) && !has_word(name, "of de"))) {
         return true;
     }
+    if (digits >= 5 && f->types[CELL_TEXT] >= 10 && 5 * f->types[CELL_TEXT] > n) {
+        return true; /* Some codes have letters too. */
+    }
     if (n < 2 || f->least == f->most) {
         return digits >= 10;
+    }
+    if (n >= 7 && f->least == 1 && f->most == (double)n &&
+        6 * f->squares == f->most * (f->most + 1) * (2 * f->most + 1)) {
+        return true; /* They are 1 to n in some order, as ranks are. Fewer may be so by chance. */
     }
     if (is_first && (f->rises + 1 == n || 2 * f->steps >= n)) {
         return true;
@@ -147,6 +161,10 @@ static enum column_role find_role(const struct column_facts *f,
         has_word(column->name, rate_words)) {
         return COLUMN_RATE;
     }
+    if (f->last > 1000 && (f->last < 1700 || f->last > 2099) && f->steps > 2 &&
+        3 * f->steps >= 2 * f->types[CELL_NUMBER]) {
+        return COLUMN_IDENTIFIER; /* They count up, however they are shown. */
+    }
     if (f->integers < f->types[CELL_NUMBER] || f->integers == 0 || column->unit.len > 0 ||
         date_find(column->name, &date)) {
         return has_word(column->name, "note notes") && column->name.len <= strlen("notes")
@@ -155,6 +173,10 @@ static enum column_role find_role(const struct column_facts *f,
     }
     if (f->least >= (is_first ? 1700 : 1900) && f->most <= 2099 &&
         !has_word(column->name, code_words)) {
+        return COLUMN_PERIOD;
+    }
+    if (f->least >= 1 && f->most <= 12 && !has_char(column->name, ' ') &&
+        has_word(column->name, "month monat mois mes")) {
         return COLUMN_PERIOD;
     }
     return are_identifiers(f, column->name, is_first) ? COLUMN_IDENTIFIER : COLUMN_AMOUNT;

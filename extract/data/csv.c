@@ -17,16 +17,7 @@ enum shoal_err csv_open(struct csv *c, struct slice text)
     return c->cells == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
-enum shoal_err csv_fork(const struct csv *c, struct csv *out)
-{
-    enum shoal_err rc = csv_open(out, c->rest);
-    out->separator = c->separator;
-    out->quote = c->quote;
-    csv_seek(out, c);
-    return rc;
-}
-
-void csv_seek(struct csv *c, const struct csv *where)
+static void csv_seek(struct csv *c, const struct csv *where)
 {
     c->rest = where->rest;
     c->next_line = where->next_line;
@@ -162,14 +153,16 @@ bool csv_next(struct csv *c, enum shoal_err *rc)
 
 /* --- separator and quote ---------------------------------------------------------------------- */
 
-/* How many of 1000 records have the most frequent number of columns, if that is more than one.
- * Leaves `c` where it is. */
+/* How many of 1000 records, or else of 1000 cells, are of one width, if that is more than one.
+ * Counted in cells, the short lines above a table weigh little. Leaves `c` where it is. */
 static size_t rate(struct csv *c, char separator, size_t *columns_out)
 {
     const struct csv begin = *c;
     size_t widths[SAMPLE_WIDTHS + 1] = { 0 };
     size_t records = 0;
-    size_t best = 1;
+    size_t cells = 0;
+    size_t common = 1; /* the width with the most records */
+    size_t best = 1;   /* and that with the most cells */
     enum shoal_err rc;
     c->separator = separator;
     while (records < SAMPLE_RECORDS && csv_next(c, &rc)) {
@@ -181,14 +174,21 @@ static size_t rate(struct csv *c, char separator, size_t *columns_out)
             continue; /* an empty line, or a title above the table */
         }
         size_t width = c->cells_len < SAMPLE_WIDTHS ? c->cells_len : SAMPLE_WIDTHS;
-        widths[width]++;
+        widths[width] += width;
+        cells += width;
         records++;
         best = widths[width] > widths[best] ? width : best;
+        common = widths[width] / width > widths[common] / common ? width : common;
     }
+    const size_t by_records = common > 1 ? 1000 * widths[common] / common / records : 0;
+    const size_t by_cells = best > 2 && widths[best] > best ? 1000 * widths[best] / cells : 0;
     csv_seek(c, &begin);
     c->separator = begin.separator;
-    *columns_out = best;
-    return best > 1 ? 1000 * widths[best] / records : 0;
+    *columns_out = by_cells > by_records ? best : common;
+    const size_t rating = by_cells > by_records ? by_cells : by_records;
+    /* Some programs leave out the empty cells at the end of a record. */
+    const bool is_ragged = best > 3 && widths[best] >= 3 * best && 8 * widths[1] <= records;
+    return is_ragged && rating < RATE_MIN ? RATE_MIN : rating;
 }
 
 /* Some programs quote with apostrophes: then every cell of the first line has them. */
@@ -221,7 +221,7 @@ size_t csv_find_form(struct csv *c)
     for (size_t i = 0; i < sizeof(separators); i++) {
         size_t found;
         size_t rating = rate(c, separators[i], &found);
-        if (rating > best) {
+        if (rating > best && found >= columns) {
             best = rating;
             columns = found;
             c->separator = separators[i];

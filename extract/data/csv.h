@@ -32,12 +32,6 @@ struct csv {
 SHOAL_MUST_CHECK enum shoal_err csv_open(struct csv *c, struct slice text);
 void csv_close(struct csv *c);
 
-/* A second reader that goes on where `c` is, while the cells of `c` live on. Ends with csv_close(),
- * also after a failure. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err csv_fork(const struct csv *c, struct csv *out);
-/* Goes on where another reader of the same text is. */
-void csv_seek(struct csv *c, const struct csv *where);
-
 /* Finds separator and quote, and returns how many columns most records have; 1 when there is no
  * separator. Before the first record. */
 size_t csv_find_form(struct csv *c);

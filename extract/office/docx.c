@@ -58,7 +58,8 @@ struct docx {
     struct docx_paragraph paragraphs[PARAGRAPHS_MAX];
     size_t depth; /* of paragraphs */
     struct docx_run run;
-    size_t rows; /* of the outermost table, so far */
+    size_t rows;    /* of the outermost table, so far */
+    size_t columns; /* that it declares */
     enum grid_cell cell_kind;
     long cell_span;
     uint32_t page;    /* 0: not known */
@@ -288,9 +289,8 @@ static void end_link(struct docx_paragraph *p)
 
 static void end_table(struct docx *d)
 {
-    assert(d->flow.tables > 0);
-    if (--d->flow.tables == 0) {
-        d->rows = 0;
+    if (d->flow.tables > 0 && --d->flow.tables == 0) {
+        d->rows = d->columns = 0;
         word_flow__table(&d->flow);
         tell_page(d);
     }
@@ -511,7 +511,13 @@ static void open_element(void *arg, struct xml *xml, const char *name)
     } else if (strcmp(name, "w:p") == 0) {
         begin_paragraph(d, xml);
     } else if (strcmp(name, "w:tbl") == 0) {
+        if (d->flow.tables == 1 && d->columns == 1) { /* The outer one is only a frame. */
+            end_cell(d);
+            end_table(d);
+        }
         d->flow.tables++;
+    } else if (strcmp(name, "w:gridCol") == 0) {
+        d->columns += d->flow.tables == 1;
     } else if (strcmp(name, "w:altChunk") == 0) {
         write_chunk(d, office__link(&d->links, xml__get(xml, "r:id")));
     } else if (strcmp(name, "w:t") == 0 || strcmp(name, "m:t") == 0) {

@@ -4,7 +4,7 @@
 #include "extract/office/odf_text.h"
 #include "extract/office/sheet.h"
 
-#include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,12 +12,10 @@
 /* A cell that is repeated more often fills the sheet to its edge. */
 #define REPEATED_MAX 1000
 
-/* What a merged cell says, for the rows below it. */
+/* A merged cell, for the rows below it. */
 struct above {
-    char *text; /* owned */
-    size_t len;
+    struct input_cell cell;
     uint32_t rows; /* that are still to come */
-    bool is_number;
 };
 
 struct sheets {
@@ -28,19 +26,18 @@ struct sheets {
     uint32_t row;
     uint32_t repeated_row;
     bool is_row_hidden;
-    uint32_t columns;         /* that were declared */
-    unsigned groups;          /* of rows or columns, which a click unfolds */
-    struct sheet_cell *cells; /* their texts are places in `texts` until the row ends */
-    size_t *begins;
+    uint32_t columns; /* that were declared */
+    unsigned groups;  /* of rows or columns, which a click unfolds */
+    struct input_cell *cells;
     size_t len;
-    struct buf texts;
+    bool has_text;
+    struct arena row_texts, merged_texts;
     struct above *above; /* for each column */
     /* The cell under way. */
     struct odf_text text;
     bool in_cell;
     bool is_covered;
-    bool is_number;
-    bool is_bold;
+    struct input_cell cell;
     uint32_t repeated;
     uint32_t rows_spanned;
     enum shoal_err rc;
@@ -53,6 +50,55 @@ static uint32_t number_of(struct xml *xml, const char *name)
     return n == 0 || n > 10000000 ? 1 : (uint32_t)n;
 }
 
+static struct slice keep(struct sheets *s, struct arena *arena, struct slice text)
+{
+    const char *copy = text.len == 0 ? "" : arena_strndup(arena, text.data, text.len);
+    s->rc = copy == NULL ? SHOAL_ENOMEM : s->rc;
+    return slice_make(copy, copy == NULL ? 0 : text.len);
+}
+
+/* Reads a duration of ISO 8601, such as "-P1DT12H30M". */
+static double read_hours(const char *text)
+{
+    const double sign = text[0] == '-' ? -1 : 1;
+    double seconds = 0;
+    for (char *end; *(text += strcspn(text, "0123456789")) != '\0'; text = end) {
+        const double n = strtod(text, &end);
+        seconds += n * (*end == 'D' ? 86400 : *end == 'H' ? 3600 : *end == 'M' ? 60 : 1);
+    }
+    return sign * seconds / 3600;
+}
+
+static void read_value(struct sheets *s, struct xml *xml, struct slice type)
+{
+    const char *date = xml__get(xml, "office:date-value");
+    const char *time = xml__get(xml, "office:time-value");
+    const char *truth = xml__get(xml, "office:boolean-value");
+    const char *value = xml__get(xml, "office:value");
+    char digits[32];
+    if (slice_is(type, "date") && date != NULL) {
+        s->cell.type = CELL_DATE;
+        value = date;
+    } else if (slice_is(type, "time") && time != NULL) {
+        s->cell.type = CELL_DURATION;
+        (void)snprintf(digits, sizeof(digits), "%.15g", read_hours(time));
+        value = digits;
+    } else if (slice_is(type, "boolean") && truth != NULL) {
+        s->cell.type = CELL_BOOLEAN;
+        value = truth[0] == 't' ? "1" : "0";
+    } else if (slice_is(type, "percentage") && value != NULL) {
+        s->cell.type = CELL_NUMBER;
+        s->cell.unit = SLICE_LIT("%");
+        (void)snprintf(digits, sizeof(digits), "%.15g", 100 * strtod(value, NULL));
+        value = digits;
+    } else if (!slice_is(type, "string") && value != NULL) {
+        s->cell.type = CELL_NUMBER;
+    } else {
+        return;
+    }
+    s->cell.value = keep(s, &s->row_texts, slice_from_str(value));
+}
+
 static void begin_cell(struct sheets *s, struct xml *xml, bool is_covered)
 {
     const char *type = xml__get(xml, "office:value-type");
@@ -60,81 +106,50 @@ static void begin_cell(struct sheets *s, struct xml *xml, bool is_covered)
     odf_text__reset(&s->text, style.run);
     s->in_cell = true;
     s->is_covered = is_covered;
-    s->is_number = type != NULL && strcmp(type, "string") != 0 && strcmp(type, "boolean") != 0;
-    s->is_bold = style.is_bold;
+    s->cell = (struct input_cell){ .is_bold = style.is_bold };
+    if (type != NULL && (style.run.bits & STYLED_STRUCK) == 0) {
+        read_value(s, xml, slice_from_str(type));
+    }
     s->repeated = number_of(xml, "table:number-columns-repeated");
     s->rows_spanned = number_of(xml, "table:number-rows-spanned");
 }
 
-static void put_cell(struct sheets *s, struct slice text, bool is_merged)
-{
-    assert(s->len < SHEET_COLUMNS_MAX);
-    s->cells[s->len] = (struct sheet_cell){ .text = { .len = text.len },
-                                            .is_number = s->is_number,
-                                            .is_bold = s->is_bold,
-                                            .is_merged = is_merged };
-    s->begins[s->len++] = s->texts.len;
-    buf_append_slice(&s->texts, text);
-}
-
 /* Covered cells say what the one above or on the left says, which covers them. */
-static void put_covered(struct sheets *s)
+static struct input_cell covering_cell(struct sheets *s)
 {
     struct above *above = &s->above[s->len];
+    struct input_cell cell = { .type = CELL_TEXT };
     if (above->rows > 0) {
         above->rows--;
-        s->is_number = above->is_number;
-        put_cell(s, slice_make(above->text, above->len), false);
+        cell = above->cell;
     } else if (s->len > 0) {
-        size_t left = s->len - 1;
-        size_t len = s->cells[left].text.len;
-        s->is_number = s->cells[left].is_number;
-        if (buf_reserve(&s->texts, len) == SHOAL_OK) { /* the text is copied behind the others */
-            put_cell(s, buf_part(&s->texts, s->begins[left], len), true);
-        }
-    } else {
-        put_cell(s, slice_make(NULL, 0), false);
+        cell = s->cells[s->len - 1];
+        cell.is_merged = true;
     }
-}
-
-static void keep_above(struct sheets *s, struct slice text)
-{
-    struct above *above = &s->above[s->len];
-    mem_free(above->text);
-    above->text = mem_strndup(text.data, text.len);
-    above->len = above->text == NULL ? 0 : text.len;
-    above->rows = s->rows_spanned - 1;
-    above->is_number = s->is_number;
+    return cell;
 }
 
 static void end_cell(struct sheets *s)
 {
     styled_resolve(&s->text.text, 0);
-    struct slice text = buf_slice(&s->text.text);
-    uint32_t times = s->repeated < REPEATED_MAX || text.len == 0 ? s->repeated : 1;
+    const struct slice text = buf_slice(&s->text.text);
+    const uint32_t times = s->repeated < REPEATED_MAX || text.len == 0 ? s->repeated : 1;
+    const bool spans = s->rows_spanned > 1 && text.len > 0 && !s->is_covered;
     s->in_cell = false;
-    for (uint32_t i = 0; i < times && s->len < SHEET_COLUMNS_MAX; i++) {
-        if (s->is_covered) {
-            put_covered(s);
-            continue;
+    s->has_text = s->has_text || text.len > 0;
+    s->cell.text = keep(s, spans ? &s->merged_texts : &s->row_texts, text);
+    s->cell.value = spans ? keep(s, &s->merged_texts, s->cell.value) : s->cell.value;
+    for (uint32_t i = 0; i < times && s->len < SHEET_COLUMNS_MAX; i++, s->len++) {
+        s->cells[s->len] = s->is_covered ? covering_cell(s) : s->cell;
+        if (spans) {
+            s->above[s->len] = (struct above){ s->cell, s->rows_spanned - 1 };
         }
-        if (s->rows_spanned > 1 && text.len > 0) {
-            keep_above(s, text);
-        }
-        put_cell(s, text, false);
     }
 }
 
 static void end_row(struct sheets *s)
 {
-    if (s->texts.failed != SHOAL_OK) {
-        s->rc = s->texts.failed;
-        return;
-    }
-    for (size_t i = 0; i < s->len; i++) {
-        s->cells[i].text = buf_part(&s->texts, s->begins[i], s->cells[i].text.len);
-    }
-    const uint32_t times = s->repeated_row < REPEATED_MAX && s->texts.len > 0 ? s->repeated_row : 1;
+    const uint32_t times = s->repeated_row < REPEATED_MAX && s->has_text ? s->repeated_row : 1;
     for (uint32_t i = 0; i < times; i++) {
         sheet__row(&s->sheet, s->row + i, s->is_row_hidden, s->cells, s->len);
     }
@@ -194,7 +209,9 @@ static void open_element(void *arg, struct xml *xml, const char *name)
         s->row++;
         s->repeated_row = number_of(xml, "table:number-rows-repeated");
         s->len = 0;
-        buf_reset(&s->texts);
+        s->has_text = false;
+        s->cell = (struct input_cell){ .type = CELL_TEXT };
+        arena_reset(&s->row_texts);
     } else if (strcmp(name, "table:table-cell") == 0) {
         begin_cell(s, xml, false);
     } else if (strcmp(name, "table:covered-table-cell") == 0) {
@@ -243,24 +260,21 @@ enum shoal_err odf_sheets__read(struct zip *zip, struct odf_styles *styles, stru
         .open = open_element, .text = read_text, .close = close_element, .arg = &s
     };
     odf_text__init(&s.text, styles);
-    buf_init(&s.texts, TEXT_BYTES_MAX);
+    arena_init(&s.row_texts, TEXT_BYTES_MAX);
+    arena_init(&s.merged_texts, 4 * (size_t)TEXT_BYTES_MAX);
     s.cells = mem_calloc(SHEET_COLUMNS_MAX, sizeof(*s.cells));
-    s.begins = mem_calloc(SHEET_COLUMNS_MAX, sizeof(*s.begins));
     s.above = mem_calloc(SHEET_COLUMNS_MAX, sizeof(*s.above));
-    enum shoal_err rc = s.cells == NULL || s.begins == NULL || s.above == NULL
+    enum shoal_err rc = s.cells == NULL || s.above == NULL
                             ? SHOAL_ENOMEM
                             : xml__read(zip, "content.xml", &reader, why);
     if (s.in_sheet) {
         enum shoal_err ended = sheet__end(&s.sheet);
         rc = rc == SHOAL_OK ? ended : rc;
     }
-    for (size_t i = 0; s.above != NULL && i < SHEET_COLUMNS_MAX; i++) {
-        mem_free(s.above[i].text);
-    }
     mem_free(s.cells);
-    mem_free(s.begins);
     mem_free(s.above);
-    buf_release(&s.texts);
+    arena_release(&s.row_texts);
+    arena_release(&s.merged_texts);
     odf_text__release(&s.text);
     return rc != SHOAL_OK ? rc : s.rc;
 }

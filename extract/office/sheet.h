@@ -1,7 +1,7 @@
-/* Sheet: the rows of a spreadsheet as titles, and as tables with the names of their columns.
+/* Sheet: the rows of a spreadsheet or a CSV file as remarks and tables.
  *
  * Rows are held back until there are some thousands, so that sheet_layout.h can look at them, and a
- * longer table is written as it comes. Names of several rows are joined for each column, top first.
+ * longer table is written as it comes.
  *
  * Private to the room. Threads: one. */
 #ifndef SHOAL_EXTRACT_OFFICE_SHEET_H
@@ -15,17 +15,18 @@
 
 struct sheet {
     struct markup *out;
-    struct buf rows;    /* of struct sheet_row, held back */
+    enum head_prior prior; /* A reader may change it before the first row. */
+    struct buf name;
+    struct buf rows;    /* of struct input_row, held back */
     struct arena cells; /* of these rows, with their texts */
     size_t held_bytes;
     uint32_t last; /* number of the last row with text, plus the hidden rows since */
     bool is_hidden[SHEET_COLUMNS_MAX];
     bool has_hidden_text;
     bool in_table;
-    struct sheet_table table;
+    struct table_head head;
     size_t left; /* the first column that the table writes */
     struct buf text;
-    struct buf slices;
     enum shoal_err failed;
 };
 
@@ -37,7 +38,9 @@ void sheet__begin(struct sheet *sheet, struct markup *out, struct slice name);
 void sheet__hide_columns(struct sheet *sheet, size_t first, size_t last);
 /* number: from 1, ascending. The cells stay the caller's; at most SHEET_COLUMNS_MAX. */
 void sheet__row(struct sheet *sheet, uint32_t number, bool is_hidden,
-                const struct sheet_cell *cells, size_t len);
+                const struct input_cell *cells, size_t len);
+/* Says that so many numbers before the next row are no blank rows. */
+void sheet__skip(struct sheet *sheet, uint32_t rows);
 /* Writes what is left, and releases. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err sheet__end(struct sheet *sheet);
 

@@ -1,373 +1,111 @@
 #include "extract/office/sheet_layout.h"
 
-#include "base/scan.h"
+#define PREAMBLE_MAX 14 /* rows such as "Date: 1 May" right above the names */
+#define BLANKS_MAX 3    /* rows left blank within a table of values */
 
-#include <ctype.h>
-
-#define NAME_BYTES_MAX 200 /* longer than the name of a column is */
-#define HEADS_MAX 5        /* rows of names */
-#define PREAMBLE_MAX 6     /* rows such as "Date: 1 May" right above the names */
-#define TITLES_MAX 4       /* rows of one cell between two rows of a table */
-#define SAMPLE_ROWS 8      /* that tell what the columns hold */
-#define BLANKS_MAX 3       /* rows left blank within a table of values */
-
-/* --- cells and rows --------------------------------------------------------------------------- */
-
-static bool is_year(struct slice text)
-{
-    return text.len == 4 && (line_begins(text, "19") || line_begins(text, "20")) &&
-           line_has_only(text, "0123456789");
-}
-
-static bool is_date(struct slice text)
-{
-    static const char *const months[] = { "Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                          "Jul", "Aug", "Sep", "Oct", "Nov", "Dec" };
-    size_t joints = 0;
-    size_t dots = 0;
-    for (size_t i = 0; i + 1 < text.len; i++) {
-        const bool is_between = i > 0 && isdigit((unsigned char)text.data[i - 1]) &&
-                                isdigit((unsigned char)text.data[i + 1]);
-        joints += is_between && (text.data[i] == '-' || text.data[i] == '/');
-        dots += is_between && text.data[i] == '.';
-        if (i + 3 <= text.len && isupper((unsigned char)text.data[i]) &&
-            WORD_IS_AMONG(slice_make(text.data + i, 3), months)) {
-            return true;
-        }
-    }
-    return joints > 0 ||
-           (dots == 2 && text.len <= strlen("31.12.2024") && text.data[text.len - 4] != '.');
-}
-
-enum sheet_content sheet_layout__content(const struct sheet_cell *cell)
-{
-    static const char *const placeholders[] = { "-",   "--",   "–",   "—",   ".",    "..",
-                                                "...", "…",    "?",   "x",   "*",    "n/a",
-                                                "na",  "n.a.", "tbd", "nil", "none", "unknown" };
-    const struct slice text = line_trim(cell->text);
-    if (text.len == 0) {
-        return SHEET_EMPTY;
-    }
-    /* Exports often have their numbers as text. */
-    const struct slice digits = line_strip(text, " +-()%$€£");
-    if (cell->is_number || (digits.len > 0 && isdigit((unsigned char)digits.data[0]) &&
-                            line_has_only(digits, "0123456789.,' -/"))) {
-        return is_year(text) || is_date(text) ? SHEET_PERIOD : SHEET_VALUE;
-    }
-    return (text.data[0] == '#' && text.len > 3 && isupper((unsigned char)text.data[1])) ||
-                   WORD_IS_AMONG(text, placeholders)
-               ? SHEET_PLACEHOLDER
-               : SHEET_WORDS;
-}
-
-const struct sheet_cell *sheet_layout__cell(const struct sheet_row *row, size_t column)
-{
-    static const struct sheet_cell empty = { .content = SHEET_EMPTY };
-    return column < row->len ? &row->cells[column] : &empty;
-}
-
-struct row_summary {
-    struct sheet_extent extent;
-    size_t merged;
-    size_t bold;
-    size_t longest;
-    size_t contents[SHEET_PERIOD + 1];
-};
-
-static struct row_summary summarise(struct sheet_area area, size_t row)
-{
-    struct row_summary s = { .extent = { .first = area.right } };
-    for (size_t i = area.left; row < area.len && i < area.right && i < area.rows[row].len; i++) {
-        const struct sheet_cell *cell = &area.rows[row].cells[i];
-        if (cell->content == SHEET_EMPTY) {
-            continue;
-        }
-        s.extent.first = i < s.extent.first ? i : s.extent.first;
-        s.extent.end = i + 1;
-        s.merged += cell->is_merged;
-        if (!cell->is_merged) {
-            s.extent.filled++;
-            s.bold += cell->is_bold;
-            s.contents[cell->content]++;
-            s.longest = cell->text.len > s.longest ? cell->text.len : s.longest;
-        }
-    }
-    return s;
-}
-
-struct sheet_extent sheet_layout__extent(struct sheet_area area, size_t row)
-{
-    return summarise(area, row).extent;
-}
-
-static bool is_bold(struct row_summary s)
-{
-    return s.bold > 0 && s.bold == s.extent.filled;
-}
-
-/* Returns the first row from `row` on that has several cells, or area.len if none comes soon. */
-static size_t next_wide_row(struct sheet_area area, size_t row)
-{
-    for (size_t i = row; i < area.len && i <= row + TITLES_MAX; i++) {
-        if (summarise(area, i).extent.filled > 1) {
-            return i;
-        }
-    }
-    return area.len;
-}
-
-/* Sizes or months such as 36, 38, 40 name columns although they are numbers. */
-static bool counts_up(struct sheet_area area, size_t row)
-{
-    const struct row_summary s = summarise(area, row);
-    size_t count = 0;
-    long last = 0;
-    long step = 0;
-    for (size_t i = s.extent.first; i < s.extent.end; i++) {
-        const struct sheet_cell *cell = sheet_layout__cell(&area.rows[row], i);
-        if (cell->content != SHEET_VALUE) {
-            continue;
-        }
-        if (cell->text.len > 4 || !line_has_only(cell->text, "0123456789")) {
-            return false;
-        }
-        long number = 0;
-        for (size_t k = 0; k < cell->text.len; k++) {
-            number = 10 * number + (cell->text.data[k] - '0');
-        }
-        step = count == 1 ? number - last : step;
-        if (count++ > 0 && (step <= 0 || number - last != step)) {
-            return false;
-        }
-        last = number;
-    }
-    return count > 3;
-}
-
-/* --- what the columns hold -------------------------------------------------------------------- */
-
-/* Samples the rows from the first one with a value on, or else those behind the area's first. */
-static void sample_columns(struct sheet_area area, struct sheet_table *t)
-{
-    size_t from = 1;
-    while (from < area.len && from <= HEADS_MAX && area.rows[from].blanks < 2 &&
-           summarise(area, from).contents[SHEET_VALUE] == 0) {
-        from++;
-    }
-    from = from < area.len && from <= HEADS_MAX && area.rows[from].blanks < 2 ? from : 1;
-    size_t to = from;
-    t->first = area.right;
-    t->end = 0;
-    while (to < area.len && to < from + SAMPLE_ROWS && (to == from || area.rows[to].blanks == 0)) {
-        to++;
-    }
-    for (size_t row = 0; row < to; row++) {
-        const struct sheet_extent extent = summarise(area, row).extent;
-        t->first = extent.first < t->first ? extent.first : t->first;
-        t->end = extent.end > t->end ? extent.end : t->end;
-    }
-    t->has_values = false;
-    for (size_t i = t->first; i < t->end; i++) {
-        size_t counts[SHEET_PERIOD + 1] = { 0 };
-        bool is_used = false;
-        for (size_t row = 0; row < to; row++) {
-            const struct sheet_cell *cell = sheet_layout__cell(&area.rows[row], i);
-            counts[cell->is_merged || row < from ? SHEET_EMPTY : cell->content]++;
-            is_used = is_used || (cell->content != SHEET_EMPTY && !cell->is_merged);
-        }
-        const bool has_numbers = counts[SHEET_VALUE] + counts[SHEET_PERIOD] > counts[SHEET_WORDS];
-        t->columns[i] = !is_used                  ? SHEET_EMPTY
-                        : !has_numbers            ? SHEET_WORDS
-                        : counts[SHEET_VALUE] > 0 ? SHEET_VALUE
-                                                  : SHEET_PERIOD;
-        t->has_values = t->has_values || has_numbers;
-    }
-    t->has_bold_rows = is_bold(summarise(area, next_wide_row(area, from)));
-}
-
-/* How the cells of a row differ from the columns that they stand in. */
-struct contrast {
-    size_t words;   /* above numbers */
-    size_t periods; /* above values */
-    size_t alike;   /* numbers or placeholders among numbers */
-    size_t others;  /* cells in columns of words, the table's first aside */
-    size_t strays;  /* cells in columns that were empty */
-};
-
-static struct contrast contrast_of(struct sheet_area area, size_t row, const struct sheet_table *t)
-{
-    struct contrast c = { .words = 0 };
-    for (size_t i = t->first; i < t->end; i++) {
-        const enum sheet_content content = sheet_layout__cell(&area.rows[row], i)->content;
-        if (content == SHEET_EMPTY) {
-            continue;
-        }
-        if (t->columns[i] == SHEET_EMPTY) {
-            c.strays += !area.rows[row].cells[i].is_merged;
-        } else if (t->columns[i] == SHEET_WORDS) {
-            c.others += i > t->first;
-        } else if (content == SHEET_WORDS) {
-            c.words++;
-        } else if (content == SHEET_PERIOD && t->columns[i] == SHEET_VALUE) {
-            c.periods++;
-        } else {
-            c.alike++;
-        }
-    }
-    return c;
-}
-
-/* --- names of columns ------------------------------------------------------------------------- */
+/* --- the beginning of a table ----------------------------------------------------------------- */
 
 /* A narrow row is a remark if a much wider row of words follows that begins as far left. */
-static bool is_preamble(struct sheet_area area, struct row_summary first)
+static bool is_preamble(struct table_area area, struct row_summary first)
 {
     for (size_t row = 1; row <= PREAMBLE_MAX && row + 1 < area.len; row++) {
-        const struct row_summary s = summarise(area, row);
-        if (area.rows[row].blanks > 0 && s.extent.filled <= first.extent.filled) {
+        const struct row_summary s = table_area_row(area, row);
+        if (area.rows[row].blanks > 0 && s.filled <= first.filled) {
             return false;
         }
-        if (s.extent.filled > first.extent.filled) {
+        if (s.filled > first.filled) {
             const bool is_merged_down = slice_equal(
-                sheet_layout__cell(&area.rows[0], first.extent.first)->text,
-                sheet_layout__cell(&area.rows[row], first.extent.first)->text);
-            return s.contents[SHEET_VALUE] == 0 && s.extent.first >= first.extent.first &&
-                   s.extent.first <= first.extent.first + (row > 1) && !is_merged_down &&
-                   (first.extent.filled == 2 || 2 * first.extent.filled < s.extent.filled) &&
+                table_area_cell(&area.rows[0], first.first)->text,
+                table_area_cell(&area.rows[row], first.first)->text);
+            /* "2021" and "2022" name groups if the same name stands below each. */
+            const struct slice below = table_area_cell(&area.rows[1], first.end - 1)->text;
+            const bool has_groups = row == 1 && below.len > 0 &&
+                                    slice_equal(below,
+                                                table_area_cell(&area.rows[1], first.first)->text);
+            return !has_groups && s.contents[CONTENT_VALUE] == 0 && s.first >= first.first &&
+                   s.first <= first.first + (row > 1) && !is_merged_down &&
+                   (first.filled == 2 || 2 * first.filled < s.filled) &&
                    (first.merged == 0 || row > 1) &&
-                   (first.contents[SHEET_WORDS] < first.extent.filled || !is_bold(first));
+                   (first.contents[CONTENT_WORDS] < first.filled || !first.is_bold);
         }
     }
     return false;
 }
 
-/* Bold says that the first row has names; else words above numbers do, and words above words when
- * there are three columns: two are as likely a list of pairs. */
-static bool has_names(struct sheet_area area, const struct sheet_table *t, size_t next)
+/* A few pairs of words above a table say what it shows, as the filters of a pivot table do. */
+static bool are_settings(struct table_area area, const struct column_sample *t)
 {
-    const struct row_summary first = summarise(area, 0);
-    const struct row_summary second = summarise(area, next);
-    const struct contrast c = contrast_of(area, 0, t);
-    if (first.longest > NAME_BYTES_MAX) {
+    if (t->has_values || t->end - t->first != 2) {
         return false;
     }
-    if (is_bold(first) && !t->has_bold_rows) {
-        return true;
-    }
-    if (first.contents[SHEET_VALUE] > 0) {
-        return counts_up(area, 0) && !counts_up(area, next);
-    }
-    if (c.words + c.periods > 0) {
-        return c.words > c.alike || (c.periods > 1 && c.alike == 0);
-    }
-    return first.contents[SHEET_PERIOD] == 0 && c.alike == 0 && second.extent.filled > 2 &&
-           first.extent.filled + first.merged + 1 >= second.extent.filled;
+    area.len = area.len < SHEET_LOOKAHEAD ? area.len : SHEET_LOOKAHEAD;
+    const size_t end = sheet_layout__end(area, 1, t);
+    return end <= PREAMBLE_MAX / 2 && table_area_next_wide(area, end) < area.len;
 }
 
-static bool parts_merged_cell(struct sheet_area area, size_t row, const struct sheet_table *t)
+bool sheet_layout__begin(struct table_area area, enum head_prior prior, struct table_head *out)
 {
-    for (size_t i = t->first; i < t->end; i++) {
-        const struct sheet_cell *cell = sheet_layout__cell(&area.rows[row], i);
-        if (sheet_layout__cell(&area.rows[row - 1], i)->is_merged && !cell->is_merged &&
-            cell->content != SHEET_EMPTY) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Does the row go on with the names above it, as quarters under years or as units do? */
-static bool has_more_names(struct sheet_area area, size_t row, const struct sheet_table *t)
-{
-    const struct row_summary s = summarise(area, row);
-    const struct contrast c = contrast_of(area, row, t);
-    const struct sheet_cell *label = sheet_layout__cell(&area.rows[row], t->first);
-    const bool has_label = label->content != SHEET_EMPTY &&
-                           !slice_equal(label->text,
-                                        sheet_layout__cell(&area.rows[row - 1], t->first)->text);
-    if (row + 1 >= area.len || area.rows[row].blanks > 0 || s.longest > NAME_BYTES_MAX ||
-        (has_label && s.extent.filled < 2)) {
-        return false;
-    }
-    if (s.contents[SHEET_VALUE] > 0) {
-        return !has_label && counts_up(area, row) && !counts_up(area, row + 1);
-    }
-    if (parts_merged_cell(area, row, t)) {
-        return c.alike == 0 || !has_label;
-    }
-    if (c.words + c.periods <= c.alike) {
-        return false;
-    }
-    return !has_label || (is_bold(s) && !t->has_bold_rows) ||
-           (c.words + c.periods > 1 && c.others + c.alike == 0);
-}
-
-bool sheet_layout__begin(struct sheet_area area, struct sheet_table *out)
-{
-    const struct row_summary first = summarise(area, 0);
-    const size_t next = next_wide_row(area, 1);
+    const struct row_summary first = table_area_row(area, 0);
+    const size_t next = table_area_next_wide(area, 1);
     if (next == area.len || area.rows[1].blanks > 1) {
         return false;
     }
     /* One cell names columns if it is merged over some of them, and else it is a title. */
     const bool spans_some = first.merged > 0 && next == 1 && area.rows[1].blanks == 0 &&
-                            (summarise(area, 1).extent.first < first.extent.first ||
-                             (summarise(area, 1).merged > 0 &&
-                              summarise(area, 2).extent.first < first.extent.first)) &&
-                            summarise(area, 1).contents[SHEET_VALUE] == 0;
-    if (first.extent.filled == 1 ? !spans_some : is_preamble(area, first)) {
+                            (table_area_row(area, 1).first < first.first ||
+                             (table_area_row(area, 1).merged > 0 &&
+                              table_area_row(area, 2).first < first.first)) &&
+                            table_area_row(area, 1).contents[CONTENT_VALUE] == 0;
+    if (first.filled == 1 ? !spans_some : is_preamble(area, first)) {
         return false;
     }
-    sample_columns(area, out);
-    out->heads = has_names(area, out, next) ||
-                 (first.contents[SHEET_VALUE] == 0 && parts_merged_cell(area, 1, out) &&
-                  has_more_names(area, 1, out));
-    while (out->heads > 0 && out->heads < HEADS_MAX && out->heads < area.len &&
-           has_more_names(area, out->heads, out)) {
-        out->heads++;
+    const struct column_sample *t = &out->columns;
+    table_head_find(area, prior, out);
+    const bool is_bolder = first.is_bold && !t->has_bold_rows;
+    if (area.rows[1].blanks == 0) {
+        return is_bolder || !are_settings(area, t);
     }
     /* Behind a blank row, only data keeps the first row from being a remark. */
-    return area.rows[1].blanks == 0 ||
-           (out->heads > 0 && (contrast_of(area, next, out).alike > 0 ||
-                               (!out->has_values && is_bold(first) && !out->has_bold_rows)));
+    return out->rows > 0 &&
+           (table_area_contrast(area, next, t).alike > 0 || (!t->has_values && is_bolder));
 }
 
 /* --- the end of a table ----------------------------------------------------------------------- */
 
 /* `wide` is the first row from `row` on with several cells; titles or labels stand between them. */
-static bool is_other_table(struct sheet_area area, size_t row, size_t wide,
-                           const struct sheet_table *t)
+static bool is_other_table(struct table_area area, size_t row, size_t wide,
+                           const struct column_sample *t)
 {
-    const struct row_summary s = summarise(area, wide);
+    const struct row_summary s = table_area_row(area, wide);
     uint32_t blanks = 0;
     for (size_t i = row; i <= wide; i++) {
         blanks = area.rows[i].blanks > blanks ? area.rows[i].blanks : blanks;
     }
-    const bool has_values = s.contents[SHEET_VALUE] > 0;
+    const bool has_values = s.contents[CONTENT_VALUE] > 0;
     if (has_values && blanks == 0) {
         return false;
     }
-    const struct contrast c = contrast_of(area, wide, t);
-    const bool stands_out = is_bold(s) && !t->has_bold_rows && !has_values && c.alike == 0;
+    const struct contrast c = table_area_contrast(area, wide, t);
+    const bool stands_out = s.is_bold && !t->has_bold_rows && !has_values && c.alike == 0;
     if (blanks == 0) {
         return wide + 1 < area.len && c.words + c.periods > 1 && c.alike == 0 &&
                (stands_out || (wide > row && c.words > 1));
     }
-    if (stands_out || c.strays > 1 || s.extent.first < t->first || s.extent.end > t->end) {
+    if (stands_out || c.strays > 1 || s.first < t->first || s.end > t->end) {
         return true;
     }
     if (!t->has_values) {
-        return blanks > 1 || (wide > row && s.extent.end != t->end) ||
-               (!has_values && summarise(area, wide + 1).contents[SHEET_VALUE] > 0);
+        return blanks > 1 || (wide > row && s.end != t->end) ||
+               (!has_values && table_area_row(area, wide + 1).contents[CONTENT_VALUE] > 0);
     }
     const bool has_names = !has_values && (c.words > c.alike || (c.periods > 1 && c.alike == 0));
     return has_names || blanks > BLANKS_MAX || (blanks > 1 && c.alike == 0);
 }
 
-size_t sheet_layout__end(struct sheet_area area, size_t row, const struct sheet_table *table)
+size_t sheet_layout__end(struct table_area area, size_t row, const struct column_sample *table)
 {
     while (row < area.len) {
-        const size_t wide = next_wide_row(area, row);
+        const size_t wide = table_area_next_wide(area, row);
         if (wide == area.len ? area.rows[row].blanks > 0 : is_other_table(area, row, wide, table)) {
             /* A last row with one cell is the table's, unless it is the title of the next. */
             return row + (wide > row && wide < area.len && area.rows[row].blanks == 0 &&
@@ -388,56 +126,83 @@ struct sheet_side {
     size_t labels; /* of these rows begin with words */
 };
 
-static struct sheet_side measure_side(struct sheet_area area)
+static struct sheet_side measure_side(struct table_area area)
 {
     struct sheet_side side = { .rows = 0 };
     for (size_t row = 0; row < area.len; row++) {
-        const struct sheet_extent extent = summarise(area, row).extent;
+        const struct row_summary extent = table_area_row(area, row);
         if (extent.filled > 1) {
             side.top = side.rows == 0 ? row : side.top;
             side.first = side.rows++ == 0 ? extent.first : side.first;
             side.bottom = row;
-            side.labels += area.rows[row].cells[extent.first].content == SHEET_WORDS;
+            side.labels += area.rows[row].cells[extent.first].content == CONTENT_WORDS;
         }
     }
     return side;
 }
 
 /* A box of totals is one column with several values, each of which stands right below its label. */
-static bool is_box_of_totals(struct sheet_area area)
+static bool is_box_of_totals(struct table_area area)
 {
     size_t values = 0;
     struct row_summary above = { .merged = 0 };
     for (size_t row = 0; row < area.len; row++) {
-        const struct row_summary s = summarise(area, row);
-        const bool is_labelled = above.contents[SHEET_WORDS] > 0 &&
-                                 above.extent.first == s.extent.first;
-        if (s.extent.filled > 1 || (s.contents[SHEET_VALUE] > 0 && !is_labelled)) {
+        const struct row_summary s = table_area_row(area, row);
+        const bool is_labelled = above.contents[CONTENT_WORDS] > 0 && above.first == s.first;
+        if (s.filled > 1 || (s.contents[CONTENT_VALUE] > 0 && !is_labelled)) {
             return false;
         }
-        values += s.contents[SHEET_VALUE];
+        values += s.contents[CONTENT_VALUE];
         above = s;
     }
     return values > 1;
 }
 
+/* A legend or a remark has words beside few of the table's rows. Unlike a column of notes it has no
+ * name in the table's first row, or it is one block from there on. */
+static bool is_legend(struct table_area area, struct sheet_side table)
+{
+    size_t rows = 0;
+    size_t top = 0;
+    size_t bottom = 0;
+    for (size_t row = 0; row < area.len; row++) {
+        const struct row_summary s = table_area_row(area, row);
+        if (s.filled > 0 && s.contents[CONTENT_WORDS] == 0) {
+            return false;
+        }
+        if (s.filled > 0) {
+            top = rows++ == 0 ? row : top;
+            bottom = row;
+        }
+    }
+    return top > table.top ? 3 * rows <= 2 * table.rows
+                           : 2 * rows <= table.rows && rows == bottom - top + 1 && rows != 2;
+}
+
 /* One table may have an empty column too. Two differ in their rows, or the right one has labels
  * and values of its own, or both have the same name for their first column. */
-static bool are_two_tables(struct sheet_area area, size_t column)
+static bool are_two_tables(struct table_area area, size_t column, enum head_prior prior)
 {
-    const struct sheet_side left = measure_side(
-        (struct sheet_area){ area.rows, area.len, area.left, column });
-    const struct sheet_side right = measure_side(
-        (struct sheet_area){ area.rows, area.len, column, area.right });
-    const struct sheet_area beside = { area.rows, area.len, column, area.right };
-    if (left.rows > 1 && is_box_of_totals(beside)) {
+    const struct table_area beside = { area.rows, area.len, column, area.right };
+    const struct table_area own = { area.rows, area.len, area.left, column };
+    const struct sheet_side left = measure_side(own);
+    const struct sheet_side right = measure_side(beside);
+    const struct row_summary top = table_area_row(own, left.top);
+    if (top.contents[CONTENT_VALUE] + top.contents[CONTENT_PERIOD] > 0 && prior == HEAD_USUAL) {
+        return false; /* An export without a head may have empty fields. */
+    }
+    if (left.rows > 1 && (is_box_of_totals(beside) || is_legend(beside, left))) {
+        return true;
+    }
+    if (left.rows > 1 && right.labels > 1 && right.labels == right.rows &&
+        right.top > left.top + 1) {
         return true;
     }
     if (left.rows < 2 || right.rows < 2 || 4 * right.rows <= 3 * (right.bottom - right.top)) {
         return false;
     }
     if (right.top > left.top + 2 && right.rows > 2) {
-        return summarise(beside, right.top).contents[SHEET_VALUE] == 0;
+        return table_area_row(beside, right.top).contents[CONTENT_VALUE] == 0;
     }
     const bool has_same_name = slice_equal(area.rows[left.top].cells[left.first].text,
                                            area.rows[right.top].cells[right.first].text);
@@ -446,16 +211,17 @@ static bool are_two_tables(struct sheet_area area, size_t column)
     }
     return has_same_name || left.top != right.top || left.bottom != right.bottom ||
            (right.labels == right.rows && left.labels == left.rows &&
-            summarise(beside, right.bottom).contents[SHEET_VALUE] > 0);
+            table_area_row(beside, right.bottom).contents[CONTENT_VALUE] > 0);
 }
 
-size_t sheet_layout__split(struct sheet_area area)
+size_t sheet_layout__split(struct table_area area, enum head_prior prior)
 {
     bool is_used[SHEET_COLUMNS_MAX];
     size_t end = area.left;
     for (size_t row = 0; row < area.len; row++) {
         for (size_t i = area.left; i < area.right && i < area.rows[row].len; i++) {
-            is_used[i] = (i < end && is_used[i]) || area.rows[row].cells[i].content != SHEET_EMPTY;
+            is_used[i] = (i < end && is_used[i]) ||
+                         area.rows[row].cells[i].content != CONTENT_EMPTY;
             end = i < end ? end : i + 1;
         }
     }
@@ -463,7 +229,7 @@ size_t sheet_layout__split(struct sheet_area area)
     for (size_t i = area.left + 1; i + 1 < end && tries < SHEET_LOOKAHEAD; i++) {
         const bool is_gap = is_used[i - 1] && !is_used[i];
         tries += is_gap;
-        if (is_gap && are_two_tables(area, i)) {
+        if (is_gap && are_two_tables(area, i, prior)) {
             return i;
         }
     }

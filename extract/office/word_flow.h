@@ -1,7 +1,7 @@
 /* Word flow: the paragraphs of a Word file, .docx or .doc, as headings, items, code and cells.
  *
- * An outermost table becomes a table, and those within it text of their cell. Notes are written
- * behind the paragraph or the table that refers to them.
+ * An outermost table becomes a table, and those within it text of their cell, unless it is a frame.
+ * Notes are written behind the paragraph or the table that refers to them.
  *
  * Private to the room. Threads: one. */
 #ifndef SHOAL_EXTRACT_OFFICE_WORD_FLOW_H

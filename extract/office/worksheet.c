@@ -17,7 +17,7 @@
 struct cell_area {
     struct cell_range range;
     const char *link;       /* NULL: merged */
-    struct sheet_cell cell; /* of merged ones, once it is known; its text is in the arena */
+    struct input_cell cell; /* of merged ones, once it is known; its text is in the arena */
 };
 
 struct worksheet {
@@ -38,7 +38,8 @@ struct worksheet {
     struct buf shown;
     /* The row under way. Its cells get their texts when it ends, since these may still move. */
     struct buf text;
-    struct sheet_cell cells[SHEET_COLUMNS_MAX];
+    struct arena values;
+    struct input_cell cells[SHEET_COLUMNS_MAX];
     size_t begins[SHEET_COLUMNS_MAX];
     size_t len;
 };
@@ -57,6 +58,7 @@ struct worksheet *worksheet__new(const struct workbook *book, struct markup *out
     buf_init(&w->boxes, TEXT_BYTES_MAX);
     buf_init(&w->shown, TEXT_BYTES_MAX);
     buf_init(&w->text, TEXT_BYTES_MAX);
+    arena_init(&w->values, TEXT_BYTES_MAX);
     return w;
 }
 
@@ -71,6 +73,7 @@ void worksheet__free(struct worksheet *w)
     buf_release(&w->boxes);
     buf_release(&w->shown);
     buf_release(&w->text);
+    arena_release(&w->values);
     mem_free(w);
 }
 
@@ -165,8 +168,15 @@ void worksheet__box(struct worksheet *w, struct slice text)
 
 /* --- cells ------------------------------------------------------------------------------------ */
 
+static struct slice keep(struct worksheet *w, struct arena *arena, struct slice text)
+{
+    const char *copy = text.len == 0 ? "" : arena_strndup(arena, text.data, text.len);
+    w->text.failed = copy == NULL ? SHOAL_ENOMEM : w->text.failed;
+    return slice_make(copy, copy == NULL ? 0 : text.len);
+}
+
 /* The cell's text is the row's from `begin` on. */
-static void put_cell(struct worksheet *w, size_t column, size_t begin, struct sheet_cell cell)
+static void put_cell(struct worksheet *w, size_t column, size_t begin, struct input_cell cell)
 {
     cell.text = (struct slice){ .len = w->text.len - begin };
     if (column >= SHEET_COLUMNS_MAX || cell.text.len == 0) {
@@ -174,35 +184,42 @@ static void put_cell(struct worksheet *w, size_t column, size_t begin, struct sh
     }
     while (w->len <= column) {
         w->begins[w->len] = 0;
-        w->cells[w->len++] = (struct sheet_cell){ .is_number = false };
+        w->cells[w->len++] = (struct input_cell){ .type = CELL_TEXT };
     }
     w->cells[column] = cell;
     w->begins[column] = begin;
 }
 
 static void put_text(struct worksheet *w, size_t column, unsigned font, struct cell_text text,
-                     bool is_number)
+                     struct input_cell cell)
 {
     const size_t begin = w->text.len;
-    run__append(&w->text, font & ~(is_number ? RUN_FONT : 0), text.plain);
+    run__append(&w->text, font, text.plain);
     buf_append_slice(&w->text, text.runs);
     styled_resolve(&w->text, begin);
-    put_cell(w, column, begin,
-             (struct sheet_cell){ .is_number = is_number, .is_bold = (font & RUN_BOLD) != 0 });
+    cell.is_bold = (font & RUN_BOLD) != 0;
+    put_cell(w, column, begin, cell);
 }
 
 void worksheet__text(struct worksheet *w, uint32_t column, size_t style, struct cell_text text)
 {
-    put_text(w, column, workbook__style(w->book, style).font, text, false);
+    put_text(w, column, workbook__style(w->book, style).font, text,
+             (struct input_cell){ .type = CELL_TEXT });
 }
 
 void worksheet__number(struct worksheet *w, uint32_t column, size_t style, double value)
 {
     const struct cell_style look = workbook__style(w->book, style);
+    struct input_cell cell = { .type = CELL_TEXT };
+    w->shown.len = 0;
+    if ((look.font & STYLED_STRUCK) == 0) {
+        xlsx_format__exact(look.format, value, w->book->from_1904, &w->shown, &cell);
+        cell.value = keep(w, &w->values, buf_slice(&w->shown));
+    }
     w->shown.len = 0;
     xlsx_format__write(look.format, value, w->book->from_1904, &w->shown);
-    put_text(w, column, look.font & ~RUN_POSITION,
-             (struct cell_text){ .plain = buf_slice(&w->shown) }, true);
+    put_text(w, column, look.font & ~(RUN_POSITION | RUN_FONT),
+             (struct cell_text){ .plain = buf_slice(&w->shown) }, cell);
 }
 
 /* The upper 30 bits are an integer or the upper bits of a double, which may be meant in hundredths.
@@ -226,7 +243,8 @@ void worksheet__flag(struct worksheet *w, uint32_t column, bool is_error, unsign
                        : value == 0x1D ? "#NAME?"
                        : value == 0x24 ? "#NUM!"
                                        : "#N/A";
-    put_text(w, column, 0, (struct cell_text){ .plain = slice_from_str(text) }, false);
+    put_text(w, column, 0, (struct cell_text){ .plain = slice_from_str(text) },
+             (struct input_cell){ .type = CELL_TEXT });
 }
 
 /* --- merged cells and links ------------------------------------------------------------------- */
@@ -277,9 +295,10 @@ static void fill_merged(struct worksheet *w, struct cell_area *area, uint32_t ro
         const char *copy = arena_strndup(&w->arena, text.data, text.len);
         w->has_lost_areas = w->has_lost_areas || copy == NULL;
         area->cell = w->cells[first];
+        area->cell.value = keep(w, &w->arena, area->cell.value);
         area->cell.text = slice_make(copy, copy == NULL ? 0 : text.len);
     }
-    struct sheet_cell cell = area->cell;
+    struct input_cell cell = area->cell;
     const size_t begin = w->text.len;
     buf_append_slice(&w->text, cell.text);
     for (size_t i = first; i <= area->range.last_column && i < SHEET_COLUMNS_MAX; i++) {
@@ -299,7 +318,7 @@ static void add_link(struct worksheet *w, const struct cell_area *area)
     w->shown.len = 0;
     buf_printf(&w->shown, "%.*s (%s)", (int)text.len, text.data, area->link);
     buf_append_slice(&w->text, buf_slice(&w->shown));
-    put_cell(w, column, begin, (struct sheet_cell){ .is_bold = w->cells[column].is_bold });
+    put_cell(w, column, begin, w->cells[column]);
 }
 
 bool worksheet__row(struct worksheet *w, uint32_t row, bool is_hidden)
@@ -323,6 +342,7 @@ bool worksheet__row(struct worksheet *w, uint32_t row, bool is_hidden)
     const bool is_covered = is_empty && w->open_len > 0 && w->open[0]->cell.text.len > 0;
     sheet__row(&w->sheet, row + 1, (is_hidden && !w->has_filter) || is_covered, w->cells, w->len);
     w->text.len = 0;
+    arena_reset(&w->values);
     w->len = 0;
     return w->text.failed == SHOAL_OK && markup_is_wanted(w->out);
 }

@@ -56,7 +56,13 @@ const char *xlsx_format__of_number(long number)
             return formats[i].format;
         }
     }
-    return NULL;
+    /* These follow the language in China, Japan and Korea. */
+    if (number == 32 || number == 33) {
+        return "h:mm:ss";
+    }
+    return (number >= 27 && number <= 31) || number == 36 || (number >= 50 && number <= 58)
+               ? "yyyy-mm-dd"
+               : NULL;
 }
 
 /* --- the words of a format -------------------------------------------------------------------- */
@@ -439,38 +445,97 @@ static void write_date(const struct format_tokens *t, double value, struct buf *
 
 /* --- all -------------------------------------------------------------------------------------- */
 
-void xlsx_format__write(const char *format, double value, bool from_1904, struct buf *out)
+/* Reads the section that shows this value, and returns how many the format has. */
+static size_t read_section(const char *format, double value, struct format_tokens *t)
 {
     struct slice sections[SECTIONS_MAX];
+    const size_t len = find_sections(format, sections);
+    const size_t section = value < 0 && len > 1 ? 1 : value == 0 && len > 2 ? 2 : 0;
+    const struct slice text = sections[slice_is(sections[section], "@") ? 0 : section];
+    t->len = 0;
+    t->has_date = t->has_general = false;
+    for (const char *at = text.data; at < text.data + text.len;) {
+        at += read_token(t, at, text.data + text.len);
+    }
+    return len;
+}
+
+static bool has_token(const struct format_tokens *t, enum token_kind kind)
+{
+    for (size_t i = 0; i < t->len; i++) {
+        if (t->all[i].kind == kind) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A clock alone may also hide the day of a moment. */
+static bool is_duration(const struct format_tokens *t, double value)
+{
+    for (size_t i = 0; i < t->len; i++) {
+        if (t->all[i].kind == DATE && strchr("ymd", find_letter(t, i)) != NULL) {
+            return false;
+        }
+    }
+    return has_token(t, ELAPSED) || (t->has_date && value < 366);
+}
+
+/* "000-00-0000" shows a code, but "# ##0" and "# ?/?" show amounts. */
+static bool is_code(const struct format_tokens *t)
+{
+    for (size_t i = 1; i + 1 < t->len; i++) {
+        if (slice_is(t->all[i].text, "-") && t->all[i - 1].kind == DIGIT &&
+            t->all[i + 1].kind == DIGIT) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void xlsx_format__exact(const char *format, double value, bool from_1904, struct buf *out,
+                        struct input_cell *cell)
+{
+    struct format_tokens tokens;
+    (void)read_section(format, 1, &tokens);
+    if (is_duration(&tokens, value)) {
+        cell->type = has_token(&tokens, HALF_DAY) ? CELL_TEXT : CELL_DURATION;
+        write_general(round(value * 86400e3) / 3600e3, out);
+    } else if (tokens.has_date) {
+        cell->type = CELL_DATE;
+        xlsx_format__write(value == floor(value) ? "yyyy-mm-dd" : "yyyy-mm-dd hh:mm:ss", value,
+                           from_1904, out);
+    } else if (has_token(&tokens, PERCENT)) {
+        cell->type = CELL_NUMBER;
+        cell->unit = SLICE_LIT("%");
+        write_general(100 * value, out);
+    } else if (!is_code(&tokens)) {
+        cell->type = CELL_NUMBER;
+        buf_printf(out, "%.*g", value == floor(value) && fabs(value) < 0x1p53 ? 16 : 15, value);
+    }
+}
+
+void xlsx_format__write(const char *format, double value, bool from_1904, struct buf *out)
+{
     struct format_tokens tokens;
     if (strcmp(format, "General") == 0) {
         write_general(value, out);
         return;
     }
-    tokens.len = 0;
-    tokens.has_date = false;
-    tokens.has_general = false;
-    size_t len = find_sections(format, sections);
-    size_t section = value < 0 && len > 1 ? 1 : value == 0 && len > 2 ? 2 : 0;
-    struct slice text = sections[section];
-    for (const char *at = text.data; at < text.data + text.len;) {
-        at += read_token(&tokens, at, text.data + text.len);
-    }
+    const size_t len = read_section(format, value, &tokens);
     if (tokens.has_date) {
-        double days = value + (from_1904 ? DAYS_TO_1904 : 0);
+        const bool is_span = is_duration(&tokens, value);
+        const double days = is_span ? fabs(value) : value + (from_1904 ? DAYS_TO_1904 : 0);
         if (days >= 0 && days < DAYS_MAX) {
+            buf_append_str(out, is_span && value < 0 && tokens.all->kind != LITERAL ? "-" : "");
             write_date(&tokens, days, out);
         } else {
             write_general(value, out);
         }
         return;
     }
-    bool has_digits = false;
-    bool has_text = false;
-    for (size_t i = 0; i < tokens.len; i++) {
-        has_digits = has_digits || tokens.all[i].kind == DIGIT;
-        has_text = has_text || tokens.all[i].kind == LITERAL;
-    }
+    const bool has_digits = has_token(&tokens, DIGIT);
+    const bool has_text = has_token(&tokens, LITERAL);
     if (len > 1 && !has_digits &&
         !tokens.has_general) { /* words in place of the number, or nothing */
         for (size_t i = 0; i < tokens.len && has_text; i++) {
@@ -478,7 +543,7 @@ void xlsx_format__write(const char *format, double value, bool from_1904, struct
         }
         return;
     }
-    if (value < 0 && section == 0) {
+    if (value < 0 && len == 1) {
         buf_append_char(out, '-');
     }
     if (has_digits) {

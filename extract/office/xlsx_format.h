@@ -9,6 +9,7 @@
 #define SHOAL_EXTRACT_OFFICE_XLSX_FORMAT_H
 
 #include "base/buf.h"
+#include "text/parse/table_input.h"
 
 #include <stdbool.h>
 
@@ -18,5 +19,9 @@ const char *xlsx_format__of_number(long number);
 /* Appends the value as the format shows it. from_1904: its days are counted from 1904, as Excel for
  * Mac did. */
 void xlsx_format__write(const char *format, double value, bool from_1904, struct buf *out);
+/* Appends what the value is by its format, as struct input_cell has it, and sets the cell's type
+ * and unit. A number has the 15 digits that Excel calculates with. */
+void xlsx_format__exact(const char *format, double value, bool from_1904, struct buf *out,
+                        struct input_cell *cell);
 
 #endif

@@ -1,5 +1,8 @@
 /* The rows that a reader sees become typed cells, columns and kinds of rows. */
+#include "base/rand.h"
 #include "base/scan.h"
+#include "tests/support/rounds.h"
+#include "tests/support/seed.h"
 #include "tests/text/document_rows.h"
 #include "tests/text/typed_tables.h"
 #include "text/parse/table_writer.h"
@@ -22,7 +25,7 @@ static void cut(void *arg)
     struct document d;
     arena_init(&arena, ARENA_MAX);
     assert_int_equal(block_writer_finish(&w->writer, &arena, &d, NULL), SHOAL_OK);
-    assert_int_equal(d.blocks->is_repeated, w->parts++ > 0);
+    assert_int_equal(d.blocks_len > 0 && d.blocks->is_repeated, w->parts++ > 0);
     print_typed(&d, &w->typed);
     buf_append_slice(&w->text, d.text);
     arena_release(&arena);
@@ -30,16 +33,20 @@ static void cut(void *arg)
     block_writer_init(&w->writer, ARENA_MAX);
 }
 
-/* A row is a line, with semicolons between its cells. */
-static void write_table(struct written *w, const char *source)
+static struct table_writer *open_table(struct written *w, enum head_prior prior)
 {
     *w = (struct written){ .parts = 0 };
     buf_init(&w->typed, ARENA_MAX);
     buf_init(&w->text, ARENA_MAX);
     block_writer_init(&w->writer, ARENA_MAX);
-    struct table_writer *t = table_writer_open(&w->writer,
-                                               &(struct input_table){ .prior = HEAD_USUAL },
-                                               &(struct table_parts){ is_full, cut, w });
+    return table_writer_open(&w->writer, &(struct input_table){ .prior = prior },
+                             &(struct table_parts){ is_full, cut, w });
+}
+
+/* A row is a line, with semicolons between its cells. */
+static void write_table(struct written *w, const char *source)
+{
+    struct table_writer *t = open_table(w, HEAD_USUAL);
     for (struct text_lines l = lines_of(slice_from_str(source)); lines_next(&l);) {
         struct input_cell cells[8];
         struct input_row row = { .cells = cells };
@@ -90,6 +97,7 @@ static void test_numbers_are_exact(void **state)
           "x|<1200.5>\ny|<123456 ₹>\nz|<-1.2 $ m>" },
         { "a;b;c\nNA;n/a;TRUE\nEU;4;false\nAS;5;true\nAF;4 or 5",
           "NA|<>|<1>\nEU|<4>|<0>\nAS|<5>|<1>\nAF|4 or 5" },
+        { "a;b\nx;\033[31m-5\033[0m", "x|<-5>" },
         { "a;b\nx;36:30:00\ny;3:45", "x|<36.5>\ny|?<3.75>" },
     };
     CHECK_TYPED(rows);
@@ -130,6 +138,8 @@ static void test_columns_have_roles_and_units(void **state)
           "{tp ni nr% nkg n ti}" },
         { "a;Qty;Fee;Currency\nx;2;100;EUR\ny;5;20000;JPY",
           "x|<2>|<100 EUR>|EUR\ny|<5>|<20000 JPY>|JPY" },
+        { "a;Lane;Month\np;3;1\nq;1;1\nr;5;2\ns;2;3\nt;4;12\nu;7;4\nv;6;4", "{t ni np}" },
+        { "a;b;c\n;-;$\np;1,001;5\nq;1,002;25\nr;1,003;7\ns;1,004;9", "{t ni n$}\n#a|b|c $" },
         { "a | b;Q1: Returns\nred | blue;4", "#a | b|Q1: Returns\nred | blue|<4>" },
     };
     CHECK_TYPED(rows);
@@ -149,8 +159,10 @@ static void test_totals_are_found_by_sum_and_shape(void **state)
           "\n=Net||<105>\n=Tax||<21>\n=Due||<126>" },
         /* Neither a name nor a chance makes a total. */
         { "a;b\nx;10\ny;20\nz;30", "\nz|<30>" },
-        { "a;b;c\nx;p;10\ny;q;25\nTotal Energies;r;30", "\nTotal Energies" },
+        { "a;b;c\nx;p;10\ny;q;25\nTotal Energies;r;30\nz;s;4", "\nTotal Energies" },
+        { "a;b\nx;10.10\ny;20.20\nz;30.30\nw;4", "\nz|<30.3>" },
         { "a;b\nx;10\nTotal Energies;30\ny;5", "\n?Total Energies" },
+        { "a;b;c\nx;p;10\ny;q;25\nTotal Energies;r;30", "\n?Total Energies" },
         { "a;b\nx;11\ny;20\nw;4\nz;35", "\n?z|<35>" },
         { "a;b\nx;10\ny;20\nTotal;99", "\n?=Total" },
     };
@@ -187,6 +199,54 @@ static void test_no_word_of_a_head_is_lost(void **state)
     release(&w);
 }
 
+/* Each word is one of a kind, and all are equally long. */
+static void put_random_row(struct table_writer *t, const struct rand_source *rand, unsigned *words)
+{
+    static const char *const others[] = {
+        "", "", "", "2024", "5", "1,200", "-", "Total", "3/4/25"
+    };
+    struct input_cell cells[6];
+    char texts[6][16];
+    const struct input_row row = { .cells = cells,
+                                   .len = rand_below(rand, 7),
+                                   .is_head = rand_below(rand, 6) == 0 };
+    for (size_t i = 0; i < row.len; i++) {
+        const size_t kind = rand_below(rand, 16);
+        cells[i] = (struct input_cell){ .more_columns = rand_below(rand, 9) == 0,
+                                        .more_rows = rand_below(rand, 9) == 0,
+                                        .is_merged = kind == 0,
+                                        .is_bold = rand_below(rand, 2) == 0 };
+        snprintf(texts[i], sizeof(texts[i]), "w%03u", *words);
+        cells[i].text = slice_from_str(kind < 9 ? others[kind] : texts[i]);
+        *words += kind >= 9;
+    }
+    table_writer_row(t, &row);
+}
+
+static void test_any_table_keeps_its_words(void **state)
+{
+    (void)state;
+    struct rand_seeded rand;
+    rand_seeded_init(&rand, test_seed());
+    for (size_t round = 0; round < test_rounds(3000, 300000); round++) {
+        struct written w;
+        unsigned words = 0;
+        struct table_writer *t = open_table(&w, (enum head_prior)(round % 3));
+        for (size_t n = 1 + rand_below(&rand.source, round % 10 == 0 ? 60 : 6); n > 0; n--) {
+            put_random_row(t, &rand.source, &words);
+        }
+        table_writer_close(t);
+        cut(&w);
+        for (char word[16]; words-- > 0;) {
+            snprintf(word, sizeof(word), "w%03u", words);
+            if (strstr(buf_cstr(&w.text), word) == NULL) {
+                fail_msg("%s is not in\n%s", word, w.text.data);
+            }
+        }
+        release(&w);
+    }
+}
+
 static void test_a_long_table_goes_on_as_it_began(void **state)
 {
     (void)state;
@@ -215,6 +275,7 @@ int main(void)
         cmocka_unit_test(test_totals_are_found_by_sum_and_shape),
         cmocka_unit_test(test_groups_are_filled_down),
         cmocka_unit_test(test_no_word_of_a_head_is_lost),
+        cmocka_unit_test(test_any_table_keeps_its_words),
         cmocka_unit_test(test_a_long_table_goes_on_as_it_began),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

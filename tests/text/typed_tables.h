@@ -14,8 +14,8 @@
 
 static inline void print_typed_row(const struct document *d, const struct block *b, struct buf *out)
 {
-    static const char *const kinds[] = { "", "#", ">", "=" };
-    buf_append_str(out, kinds[b->number]);
+    static const char *const signs[] = { "", "#", ">", "=" };
+    buf_append_str(out, signs[b->number]);
     for (uint32_t i = 0, column = 0; i < b->len; i++) {
         const struct document_cell *c = &d->cells[b->first + i];
         for (; column < c->column; column++) {

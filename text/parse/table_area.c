@@ -95,6 +95,10 @@ static size_t find_body(struct table_area area, size_t body)
         if (s.contents[CONTENT_VALUE] > 0) {
             return row;
         }
+        if (heads > 0 && area.rows[row].blanks > 0 && s.filled > 1 &&
+            s.first == table_area_row(area, 0).first) {
+            break; /* It is the head of the next table. */
+        }
         heads += s.filled > 1;
     }
     return body;

@@ -40,11 +40,33 @@ static struct slice keep(struct table_grid *g, struct slice text)
     return slice_make(copy, copy == NULL ? 0 : text.len);
 }
 
+/* A program's output may have the codes by which a terminal colours it. */
+static struct slice without_colours(struct slice text, struct buf *room)
+{
+    if (text.len == 0 || memchr(text.data, '\033', text.len) == NULL) {
+        return text;
+    }
+    room->len = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        size_t end = line_begins(line_from(text, i), "\033[") ? i + 2 : text.len;
+        while (end < text.len && text.data[end] >= '0' && text.data[end] <= ';') {
+            end++;
+        }
+        if (end < text.len && text.data[end] == 'm') {
+            i = end;
+        } else {
+            buf_append_char(room, text.data[i]);
+        }
+    }
+    return buf_slice(room);
+}
+
 /* Lines of a cell that do not go on with one another are things of their own, and keep a newline.
  */
 static struct slice clean_cell(struct table_grid *g, struct slice text)
 {
-    g->lines.len = g->text.len = 0;
+    text = without_colours(text, &g->text);
+    g->lines.len = 0;
     for (struct text_lines l = lines_of(text); lines_next(&l);) {
         const size_t begin = g->lines.len;
         clean_line(l.line, &g->lines);
@@ -60,6 +82,7 @@ static struct slice clean_cell(struct table_grid *g, struct slice text)
     struct lines lines = text_lines_of(text);
     struct slice before = { NULL, 0 };
     lines.is_rendered = true;
+    g->text.len = 0;
     for (struct text_lines l = lines_of(text); lines_next(&l); before = l.line) {
         if (before.len > 0) {
             const bool goes_on = line_ends_with_any(before, ".,;:!?") ||

@@ -110,6 +110,19 @@ static bool parts_merged_cell(struct table_area area, size_t row, const struct c
     return false;
 }
 
+/* Tells whether the row has a label with its value, as "Due:" and "3 May" are. */
+static bool has_field(struct table_area area, size_t row)
+{
+    const struct row_summary s = table_area_row(area, row);
+    for (size_t i = s.first; i + 1 < s.end; i++) {
+        if (line_ends_with_any(text_at(area, row, i), ":") && !is_empty(area, row, i + 1) &&
+            !line_ends_with_any(text_at(area, row, i + 1), ":")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum head_verdict judge_row(struct table_area area, size_t row,
                                    const struct table_head *head)
 {
@@ -135,8 +148,9 @@ static enum head_verdict judge_row(struct table_area area, size_t row,
         .is_bolder = first.is_bold && !t->has_bold_rows && !is_long,
         .is_over_numbers = has_corner || (differs && !may_be_pairs && (!is_long || c.words > 1)),
         .is_over_categories = !is_again && next < area.len && comes_again(area, next, t),
-        .is_field = first.filled == 2 && line_ends_with_any(text_at(area, row, first.first), ":") &&
-                    !line_ends_with_any(text_at(area, row, first.end - 1), ":"),
+        .is_field = c.words < 2 && has_field(area, row) &&
+                    (first.filled == 2 || has_field(area, next)),
+        .has_measures = first.filled == 2 && values > 0,
         .is_record = !differs && (values > 0 || c.alike > 0),
         .is_unfit = is_long || row + 1 == area.len ||
                     (!has_groups && ((is_again && head->prior == HEAD_USUAL) ||
@@ -197,6 +211,9 @@ static bool has_more_names(struct table_area area, size_t row, const struct tabl
     }
     if (is_sheet && row == head->rows && parts_merged_cell(area, row, t)) {
         return c.alike == 0 || !has_label;
+    }
+    if (is_sheet && !has_label && c.words > 0 && c.others == 0 && s.contents[CONTENT_PERIOD] == 0) {
+        return true; /* It has units, and dashes where there is none. */
     }
     if (over_numbers <= c.alike) {
         return !is_sheet && !has_label && t->has_values && c.alike == 0 && !names_all(area, row, t);
@@ -368,7 +385,9 @@ struct slice table_head_names(struct table_area area, const struct table_head *h
     const bool is_caption = is_title(area, row, t) &&
                             !(head->is_as_marked && area.rows[row].is_head);
     for (size_t i = 0; i < t->end; i++) {
-        names[i] = is_caption ? slice_make(NULL, 0) : text_at(area, row, i);
+        names[i] = is_caption || (row > 0 && slice_is(text_at(area, row, i), "-"))
+                       ? slice_make(NULL, 0)
+                       : text_at(area, row, i);
     }
     if (is_caption) {
         return text_at(area, row, t->first);

@@ -339,13 +339,14 @@ static bool names_group(const struct table_writer *w, const struct input_row *ro
 static void take_group(struct table_writer *w, struct input_row row)
 {
     struct row_groups *g = &w->table.groups;
-    const struct input_cell cell = { .text = without_colon(row.cells->text) };
+    const struct input_cell cell = { .text = w->table.has_head ? without_colon(row.cells->text)
+                                                               : row.cells->text };
     row.cells = &cell;
     row.len = 1;
     const struct slice name = hold(w, &row, (struct typed_row){ .kind = ROW_GROUP });
     /* Rows above the first group count as a group too. */
     g->count += g->count == 0 && w->table.rows > 0 ? 2 : g->name_len == 0 || g->has_rows;
-    g->name_len = name.len <= sizeof(g->name) ? name.len : 0;
+    g->name_len = name.len <= sizeof(g->name) && w->table.has_head ? name.len : 0;
     g->has_rows = false;
     memcpy(g->name, name.data, g->name_len);
 }
@@ -386,10 +387,12 @@ static void take_row(struct table_writer *w, const struct input_row *row)
         return;
     }
     const bool is_alone = s.filled == 1 && s.first == 0 && width_of(w) > 1;
-    if (is_alone && w->table.has_head && names_group(w, row)) {
-        take_group(w, *row);
-    } else if (is_alone && w->table.rows == 0 && spans_table(w, row)) {
+    if (is_alone && !w->table.has_head && !w->table.is_begun && w->rows.len == 0 &&
+        spans_table(w, row)) {
         write_caption(w, keep_clean(w, row->cells->text), place_of(w, row->place, row->box));
+    } else if (is_alone && (w->table.has_head || w->input.prior != HEAD_RARE) &&
+               names_group(w, row)) {
+        take_group(w, *row);
     } else {
         take_data(w, row, s);
     }

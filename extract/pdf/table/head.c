@@ -1,5 +1,6 @@
 #include "extract/letter.h"
 #include "extract/pdf/table/draft.h"
+#include "text/parse/table_head.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -313,46 +314,48 @@ static bool explains_code(const struct table_line *line)
            table_phrase__is_prose(&line->phrases[1]);
 }
 
-static enum pdf_head judge(const struct table_draft *d, size_t end)
+/* Describes the first lines for table_head.h. */
+static struct head_evidence gather_evidence(const struct table_draft *d, size_t end)
 {
     const struct table_line *first = d->lines;
     const size_t last = d->columns_len - 1;
-    const bool is_only_rule = d->lines[end].ruled > 0 && next_rule(d, end) > end + 2 &&
-                              (is_numeric(d, end) || next_rule(d, end) + 1 >= d->lines_len);
-    if (first->phrases->piece.words->tag.is_head &&
-        first->phrases[first->len - 1].piece.words->tag.is_head) {
-        return PDF_HEAD_SURE;
-    }
-    if (has_stub(first) && first->len > 1 && !table_line__is_bold(first) &&
-        (last == 1 || !is_numeric(d, end)) && letter__last(first->phrases->piece.text) == ':' &&
-        letter__last(first->phrases[1].piece.text) != ':') {
-        return PDF_HEAD_NONE; /* It is a field of a form. */
-    }
-    if (!is_bolder(d, end - 1) && has_labels(d, end)) {
-        return PDF_HEAD_NONE;
-    }
-    if (is_bolder(d, end - 1) && !(is_record(first) && has_measures(first))) {
-        return first->len > 1 || end > 1 ? PDF_HEAD_SURE : PDF_HEAD_NONE;
-    }
-    for (size_t i = 0; i < end; i++) {
-        if (is_record(&d->lines[i]) &&
-            (has_measures(&d->lines[i]) || !has_measures(&d->lines[end])) && i < 2) {
-            return is_only_rule ? PDF_HEAD_LIKELY : PDF_HEAD_NONE;
-        }
-    }
-    if (is_numeric(d, end) || is_only_rule) {
-        return count_bytes(d, 0, end, 0) > 0 && first->len == 1 && end == 1 ? PDF_HEAD_NONE
-                                                                            : PDF_HEAD_SURE;
-    }
     const size_t name = count_bytes(d, 0, end, last);
+    struct head_evidence e = {
+        .prior = HEAD_COMMON,
+        .columns = d->columns_len,
+        .is_marked = first->phrases->piece.words->tag.is_head &&
+                     first->phrases[first->len - 1].piece.words->tag.is_head,
+        .is_bolder = is_bolder(d, end - 1),
+        .is_over_numbers = is_numeric(d, end),
+        .has_measures = is_record(first) && has_measures(first),
+        .is_unfit = name > NAME_BYTES_MAX,
+    };
+    e.is_ruled_off = d->lines[end].ruled > 0 && next_rule(d, end) > end + 2 &&
+                     (e.is_over_numbers || next_rule(d, end) + 1 >= d->lines_len);
+    e.is_title = first->len == 1 && end == 1 && (e.is_bolder || has_stub(first));
+    e.is_field = has_labels(d, end) ||
+                 (has_stub(first) && first->len > 1 && !table_line__is_bold(first) &&
+                  (last == 1 || !e.is_over_numbers) && is_label(first->phrases) &&
+                  !is_label(&first->phrases[1]));
+    for (size_t i = 0; i < end && i < 2; i++) {
+        e.is_record |= is_record(&d->lines[i]) &&
+                       (has_measures(&d->lines[i]) || !has_measures(&d->lines[end]));
+    }
     size_t rows = 0;
     for (size_t i = end; i < d->lines_len; i++) {
         rows += d->lines[i].begins_row;
     }
-    /* Two columns of text are as likely a list of pairs, unless the first row is much shorter. */
-    const bool is_short = 2 * name * rows < count_bytes(d, end, d->lines_len, last) &&
-                          !explains_code(first);
-    return name <= NAME_BYTES_MAX && (last > 1 || is_short) ? PDF_HEAD_LIKELY : PDF_HEAD_NONE;
+    e.is_short = 2 * name * rows < count_bytes(d, end, d->lines_len, last) && !explains_code(first);
+    return e;
+}
+
+static enum pdf_head judge(const struct table_draft *d, size_t end)
+{
+    static const enum pdf_head heads[] = {
+        [HEAD_NONE] = PDF_HEAD_NONE, [HEAD_LIKELY] = PDF_HEAD_LIKELY, [HEAD_SURE] = PDF_HEAD_SURE
+    };
+    const struct head_evidence e = gather_evidence(d, end);
+    return heads[table_head_judge(&e)];
 }
 
 /* --- names over several columns --------------------------------------------------------------- */

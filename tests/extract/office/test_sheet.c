@@ -11,14 +11,14 @@
 static void put_rows(struct sheet *sheet, const char *rows)
 {
     for (struct text_lines l = lines_of(slice_from_str(rows)); lines_next(&l);) {
-        struct sheet_cell cells[COLUMNS];
+        struct input_cell cells[COLUMNS];
         const bool is_bold = line_begins(l.line, "*");
         const bool is_hidden = line_begins(l.line, "~");
         size_t len = 0;
         for (struct slice rest = line_from(l.line, is_bold || is_hidden); rest.len > 0; len++) {
             const struct slice text = slice_make(rest.data, strcspn(rest.data, ",\n"));
             const bool is_merged = len > 0 && slice_is(text, "<");
-            cells[len] = (struct sheet_cell){ .text = is_merged ? cells[len - 1].text : text,
+            cells[len] = (struct input_cell){ .text = is_merged ? cells[len - 1].text : text,
                                               .is_bold = is_bold,
                                               .is_merged = is_merged };
             rest = line_from(rest, text.len + 1);
