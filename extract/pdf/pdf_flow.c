@@ -2,6 +2,7 @@
 
 #include "base/scan.h"
 #include "extract/letter.h"
+#include "extract/pdf/pdf_text.h"
 #include "text/shown_text.h"
 #include "text/styled.h"
 
@@ -23,6 +24,7 @@
 #define DEFINITION_INDENT_MAX 6.0f   /* sizes */
 #define DEFINITION_DISTANCE_MAX 2.2f /* usual distances between lines */
 #define LABEL_WORDS_MAX 3
+#define FIELD_SIZE_MAX 1.3f /* of the text's size: "Title: President" under a signature */
 #define TITLE_SIZE_MIN 1.5f /* of the text's size; an address is not as large */
 #define BOLD_HEADING_BYTES_MAX 120
 #define LOWER_HEADING_BYTES_MAX 30 /* that begins with a small letter: "set terminal" */
@@ -48,57 +50,6 @@ void pdf_flow__release(struct pdf_flow *flow)
 
 /* --- what a line looks like ------------------------------------------------------------------- */
 
-static bool ends_sentence(struct slice text)
-{
-    while (text.len > 0 && strchr("\"')]", text.data[text.len - 1]) != NULL) {
-        text.len--;
-    }
-    uint32_t last = letter__last(text);
-    if (last == 0x201D || last == 0x2019) { /* closing quotes */
-        text.len -= 3;
-        last = letter__last(text);
-    }
-    return last == '.' || last == '!' || last == '?' || last == ':' || last == ';' ||
-           last == 0x3002 || last == 0xFF1F || last == 0xFF01;
-}
-
-/* Bytes of "- ", "12. ", "b) ", "(iv) " at the beginning; 0: there is no marker. */
-static size_t find_marker(struct slice text, bool *is_number)
-{
-    struct slice rest = text;
-    uint32_t first = letter__take(&rest);
-    *is_number = false;
-    if (rest.len > 1 && rest.data[0] == ' ' &&
-        (first == LETTER_BULLET || first == '-' || first == '*' || first == 0x2013 ||
-         first == 0x2023 || first == 0x2043 || (first >= 0x25A0 && first < 0x2600) ||
-         first == 0xB7 || first == 0x2217)) {
-        return text.len - rest.len + 1;
-    }
-    *is_number = true;
-    size_t at = first == '(';
-    size_t begin = at;
-    while (at < text.len && letter__is_digit((unsigned char)text.data[at])) {
-        at++;
-    }
-    bool has_digits = at > begin;
-    while (!has_digits && at < text.len && strchr("ivx", text.data[at]) != NULL) {
-        at++;
-    }
-    at += at == begin && at < text.len && (text.data[at] | 0x20) >= 'a' &&
-          (text.data[at] | 0x20) <= 'z';
-    bool is_marker = at > begin && at - begin <= 3 && at + 2 < text.len &&
-                     (text.data[at] == ')' || (text.data[at] == '.' && begin == 0)) &&
-                     text.data[at + 1] == ' ';
-    return is_marker ? at + 2 : 0;
-}
-
-/* Tells whether the text begins with a check box or a tick. */
-static bool is_choice(struct slice text)
-{
-    const uint32_t first = letter__take(&text);
-    return (first >= 0x2610 && first <= 0x2612) || (first >= 0x2713 && first <= 0x2718);
-}
-
 /* Had the first word of this line had room on the last one? Then the author broke the line. */
 static bool is_broken_by_hand(const struct pdf_line *last, const struct pdf_line *line)
 {
@@ -112,29 +63,6 @@ static bool is_broken_by_hand(const struct pdf_line *last, const struct pdf_line
 
 /* --- terms and definitions -------------------------------------------------------------------- */
 
-/* Code, formulas and the labels of a chart are indented too. But few of their words go on with a
- * letter in lower case, and hardly any begin with one. */
-static bool is_prose(struct slice text)
-{
-    size_t words = 0;
-    size_t lower_words = 0;
-    uint32_t before[2] = { ' ', ' ' };
-    for (struct slice rest = text; rest.len > 0;) {
-        const uint32_t c = letter__take(&rest);
-        if (letter__is_unspaced(c)) {
-            return true;
-        }
-        if (before[0] == ' ' && before[1] >= 'A' && letter__is_lower(c)) {
-            words++;
-            lower_words += letter__is_lower(before[1]);
-        }
-        before[0] = before[1];
-        before[1] = c;
-    }
-    return lower_words >= (letter__last(text) == '.' ? 1 : 2) &&
-           3 * words >= shown_text_count_words(text) && !line_ends_with_any(text, "{\\");
-}
-
 static bool is_like_term(const struct pdf_line *line)
 {
     bool is_number;
@@ -142,8 +70,8 @@ static bool is_like_term(const struct pdf_line *line)
     return line->text.len <= TERM_BYTES_MAX &&
            shown_text_count_words(line->text) <= TERM_WORDS_MAX &&
            line->x1 - line->column_left < TERM_WIDTH_MAX * column && !line->is_right_to_left &&
-           !ends_sentence(line->text) && !line_ends_with_any(line->text, ",{\\") &&
-           find_marker(line->text, &is_number) == 0;
+           !pdf_text__ends_sentence(line->text) && !line_ends_with_any(line->text, ",{\\") &&
+           pdf_text__find_marker(line->text, &is_number) == 0;
 }
 
 /* Tells whether a line that begins at x is at the edge or indented from it, and in its column. */
@@ -161,8 +89,8 @@ static bool begins_definition(const struct pdf_flow *f, const struct pdf_line *t
     return line->advance == 0 && line->x0 > term->x0 + INDENT * line->size &&
            is_under(term->x0, line->x0, line->size) && !is_centered &&
            line->y - term->y < DEFINITION_DISTANCE_MAX * f->file->fonts.pitch * line->size &&
-           fabsf(line->size - term->size) < 2 * SAME_SIZE * line->size && is_prose(line->text) &&
-           find_marker(line->text, &is_number) == 0;
+           fabsf(line->size - term->size) < 2 * SAME_SIZE * line->size &&
+           pdf_text__is_prose(line->text) && pdf_text__find_marker(line->text, &is_number) == 0;
 }
 
 /* Tells whether the line is one more term of a word below those of the block under way. Some of
@@ -204,21 +132,6 @@ static void note_terms(struct pdf_flow *f, const struct pdf_line *line)
 
 /* --- writing a block -------------------------------------------------------------------------- */
 
-/* "3.2.1 Scope" is on the third level; "4. Scope" may as well be an item of a list. */
-static unsigned numbered_level(struct slice text)
-{
-    unsigned level = 0;
-    size_t at = 0;
-    while (at < text.len && letter__is_digit((unsigned char)text.data[at])) {
-        while (at < text.len && letter__is_digit((unsigned char)text.data[at])) {
-            at++;
-        }
-        level++;
-        at += at < text.len && text.data[at] == '.';
-    }
-    return at < text.len && text.data[at] == ' ' && level > 1 ? level : 0;
-}
-
 /* A label such as "Chapter 3." is too short to be a sentence. */
 static bool is_sentence(struct slice text)
 {
@@ -235,13 +148,19 @@ static bool is_body_text(const struct pdf_flow *f, struct slice text)
     }
     const bool is_value = f->label_len > 0 &&
                           (digits > strlen("20242025") || 3 * digits >= text.len - f->label_len);
+    const bool is_field = f->label_len > 0 && !f->is_bold &&
+                          memchr(text.data, ' ',
+                                 f->label_len < text.len ? f->label_len : text.len) == NULL &&
+                          f->last.size < FIELD_SIZE_MAX * f->text_size;
+    struct slice rest = text;
+    const bool is_sentence_end = letter__is_lower(letter__take(&rest)) &&
+                                 letter__last(text) == '.' && f->marker_len == 0;
     const bool is_address = f->lines > 2 && digits > 0 && fabsf(f->last.x0 - f->item_x) < 1;
     const bool is_long = shown_text_count_words(text) > 2 * LABEL_WORDS_MAX;
-    return (find_marker(text, &is_number) > 0 && !is_number) || is_choice(text) || f->last.is_sum ||
-           f->last.is_pasted ||
-           (line_begins(text, "(") &&
-            memchr(text.data, ')', text.len) == text.data + text.len - 1) ||
-           (is_prose(text) &&
+    return (pdf_text__find_marker(text, &is_number) > 0 && !is_number) ||
+           pdf_text__is_choice(text) || f->last.is_sum || f->last.is_pasted || is_field ||
+           pdf_text__is_remark(text) || is_sentence_end ||
+           (pdf_text__is_prose(text) &&
             (is_sentence(text) || (is_long && line_ends_with_any(text, ",;:")))) ||
            ((is_value || is_address) && f->last.size < TITLE_SIZE_MIN * f->text_size);
 }
@@ -268,7 +187,7 @@ static unsigned heading_level(struct pdf_flow *f, struct slice text)
     if (is_body_text(f, text)) {
         return 0;
     }
-    unsigned number = numbered_level(text);
+    unsigned number = pdf_text__numbered_level(text);
     level = f->is_larger ? pdf_fonts__level(&f->file->fonts, f->last.size) : 0;
     if (!says_something || level > 0) {
         return !says_something ? 0 : number > 0 ? number : level;
@@ -535,7 +454,7 @@ void pdf_flow__begin_table(struct pdf_flow *f)
 bool pdf_flow__may_go_on(const struct pdf_flow *f)
 {
     const struct pdf_line *last = &f->last;
-    return f->lines > 0 && !ends_sentence(buf_slice(&f->text)) && !last->is_bold &&
+    return f->lines > 0 && !pdf_text__ends_sentence(buf_slice(&f->text)) && !last->is_bold &&
            last->x1 - last->x0 >
                pdf_max(0.8f * (last->column_right - last->column_left), 15 * last->size);
 }
@@ -556,7 +475,7 @@ static float code_advance(const struct pdf_flow *f, const struct pdf_line *line)
     if (is_next && f->last.advance > 0 && line->text.len <= 3) {
         return f->last.advance; /* a bracket alone */
     }
-    bool wraps = is_next && f->last.advance == 0 && !ends_sentence(buf_slice(&f->text)) &&
+    bool wraps = is_next && f->last.advance == 0 && !pdf_text__ends_sentence(buf_slice(&f->text)) &&
                  !is_broken_by_hand(&f->last, line);
     return wraps || pdf_fonts__level(&f->file->fonts, line->size) > 0 ? 0 : line->advance;
 }
@@ -568,8 +487,9 @@ static bool goes_on(const struct pdf_flow *f, const struct pdf_line *line)
     struct slice text = line->text;
     uint32_t first = letter__take(&text);
     uint32_t last = letter__last(before);
-    return last == LETTER_SOFT_HYPHEN || (!ends_sentence(before) && letter__is_lower(first)) ||
-           last == ',' || (letter__is_unspaced(first) && !ends_sentence(before));
+    return last == LETTER_SOFT_HYPHEN ||
+           (!pdf_text__ends_sentence(before) && letter__is_lower(first)) || last == ',' ||
+           (letter__is_unspaced(first) && !pdf_text__ends_sentence(before));
 }
 
 /* Tells whether a line with a marker of this length begins the item behind the one under way. Its
@@ -621,18 +541,18 @@ static bool belongs_to_block(const struct pdf_flow *f, const struct pdf_line *li
         return false;
     }
     if (f->label_len == before.len && is_narrow && distance > 0 && distance < PITCH_MAX &&
-        find_marker(line->text, &is_number) == 0) {
+        pdf_text__find_marker(line->text, &is_number) == 0) {
         return true; /* The value stands under its label. */
     }
-    if (line->is_bold != last->is_bold && (is_broken || ends_sentence(before))) {
+    if (line->is_bold != last->is_bold && (is_broken || pdf_text__ends_sentence(before))) {
         return false;
     }
-    size_t marker = find_marker(line->text, &is_number);
-    if (is_choice(line->text)) {
+    size_t marker = pdf_text__find_marker(line->text, &is_number);
+    if (pdf_text__is_choice(line->text)) {
         return false;
     }
-    if (marker > 0 &&
-        (!is_number || ends_sentence(before) || is_broken || is_next_item(f, line, marker))) {
+    if (marker > 0 && (!is_number || pdf_text__ends_sentence(before) || is_broken ||
+                       is_next_item(f, line, marker))) {
         return false;
     }
     if (distance <= 0 || distance > 10) {
@@ -646,7 +566,7 @@ static bool belongs_to_block(const struct pdf_flow *f, const struct pdf_line *li
     if (f->lines > 1 && indent > INDENT * line->size && !is_centered) {
         return false;
     }
-    return !(ends_sentence(before) && is_broken);
+    return !(pdf_text__ends_sentence(before) && is_broken);
 }
 
 static void append_code(struct pdf_flow *f, const struct pdf_line *line)
@@ -720,7 +640,7 @@ void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
     if (f->lines == 0) {
         bool is_number;
         f->text_page = f->page->number;
-        f->marker_len = line.advance > 0 ? 0 : find_marker(line.text, &is_number);
+        f->marker_len = line.advance > 0 ? 0 : pdf_text__find_marker(line.text, &is_number);
         f->item_x = line.x0;
         f->label_len = is_labelled(&line) ? line.label_len : 0;
         const bool is_value = f->last.label_len > 0 && line.size == f->last.size &&

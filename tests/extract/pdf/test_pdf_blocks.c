@@ -41,7 +41,8 @@ static void test_an_invoice_has_addresses_values_items_and_totals(void **state)
           ITEMS
           T(400, 548, "Tax") T(500, 548, "18.00") T(400, 534, "Total") T(500, 534, "108.00")
           T(50, 500, "Thank you.") ACROSS(60, 50, 550),
-          0, "Timber Ltd<br>4 Mill Road<br>Leeds</p>", "<p>Harbour Inn<br>18 Quay Street<br>Hull</p>",
+          0, "Timber Ltd<br>4 Mill Road<br>Leeds</p>",
+          "<p>Harbour Inn<br>18 Quay Street<br>Hull</p>",
           "<p>Date: 17/04/2025</p>", "<p>Due: 02/05/2025</p>",
           "<th>Item<th>Count<th>Price<th>Amount</thead>", "<td>61.00<td>61.00\n</table>",
           "<p>Tax: 18.00</p>", "<p>Total: 108.00</p>", "<p>Thank you.</p>");
@@ -50,7 +51,8 @@ static void test_an_invoice_has_addresses_values_items_and_totals(void **state)
 static void test_the_notes_of_an_item_do_not_end_its_table(void **state)
 {
     (void)state;
-    CHECK(BOLD(50, 600, "Item") BOLD(300, 600, "Count") BOLD(400, 600, "Price") BOLD(500, 600, "Sum")
+    CHECK(BOLD(50, 600, "Item") BOLD(300, 600, "Count") BOLD(400, 600, "Price")
+          BOLD(500, 600, "Sum")
           T(50, 582, "Repair") T(300, 582, "2") T(400, 582, "14.50") T(500, 582, "29.00")
           T(50, 570, "Note: on site")
           T(50, 525, "Paint") T(300, 525, "1") T(400, 525, "61.00") T(500, 525, "61.00"),
@@ -76,7 +78,8 @@ static void test_larger_type_alone_makes_no_heading(void **state)
           TEXT_IN(F, 12, 50, 640, "(\267)") T(74, 640, "Bicycles")
           "BT /F 16 Tf 50 600 Td (I) Tj /F 10 Tf (n the wet summer) Tj ET\n"
           TEXT_IN(F, 14, 50, 560, "(The decline was caused by rain.)")
-          BOLD(50, 520, "\\(In millions\\)"),
+          TEXT_IN(F, 12, 50, 480, "(Title: President)") TEXT_IN(F, 14, 50, 440, "(factors.)")
+          BOLD(50, 400, "[Signatures follow]") BOLD(50, 520, "\\(In millions\\)"),
           1, "Sales</h", "Bicycles", "In the wet summer</p>");
     CHECK(PROSE(10, 780) PROSE(10, 690) PROSE(12, 500) TEXT_IN(F, 12, 50, 380, "(Ann Lee)"),
           0, "<p>Ann Lee</p>");
