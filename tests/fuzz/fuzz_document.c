@@ -27,7 +27,7 @@ static void check(const struct document *d, uint32_t words_max, struct arena *ar
     struct text_chunk *chunks = NULL;
     size_t chunks_len = 0;
     size_t end = 0;
-    struct sections all;
+    struct section_list all;
     require(section__find_all(d, 0, arena, &all, NULL) == SHOAL_OK);
     require(utf8_valid(d->text) && utf8_valid(d->title));
     for (size_t i = 0; i < all.len; i++) {

@@ -24,7 +24,7 @@ struct row {
 static inline void print_sections(const struct document *d, char *out, size_t size)
 {
     struct arena arena;
-    struct sections all;
+    struct section_list all;
     size_t used = 0;
     arena_init(&arena, ARENA_MAX);
     assert_int_equal(section__find_all(d, 0, &arena, &all, NULL), SHOAL_OK);

@@ -269,7 +269,7 @@ static enum shoal_err parse_many(const char *before, const char *unit, size_t n,
     enum shoal_err rc = document_parse(buf_slice(&text), format, &arena, &d, &why);
     if (rc == SHOAL_OK) {
         assert_true(utf8_valid(d.text));
-        struct sections all;
+        struct section_list all;
         rc = section__find_all(&d, 0, &arena, &all, &why);
         for (size_t i = 0; i < all.len; i++) {
             assert_true(all.list[i].heading.len <= DOCUMENT_HEADING_BYTES_MAX);

@@ -30,7 +30,7 @@ struct cutter {
     struct slice text;
     struct slice key;
     uint32_t words_max;
-    struct sections sections;
+    struct section_list sections;
     struct unit_cutter units;
     struct buf chunks; /* array of struct text_chunk, ids to come */
     size_t covered;    /* The chunks so far end here. */

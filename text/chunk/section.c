@@ -116,7 +116,7 @@ static void add_code(struct section_finder *f, uint32_t block)
 }
 
 enum shoal_err section__find_all(const struct document *d, size_t whole_bytes, struct arena *arena,
-                                 struct sections *out, struct errbuf *why)
+                                 struct section_list *out, struct errbuf *why)
 {
     struct section_finder f = {
         .document = d, .whole_bytes = whole_bytes, .arena = arena, .head = NONE
@@ -138,7 +138,7 @@ enum shoal_err section__find_all(const struct document *d, size_t whole_bytes, s
     f.found.failed = f.found.failed != SHOAL_OK ? f.found.failed : f.path.failed;
     buf_release(&f.path);
     const enum shoal_err rc = buf_keep(&f.found, arena, &kept);
-    *out = (struct sections){ (void *)kept.data, kept.len / sizeof(struct section) };
+    *out = (struct section_list){ (void *)kept.data, kept.len / sizeof(struct section) };
     return rc == SHOAL_ETOOBIG
                ? err_set(why, rc, "the document has more than %d sections; split it", SECTIONS_MAX)
                : rc;

@@ -20,7 +20,7 @@ struct section {
     bool is_code;         /* It is a definition, or stands beside one. */
 };
 
-struct sections {
+struct section_list {
     struct section *list; /* in order; only those with text */
     size_t len;
 };
@@ -28,7 +28,7 @@ struct sections {
 /* A definition of up to `whole_bytes` is one section with all that lies in it. The result lies in
  * the arena. SHOAL_ETOOBIG, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err section__find_all(const struct document *d, size_t whole_bytes,
-                                                  struct arena *arena, struct sections *out,
+                                                  struct arena *arena, struct section_list *out,
                                                   struct errbuf *why);
 
 #endif
