@@ -164,6 +164,34 @@ static void as_msg(const char *text, struct buf *file)
     as_binary(BINARY_MSG, text, file);
 }
 
+/* A deck has one slide with one text box. */
+static void as_ppt(const char *text, struct buf *file)
+{
+    static const int nested[] = { 1006, 1036, 0xF002, 0xF003, 0xF004, 0xF00D };
+    const int len = (int)strlen(text);
+    struct buf s[BINARY_STREAMS];
+    for (size_t i = 0; i < BINARY_STREAMS; i++) {
+        buf_init(&s[i], COMPOUND_SHORT_MAX);
+    }
+    pack(&s[1], "hhihhihhiiz", 0, 1000, 36, 0, 4080, 28, 0, 1011, 20, 2, 16);
+    const int slide = (int)s[1].len;
+    for (int i = 0; i < 6; i++) {
+        pack(&s[1], "hhi", 0, nested[i], 8 * (5 - i + (i < 4)) + 20 + len);
+        if (nested[i] == 0xF003) { /* The first shape is the group itself. */
+            pack(&s[1], "hhi", 0, 0xF004, 0);
+        }
+    }
+    pack(&s[1], "hhiihhis", 0, 3999, 4, 4, 0, 4008, len, text);
+    const int directory = (int)s[1].len;
+    pack(&s[1], "hhiiii", 0, 6002, 12, 2 << 20 | 1, 0, slide);
+    pack(&s[0], "zi", 16, (int)s[1].len);
+    pack(&s[1], "hhiziii", 0, 4085, 20, 8, 0, directory, 1);
+    binary_write(file, BINARY_PPT, s);
+    for (size_t i = 0; i < BINARY_STREAMS; i++) {
+        buf_release(&s[i]);
+    }
+}
+
 /* --- samples ---------------------------------------------------------------------------------- */
 
 /* clang-format off */
@@ -175,7 +203,7 @@ static void as_msg(const char *text, struct buf *file)
     "<figure><img alt='@ @'><figcaption>@</figcaption></figure><details><summary>@</summary>@"
 #define MARKDOWN "# @\n\n## ^\n\n@ *@* `@` [@](a.md) [[a|@]] [[@]] ![@ @](a.png) <kbd>@</kbd>\n\n" \
     "- [ ] @\n  1. ~\n\n> [!tip] @\n> @\n\n```c\n@\n```\n\n| ^ | @ | @ |\n|-|-|-|\n| @ | ~ |\n\n" \
-    "<details><summary>@</summary>\n\n@\n\n</details>\n\n| @ |\n|-|\n| @ |\n"
+    "<details><summary>@</summary>\n\n@\n\n</details>\n\n| @ |\n|-|\n| @ | @ |\n"
 #define OOXML "http://schemas.openxmlformats.org/"
 #define MAIN(part) { "_rels/.rels", LINKS(LINK("a", "officeDocument", part)) }
 #define W " xmlns:w='" OOXML "wordprocessingml/2006/main'>"
@@ -193,8 +221,11 @@ static void as_msg(const char *text, struct buf *file)
 #define URN "urn:oasis:names:tc:opendocument:xmlns:"
 #define ODF(type, body) { { "mimetype", "application/vnd.oasis.opendocument." type }, \
     { "content.xml", "<o:document-content xmlns:o='" URN "office:1.0' xmlns='" URN "text:1.0' " \
+      "xmlns:d='" URN "drawing:1.0' xmlns:s='" URN "presentation:1.0' " \
       "xmlns:t='" URN "table:1.0'><o:body><o:" type ">" body "</o:" type "></o:body>" \
       "</o:document-content>" } }
+#define O_BOX(class, body) \
+    "<d:frame s:class='" class "'><d:text-box>" body "</d:text-box></d:frame>"
 #define O_ROW(a, b) "<t:table-row><t:table-cell><p>" a "</p></t:table-cell>" \
     "<t:table-cell><p>" b "</p></t:table-cell></t:table-row>"
 #define O_ROWS O_ROW("@", "") O_ROW("~", "^") O_ROW("@", "1") O_ROW("~", "2") O_ROW("@", "")
@@ -205,6 +236,11 @@ static const struct sample samples[] = {
     { "a.odt", .members = ODF("text", "<h>^</h><p>@<note><note-body><p>@</p></note-body></note></p>"
         "<list><list-item><p>~</p></list-item></list><t:table>" O_ROWS "</t:table>") },
     { "a.ods", .members = ODF("spreadsheet", "<t:table t:name='@'>" O_ROWS "</t:table>") },
+    { "a.odp", .members = ODF("presentation", "<d:page>" O_BOX("title", "<p>^</p><p>@</p>")
+        O_BOX("outline", "<list><list-item><p>~</p><p>@</p></list-item></list>")
+        "<d:custom-shape><p>@</p></d:custom-shape><d:frame><t:table>" O_ROWS "</t:table></d:frame>"
+        O_BOX("footer", "<p>@</p>") "<s:notes>" O_BOX("notes", "<p>~</p>") "</s:notes></d:page>") },
+    { "a.ppt", "@\r~\v@\t@\r@", .wrap = as_ppt },
     { "a.pptx", .members = { MAIN("ppt/p.xml"), { "ppt/p.xml", "<p:sldId" P " r:id='s'/>" },
         { "ppt/_rels/p.xml.rels", LINKS(LINK("s", "slide", "s.xml")) },
         { "ppt/_rels/s.xml.rels", LINKS(LINK("n", "notesSlide", "n.xml")) },

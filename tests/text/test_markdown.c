@@ -44,6 +44,17 @@ static void test_marks_of_notes_do_not_stand_raw(void **state)
     CHECK(DOCUMENT_MARKDOWN, rows);
 }
 
+static void test_a_row_may_be_wider_than_its_head(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { "|a|b|\n|-|-|\n|x|y|*z* <w> | v|", "[]a: x | b: y | z <w> | v" },
+        { "> a|b\r\n> -|-\r\n> x\\|u|y|z\r\n> |x|y| | |", "[]a: x|u | b: y | z\na: x | b: y" },
+        { "Text\na|b\n-|-\n||y|z", "[]Text\n\na | b\nb: y | z" },
+    };
+    CHECK(DOCUMENT_MARKDOWN, rows);
+}
+
 static void test_raw_html_may_hold_markdown(void **state)
 {
     (void)state;
@@ -87,6 +98,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_code_is_kept_with_its_language),
         cmocka_unit_test(test_marks_of_notes_do_not_stand_raw),
+        cmocka_unit_test(test_a_row_may_be_wider_than_its_head),
         cmocka_unit_test(test_raw_html_may_hold_markdown),
         cmocka_unit_test(test_depths_of_both_do_not_multiply),
     };

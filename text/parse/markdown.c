@@ -13,7 +13,6 @@
 #include <cmark-gfm-core-extensions.h>
 #include <cmark-gfm.h>
 #include <pthread.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -51,20 +50,30 @@ static void find_tables(void)
     tables = cmark_find_syntax_extension("table");
 }
 
-struct changed_line {
-    size_t number;
-    struct slice written, prepared;
-};
-
 struct markdown_job {
     struct slice source;
-    struct slice prepared;        /* Its lines are those of the source. */
-    struct changed_line *changes; /* in order */
-    size_t changes_len;
+    struct slice prepared;                   /* Its lines are those of the source. */
+    uint32_t *source_lines, *prepared_lines; /* see index_lines() */
     struct html_hosts hosts;
     cmark_node *root;
     bool is_deep;
 };
+
+/* Returns the number of lines, and behind it where each begins. */
+static uint32_t *index_lines(struct slice text)
+{
+    uint32_t *index = mem_zeroed(lines_count_ends(text) + 2, sizeof(*index));
+    for (struct text_lines l = lines_of(text); lines_next(&l); index[0]++) {
+        index[l.number] = (uint32_t)(l.line.data - text.data);
+    }
+    return index;
+}
+
+static struct slice line_at(struct slice text, const uint32_t *index, size_t number)
+{
+    const size_t begin = number > 0 && number <= index[0] ? index[number] : text.len;
+    return lines_peek(&(struct text_lines){ .rest = line_from(text, begin) });
+}
 
 static bool is_deep(cmark_node *root)
 {
@@ -82,7 +91,7 @@ static bool is_deep(cmark_node *root)
     return deep;
 }
 
-/* --- words in angle brackets ---------------------------------------------------------------- */
+/* --- words that cmark drops ----------------------------------------------------------------- */
 
 /* "Set <name> to .." holds a word to fill in, and CommonMark an element of HTML. A tag without
  * attributes that nothing closes is the word, unless it is one that people leave open. */
@@ -112,11 +121,35 @@ static bool is_closed(cmark_node *node, struct slice name)
     return node != NULL;
 }
 
-static void keep_placeholders(cmark_node *root)
+/* cmark ends a row at the width of its head. The rest of the line goes into the last cell. */
+static void keep_surplus(const struct markdown_job *job, cmark_node *row)
 {
-    cmark_iter *iter = cmark_iter_new(root);
-    while (cmark_iter_next(iter) != CMARK_EVENT_DONE) {
+    struct slice rest = line_at(job->prepared, job->prepared_lines, markdown__line(row));
+    size_t at = (size_t)(line_strip(rest, "> \t").data - rest.data) + 1;
+    for (cmark_node *cell = cmark_node_first_child(row); cell != NULL && at < rest.len; at++) {
+        cell = rest.data[at] == '|' && rest.data[at - 1] != '\\' ? cmark_node_next(cell) : cell;
+    }
+    rest = line_strip(line_from(rest, at), "| \t");
+    if (rest.len == 0) {
+        return;
+    }
+    cmark_parser *parser = cmark_parser_new_with_mem(OPTIONS, &memory);
+    cmark_parser_feed(parser, "&#32;| ", strlen("&#32;| "));
+    cmark_parser_feed(parser, rest.data, rest.len);
+    cmark_node *words = cmark_node_first_child(cmark_parser_finish(parser));
+    cmark_parser_free(parser);
+    while (cmark_node_append_child(cmark_node_last_child(row), cmark_node_first_child(words))) {
+    }
+}
+
+static void keep_words(const struct markdown_job *job)
+{
+    cmark_iter *iter = cmark_iter_new(job->root);
+    for (cmark_event_type e; (e = cmark_iter_next(iter)) != CMARK_EVENT_DONE;) {
         cmark_node *node = cmark_iter_get_node(iter);
+        if (e == CMARK_EVENT_ENTER && strcmp(cmark_node_get_type_string(node), "table_row") == 0) {
+            keep_surplus(job, node);
+        }
         if (cmark_node_get_type(node) != CMARK_NODE_HTML_INLINE) {
             continue;
         }
@@ -140,44 +173,23 @@ uint32_t markdown__line(cmark_node *node)
     return line > 0 ? (uint32_t)line + (cmark_node_get_fenced(node, &len, &indent, &sign) != 0) : 0;
 }
 
-static void find_changes(struct markdown_job *job)
-{
-    struct text_lines prepared = lines_of(job->prepared);
-    for (struct text_lines l = lines_of(job->source); lines_next(&l) && lines_next(&prepared);) {
-        if (!slice_equal(l.line, prepared.line) && utf8_valid(l.line) &&
-            memchr(l.line.data, '\0', l.line.len) == NULL) {
-            job->changes = mem_resized(job->changes,
-                                       (job->changes_len + 1) * sizeof(*job->changes));
-            job->changes[job->changes_len++] = (struct changed_line){ l.number, l.line,
-                                                                      prepared.line };
-        }
-    }
-}
-
-static int compare_numbers(const void *number, const void *change)
-{
-    const size_t x = *(const size_t *)number;
-    const size_t y = ((const struct changed_line *)change)->number;
-    return (x > y) - (x < y);
-}
-
 /* cmark has taken the marks of quotations and lists off the beginning of the line. */
 static struct slice as_written(const struct markdown_job *job, size_t number, struct slice line)
 {
-    const struct changed_line *c = bsearch(&number, job->changes, job->changes_len, sizeof(*c),
-                                           compare_numbers);
-    if (c == NULL || c->prepared.len < line.len ||
-        !slice_equal(line_from(c->prepared, c->prepared.len - line.len), line)) {
+    const struct slice written = line_at(job->source, job->source_lines, number);
+    const struct slice prepared = line_at(job->prepared, job->prepared_lines, number);
+    const size_t marks = prepared.len - line.len;
+    if (slice_equal(written, prepared) || !slice_equal(line_from(prepared, marks), line) ||
+        !utf8_valid(written) || memchr(written.data, '\0', written.len) != NULL) {
         return line;
     }
-    return line_from(c->written, c->prepared.len - line.len + line_indent(c->written) -
-                                     line_indent(c->prepared));
+    return line_from(written, marks + line_indent(written) - line_indent(prepared));
 }
 
 /* Only cmark knows for sure which lines are code, so prepare() may have rewritten some. */
 static void restore_code(const struct markdown_job *job, cmark_node *node)
 {
-    if (job->changes_len == 0 || cmark_node_get_type(node) != CMARK_NODE_CODE_BLOCK) {
+    if (cmark_node_get_type(node) != CMARK_NODE_CODE_BLOCK) {
         return;
     }
     const size_t before = markdown__line(node) - 1;
@@ -233,10 +245,11 @@ static void parse(void *arg)
     cmark_parser_feed(parser, job->prepared.data, job->prepared.len);
     job->root = cmark_parser_finish(parser);
     cmark_node_unlink(cmark_node_first_child(job->root));
+    job->source_lines = index_lines(job->source);
+    job->prepared_lines = index_lines(job->prepared);
+    keep_words(job);
     job->is_deep = is_deep(job->root);
     if (!job->is_deep) {
-        keep_placeholders(job->root);
-        find_changes(job);
         finish_node(job, job->root);
     }
 }
