@@ -30,7 +30,7 @@ static enum shoal_err parse_html(const struct inner_text *t, struct slice html, 
     block_writer_init(&w, PARSED_BYTES_MAX);
     w.is_untitled = true;
     swap_metadata(t, &w);
-    enum shoal_err rc = html_put_whole(html, &w, t->why);
+    enum shoal_err rc = html_put(html, true, &w, t->why);
     swap_metadata(t, &w);
     if (rc == SHOAL_OK) {
         rc = block_writer_finish(&w, arena, out, t->why);

@@ -2,7 +2,6 @@
 
 #include "base/buf.h"
 #include "extract/encoding.h"
-#include "extract/endings.h"
 #include "extract/foreign.h"
 #include "text/encoded.h"
 

@@ -47,12 +47,27 @@ kind_convert_to kind__rst, kind__asciidoc, kind__subtitles, kind__evernote;
 kind_is_it kind__is_man, kind__is_gzip, kind__is_svg;
 kind_convert_to kind__man, kind__gzip, kind__latex, kind__svg;
 
+#define INI_ENDINGS                                                          \
+    ".ini .toml .cfg .cnf .conf .config .properties .env .desktop .service " \
+    ".socket .timer .reg .inf .editorconfig .gitconfig .gitmodules"
+#define JSON_ENDINGS ".json .jsonl .ndjson .geojson .jsonc .json5 .har .webmanifest"
+#define SOURCE_ENDINGS                                                          \
+    ".c .h .cc .cpp .cxx .hpp .hh .hxx .ino .cu .m .mm .cs .vb .fs .java .kt "  \
+    ".kts .scala .groovy .gradle .go .rs .swift .dart .zig .nim .d .pas .adb "  \
+    ".ads .f .for .f90 .f95 .cob .cbl .asm .s .v .sv .vhd .vhdl .py .pyi .pyw " \
+    ".pyx .rb .php .pl .pm .tcl .lua .r .jl .js .mjs .cjs .jsx .ts .tsx .vue "  \
+    ".svelte .css .scss .sass .less .hs .ml .mli .ex .exs .erl .hrl .clj "      \
+    ".cljs .lisp .el .scm .vim .sh .bash .zsh .fish .ksh .ps1 .psm1 .bat .cmd " \
+    ".awk .sed .sql .ddl .proto .thrift .graphql .tf .hcl .nix .cmake .mk .am " \
+    ".ac .m4 .diff .patch .log .xml .xsd .xsl .xslt .wsdl .dtd .plist .po "     \
+    ".pot .ics .vcf .bib makefile gnumakefile dockerfile containerfile "        \
+    "cmakelists.txt jenkinsfile vagrantfile gemfile rakefile justfile "         \
+    ".bashrc .profile .zshrc .vimrc .gitignore"
+
 /* In the order in which they are tried: first those that want no text, by is_it alone; then the
  * declared type, the ending, and is_it of the others. What no kind claims is plain text, the last.
  *
  * The mark of PDF need not begin its file, so archives, which may hold one, come before it.
- *
- * Long lists of endings are in endings.h.
  *
  * A list, so that the names can be read without linking the converters:
  *     #define KIND_NAME(name, ...) ", " name

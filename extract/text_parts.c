@@ -37,11 +37,7 @@ void text_parts__release(struct text_parts *t)
 
 static size_t run_of(struct slice line, char c)
 {
-    size_t len = 0;
-    while (len < line.len && line.data[len] == c) {
-        len++;
-    }
-    return len;
+    return line.len > 0 && line.data[0] == c ? line_run(line) : 0;
 }
 
 /* A line that is too long to be repeated is forgotten. */

@@ -1,8 +1,6 @@
 #include "extract/markup/epub_page.h"
 
-#include <stdbool.h>
-#include <string.h>
-#include <strings.h>
+#include "base/scan.h"
 
 static const char *find_tag(struct slice page, const char *tag)
 {
@@ -33,58 +31,20 @@ static size_t tag_len(struct slice text)
     return text.len;
 }
 
-static bool is_void(struct slice name)
+static void append_tag(struct slice tag, struct buf *out)
 {
-    static const char *const names[] = {
+    static const char *const voids[] = {
         "area",  "base", "br",   "col",   "embed",  "hr",    "img",
         "input", "link", "meta", "param", "source", "track", "wbr"
     };
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (name.len == strlen(names[i]) && strncasecmp(name.data, names[i], name.len) == 0) {
-            return true;
-        }
+    if (!slice_is(line_from(tag, tag.len - 2), "/>")) {
+        buf_append_slice(out, tag);
+        return;
     }
-    return false;
-}
-
-/* One chapter may mark its main part, and another have no such mark: side by side the mark would
- * leave the other out. */
-static void append_without_main(struct slice attributes, struct buf *out)
-{
-    static const char mark[] = "role=\"main\"";
-    const char *at = memmem(attributes.data, attributes.len, mark, sizeof(mark) - 1);
-    size_t len = at == NULL ? attributes.len : (size_t)(at - attributes.data);
-    buf_append(out, attributes.data, len);
-    if (at != NULL) {
-        len += sizeof(mark) - 1;
-        buf_append(out, attributes.data + len, attributes.len - len);
-    }
-}
-
-static void append_tag(struct slice tag, struct buf *out)
-{
-    size_t begin = tag.len > 1 && tag.data[1] == '/' ? 2 : 1;
-    size_t end = begin;
-    while (end < tag.len && strchr(" \t\r\n/>", tag.data[end]) == NULL) {
-        end++;
-    }
-    struct slice name = slice_make(tag.data + begin, end - begin);
-    struct slice rest = slice_make(tag.data + end, tag.len - end);
-    bool is_empty = rest.len >= 2 && memcmp(rest.data + rest.len - 2, "/>", 2) == 0;
-    if (is_empty) {
-        rest.len -= 2;
-    }
-    name = name.len == 4 && strncasecmp(name.data, "main", 4) == 0 ? SLICE_LIT("div") : name;
-    buf_append(out, tag.data, begin);
-    buf_append_slice(out, name);
-    append_without_main(rest, out);
-    if (is_empty) {
-        buf_append_char(out, '>');
-    }
-    if (is_empty && !is_void(name)) {
-        buf_append_str(out, "</");
-        buf_append_slice(out, name);
-        buf_append_char(out, '>');
+    const struct slice name = slice_make(tag.data + 1, strcspn(tag.data + 1, " \t\r\n/>"));
+    buf_printf(out, "%.*s>", (int)tag.len - 2, tag.data);
+    if (!WORD_IS_AMONG(name, voids)) {
+        buf_printf(out, "</%.*s>", (int)name.len, name.data);
     }
 }
 

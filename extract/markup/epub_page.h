@@ -1,4 +1,4 @@
-/* A chapter of a book, which is XHTML, as the HTML that can stand beside other chapters.
+/* A chapter of a book, which is XHTML, as HTML.
  *
  * XHTML closes empty elements in themselves: <a id="x"/>, <title/>. HTML does not know that, and
  * would take all behind it for their content.

@@ -234,8 +234,8 @@ static enum shoal_err walk(const GumboNode *root, const struct found *found, str
     return html__walk_end(&w);
 }
 
-static enum shoal_err put(struct slice source, bool is_whole, struct block_writer *o,
-                          struct errbuf *why)
+enum shoal_err html_put(struct slice source, bool is_whole, struct block_writer *o,
+                        struct errbuf *why)
 {
     struct parse_heap heap;
     struct html_hosts hosts = { .len = 0 };
@@ -260,14 +260,4 @@ static enum shoal_err put(struct slice source, bool is_whole, struct block_write
 done:
     parse_heap__release(&heap);
     return rc;
-}
-
-enum shoal_err html__put(struct slice source, struct block_writer *o, struct errbuf *why)
-{
-    return put(source, false, o, why);
-}
-
-enum shoal_err html_put_whole(struct slice source, struct block_writer *o, struct errbuf *why)
-{
-    return put(source, true, o, why);
 }

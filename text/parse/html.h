@@ -23,12 +23,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Puts what the source says into the writer. SHOAL_ENOMEM; SHOAL_ETOOBIG too large to parse. */
-SHOAL_MUST_CHECK enum shoal_err html__put(struct slice source, struct block_writer *o,
-                                          struct errbuf *why);
-/* The same for HTML that is no page of the web, so that nothing stands beside its content. */
-SHOAL_MUST_CHECK enum shoal_err html_put_whole(struct slice source, struct block_writer *o,
-                                               struct errbuf *why);
+/* Puts what the source says into the writer. is_whole: it is no page of the web, so nothing stands
+ * beside its content. SHOAL_ENOMEM; SHOAL_ETOOBIG too large to parse. */
+SHOAL_MUST_CHECK enum shoal_err html_put(struct slice source, bool is_whole, struct block_writer *o,
+                                         struct errbuf *why);
 
 #define HTML_HOSTS_MAX 64
 

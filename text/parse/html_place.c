@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char *const attributes[] = { "data-page", "data-line" };
-
 static bool read_number(const GumboNode *element, const char *name, uint32_t *out)
 {
     const GumboAttribute *a = gumbo_get_attribute(&element->v.element.attributes, name);
@@ -24,12 +22,7 @@ static bool read_number(const GumboNode *element, const char *name, uint32_t *ou
 bool html__has_place(const GumboNode *element)
 {
     uint32_t number;
-    for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++) {
-        if (read_number(element, attributes[i], &number)) {
-            return true;
-        }
-    }
-    return false;
+    return read_number(element, "data-page", &number) || read_number(element, "data-line", &number);
 }
 
 /* Line ends before the first word. */

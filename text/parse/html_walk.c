@@ -73,7 +73,8 @@ void html__flush(struct html_walk *w)
     w->raw.len = 0;
 }
 
-void html__flat(struct html_walk *w, const GumboNode *node, struct buf *out)
+/* Returns the raw words of the children, which last until the walk goes on. */
+static struct slice take_raw(struct html_walk *w, const GumboNode *node)
 {
     size_t begin = w->raw.len;
     w->flat++;
@@ -81,27 +82,21 @@ void html__flat(struct html_walk *w, const GumboNode *node, struct buf *out)
     w->flat--;
     assert(w->raw.len >= begin); /* within a line nothing is flushed */
     styled_resolve(&w->raw, begin);
-    if (w->raw.len > begin) {
-        clean_line(slice_make(w->raw.data + begin, w->raw.len - begin), out);
-    }
+    const struct slice words = line_from(buf_slice(&w->raw), begin);
     w->raw.len = begin;
+    return words;
+}
+
+void html__flat(struct html_walk *w, const GumboNode *node, struct buf *out)
+{
+    clean_line(take_raw(w, node), out);
 }
 
 void html__cell(struct html_walk *w, const GumboNode *cell, struct buf *out)
 {
-    size_t begin = w->raw.len;
-    w->flat++;
     w->cells++;
-    html__walk_children(w, cell);
+    html__clean_words(w, take_raw(w, cell));
     w->cells--;
-    w->flat--;
-    assert(w->raw.len >= begin);
-    styled_resolve(&w->raw, begin);
-    if (w->raw.len == begin) {
-        return;
-    }
-    html__clean_words(w, slice_make(w->raw.data + begin, w->raw.len - begin));
-    w->raw.len = begin;
     buf_append_slice(out, buf_slice(&w->line));
 }
 
@@ -136,21 +131,18 @@ void html__heading(struct html_walk *w, unsigned level, struct slice text)
 
 static void walk_heading(struct html_walk *w, const GumboNode *node, unsigned level)
 {
-    struct buf text;
-    html__flush(w);
     if (w->flat > 0) {
-        html__walk_children(w, node);
-        html__flush(w);
+        walk_block(w, node);
         return;
     }
-    buf_init(&text, w->raw.max);
+    html__flush(w);
     w->names++;
-    html__flat(w, node, &text);
+    const struct slice words = take_raw(w, node);
     w->names--;
-    html__keep_error(w, &text);
+    w->line.len = 0;
+    clean_line(words, &w->line);
     html__place(w, node);
-    html__heading(w, level, buf_slice(&text));
-    buf_release(&text);
+    html__heading(w, level, buf_slice(&w->line));
 }
 
 static void walk_pre(struct html_walk *w, const GumboNode *node)

@@ -93,12 +93,10 @@ static size_t rank_of(struct slice name)
 /* Is the line among those of `lines`? */
 static bool has_line(struct slice lines, struct slice line)
 {
-    for (size_t at = 0; at < lines.len;) {
-        size_t end = line_end(lines, at);
-        if (slice_equal(slice_make(lines.data + at, end - at), line)) {
+    for (struct text_lines l = lines_of(lines); lines_next(&l);) {
+        if (slice_equal(l.line, line)) {
             return true;
         }
-        at = end + 1;
     }
     return false;
 }
@@ -185,10 +183,8 @@ static void put_properties(struct json_writer *w, const struct metadata *m)
 static void put_tags(struct json_writer *w, struct slice lines)
 {
     json_begin_array(w);
-    for (size_t at = 0; at < lines.len;) {
-        size_t end = line_end(lines, at);
-        json_put_string(w, slice_make(lines.data + at, end - at));
-        at = end + 1;
+    for (struct text_lines l = lines_of(lines); lines_next(&l);) {
+        json_put_string(w, l.line);
     }
     json_end_array(w);
 }

@@ -20,7 +20,7 @@ static enum shoal_err put(struct slice source, enum document_format format, stru
     switch (format) {
     case DOCUMENT_TEXT: return plain__put(source, o);
     case DOCUMENT_MARKDOWN: return markdown__put(source, o, why);
-    case DOCUMENT_HTML: return html__put(source, o, why);
+    case DOCUMENT_HTML: return html_put(source, false, o, why);
     case DOCUMENT_BLOCKS: break;
     }
     return err_set(why, SHOAL_EINVAL, "unknown document format %d", (int)format);
