@@ -159,9 +159,9 @@ struct slice clean_colours(struct slice text, struct buf *room)
     size_t begin = 0; /* of what is not copied yet */
     room->len = 0;
     for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] == '\x1B' || text.data[i] == '\r') {
+        if (text.data[i] == '\x1B') {
             buf_append(room, text.data + begin, i - begin);
-            begin = i + (text.data[i] == '\r' ? 1 : colour_len(line_from(text, i)));
+            begin = i + colour_len(line_from(text, i));
             i = begin - 1;
         }
     }

@@ -23,8 +23,7 @@ void clean_lines(struct slice text, struct buf *out);
 /* Is there a letter, a digit or a symbol in it: anything but blanks, commas and the like? */
 bool clean_says_something(struct slice text);
 
-/* Returns the text without a terminal's colours and carriage returns. That is `text` itself, or
- * replaces what `room` held. */
+/* Returns the text without a terminal's colours: `text` itself, or the new content of `room`. */
 struct slice clean_colours(struct slice text, struct buf *room);
 
 #endif

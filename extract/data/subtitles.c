@@ -14,8 +14,9 @@
 
 struct subtitles {
     struct markup *out;
-    struct buf text;   /* of the paragraph under way */
-    struct slice last; /* the line before, as it stands in the file */
+    struct buf text;      /* of the paragraph under way */
+    struct slice last;    /* the line before, as it stands in the file */
+    struct slice speaker; /* of that line */
 };
 
 /* The time at which "00:01:02,500 --> 00:01:05,000" begins, without fractions; else empty. Hours
@@ -91,7 +92,7 @@ static void put_dialogue(struct subtitles *s, const struct text_lines *lines)
         text = line_from(text, fields[i].len + (comma != NULL));
     }
     const bool is_drawing = memmem(text.data, text.len, "\\p1", 3) != NULL;
-    if (is_drawing || slice_equal(text, s->last)) {
+    if (is_drawing || (slice_equal(text, s->last) && slice_equal(fields[4], s->speaker))) {
         return;
     }
     begin_cue(s, lines, fields[1]);
@@ -100,6 +101,7 @@ static void put_dialogue(struct subtitles *s, const struct text_lines *lines)
     }
     append_line(s, text);
     s->last = text;
+    s->speaker = fields[4];
 }
 
 /* Reads the lines of one subtitle, up to an empty one. */

@@ -310,6 +310,9 @@ static const struct sample samples[] = {
       "<tag>@</tag></note></en-export>" },
     { "a.ass", .text = "Dialogue: 0,0:00:01.00,0:00:02.00,A,@,0,0,0,,@,\\N~\n" },
     { "properties.md", .text = "---\n@: ^\n@: [@, '@']\n@:\n- @: @\n  @: |\n    ~\n@\n---\n@" },
+    { "slips.md", .text = "---\ntitle: @\ntitle: @\n@ #1 @\n---\n@ <xmp>*@* `@`</xmp>\n" },
+    { "b.ass",
+      .text = "Dialogue: 0,0:01,0:02,A,@,0,0,0,,Yes\nDialogue: 0,0:03,0:04,A,@,0,0,0,,Yes" },
     { "a.vtt",
       .text = "WEBVTT\n\n00:01.000 --> 00:02.000\n<v @>@\n@\n\n09:01.000 --> 09:02.000\n~\n" },
     { "a.tex", .text = "\\title{~}\\author{?}\n\\begin{document}\n\\section{^}\n@\\footnote{@}\n"

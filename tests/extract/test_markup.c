@@ -36,7 +36,7 @@ static void test_blocks(void **state)
     markup_meta(m, "date", SLICE_LIT(""));
     markup_heading(m, 1, SLICE_LIT("Top"));
     markup_page(m, 2);
-    markup_paragraph(m, SLICE_LIT("if a < b\nthen \x01 \x1B[1;31mc\x1B[0m"));
+    markup_paragraph(m, SLICE_LIT("if\ra < b\r\nthen \x01 \x1B[1;31mc\x1B[0m"));
     markup_paragraph(m, SLICE_LIT(" \n "));
     markup_line(m, 7);
     markup_lines(m, SLICE_LIT("\n  x\n\ty"));

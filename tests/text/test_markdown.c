@@ -38,6 +38,8 @@ static void test_marks_of_notes_do_not_stand_raw(void **state)
           "[][[a]] x[[1]] [[ -f a ]] [[1, 2], [3]] [[b]]" },
         { "> [!tip]- Ask [[Ada]]\n>\n> > [!faq] Why?", "[]Tip: Ask Ada.\n\nFaq: Why?" },
         { "> [!NOTE]\\\n>\n> Hot.", "[]Note:\n\nHot." },
+        { " [^a]: Cash.\n\n> [^b]: Card.", "[]1. Cash.\n2. Card." },
+        { "+++\n+++\nA later part.", "[]A later part." },
         { "- [ ] pay\n- [x] moor", "[]- [ ] pay\n- [x] moor" },
         { "Fee[^a].\n\n[^a]: Cash.\n[^b]: Unused.", "[]Fee.\n\n1. Cash.\n2. Unused." },
     };

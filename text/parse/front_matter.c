@@ -267,9 +267,9 @@ static void put_property(struct front_matter_reader *r, struct slice key, struct
     r->json.len = 0;
     r->words.len = 0;
     json_writer_init(&r->w, &r->json);
-    put_value(r, value, false);
+    (key.len > 0 ? put_value : put_scalar)(r, value, false);
     const struct slice words = line_trim(buf_slice(&r->words));
-    if (slice_is(key, "title")) {
+    if (slice_is(key, "title") && r->out->title.len == 0) {
         block_writer_title(r->out, words);
         return;
     }
@@ -329,8 +329,8 @@ struct slice front_matter__take(struct slice source, struct block_writer *o)
     };
     const struct slice text = skip_blanks(slice_make(begin, (size_t)(lines.line.data - begin)));
     /* Behind an empty line or a heading, words before a colon are prose between two rules. */
-    if (!split_key(r.is_toml, text, &key, &value) ||
-        (text.data != begin && memchr(key.data, ' ', key.len) != NULL)) {
+    if (lines.number > 2 && (!split_key(r.is_toml, text, &key, &value) ||
+                             (text.data != begin && memchr(key.data, ' ', key.len) != NULL))) {
         return source;
     }
     struct buf *const bufs[] = { &r.json, &r.words, &r.scalar };

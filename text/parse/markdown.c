@@ -212,6 +212,7 @@ static void restore_code(const struct markdown_job *job, cmark_node *node)
 static void feed_references(cmark_parser *parser, struct slice source)
 {
     for (struct text_lines l = lines_of(source); lines_next(&l);) {
+        l.line = line_strip(l.line, "> \t");
         const char *end = line_begins(l.line, "[^") ? memchr(l.line.data, ']', l.line.len) : NULL;
         if (end != NULL && memchr(l.line.data, '\r', l.line.len) == NULL) {
             cmark_parser_feed(parser, l.line.data, (size_t)(end - l.line.data));

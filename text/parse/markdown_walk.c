@@ -15,6 +15,15 @@ static struct slice literal_of(cmark_node *node)
     return slice_from_str(text == NULL ? "" : text);
 }
 
+static void put_literals(cmark_node *node, struct buf *out)
+{
+    buf_append_slice(out, cmark_node_get_type(node) == CMARK_NODE_SOFTBREAK ? SLICE_LIT(" ")
+                                                                            : literal_of(node));
+    for (node = cmark_node_first_child(node); node != NULL; node = cmark_node_next(node)) {
+        put_literals(node, out);
+    }
+}
+
 static bool is_raw(cmark_node *node)
 {
     const cmark_node_type type = cmark_node_get_type(node);
@@ -63,8 +72,9 @@ static void put_end_tags(cmark_node *node, struct buf *html)
     }
 }
 
-/* The tag tells a table around it whether it fits into a cell. */
-static void put_stand_in(cmark_node *node, struct buf *html, struct buf *list)
+/* The tag tells a table around it whether it fits into a cell. The words count where an element
+ * takes tags for text, as <textarea> does. */
+static void put_stand_in(struct html_walk *w, cmark_node *node, struct buf *html, struct buf *list)
 {
     const cmark_node_type type = cmark_node_get_type(node);
     const bool has_lines = type == CMARK_NODE_CODE_BLOCK || type == CMARK_NODE_HEADING ||
@@ -75,7 +85,11 @@ static void put_stand_in(cmark_node *node, struct buf *html, struct buf *list)
                                                 : "span";
     const struct html_stand_in made = { .offset = html->len, .walk = walk_stood_in, .node = node };
     buf_append(list, &made, sizeof(made));
-    buf_printf(html, "<%s>%s</%s>", tag, type == CMARK_NODE_IMAGE ? "" : "x", tag);
+    w->line.len = 0;
+    put_literals(is_block(node) || type == CMARK_NODE_IMAGE ? NULL : node, &w->line);
+    buf_printf(html, "<%s>%s", tag, is_block(node) ? "x" : "");
+    render_html_text(buf_slice(&w->line), " ", html);
+    buf_printf(html, "</%s>", tag);
     if (is_block(node)) {
         put_end_tags(node, html);
     }
@@ -98,7 +112,7 @@ static void walk_mixed(struct html_walk *w, cmark_node *first)
         } else if (cmark_node_get_type(node) == CMARK_NODE_TEXT) {
             render_html_text(literal_of(node), "\n", &html);
         } else {
-            put_stand_in(node, &html, &list);
+            put_stand_in(w, node, &html, &list);
         }
     }
     html__keep_error(w, &html);
@@ -122,17 +136,6 @@ static void walk_children(struct html_walk *w, cmark_node *node)
 }
 
 /* --- words ---------------------------------------------------------------------------------- */
-
-static void put_literals(cmark_node *node, struct buf *out)
-{
-    for (cmark_node *child = cmark_node_first_child(node); child != NULL;
-         child = cmark_node_next(child)) {
-        buf_append_slice(out, cmark_node_get_type(child) == CMARK_NODE_SOFTBREAK
-                                  ? SLICE_LIT(" ")
-                                  : literal_of(child));
-        put_literals(child, out);
-    }
-}
 
 static void walk_inline(struct html_walk *w, cmark_node *node)
 {
