@@ -28,7 +28,6 @@
 #define NOTES_MAX 100000
 #define TITLE_BYTES_MAX 150
 #define TITLE_HALF_POINTS_MIN 32
-#define POINTS_PER_CM 28.35
 
 struct note {
     long id;
@@ -410,27 +409,19 @@ static void write_sign(struct docx_paragraph *p, const char *name, bool is_open)
     }
 }
 
-static double centimetres(struct xml *xml, const char *name)
-{
-    const char *value = xml__get(xml, name);
-    return value == NULL ? 0 : strtod(value, NULL) / PASTED_EMU_PER_CM;
-}
-
 /* The older kind of drawing, VML, has a style such as "width:415pt;height:2in". */
 static double styled_centimetres(struct xml *xml, const char *property)
 {
-    char *unit = NULL;
     const char *style = xml__get(xml, "style");
     const char *found = style == NULL ? NULL : strstr(style, property);
-    const double length = found == NULL ? 0 : strtod(found + strlen(property), &unit);
-    return (unit != NULL && unit[0] == 'i' ? 72 * length : length) / POINTS_PER_CM;
+    return found == NULL ? 0 : pasted__length(found + strlen(property));
 }
 
 /* A drawing tells its size before what it holds. */
 static void note_picture(struct docx *d, struct xml *xml, const char *name)
 {
     if (strcmp(name, "wp:extent") == 0) {
-        d->drawing_cm2 = centimetres(xml, "cx") * centimetres(xml, "cy");
+        d->drawing_cm2 = pasted__extent(xml);
     } else if (strcmp(name, "?:shape") == 0) {
         d->drawing_cm2 = styled_centimetres(xml, "width:") * styled_centimetres(xml, "height:");
     } else if (strcmp(name, "a:blip") == 0 || strcmp(name, "?:imagedata") == 0) {

@@ -58,7 +58,6 @@ struct odf {
     size_t embedded;
     struct zip *files; /* the archive again: the text is open while its pictures are read */
     struct pasted_pictures pictures;
-    double frame_cm2; /* 0 once the frame has had its content */
     struct margins margins;
     bool in_margin;
     bool has_sheets;
@@ -282,14 +281,7 @@ static void close_in_table(struct odf *o, const char *name)
 /* "2.5cm" in centimetres; 0 when there is no such attribute. */
 static double length_of(struct xml *xml, const char *name)
 {
-    char *unit = NULL;
-    const char *text = xml__get(xml, name);
-    const double length = text == NULL ? 0 : strtod(text, &unit);
-    return unit == NULL              ? 0
-           : strcmp(unit, "in") == 0 ? length * 2.54
-           : strcmp(unit, "mm") == 0 ? length / 10
-           : strcmp(unit, "pt") == 0 ? length * 2.54 / 72
-                                     : length;
+    return pasted__length(xml__get(xml, name));
 }
 
 static void open_shape(struct odf *o, struct xml *xml)
@@ -365,21 +357,12 @@ static bool is_hidden(struct xml *xml, const char *name)
            (hidden != NULL && strcmp(hidden, "true") == 0);
 }
 
-/* Later children of a frame only stand in for its first one. */
-static void note_picture(struct odf *o, struct xml *xml, const char *name)
-{
-    if (strcmp(name, "draw:image") == 0 && !o->in_margin) {
-        pasted__add(&o->pictures, xml__get(xml, "xlink:href"), o->frame_cm2);
-    }
-    o->frame_cm2 = strcmp(name, "draw:frame") == 0
-                       ? length_of(xml, "svg:width") * length_of(xml, "svg:height")
-                       : 0;
-}
-
 static void open_element(void *arg, struct xml *xml, const char *name)
 {
     struct odf *o = arg;
-    note_picture(o, xml, name);
+    if (!o->in_margin) {
+        pasted__open_odf(&o->pictures, xml, name);
+    }
     o->embedded += strcmp(name, "draw:object") == 0 || strcmp(name, "draw:object-ole") == 0;
     if (is_left_out(name) || is_hidden(xml, name)) {
         xml__skip(xml);
@@ -506,7 +489,7 @@ static enum shoal_err read_parts(struct odf *o, struct zip *zip, struct errbuf *
     if (rc != SHOAL_OK) {
         return rc;
     }
-    return o->has_sheets ? odf_sheets__read(zip, &o->styles, o->out, why)
+    return o->has_sheets ? odf_sheets__read(zip, o->files, &o->styles, o->out, why)
                          : read_content(o, zip, why);
 }
 

@@ -9,8 +9,10 @@
 #include "extract/office/odf_style.h"
 #include "extract/zip.h"
 
-/* Writes the sheets of content.xml. `styles` has those of styles.xml. */
-SHOAL_MUST_CHECK enum shoal_err odf_sheets__read(struct zip *zip, struct odf_styles *styles,
-                                                 struct markup *out, struct errbuf *why);
+/* Writes the sheets of content.xml. `files` is the archive again, for its pictures. `styles` has
+ * those of styles.xml. */
+SHOAL_MUST_CHECK enum shoal_err odf_sheets__read(struct zip *zip, struct zip *files,
+                                                 struct odf_styles *styles, struct markup *out,
+                                                 struct errbuf *why);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "extract/office/odf_text.h"
+#include "extract/office/pasted.h"
 #include "extract/office/sheet.h"
 
 #include <stdio.h>
@@ -33,6 +34,11 @@ struct sheets {
     bool has_text;
     struct arena row_texts, merged_texts;
     struct above *above; /* for each column */
+    /* Drawings follow their sheet. */
+    struct zip *files;
+    struct pasted_pictures pictures;
+    struct buf boxes;
+    unsigned drawn; /* elements that are open within one */
     /* The cell under way. */
     struct odf_text text;
     bool in_cell;
@@ -194,6 +200,16 @@ static void open_element(void *arg, struct xml *xml, const char *name)
     struct sheets *s = arg;
     if (s->rc != SHOAL_OK || !markup_is_wanted(s->out)) {
         xml__stop(xml, s->rc);
+    } else if (strcmp(name, "office:annotation") == 0 ||
+               strcmp(name, "table:tracked-changes") == 0 ||
+               strcmp(name, "office:binary-data") == 0) {
+        xml__skip(xml);
+    } else if (s->drawn > 0 || strncmp(name, "draw:", 5) == 0) {
+        s->drawn++;
+        pasted__open_odf(&s->pictures, xml, name);
+        if (strcmp(name, "text:span") != 0 && strcmp(name, "text:a") != 0) {
+            buf_append_char(&s->boxes, strcmp(name, "text:p") == 0 ? '\n' : ' ');
+        }
     } else if (strcmp(name, "table:table") == 0) {
         begin_sheet(s, xml);
     } else if (is_group(name)) {
@@ -216,9 +232,6 @@ static void open_element(void *arg, struct xml *xml, const char *name)
         begin_cell(s, xml, false);
     } else if (strcmp(name, "table:covered-table-cell") == 0) {
         begin_cell(s, xml, true);
-    } else if (strcmp(name, "office:annotation") == 0 || strcmp(name, "table:shapes") == 0 ||
-               strcmp(name, "table:tracked-changes") == 0 || strcmp(name, "draw:frame") == 0) {
-        xml__skip(xml);
     } else if (s->in_cell && strcmp(name, "text:p") == 0 && s->text.text.len > 0) {
         buf_append_char(&s->text.text, '\n');
     } else if (s->in_cell) {
@@ -231,7 +244,9 @@ static void open_element(void *arg, struct xml *xml, const char *name)
 static void read_text(void *arg, struct slice text)
 {
     struct sheets *s = arg;
-    if (s->in_cell) {
+    if (s->drawn > 0) {
+        markup_fail(s->out, buf_append_slice(&s->boxes, text));
+    } else if (s->in_cell) {
         odf_text__append(&s->text, text);
     }
 }
@@ -239,6 +254,10 @@ static void read_text(void *arg, struct slice text)
 static void close_element(void *arg, const char *name)
 {
     struct sheets *s = arg;
+    if (s->drawn > 0) {
+        s->drawn--;
+        return;
+    }
     odf_text__close(&s->text, name);
     s->groups -= s->groups > 0 && is_group(name);
     if (strcmp(name, "table:table-cell") == 0 || strcmp(name, "table:covered-table-cell") == 0) {
@@ -249,16 +268,19 @@ static void close_element(void *arg, const char *name)
         enum shoal_err rc = sheet__end(&s->sheet);
         s->rc = s->rc == SHOAL_OK ? rc : s->rc;
         s->in_sheet = false;
+        markup_paragraphs(s->out, &s->boxes);
+        pasted__write(&s->pictures, s->files, s->out);
     }
 }
 
-enum shoal_err odf_sheets__read(struct zip *zip, struct odf_styles *styles, struct markup *out,
-                                struct errbuf *why)
+enum shoal_err odf_sheets__read(struct zip *zip, struct zip *files, struct odf_styles *styles,
+                                struct markup *out, struct errbuf *why)
 {
-    struct sheets s = { .out = out, .styles = styles };
+    struct sheets s = { .out = out, .styles = styles, .files = files };
     const struct xml_reader reader = {
         .open = open_element, .text = read_text, .close = close_element, .arg = &s
     };
+    buf_init(&s.boxes, TEXT_BYTES_MAX);
     odf_text__init(&s.text, styles);
     arena_init(&s.row_texts, TEXT_BYTES_MAX);
     arena_init(&s.merged_texts, 4 * (size_t)TEXT_BYTES_MAX);
@@ -275,6 +297,7 @@ enum shoal_err odf_sheets__read(struct zip *zip, struct odf_styles *styles, stru
     mem_free(s.above);
     arena_release(&s.row_texts);
     arena_release(&s.merged_texts);
+    buf_release(&s.boxes);
     odf_text__release(&s.text);
     return rc != SHOAL_OK ? rc : s.rc;
 }

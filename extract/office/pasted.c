@@ -3,8 +3,37 @@
 #include "extract/kind.h"
 #include "extract/ocr/ocr.h"
 
+#include <stdlib.h>
+
 #define AREA_CM2_MIN 20 /* about three lines across a page */
 #define PICTURE_BYTES_MAX (128u << 20)
+
+double pasted__length(const char *text)
+{
+    char *unit;
+    const double length = strtod(text == NULL ? "" : text, &unit);
+    return length * (*unit == 'c' ? 1 : *unit == 'm' ? 0.1 : *unit == 'i' ? 2.54 : 2.54 / 72);
+}
+
+double pasted__extent(const struct xml *xml)
+{
+    const char *x = xml__get(xml, "cx");
+    const char *y = xml__get(xml, "cy");
+    const double area = x == NULL || y == NULL ? 0 : strtod(x, NULL) * strtod(y, NULL);
+    return area / (PASTED_EMU_PER_CM * PASTED_EMU_PER_CM);
+}
+
+/* Later children of a frame only stand in for its first one. */
+void pasted__open_odf(struct pasted_pictures *p, const struct xml *xml, const char *name)
+{
+    if (strcmp(name, "draw:image") == 0) {
+        pasted__add(p, xml__get(xml, "xlink:href"), p->frame_cm2);
+    }
+    const char *width = strcmp(name, "draw:frame") == 0 ? xml__get(xml, "svg:width") : NULL;
+    p->frame_cm2 = width == NULL
+                       ? 0
+                       : pasted__length(width) * pasted__length(xml__get(xml, "svg:height"));
+}
 
 void pasted__add(struct pasted_pictures *p, const char *part, double area_cm2)
 {

@@ -6,6 +6,7 @@
 #define SHOAL_EXTRACT_OFFICE_PASTED_H
 
 #include "extract/office/office.h"
+#include "extract/xml.h"
 
 #define PASTED_MAX 50 /* in one file; each takes about a second */
 #define PASTED_EMU_PER_CM 360000.0
@@ -16,8 +17,15 @@ struct pasted_pictures {
     size_t len;
     size_t written;
     bool has_more;
+    double frame_cm2; /* of the drawing under way */
 };
 
+/* Returns the centimetres of a length such as "2in", which may be NULL. */
+double pasted__length(const char *text);
+/* Returns the square centimetres of an element with the attributes cx and cy, or 0. */
+double pasted__extent(const struct xml *xml);
+/* Takes each element of OpenDocument that opens, and notes the pictures. */
+void pasted__open_odf(struct pasted_pictures *p, const struct xml *xml, const char *name);
 /* Notes a picture of the archive, unless it is shown as small as a logo. `part` may be NULL. */
 void pasted__add(struct pasted_pictures *p, const char *part, double area_cm2);
 /* Writes the text of those that were noted since the last call. `zip` must not be reading. */

@@ -3,10 +3,12 @@
 #include "extract/attachment.h"
 #include "extract/kind.h"
 #include "extract/office/office.h"
+#include "extract/office/pasted.h"
 #include "extract/office/sheet.h"
 #include "extract/office/worksheet.h"
 #include "extract/office/xlsx_book.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +22,7 @@ struct xlsx {
     struct zip *zip;
     struct arena arena;
     struct workbook book;
-    struct office_links links; /* of the sheet */
+    struct office_links links; /* of the sheet, and then of its drawing */
     struct worksheet *sheet;
     size_t embedded;
     bool goes_on;
@@ -33,6 +35,8 @@ struct xlsx {
     bool has_value; /* even an empty one */
     struct xlsx_text text;
     struct buf box; /* a paragraph of a drawing, or a header */
+    struct pasted_pictures pictures;
+    const struct office_link *picture; /* under way; may be NULL */
 };
 
 /* --- before the rows -------------------------------------------------------------------------- */
@@ -96,18 +100,26 @@ static void open_before(void *arg, struct xml *xml, const char *name)
         worksheet__hide_columns(x->sheet, number_of(xml, "min") - 1, number_of(xml, "max") - 1);
     } else if (strcmp(name, "s:autoFilter") == 0 || strcmp(name, "s:tablePart") == 0) {
         worksheet__filter(x->sheet);
+    } else if (strcmp(name, "?:from") == 0) { /* Between two cells it need not tell its size. */
+        x->pictures.frame_cm2 = INFINITY;
+    } else if (pasted__extent(xml) > 0) {
+        x->pictures.frame_cm2 = pasted__extent(xml);
+    } else if (strcmp(name, "a:blip") == 0) {
+        x->picture = office__link(&x->links, xml__get(xml, "r:embed"));
     } else if (is_margin(name) || strcmp(name, "a:t") == 0) {
         xml__gather(xml, &x->box);
     }
 }
 
-/* For a sheet, and for its drawing with the text boxes. */
+/* For a sheet, and for its drawing with the text boxes and pictures. */
 static void close_before(void *arg, const char *name)
 {
     struct xlsx *x = arg;
     if (is_margin(name) || strcmp(name, "a:p") == 0) {
         (is_margin(name) ? worksheet__margin : worksheet__box)(x->sheet, buf_slice(&x->box));
         buf_reset(&x->box);
+    } else if (strcmp(name, "?:pic") == 0 && x->picture != NULL) {
+        pasted__add(&x->pictures, x->picture->target, x->pictures.frame_cm2);
     }
 }
 
@@ -198,8 +210,10 @@ static enum shoal_err read_sheet(struct xlsx *x, const char *part, struct errbuf
         return rc;
     }
     const struct office_link *drawing = office__link_of_type(&x->links, "drawing");
-    if (drawing != NULL && xml__read(x->zip, drawing->target, &before, NULL) != SHOAL_OK) {
-        markup_warn(x->out, "the text boxes of a sheet are damaged, and not read");
+    if (drawing != NULL &&
+        (office__links(x->zip, drawing->target, &x->arena, &x->links, NULL) != SHOAL_OK ||
+         xml__read(x->zip, drawing->target, &before, NULL) != SHOAL_OK)) {
+        markup_warn(x->out, "the pictures and text boxes of a sheet are damaged, and not read");
     }
     x->row = 0;
     x->goes_on = true;
@@ -221,6 +235,7 @@ static enum shoal_err read_sheets(struct xlsx *x, struct errbuf *why)
         worksheet__begin(x->sheet, slice_from_str(sheets[i].name));
         rc = read_sheet(x, sheets[i].part, why);
         const enum shoal_err ended = worksheet__end(x->sheet);
+        pasted__write(&x->pictures, x->zip, x->out);
         rc = rc == SHOAL_OK ? ended : rc;
     }
     attachment__warn_embedded(x->out, x->embedded);

@@ -235,7 +235,8 @@ static const struct sample samples[] = {
     { "a.tif", "The tenant pays monthly rent and waters our garden", .wrap = as_picture },
     { "a.odt", .members = ODF("text", "<h>^</h><p>@<note><note-body><p>@</p></note-body></note></p>"
         "<list><list-item><p>~</p></list-item></list><t:table>" O_ROWS "</t:table>") },
-    { "a.ods", .members = ODF("spreadsheet", "<t:table t:name='@'>" O_ROWS "</t:table>") },
+    { "a.ods", .members = ODF("spreadsheet", "<t:table t:name='@'>"
+        "<t:shapes>" O_BOX("", "<p>@<s/>@</p><p>~</p>") "</t:shapes>" O_ROWS "</t:table>") },
     { "a.odp", .members = ODF("presentation", "<d:page>" O_BOX("title", "<p>^</p><p>@</p>")
         O_BOX("outline", "<list><list-item><p>~</p><p>@</p></list-item></list>")
         "<d:custom-shape><p>@</p></d:custom-shape><d:frame><t:table>" O_ROWS "</t:table></d:frame>"

@@ -17,7 +17,7 @@
 #define SECTION LINE("<w:outlineLvl w:val='0'/>", "Overview")
 
 /* The second file of each is its picture. */
-static const struct zip_file archives[][7] = {
+static const struct zip_file archives[][9] = {
     { { "_rels/.rels", LINKS(LINK("m", "officeDocument", "word/d.xml")) },
       { "a.tif", "" },
       { "word/_rels/d.xml.rels", LINKS(LINK("i", "image", "/a.tif")) },
@@ -32,6 +32,21 @@ static const struct zip_file archives[][7] = {
       { "a.tif", "" },
       { "content.xml", XML("<draw:frame svg:width='9cm' svg:height='9cm'><draw:image "
                            "xlink:href='a.tif'/></draw:frame>") } },
+    { { "mimetype", "application/vnd.oasis.opendocument.spreadsheet" },
+      { "a.tif", "" },
+      { "content.xml", XML("<table xmlns='" ODF "table:1.0'><shapes>"
+                           "<draw:frame svg:width='90mm' svg:height='3in'>"
+                           "<draw:image xlink:href='a.tif'/></draw:frame></shapes></table>") } },
+    { { "_rels/.rels", LINKS(LINK("m", "officeDocument", "xl/w.xml")) },
+      { "a.tif", "" },
+      { "xl/_rels/w.xml.rels", LINKS(LINK("s", "worksheet", "s.xml")) },
+      { "xl/w.xml", XML("<sheet xmlns='" OOXML "spreadsheetml/2006/main' name='A' r:id='s'/>") },
+      { "xl/_rels/s.xml.rels", LINKS(LINK("d", "drawing", "d.xml")) },
+      { "xl/s.xml", XML("") },
+      { "xl/_rels/d.xml.rels", LINKS(LINK("i", "image", "/a.tif") LINK("l", "image", "logo")) },
+      { "xl/d.xml", XML("<wsDr xmlns='" OOXML "drawingml/2006/spreadsheetDrawing'>"
+                        "<from/><pic><a:blip r:embed='l'/><a:ext cx='9' cy='9'/></pic>"
+                        "<from/><pic><a:blip r:embed='i'/></pic></wsDr>") } },
 };
 
 static void check_archives(size_t times_read, const char *warnings)
