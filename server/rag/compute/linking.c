@@ -17,6 +17,7 @@ struct label_words {
     size_t len;
     term_set typos, negated;
     bool lacks_negation;
+    bool lacks_percent; /* The name is "% of revenue", and the question asks for no percentage. */
     term_set acronym; /* the term that matches one in brackets, which stands for the whole label */
 };
 
@@ -176,7 +177,7 @@ static void read_label(const struct linker *l, struct slice text, size_t column,
     struct date date = { .end = 0 };
     struct word_token word;
     out->len = out->typos = out->negated = out->acronym = 0;
-    out->lacks_negation = false;
+    out->lacks_percent = out->lacks_negation = false;
     if ((is_name ? c->date != 0 : c->has_dates) && text.len > (is_name ? 0 : 4)) {
         (void)date_find(text, &date);
     }
@@ -200,6 +201,9 @@ static void read_label(const struct linker *l, struct slice text, size_t column,
         out->weights[out->len++] = is_aside ? calibration_tables.linking.aside_weight : 1;
         out->lacks_negation |= !is_name && !is_aside && matches == 0 &&
                                lexicon_has(l->question->language, ROLE_NOT, &word);
+        out->lacks_percent |= is_measure && !word.is_aside && it.at < text.len &&
+                              terms_with(l->question, ROLE_PERCENT) == 0 &&
+                              lexicon_has(l->question->language, ROLE_PERCENT, &word);
         out->acronym |= word.is_aside && word.is_upper && word.len > 2 && !is_name ? matches : 0;
     }
 }
@@ -352,7 +356,7 @@ static void add_candidates(const struct linker *l, struct slice text, size_t col
         c.is_free_text = value != 0 && !l->table->is_report && is_free_text(text);
         if (c.missing < (is_telling ? calibration_tables.linking.missing_max
                                     : calibration_tables.linking.aside_weight) &&
-            !(value == 0 && has_distant_operator(l, c.terms))) {
+            !label.lacks_percent && !(value == 0 && has_distant_operator(l, c.terms))) {
             keep(out, c);
         }
     }
@@ -483,7 +487,8 @@ void linking_choose(const struct table *t, const struct question_terms *q,
     for (size_t i = 0; i < candidates->len; i++) {
         list[i] = as_read(&l, candidates->list[i], reading.frees_operators);
         const bool is_topic = list[i].missing > calibration_tables.linking.topic_missing_min &&
-                              (list[i].terms & ~reading.topic) == 0;
+                              (list[i].terms & ~reading.topic) == 0 &&
+                              t->columns[list[i].column].role != COLUMN_IDENTIFIER;
         if (reading.ignores_topic &&
             (is_topic || (list[i].column == TABLE_GROUP && list[i].value != 0))) {
             list[i].terms = 0;

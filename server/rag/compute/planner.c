@@ -610,6 +610,7 @@ static bool is_idle(const struct query_planner *p, size_t link)
                             q->aggregate == AGGREGATE_COUNT && l->members[0].missing == 0 &&
                             !line_ends_with_any(column->name, "s)");
     bool is_read = !l->names_columns || link == p->out->subject || l->column == p->table->key ||
+                   (column->role == COLUMN_IDENTIFIER && token_is_in(word, p->in->caption)) ||
                    ((shows_rows || names_rows) && !planner__names(p, link, COLUMN_NUMBER));
     for (size_t i = 0; i < l->members_len; i++) {
         const size_t c = l->members[i].column;

@@ -203,7 +203,8 @@ static float weight_of(const struct table_solver *s, const struct planned_query 
     /* "Per year" asks for groups, "this year" for a period, and "how many people" not for any
      * number of a row. */
     const enum word_role before = q->roles[term - (term > 0)];
-    bool has_period = !table_query_calculates(&plan->query) && plan->names_row;
+    bool has_period = (!table_query_calculates(&plan->query) && plan->names_row) ||
+                      s->table->columns[plan->query.first.columns[0]].has_dates;
     for (size_t i = 0; i < plan->query.first.conditions_len; i++) {
         const struct typed_column *c = &s->table->columns[plan->query.first.conditions[i].column];
         has_period = has_period || c->has_dates || c->role == COLUMN_PERIOD;

@@ -172,6 +172,9 @@ static void test_another_reading_must_agree(void **state)
                 "another reading of the question has another result");
     check_guess(rows, "How many players are in the Reds?",
                 "the question may ask for rows or for different values");
+    check_guess("Invoices\n\nInvoice No.: 7 | Part: Saw\nInvoice No.: 7 | Part: Axe",
+                "How many invoices are there?",
+                "the question may ask for rows or for different values");
     check_guess(rows, "Average age of a guard", "further values have the same words");
     check_guess(rows, "How many rows have Lee?", "a word fits several columns");
     check_guess(rows, "How many rows start?", "a value is named only in part");
