@@ -330,7 +330,7 @@ enum shoal_err table_choice_passage(const struct table_search *s, const struct t
     const struct open_document d = { .collection = part,
                                      .ctx = s->scope.ctx,
                                      .filter = s->scope.filter };
-    enum shoal_err rc = table_fetch(&d, &chunk->id, 1, what, &found, s->why);
+    enum shoal_err rc = documents_fetch(&d, &chunk->id, 1, what, &found, s->why);
     if (rc != SHOAL_OK || found.len == 0) {
         return rc;
     }

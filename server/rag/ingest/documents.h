@@ -121,7 +121,7 @@ SHOAL_MUST_CHECK enum shoal_err documents_list(struct strict_request r,
                                                struct documents_page *out);
 
 struct document_view {
-    const struct document_info *info; /* NULL: the document was deleted while it was read */
+    const struct document_info *info; /* NULL: the head names no document */
     struct document_chunk *chunks;
     size_t chunks_len;
     uint64_t chunks_left; /* of this part, behind those that are shown */

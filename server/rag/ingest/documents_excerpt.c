@@ -1,14 +1,10 @@
 #include "server/rag/ingest/documents_excerpt.h"
 
-#include "base/hash.h"
 #include "base/json/json_body.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/retrieve/passages.h"
 
-#include <string.h>
-
 #define FETCH_POINTS_MAX 256
-#define AROUND_CHUNKS_MIN 2
 
 enum shoal_err documents_open(struct open_document *d, struct errbuf *why)
 {
@@ -25,20 +21,14 @@ enum shoal_err documents_open(struct open_document *d, struct errbuf *why)
                        d->id.data);
     }
     d->title = head.title;
-    d->version = 0;
     d->is_whole = head.hash.len > 0 && head.revision.len == 0;
     buf_init(&ids, SIZE_MAX / 2);
-    for (uint32_t part = 1, parts = head.parts; rc == SHOAL_OK && head.is_there; part++) {
-        d->version = hash64_seeded(&head.version, sizeof(head.version), d->version);
-        (void)buf_append(&ids, head.points, head.points_len * sizeof(*head.points));
-        if (part >= parts) {
-            break;
-        }
-        const struct slice key = documents_key(d->id, part, d->ctx->arena);
-        rc = key.data == NULL
-                 ? SHOAL_ENOMEM
-                 : documents_head_fetch_of(d->collection, d->tenant, d->ctx, &key, 1, &head, why);
-        d->is_whole = d->is_whole && head.is_there;
+    (void)buf_append(&ids, head.points, head.points_len * sizeof(*head.points));
+    struct documents_head own = head;
+    for (uint32_t part = 1; part < head.parts && rc == SHOAL_OK && own.is_there; part++) {
+        rc = documents_head_fetch_part(d->collection, d->ctx, &head, part, &own, why);
+        (void)buf_append(&ids, own.points, own.points_len * sizeof(*own.points));
+        d->is_whole = d->is_whole && own.is_there;
     }
     const enum shoal_err kept_rc = buf_keep(&ids, d->ctx->arena, &kept);
     d->chunks = (void *)kept.data;
@@ -55,12 +45,12 @@ size_t documents_find_chunk(const struct open_document *d, const struct point_id
     return i;
 }
 
-/* Reads the points that the filter lets through, in any order. */
-static enum shoal_err fetch(const struct open_document *d, const struct point_id *ids, size_t len,
-                            struct query_records *out, struct errbuf *why)
+enum shoal_err documents_fetch(const struct open_document *d, const struct point_id *ids,
+                               size_t len, struct shard_fetch what, struct query_records *out,
+                               struct errbuf *why)
 {
     const struct filter *parts[] = { d->filter, NULL };
-    struct shard_scroll q = { .limit = (uint32_t)len, .what = { .with_payload = true } };
+    struct shard_scroll q = { .limit = (uint32_t)len, .what = what };
     if (d->filter == NULL) {
         return query_fetch(d->collection, d->ctx, ids, len, &q.what, out, why);
     }
@@ -102,7 +92,8 @@ static enum shoal_err add_chunks(const struct open_document *d, const struct poi
                                  size_t len, struct excerpt *e, struct errbuf *why)
 {
     struct query_records found = { .len = 0 };
-    enum shoal_err rc = fetch(d, ids, len, &found, why);
+    const struct shard_fetch what = { .with_payload = true };
+    enum shoal_err rc = documents_fetch(d, ids, len, what, &found, why);
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
         for (size_t k = 0; k < found.len; k++) {
             const struct shard_record *record = &found.records[(i + k) % found.len];
@@ -151,51 +142,4 @@ size_t excerpt_chunk_at(const struct excerpt *e, size_t offset)
         }
     }
     return first;
-}
-
-/* Tells whether a block that the chunk touches reaches into the excerpt's first and last chunk. */
-static void find_open_ends(const struct excerpt *e, const struct point_id *id, bool is_open[2])
-{
-    const struct document *d = &e->document;
-    size_t chunk = 0;
-    while (chunk < e->len && point_id_compare(&e->records[chunk].id, id) != 0) {
-        chunk++;
-    }
-    is_open[0] = is_open[1] = false;
-    for (uint32_t i = 0; i < d->blocks_len; i = document_skip(d, i)) {
-        const size_t first = excerpt_chunk_at(e, d->blocks[i].begin);
-        const size_t last = excerpt_chunk_at(e, d->blocks[i].end - 1);
-        if (d->blocks[i].kind != BLOCK_PARAGRAPH && first <= chunk && chunk <= last) {
-            is_open[0] = is_open[0] || first == 0;
-            is_open[1] = is_open[1] || last + 1 == e->len;
-        }
-    }
-}
-
-enum shoal_err documents_excerpt_around(const struct open_document *d, size_t chunk, size_t reach,
-                                        struct excerpt *out, struct errbuf *why)
-{
-    if (chunk >= d->chunks_len) {
-        return documents_excerpt(d, chunk, chunk, out, why);
-    }
-    const size_t left[2] = { chunk, d->chunks_len - 1 - chunk };
-    size_t sides[2] = { 0, 0 };
-    bool is_open[2] = { true, true };
-    for (bool is_read = false;; is_read = true) {
-        const size_t before = sides[0] + sides[1];
-        for (size_t i = 0; i < 2; i++) {
-            const size_t max = left[i] < reach ? left[i] : reach;
-            const size_t wanted = is_open[i] ? 4 * sides[i] + AROUND_CHUNKS_MIN : sides[i];
-            sides[i] = wanted < max ? wanted : max;
-        }
-        if (is_read && sides[0] + sides[1] == before) {
-            return SHOAL_OK;
-        }
-        const enum shoal_err rc = documents_excerpt(d, chunk - sides[0], chunk + 1 + sides[1], out,
-                                                    why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        find_open_ends(out, &d->chunks[chunk], is_open);
-    }
 }

@@ -20,14 +20,18 @@ struct open_document {
     struct slice title;
     struct point_id *chunks; /* of all its parts, in order */
     size_t chunks_len;
-    uint64_t version; /* changes whenever one of its heads is written */
-    bool is_whole;    /* It is not being written. */
+    bool is_whole; /* It is not being written. */
 };
 
 /* Reads the heads. SHOAL_ENOTFOUND, or the errors of query_fetch(). */
 SHOAL_MUST_CHECK enum shoal_err documents_open(struct open_document *d, struct errbuf *why);
 /* Returns the number of the chunk with this id, or d->chunks_len. */
 size_t documents_find_chunk(const struct open_document *d, const struct point_id *id);
+/* Reads those of the points that the filter lets through, in any order. */
+SHOAL_MUST_CHECK enum shoal_err documents_fetch(const struct open_document *d,
+                                                const struct point_id *ids, size_t len,
+                                                struct shard_fetch what, struct query_records *out,
+                                                struct errbuf *why);
 
 struct excerpt {
     struct document document;
@@ -41,11 +45,6 @@ struct excerpt {
 SHOAL_MUST_CHECK enum shoal_err documents_excerpt(const struct open_document *d, size_t first,
                                                   size_t end, struct excerpt *out,
                                                   struct errbuf *why);
-/* Reads a chunk, and those around it until the lists, tables and code that it touches are whole,
- * with what introduces them. It reads at most `reach` on each side. */
-SHOAL_MUST_CHECK enum shoal_err documents_excerpt_around(const struct open_document *d,
-                                                         size_t chunk, size_t reach,
-                                                         struct excerpt *out, struct errbuf *why);
 /* Returns the index of the chunk that has this byte of the excerpt's text, or of the next one. */
 size_t excerpt_chunk_at(const struct excerpt *e, size_t offset);
 

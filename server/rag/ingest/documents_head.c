@@ -173,6 +173,7 @@ enum shoal_err documents_head_read(struct slice payload, struct arena *arena,
     struct json_value v;
     uint64_t parts = 0;
     out->is_there = true;
+    out->payload = payload;
     enum shoal_err rc = payload.len == 0 ? SHOAL_EPARSE : json_parse(payload, &doc, NULL);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
@@ -190,7 +191,8 @@ enum shoal_err documents_head_read(struct slice payload, struct arena *arena,
         struct slice *out;
     } texts[] = { { "hash", &out->hash },         { "part_hash", &out->part_hash },
                   { "embedder", &out->embedder }, { "revision", &out->revision },
-                  { "uploads", &out->uploads },   { "title", &out->title } };
+                  { "uploads", &out->uploads },   { "title", &out->title },
+                  { "document", &out->document }, { TENANT_MEMBER, &out->tenant } };
     for (size_t i = 0; rc == SHOAL_OK && i < sizeof(texts) / sizeof(texts[0]); i++) {
         rc = passage_keep_text(root, texts[i].key, arena, texts[i].out);
     }
@@ -279,4 +281,18 @@ enum shoal_err documents_head_fetch_of(const struct collection *c, struct slice 
     return tenant.len > 0 && owner.len == 0
                ? SHOAL_ENOMEM
                : fetch(c, owner, DOCUMENTS_HEAD_PRESENT, ctx, keys, len, out, why);
+}
+
+/* A caller who sees all points finds the parts of a tenant's document under the tenant's ids. */
+enum shoal_err documents_head_fetch_part(const struct collection *c,
+                                         const struct query_context *ctx,
+                                         const struct documents_head *first, uint32_t part,
+                                         struct documents_head *out, struct errbuf *why)
+{
+    const struct point_id unowned = documents_head_id(NULL, first->document);
+    const bool is_foreign = owner_of(c).len == 0 && point_id_compare(&first->id, &unowned) != 0;
+    const struct slice tenant = is_foreign ? first->tenant : SLICE_LIT("");
+    const struct slice key = documents_key(first->document, part, ctx->arena);
+    return key.data == NULL ? SHOAL_ENOMEM
+                            : documents_head_fetch_of(c, tenant, ctx, &key, 1, out, why);
 }

@@ -64,8 +64,10 @@ struct point_id documents_former_id(const struct collection *c, struct point_id 
 
 struct documents_head {
     bool is_there;
-    struct point_id id; /* where it lies, or would lie */
-    uint64_t version;   /* 0: it is not there */
+    struct point_id id;   /* where it lies, or would lie */
+    uint64_t version;     /* 0: it is not there */
+    struct slice payload; /* borrowed */
+    struct slice document, tenant;
     struct slice revision, uploads;
     struct slice hash; /* empty: not whole */
     struct slice part_hash;
@@ -97,6 +99,12 @@ SHOAL_MUST_CHECK enum shoal_err documents_head_fetch(const struct collection *c,
 SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_of(
     const struct collection *c, struct slice tenant, const struct query_context *ctx,
     const struct slice *keys, size_t len, struct documents_head *out, struct errbuf *why);
+/* Fetches the head of one part of the document whose head is `first`, which `out` may be. */
+SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_part(const struct collection *c,
+                                                          const struct query_context *ctx,
+                                                          const struct documents_head *first,
+                                                          uint32_t part, struct documents_head *out,
+                                                          struct errbuf *why);
 /* Fetches heads for a writer. If a document has two heads, the one at `place` hides the other. */
 SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_at(
     const struct collection *c, enum documents_head_place place, const struct query_context *ctx,

@@ -4,8 +4,6 @@
 #include "server/rag/ingest/documents_lines.h"
 
 #include "base/scan.h"
-#include "query/own.h"
-#include "server/auth/caller.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/retrieve/passages.h"
 #include "text/heading_path.h"
@@ -187,30 +185,6 @@ static void give_original(const struct joined_chunks *j, struct slice file, docu
 
 /* --- fetching --------------------------------------------------------------------------------- */
 
-/* A caller who sees all points finds the parts of a tenant's document under the tenant's ids. */
-static enum shoal_err fetch_part(const struct collection *c, const struct query_context *ctx,
-                                 const struct shard_record *first, uint32_t part,
-                                 struct documents_head *out, struct errbuf *why)
-{
-    struct json_doc *doc = NULL;
-    struct slice id = SLICE_LIT("");
-    struct slice tenant = { NULL, 0 };
-    enum shoal_err rc = json_parse(first->payload, &doc, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    (void)json_get_string(json_root(doc), "document", &id);
-    const struct point_id unowned = documents_head_id(NULL, id);
-    if (collection_owner(c).len == 0 && point_id_compare(&first->id, &unowned) != 0) {
-        (void)json_get_string(json_root(doc), TENANT_MEMBER, &tenant);
-    }
-    const struct slice key = documents_key(id, part, ctx->arena);
-    rc = key.data == NULL ? SHOAL_ENOMEM
-                          : documents_head_fetch_of(c, tenant, ctx, &key, 1, out, why);
-    json_free(doc);
-    return rc;
-}
-
 /* Leaves *out as it is unless the original is a text in UTF-8. */
 static enum shoal_err fetch_text(const struct collection *c, const struct query_context *ctx,
                                  const struct point_id *head, struct slice *out, struct errbuf *why)
@@ -233,7 +207,7 @@ enum shoal_err documents_read_lines(const struct collection *c, const struct que
     const struct shard_fetch what = { .with_payload = true };
     struct shard_record only = *first;
     struct query_records found = { .records = &only, .len = 1 };
-    struct documents_head head = { .parts = 1 };
+    struct documents_head head = { .id = first->id, .parts = 1 };
     struct joined_chunks j = { .arena = ctx->arena, .chunks_max = UINT64_MAX };
     struct slice file = { NULL, 0 };
     buf_init(&j.text, SIZE_MAX / 2);
@@ -241,7 +215,7 @@ enum shoal_err documents_read_lines(const struct collection *c, const struct que
     enum shoal_err rc = documents_head_read(first->payload, ctx->arena, &head);
     *out = (struct document_extent){ head.parts, head.awaits_file };
     if (rc == SHOAL_OK && part > 0) {
-        rc = fetch_part(c, ctx, first, part, &head, why);
+        rc = documents_head_fetch_part(c, ctx, &head, part, &head, why);
     }
     if (rc == SHOAL_OK && (part > 0 || head.points_len > 1)) {
         rc = query_fetch(c, ctx, head.points, head.points_len, &what, &found, why);

@@ -158,7 +158,6 @@ enum shoal_err documents_show(struct strict_request r, struct slice id, uint32_t
                               struct document_view *out)
 {
     struct documents_head heads[2];
-    struct query_records head;
     struct query_records found;
     const struct shard_fetch what = { .with_payload = true };
     enum shoal_err rc = strict_hold_read(r, &(struct strict_read){ .cost = 1 });
@@ -169,18 +168,14 @@ enum shoal_err documents_show(struct strict_request r, struct slice id, uint32_t
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = query_fetch(r.collection, r.ctx, &heads[0].id, 1, &what, &head, r.why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
     rc = query_fetch(r.collection, r.ctx, heads[1].points, heads[1].points_len, &what, &found,
                      r.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     struct document_info *info = arena_array(r.ctx->arena, 1, sizeof(*info));
-    if (info == NULL || (head.len > 0 && read_info(r.collection, &head.records[0], true,
-                                                   r.ctx->arena, info) != SHOAL_OK)) {
+    const struct shard_record head = { .id = heads[0].id, .payload = heads[0].payload };
+    if (info == NULL || read_info(r.collection, &head, true, r.ctx->arena, info) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     *out = (struct document_view){ .info = info->id.data != NULL ? info : NULL,

@@ -206,73 +206,19 @@ enum shoal_err documents_sample(const struct collection *c, const struct query_c
                                 const struct document_name *document, size_t max,
                                 struct point_id *out, size_t *len, struct errbuf *why)
 {
-    struct slice keys[SAMPLED_PARTS] = { document->id };
-    struct documents_head heads[SAMPLED_PARTS] = { { .parts = 1 } };
-    *len = 0;
-    enum shoal_err rc = documents_head_fetch_of(c, document->tenant, ctx, keys, 1, heads, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    const size_t parts = heads[0].parts < SAMPLED_PARTS ? heads[0].parts : SAMPLED_PARTS;
-    for (size_t i = 1; i < parts; i++) {
-        keys[i] = documents_key(document->id, (uint32_t)spread_place(i, parts, heads[0].parts),
-                                ctx->arena);
-        if (keys[i].data == NULL) {
-            return SHOAL_ENOMEM;
-        }
-    }
-    if (parts > 1) {
-        rc = documents_head_fetch_of(c, document->tenant, ctx, keys, parts, heads, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    for (size_t i = 0; i < parts; i++) {
-        const size_t there = heads[i].points_len;
-        const size_t wanted = max / parts < there ? max / parts : there;
-        for (size_t k = 0; k < wanted; k++) {
-            out[(*len)++] = heads[i].points[spread_place(k, wanted, there)];
-        }
-    }
-    return SHOAL_OK;
-}
-
-enum shoal_err documents_points(const struct collection *c, const struct query_context *ctx,
-                                const struct document_name *document, struct document_points *out,
-                                struct errbuf *why)
-{
     struct documents_head first = { .parts = 1 };
+    *len = 0;
     enum shoal_err rc = documents_head_fetch_of(c, document->tenant, ctx, &document->id, 1, &first,
                                                 why);
-    *out = (struct document_points){ .is_whole = first.hash.len > 0 && first.revision.len == 0,
-                                     .is_cut = first.parts > DOCUMENT_POINTS_PARTS_MAX };
-    if (rc != SHOAL_OK || first.parts <= 1) {
-        out->ids = first.points;
-        out->len = first.points_len;
-        return rc;
-    }
-    const size_t parts = out->is_cut ? DOCUMENT_POINTS_PARTS_MAX : first.parts;
-    struct slice keys[DOCUMENT_POINTS_PARTS_MAX];
-    struct documents_head *heads = arena_array(ctx->arena, parts, sizeof(*heads));
-    for (size_t i = 0; i < parts; i++) {
-        keys[i] = documents_key(document->id, (uint32_t)i, ctx->arena);
-        if (heads == NULL || keys[i].data == NULL) {
-            return SHOAL_ENOMEM;
+    const size_t parts = first.parts < SAMPLED_PARTS ? first.parts : SAMPLED_PARTS;
+    for (size_t i = 0; i < parts && rc == SHOAL_OK; i++) {
+        const uint32_t part = (uint32_t)spread_place(i, parts, first.parts);
+        struct documents_head head = first;
+        rc = part == 0 ? SHOAL_OK : documents_head_fetch_part(c, ctx, &first, part, &head, why);
+        const size_t wanted = max / parts < head.points_len ? max / parts : head.points_len;
+        for (size_t k = 0; k < wanted; k++) {
+            out[(*len)++] = head.points[spread_place(k, wanted, head.points_len)];
         }
     }
-    rc = documents_head_fetch_of(c, document->tenant, ctx, keys, parts, heads, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    size_t len = 0;
-    for (size_t i = 0; i < parts; i++) {
-        len += heads[i].points_len;
-    }
-    out->ids = arena_array(ctx->arena, len, sizeof(*out->ids));
-    for (size_t i = 0; i < parts && out->ids != NULL; i++) {
-        for (size_t k = 0; k < heads[i].points_len; k++) {
-            out->ids[out->len++] = heads[i].points[k];
-        }
-    }
-    return out->ids == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    return rc;
 }

@@ -50,20 +50,4 @@ SHOAL_MUST_CHECK enum shoal_err documents_sample(const struct collection *c,
                                                  struct point_id *out, size_t *len,
                                                  struct errbuf *why);
 
-/* Parts of a document whose points are listed. A part has about a MiB of the file. */
-#define DOCUMENT_POINTS_PARTS_MAX 256
-
-struct document_points {
-    struct point_id *ids; /* in the order of the chunks */
-    size_t len;
-    bool is_whole; /* No write of the document is under way. */
-    bool is_cut;   /* It has more parts than are listed. */
-};
-
-/* Lists the points of a document; none if it is not there. Errors as query_fetch's. */
-SHOAL_MUST_CHECK enum shoal_err documents_points(const struct collection *c,
-                                                 const struct query_context *ctx,
-                                                 const struct document_name *document,
-                                                 struct document_points *out, struct errbuf *why);
-
 #endif

@@ -13,7 +13,8 @@
 
 /* --- warnings --------------------------------------------------------------------------------- */
 
-void sql_warn(struct json_writer *w, const char *format, ...)
+/* Adds a sentence to the open array of warnings. */
+SHOAL_PRINTF(2, 3) static void sql_warn(struct json_writer *w, const char *format, ...)
 {
     char text[2048];
     va_list args;

@@ -20,8 +20,6 @@ struct sql_result {
 SHOAL_MUST_CHECK enum shoal_err sql_run(const struct table_scope *scope, struct slice query,
                                         uint32_t limit, struct sql_result *out, struct errbuf *why);
 
-/* Adds a sentence to the open array of warnings. */
-void sql_warn(struct json_writer *w, const char *format, ...) SHOAL_PRINTF(2, 3);
 /* Warns of documents whose tables the list lacks. Errors as query_count(). */
 SHOAL_MUST_CHECK enum shoal_err sql_warn_of_unlisted(const struct table_scope *scope,
                                                      const struct table_list *list,

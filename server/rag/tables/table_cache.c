@@ -85,21 +85,6 @@ void table_cache_release(struct table_cache *c)
 
 /* --- loading ---------------------------------------------------------------------------------- */
 
-enum shoal_err table_fetch(const struct open_document *d, const struct point_id *ids, size_t len,
-                           struct shard_fetch what, struct query_records *out, struct errbuf *why)
-{
-    const struct filter *parts[] = { d->filter, NULL };
-    struct shard_scroll q = { .limit = (uint32_t)len, .what = what };
-    if (d->filter == NULL) {
-        return query_fetch(d->collection, d->ctx, ids, len, &what, out, why);
-    }
-    if (filter_has_id(ids, len, d->ctx->arena, &parts[1]) != SHOAL_OK ||
-        filter_all(parts, 2, d->ctx->arena, &q.filter) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
-    return query_scroll(d->collection, d->ctx, &q, out, why);
-}
-
 struct table_loader {
     const struct table_scope *scope;
     const struct table_series *series;
@@ -191,8 +176,8 @@ static enum shoal_err read_piece(struct table_loader *l, const struct query_cont
     enum shoal_err rc = SHOAL_OK;
     if (l->out == NULL) {
         struct query_records found = { .len = 0 };
-        rc = table_fetch(&d, s->chunks + first, end - first, (struct shard_fetch){ 0 }, &found,
-                         l->why);
+        rc = documents_fetch(&d, s->chunks + first, end - first, (struct shard_fetch){ 0 }, &found,
+                             l->why);
         put_versions(&l->key, t->collection, found.records, rc == SHOAL_OK ? found.len : 0);
         return rc;
     }

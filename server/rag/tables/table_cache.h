@@ -49,11 +49,6 @@ void table_cache_clear(struct table_cache *c);
 SHOAL_MUST_CHECK enum shoal_err table_load(const struct table_scope *scope,
                                            const struct table_series *series,
                                            struct loaded_table **out, struct errbuf *why);
-/* Reads those of a table's chunks that the filter lets through, in any order. */
-SHOAL_MUST_CHECK enum shoal_err table_fetch(const struct open_document *d,
-                                            const struct point_id *ids, size_t len,
-                                            struct shard_fetch what, struct query_records *out,
-                                            struct errbuf *why);
 /* NULL is fine. */
 void table_unref(struct loaded_table *t);
 

@@ -1,7 +1,6 @@
 #include "server/rag/tables/table_list.h"
 
 #include "base/json/json_body.h"
-#include "server/auth/caller.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/ingest/documents_named.h"
 
@@ -24,7 +23,6 @@ struct table_lister {
     struct arena scratch;
     struct buf tables;
     struct stored_table common; /* what the tables of the present document share */
-    struct slice owner;         /* its tenant, as struct passage has it */
     struct stored_piece *open;  /* the piece with which the part before has ended; may be NULL */
     struct table_list *out;
     struct errbuf *why;
@@ -62,6 +60,8 @@ static enum shoal_err add_pieces(struct table_lister *r, struct json_value paylo
     const bool has_list = json_get(payload, "tables", &list);
     if (!has_list || json_len(list) == 0 || head->points_len == 0) {
         r->out->oversized += has_list && json_kind(list) == JSON_BOOL;
+        /* A table may go on in a part that is gone, oversized, or from an earlier release. */
+        r->common.is_partial |= has_list || !json_get(payload, "blocks", &v);
         r->open = NULL;
         return SHOAL_OK;
     }
@@ -86,64 +86,46 @@ static enum shoal_err add_pieces(struct table_lister *r, struct json_value paylo
     return r->tables.failed;
 }
 
-static enum shoal_err read_head(struct table_lister *r, const struct shard_record *point,
-                                struct documents_head *head)
+static enum shoal_err read_part(struct table_lister *r, const struct documents_head *head)
 {
-    struct arena *arena = r->scope->ctx->arena;
-    struct stored_table *t = &r->common;
     struct json_doc *doc = NULL;
-    enum shoal_err rc = json_parse(point->payload.len > 0 ? point->payload : SLICE_LIT("{}"), &doc,
+    enum shoal_err rc = json_parse(head->payload.len > 0 ? head->payload : SLICE_LIT("{}"), &doc,
                                    r->why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    const struct json_value root = json_root(doc);
-    if (documents_head_read(point->payload, &r->scratch, head) != SHOAL_OK ||
-        (t->document.len == 0 &&
-         (passage_keep_text(root, "document", arena, &t->document) != SHOAL_OK ||
-          passage_keep_text(root, TENANT_MEMBER, arena, &t->tenant) != SHOAL_OK ||
-          passage_keep_tenant(t->collection, &point->id, root, arena, &r->owner) != SHOAL_OK))) {
-        rc = SHOAL_ENOMEM;
-    } else if (t->document.len > 0) {
-        rc = add_pieces(r, root, head);
+    if (rc == SHOAL_OK) {
+        rc = add_pieces(r, json_root(doc), head);
     }
     json_free(doc);
     return rc;
 }
 
-static enum shoal_err fetch_head(struct table_lister *r, struct slice key,
-                                 struct query_records *out)
+static struct slice keep(const struct table_lister *r, struct slice text)
 {
-    const struct shard_fetch what = { .with_payload = true };
-    struct documents_head head;
-    if (key.data == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    const enum shoal_err rc = documents_head_fetch_of(r->group, r->owner, &r->ctx, &key, 1, &head,
-                                                      r->why);
-    return rc != SHOAL_OK ? rc : query_fetch(r->group, &r->ctx, &head.id, 1, &what, out, r->why);
+    return slice_make(arena_strndup(r->scope->ctx->arena, text.data, text.len), text.len);
 }
 
-static enum shoal_err read_document(struct table_lister *r, const struct shard_record *first)
+static enum shoal_err read_document(struct table_lister *r, const struct documents_head *first)
 {
     const size_t before = r->tables.len;
     struct stored_table *t = &r->common;
-    struct documents_head head = { .parts = 1 };
+    struct documents_head head = *first;
     *t = (struct stored_table){ .collection = r->group,
-                                .shard_key = slice_from_str(r->group->shards[0].key) };
+                                .document = keep(r, first->document),
+                                .tenant = keep(r, first->tenant),
+                                .shard_key = slice_from_str(r->group->shards[0].key),
+                                .is_partial = first->hash.len == 0 || first->revision.len > 0 };
     r->open = NULL;
-    enum shoal_err rc = read_head(r, first, &head);
-    for (uint32_t part = 1; part < head.parts && rc == SHOAL_OK && !t->is_partial; part++) {
-        struct query_records found = { .len = 0 };
-        rc = fetch_head(r, documents_key(t->document, part, &r->scratch), &found);
-        t->is_partial = found.len == 0;
-        if (rc == SHOAL_OK && found.len > 0) {
-            rc = read_head(r, found.records, &(struct documents_head){ .parts = 1 });
-        }
+    if (t->document.len == 0) {
+        return SHOAL_OK;
+    }
+    enum shoal_err rc = t->document.data == NULL || t->tenant.data == NULL ? SHOAL_ENOMEM
+                                                                           : read_part(r, first);
+    for (uint32_t part = 1; part < first->parts && rc == SHOAL_OK && head.is_there; part++) {
+        rc = documents_head_fetch_part(r->group, &r->ctx, first, part, &head, r->why);
+        rc = rc != SHOAL_OK ? rc : read_part(r, &head);
     }
     for (size_t at = before; at < r->tables.len; at += sizeof(*t)) {
         struct stored_table *own = (void *)(r->tables.data + at);
-        own->is_partial = t->is_partial || head.hash.len == 0 || head.revision.len > 0;
+        own->is_partial = t->is_partial;
         own->has_siblings = r->tables.len - before > sizeof(*t);
     }
     return rc;
@@ -161,7 +143,9 @@ static enum shoal_err read_documents(struct table_lister *r)
         arena_reset(&r->scratch);
         rc = query_scroll(r->group, &r->ctx, &q, &page, r->why);
         for (size_t i = 0; rc == SHOAL_OK && i < page.len; i++) {
-            rc = read_document(r, &page.records[i]);
+            struct documents_head head = { .id = page.records[i].id, .parts = 1 };
+            rc = documents_head_read(page.records[i].payload, &r->scratch, &head);
+            rc = rc != SHOAL_OK ? rc : read_document(r, &head);
         }
     }
     return rc;
@@ -180,10 +164,7 @@ static enum shoal_err read_window(struct table_lister *r, const struct open_docu
     if (rc != SHOAL_OK) {
         return rc;
     }
-    r->common = (struct stored_table){ .collection = r->group,
-                                       .document = d->id,
-                                       .tenant = d->tenant,
-                                       .is_partial = e.has_holes || !d->is_whole };
+    r->common.is_partial = e.has_holes || !d->is_whole;
     buf_init(&pieces, SCRATCH_BYTES_MAX);
     documents_find_tables(&e, &pieces);
     rc = pieces.failed;
@@ -219,13 +200,13 @@ static enum shoal_err read_around(struct table_lister *r)
                                .filter = r->scope->filter,
                                .id = p->document,
                                .tenant = p->tenant };
-    struct query_records head = { .len = 0 };
-    r->owner = p->tenant;
-    enum shoal_err rc = d.id.len == 0 ? SHOAL_OK : fetch_head(r, d.id, &head);
-    if (rc != SHOAL_OK || head.len == 0) {
+    struct documents_head head = { .parts = 1 };
+    enum shoal_err rc = documents_head_fetch_of(r->group, d.tenant, &r->ctx, &d.id, 1, &head,
+                                                r->why);
+    if (rc != SHOAL_OK || head.document.len == 0) {
         return rc;
     }
-    rc = read_document(r, head.records);
+    rc = read_document(r, &head);
     if (rc != SHOAL_OK || r->tables.len > before) {
         return rc;
     }
