@@ -8,7 +8,7 @@ import subprocess
 import urllib.request
 
 import pytest
-from shoald import ALL_ROLES, Shoald, until
+from shoald import ALL_ROLES, BIN, Shoald, until
 from test_earlier import check_answers
 from test_folder import User
 
@@ -59,6 +59,27 @@ def check_lines_and_stems(server, collection):
           [server])
 
 
+def check_structure(server, folder):
+    def post(route, **body):
+        return server.ok("POST", f"/v1/collections/docs/{route}", body)
+
+    def check_reading():
+        entries = post("outline", document="notes/harbour.md")["entries"]
+        assert [entry["name"] for entry in entries] == ["Harbour", "Mooring"]
+        text = post("read", document="notes/harbour.md", section="Mooring")["text"]
+        assert "1. Call the warden.\n2. Tie up at the east pontoon." in text and "six" not in text
+        assert "| Skua | 14 | 260 |" in post("read", document="notes/fees.csv")["text"]
+
+    check_reading()
+    listed = post("tables")
+    assert not listed["tables"] and "earlier release has stored (3)" in listed["warnings"][0]
+    subprocess.run([BIN / "shoal", "--url", f"http://{server.http}", "ingest", "docs", "notes"],
+                   cwd=folder, check=True)
+    result = post("sql", query="SELECT sum(fee) FROM fees")
+    assert (result["rows"], result["warnings"]) == ([[560]], [])
+    check_reading()
+
+
 def check_indexes(server):
     for name in "lists", "graph":
         server.ok("POST", f"/v1/collections/{name}/verify")
@@ -79,6 +100,7 @@ def test_its_data_directory_and_its_backup_answer_as_before(earlier, source):
         check_answers(server, earlier)
         check_documents(server, "docs", earlier / "notes")
         check_indexes(server)
+        check_structure(server, earlier)
 
 
 def test_the_index_of_its_folder_has_all_and_goes_on(earlier):

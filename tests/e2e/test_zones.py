@@ -106,6 +106,40 @@ def test_only_nodes_and_gateways_in_the_zones_have_a_collection(site):
     refused(a.call("PUT", "/collections/no", {**VECTORS, "zones": ["a,b"]}), 422, "lower-case")
 
 
+def test_tables_and_sections_come_through_each_gateway_in_the_zones_and_after_a_restore(site):
+    path = "/v1/collections/books"
+    bodies = {"tables": {}, "sql": {"query": "SELECT sum(fee) FROM fees"},
+              "outline": {"document": "fees-1.md"},
+              "read": {"document": "fees-1.md", "section": "Fees"}}
+
+    def store(month, fee):
+        text = f"# Fees\n\n| Boat | Fee |\n|---|---|\n| Tern | {fee} |\n| Pike | 0.10 |\n"
+        site.a.ok("PUT", f"{path}/files/fees-{month}.md", text.encode())
+
+    def check(fee, total):
+        for gateway in site.a, site.b:
+            got = {to: gateway.ok("POST", f"{path}/{to}", body) for to, body in bodies.items()}
+            assert got["tables"]["tables"][0]["rows"] == 12 and got["sql"]["rows"] == [[total]]
+            assert "Fees" in str(got["outline"]["entries"])
+            assert f"| Tern | {fee} |" in got["read"]["text"]
+        for to, body in bodies.items():
+            refused(site.c.call("POST", f"{path}/{to}", body), 403, "in the zone cloud")
+
+    until(lambda: all(p["up"] for p in site.a.ok("GET", "/v1/status")["providers"]), [site.a])
+    site.a.ok("PUT", path, {"embedder": "word-embed", "zones": ["home"], "shard_number": 2,
+                            "replication_factor": 1})
+    for month in range(1, 7):
+        store(month, month)
+    assert holders(site.a, "books") == {"a", "b"}
+    check(1, 21.6)
+    backup = site.a.ok("POST", "/v1/snapshots", {"collection": "books"})["name"]
+    store(1, 101)
+    check(101, 121.6)
+    site.a.ok("DELETE", "/collections/books")
+    site.a.ok("POST", f"/v1/snapshots/{backup}/restore")
+    check(1, 21.6)
+
+
 def test_a_wrong_zone_is_told_in_plain_words(site):
     done = shoal(site.a, "tenant", "create", "typo", "--zones", "home,cluod")
     assert done.returncode == 0 and "in the zone `cluod`" in done.stderr, done.stderr
