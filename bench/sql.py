@@ -1,10 +1,10 @@
 """The first and the second SQL query on a sheet of 100,000 rows, beside SQLite.
 
-    sql.py --bin build/bin [--rows 100000] [--turns 5]
+    sql.py --bin build/bin [--rows 100000] [--notes 0] [--turns 5]
 
 Shoal's side is a `shoal sql` against a server that has stored the sheet, and has just been started.
 SQLite's first query includes loading the CSV file into memory, from Python. The embedder is a
-stand-in. Each result is checked.
+stand-in. Each result is checked. --notes adds small documents without a table to the collection.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ import subprocess
 import tempfile
 import threading
 import time
+import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -47,6 +48,15 @@ def server(programs: Path, data: Path, embedder_port: int) -> Iterator[list[str]
             process.terminate()
 
 
+def store_notes(url: str, count: int) -> None:
+    for first in range(0, count, 1000):
+        notes = [{"id": f"note-{i}", "text": f"Gate {i} opens at six."}
+                 for i in range(first, min(first + 1000, count))]
+        urllib.request.urlopen(urllib.request.Request(
+            f"{url}/v1/collections/c/documents", json.dumps({"documents": notes}).encode(),
+            {"Content-Type": "application/json"}, method="PUT")).close()
+
+
 def run_shoal(shoal: list[str], query: str) -> tuple[float, object]:
     begin = time.monotonic()
     reply = subprocess.check_output([*shoal, "sql", "c", query, "--json"])
@@ -67,6 +77,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--bin", type=Path, default=ROOT / "build/bin")
     parser.add_argument("--rows", type=int, default=100000)
+    parser.add_argument("--notes", type=int, default=0)
     parser.add_argument("--turns", type=int, default=5)
     args = parser.parse_args()
     words_first.SECONDS_PER_PASSAGE = 0
@@ -80,6 +91,7 @@ def main() -> None:
             for i in range(args.rows)))
         with server(args.bin, data, embedder.server_port) as shoal:
             subprocess.run([*shoal, "ingest", "c", sheet], check=True, capture_output=True)
+            store_notes(shoal[-1], args.notes)
         for _ in range(args.turns):
             with (server(args.bin, data, embedder.server_port) as shoal,
                   contextlib.closing(sqlite3.connect(":memory:")) as db):

@@ -1,4 +1,5 @@
 /* The operations that list the tables of a collection's documents, and run SQL on them. */
+#include "query/own.h"
 #include "server/gateway/gateway_config.h"
 #include "server/rag/tables/sql.h"
 #include "server/rag/tables/sql_name.h"
@@ -49,7 +50,7 @@ static const struct json_key list_keys[] = {
     { JSON_TO_TEXT("offset", struct tables_request, offset),
       .description = "The `next_offset` of the page before, or the name to begin with." },
     { REQUEST_FILTER("filter", struct tables_request, filter),
-      .description = "Only the documents whose first chunk matches." },
+      .description = "Only the rows whose chunk matches, in documents whose first chunk does." },
     { REQUEST_SHARD_KEY },
 };
 static const struct json_type list_type = { JSON_OBJECT_TYPE(struct tables_request, list_keys),
@@ -109,7 +110,7 @@ static const struct json_key table_keys[] = {
     { JSON_OUT("tenant", struct listed_table, tenant), .if_empty = JSON_LEFT_OUT,
       .description = "The tenant whose documents have it." },
     { JSON_OUT("rows", struct listed_table, rows),
-      .description = "Its rows of data, as they were stored." },
+      .description = "Its rows of data, without those that a filter hides." },
     { JSON_OUT("total_rows", struct listed_table, totals),
       .description =
           "Its further rows that sum up others. Only a query that uses `_total` sees them." },
@@ -181,10 +182,12 @@ static enum shoal_err describe_columns(struct call *call, struct table_scope sco
     const struct table_series sample = { .name = out->name, .tables = &first, .len = 1 };
     const char *names[TABLE_COLUMNS_MAX];
     struct loaded_table *loaded = NULL;
-    piece.piece.chunks = 1;
-    piece.next = NULL;
-    first.pieces = &piece;
-    scope.cache = NULL;
+    if (!first.has_hidden_rows) { /* Else the first that are shown may stand anywhere. */
+        piece.piece.chunks = 1;
+        piece.next = NULL;
+        first.pieces = &piece;
+        scope.cache = NULL;
+    }
     const enum shoal_err rc = table_load(&scope, &sample, &loaded, &call->why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -203,6 +206,58 @@ static enum shoal_err describe_columns(struct call *call, struct table_scope sco
     return SHOAL_OK;
 }
 
+/* The heads have counted all rows. If the scope hides a chunk, the others are read and counted. */
+static enum shoal_err count_shown(const struct table_scope *scope, struct stored_table *t,
+                                  struct errbuf *why)
+{
+    const struct open_document d = { t->collection, scope->ctx, .filter = scope->filter };
+    const struct table_series alone = { .name = t->name, .tables = t, .len = 1 };
+    struct loaded_table *loaded = NULL;
+    for (const struct stored_piece *s = t->pieces; s != NULL && !t->has_hidden_rows; s = s->next) {
+        struct query_records found = { .len = 0 };
+        const enum shoal_err rc = documents_fetch(&d, s->chunks + s->piece.chunk, s->piece.chunks,
+                                                  (struct shard_fetch){ 0 }, &found, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        t->has_hidden_rows = found.len < s->piece.chunks;
+    }
+    const enum shoal_err rc = t->has_hidden_rows ? table_load(scope, &alone, &loaded, why)
+                                                 : SHOAL_OK;
+    if (loaded == NULL) {
+        return rc;
+    }
+    t->whole.rows = t->whole.totals = 0;
+    for (size_t row = loaded->table.rows_len; row-- > 0;) {
+        t->whole.totals += loaded->table.is_total[row];
+        t->whole.rows += !loaded->table.is_total[row];
+        t->whole.page = loaded->table.sources[row].page;
+        t->whole.line = loaded->table.sources[row].line;
+    }
+    table_unref(loaded);
+    return SHOAL_OK;
+}
+
+/* Keeps the sources of which the scope shows a row. The series may become empty. */
+static enum shoal_err drop_hidden(const struct table_scope *scope, struct table_series *s,
+                                  struct errbuf *why)
+{
+    struct stored_table *end = s->tables + s->len;
+    if (scope->filter == NULL && collection_owner(scope->collection).len == 0) {
+        return SHOAL_OK;
+    }
+    s->len = 0;
+    for (struct stored_table *t = s->tables; t < end; t++) {
+        const enum shoal_err rc = count_shown(scope, t, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        s->tables[s->len] = *t;
+        s->len += t->whole.rows + t->whole.totals > 0;
+    }
+    return SHOAL_OK;
+}
+
 static const char *shown_name(const struct table_series *s)
 {
     return s->len > 1 ? s->name : s->tables->name;
@@ -213,9 +268,9 @@ static int compare_names(const void *a, const void *b)
     return strcmp(shown_name(a), shown_name(b));
 }
 
-static struct listed_table describe_series(const struct table_series *s)
+static struct listed_table describe_series(const struct table_series *s, const char *name)
 {
-    struct listed_table t = { .name = shown_name(s),
+    struct listed_table t = { .name = name,
                               .copy_of = s->tables->copy_of,
                               .tenant = s->tables->tenant,
                               .source_count = s->len,
@@ -227,6 +282,22 @@ static struct listed_table describe_series(const struct table_series *s)
         t.totals += s->tables[i].whole.totals;
     }
     return t;
+}
+
+static enum shoal_err add_series(struct call *call, const struct table_scope *scope,
+                                 struct table_series s, uint32_t limit, struct tables_page *page)
+{
+    const char *name = shown_name(&s);
+    const enum shoal_err rc = drop_hidden(scope, &s, &call->why);
+    if (rc != SHOAL_OK || s.len == 0) {
+        return rc;
+    }
+    if (page->len == limit) {
+        page->next = name;
+        return SHOAL_OK;
+    }
+    page->tables[page->len] = describe_series(&s, name);
+    return describe_columns(call, *scope, &page->tables[page->len++]);
 }
 
 static enum shoal_err list_tables(struct call *call, const void *request, void *reply)
@@ -252,12 +323,8 @@ static enum shoal_err list_tables(struct call *call, const void *request, void *
     json_begin_array(&w);
     rc = sql_warn_of_unlisted(&scope, &list, &w, &call->why);
     for (size_t i = 0; i < list.len && rc == SHOAL_OK && page->next == NULL; i++) {
-        const char *name = shown_name(&list.series[i]);
-        if (page->len == r->limit) {
-            page->next = name;
-        } else if (slice_compare(slice_from_str(name), r->offset) >= 0) {
-            page->tables[page->len] = describe_series(&list.series[i]);
-            rc = describe_columns(call, scope, &page->tables[page->len++]);
+        if (slice_compare(slice_from_str(shown_name(&list.series[i])), r->offset) >= 0) {
+            rc = add_series(call, &scope, list.series[i], r->limit, page);
         }
         if (rc == SHOAL_ETOOBIG) {
             json_put_str(&w, call->why.text);

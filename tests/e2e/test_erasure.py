@@ -167,11 +167,24 @@ def test_nothing_of_an_erased_document_is_reused(server, provider):
 
     assert embeds(note) and not embeds({**note, "id": "copy"})
     points = server.ok("POST", "/collections/reuse/points/scroll", {})["points"]
-    digests = [p["payload"]["text_digest"] for p in points if "stoat" in str(p)]
+    digests = [p["payload"]["text_digest"][0] for p in points if "stoat" in str(p)]
     assert digests and holders(server.data, *digests)
     cli(server, "erase", "reuse", "note", "copy")
     assert holders(server.data, "stoat", *digests) == []
     assert embeds(note)
+
+
+def test_the_exact_value_of_a_cell_is_erased(server):
+    documents(server, "cells", "harbour")
+    path, query = "/v1/collections/cells", {"query": "SELECT * FROM pay"}
+    server.ok("PUT", f"{path}/files/pay.csv",
+              b'Day,Pay\n4 March 1987,"$7,654,321.09"\n5 March 1987,$1.50\n')
+    assert server.ok("POST", f"{path}/sql", query)["rows"][0] == ["1987-03-04", 7654321.09]
+    marks = "7654321.09", "1987-03-04", "19870304"  # The file has none of them.
+    assert all(holders(server.data, mark) for mark in marks)
+    cli(server, "erase", "cells", "pay.csv")
+    assert holders(server.data, *marks) == []
+    assert "no such table" in str(server.call("POST", f"{path}/sql", query))
 
 
 def test_a_tenant_is_erased_by_the_operator_alone(server):

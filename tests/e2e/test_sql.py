@@ -49,6 +49,12 @@ class Tables:
             {"id": name, "type": "md", "text": text if text[0] == "#" else markdown(text)}
             for name, text in files.items()]})
 
+    def put_parts(self, name, *texts):
+        for part, text in enumerate(texts):
+            self.ok("PUT", "/documents", {"documents": [
+                {"id": name, "type": "md", "text": text, "part": part, "hash": str(len(texts)),
+                 "last": part == len(texts) - 1}]})
+
     def listed(self, **more):
         return {table["name"]: table for table in self.ok("POST", "/tables", more)["tables"]}
 
@@ -273,6 +279,48 @@ def test_callers_have_only_their_own_tables(c, server):
     assert c.cli("sql", "SELECT max(amount) m FROM export", "--tenant", "bo").stdout == "m\n31\n"
 
 
+def test_an_index_finds_the_documents_with_tables(c):
+    marked = only("text_digest", match={"value": "tables"})
+    c.put({"fees": FEES, "note": "# Note\n\nNo table."})
+    c.put_parts("prose", "It begins.", "It ends.")
+    c.put_parts("late", "It begins.")
+    c.put_parts("late", "It begins.", markdown(FEES), "It ends.")
+    c.ok("PATCH", "", {"strict_mode_config": {
+        "enabled": True, "unindexed_filtering_retrieve": False}}, prefix="")
+    heads = c.ok("POST", "/points/scroll", {"filter": marked}, prefix="")["points"]
+    assert sorted(x["payload"]["document"] for x in heads) == list(c.listed()) == ["fees", "late"]
+    assert c.sql("SELECT * FROM late")["warnings"] == []
+    c.points("payload/delete", keys=["text_digest"], filter=marked)  # No other head is read.
+    assert not c.listed() and "has stored (2)" in c.sql("SELECT 1")["warnings"][0]
+
+
+def test_a_part_that_an_earlier_gateway_has_stored_is_missed_aloud(c):
+    c.put_parts("export", markdown(export(1)), markdown(export(2)))
+    assert c.one("SELECT count(*) FROM export") == 6
+    c.points("payload/delete", keys=["blocks", "tables"], filter=only("chunk", range={"gt": 0}))
+    assert "only 3 rows" in c.sql("SELECT count(*) FROM export")["warnings"][0]
+
+
+@pytest.mark.parametrize("by", ["key", "request"])
+def test_the_list_shows_nothing_that_a_filter_hides(c, server, by):
+    key = token({"access": [{"collection": c.name, "access": "rw", "payload": {"user": 1}}]})
+    user = Tables(server, c.name, {"api-key": key})
+    user.put({"book": f"# Book\n\nRead on.\n\n## Sales\n\n{markdown(sales(300))}\n"
+                      f"## Secret\n\n{markdown(FEES)}", "a-1": export(1), "a-2": export(2),
+              "a-3": export(3).replace("Birch", "Secret"), "secret": FEES})
+    assert list(user.listed()) == ["a", "book_sales", "book_secret", "secret"]
+    c.points("payload", payload={"user": 2}, filter={"should": [
+        only("document", match={"any": ["a-3", "secret"]}), only("text", match={"text": "Tern"}),
+        only("chunk", range={"gte": 1, "lte": 4})]})
+    caller, more = (user, {}) if by == "key" else (c, {"filter": only("user", match={"value": 1})})
+    page = caller.ok("POST", "/tables", {"limit": 2, **more})
+    assert not re.search("(?i)secret|tern|a.3", json.dumps(page)), page
+    united, cut = page["tables"]
+    rows = caller.sql("SELECT sale, _line FROM book_sales", limit=300, **more)["rows"]
+    assert (united["rows"], united["source_count"]) == (6, 2) and cut["rows"] == len(rows) < 300
+    assert [cut["columns"][0]["examples"][0], cut["sources"][0]["line"]] == rows[0]
+
+
 def test_shard_keys_keep_their_tables_apart(server):
     c = Tables(server, "keyed")
     c.ok("PUT", "", {"embedder": "word-embed", "sharding_method": "custom"})
@@ -292,11 +340,21 @@ def test_strict_mode_holds(c):
 
 def test_a_document_without_blocks_answers_and_the_list_says_that_it_lacks_it(c):
     c.put({"sales": sales(900)})
-    c.points("payload/delete", keys=["blocks", "tables"], filter={})
+    c.points("payload/delete", keys=["blocks", "tables", "text_digest"], filter={})
     page = c.ok("POST", "/tables")
     assert not page["tables"] and "earlier release has stored (1)" in page["warnings"][0]
     verdict, answer = c.ask("What is the total amount?")
     assert verdict == "verified" and f"{sum(i % 97 for i in range(900)):,}" in answer, answer
+
+
+@pytest.mark.parametrize("wanted", ["conflicting", "unverified"])
+def test_an_unlisted_month_leaves_a_doubt(c, wanted):
+    second = export(2) if wanted == "conflicting" else FEES  # The question misses the fees.
+    c.put({"export-1": export(1), "export-2": second, "export-3": export(3)})
+    c.points("payload/delete", keys=["blocks", "tables", "text_digest"],
+             filter=only("document", match={"value": "export-2"}))
+    verdict, answer = c.ask("What is the total amount in 2025?")
+    assert verdict == wanted and "may have more" in answer, answer
 
 
 def test_the_command_line_prints_tables_and_warnings(c):

@@ -164,13 +164,17 @@ static enum shoal_err ask_united(struct table_search *s, struct table_candidate 
     const size_t before = s->len;
     const bool is_sure = c.covered.succession == SUCCESSION_SURE;
     struct table_list all;
+    uint64_t earlier = 0;
     enum shoal_err rc = table_list_read(&s->scope, 0, &all, s->why);
+    rc = rc != SHOAL_OK ? rc : table_list_count_earlier(&s->scope, &earlier, s->why);
     if (rc != SHOAL_OK && rc != SHOAL_ETOOBIG) {
         return rc;
     }
     c.series = c.covered;
     c.state = is_sure ? SOURCE_WHOLE : SOURCE_MAY_OVERLAP;
-    if (is_sure && (rc != SHOAL_OK || table_list_left_out(&all, &c.series) != NULL)) {
+    /* A document whose tables are in no list may be of the series. */
+    if (is_sure && (rc != SHOAL_OK || earlier + all.oversized > 0 ||
+                    table_list_left_out(&all, &c.series) != NULL)) {
         c.state = SOURCE_PARTIAL;
     }
     rc = ask_series(s, c);

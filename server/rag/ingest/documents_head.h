@@ -16,6 +16,7 @@
  *                  (documents_original.h)
  *     "file_follows"  true: "file" was to come later, unless it is there by now
  *     "scan"       what a copy of the file needs to do without OCR (documents_scan.h)
+ *     "tables"     where the part's tables lie (documents_tables.h)
  *     "revision"   names the write that has begun to replace or delete the document and has more to
  *                  do; "chunk_ids" then has old points, too
  *

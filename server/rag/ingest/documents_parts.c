@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "server/rag/ingest/documents_cut.h"
 #include "server/rag/ingest/documents_payload.h"
+#include "server/rag/ingest/documents_tables.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -173,6 +174,9 @@ static enum shoal_err announce_part(struct documents_writer *w, const struct doc
         documents_put_uploads(&members, d, document);
     } else if (d->part >= document->parts && d->chunks_len > 0) {
         json_member_u64(&members, "parts", d->part + 1);
+    }
+    if (d->part > 0 && d->chunks_len > 0) {
+        documents_mark_tables(&members, d, document->payload);
     }
     json_end_object(&members);
     rc = buf_keep(&text, &w->scratch, &json);

@@ -1,6 +1,7 @@
 #include "server/rag/ingest/documents_payload.h"
 
 #include "base/hash.h"
+#include "base/json/json_body.h"
 #include "base/json/json_type.h"
 #include "server/rag/backlog.h"
 #include "server/rag/ingest/documents_reuse.h"
@@ -115,7 +116,6 @@ static void put_head(struct json_writer *w, const struct documents_batch *b,
     if (documents_is_scan(d)) {
         documents_scan_put(w, d);
     }
-    documents_put_tables(w, d);
     json_member_string(w, "embedder", b->embedder);
     json_key(w, "chunk_ids");
     json_begin_array(w);
@@ -149,25 +149,29 @@ static void put_boxes(struct json_writer *w, const struct text_chunk *c)
     json_end_array(w);
 }
 
-/* Writes what the chunk's vector is found by, and who pays for one that it lacks. */
-static void put_vector_state(struct json_writer *w, const struct documents_batch *b,
-                             const struct document_in *d, size_t chunk)
+/* Writes what the chunk's vector is found by, and in a document's head what the document is. */
+static void put_digests(struct json_writer *w, const struct documents_batch *b,
+                        const struct document_in *d, size_t chunk, bool has_tables)
 {
     char digest[DOCUMENTS_DIGEST_LEN + 1];
     documents_print_digest(d->digests[chunk], digest);
-    json_key(w, DOCUMENTS_DIGEST);
-    if (chunk == 0 && documents_is_scan(d)) {
-        json_begin_array(w);
-        json_put_str(w, digest);
+    if (chunk > 0 || d->part > 0) {
+        json_member_str(w, DOCUMENTS_DIGEST, digest);
+        return;
+    }
+    json_open_array(w, DOCUMENTS_DIGEST);
+    json_put_str(w, digest);
+    if (documents_is_scan(d)) {
         documents_print_digest(documents_scan_digest(b->collection, d->file_hash), digest);
         json_put_str(w, digest);
-        json_end_array(w);
-    } else {
-        json_put_str(w, digest);
     }
-    if (documents_is_pending(d, chunk)) {
-        json_member_string(w, BACKLOG_MEMBER, b->ticket);
+    if (d->chunks[0].blocks.len > 0 || d->chunks[0].text.len == 0) {
+        json_put_str(w, DOCUMENTS_MARK_BLOCKS);
     }
+    if (has_tables) {
+        json_put_str(w, DOCUMENTS_MARK_TABLES);
+    }
+    json_end_array(w);
 }
 
 bool documents_is_pending(const struct document_in *d, size_t chunk)
@@ -220,7 +224,11 @@ enum shoal_err documents_payload(const struct documents_batch *b, const struct d
     if (d->places != NULL && d->places[chunk].spans.len > 0) {
         json_member_raw(&w, "spans", d->places[chunk].spans);
     }
-    put_vector_state(&w, b, d, chunk);
+    const bool has_tables = chunk == 0 && documents_put_tables(&w, d);
+    put_digests(&w, b, d, chunk, has_tables);
+    if (documents_is_pending(d, chunk)) {
+        json_member_string(&w, BACKLOG_MEMBER, b->ticket);
+    }
     if (c->is_ocr) {
         json_member_bool(&w, "ocr", true);
     }

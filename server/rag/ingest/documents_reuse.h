@@ -6,7 +6,7 @@
  * then compared. A lookup goes through the owner's part of a collection, and its digests are seeded
  * by the owner, so neither its result nor its time tells what others have.
  *
- * Private to this directory. Threads: as the request. Results lie in the context's arena. */
+ * Threads: as the request. Results lie in the context's arena. */
 #ifndef SHOAL_SERVER_RAG_INGEST_DOCUMENTS_REUSE_H
 #define SHOAL_SERVER_RAG_INGEST_DOCUMENTS_REUSE_H
 

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/json/json_body.h"
 #include "base/scan.h"
+#include "server/rag/ingest/documents_reuse.h"
 #include "text/table_block.h"
 #include "text/utf8.h"
 
@@ -130,7 +131,7 @@ static enum shoal_err find_in_chunks(const struct document_in *d, struct arena *
     return pieces->failed;
 }
 
-void documents_put_tables(struct json_writer *w, const struct document_in *d)
+bool documents_put_tables(struct json_writer *w, const struct document_in *d)
 {
     struct arena scratch;
     struct buf pieces;
@@ -158,8 +159,46 @@ void documents_put_tables(struct json_writer *w, const struct document_in *d)
         }
         json_end_array(w);
     }
+    const bool has_tables = rc != SHOAL_OK || pieces.len > 0;
     buf_release(&pieces);
     arena_release(&scratch);
+    return has_tables;
+}
+
+/* An error counts as a table, since a needless mark does no harm. */
+static bool may_have_tables(const struct document_in *d)
+{
+    struct arena scratch;
+    struct buf pieces;
+    arena_init(&scratch, SCRATCH_BYTES_MAX);
+    buf_init(&pieces, sizeof(struct table_piece));
+    const bool may = find_in_chunks(d, &scratch, &pieces) != SHOAL_OK || pieces.len > 0;
+    buf_release(&pieces);
+    arena_release(&scratch);
+    return may;
+}
+
+void documents_mark_tables(struct json_writer *w, const struct document_in *d, struct slice head)
+{
+    struct json_doc *doc = NULL;
+    struct json_value list;
+    struct json_value v;
+    struct slice last = { NULL, 0 };
+    const enum shoal_err rc = json_parse(head, &doc, NULL);
+    if (rc != SHOAL_OK) {
+        w->out->failed = rc;
+    } else if (json_get(json_root(doc), DOCUMENTS_DIGEST, &list) && json_kind(list) == JSON_ARRAY) {
+        json_open_array(w, DOCUMENTS_DIGEST);
+        for (struct json_iter it = json_iter(list);
+             json_next(&it, NULL, &v) && json_string(v, &last);) {
+            json_put_string(w, last);
+        }
+        if (slice_is(last, DOCUMENTS_MARK_BLOCKS) && may_have_tables(d)) {
+            json_put_str(w, DOCUMENTS_MARK_TABLES);
+        }
+        json_end_array(w);
+    }
+    json_free(doc);
 }
 
 struct table_piece documents_read_table(struct json_value v)

@@ -3,12 +3,18 @@
  *
  *     "tables"  an array with an object for each piece; false: they are too many or too large
  *
+ * A document's head also has marks behind its digests (documents_reuse.h). The index of those then
+ * finds the documents with tables. Earlier releases read only the first digest.
+ *
  * Pure. Threads: any. */
 #ifndef SHOAL_SERVER_RAG_INGEST_DOCUMENTS_TABLES_H
 #define SHOAL_SERVER_RAG_INGEST_DOCUMENTS_TABLES_H
 
 #include "server/rag/ingest/documents_excerpt.h"
 #include "server/rag/ingest/documents_prepare.h"
+
+#define DOCUMENTS_MARK_BLOCKS "blocks" /* No earlier release has stored the document. */
+#define DOCUMENTS_MARK_TABLES "tables" /* One of its parts may have a table. */
 
 /* A table block with those that continue it in one part, as on the next page. */
 struct table_piece {
@@ -25,8 +31,10 @@ struct table_piece {
 
 /* Appends the excerpt's pieces as structs, which borrow from it. Errors stay in out->failed. */
 void documents_find_tables(const struct excerpt *e, struct buf *out);
-/* Writes the head's member, if the part has tables. Errors stay in the writer's buffer. */
-void documents_put_tables(struct json_writer *w, const struct document_in *d);
+/* Writes the head's member and returns true if the part has tables. Errors stay in w->out. */
+bool documents_put_tables(struct json_writer *w, const struct document_in *d);
+/* Writes the digests and marks of the payload `head` as they must be with this later part. */
+void documents_mark_tables(struct json_writer *w, const struct document_in *d, struct slice head);
 /* Reads any value as one of the array's objects. The title is borrowed. */
 struct table_piece documents_read_table(struct json_value v);
 

@@ -3,11 +3,13 @@
 #include "base/json/json_body.h"
 #include "server/rag/ingest/documents_head.h"
 #include "server/rag/ingest/documents_named.h"
+#include "server/rag/ingest/documents_reuse.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-#define PAGE_HEADS 128
+#define HAS_MARK(mark) "[{\"key\":\"" DOCUMENTS_DIGEST "\",\"match\":{\"value\":\"" mark "\"}}]"
+#define PAGE_HEADS 512
 #define REACH_MIN 16 /* chunks on each side of a passage */
 #define REACH_MAX 65536
 #define EDGE_CHUNKS \
@@ -276,12 +278,13 @@ enum shoal_err table_list_read(const struct table_scope *scope, uint64_t columns
                                struct table_list *out, struct errbuf *why)
 {
     struct table_lister r = { .scope = scope, .out = out, .why = why };
-    char condition[256];
-    (void)snprintf(condition, sizeof(condition),
-                   "{\"should\":[{\"key\":\"parts\",\"range\":{\"gt\":1}},"
-                   "{\"key\":\"tables\",\"match\":{\"value\":false}},"
-                   "{\"key\":\"tables[].columns\",%s:%" PRIu64 "}}]}",
-                   columns == 0 ? "\"range\":{\"gte\"" : "\"match\":{\"value\"", columns);
+    char condition[256] = "{\"must\":" HAS_MARK(DOCUMENTS_MARK_TABLES) "}";
+    if (columns != 0) {
+        (void)snprintf(condition, sizeof(condition),
+                       "{\"must\":%s,\"should\":[{\"key\":\"parts\",\"range\":{\"gt\":1}},"
+                       "{\"key\":\"tables[].columns\",\"match\":{\"value\":%" PRIu64 "}}]}",
+                       HAS_MARK(DOCUMENTS_MARK_TABLES), columns);
+    }
     const enum shoal_err rc = choose_heads(scope, condition, &r.heads);
     return rc != SHOAL_OK ? rc : read_list(&r);
 }
@@ -298,8 +301,6 @@ enum shoal_err table_list_count_earlier(const struct table_scope *scope, uint64_
 {
     const struct filter *filter = NULL;
     const enum shoal_err rc = choose_heads(
-        scope,
-        "{\"must\":[{\"is_empty\":{\"key\":\"blocks\"}},{\"key\":\"end\",\"range\":{\"gt\":0}}]}",
-        &filter);
+        scope, "{\"must_not\":" HAS_MARK(DOCUMENTS_MARK_BLOCKS) "}", &filter);
     return rc != SHOAL_OK ? rc : query_count(scope->collection, scope->ctx, filter, out, why);
 }

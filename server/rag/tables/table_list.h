@@ -37,6 +37,7 @@ struct stored_table {
     struct table_piece whole; /* their sum */
     struct date period;       /* in its path or title; the year or the month may be 0 */
     bool is_partial;          /* Its document is being written, or has lost a part. */
+    bool has_hidden_rows;     /* Only the operation list_tables finds this out. */
     bool has_siblings;        /* Its document has further tables. */
     const char *stem;         /* what the names in its series share; NULL: it stands alone */
     const char *path_stem;    /* the same of its path alone; never NULL */
