@@ -36,5 +36,10 @@ const struct calibration_tables calibration_tables = {
     },
     .doubt = { .slight = 0.4f, .grave = 3.0f, .name_share = 0.5f, .alike_rows_max = 3 },
     .free_text = { .words_min = 4, .gain_share = 0.25f, .doubt = 0.7f },
-    .choice = { .linked_missing_max = 0.5f, .other_document_factor = 0.9f, .verified_min = 0.92f, .rival_margin = 0.02f },
+    .choice = {
+        .linked_missing_max = 0.5f,
+        .other_document_factor = 0.9f,
+        .verified_min = 0.92f,
+        .rival_margin = 0.02f,
+    },
 };

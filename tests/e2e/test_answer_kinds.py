@@ -193,3 +193,15 @@ def test_things_are_gathered_from_several_documents(server, question):
 def test_a_list_of_what_no_document_names_is_not_made_up(server):
     answer = ask(server, "List all planets")
     assert answer["abstained"] and answer["citations"] == []
+
+
+def test_a_quoted_row_is_no_verified_calculation(server):
+    rows = ("| Job | Town | Salary |\n|---|---|---|\n| Nurse | Oslo | $52000 |\n"
+            "| Pilot | Bern | $91000 |\n| Pilot | Graz | $70000 |\n")
+    server.ok("PUT", "/v1/collections/jobs", {})
+    server.ok("PUT", "/v1/collections/jobs/documents",
+              {"documents": [{"id": "jobs.md", "type": "md", "text": rows}]}, timeout=scaled(60))
+    answer = server.ok("POST", "/v1/collections/jobs/ask", {
+        "question": "What is the median salary for a nurse job in Oslo?", "effort": "quick"},
+        timeout=scaled(120))
+    assert "52000" in answer["answer"] and answer["verdict"] == "unverified"

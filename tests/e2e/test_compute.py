@@ -202,13 +202,6 @@ def test_what_cannot_be_calculated_is_called_so(ask):
     assert "cannot calculate" not in ask("Why is Mining so unpopular?", filter=MAJORS)["answer"]
 
 
-def test_a_quoted_row_is_no_verified_calculation(running, ask):
-    running[1].plan("chat/completions", stream(chunk(content="Biology has 900 students [1]."),
-                                               chunk("stop"), b"data: [DONE]\n\n"))
-    answer = ask("Which major has the second most students?", effort="thorough", filter=MAJORS)
-    assert "Biology" in answer["answer"] and answer["verdict"] == "unverified"
-
-
 def test_an_answer_for_a_mended_value_says_so(ask):
     answer = ask("How many students has Biolagy?", filter=MAJORS)
     assert 'was read as "Biology"' in answer["answer"] and answer["verdict"] == "unverified"

@@ -167,6 +167,21 @@ static bool is_general(const struct linker *l, const struct word_token *word)
            lexicon_place(language, LIST_ANY_AMOUNT, token_slice(word)) > 0;
 }
 
+/* Returns whether several columns of numbers all have the word, so that it tells none apart. */
+static bool is_in_all_names(const struct table *t, const struct word_token *word)
+{
+    size_t count = 0;
+    for (size_t c = 0; c < t->columns_len; c++) {
+        if (t->columns[c].kind == COLUMN_NUMBER) {
+            if (!token_is_in(word, t->columns[c].name)) {
+                return false;
+            }
+            count++;
+        }
+    }
+    return count > 1;
+}
+
 /* Dates are compared as dates. So the date in the name of a column is no word of it, and neither is
  * the year in a value, unless that is all of the value. */
 static void read_label(const struct linker *l, struct slice text, size_t column, bool is_name,
@@ -190,7 +205,8 @@ static void read_label(const struct linker *l, struct slice text, size_t column,
         }
         const term_set matches = match_word(l, &word, out) & ~(is_name ? 0 : l->amounts) &
                                  ~(word.len == text.len ? l->glued : 0);
-        if (matches == 0 && joins(l, text, &word)) {
+        if ((matches == 0 && joins(l, text, &word)) ||
+            (is_measure && l->table->is_report && is_in_all_names(l->table, &word))) {
             continue;
         }
         const bool is_aside = word.is_aside || is_in_date ||

@@ -71,7 +71,8 @@ void linking_choose(const struct table *t, const struct question_terms *q,
                     const struct link_candidates *candidates, struct link_reading reading,
                     struct table_links *out);
 
-/* Returns whether a column's name says more than its date. "Year ended 2019" does not. */
+/* Returns whether a column's name has a word that tells it from the other columns of numbers, its
+ * date aside. "2019" has none, and neither has "Year ended 2019" beside its like. */
 bool linking_name_differs(const struct table *t, const struct question_terms *q, size_t column);
 
 #endif

@@ -428,7 +428,7 @@ bool planner__select_rows(struct query_planner *p, struct left_out without,
         has_range = has_range || period->is_range || period->is_negated;
     }
     const bool may_name_total = named + dated > 0 &&
-                                (p->table->is_report || out->conditions_len == 1);
+                                (p->table->is_report || p->shared.conditions_len == 0);
     out->totals = may_name_total || p->table->rows_len == 1 ? TOTALS_INCLUDED : TOTALS_LEFT_OUT;
     if (out->totals == TOTALS_LEFT_OUT && p->in->takes_stated &&
         (p->table->is_report || (p->table->ends_with_total && out->conditions_len == 0))) {
