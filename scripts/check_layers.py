@@ -46,7 +46,7 @@ DIRECTORIES = {
 }
 EMBEDDED_CLIENT = {"server", "extract", "query", "shard", "index", "wire", "base"}
 PARSERS = ("text/parse/", "extract/parser/worker.c", "extract/markup.", "extract/block_parts.",
-           "extract/inner_text.")
+           "extract/inner_text.", "extract/office/", "extract/pdf/")
 
 # Header prefix -> the room that wraps it, or the rooms that each use it for themselves. Headers
 # that are not listed are the C library's.
