@@ -11,6 +11,7 @@
 #define BLOCK_DISTANCE 1.5f
 #define SMALL 0.93f /* of the text's size: a footnote */
 #define NOTE_PIECES_MAX 2
+#define FIELD_GAP 6.0f /* sizes */
 #define STAMP_ROWS_MAX \
     PDF_MARGIN_ROWS_MAX /* turned text of more rows is no header, stamp or label */
 
@@ -103,6 +104,16 @@ done:
     return rc;
 }
 
+/* Tells whether a labelled value begins with this piece, far from the text on its left. */
+static bool begins_field(const struct pdf_row *row, size_t at)
+{
+    struct pdf_piece *p = &row->pieces[at];
+    return p->x0 - p[-1].x1 > FIELD_GAP * p->size && p->advance == 0 && !p->is_right_to_left &&
+           letter__last(p[-1].text) != ':' &&
+           (pdf_segment__label(p->text) > 0 ||
+            pdf_segment__is_sum(&(struct pdf_row){ .pieces = p, .len = row->len - at }));
+}
+
 /* Reads rows that have no columns and no aligned table. */
 static enum shoal_err read_lines(struct pdf_layout *l, const struct pdf_row *rows, size_t len,
                                  struct pdf_box column)
@@ -114,7 +125,8 @@ static enum shoal_err read_lines(struct pdf_layout *l, const struct pdf_row *row
         find_right(rows, len, i, column, &block_end, &block_right);
         for (size_t k = 0; k < rows[i].len && rc == SHOAL_OK;) {
             struct pdf_row text = { .pieces = rows[i].pieces + k, .y = rows[i].y };
-            while (k + text.len < rows[i].len && text.pieces[text.len].table == NULL) {
+            while (k + text.len < rows[i].len && text.pieces[text.len].table == NULL &&
+                   (text.len == 0 || !begins_field(&rows[i], k + text.len))) {
                 text.len++;
             }
             rc = text.len > 0 ? write_line(l, &text, column.x0, block_right)

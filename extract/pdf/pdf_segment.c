@@ -41,27 +41,9 @@ static bool is_text(const struct pdf_piece *p)
     return table_phrase__kind(p->text) == PHRASE_TEXT;
 }
 
-/* An amount has a separator between its digits, unlike a year or the number of a page. */
-static bool is_amount(const struct pdf_piece *p)
-{
-    const unsigned char *c = (const void *)p->text.data;
-    for (size_t i = 1; i + 2 < p->text.len; i++) {
-        if ((c[i] == '.' || c[i] == ',') && letter__is_digit(c[i - 1]) &&
-            letter__is_digit(c[i + 1]) && letter__is_digit(c[i + 2])) {
-            return !is_text(p);
-        }
-    }
-    return false;
-}
-
 static const struct pdf_piece *last_of(const struct pdf_row *row)
 {
     return &row->pieces[row->len - 1];
-}
-
-static bool overlap(const struct pdf_piece *a, const struct pdf_piece *b)
-{
-    return a->x0 < b->x1 && b->x0 < a->x1;
 }
 
 static bool is_apart(const struct pdf_row *row)
@@ -73,16 +55,17 @@ bool pdf_segment__is_sum(const struct pdf_row *row)
 {
     const bool has_sign = row->len == 3 && row->pieces[1].text.len <= 3 &&
                           !pdf_segment__has_digit(row->pieces[1].text);
-    return (row->len == 2 || has_sign) && is_text(row->pieces) && is_amount(last_of(row));
+    return (row->len == 2 || has_sign) && is_text(row->pieces) &&
+           table_phrase__is_amount(last_of(row));
 }
 
 static bool is_item(const struct pdf_row *row)
 {
     const struct pdf_piece *p = row->pieces;
-    const bool has_two_sums = row->len == 4 && is_text(p) && is_amount(p + 1) && is_text(p + 2) &&
-                              p[2].x0 - p[1].x1 > p[1].x0 - p->x1;
+    const bool has_two_sums = row->len == 4 && is_text(p) && table_phrase__is_amount(p + 1) &&
+                              is_text(p + 2) && p[2].x0 - p[1].x1 > p[1].x0 - p->x1;
     return row->len > 2 && !pdf_segment__is_sum(row) && !has_two_sums &&
-           (is_amount(last_of(row)) || is_amount(last_of(row) - 1));
+           (table_phrase__is_amount(last_of(row)) || table_phrase__is_amount(last_of(row) - 1));
 }
 
 /* --- cuts across ------------------------------------------------------------------------------ */
@@ -116,7 +99,7 @@ static bool is_letterhead(const struct pdf_row *rows, size_t len)
         for (const struct pdf_piece *p = row->pieces; p <= last_of(row); p++) {
             const bool is_value = p > row->pieces && p[-1].x0 < rows[len].pieces->x1 &&
                                   !is_text(p) && p->text.len > strlen("2024-25");
-            values += is_amount(p) || is_value ? 2 : pdf_segment__label(p->text) > 0;
+            values += table_phrase__is_amount(p) || is_value ? 2 : pdf_segment__label(p->text) > 0;
         }
         values += pdf_segment__has_digit(row->pieces->text) &&
                   row->pieces->x0 < rows[len].pieces->x1;
@@ -145,21 +128,6 @@ static bool begins_totals(const struct pdf_row *rows, size_t len, const struct p
         }
     }
     return true;
-}
-
-/* Tells whether the row behind these has words where none of them has any, behind its stub. */
-static bool has_other_columns(const struct pdf_row *rows, size_t len)
-{
-    size_t full = 0;
-    for (const struct pdf_row *row = rows; row < rows + len; row++) {
-        full += row->len > 1;
-        for (const struct pdf_piece *p = row->pieces; p <= last_of(row); p++) {
-            if (overlap(p, last_of(&rows[len]))) {
-                return false;
-            }
-        }
-    }
-    return full > 1 && rows[len].len == 2 && is_text(last_of(&rows[len]));
 }
 
 static bool is_set_alike(const struct pdf_row *a, const struct pdf_row *b)
@@ -199,6 +167,22 @@ static bool ends_fields(const struct pdf_row *rows, size_t len)
     return has_captions || (!has_head && labels > 1 && 2 * labels > len && is_apart(next));
 }
 
+/* Tells whether a row proves to be a head: it has only words, and the next row ends in a number. */
+static bool is_new_head(const struct pdf_row *head)
+{
+    const struct pdf_piece *name = last_of(head);
+    const struct pdf_piece *value = last_of(head + 1);
+    bool is_head = head->len > 1 && head[1].len >= head->len && !is_text(value) &&
+                   pdf_segment__has_digit(value->text) &&
+                   (!is_set_alike(head, head + 1) || (head->len > 2 && is_item(head + 1))) &&
+                   name->x0 < value->x1 && value->x0 < name->x1 &&
+                   head->pieces->x0 < head[1].pieces->x1;
+    for (const struct pdf_piece *p = head->pieces; p <= name && is_head; p++) {
+        is_head = is_text(p) && !pdf_segment__has_digit(p->text);
+    }
+    return is_head;
+}
+
 size_t pdf_segment__end(const struct pdf_row *rows, size_t len, const struct pdf_rules *rules)
 {
     const struct pdf_row *item = NULL;
@@ -214,13 +198,12 @@ size_t pdf_segment__end(const struct pdf_row *rows, size_t len, const struct pdf
         const bool is_set_off = is_apart(row) ||
                                 pdf_rules__between(&rules->horizontal, row[-1].y, row->y,
                                                    row->pieces->x1) != NULL;
-        /* The first line of a head may have only its longest names. */
-        const bool is_tall = i + 1 < len && row->len < 3 && !is_apart(row + 1) &&
-                             row->pieces->x0 > row[1].pieces->x1 && is_set_alike(row, row + 1);
-        if ((item == NULL && ends_fields(rows, i)) ||
-            (is_set_off && pdf_segment__names_items(row + is_tall, len - i - is_tall) &&
-             is_letterhead(rows, i)) ||
-            (is_apart(row) && has_other_columns(rows, i))) {
+        const bool is_head = i + 1 < len && (is_set_off || !is_set_alike(row - 1, row)) &&
+                             is_new_head(row);
+        const bool has_names = is_head || (is_set_off && pdf_segment__names_items(row, len - i));
+        const bool has_body = i > NAME_ROWS_MAX || (i > 1 && is_new_head(row - 2));
+        if ((item == NULL && ends_fields(rows, i)) || (has_names && is_letterhead(rows, i)) ||
+            (is_head && (item == NULL ? has_body : !is_set_alike(row, row + 1)))) {
             return i;
         }
     }
@@ -303,7 +286,7 @@ static bool are_sides(const struct pdf_row *rows, size_t len, float gutter)
         has_cells |= a.len > 1 || b.len > 1;
         has_titles |= left.lines == 1 && right.lines == 1 && left.labels + right.labels == 2;
     }
-    if (len > 2 && has_one_value(rows, len)) {
+    if (len > 2 && rows->len < 4 && has_one_value(rows, len)) {
         return left.lines > 0 && right.lines > 1 && rows->pieces->x0 < gutter &&
                last_of(rows)->x0 > gutter;
     }

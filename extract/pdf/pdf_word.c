@@ -224,6 +224,8 @@ enum shoal_err pdf_word__read(struct pdf_glyphs *glyphs, const struct pdf_rules 
         const size_t len = measure_word(g, glyphs->len - i, rules, &w);
         const bool is_attached = before != NULL && w.size < SMALLER * before->size &&
                                  w.x0 - before->x1 < 0.6f * before->size;
+        w.follows_number = before != NULL && w.x0 - before->x1 < 0.45f * w.size &&
+                           letter__is_digit(letter__last(before->text));
         w.is_right_to_left = pdf_script__reverse_word(g, len);
         buf_reset(&text);
         spell(&text, g, len, is_attached ? before : &w);

@@ -39,8 +39,9 @@ struct pdf_word {
     bool is_picture; /* see struct pdf_glyph */
     bool is_pasted;  /* OCR has read it in a picture on a typed page. */
     bool is_right_to_left;
-    bool has_leader; /* a row of dots follows it, which is no word */
-    bool is_rule;    /* it is a typed line: "--------" */
+    bool follows_number; /* by one blank, as the sign in "2,86 €" does */
+    bool has_leader;     /* a row of dots follows it, which is no word */
+    bool is_rule;        /* it is a typed line: "--------" */
 };
 
 /* Adds the lines that are typed as dashes or underscores. */

@@ -151,15 +151,16 @@ static bool has_close_cells(const struct pdf_row *row, const struct pdf_row *mod
 
 static bool has_numbers(const struct pdf_row *row)
 {
-    return row->len > 1 && table_phrase__kind(row->pieces[row->len - 1].text) == PHRASE_NUMBER;
+    const struct pdf_piece *last = &row->pieces[row->len - 1];
+    return row->len > 1 &&
+           (table_phrase__kind(last->text) == PHRASE_NUMBER || table_phrase__is_amount(last));
 }
 
 /* Does a row of several pieces go on with the table? After a gap, words over numbers begin anew. */
 static bool fits(const struct pdf_row *row, const struct pdf_row *model, float gap)
 {
     const struct pdf_piece *last = &row->pieces[row->len - 1];
-    if (has_numbers(model) && gap > HEAD_DISTANCE_MAX && row->len > 1 &&
-        table_phrase__kind(last->text) != PHRASE_NUMBER &&
+    if (has_numbers(model) && gap > HEAD_DISTANCE_MAX && row->len > 1 && !has_numbers(row) &&
         table_phrase__kind(last->text) != PHRASE_BLANK &&
         table_phrase__kind(last[-1].text) != PHRASE_NUMBER) {
         return false;

@@ -57,6 +57,8 @@ struct table_draft {
 /* --- phrase.c --- */
 
 enum phrase_kind table_phrase__kind(struct slice text);
+/* An amount has a currency's sign or a separator, unlike a year or the number of a page. */
+bool table_phrase__is_amount(const struct pdf_piece *p);
 /* Is it a bullet, or the number of an item in a list? */
 bool table_phrase__is_marker(struct slice text);
 bool table_phrase__begins_lower(struct slice text);

@@ -81,6 +81,19 @@ enum phrase_kind table_phrase__kind(struct slice text)
                : PHRASE_NUMBER;
 }
 
+bool table_phrase__is_amount(const struct pdf_piece *p)
+{
+    struct slice text = p->text;
+    for (size_t i = 1; i + 2 < text.len; i++) {
+        const unsigned char *c = (const void *)(text.data + i);
+        if ((*c == '.' || *c == ',') && isdigit(c[-1]) && isdigit(c[1]) && isdigit(c[2])) {
+            return table_phrase__kind(text) != PHRASE_TEXT;
+        }
+    }
+    return table_phrase__kind(text) == PHRASE_NUMBER &&
+           (is_currency(letter__last(text)) || is_currency(letter__take(&text)));
+}
+
 static bool is_bullet(struct slice text)
 {
     const uint32_t c = letter__take(&text);
@@ -177,7 +190,7 @@ static bool joins_phrase(const struct pdf_rules *rules, const struct pdf_word *a
         return true;
     }
     const enum phrase_kind right = table_phrase__kind(b->text);
-    if (is_sign(a->text, is_currency) && right != PHRASE_TEXT) {
+    if (is_sign(a->text, is_currency) && !a->follows_number && right != PHRASE_TEXT) {
         return true; /* Accountants set it at the left edge of its cell. */
     }
     if ((is_bullet(a->text) && right == PHRASE_TEXT && gap < 4) ||

@@ -1,10 +1,13 @@
 #include "extract/letter.h"
+#include "extract/pdf/pdf_segment.h"
 #include "extract/pdf/table/draft.h"
 #include "text/styled.h"
 
 #include <assert.h>
 #include <string.h>
 
+#define ADDRESS_LINES_MAX 8
+#define TITLE_STEP 0.35f /* of the larger size */
 #define CELL_BYTES_MAX (64u << 20)
 #define WRAPPED_MAX 1.75f /* sizes between the lines of one cell */
 
@@ -72,6 +75,71 @@ static bool has_table_cells(const struct pdf_table *t)
     }
     const bool is_dense = 3 * cells > t->rows * t->columns;
     return full_rows >= 2 && (is_dense ? 4 : 2) * full_rows > t->rows;
+}
+
+/* Tells whether it has a mail address, or as many digits as a postcode. */
+static bool has_contact(struct slice text)
+{
+    size_t digits = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        digits += letter__is_digit((unsigned char)text.data[i]);
+    }
+    return digits > 3 || memchr(text.data, '@', text.len) != NULL;
+}
+
+/* Tells whether each column is a few lines of a letterhead, so that the rows mean nothing. */
+static bool is_addresses(const struct table_draft *d)
+{
+    /* A title beside a letterhead is much larger than it, unlike the cells of a row. */
+    const struct table_phrase *top = d->lines->phrases;
+    const float step = d->lines->len == 2 ? fabsf(top[0].piece.size - top[1].piece.size) : 0;
+    const bool has_title = step > TITLE_STEP * d->lines->size;
+    bool has_words = has_title;
+    for (size_t c = 0; c < d->columns_len; c++) {
+        size_t cells = 0, values = 0, contacts = 0;
+        for (size_t i = 1; i < d->lines_len; i++) {
+            const struct table_phrase *p = table_line__at(&d->lines[i], c);
+            if (i == ADDRESS_LINES_MAX || d->lines[i].ruled > 0) {
+                return false;
+            }
+            if (p != NULL) {
+                cells++;
+                const size_t label = pdf_segment__label(p->piece.text);
+                values += label > 0 ? label == p->piece.text.len : p->kind != PHRASE_TEXT;
+                contacts += has_contact(p->piece.text);
+                has_words |= !pdf_segment__has_digit(p->piece.text);
+            }
+        }
+        if (has_title ? values > 1 : contacts == 0 || 2 * values > cells) {
+            return false;
+        }
+    }
+    return has_words && d->title_len == 0;
+}
+
+/* Tells whether the rows hold a second head, the fields of a form, or two numbers in a cell. */
+static bool is_mixed(const struct table_draft *d)
+{
+    size_t fields = 0;
+    for (const struct table_line *l = d->lines + d->head_len; l < d->lines + d->lines_len; l++) {
+        const struct table_phrase *last = &l->phrases[l->len - 1];
+        bool is_head = l > d->lines && l + 1 < d->lines + d->lines_len && l->len > 1 &&
+                       l->begins_row && l->phrases->first == 0;
+        for (const struct table_phrase *p = l->phrases; p <= last; p++) {
+            if (p < last && p->first == p[1].last && table_phrase__is_amount(&p->piece) &&
+                p[1].kind == PHRASE_NUMBER && p[1].piece.text.data[0] != '(') {
+                return true; /* Two columns have become one. */
+            }
+            fields += p->first > 0 && p->kind == PHRASE_TEXT && p < last &&
+                      letter__last(p->piece.text) == ':' && !table_phrase__is_amount(&last->piece);
+            is_head &= p->kind == PHRASE_TEXT && !pdf_segment__has_digit(p->piece.text);
+        }
+        const struct table_phrase *below = is_head ? table_line__at(l + 1, last->first) : NULL;
+        if (below != NULL && d->columns_len > 2 && table_phrase__is_amount(&below->piece)) {
+            return true;
+        }
+    }
+    return d->head_len > 0 && fields > 1;
 }
 
 /* --- cells ------------------------------------------------------------------------------------ */
@@ -256,7 +324,13 @@ enum shoal_err pdf_table__make(const struct pdf_piece *pieces, size_t len,
         return SHOAL_ENOMEM;
     }
     *t = (struct pdf_table){ .columns = d.columns_len, .head = d.head, .box = d.box };
+    t->is_addresses = is_addresses(&d);
+    t->is_mixed = is_mixed(&d);
+    d.head_len = t->is_addresses ? 0 : d.head_len;
+    for (size_t i = 1; i < d.lines_len; i++) {
+        d.lines[i].begins_row &= !t->is_addresses;
+    }
     rc = fill(&d, t);
-    *out = rc == SHOAL_OK && has_table_cells(t) ? t : NULL;
+    *out = rc == SHOAL_OK && (t->is_addresses || has_table_cells(t)) ? t : NULL;
     return rc;
 }

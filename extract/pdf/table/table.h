@@ -8,7 +8,7 @@
  *     column.c   columns lie between vertical rules, and between gaps that the lines share
  *     head.c     the first lines become one name for each column
  *     record.c   the other lines become rows
- *     table.c    fills the cells, and refuses what is prose, a list or a chart
+ *     table.c    fills the cells, refuses prose, lists and charts, and checks the cells' types
  *
  * Private to extract/pdf. */
 #ifndef SHOAL_EXTRACT_PDF_TABLE_TABLE_H
@@ -43,6 +43,8 @@ struct pdf_table {
     enum pdf_head head;     /* whether the first row has the names of the columns */
     struct pdf_box box;
     bool is_right_to_left;
+    bool is_addresses; /* It has one row, whose cells are paragraphs. */
+    bool is_mixed;     /* Its cells speak against its head or its columns. */
 };
 
 /* Makes a table of pieces in any order. *out lies in the arena, and is NULL if they are no table.

@@ -46,7 +46,8 @@ static enum shoal_err read_row(const struct pdf_table *t, size_t row,
         const size_t begin = out->text.len;
         const size_t column = t->is_right_to_left ? t->columns - 1 - i : i;
         for (struct text_lines l = lines_of(t->cells[row * t->columns + column]); lines_next(&l);) {
-            pdf_flow__append_line(&out->text, begin, l.line, ' ', vocabulary);
+            pdf_flow__append_line(&out->text, begin, l.line, t->is_addresses ? '\n' : ' ',
+                                  vocabulary);
         }
         pdf_flow__end_text(&out->text, begin);
         ends[i] = out->text.len;
@@ -127,8 +128,8 @@ static void open_table(struct pdf_table_writer *w, struct slice title, uint32_t 
     }
 }
 
-static enum shoal_err write_pairs(struct pdf_table_writer *w, struct pdf_flow *flow,
-                                  const struct pdf_table *t)
+static enum shoal_err write_blocks(struct pdf_table_writer *w, struct pdf_flow *flow,
+                                   const struct pdf_table *t)
 {
     pdf_table_writer__end(w);
     pdf_flow__begin_table(flow);
@@ -139,6 +140,11 @@ static enum shoal_err write_pairs(struct pdf_table_writer *w, struct pdf_flow *f
         }
         const struct slice *end = w->row.list + t->columns;
         for (const struct slice *cell = w->row.list; cell < end;) {
+            if (t->is_addresses) {
+                markup_box(w->out, pdf_page__shown(flow->page, flow->turn, t->box));
+                markup_paragraph(w->out, *cell++);
+                continue;
+            }
             const struct slice name = line_strip(*cell++, ": ");
             while (cell < end && line_strip(*cell, ":").len == 0) {
                 cell++;
@@ -157,8 +163,8 @@ static enum shoal_err write_pairs(struct pdf_table_writer *w, struct pdf_flow *f
 enum shoal_err pdf_table_writer__write(struct pdf_table_writer *w, struct pdf_flow *flow,
                                        const struct pdf_table *t)
 {
-    if (has_pairs(w, t, flow->page->number)) {
-        return write_pairs(w, flow, t);
+    if (t->is_addresses || has_pairs(w, t, flow->page->number)) {
+        return write_blocks(w, flow, t);
     }
     const struct pdf_vocabulary *vocabulary = &flow->file->vocabulary;
     enum shoal_err rc = read_row(t, 0, vocabulary, &w->row);
@@ -175,6 +181,10 @@ enum shoal_err pdf_table_writer__write(struct pdf_table_writer *w, struct pdf_fl
         w->is_guessed = w->has_names && t->head == PDF_HEAD_LIKELY;
         w->columns = t->columns;
         rc = read_row(t, 0, vocabulary, &w->names);
+    }
+    if (t->is_mixed) {
+        markup_warn_page(w->out, flow->page->number, "some cells may be in the wrong column");
+        w->is_guessed = true;
     }
     if (t->title.len > 0) {
         pdf_table_writer__pause(w);

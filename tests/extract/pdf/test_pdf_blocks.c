@@ -68,6 +68,56 @@ static void test_a_value_within_a_head_warns(void **state)
     buf_release(&c.text);
 }
 
+static void test_a_second_head_begins_a_second_table(void **state)
+{
+    (void)state;
+    CHECK(BOLD(50, 600, "Paid by") BOLD(500, 600, "Number")
+          T(50, 585, "Cheque") T(500, 585, "1000")
+          BOLD(50, 570, "Item") BOLD(500, 570, "Price")
+          T(50, 555, "Design") T(500, 555, "300.00") T(50, 540, "Hosting") T(500, 540, "75.00"),
+          0, "<th>Paid by<th>Number</thead>", "<th>Item<th>Price</thead>");
+}
+
+static void test_contact_lines_are_no_table(void **state)
+{
+    (void)state;
+    CHECK(T(50, 600, "Timber Ltd") T(230, 600, "4 Quay Street") T(400, 600, "Our bank")
+          T(50, 588, "Mill Road") T(230, 588, "Phone 0113 4960") T(400, 588, "Bank of Hull")
+          T(50, 576, "Register 60891") T(230, 576, "Telefax 4961") T(400, 576, "Account 75007"),
+          0, ">Timber Ltd<br>Mill Road<br>Register 60891</p>",
+          "<p>4 Quay Street<br>Phone 0113 4960<br>Telefax 4961</p>",
+          "<p>Our bank<br>Bank of Hull<br>Account 75007</p>");
+}
+
+static void test_a_sign_behind_an_amount_ends_its_cell(void **state)
+{
+    (void)state;
+    CHECK(BOLD(50, 600, "Item") BOLD(400, 600, "Price") BOLD(500, 600, "Sum")
+          T(50, 585, "Bread") T(400, 585, "2,86 $") T(500, 585, "11,44 $")
+          T(50, 570, "Cake") T(400, 570, "2,22 $") T(500, 570, "6,66 $"),
+          0, "<td>Bread<td>2,86 $<td>11,44 $");
+}
+
+static void test_labelled_values_on_one_line_are_apart(void **state)
+{
+    (void)state;
+    CHECK(T(50, 600, "Guest: Ann Lee") T(400, 600, "Date: 31/12/2025"),
+          0, ">Guest: Ann Lee</p>", "<p>Date: 31/12/2025</p>");
+}
+
+static void test_cells_that_disagree_warn(void **state)
+{
+    (void)state;
+    struct converted c;
+    convert_page(&c, (struct drawn_page){ .content =
+        BOLD(50, 600, "Item") BOLD(400, 600, "Count") BOLD(500, 600, "Price")
+        T(50, 585, "Bread") T(400, 585, "2") T(500, 585, "11.44")
+        T(50, 570, "Journey") T(400, 570, "Miles") T(500, 570, "Fare")
+        T(50, 555, "Leeds") T(400, 555, "60") T(500, 555, "18.00") });
+    assert_string_equal(c.warnings, "page 1: some cells may be in the wrong column\n");
+    buf_release(&c.text);
+}
+
 #define LINE "(The sales of the shop were reviewed by the board and found in order)' "
 #define PROSE(size, y) "BT /F " #size " Tf 14 TL 50 " #y " Td " LINE LINE LINE LINE LINE " ET\n"
 
@@ -172,6 +222,11 @@ int main(void)
         cmocka_unit_test(test_the_notes_of_an_item_do_not_end_its_table),
         cmocka_unit_test(test_larger_type_alone_makes_no_heading),
         cmocka_unit_test(test_a_value_within_a_head_warns),
+        cmocka_unit_test(test_a_second_head_begins_a_second_table),
+        cmocka_unit_test(test_contact_lines_are_no_table),
+        cmocka_unit_test(test_a_sign_behind_an_amount_ends_its_cell),
+        cmocka_unit_test(test_labelled_values_on_one_line_are_apart),
+        cmocka_unit_test(test_cells_that_disagree_warn),
         cmocka_unit_test(test_an_attached_file_is_read),
         cmocka_unit_test(test_every_word_of_any_layout_is_in_a_block),
     };
