@@ -2,6 +2,7 @@
 #include "client/cli/ask.h"
 
 #include "base/mem.h"
+#include "base/scan.h"
 #include "client/cli/cite.h"
 #include "client/cli/terminal.h"
 
@@ -53,7 +54,7 @@ static void set_style(enum terminal_style style)
 /* People get the link first, and the measure of fit that `shoal search` has. */
 static void print_head(struct json_value v)
 {
-    const struct slice title = cli_text(v, "title", "");
+    struct slice title = cli_text(v, "title", "");
     const struct slice section = cli_text(v, "section", "");
     if (!terminal_is(stdout)) {
         print_place(title, section);
@@ -66,6 +67,11 @@ static void print_head(struct json_value v)
     if (cli_number(v, "relevance") > FIT_SHOWN_ABOVE) {
         printf("  (fits %.0f %%)", 100 * cli_number(v, "relevance"));
     }
+    /* The link has the file's name already. */
+    const struct slice id = cli_text(v, "document", "");
+    title.len = title.len <= id.len && slice_equal(line_from(id, id.len - title.len), title)
+                    ? 0
+                    : title.len;
     if (title.len + section.len > 0) {
         printf("\n    ");
         print_place(title, section);

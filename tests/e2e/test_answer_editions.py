@@ -19,9 +19,9 @@ def server(tmp_path_factory):
 def ask_of(server, request):
     """Asks a collection that has only these documents."""
 
-    def call(files, question):
+    def call(files, question, **more):
         path = "/v1/collections/" + re.sub(r"\W", "_", request.node.name)[-60:]
-        documents = [{"id": k, "text": v, "type": "text/markdown"} for k, v in files.items()]
+        documents = [{"id": k, "text": v, "type": "text/markdown", **more} for k, v in files.items()]
         server.call("PUT", path, {})
         server.ok("PUT", f"{path}/documents", {"documents": documents}, timeout=scaled(60))
         return server.ok("POST", f"{path}/ask", {"question": question}, timeout=scaled(60))
@@ -153,3 +153,11 @@ def test_what_one_of_many_minutes_says_comes_with_its_day(ask_of):
 def test_documents_may_disagree_in_one_word(ask_of, text, question, words):
     answer = ask_of({"a.md": text.format(words[0]), "b.md": text.format(words[1])}, question)
     assert answer["verdict"] == "conflicting" and all(word in answer["answer"] for word in words)
+
+
+def test_files_of_one_name_are_no_editions(ask_of):
+    files = {
+        "north/notes.md": "Written on 3 May 2021. The archive is kept in Bergen.",
+        "south/notes.md": "Written on 9 June 2024. The archive is kept in Oslo.",
+    }
+    assert ask_of(files, "Where is the archive kept?", title="notes.md")["verdict"] == "conflicting"

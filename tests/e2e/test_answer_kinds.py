@@ -145,7 +145,8 @@ def test_each_thing_is_told_of_side_by_side(server, question):
 
 def test_things_are_compared_in_the_aspect_that_is_asked_about(server):
     answer = ask(server, "Which is cheaper for a day, the Pike or the Heron?")
-    assert answer["answer"].startswith("Boat: Pike | Day (EUR): 20 |")
+    calculated = "Lowest Day (EUR) where Boat is Pike or Heron: "
+    assert answer["answer"].startswith(calculated + "Boat: Pike | Day (EUR): 20 |")
 
 
 def test_a_sentence_that_compares_them_is_the_answer(server):

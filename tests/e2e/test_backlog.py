@@ -60,11 +60,11 @@ class Deferred(Notes):
     def drain(self, **more):
         until(lambda: self.backlog(**more) == {"pending": 0}, [self.server])
 
-    def check(self, texts):
+    def check(self, texts, title=""):
         points = self.points(True)
         assert {p["payload"]["document"]: p["payload"]["text"] for p in points} == texts
         for point in points:
-            wanted = vector_of(MODEL, point["payload"]["text"])
+            wanted = vector_of(MODEL, title + point["payload"]["text"])
             assert point["vector"] == pytest.approx(wanted, abs=1e-5)
 
 
@@ -263,7 +263,7 @@ def test_the_command_line_defers_and_waits(server, provider, tmp_path):
     assert "without a vector yet: 1 passage" in shoal("embedder", "status", "typed")
     may_go.set()
     assert "without a vector" not in shoal("embedder", "wait", "typed")
-    notes.check({str(tmp_path / "a.txt"): text_of(1)})
+    notes.check({str(tmp_path / "a.txt"): text_of(1)}, title="a.txt\n")
 
 
 def test_a_text_is_embedded_once_under_all_its_names(server, provider):

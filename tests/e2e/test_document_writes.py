@@ -189,7 +189,7 @@ def test_a_document_with_former_ids_is_shown_replaced_and_deleted(gateways):
               for i, (id_, (section, text)) in enumerate(FORMER.items())]
     a.ok("PUT", f"{POINTS}?wait=true", {"points": former}, headers=ada)
     assert len(a.ok("GET", f"{API}/old.md", headers=ada)["passages"]) == 3
-    shorter = {"id": "old.md", "type": "text/markdown",
+    shorter = {"id": "old.md", "type": "text/markdown", "title": "A",
                "text": "# A\n\nOne otter.\n\n# B\n\nOne heron."}
     assert put(a, shorter, headers=ada)["tokens"] == 0  # the vectors are taken over
     assert texts(a) == ["One heron.", "One otter."]

@@ -65,13 +65,14 @@ unsigned edition_year(const struct passage *p)
 
 bool edition_is_other(const struct passage *a, const struct passage *b)
 {
-    if (a->title.len > 0 && slice_equal(a->title, b->title)) {
+    const struct slice title = passage_own_title(a->title, a->document);
+    if (title.len > 0 && slice_equal(title, b->title)) {
         return true;
     }
     /* Mere numbers, as in "note-17" and "note-18", tell nothing. */
     const struct edition first = edition_of(a);
     return (first.date > 0 || first.version > 0) &&
-           (differ_in_digits(a->document, b->document) || differ_in_digits(a->title, b->title));
+           (differ_in_digits(a->document, b->document) || differ_in_digits(title, b->title));
 }
 
 int edition_compare(struct slice question, const struct passage *a, const struct passage *b,

@@ -52,7 +52,7 @@ static enum shoal_err add_to_pool(struct hop *h, const struct passage *p)
         return SHOAL_OK;
     }
     struct hop_passage *added = &h->pool[h->len++];
-    struct slice title = p->title;
+    struct slice title = passage_own_title(p->title, p->document);
     const char *bracket = memchr(title.data, '(', title.len);
     title.len = bracket == NULL ? title.len : (size_t)(bracket - title.data);
     added->passage = p;

@@ -8,6 +8,7 @@
 #include "server/models/embedder_fingerprint.h"
 #include "server/rag/ingest/documents_named.h"
 #include "server/rag/payload_index.h"
+#include "server/rag/retrieve/passages.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,17 +25,12 @@ static uint64_t mix(uint64_t seed, struct slice text)
     return hash64_seeded(text.len == 0 ? "" : text.data, text.len, seed + text.len);
 }
 
-struct slice documents_own_title(struct slice title, struct slice id)
-{
-    return id.len > 0 && slice_equal(title, document_file(id)) ? SLICE_LIT("") : title;
-}
-
 enum shoal_err documents_digest(const struct documents_batch *b, struct document_in *d)
 {
     /* The default embedder may change, and then its vectors are of no use. */
     const struct slice model = b->collection->embedder[0] == '\0' ? b->embedder : SLICE_LIT("");
     const uint64_t seed = mix(mix(mix(0, collection_owner(b->collection)), model),
-                              documents_own_title(d->title, d->id));
+                              passage_own_title(d->title, d->id));
     d->digests = arena_array(b->ctx->arena, d->chunks_len, sizeof(*d->digests));
     for (size_t k = 0; d->digests != NULL && k < d->chunks_len; k++) {
         d->digests[k] = mix(mix(seed, d->chunks[k].heading), d->chunks[k].text);
@@ -114,11 +110,11 @@ enum shoal_err documents_find_digests(const struct collection *c, const struct q
 static bool has_chunk(const struct collection *c, struct json_value payload,
                       const struct document_in *d, size_t chunk)
 {
-    const struct slice title = documents_own_title(json_string_or(payload, "title", ""),
-                                                   json_string_or(payload, "document", ""));
+    const struct slice title = passage_own_title(json_string_or(payload, "title", ""),
+                                                 json_string_or(payload, "document", ""));
     return slice_equal(json_string_or(payload, "text", ""), d->chunks[chunk].text) &&
            slice_equal(json_string_or(payload, "section", ""), d->chunks[chunk].heading) &&
-           slice_equal(title, documents_own_title(d->title, d->id)) &&
+           slice_equal(title, passage_own_title(d->title, d->id)) &&
            (collection_owner(c).len > 0 ||
             slice_equal(json_string_or(payload, TENANT_MEMBER, ""), d->tenant));
 }

@@ -27,8 +27,6 @@ uint64_t documents_read_digest(struct json_value payload);
 /* Returns the digest by which the head of a scan is found. */
 uint64_t documents_scan_digest(const struct collection *c, struct slice file_hash);
 
-/* Returns the title as it counts for reuse: empty if it is only the name of the file. */
-struct slice documents_own_title(struct slice title, struct slice id);
 /* Returns whether a payload of `c` has all that the chunk's vector depends on, and the same owner.
  */
 bool documents_has_chunk(const struct collection *c, struct slice payload,

@@ -66,7 +66,7 @@ static enum shoal_err read_head(const struct collection *c, struct json_value he
         keep_json(head, "warnings", arena, &d->warnings) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
-    if (d->file_title.len > 0 && documents_own_title(d->file_title, *id).len == 0) {
+    if (d->file_title.len > 0 && passage_own_title(d->file_title, *id).len == 0) {
         d->file_title = document_file(d->id);
     }
     d->warnings.len = slice_is(d->warnings, "[]") ? 0 : d->warnings.len;

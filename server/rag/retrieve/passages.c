@@ -1,6 +1,7 @@
 #include "server/rag/retrieve/passages.h"
 
 #include "base/log.h"
+#include "base/scan.h"
 #include "limit/budget.h"
 #include "query/own.h"
 #include "query/own_id.h"
@@ -70,22 +71,31 @@ static enum shoal_err read_boxes(struct json_value payload, struct arena *arena,
 }
 
 /* An id that is no path, such as a hash, tells nothing beside a title. */
+struct slice passage_own_title(struct slice title, struct slice document)
+{
+    const char *slash = document.len == 0 ? NULL : memrchr(document.data, '/', document.len);
+    const struct slice file = line_from(document,
+                                        slash == NULL ? 0 : (size_t)(slash + 1 - document.data));
+    return slice_equal(title, file) ? SLICE_LIT("") : title;
+}
+
 enum shoal_err passage_set_place(struct passage *p, struct arena *arena)
 {
     char room[WORD_INDEX_PATH_MAX];
     const struct slice id = p->document;
+    const struct slice title = passage_own_title(p->title, id);
     const struct slice path = word_index_path(id, room);
     const bool is_path = memchr(id.data, '/', id.len) != NULL || path.len < id.len;
-    const bool is_in_title = memmem(p->title.data, p->title.len, path.data, path.len) != NULL;
-    if (is_in_title || (!is_path && p->title.len > 0)) {
-        p->place = p->title;
+    const bool is_in_title = memmem(title.data, title.len, path.data, path.len) != NULL;
+    if (is_in_title || (!is_path && title.len > 0)) {
+        p->place = title;
         return SHOAL_OK;
     }
     struct buf place;
-    buf_init(&place, path.len + p->title.len + 2);
+    buf_init(&place, path.len + title.len + 2);
     (void)buf_append_slice(&place, path);
-    (void)buf_append_str(&place, p->title.len > 0 ? ": " : "");
-    (void)buf_append_slice(&place, p->title);
+    (void)buf_append_str(&place, title.len > 0 ? ": " : "");
+    (void)buf_append_slice(&place, title);
     return buf_keep(&place, arena, &p->place);
 }
 
@@ -540,7 +550,7 @@ void passages_sort_by_place(struct passages *found)
 
 struct slice passage_heading(const struct passage *p, struct slice *above)
 {
-    struct slice path = p->section.len > 0 ? p->section : p->title;
+    struct slice path = p->section.len > 0 ? p->section : passage_own_title(p->title, p->document);
     struct slice last = path;
     struct slice before = { NULL, 0 };
     while (heading_path_next(&path, &last) && path.len > 0) {
