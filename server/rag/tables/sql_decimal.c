@@ -3,11 +3,32 @@
 #include "text/decimal.h"
 
 #include <sqlite3.h>
+#include <stdlib.h>
 
 struct running_sum {
     struct decimal sum;
     int64_t count, reals;
 };
+
+struct sql_numbers {
+    double *list;
+    size_t len;
+};
+
+/* Returns whether the value is a number. Anything else but NULL fails the query. */
+static bool takes(sqlite3_context *ctx, sqlite3_value *value)
+{
+    const int type = sqlite3_value_numeric_type(value);
+    if (type == SQLITE_TEXT || type == SQLITE_BLOB) {
+        char message[256];
+        sqlite3_snprintf(
+            sizeof(message), message,
+            "cannot calculate with \"%!.40s\", which is no number; use WHERE or replace()",
+            type == SQLITE_TEXT ? (const char *)sqlite3_value_text(value) : "BLOB");
+        sqlite3_result_error(ctx, message, -1);
+    }
+    return type == SQLITE_INTEGER || type == SQLITE_FLOAT;
+}
 
 /* The sign is -1 for a value that leaves a window. */
 static void accumulate(sqlite3_context *ctx, sqlite3_value *value, int sign)
@@ -23,11 +44,7 @@ static void accumulate(sqlite3_context *ctx, sqlite3_value *value, int sign)
     struct decimal term;
     const bool is_parsed = decimal_parse(slice_from_str(text), &term);
     const int type = sqlite3_value_numeric_type(value);
-    if (type == SQLITE_NULL) {
-        return;
-    }
-    if (type != SQLITE_INTEGER && type != SQLITE_FLOAT) {
-        sqlite3_result_error(ctx, "a sum or an average has met a text that is no number", -1);
+    if (!takes(ctx, value)) {
         return;
     }
     if (!is_parsed) {
@@ -80,17 +97,58 @@ static void put_average(sqlite3_context *ctx)
     }
 }
 
+/* The list doubles at each power of two, in memory that counts as the query's. */
+static void gather(sqlite3_context *ctx, int len, sqlite3_value **args)
+{
+    (void)len;
+    if (!takes(ctx, args[0])) {
+        return;
+    }
+    struct sql_numbers *n = sqlite3_aggregate_context(ctx, sizeof(*n));
+    double *list = n == NULL ? NULL : n->list;
+    if (n != NULL && (n->len & (n->len - 1)) == 0) {
+        list = sqlite3_realloc64(list, (2 * n->len + 1) * sizeof(*list));
+    }
+    if (list == NULL) {
+        sqlite3_result_error_nomem(ctx);
+        return;
+    }
+    n->list = list;
+    n->list[n->len++] = sqlite3_value_double(args[0]);
+}
+
+static int compare_doubles(const void *a, const void *b)
+{
+    const double *x = a;
+    const double *y = b;
+    return (*x > *y) - (*x < *y);
+}
+
+static void put_median(sqlite3_context *ctx)
+{
+    const struct sql_numbers *n = sqlite3_aggregate_context(ctx, 0);
+    if (n == NULL || n->len == 0) {
+        sqlite3_result_null(ctx);
+        return;
+    }
+    qsort(n->list, n->len, sizeof(*n->list), compare_doubles);
+    const struct decimal sum = decimal_add(decimal_from_double(n->list[(n->len - 1) / 2]),
+                                           decimal_from_double(n->list[n->len / 2]));
+    sqlite3_result_double(ctx, decimal_to_double(decimal_divide(sum, 2)));
+    sqlite3_free(n->list);
+}
+
 int sql_decimal_register(struct sqlite3 *db)
 {
     static const struct {
         const char *name;
         void (*put)(sqlite3_context *);
     } functions[] = { { "sum", put_sum }, { "total", put_total }, { "avg", put_average } };
-    int rc = SQLITE_OK;
+    const int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
+    int rc = sqlite3_create_function(db, "median", 1, flags, NULL, NULL, gather, put_median);
     for (size_t i = 0; i < sizeof(functions) / sizeof(*functions) && rc == SQLITE_OK; i++) {
-        rc = sqlite3_create_window_function(
-            db, functions[i].name, 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS, NULL,
-            step, functions[i].put, functions[i].put, inverse, NULL);
+        rc = sqlite3_create_window_function(db, functions[i].name, 1, flags, NULL, step,
+                                            functions[i].put, functions[i].put, inverse, NULL);
     }
     return rc;
 }

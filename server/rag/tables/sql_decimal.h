@@ -1,4 +1,5 @@
 /* SQL decimal: sum(), total() and avg() that add as text/decimal.h does, also over windows.
+ * It adds median(), which takes no window.
  *
  * Threads: that of the connection. */
 #ifndef SHOAL_SERVER_RAG_TABLES_SQL_DECIMAL_H

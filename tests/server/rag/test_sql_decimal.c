@@ -48,11 +48,21 @@ static void test_what_does_not_fit_is_not_lost(void **state)
     assert_false(holds("(1), ('about 5')", "sum(x) NOT NULL"));
 }
 
+static void test_medians(void **state)
+{
+    (void)state;
+    assert_true(holds("(9), (NULL), (1), (100), (-3), (4)", "median(x) = 4"));
+    assert_true(holds("(0.2), (7), (0), (0.1)", "median(x) = 0.15"));
+    assert_true(holds("(NULL)", "median(x) IS NULL"));
+    assert_false(holds("(1), ('about 5')", "median(x) NOT NULL"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_sums_are_decimal),
         cmocka_unit_test(test_what_does_not_fit_is_not_lost),
+        cmocka_unit_test(test_medians),
     };
     return cmocka_run_group_tests_name("sql_decimal", tests, NULL, NULL);
 }
