@@ -181,6 +181,14 @@ void markup_title(struct markup *m, struct slice text)
     }
 }
 
+void markup_subject(struct markup *m, struct slice text)
+{
+    markup_title(m, text);
+    if (takes_about(m) && !line_is_blank(text)) {
+        markup_labelled(m, SLICE_LIT("Subject"), text);
+    }
+}
+
 void markup_title_file(struct markup *m)
 {
     const char *name = markup_name(m);
@@ -554,9 +562,9 @@ void markup_table_row(struct markup *m, const struct input_row *row)
         table_writer_row(m->table, &placed);
         return;
     }
-    markup_warn(
-        m, "a row of more than %u MiB stands as text behind its table, and is in no calculation",
-        PARTS_PIECE_BYTES >> 20);
+    table_writer_row(m->table, &(struct input_row){ .precedes_loss = true, .place = placed.place });
+    markup_warn(m, "a row of more than %u MiB follows its table as text, and is in no calculation",
+                PARTS_PIECE_BYTES >> 20);
     for (size_t i = 0; i < row->len; i++) {
         buf_append_slice(&m->long_rows, row->cells[i].text);
         markup_fail(m, buf_append_str(&m->long_rows, "\n\n"));

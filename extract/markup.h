@@ -44,6 +44,8 @@ const char *markup_name(const struct markup *m);
 
 /* The first one counts. That of a document within the document becomes a paragraph. */
 void markup_title(struct markup *m, struct slice text);
+/* A title that is content too, as a mail's subject is. It also stands in the text. */
+void markup_subject(struct markup *m, struct slice text);
 /* The file's name and the two directories above it: for kinds that say no title. */
 void markup_title_file(struct markup *m);
 /* No heading becomes the title, as that of a sheet should not. */

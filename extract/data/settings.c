@@ -1,18 +1,37 @@
-/* Settings. A line means something only with the section it stands in, so sections become headings:
- * "[server]" of INI and TOML, and in YAML the keys above longer blocks. The lines stand as they
- * are.
- */
+/* Settings. A file is one block of code, byte for byte. A line means something only with the
+ * section it stands in, so sections are its definitions: "[server]" of INI and TOML, and in YAML
+ * the keys above longer blocks. */
 #include "base/scan.h"
 #include "extract/kind.h"
 
-#define HEADINGS_MAX 6
-#define LONG_VALUE_LINES 12 /* from here on a key of YAML is a heading */
+#define SECTIONS_BYTES_MAX (256u << 20)
+#define LEVELS_MAX 6
+#define LONG_VALUE_LINES 12 /* from here on a key of YAML is a section */
 
-/* Writes the lines from `begin` on that stand before `end`. */
-static void put_lines(struct markup *out, const struct text_lines *begin, const char *end)
+static void add_section(struct buf *sections, struct slice file, struct slice name,
+                        const char *begin, const char *end)
 {
-    markup_line(out, begin->number + 1);
-    markup_lines(out, slice_make(begin->rest.data, (size_t)(end - begin->rest.data)));
+    while (end > begin && (unsigned char)end[-1] <= ' ') {
+        end--;
+    }
+    const struct code_definition d = { name, (size_t)(begin - file.data),
+                                       (size_t)(end - file.data) };
+    if (name.len > 0) {
+        buf_append(sections, &d, sizeof(d));
+    }
+}
+
+/* Releases the sections. */
+static enum shoal_err put_file(struct markup *out, struct slice file, const char *language,
+                               struct buf *sections)
+{
+    const enum shoal_err rc = sections->failed;
+    markup_title_file(out);
+    markup_line(out, 1);
+    markup_code(out, file, slice_from_str(language), (const void *)sections->data,
+                sections->len / sizeof(struct code_definition));
+    buf_release(sections);
+    return rc;
 }
 
 /* --- INI, TOML -------------------------------------------------------------------------------- */
@@ -44,25 +63,23 @@ static bool is_comment(struct slice line)
 enum shoal_err kind__ini(struct slice bytes, struct markup *out, struct errbuf *why)
 {
     (void)why;
-    struct text_lines lines = lines_of(bytes);
-    struct text_lines section = lines;  /* stands before the section under way */
-    struct text_lines comments = lines; /* and here before the comments right above the line */
-    markup_title_file(out);
-    while (lines_next(&lines)) {
-        if (is_comment(lines.line)) {
-            continue;
+    struct buf sections;
+    struct slice name = SLICE_LIT(""); /* of the section under way */
+    const char *begin = bytes.data;
+    const char *comments = bytes.data; /* those right above the line */
+    buf_init(&sections, SECTIONS_BYTES_MAX);
+    for (struct text_lines lines = lines_of(bytes); lines_next(&lines);) {
+        const struct slice next = section_name(lines.line);
+        if (next.len > 0) {
+            add_section(&sections, bytes, name, begin, comments);
+            name = next;
+            begin = comments;
         }
-        struct slice name = section_name(lines.line);
-        if (name.len > 0) {
-            put_lines(out, &section, comments.rest.data);
-            markup_line(out, comments.number + 1);
-            markup_heading(out, 1, name);
-            section = comments;
-        }
-        comments = lines;
+        comments = is_comment(lines.line) ? comments : lines.rest.data;
     }
-    put_lines(out, &section, bytes.data + bytes.len);
-    return SHOAL_OK;
+    add_section(&sections, bytes, name, begin, bytes.data + bytes.len);
+    const bool is_toml = slice_is(slice_from_str(strrchr(markup_name(out), '.')), ".toml");
+    return put_file(out, bytes, is_toml ? "toml" : "ini", &sections);
 }
 
 /* --- YAML ------------------------------------------------------------------------------------- */
@@ -116,30 +133,15 @@ static struct slice next_key(struct text_lines *lines, struct text_lines *value)
     return is_long ? key : slice_make("", 0);
 }
 
-/* Keys with long values become headings. The others come first, or they would stand under one. */
-static void put_yaml(struct markup *out, struct text_lines lines, const char *end, unsigned level)
+static void find_keys(struct buf *sections, struct slice file, struct text_lines lines,
+                      const char *end, unsigned level)
 {
-    struct text_lines begin = lines; /* of what is not written yet */
-    struct text_lines value;
-    for (struct text_lines at = lines; at.rest.data < end;) {
-        struct text_lines before = at;
-        if (next_key(&at, &value).len > 0) {
-            put_lines(out, &begin, before.rest.data);
-            begin = at;
-        }
-    }
-    put_lines(out, &begin, end);
-    while (lines.rest.data < end) {
-        struct slice key = next_key(&lines, &value);
-        if (key.len == 0) {
-            continue;
-        }
-        markup_line(out, value.number);
-        markup_heading(out, level, key);
-        if (level < HEADINGS_MAX) {
-            put_yaml(out, value, lines.rest.data, level + 1);
-        } else {
-            put_lines(out, &value, lines.rest.data);
+    while (level <= LEVELS_MAX && lines.rest.data < end) {
+        struct text_lines value;
+        const struct slice key = next_key(&lines, &value);
+        if (key.len > 0) {
+            add_section(sections, file, key, value.line.data, lines.rest.data);
+            find_keys(sections, file, value, lines.rest.data, level + 1);
         }
     }
 }
@@ -147,7 +149,8 @@ static void put_yaml(struct markup *out, struct text_lines lines, const char *en
 enum shoal_err kind__yaml(struct slice bytes, struct markup *out, struct errbuf *why)
 {
     (void)why;
-    markup_title_file(out);
-    put_yaml(out, lines_of(bytes), bytes.data + bytes.len, 1);
-    return SHOAL_OK;
+    struct buf sections;
+    buf_init(&sections, SECTIONS_BYTES_MAX);
+    find_keys(&sections, bytes, lines_of(bytes), bytes.data + bytes.len, 1);
+    return put_file(out, bytes, "yaml", &sections);
 }

@@ -139,15 +139,15 @@ static void put_headers(struct mail *mail, const struct mime *m, bool is_alone)
     struct buf lines;
     buf_init(&lines, 4 * MIME_HEADER_BYTES_MAX);
     if (is_alone) {
-        if (mime_header(m, "Subject", &mail->value)) {
-            markup_title(mail->out, buf_slice(&mail->value));
-        }
         if (mime_header(m, "From", &mail->value)) {
             markup_meta(mail->out, "author", buf_slice(&mail->value));
         }
         if (mime_header(m, "Date", &mail->value) && buf_cstr(&mail->value) != NULL &&
             format_date(mail->value.data, date, sizeof(date))) {
             markup_meta(mail->out, "date", slice_from_str(date));
+        }
+        if (mime_header(m, "Subject", &mail->value)) {
+            markup_subject(mail->out, buf_slice(&mail->value));
         }
     }
     for (size_t i = 0; i < sizeof(shown) / sizeof(shown[0]); i++) {

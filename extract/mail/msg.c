@@ -190,9 +190,6 @@ static void put_headers(struct msg *m, const char *storage, uint64_t time)
     char date[COMPOUND_DATE_MAX];
     struct buf lines;
     buf_init(&lines, COMPOUND_STREAM_BYTES_MAX);
-    if (read_text(m, storage, MSG_SUBJECT, &m->value)) {
-        markup_title(m->out, buf_slice(&m->value));
-    }
     buf_append_str(&lines, from);
     append_person(m, storage, ids, &lines);
     markup_meta(m->out, "author", line_from(buf_slice(&lines), strlen(from)));
@@ -202,6 +199,9 @@ static void put_headers(struct msg *m, const char *storage, uint64_t time)
     if (compound__date(time, date)) {
         markup_meta(m->out, "date", slice_from_str(date));
         buf_printf(&lines, "\nDate: %s", date);
+    }
+    if (read_text(m, storage, MSG_SUBJECT, &m->value)) {
+        markup_subject(m->out, buf_slice(&m->value));
     }
     markup_paragraph(m->out, buf_slice(&lines));
     buf_release(&lines);

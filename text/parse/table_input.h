@@ -31,6 +31,7 @@ struct input_cell {
     uint16_t more_columns; /* that it spans. The row has no cells for them. */
     uint16_t more_rows;    /* that it spans. These rows have no cell for it, as in HTML. */
     bool is_merged;  /* It is the rest of the cell on its left, and its own text is ignored. */
+    bool is_carried; /* It is the rest of the cell above, and has that one's text and value. */
     bool is_heading; /* The source marks it, as <th> does. */
     bool is_bold;
     uint8_t content; /* for table_area.h; the writer sets its own */
@@ -42,6 +43,7 @@ struct input_row {
     size_t len;
     uint32_t blanks;     /* rows without text before it that were left out */
     bool is_head;        /* The source says that it names the columns. */
+    bool precedes_loss;  /* The reader has left out a row with text behind it. */
     struct place place;  /* Its boxes are ignored. */
     struct page_box box; /* page 0: it has none */
 };

@@ -38,34 +38,42 @@ static void test_names_of_files(void **state)
                     "<title>run</title>\n<pre data-line=\"1\">\n#!/bin/sh</pre>\n");
 }
 
+/* The text ends with a newline. `expected` has the name and the lines of each section. */
+static void check_sections(const char *name, const char *text, const char *expected)
+{
+    struct arena arena;
+    struct document d;
+    struct buf got;
+    arena_init(&arena, 1u << 24);
+    buf_init(&got, 1000);
+    convert_document(name, slice_from_str(text), &arena, &d);
+    assert_true(slice_equal(block_text(&d, d.blocks), slice_make(text, strlen(text) - 1)));
+    for (const struct block *b = d.blocks + 1; b < d.blocks + d.blocks_len; b++) {
+        assert_int_equal(b->kind, BLOCK_DEFINITION);
+        buf_printf(&got, "%.*s %u-%u;", (int)b->name.len, b->name.data, b->line, b->last_line);
+    }
+    assert_string_equal(buf_cstr(&got), expected);
+    buf_release(&got);
+    arena_release(&arena);
+}
+
 static void test_sections_of_settings(void **state)
 {
     (void)state;
-    check_converted(
-        "a.ini",
-        SLICE_LIT("; all\na=1\n\n; the server\n[server]\nport = 80\n[remote \"x\"] # y\n"
-                  "list = [\n[1, 2],\n]\n"),
-        "<title>a.ini</title>\n<pre data-line=\"1\">\n; all\na=1</pre>\n"
-        "<h1 data-line=\"4\">server</h1>\n"
-        "<pre>\n; the server\n[server]\nport = 80</pre>\n"
-        "<h1 data-line=\"7\">remote &quot;x&quot;</h1>\n"
-        "<pre>\n[remote &quot;x&quot;] # y\nlist = [\n[1, 2],\n]</pre>\n");
+    check_sections("a.ini",
+                   "; all\na=1\n\n; the server\n[server]\nport = 80\n[remote \"x\"] # y\n"
+                   "list = [\n[1, 2],\n]\n",
+                   "server 4-6;remote \"x\" 7-10;");
 }
 
 static void test_long_values_of_yaml(void **state)
 {
     (void)state;
-    check_converted(
-        "a.yaml",
-        SLICE_LIT("services: # all\n  web:\n    ports:\n    - 80\n    - 81\n    # more\n\n"
-                  "    a: 1\n    b: 2\n    c: 3\n    d: 4\n    e: 5\n    f: 6\n    g: 7\n"
-                  "  db:\n    image: pg\nvolumes: {}\n"),
-        "<title>a.yaml</title>\n<pre data-line=\"17\">\nvolumes: {}</pre>\n"
-        "<h1 data-line=\"1\">services</h1>\n"
-        "<pre data-line=\"15\">\n  db:\n    image: pg</pre>\n"
-        "<h2 data-line=\"2\">web</h2>\n"
-        "<pre data-line=\"3\">\n    ports:\n    - 80\n    - 81\n    # more\n\n    a: 1\n"
-        "    b: 2\n    c: 3\n    d: 4\n    e: 5\n    f: 6\n    g: 7</pre>\n");
+    check_sections("a.yaml",
+                   "services: # all\n  web:\n    ports:\n    - 80\n    - 81\n    # more\n\n"
+                   "    a: 1\n    b: 2\n    c: 3\n    d: 4\n    e: 5\n    f: 6\n    g: 7\n"
+                   "  db:\n    image: pg\nvolumes: {}\n",
+                   "services 1-16;web 2-14;");
     check_converted("a.yml", SLICE_LIT("- a: 1\n- b\n"),
                     "<title>a.yml</title>\n<pre data-line=\"1\">\n- a: 1\n- b</pre>\n");
 }

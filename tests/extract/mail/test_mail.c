@@ -5,6 +5,7 @@
 #define HEAD(subject)                                                    \
     "<title>" subject "</title>\n"                                       \
     "<meta name=\"author\" content=\"Anna &lt;anna@example.org&gt;\">\n" \
+    "<p>Subject: " subject "</p>\n"                                      \
     "<p>From: Anna &lt;anna@example.org&gt;<br>To: ben@example.org</p>\n"
 
 static void test_headers(void **state)
@@ -21,6 +22,7 @@ static void test_headers(void **state)
         "<title>Grüße aus Köln (neu)</title>\n"
         "<meta name=\"author\" content=\"Jörg Müller &lt;jm@example.org&gt;\">\n"
         "<meta name=\"date\" content=\"2003-07-01T10:52:37+02:00\">\n"
+        "<p>Subject: Grüße aus Köln (neu)</p>\n"
         "<p>From: Jörg Müller &lt;jm@example.org&gt;<br>To: Анна &lt;a@example.org&gt;<br>"
         "Date: Tue, 1 Jul 2003 10:52:37 +0200 (CEST)</p>\n<p>Hallo</p>\n");
 }
@@ -125,11 +127,12 @@ static void test_mailbox(void **state)
 static void test_mail_of_apple(void **state)
 {
     (void)state;
-    check_converted("1.emlx",
-                    SLICE_LIT("53        \nFrom: a@example.org\nTo: b@example.org\nSubject: S\n\n"
-                              "Hi\n<?xml version=\"1.0\"?>\n"),
-                    "<title>S</title>\n<meta name=\"author\" content=\"a@example.org\">\n"
-                    "<p>From: a@example.org<br>To: b@example.org</p>\n<p>Hi</p>\n");
+    check_converted(
+        "1.emlx",
+        SLICE_LIT("53        \nFrom: a@example.org\nTo: b@example.org\nSubject: S\n\n"
+                  "Hi\n<?xml version=\"1.0\"?>\n"),
+        "<title>S</title>\n<meta name=\"author\" content=\"a@example.org\">\n"
+        "<p>Subject: S</p>\n<p>From: a@example.org<br>To: b@example.org</p>\n<p>Hi</p>\n");
 }
 
 static void test_what_is_no_mail(void **state)

@@ -365,6 +365,7 @@ static void test_outlook(void **state)
     pack(&streams[7], "w", "At noon?");
     check(BINARY_MSG, "<title>Lunch</title>\n<meta name=\"author\" content=\"Иван\">\n"
                       "<meta name=\"date\" content=\"2000-01-01T00:05:16Z\">\n"
+                      "<p>Subject: Lunch</p>\n"
                       "<p>From: Иван<br>Date: 2000-01-01T00:05:16Z</p>\n<p>Hi.</p>\n"
                       "<h1>menu.txt</h1>\n<p>Soup.</p>\n<h1>Earlier</h1>\n<p>At noon?</p>\n");
 }
