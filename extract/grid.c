@@ -11,7 +11,8 @@ struct cell {
     size_t
         begin; /* in the text; of a cell that belongs to the one above, where that one's stands */
     size_t len;
-    bool is_left; /* GRID_LEFT */
+    bool is_left;  /* GRID_LEFT */
+    bool is_above; /* GRID_ABOVE */
 };
 
 void grid__init(struct grid *g)
@@ -77,6 +78,7 @@ void grid__cell(struct grid *g, enum grid_cell kind, struct slice text)
     const struct cell *above = row == 0 ? NULL : cell_at(g, row - 1, row_len(g, row));
     if (kind == GRID_ABOVE && above != NULL) {
         cell = *above;
+        cell.is_above = true;
     } else if (buf_append_slice(&g->text, text) != SHOAL_OK) {
         return;
     }
@@ -151,7 +153,8 @@ static void write(const struct grid *g, struct markup *out, struct slice name, s
         struct input_cell cells[GRID_COLUMNS_MAX];
         for (size_t i = 0; i < row_len(g, row); i++) {
             cells[i] = (struct input_cell){ .text = text_at(g, row, i),
-                                            .is_merged = cell_at(g, row, i)->is_left };
+                                            .is_merged = cell_at(g, row, i)->is_left,
+                                            .is_carried = cell_at(g, row, i)->is_above };
         }
         markup_table_row(
             out,

@@ -17,6 +17,7 @@ struct row_shape {
     double amounts[TOTALS_COLUMNS]; /* 0 where it has none */
     uint8_t digits[TOTALS_COLUMNS]; /* significant ones */
     uint8_t decimals[TOTALS_COLUMNS];
+    bool has_amount[TOTALS_COLUMNS];
     size_t numbers;
     size_t labels;       /* cells that are no amounts or rates */
     size_t usual;        /* labels in the columns that most rows fill */
@@ -52,6 +53,7 @@ static void read_amount(const struct document_cell *cell, size_t i, struct row_s
                                 ? 0
                                 : (size_t)(cell->value.data + cell->value.len - point) - 1;
     const size_t len = digits.len - (decimals > 0 && decimals < digits.len);
+    out->has_amount[i] = true;
     out->amounts[i] = cell_value__number(cell);
     /* A long fraction comes from a division, and thirds add up by chance as small integers do. */
     out->digits[i] = (uint8_t)(decimals > 6 ? 2 : len < 9 ? len : 9);
@@ -76,7 +78,7 @@ static void read_shape(const struct totals_search *s, const struct typed_row *ro
             }
             continue;
         }
-        if (cell->type == CELL_NIL ||
+        if (cell->type == CELL_NIL || slice_is(cell->text, TABLE_NO_RESULT) ||
             (i > 0 && slice_equal(cell->text, cell[-1].text) && out->is_called)) {
             continue;
         }
@@ -239,6 +241,159 @@ static void mark_footer(const struct totals_search *s)
     }
 }
 
+/* Subtotals do not come alone, so one that has an ordinary name may add up by chance. */
+static void doubt_lone_subtotal(const struct totals_search *s)
+{
+    struct typed_row *rows = s->batch->rows;
+    size_t totals = 0;
+    size_t r = 0;
+    for (size_t i = 0; i < s->end; i++) {
+        if (rows[i].kind == ROW_TOTAL && !rows[i].is_guessed) {
+            totals++;
+            r = i;
+        }
+    }
+    const struct row_shape *shape = &s->shapes[r];
+    if (totals != 1 || r < 2 || r + 1 == s->end || shape[1].numbers == 0 || shape->is_called ||
+        shape->labels == 0 || rows[r].is_bold) {
+        return;
+    }
+    struct row_sum pair = { .rows = 0 };
+    add_row(&pair, shape - 1);
+    add_row(&pair, shape - 2);
+    rows[r].kind = agreement(s, shape, &pair) > 0 ? ROW_DATA : ROW_TOTAL;
+    rows[r].is_guessed = true;
+}
+
+/* --- statistics ------------------------------------------------------------------------------- */
+
+enum statistic { STAT_MEAN, STAT_DEVIATION, STAT_MAX, STAT_MIN, STAT_COUNT, STAT_MEDIAN, STATS };
+
+/* Returns in how many digits an amount agrees with a statistic of the data before the row `end`, or
+ * -1 if it differs. Records often repeat a value, so that counts as one digit at most. */
+static double weigh_statistic(const struct totals_search *s, size_t end,
+                              const struct row_shape *row, size_t i, enum statistic kind)
+{
+    const double x = row->amounts[i];
+    const double step = pow(10, -row->decimals[i]);
+    double of[STATS] = { [STAT_MAX] = -HUGE_VAL, [STAT_MIN] = HUGE_VAL };
+    double rank = 0; /* from the middle */
+    double equal = 0;
+    unsigned digits = 0;
+    for (size_t r = 0; r < end; r++) {
+        const double y = s->shapes[r].amounts[i];
+        if (s->batch->rows[r].kind == ROW_DATA && s->shapes[r].has_amount[i]) {
+            const double distance = y - of[STAT_MEAN]; /* as in Welford's method */
+            of[STAT_MEAN] += distance / ++of[STAT_COUNT];
+            of[STAT_DEVIATION] += distance * (y - of[STAT_MEAN]);
+            of[STAT_MAX] = fmax(of[STAT_MAX], y);
+            of[STAT_MIN] = fmin(of[STAT_MIN], y);
+            rank += (y < x) - (y > x);
+            equal += y == x;
+            digits = s->shapes[r].digits[i] > digits ? s->shapes[r].digits[i] : digits;
+        }
+    }
+    if (of[STAT_COUNT] < 3) {
+        return -1;
+    }
+    of[STAT_DEVIATION] = sqrt(of[STAT_DEVIATION] / (of[STAT_COUNT] - 1));
+    of[STAT_MEDIAN] = fabs(rank) <= equal ? x : HUGE_VAL;
+    const double error = fabs(x - of[kind]);
+    const bool is_exact = error <= 1e-10 * fabs(x);
+    const double spread = fmin(log10(1 + (of[STAT_MAX] - of[STAT_MIN]) / step),
+                               fmax(digits, row->digits[i]) +
+                                   (row->decimals[i] > 6 ? DIGITS_SURE : 0));
+    if (kind > STAT_DEVIATION) {
+        return !is_exact ? -1 : kind == STAT_MEDIAN || equal > 1 ? 0 : fmin(spread / 1.5, 1);
+    }
+    return is_exact ? spread + fmin(spread / 3, 0.5) : error <= 0.501 * step ? spread : -1;
+}
+
+/* Returns the weight of the first statistic, other than those in `found`, that all the row's
+ * amounts are, or -1. */
+static double find_statistic(const struct totals_search *s, size_t end, const struct row_shape *row,
+                             unsigned *found)
+{
+    for (enum statistic kind = 0; kind < STATS; kind++) {
+        double most = -1;
+        double sum = 0;
+        bool fits = (*found >> kind & 1) == 0;
+        for (size_t i = 0; i < s->totals->columns_len && fits; i++) {
+            if (row->has_amount[i]) {
+                const double weight = weigh_statistic(s, end, row, i, kind);
+                fits = weight >= 0;
+                most = fmax(most, weight);
+                sum += weight;
+            }
+        }
+        if (fits && most >= 0) {
+            *found |= 1u << kind;
+            return kind == STAT_MEAN ? (most + sum) / 2 : most;
+        }
+    }
+    return -1;
+}
+
+/* Finds the closing rows that each have another statistic of the rows above them. */
+static void mark_statistics(const struct totals_search *s)
+{
+    struct typed_row *rows = s->batch->rows;
+    for (size_t first = s->end > FOOTER_ROWS_MAX ? s->end - FOOTER_ROWS_MAX : 0; first < s->end;
+         first++) {
+        unsigned found = 0;
+        double weight = 0;
+        for (size_t r = first; r < s->end && weight >= 0; r++) {
+            const struct row_shape *shape = &s->shapes[r];
+            if (rows[r].kind != ROW_DATA || shape->numbers == 0) {
+                continue;
+            }
+            const double more = shape->labels > 1 || shape->has_key
+                                    ? -1
+                                    : find_statistic(s, first, shape, &found);
+            const bool stands_out = shape->usual < s->usual ||
+                                    (rows[r].is_bold && 2 * s->bold < s->rows) ||
+                                    (r > 0 && rows[r - 1].kind == ROW_TOTAL);
+            weight = more < 0 ? -1 : weight + more + stands_out;
+        }
+        for (size_t r = first; r < s->end && weight >= DIGITS_LIKELY - 1; r++) {
+            if (rows[r].kind == ROW_DATA && s->shapes[r].numbers > 0) {
+                rows[r].kind = weight >= DIGITS_LIKELY ? ROW_TOTAL : ROW_DATA;
+                rows[r].is_guessed = weight < DIGITS_SURE;
+            }
+        }
+    }
+}
+
+/* --- columns ---------------------------------------------------------------------------------- */
+
+/* Tells whether a column changes from row to row by the amounts of others, such as debit and
+ * credit. `lag` is 1 for a list that has the newest row first. */
+static bool is_balance(const struct totals_search *s, size_t column, size_t lag)
+{
+    size_t changes = 0;
+    size_t hits[TOTALS_COLUMNS] = { 0 };
+    size_t misses[TOTALS_COLUMNS] = { 0 };
+    size_t digits = 0;
+    for (size_t r = 1; r < s->end && r < RUN_ROWS_MAX; r++) {
+        const struct row_shape *row = &s->shapes[r];
+        const double change = fabs(row->amounts[column] - row[-1].amounts[column]);
+        if (!row->has_amount[column] || !row[-1].has_amount[column] || row->is_called) {
+            continue;
+        }
+        changes += change > 0;
+        digits += change > 0 ? row->digits[column] : 0;
+        for (size_t i = 0; i < s->totals->columns_len; i++) {
+            const double size = i == column ? 0 : fabs((row - lag)->amounts[i]);
+            (fabs(change - size) <= 1e-6 * size ? hits : misses)[i] += size > 0;
+        }
+    }
+    size_t explained = 0;
+    for (size_t i = 0; i < s->totals->columns_len; i++) {
+        explained += hits[i] >= 4 * misses[i] ? hits[i] : 0;
+    }
+    return changes > 1 && digits > DIGITS_SURE && 5 * explained >= 4 * changes;
+}
+
 static void survey(struct totals_search *s)
 {
     const struct row_batch *b = s->batch;
@@ -282,9 +437,15 @@ enum shoal_err table_totals__find(struct table_totals *t, const struct row_batch
         mem_free(s.filled);
         return SHOAL_ENOMEM;
     }
+    const bool is_first = t->columns_len == 0;
     survey(&s);
     for (size_t r = 0; r < s.end; r++) {
         read_shape(&s, &b->rows[r], &s.shapes[r]);
+    }
+    for (size_t i = 0; is_first && i < t->columns_len; i++) {
+        if (is_balance(&s, i, 0) || is_balance(&s, i, 1)) {
+            b->columns[t->columns[i]].role = COLUMN_RATE;
+        }
     }
     for (size_t r = 0; r < s.end && t->columns_len > 0; r++) {
         if (r > 0 && !slice_equal(b->rows[r].group, b->rows[r - 1].group)) {
@@ -302,6 +463,12 @@ enum shoal_err table_totals__find(struct table_totals *t, const struct row_batch
     }
     if (b->is_last && !s.is_report) {
         mark_footer(&s);
+    }
+    if (is_first && b->is_last) {
+        mark_statistics(&s);
+    }
+    if (!s.is_report) {
+        doubt_lone_subtotal(&s);
     }
     mem_free(s.shapes);
     mem_free(s.filled);

@@ -7,12 +7,13 @@
 #include <math.h>
 
 #define DIGITS "0123456789"
-#define CURRENCY_REACH 8 /* columns between an amount and its currency */
+#define CURRENCY_REACH 8    /* columns between an amount and its currency */
+#define PHONE_DIGITS_MIN 10 /* behind a plus */
 #define NAME_WORD_BYTES_MAX 12
 
 /* Words in the name of a column whose numbers are no amounts. */
 static const char code_words[] =
-    "id no nr code zip plz phone sku isbn note notes nummer numero codigo";
+    "id no nr code zip plz phone sku isbn note notes nummer numero codigo version";
 static const char rate_words[] = "per rate ratio percent percentage pct average avg mean median";
 
 struct column_facts {
@@ -23,6 +24,8 @@ struct column_facts {
     size_t rises, steps;               /* integers above the one before, and above it by one */
     double least, most, last, squares; /* of the integers */
     bool has_fractions;
+    bool has_tenths, has_padding; /* numbers such as "1.1", and such as "1.10" */
+    bool lacks_results;
     struct slice unit; /* the first that a number has */
     size_t with_unit, with_other_unit;
     size_t currency; /* the column that has the unit of this one, from 1; 0: none has */
@@ -60,6 +63,10 @@ static bool has_char(struct slice text, char c)
 static void count_cell(struct column_facts *f, const struct document_cell *cell)
 {
     const struct slice text = cell->text;
+    if (slice_is(text, TABLE_NO_RESULT)) {
+        f->lacks_results = true;
+        return;
+    }
     f->types[cell->type]++;
     if (cell->type == CELL_TEXT && !f->is_decided) {
         f->codes += line_has_only(text, DIGITS);
@@ -75,6 +82,9 @@ static void count_cell(struct column_facts *f, const struct document_cell *cell)
     }
     f->has_fractions |= has_char(cell->value, '.') ||
                         (text.len > 3 && strchr(".,", text.data[text.len - 3]) != NULL);
+    f->has_tenths |= text.len > 2 && text.data[text.len - 2] == '.';
+    f->has_padding |= text.len > 3 && text.data[text.len - 3] == '.' &&
+                      line_ends_with_any(text, "0");
     if (f->is_decided || has_char(cell->value, '.') || cell->unit.len > 0) {
         return;
     }
@@ -82,10 +92,12 @@ static void count_cell(struct column_facts *f, const struct document_cell *cell)
     const double last = f->last;
     f->steps += f->types[CELL_NUMBER] > 1 && n == last + 1;
     f->last = n;
+    const bool is_dialled = text.len > PHONE_DIGITS_MIN && text.data[0] == '+' &&
+                            line_has_only(line_from(text, 1), DIGITS);
     /* Scripts write "1001.0" in a column of integers that has gaps. */
-    if (line_has_only(text, DIGITS) ||
+    if (is_dialled || line_has_only(text, DIGITS) ||
         (n >= 0 && slice_is(line_from(text, cell->value.len), ".0"))) {
-        f->codes += text.len > 2 && text.data[0] == '0';
+        f->codes += is_dialled || (text.len > 2 && text.data[0] == '0');
         f->rises += f->integers > 0 && n > last;
         f->least = f->integers++ == 0 ? n : fmin(f->least, n);
         f->most = fmax(f->most, n);
@@ -147,7 +159,7 @@ static bool are_identifiers(const struct column_facts *f, struct slice name, boo
 }
 
 static enum column_role find_role(const struct column_facts *f,
-                                  const struct document_column *column, bool is_first)
+                                  const struct document_column *column, bool is_first, size_t rows)
 {
     struct date date;
     if (column->type == CELL_TEXT && f->codes > 0 && 2 * f->codes > f->types[CELL_TEXT]) {
@@ -165,11 +177,19 @@ static enum column_role find_role(const struct column_facts *f,
         3 * f->steps >= 2 * f->types[CELL_NUMBER]) {
         return COLUMN_IDENTIFIER; /* They count up, however they are shown. */
     }
+    if (f->has_tenths && f->has_padding && column->unit.len == 0 &&
+        has_word(column->name, code_words)) {
+        return COLUMN_IDENTIFIER; /* Amounts would all be padded, or none. */
+    }
     if (f->integers < f->types[CELL_NUMBER] || f->integers == 0 || column->unit.len > 0 ||
         date_find(column->name, &date)) {
         return has_word(column->name, "note notes") && column->name.len <= strlen("notes")
                    ? COLUMN_IDENTIFIER
                    : COLUMN_AMOUNT;
+    }
+    if (!is_first && f->least == f->most && f->most <= 2099 && fmod(f->most, 100) == 0 &&
+        2 * f->integers < rows && !has_word(column->name, code_words)) {
+        return COLUMN_AMOUNT; /* A credit of 2000 now and then is no year. */
     }
     if (f->least >= (is_first ? 1700 : 1900) && f->most <= 2099 &&
         !has_word(column->name, code_words)) {
@@ -199,7 +219,8 @@ static enum shoal_err decide_column(struct table_types *t, const struct row_batc
         }
         const bool has_codes = f->codes > 0 && f->types[CELL_TEXT] >= f->codes &&
                                f->integers == f->types[best];
-        column->type = f->types[best] > 0 && f->types[best] >= f->types[CELL_TEXT] && !has_codes
+        column->type = (f->types[best] > 0 || f->lacks_results) &&
+                               f->types[best] >= f->types[CELL_TEXT] && !has_codes
                            ? best
                            : CELL_TEXT;
     }
@@ -210,9 +231,11 @@ static enum shoal_err decide_column(struct table_types *t, const struct row_batc
         column->unit = is_shared ? f->unit : unit_in_name(column->name);
     }
     if (!f->is_decided) {
-        column->role = find_role(f, column, c == 0);
+        column->role = find_role(f, column, c == 0, b->len);
         f->is_decided = f->types[column->type] > 0;
     }
+    t->lacks_labels |= f->lacks_results &&
+                       (column->type == CELL_TEXT || column->role == COLUMN_IDENTIFIER);
     return SHOAL_OK;
 }
 
@@ -285,6 +308,17 @@ static void fit_to_columns(const struct table_types *t, const struct row_batch *
             *cell = (struct document_cell){ .column = cell->column,
                                             .text = cell->text,
                                             .label = cell->label };
+        }
+        /* An amount that is merged over rows counts once, though it may be meant for each. In the
+         * first column it rather names them. */
+        if (row->is_carried != NULL && row->is_carried[i] && column->role == COLUMN_AMOUNT &&
+            cell->type == column->type &&
+            (cell->type == CELL_NUMBER || cell->type == CELL_DURATION)) {
+            const struct document_cell unread = { .column = cell->column,
+                                                  .text = cell->text,
+                                                  .label = cell->label };
+            *cell = cell->column > 0 ? unread : *cell;
+            cell->is_guessed = true;
         }
         if (currency == 0 || cell->type != CELL_NUMBER || cell->unit.len > 0) {
             continue;

@@ -23,6 +23,7 @@ struct table_types {
     struct column_facts *facts;
     size_t facts_len;
     struct table_totals totals;
+    bool lacks_labels; /* TABLE_NO_RESULT stands in a column that cannot have unread cells. */
 };
 
 /* Types the next rows. Their values lie in `arena`. SHOAL_ENOMEM. */

@@ -43,6 +43,7 @@ struct sheets {
     struct odf_text text;
     bool in_cell;
     bool is_covered;
+    bool lacks_result; /* It has a formula, and so far not even an empty paragraph. */
     struct input_cell cell;
     uint32_t repeated;
     uint32_t rows_spanned;
@@ -112,6 +113,7 @@ static void begin_cell(struct sheets *s, struct xml *xml, bool is_covered)
     odf_text__reset(&s->text, style.run);
     s->in_cell = true;
     s->is_covered = is_covered;
+    s->lacks_result = xml__get(xml, "table:formula") != NULL && type == NULL;
     s->cell = (struct input_cell){ .is_bold = style.is_bold };
     if (type != NULL && (style.run.bits & STYLED_STRUCK) == 0) {
         read_value(s, xml, slice_from_str(type));
@@ -128,6 +130,7 @@ static struct input_cell covering_cell(struct sheets *s)
     if (above->rows > 0) {
         above->rows--;
         cell = above->cell;
+        cell.is_carried = true;
     } else if (s->len > 0) {
         cell = s->cells[s->len - 1];
         cell.is_merged = true;
@@ -138,7 +141,8 @@ static struct input_cell covering_cell(struct sheets *s)
 static void end_cell(struct sheets *s)
 {
     styled_resolve(&s->text.text, 0);
-    const struct slice text = buf_slice(&s->text.text);
+    const struct slice text = s->lacks_result && s->text.text.len == 0 ? sheet__no_result(s->out)
+                                                                       : buf_slice(&s->text.text);
     const uint32_t times = s->repeated < REPEATED_MAX || text.len == 0 ? s->repeated : 1;
     const bool spans = s->rows_spanned > 1 && text.len > 0 && !s->is_covered;
     s->in_cell = false;
@@ -235,6 +239,7 @@ static void open_element(void *arg, struct xml *xml, const char *name)
     } else if (s->in_cell && strcmp(name, "text:p") == 0 && s->text.text.len > 0) {
         buf_append_char(&s->text.text, '\n');
     } else if (s->in_cell) {
+        s->lacks_result = false;
         (void)odf_text__open(&s->text, xml, name);
     } else {
         odf_styles__open(s->styles, xml, name);

@@ -2,6 +2,7 @@
 
 #include "base/scan.h"
 #include "text/number.h"
+#include "text/table_types.h"
 
 #include <assert.h>
 
@@ -204,6 +205,13 @@ void sheet__warn_hidden(struct markup *out)
     markup_warn(out, "hidden sheets are left out: unhide them to have them read");
 }
 
+struct slice sheet__no_result(struct markup *out)
+{
+    markup_warn(out, "formulas without a stored result are left out: open and save the file in a "
+                     "spreadsheet program");
+    return SLICE_LIT(TABLE_NO_RESULT);
+}
+
 void sheet__begin(struct sheet *s, struct markup *out, struct slice name)
 {
     memset(s, 0, sizeof(*s));
@@ -233,12 +241,17 @@ void sheet__row(struct sheet *s, uint32_t number, bool is_hidden, const struct i
     struct input_row row = { .cells = cells,
                              .place.line = number,
                              .blanks = number > s->last ? number - s->last - 1 : 0 };
+    bool is_lost = false;
     for (size_t i = 0; i < len; i++) {
         if (!line_is_blank(cells[i].text)) {
             const bool is_shown = !is_hidden && !s->is_hidden[i];
             s->has_hidden_text = s->has_hidden_text || (!is_shown && !cells[i].is_merged);
             row.len = is_shown ? i + 1 : row.len;
+            is_lost = is_hidden;
         }
+    }
+    if (is_lost && s->rows.len > 0) {
+        ((struct input_row *)(void *)s->rows.data)[held_rows(s).len - 1].precedes_loss = true;
     }
     s->last += is_hidden;
     if (row.len == 0 || s->failed != SHOAL_OK) {

@@ -32,6 +32,8 @@ struct sheet {
 
 /* In place of a sheet that somebody has hidden. */
 void sheet__warn_hidden(struct markup *out);
+/* Warns of a formula without a stored result, and returns the text of its cell. */
+struct slice sheet__no_result(struct markup *out);
 
 void sheet__begin(struct sheet *sheet, struct markup *out, struct slice name);
 /* From 0, with the last. What is hidden is left out, with a warning. */

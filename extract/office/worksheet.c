@@ -303,6 +303,7 @@ static void fill_merged(struct worksheet *w, struct cell_area *area, uint32_t ro
     buf_append_slice(&w->text, cell.text);
     for (size_t i = first; i <= area->range.last_column && i < SHEET_COLUMNS_MAX; i++) {
         cell.is_merged = i > first;
+        cell.is_carried = row > area->range.first_row;
         put_cell(w, i, begin, cell);
     }
 }

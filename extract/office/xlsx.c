@@ -127,7 +127,7 @@ static void close_before(void *arg, const char *name)
 
 static void end_cell(struct xlsx *x)
 {
-    const struct cell_text text = xlsx_text__take(&x->text);
+    struct cell_text text = xlsx_text__take(&x->text);
     const uint32_t column = x->column - 1;
     char digits[NUMBER_BYTES_MAX] = "";
     char *end = digits;
@@ -137,8 +137,7 @@ static void end_cell(struct xlsx *x)
     /* Only a formula that gives a text can have an empty result. */
     if (x->has_formula && text.plain.len + text.runs.len == 0 &&
         !(x->has_value && strcmp(x->type, "str") == 0)) {
-        markup_warn(x->out, "formulas without a stored result are left out: open and save the "
-                            "file in a spreadsheet program");
+        text.plain = sheet__no_result(x->out);
     }
     const bool is_number = x->type[0] == '\0' || strcmp(x->type, "n") == 0;
     const double number = is_number ? strtod(digits, &end) : 0;

@@ -357,6 +357,34 @@ def test_an_unlisted_month_leaves_a_doubt(c, wanted):
     assert verdict == wanted and "may have more" in answer, answer
 
 
+@pytest.mark.parametrize("question", ["What is the total spend for SPRING?",
+                                      "Which coupon has the highest total spend?",
+                                      "What is the coupon of Bob?"])
+def test_a_name_that_is_filled_down_is_a_guess(c, question):
+    c.put({"coupons.md": "Coupon,Buyer,Spend\nSPRING,Ann,11\n,Bob,23\nVIP,Ed,53\n,Flo,67\n"})
+    verdict, answer = c.ask(question)
+    assert verdict != "verified" and "empty cells below" in answer
+    assert c.ask("What is the total spend?")[0] == "verified"
+    assert "value above" in c.sql("SELECT coupon FROM coupons")["warnings"][0]
+
+
+def test_a_merged_amount_counts_once(c):
+    c.ok("PUT", "/documents", {"documents": [{"id": "loads", "type": "html", "text": (
+        "<table><tr><th>Article<th>Freight<tr><td>Desk<td rowspan=2>90<tr><td>Lamp"
+        "<tr><td>Rug<td>25</table>")}]})
+    reply = c.sql("SELECT sum(freight) FROM loads")
+    assert reply["rows"] == [[115]] and "merged" in reply["warnings"][0]
+    verdict, answer = c.ask("What is the total freight?")
+    assert verdict != "verified" and "115" in answer and "merged" in answer
+    assert "90" in c.ask("What is the freight of the lamp?")[1]
+
+
+def test_codes_stay_as_written_and_a_sum_names_what_is_no_number(c):
+    c.put({"apps.md": "App,Version,Phone\nTern,1.10,+4917012345\nPike,1.1,+15551234567\n"})
+    assert c.one("SELECT phone FROM apps WHERE version = '1.1'") == "+15551234567"
+    assert "Tern" in c.refusal("SELECT sum(app) FROM apps")
+
+
 def test_the_command_line_prints_tables_and_warnings(c):
     c.put({"fees.md": FEES + "Total,30.30\n"})
     assert [line.split() for line in c.cli("tables").stdout.splitlines()] == [

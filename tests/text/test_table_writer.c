@@ -140,6 +140,11 @@ static void test_columns_have_roles_and_units(void **state)
           "x|<2>|<100 EUR>|EUR\ny|<5>|<20000 JPY>|JPY" },
         { "a;Lane;Month\np;3;1\nq;1;1\nr;5;2\ns;2;3\nt;4;12\nu;7;4\nv;6;4", "{t ni np}" },
         { "a;b;c\n;-;$\np;1,001;5\nq;1,002;25\nr;1,003;7\ns;1,004;9", "{t ni n$}\n#a|b|c $" },
+        { "Version;b;c;d\n1.10;1.10;+4917012345;+5\n1.1;1.1;+15551234567;+70", "{ni n ni n}" },
+        /* Running balances, also with the newest row first. */
+        { "a;b;c\np;-40;960\nq;-35.5;924.5\nr;2000;2924.5", "{t n nr}" },
+        { "a;b;c;d\nr;;2000;2924.5\nq;35.5;;924.5\np;40;;960", "{t n n nr}" },
+        { "a;b;c\np;1;1\nq;1;2\nr;1;1\ns;1;2", "{t n n}" },
         { "a | b;Q1: Returns\nred | blue;4", "#a | b|Q1: Returns\nred | blue|<4>" },
     };
     CHECK_TYPED(rows);
@@ -165,6 +170,14 @@ static void test_totals_are_found_by_sum_and_shape(void **state)
         { "a;b;c\nx;p;10\ny;q;25\nTotal Energies;r;30", "\n?Total Energies" },
         { "a;b\nx;11\ny;20\nw;4\nz;35", "\n?z|<35>" },
         { "a;b\nx;10\ny;20\nTotal;99", "\n?=Total" },
+        { "a;b;c\nx;p;125.50\ny;q;250.25\nz;;375.75\nv;p;80\nw;q;20", "\n?z||<375.75>" },
+        /* Other statistics close a table too. */
+        { "a;b\np;10\nq;24\nr;50\ns;36\nx;30\ny;50", "\ns|<36>\n?=x|<30>\n?=y|<50>" },
+        { "a;b\np;11\nq;24\nr;51\nx;28.67\ny;11\nz;51\nm;24",
+          "\nr|<51>\n=x|<28.67>\n=y|<11>\n=z|<51>\n=m" },
+        { "a;b\np;10\nq;24\nr;50\nx;50\ny;10", "\n?x|<50>\n?y" },
+        { "a;b\np;10\nq;24\nr;50\ns;50", "\ns|<50>" },
+        { "a;b\np;1\nq;3\nr;2\ns;2\nt;3", "\ns|<2>\nt|<3>" },
     };
     CHECK_TYPED(rows);
 }
@@ -173,7 +186,11 @@ static void test_groups_are_filled_down(void **state)
 {
     (void)state;
     static const struct row rows[] = {
-        { "a;b;c\nB;p;11\n;q;22\n;r;34\nS;s;40\n;t;5", "\nB|q|<22>\nB|r|<34>\nS|s|<40>\nS|t|<5>" },
+        { "a;b;c\nB;p;11\n;q;22\n;r;34\nS;s;40\n;t;5",
+          "\n?B|q|<22>\n?B|r|<34>\nS|s|<40>\n?S|t|<5>" },
+        { "a;b;c\nB;p;11\n;q;22\n;r;34\nS;p;40\n;t;5", "\nB|q|<22>" },
+        { "a;b;c\nMay;p;11\n;q;22\nJune;s;40\n;t;5", "\nMay|q|<22>" },
+        { "a;b;c\nB;p;11\n;q;22\nTotal;;33\nS;s;40\n;t;5\nTotal;;45", "\nB|q|<22>" },
         { "a;b;c\nB;p;11\n;q;22\n;r;34", "\n?B|q|<22>" },
         { "a;b;c\nB;p;1\n;q;7\nS;r;3\n;s;9\nB;t;2\n;u;6", "\n|q|<7>" },
         { "a;b;c\nB;p;1\n;q;7\nS;r;3\nT;s;9", "\n|q|<7>" },
@@ -260,8 +277,8 @@ static void test_a_long_table_goes_on_as_it_began(void **state)
     buf_append_str(&source, "All;;30.030.001,5");
     write_table(&w, buf_cstr(&source));
     assert_int_equal(w.parts, 2);
-    assert_non_null(strstr(buf_cstr(&w.typed), "\n{t dp n}\n#Site|Day|Fee\nB|"));
-    assert_non_null(strstr(w.typed.data, "\nB|<2025-03-04>|<1001>\n=All||<30030001.5>"));
+    assert_non_null(strstr(buf_cstr(&w.typed), "\n{t dp n}\n#Site|Day|Fee\n?B|"));
+    assert_non_null(strstr(w.typed.data, "\n?B|<2025-03-04>|<1001>\n=All||<30030001.5>"));
     release(&w);
     buf_release(&source);
 }

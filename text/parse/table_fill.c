@@ -8,6 +8,7 @@ struct column_runs {
     size_t rows, names;
     size_t followed; /* names with a gap below them */
     size_t summed;   /* gaps with a total below them */
+    size_t restarts; /* names beside which the same cell stands as beside the first */
     bool is_broken;  /* A name comes twice, or a gap has no name above it. */
 };
 
@@ -27,6 +28,7 @@ static struct column_runs count_runs(const struct row_batch *b, uint32_t column)
     struct slice recent[RECENT_NAMES];
     size_t seen = 0; /* names within the outer group */
     size_t gaps = 0;
+    const struct document_cell *first = NULL;
     for (const struct typed_row *row = b->rows; row < b->rows + b->len; row++) {
         if (row->kind != ROW_DATA) {
             runs.summed += row->kind == ROW_TOTAL && gaps > 0;
@@ -46,7 +48,9 @@ static struct column_runs count_runs(const struct row_batch *b, uint32_t column)
         }
         runs.is_broken |= cell->text.len > TABLE_REPEAT_BYTES_MAX;
         recent[seen++ % RECENT_NAMES] = cell->text;
-        runs.names++;
+        const struct document_cell *beside = cell_in(row, column + 1);
+        first = runs.names++ == 0 ? beside : first;
+        runs.restarts += first != NULL && beside != NULL && slice_equal(first->text, beside->text);
         gaps = 0;
     }
     return runs;
@@ -71,8 +75,10 @@ static void find_columns(struct table_fill *f, const struct row_batch *b)
             f->len = 10 * gaps <= runs.rows ? len : 0;
             return;
         }
+        const bool is_outline = column->role == COLUMN_PERIOD || runs.restarts == runs.names;
         f->list[len].column = c;
-        f->list[len++].is_guessed = runs.summed < 2 && (runs.followed < 2 || 2 * gaps < runs.rows);
+        f->list[len++].is_guessed = runs.summed < 2 &&
+                                    (!is_outline || runs.followed < 2 || 2 * gaps < runs.rows);
     }
 }
 

@@ -5,7 +5,8 @@
  *     School | Meeting  | 40
  *
  * Such a column stands at the left of one that names each row, and has no name twice. A column that
- * merely lacks some cells repeats its values, or has few gaps.
+ * merely lacks some cells repeats its values, or has few gaps. But it need not, so the cells are
+ * guessed unless the groups have subtotals, are periods, or all begin with the same item.
  *
  * Private to table_writer.c. Threads: one. */
 #ifndef SHOAL_TEXT_PARSE_TABLE_FILL_H

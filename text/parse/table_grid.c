@@ -109,6 +109,7 @@ static bool pass_filled(struct table_grid *g, size_t column)
         return false;
     }
     cell->more_rows--;
+    cell->is_carried = true;
     if (cell->text.len > TABLE_REPEAT_BYTES_MAX) {
         *cell = (struct input_cell){ .more_rows = cell->more_rows };
     }

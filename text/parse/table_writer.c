@@ -50,6 +50,7 @@ struct table_state {
     bool has_keys;    /* The first column has numbers or dates. */
     bool was_marked;  /* The source marks the row before as a head. */
     size_t rows;      /* of data */
+    size_t named;     /* columns up to the last that has a name */
     struct row_line head;
     struct row_groups groups;
     struct table_types types;
@@ -177,7 +178,8 @@ static void write_head(struct table_writer *w)
 
 static void close_block(struct table_writer *w)
 {
-    block_writer_columns(w->out, columns_of(w), width_of(w), w->table.is_guessed);
+    block_writer_columns(w->out, columns_of(w), width_of(w),
+                         w->table.is_guessed || w->input.is_guessed || w->table.types.lacks_labels);
     block_writer_close(w->out);
 }
 
@@ -272,6 +274,7 @@ static void spell_row(struct table_writer *w, const struct input_row *row, struc
         buf_append(&w->offsets, &begin, sizeof(begin));
         append_lines(text, cell->text, "; ");
         end = text->len;
+        out->is_carried[out->len] = cell->is_carried;
         out->cells[out->len++] = (struct document_cell){ .column = i,
                                                          .type = cell->type,
                                                          .text = { .len = end - begin },
@@ -286,7 +289,8 @@ static void spell_row(struct table_writer *w, const struct input_row *row, struc
 static struct slice hold(struct table_writer *w, const struct input_row *row, struct typed_row held)
 {
     held.cells = arena_alloc(&w->batch, row->len * sizeof(*held.cells));
-    if (held.cells == NULL) {
+    held.is_carried = arena_alloc(&w->batch, row->len * sizeof(*held.is_carried));
+    if (held.cells == NULL || held.is_carried == NULL) {
         (void)check(w, SHOAL_ENOMEM);
         return SLICE_LIT("");
     }
@@ -386,6 +390,9 @@ static void take_row(struct table_writer *w, const struct input_row *row)
     if (!widen(w, row->len)) {
         return;
     }
+    /* A separator that lacks its quotes moves the cells behind it into other columns. */
+    w->table.is_guessed |= w->input.prior == HEAD_USUAL && w->table.has_head &&
+                           s.end > w->table.named;
     const bool is_alone = s.filled == 1 && s.first == 0 && width_of(w) > 1;
     if (is_alone && !w->table.has_head && !w->table.is_begun && w->rows.len == 0 &&
         spans_table(w, row)) {
@@ -447,6 +454,7 @@ static void name_columns(struct table_writer *w, struct table_area area,
     for (size_t i = 0; i < width; i++) {
         buf_append_str(&w->text, w->text.len > 0 && columns_of(w)[i].name.len > 0 ? " | " : "");
         buf_append_slice(&w->text, columns_of(w)[i].name);
+        w->table.named = columns_of(w)[i].name.len > 0 ? i + 1 : w->table.named;
     }
     w->table.head.text = keep(w, &w->lasting, buf_slice(&w->text));
 }
@@ -489,7 +497,7 @@ static void end_sample(struct table_writer *w)
     w->columns.len = w->labels.len = 0;
     w->table = (struct table_state){
         .types = { .arena = &w->lasting },
-        .is_guessed = head.is_guessed || w->input.is_guessed,
+        .is_guessed = head.is_guessed,
         .has_numbers = head.columns.numeric_rows > 0,
         .has_keys = head.columns.first == 0 && head.columns.contents[0] >= CONTENT_VALUE,
     };
@@ -547,6 +555,7 @@ void table_writer_row(struct table_writer *w, const struct input_row *row)
         return;
     }
     begin(w, row->place);
+    w->input.is_guessed |= row->precedes_loss;
     struct input_row own = table_grid__row(&w->grid, row);
     own.blanks += w->blanks;
     w->blanks = own.len == 0;

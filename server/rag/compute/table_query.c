@@ -122,6 +122,15 @@ static double read_number(struct table_scan *s, size_t column)
     return s->table->is_report && number_is_nil(v->text) ? 0 : v->number;
 }
 
+/* Returns the row's cell if it may have been filled down, and else `other`. */
+static const struct table_value *filled_or(const struct table_scan *s, size_t column,
+                                           const struct table_value *other)
+{
+    const struct table_value *v = column == TABLE_NONE ? NULL
+                                                       : table_cell(s->table, s->row, column);
+    return v != NULL && table_is_filled_down(&s->table->columns[column], v) ? v : other;
+}
+
 static bool passes(struct table_scan *s, const struct table_condition *c, size_t column)
 {
     if (c->test >= TEST_EQUAL) {
@@ -144,6 +153,7 @@ static bool passes(struct table_scan *s, const struct table_condition *c, size_t
                      (date < v[0] || last_day(date) > v[1]);
     }
     s->unsure = is_coarse && date != 0 ? table_cell(s->table, s->row, column) : s->unsure;
+    s->unsure = is_in ? filled_or(s, column, s->unsure) : s->unsure;
     return is_in;
 }
 
@@ -219,6 +229,7 @@ static bool add_cell(struct table_scan *s, const struct table_selection *selecti
     if (s->out->unsure == NULL && table_query_calculates(s->query)) {
         s->out->unsure = s->unsure;
     }
+    s->out->unsure = filled_or(s, column, filled_or(s, s->query->group_by, s->out->unsure));
     if (group > 0) {
         s->items[s->all.cells] = item;
         add_to_group(&s->all, item, unit);

@@ -535,7 +535,7 @@ void table_wording_put_notes(const struct table *t, const struct table_answer *a
     if (unsure != NULL) {
         (void)buf_printf(out, "\n(Not verified: the cell \"%.*s\" %s.)",
                          (int)utf8_cut(unsure->text, ROW_BYTES_MAX), unsure->text.data,
-                         unsure->is_unread ? "could not be read" : "is ambiguous");
+                         table_doubt(unsure));
     }
     if (a->guess != NULL && out->len == before) {
         (void)buf_printf(out, "\n(Not verified: %s.)", a->guess);

@@ -61,8 +61,8 @@ static void check_cells(const struct verifier *v, const struct selected *s)
                       (q->aggregate == AGGREGATE_SUM ||
                        (q->aggregate == AGGREGATE_NONE && q->arithmetic != ARITHMETIC_NONE));
     guess_if(v, s->unsure != NULL, "a cell could not be read");
-    guess_if(v, s->has_guessed_row, "a row may be a total of others");
-    guess_if(v, t->is_guessed, "the names of the columns were guessed");
+    guess_if(v, s->has_guessed_row, "a row may be a record, or sum up others");
+    guess_if(v, t->is_guessed, TABLE_GUESS);
     guess_if(v, t->is_ocr && table_query_calculates(q), "the table was read from a picture");
     const double exact_max = pow(10, RESULT_DIGITS_MAX - (s->value == floor(s->value) ? 0 : 2));
     guess_if(v, table_query_calculates(q) && fabs(s->value) >= exact_max,

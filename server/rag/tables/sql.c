@@ -51,13 +51,24 @@ static void warn_of_column(const struct sql_table *s, size_t column, struct json
     for (size_t i = 0; c->unread > 0; i++) {
         const struct slice text = c->values[i].text;
         if (c->values[i].is_unread) {
-            sql_warn(w, "%s.%s: unread cells (%zu), such as \"%.*s\", are NULL; %s__text has them",
-                     s->series.name, name, c->unread, (int)utf8_cut(text, EXAMPLE_BYTES_MAX),
-                     text.data, name);
+            sql_warn(w, "%s.%s: %s (%zu), such as \"%.*s\", are NULL; %s__text has them",
+                     s->series.name, name,
+                     c->values[i].is_guessed ? "unread cells and the further rows of merged ones"
+                                             : "unread cells",
+                     c->unread, (int)utf8_cut(text, EXAMPLE_BYTES_MAX), text.data, name);
             break;
         }
     }
-    if (c->guessed > 0 && c->type != CELL_TEXT) {
+    bool is_filled_down = false;
+    for (size_t i = 0; c->guessed > 0 && i < c->values_len; i++) {
+        is_filled_down |= table_is_filled_down(c, &c->values[i]);
+    }
+    if (is_filled_down) {
+        sql_warn(w,
+                 "%s.%s: empty cells were given the value above them, which is a guess; _text has "
+                 "the rows as written",
+                 s->series.name, name);
+    } else if (c->guessed > 0 && c->type != CELL_TEXT) {
         sql_warn(w, "%s.%s: ambiguous cells (%zu) were guessed; %s__text has them as written",
                  s->series.name, name, c->guessed, name);
     }
@@ -73,7 +84,7 @@ static void warn_of_table(const struct table_list *list, const struct sql_table 
     const struct table *t = &s->loaded->table;
     const char *name = s->series.name;
     size_t totals = 0;
-    bool is_guessed = t->is_guessed;
+    bool is_guessed = false;
     for (size_t row = 0; row < t->rows_len; row++) {
         totals += t->is_total[row];
         is_guessed |= t->sources[row].is_guessed;
@@ -98,7 +109,11 @@ static void warn_of_table(const struct table_list *list, const struct sql_table 
         sql_warn(w, "%s: total rows (%zu) are left out; WHERE _total selects them", name, totals);
     }
     if (is_guessed) {
-        sql_warn(w, "%s: it is not certain which of its rows are the head or totals", name);
+        sql_warn(w, "%s: it is not certain which of its rows are records, and which sum up others",
+                 name);
+    }
+    if (t->is_guessed) {
+        sql_warn(w, "%s: " TABLE_GUESS, name);
     }
     if (t->is_ocr) {
         sql_warn(w, "%s: OCR has read it, so digits may be wrong", name);

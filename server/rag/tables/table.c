@@ -252,6 +252,7 @@ static void type_values(struct typed_column *c, bool is_label, locale_t plain)
         c->has_only_integers &= v->is_unread || v->type == CELL_NIL ||
                                 (v->type == c->type && v->exact.len <= 18 &&
                                  line_has_only(v->exact, "-0123456789"));
+        c->has_only_integers &= c->role != COLUMN_IDENTIFIER || !line_begins(v->text, "+");
         if (c->kind == COLUMN_NUMBER) {
             continue;
         }
@@ -294,9 +295,10 @@ static bool finish_column(const struct table_builder *b, size_t index, struct ta
     type_values(c, index <= TABLE_LABEL, plain);
     freelocale(plain);
     for (size_t row = 0; row < t->rows_len; row++) {
+        const struct table_value *v = table_cell(t, row, index);
         c->filled += c->cells[row] > 0;
-        c->unread += !t->is_total[row] && table_cell(t, row, index)->is_unread;
-        c->guessed += !t->is_total[row] && table_cell(t, row, index)->is_guessed;
+        c->unread += !t->is_total[row] && v->is_unread;
+        c->guessed += !t->is_total[row] && v->is_guessed && !v->is_unread;
     }
     return true;
 }

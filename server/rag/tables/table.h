@@ -112,6 +112,27 @@ static inline const struct table_value *table_cell(const struct table *t, size_t
     return &t->columns[column].values[t->columns[column].cells[row]];
 }
 
+/* Tells whether the reader may have given the value to rows whose cells are just empty. */
+static inline bool table_is_filled_down(const struct typed_column *c, const struct table_value *v)
+{
+    return v->is_guessed && !v->is_unread && (v->type == CELL_TEXT || c->role == COLUMN_IDENTIFIER);
+}
+
+/* What to say of a cell on which a result cannot rely. */
+static inline const char *table_doubt(const struct table_value *v)
+{
+    if (v->is_unread) {
+        return v->is_guessed ? "is merged over rows, and counts only in the first"
+                             : "could not be read";
+    }
+    return v->is_guessed && v->type == CELL_TEXT ? "may not be meant for the empty cells below it"
+                                                 : "is ambiguous";
+}
+
+/* What to say of a guessed table. The blocks do not tell which reason holds. */
+#define TABLE_GUESS \
+    "the table has a guessed head, hidden or unread rows, or a row longer than its head"
+
 /* Returns whether no value stands in two rows of the column. */
 static inline bool table_is_unique(const struct table *t, size_t column)
 {

@@ -155,6 +155,59 @@ static void test_a_table_in_a_frame_stays_a_table(void **state)
     check_zip("t.docx", files, "Before\n{t n}\n#Item|Fee\nTea|<4>\nBehind", "Item: Tea | Fee: 4");
 }
 
+#define ROW(attributes, name, cell) \
+    "<row" attributes "><c t='str'><v>" name "</v></c><c>" cell "</c></row>"
+#define ROWS(more)                                                                             \
+    "<worksheet " EXCEL "><sheetData>" ROW("", "a", "<v>b</v>") ROW("", "p", "<v>90</v>") more \
+        "</sheetData>"
+
+static void test_what_is_guessed_or_left_out_is_marked(void **state)
+{
+    (void)state;
+    static const char *const sheets[][2] = {
+        { ROWS(ROW("", "q", "")) "<mergeCell ref='B2:B3'/></worksheet>", "p|<90>\nq|?90" },
+        { ROWS(ROW(" hidden='1'", "q", "<v>5</v>")) "</worksheet>", "\n?{t n}" },
+        { ROWS("<row hidden='1'/>") "</worksheet>", "\n{t n}" },
+        { ROWS(ROW("", "q", "<f>5</f>") ROW("", "r", "<v>7</v>")
+                   ROW("", "Total", "<f>6</f>")) "</worksheet>",
+          "\n{t n}\n#a|b\np|<90>\nq|#FORMULA?\nr|<7>\n=Total" },
+    };
+    for (size_t i = 0; i < sizeof(sheets) / sizeof(*sheets); i++) {
+        const struct zip_file files[] = {
+            { "_rels/.rels", LINKS(LINK("a", "officeDocument", "xl/workbook.xml")) },
+            { "xl/_rels/workbook.xml.rels", LINKS(LINK("w", "worksheet", "a.xml")) },
+            { "xl/workbook.xml", "<workbook " EXCEL "><sheet name='Sheet1' r:id='w'/></workbook>" },
+            { "xl/a.xml", sheets[i][0] },
+            { NULL, NULL },
+        };
+        check_zip("t.xlsx", files, sheets[i][1], "");
+    }
+    const struct zip_file word[] = {
+        { "_rels/.rels", LINKS(LINK("a", "officeDocument", "word/document.xml")) },
+        { "word/document.xml",
+          "<document "
+          "xmlns='http://schemas.openxmlformats.org/wordprocessingml/2006/main'><body><tbl>" TR("a",
+                                                                                                "b")
+              TR("p", "90") "<tr><tc>" P(
+                  "q") "</tc><tc><tcPr><vMerge/></tcPr></tc></tr></tbl></body></document>" },
+        { NULL, NULL },
+    };
+    check_zip("t.docx", word, "p|<90>\nq|?90", "a: q | b: 90");
+    const struct zip_file open[] = {
+        { "mimetype", "application/vnd.oasis.opendocument.spreadsheet" },
+        { "content.xml",
+          "<table xmlns='" URN "table:1.0' xmlns:t='" URN "table:1.0' t:name='Sheet1'>"
+          "<table-row><table-cell>p</table-cell>"
+          "<table-cell t:number-rows-spanned='2'>90</table-cell></table-row>"
+          "<table-row><table-cell>q</table-cell><covered-table-cell/></table-row>"
+          "<table-row><table-cell>r</table-cell><table-cell t:formula='5'/></table-row></table>" },
+        { NULL, NULL },
+    };
+    check_zip("t.ods", open, "p|<90>\nq|?90\nr|#FORMULA?", "");
+    check_file("t.csv", SLICE_LIT("a,b,c\np,x,100\nq,y,1,250\nr,z,310\n"), "?{t t n n}", "");
+    check_file("t.csv", SLICE_LIT("Fees\n\na,b\np,100,\nq,250,\n"), "\n{t n}", "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -162,6 +215,7 @@ int main(void)
         cmocka_unit_test(test_opendocument_cells_keep_what_they_hold),
         cmocka_unit_test(test_what_stands_around_a_table_is_no_row),
         cmocka_unit_test(test_a_table_in_a_frame_stays_a_table),
+        cmocka_unit_test(test_what_is_guessed_or_left_out_is_marked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
