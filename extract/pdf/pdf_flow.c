@@ -159,10 +159,11 @@ static bool is_body_text(const struct pdf_flow *f, struct slice text)
     const bool is_long = shown_text_count_words(text) > 2 * LABEL_WORDS_MAX;
     return (pdf_text__find_marker(text, &is_number) > 0 && !is_number) ||
            pdf_text__is_choice(text) || f->last.is_sum || f->last.is_pasted || is_field ||
-           pdf_text__is_remark(text) || is_sentence_end ||
+           pdf_text__is_remark(text) || is_sentence_end || (f->last.is_tabular && !f->is_larger) ||
            (pdf_text__is_prose(text) &&
             (is_sentence(text) || (is_long && line_ends_with_any(text, ",;:")))) ||
-           ((is_value || is_address) && f->last.size < TITLE_SIZE_MIN * f->text_size);
+           ((is_value || is_address || f->is_attached) &&
+            f->last.size < TITLE_SIZE_MIN * f->text_size);
 }
 
 static unsigned heading_level(struct pdf_flow *f, struct slice text)
@@ -623,6 +624,15 @@ static void add_box(struct pdf_flow *f, const struct pdf_line *line)
     buf_append(&f->boxes, &box, sizeof(box));
 }
 
+/* Tells whether the line stands right under a short label. A heading has room above it. */
+static bool is_under_label(const struct pdf_flow *f, const struct pdf_line *line)
+{
+    const struct pdf_line *last = &f->last;
+    return f->lines > 0 && f->label_len == f->text.len && line->y > last->y &&
+           line->y - last->y < NEXT_LINE * line->size && fabsf(line->x0 - last->x0) < 1 &&
+           last->x1 - last->x0 < NARROW * line->size;
+}
+
 void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
 {
     struct pdf_line line = *next;
@@ -633,6 +643,7 @@ void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
                               line.y - f->last.y < PITCH_MAX * line.size;
     const bool is_bound = ends_address || is_next_term(f, &line);
     line.advance = is_bound ? f->last.advance : code_advance(f, &line);
+    const bool is_attached = is_under_label(f, &line);
     if (f->lines > 0 && !is_bound && (!belongs_to_block(f, &line) || parts_definition(f, &line))) {
         close_block(f);
     }
@@ -642,6 +653,7 @@ void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
         f->text_page = f->page->number;
         f->marker_len = line.advance > 0 ? 0 : pdf_text__find_marker(line.text, &is_number);
         f->item_x = line.x0;
+        f->is_attached = is_attached && f->heading_level == 0;
         f->label_len = is_labelled(&line) ? line.label_len : 0;
         const bool is_value = f->last.label_len > 0 && line.size == f->last.size &&
                               fabsf(line.y - f->last.y) < NEXT_LINE * line.size;

@@ -34,6 +34,7 @@ struct pdf_line {
     size_t label_len;   /* bytes of a label at its beginning, with the colon; 0: it has none */
     bool is_sum;        /* It is a label and an amount. */
     bool is_pasted;     /* see struct pdf_word */
+    bool is_tabular;    /* It stands like the head of a table. */
     bool is_bold;
     bool is_right_to_left;
 };
@@ -69,6 +70,7 @@ struct pdf_flow {
     size_t lines;       /* 0: there is none */
     bool is_bold;       /* all of them */
     bool is_larger;     /* than the text of its page */
+    bool is_attached;   /* It stands right under a label, as an address does. */
     size_t label_len;   /* of its first line, if that is a labelled value */
     bool may_be_terms;  /* Its lines are short, and begin below one another. */
     bool may_define;    /* Its lines are indented below `term`. */

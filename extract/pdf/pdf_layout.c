@@ -12,6 +12,8 @@
 #define SMALL 0.93f /* of the text's size: a footnote */
 #define NOTE_PIECES_MAX 2
 #define FIELD_GAP 6.0f /* sizes */
+#define HEAD_ROWS_MAX 6
+#define HEAD_DISTANCE 3.0f /* sizes from one row of a table's head to the next */
 #define STAMP_ROWS_MAX \
     PDF_MARGIN_ROWS_MAX /* turned text of more rows is no header, stamp or label */
 
@@ -51,9 +53,46 @@ static float line_size(const struct pdf_row *row, float text_size)
     return fmaxf(usual.value, fminf(largest, text_size));
 }
 
+/* Returns the table that begins closely under the first row, or NULL. `next` follows the rows. */
+static const struct pdf_table *table_below(const struct pdf_row *rows, size_t len,
+                                           const struct pdf_table *next)
+{
+    const float near = HEAD_DISTANCE * rows->pieces->size;
+    size_t end = 1;
+    while (end < len && end < HEAD_ROWS_MAX && rows[end].pieces->table == NULL &&
+           rows[end].y - rows[end - 1].y < near) {
+        end++;
+    }
+    const struct pdf_table *t = end < len ? rows[end].pieces->table : next;
+    return t == NULL || t->is_addresses || t->box.y0 - rows[end - 1].y > near ? NULL : t;
+}
+
+/* Tells whether the row stands in columns, or over the values of the table `t`, which may be NULL.
+ * A heading shares an edge or its centre with what it heads, or stands in the top corner. */
+static bool is_tabular(const struct pdf_row *row, struct pdf_box column, const struct pdf_table *t)
+{
+    const struct pdf_box box = pdf_rows__box(row, 1);
+    const float size = row->pieces->size;
+    const float indent = row->pieces->is_right_to_left ? column.x1 - box.x1 : box.x0 - column.x0;
+    size_t gaps = 0;
+    for (size_t i = 1; i < row->len; i++) {
+        gaps += row->pieces[i].x0 - row->pieces[i - 1].x1 > 2 * size;
+    }
+    if (t == NULL || indent < FIELD_GAP * size) {
+        return gaps > 1; /* One gap may follow the number of a heading. */
+    }
+    const float middle = (box.x0 + box.x1) / 2;
+    const bool is_centered = fabsf(middle - (column.x0 + column.x1) / 2) < 2 * size ||
+                             fabsf(middle - (t->box.x0 + t->box.x1) / 2) < 2 * size;
+    const bool is_in_corner = box.y0 < column.y0 + size && box.x1 > column.x1 - size;
+    const bool tops_column = t->box.y0 - box.y1 < size / 2 &&
+                             (box.x1 - box.x0) * (float)t->columns < t->box.x1 - t->box.x0;
+    return gaps > 0 || (box.x0 > t->spans[0].x1 && (tops_column || !(is_centered || is_in_corner)));
+}
+
 /* The pieces of a row as one line; code keeps the width of its blanks. */
 static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row, float left,
-                                 float right)
+                                 float right, bool is_like_cell)
 {
     struct pdf_box all = pdf_rows__box(row, 1);
     const struct pdf_piece *first = &row->pieces[0];
@@ -91,6 +130,7 @@ static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row
     line.label_len = pdf_segment__label(line.text);
     line.is_sum = pdf_segment__is_sum(row) && !line.is_right_to_left;
     line.label_len = line.is_sum ? first->text.len : line.label_len;
+    line.is_tabular = is_like_cell;
     line.is_pasted = first->words->is_pasted;
     line.is_bold = 4 * bold > 3 * text.len; /* the number before a heading may not be */
     if (l->is_aside) {
@@ -116,20 +156,22 @@ static bool begins_field(const struct pdf_row *row, size_t at)
 
 /* Reads rows that have no columns and no aligned table. */
 static enum shoal_err read_lines(struct pdf_layout *l, const struct pdf_row *rows, size_t len,
-                                 struct pdf_box column)
+                                 struct pdf_box column, const struct pdf_table *next)
 {
     size_t block_end = 0;
     float block_right = 0;
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
         find_right(rows, len, i, column, &block_end, &block_right);
+        const bool is_like_cell = is_tabular(&rows[i], column,
+                                             table_below(rows + i, len - i, next));
         for (size_t k = 0; k < rows[i].len && rc == SHOAL_OK;) {
             struct pdf_row text = { .pieces = rows[i].pieces + k, .y = rows[i].y };
             while (k + text.len < rows[i].len && text.pieces[text.len].table == NULL &&
                    (text.len == 0 || !begins_field(&rows[i], k + text.len))) {
                 text.len++;
             }
-            rc = text.len > 0 ? write_line(l, &text, column.x0, block_right)
+            rc = text.len > 0 ? write_line(l, &text, column.x0, block_right, is_like_cell)
                               : pdf_table_writer__write(&l->tables, l->flow, text.pieces->table);
             k += text.len > 0 ? text.len : 1;
         }
@@ -181,7 +223,7 @@ static enum shoal_err read_column(struct pdf_layout *l, const struct pdf_row *ro
         if (found.table == NULL && depth == DEPTH_MAX) {
             found.begin = found.end;
         }
-        rc = rc == SHOAL_OK ? read_lines(l, rows, found.begin, column) : rc;
+        rc = rc == SHOAL_OK ? read_lines(l, rows, found.begin, column, found.table) : rc;
         if (rc == SHOAL_OK && found.begin < found.end) {
             rc = found.table != NULL ? pdf_table_writer__write(&l->tables, l->flow, found.table)
                                      : read_sides(l, rows, &found.sides, depth);

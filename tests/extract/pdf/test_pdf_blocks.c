@@ -135,6 +135,24 @@ static void test_larger_type_alone_makes_no_heading(void **state)
           0, "<p>Ann Lee</p>");
 }
 
+#define FIGURES \
+    T(50, 590, "Bicycles") T(400, 590, "1,200") T(500, 590, "1,100") \
+    T(50, 578, "Helmets") T(400, 578, "2,300") T(500, 578, "2,100") \
+    T(50, 566, "Repairs") T(400, 566, "3,400") T(500, 566, "3,100")
+
+static void test_the_place_of_a_line_tells_whether_it_is_a_heading(void **state)
+{
+    (void)state;
+    CHECK(PROSE(10, 780) BOLD(430, 626, "Whole year") FIGURES, 0, "<p>Whole year</p>");
+    CHECK(PROSE(10, 780) BOLD(50, 626, "Whole year") FIGURES, 1, "Whole year</h");
+    CHECK(PROSE(10, 780) BOLD(260, 626, "Whole year") FIGURES, 1, "Whole year</h");
+    CHECK(BOLD(485, 626, "Annex B") FIGURES PROSE(10, 500), 1, "Annex B</h");
+    CHECK(PROSE(10, 780) BOLD(50, 626, "Name") BOLD(200, 626, "Title") BOLD(300, 626, "Date"),
+          0, "Name Title Date");
+    CHECK(PROSE(10, 780) BOLD(50, 626, "Part 1") BOLD(150, 626, "Sales"), 1, "Part 1 Sales</h");
+    CHECK(PROSE(10, 780) T(50, 626, "Bill to:") TEXT_IN(B, 12, 50, 612, "(Ann Lee)"), 0, "Ann Lee");
+}
+
 static void test_an_attached_file_is_read(void **state)
 {
     (void)state;
@@ -227,6 +245,7 @@ int main(void)
         cmocka_unit_test(test_a_sign_behind_an_amount_ends_its_cell),
         cmocka_unit_test(test_labelled_values_on_one_line_are_apart),
         cmocka_unit_test(test_cells_that_disagree_warn),
+        cmocka_unit_test(test_the_place_of_a_line_tells_whether_it_is_a_heading),
         cmocka_unit_test(test_an_attached_file_is_read),
         cmocka_unit_test(test_every_word_of_any_layout_is_in_a_block),
     };
