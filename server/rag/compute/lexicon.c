@@ -358,6 +358,7 @@ static const char *const answer_words[ANSWER_WORDS][LEXICON_LANGUAGES] = {
     [SAY_IS_NOT] = { " is not ", " nicht ", " n'est pas ", " no es " },
     [SAY_AND] = { " and ", " und ", " et ", " y " },
     [SAY_OR] = { " or ", " oder ", " ou ", " o " },
+    [SAY_IN_MONTH] = { "in month ", "im Monat ", "au mois ", "del mes " },
     [SAY_CHANGE] = { "change of ", "Änderung von ", "variation de ", "cambio de " },
     [SAY_CELLS] = { "values in ", "Werte in ", "valeurs dans ", "valores en " },
     [SAY_VALUE] = { "the value", "Wert", "la valeur", "el valor" },

@@ -153,6 +153,7 @@ enum answer_word {
     SAY_IS_NOT,
     SAY_AND,
     SAY_OR,
+    SAY_IN_MONTH,
     SAY_CHANGE,
     SAY_CELLS,
     SAY_VALUE,

@@ -240,7 +240,8 @@ static void put_condition(const struct answer_writer *w, const struct table_cond
         if (c->test == TEST_DURING) {
             put_period(w, c->values[i], c->values[i + 1]);
         } else if (c->test == TEST_MONTH) {
-            (void)buf_printf(w->text, "*-%02u", (unsigned)c->values[i]);
+            put(w, i == 0 ? lexicon_say(w->language, SAY_IN_MONTH) : "");
+            (void)buf_printf(w->text, "%u", (unsigned)c->values[i]);
         } else {
             (void)buf_append_slice(w->text, c->values[i] == 0 ? SLICE_LIT("–")
                                                               : column->values[c->values[i]].text);

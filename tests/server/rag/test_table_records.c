@@ -173,7 +173,8 @@ static void test_a_share_is_one_of_the_whole_that_is_named(void **state)
           "Number of rows where Amount is > 100 and Status is paid / number of rows where Amount "
           "is > 100: 1 / 2 = 50%" },
         { "What percentage of the orders in March are open?",
-          "Number of rows where Day is *-03 and Status is open / number of rows where Day is *-03: "
+          "Number of rows where Day is in month 3 and Status is open / number of rows where Day is "
+          "in month 3: "
           "1 / 2 = 50%" },
         { "What percentage of orders are paid and over 100?",
           "Number of rows where Amount is > 100 and Status is paid / number of rows: 1 / 5 = 20%" },

@@ -46,11 +46,11 @@ static void test_an_empty_cell_meets_a_negation(void **state)
                                "Invoice: 3 | Client: Oak | Paid on: 2026-04-02 | Fee: 2";
     static const struct table_case cases[] = {
         { "How many invoices were not paid in March?",
-          "Number of rows where Paid on is not *-03: 2 (2, 3)" },
+          "Number of rows where Paid on is not in month 3: 2 (2, 3)" },
         { "How many invoices were not paid in March 2026?",
           "Number of rows where Paid on is not 2026-03: 2 (2, 3)" },
         { "How many invoices were paid in Q1?",
-          "Number of rows where Paid on is *-01 or *-02 or *-03: 1 (1)" },
+          "Number of rows where Paid on is in month 1 or 2 or 3: 1 (1)" },
         { "How many invoices have a fee not over 5?",
           "Number of rows where Fee is not > 5: 2 (2, 3)" },
     };
@@ -123,9 +123,9 @@ static void test_a_month_and_a_year_make_one_date(void **state)
     static const struct table_case cases[] = {
         { "Total revenue in July 2024", "Sum of Revenue where Year is 2024-07: 11 + 26 = 37" },
         { "Total revenue between January and March",
-          "Sum of Revenue where Month is *-01 or *-02 or *-03: 30 + 5 = 35" },
+          "Sum of Revenue where Month is in month 1 or 2 or 3: 30 + 5 = 35" },
         { "Total revenue in Q1",
-          "Sum of Revenue where Month is *-01 or *-02 or *-03: 30 + 5 = 35" },
+          "Sum of Revenue where Month is in month 1 or 2 or 3: 30 + 5 = 35" },
     };
     CHECK(rows, cases);
 }
