@@ -26,8 +26,8 @@ struct input_cell {
     struct slice text; /* as it is shown: any bytes, with a newline where the author broke a line */
     /* What the file stores, as in struct document_cell. CELL_TEXT: it stores only the text. An
      * empty unit is read from the text. */
-    enum cell_type type;
     struct slice value, unit;
+    enum cell_type type;
     uint16_t more_columns; /* that it spans. The row has no cells for them. */
     uint16_t more_rows;    /* that it spans. These rows have no cell for it, as in HTML. */
     bool is_merged;  /* It is the rest of the cell on its left, and its own text is ignored. */

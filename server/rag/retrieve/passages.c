@@ -76,7 +76,8 @@ struct slice passage_own_title(struct slice title, struct slice document)
     const char *slash = document.len == 0 ? NULL : memrchr(document.data, '/', document.len);
     const struct slice file = line_from(document,
                                         slash == NULL ? 0 : (size_t)(slash + 1 - document.data));
-    return slice_equal(title, file) ? SLICE_LIT("") : title;
+    const bool is_file = slash != NULL || word_index_without_extension(file).len < file.len;
+    return is_file && slice_equal(title, file) ? SLICE_LIT("") : title;
 }
 
 enum shoal_err passage_set_place(struct passage *p, struct arena *arena)

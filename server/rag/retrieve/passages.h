@@ -147,7 +147,8 @@ extern const struct json_type passages_type;
 extern const struct json_type passages_timings_type; /* the times of a struct passages */
 extern const struct json_type passages_ms_type;      /* nanoseconds, written as milliseconds */
 
-/* Returns the title, or nothing if it is only the name of the document's file. */
+/* Returns the title, or nothing if it is only the name of the document's file. An id without a
+ * folder or an ending names no file. */
 struct slice passage_own_title(struct slice title, struct slice document);
 /* Makes p->place of its document and its title. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err passage_set_place(struct passage *p, struct arena *arena);

@@ -17,7 +17,7 @@ const struct slice word_index_fields[WORD_INDEX_FIELDS] = {
 
 #define EXTENSION_BYTES_MAX 5
 
-static struct slice without_extension(struct slice id)
+struct slice word_index_without_extension(struct slice id)
 {
     for (size_t at = id.len; at-- > 1 && id.len - at <= EXTENSION_BYTES_MAX + 1;) {
         if (id.data[at] == '.') {
@@ -35,7 +35,7 @@ static bool is_separator(char c)
 
 struct slice word_index_path(struct slice document, char room[WORD_INDEX_PATH_MAX])
 {
-    const struct slice path = without_extension(document);
+    const struct slice path = word_index_without_extension(document);
     size_t at = path.len > WORD_INDEX_PATH_MAX ? path.len - WORD_INDEX_PATH_MAX : 0;
     size_t len = 0;
     while (at > 0 && at < path.len && !is_separator(path.data[at - 1])) {
