@@ -239,8 +239,9 @@ bool planner__read_periods(struct query_planner *p, bool joins_ranges)
         }
         p->periods_len -= !is_needed;
     }
-    /* "For the 3 years" means all that the table has. */
-    for (size_t i = 0; i + 1 < p->question->len && p->periods_len == 0; i++) {
+    /* A sum or an average "for the 3 years" is over all that the table has. */
+    const bool takes_all = planner__has(p, ROLE_SUM) || planner__has(p, ROLE_AVERAGE);
+    for (size_t i = 0; takes_all && i + 1 < p->question->len && p->periods_len == 0; i++) {
         const struct word_token *t = &p->question->tokens[i];
         const size_t place = lexicon_place(p->question->language, LIST_NUMBERS, token_slice(t));
         const size_t count = place > 0                     ? place + 1

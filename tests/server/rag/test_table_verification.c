@@ -38,6 +38,15 @@ static void test_long_numbers_are_read_and_rounding_is_told(void **state)
     check_guess(rows, "Total debt", "numbers of this size are rounded");
 }
 
+static void test_a_number_of_years_is_not_passed_over(void **state)
+{
+    (void)state;
+    static const char rows[] = "Leases | Total: $19 | 2020: $4 | 2021: $7 | 2022: $8\n"
+                               "Loans | Total: 65 | 2020: 27 | 2021: 30 | 2022: 8";
+    check_guess(rows, "What is the value of leases in 3 years?",
+                "the query leaves out a word of the question");
+}
+
 static void test_an_empty_cell_meets_a_negation(void **state)
 {
     (void)state;
@@ -237,6 +246,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_money_is_decimal),
         cmocka_unit_test(test_long_numbers_are_read_and_rounding_is_told),
+        cmocka_unit_test(test_a_number_of_years_is_not_passed_over),
         cmocka_unit_test(test_an_empty_cell_meets_a_negation),
         cmocka_unit_test(test_an_unread_cell_matters_only_where_it_is_needed),
         cmocka_unit_test(test_a_date_must_be_sure_and_as_fine_as_the_period),
