@@ -371,7 +371,7 @@ static const char *name_fields(struct slice text, const struct date_field *f, co
 bool date_parse(struct slice text, enum date_order order, struct date *out)
 {
     struct date_field f[FIELDS_MAX] = { { 0 } };
-    char shape[FIELDS_MAX + 1];
+    char shape[FIELDS_MAX + 1] = { 0 };
     if (!next_field(text, 0, f) || f->begin > 0 ||
         (is_weekday(text, f) && !next_field(text, f->end, f)) ||
         (f->kind == FIELD_OTHER && f->value == 0)) {

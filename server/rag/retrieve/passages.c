@@ -171,7 +171,8 @@ enum shoal_err passage_set_parts(struct passage *p, struct arena *arena)
     enum shoal_err rc = passage_blocks(&head, &scratch, &d);
     rc = rc == SHOAL_OK ? parts_of(&d, PASSAGE_PARTS_MAX, arena, &p->parts) : rc;
     /* A guessed block may reach from the context into the passage's own text. */
-    for (size_t i = 0; i < p->parts.len && p->parts.list[i].begin < p->context.len; i++) {
+    for (size_t i = 0;
+         rc == SHOAL_OK && i < p->parts.len && p->parts.list[i].begin < p->context.len; i++) {
         p->parts.list[i].is_repeated = true;
     }
     arena_release(&scratch);

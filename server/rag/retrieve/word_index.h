@@ -24,7 +24,7 @@ extern const struct slice word_index_fields[WORD_INDEX_FIELDS];
  * and returns them. A longer id than the room gives its last words. */
 struct slice word_index_path(struct slice document, char room[WORD_INDEX_PATH_MAX]);
 /* Returns "notes/plan" of "notes/plan.md". */
-struct slice word_index_without_extension(struct slice path);
+struct slice word_index_without_extension(struct slice id);
 
 /* Returns a definition as Qdrant's API shows it. Its clients refuse a member that they do not know,
  * so that of these indexes lacks "variants". */
