@@ -41,7 +41,10 @@ static void append_tag(struct slice tag, struct buf *out)
         buf_append_slice(out, tag);
         return;
     }
-    const struct slice name = slice_make(tag.data + 1, strcspn(tag.data + 1, " \t\r\n/>"));
+    struct slice name = slice_make(tag.data + 1, 0);
+    while (strchr(" \t\r\n/>", name.data[name.len]) == NULL) {
+        name.len++;
+    }
     buf_printf(out, "%.*s>", (int)tag.len - 2, tag.data);
     if (!WORD_IS_AMONG(name, voids)) {
         buf_printf(out, "</%.*s>", (int)name.len, name.data);

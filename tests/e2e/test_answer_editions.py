@@ -21,7 +21,8 @@ def ask_of(server, request):
 
     def call(files, question, **more):
         path = "/v1/collections/" + re.sub(r"\W", "_", request.node.name)[-60:]
-        documents = [{"id": k, "text": v, "type": "text/markdown", **more} for k, v in files.items()]
+        documents = [{"id": k, "text": v, "type": "text/markdown", **more}
+                     for k, v in files.items()]
         server.call("PUT", path, {})
         server.ok("PUT", f"{path}/documents", {"documents": documents}, timeout=scaled(60))
         return server.ok("POST", f"{path}/ask", {"question": question}, timeout=scaled(60))

@@ -101,15 +101,17 @@ static inline void check(struct slice text, const struct table_case *cases, size
 /* Checks an answer that is given, but not verified. */
 static inline void check_draft(const char *text, const char *question, const char *answer)
 {
-    const struct table_answer a = answer_of(text, question);
+    const struct table_context context = { .prose = SLICE_LIT("") };
     struct arena arena;
     struct table table;
     struct question_terms terms;
+    struct table_answer a;
     struct table_wording w = { .sources_len = 0 };
-    assert_true(a.confidence >= calibration.fitted.answer_min);
-    assert_true(a.confidence < calibration.fitted.verified_min);
     read_table(slice_from_str(text), &arena, &table);
     assert_true(terms_read(slice_from_str(question), &terms));
+    assert_int_equal(table_answer_find(&table, &terms, &context, &a, NULL), SHOAL_OK);
+    assert_true(a.confidence >= calibration.fitted.answer_min);
+    assert_true(a.confidence < calibration.fitted.verified_min);
     buf_init(&w.text, 1u << 20);
     table_wording_put(&table, &a.query, &a.result, terms.language, &w);
     table_wording_put_notes(&table, &a, &terms, &w.text);
