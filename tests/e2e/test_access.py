@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from shoald import BIN, Shoald, processes, scaled
+from shoald import BIN, Shoald, processes, scaled, until
 
 from wire import KINDS, Requester, frame
 
@@ -290,6 +290,13 @@ def test_every_gateway_tells_who_uses_what(cluster: list[Shoald]) -> None:
     key = key_of(cluster[0], "lea", limits="r=requests:10/h; d=requests:50/day; t=tokens:9/h")
     for _ in range(3):
         assert ask(cluster[0], key, "GET", "/collections")[0] == 200
+
+    def has_settled() -> bool:
+        """For a moment a gateway may hold two leases."""
+        uses = cluster[0].ok("GET", "/v1/tenants/lea/limits", headers=OPERATOR)
+        return all(use["remaining"] >= 6 for use in uses)
+
+    until(has_settled, cluster)
     for server in cluster:
         uses = server.ok("GET", "/v1/tenants/lea/limits", headers=OPERATOR)
         left = {(use["who"], use["limit"]["name"]): use["remaining"] for use in uses}

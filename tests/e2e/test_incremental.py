@@ -92,7 +92,7 @@ def test_a_replica_behind_the_log_fetches_what_it_lacks(tmp_path):
         fill(first, shard_number=1, replication_factor=3)
         first.ok("POST", "/v1/collections/c/verify")  # All replicas have caught up.
         away.keep_ports()
-        for edition in range(1, 6):  # A log is cut when there is time for it.
+        for edition in range(1, 30):  # A log is cut when there is time for it.
             away.kill()
             for _ in range(4):
                 write(first, range(1001, 1101, 2), edition)
