@@ -22,7 +22,7 @@ static void test_yaml(void **state)
     check("---\ntitle: Harbour rules\nauthor: Ada\ndate: 2024-03-05\ndraft: false\n---\n\n# "
           "Other\n\nx",
           "Harbour rules", "{\"author\":\"Ada\",\"date\":\"2024-03-05\",\"draft\":false}",
-          "author: Ada\n\ndate: 2024-03-05\n\ndraft: false\n\nOther\n\nx");
+          "author: Ada\n\ndate: 2024-03-05\n\nOther\n\nx");
     check("---\r\ntitle: Larch: a manual # yes\r\ntags:\r\n- one\r\n- \"two\"\r\n...\r\nx",
           "Larch: a manual", "{\"tags\":[\"one\",\"two\"]}", "tags: one, two\n\nx");
     check("---\ntitle: \"A \\\"q\\\" \\u00e9\"\ntags: [a,\n  'b c']\nsummary: >-\n  long\n  "
@@ -45,7 +45,7 @@ static void test_properties_keep_their_types(void **state)
           "Plan",
           "{\"due date\":\"2025-03-04\",\"cost\":-1.50,\"zip\":\"007\",\"id\":\"7\",\"paid\":true,"
           "\"none\":null,\"by\":\"[[Ada]]\",\"size\":{\"w\":1,\"h\":[2,3]},\"url\":\"/a/b\"}",
-          "due date: 2025-03-04\n\ncost: -1.50\n\nzip: 007\n\nid: 7\n\npaid: True\n\nby: Ada\n\n"
+          "due date: 2025-03-04\n\nzip: 007\n\nid: 7\n\nby: Ada\n\n"
           "size: w 1, h 2, 3\n\nPlan");
     check("---\na: 1\nstray words\na: 2\n---\n", "", "{\"a\":1,\"properties_left_out\":1}",
           "a: 1\n\nstray words\n\na: 2");
@@ -60,7 +60,7 @@ static void test_toml(void **state)
           "Bakery",
           "{\"date\":\"2024-01-01\",\"tags\":[\"a\"],\"weight\":20,"
           "\"extra\":{\"author\":\"nobody\"}}",
-          "weight: 20\n\ndate: 2024-01-01\n\ntags: a\n\nextra: author nobody\n\nx");
+          "date: 2024-01-01\n\ntags: a\n\nextra: author nobody\n\nx");
     check("+++\ndescription = \"\"\"\nlong\ntext\"\"\"\ntitle = 'T'\n+++\nx", "T",
           "{\"description\":\"long text\"}", "description: long text\n\nx");
 }

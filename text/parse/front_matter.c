@@ -15,6 +15,7 @@
 
 struct front_matter_reader {
     struct block_writer *out;
+    bool has_body; /* Without one, the properties make the only passage. */
     bool is_toml;
     struct slice counted; /* the source up to the last property */
     uint32_t line;        /* of that property */
@@ -276,7 +277,11 @@ static void put_property(struct front_matter_reader *r, struct slice key, struct
     r->scalar.len = 0;
     clean_line(key, &r->scalar);
     metadata__property(&r->out->metadata, buf_slice(&r->scalar), buf_slice(&r->json));
-    if (words.len > 0) {
+    /* A flag or a number is for filters, and is text only if the metadata may lack it. */
+    const bool is_setting = r->has_body && key.len > 0 && r->json.len > 0 &&
+                            r->out->metadata.properties_left_out == 0 &&
+                            strchr("\"[{", r->json.data[0]) == NULL;
+    if (words.len > 0 && !is_setting) {
         const struct written_paragraph p = { .name = buf_slice(&r->scalar),
                                              .text = words,
                                              .place = { .line = r->line } };
@@ -337,6 +342,7 @@ struct slice front_matter__take(struct slice source, struct block_writer *o)
     for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
         buf_init(bufs[i], WRITTEN_BYTES_MAX);
     }
+    r.has_body = !line_is_blank(lines.rest);
     put_properties(&r, text);
     for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
         o->failed = o->failed != SHOAL_OK ? o->failed : bufs[i]->failed;
