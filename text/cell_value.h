@@ -27,8 +27,8 @@ struct cell_reader {
     struct buf scratch;  /* Errors stay in it. */
 };
 
-/* Types the cell, and adds what it shows to the notation. Of a cell that has a type it only reads
- * the unit, and brings a number into the form of struct document_cell. */
+/* Types the cell, and adds what it shows to the notation. A cell that has a type only gets
+ * its unit, and its number in the form of struct document_cell. */
 void cell_value__read(struct cell_reader *r, struct document_cell *cell, struct notation *column);
 /* Adds what a column shows to the notation of its table. */
 void cell_value__pool(const struct notation *column, struct slice name, struct notation *table);

@@ -1,7 +1,7 @@
 /* Decimal: sums without the errors of binary fractions, so that 10.10 + 20.20 equals 30.30.
  *
- * A sum is exact while it stays below 10^20 and its terms have at most 18 decimals. What does not
- * fit is added in floating point.
+ * A sum is exact while it stays below 10^20 and its terms have at most 18 decimals. Other terms
+ * are added in floating point.
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_TEXT_DECIMAL_H

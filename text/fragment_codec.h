@@ -2,7 +2,7 @@
  *
  * A number is written as in source maps: five bits in each character, the lowest first, and the
  * sixth bit says that more follow. A step is a number with its sign in the lowest bit. A string is
- * its length and its bytes. What stands in brackets is there only if a flag says so.
+ * its length and its bytes. A field in brackets is there only if a flag says so.
  *
  *     fragment  version, checksum of the passage's own text, blocks
  *     document  version, title, metadata, text, boxes, marks, blocks
@@ -82,7 +82,7 @@ void fragment__decoder_init(struct block_decoder *d, struct slice text);
 void fragment__decoder_release(struct block_decoder *d);
 /* Tells whether it has blocks of this version, and the text that they were made for. */
 bool fragment__is_intact(const struct fragment *f);
-/* Adds the blocks of an intact fragment that begins at f->at. What is wrong sets d->is_bad. */
+/* Adds the blocks of an intact fragment that begins at f->at. Invalid input sets d->is_bad. */
 void fragment__decode(struct block_decoder *d, const struct fragment *f);
 /* Releases the decoder. SHOAL_EPARSE if it is bad; SHOAL_ENOMEM, SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err fragment__decoder_finish(struct block_decoder *d,

@@ -96,7 +96,7 @@ static bool is_number(struct slice text)
     return number_parse(text, DECIMAL_UNKNOWN, &n) || number_is_nil(text);
 }
 
-/* Takes the first cell off a row. What stands before its colon is its label. */
+/* Takes the first cell off a row. The text before its colon is its label. */
 static struct document_cell take_cell(struct slice *rest)
 {
     const bool is_empty = line_begins(*rest, "| ");

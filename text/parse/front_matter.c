@@ -1,6 +1,6 @@
 /* People write what no parser of YAML accepts ("title: Larch: a manual"), so this reads entries and
  * not the language. An entry is a line with a key or a dash, and the lines indented below it. Its
- * value is a scalar, a list or an object in brackets, or entries again. What has no key is text.
+ * value is a scalar, a list or an object in brackets, or entries again. A keyless line is text.
  *
  * Each property is written twice in one pass: as JSON with its types, and as words. */
 #include "text/parse/front_matter.h"
