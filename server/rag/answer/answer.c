@@ -26,6 +26,10 @@ static void write_from_one(struct json_writer *w, const void *index)
 static const struct json_type from_one_type = { .schema = "{\"type\":\"integer\",\"minimum\":1}",
                                                 .write = write_from_one };
 
+static const char *const mark_words[] = { "supported", "calculated", "unsupported", "contradicted",
+                                          NULL };
+static const struct json_type mark_type = { JSON_WORD_TYPE(mark_words) };
+
 static const struct json_key sentence_keys[] = {
     { JSON_OUT("text", struct answer_sentence, text), .description = "The sentence." },
     { JSON_OUT_AS("passage", struct answer_sentence, citation, from_one_type),
@@ -36,6 +40,10 @@ static const struct json_key sentence_keys[] = {
       .description = "The confidence that the passage bears it out, from 0 to 1." },
     { JSON_OUT("quote", struct answer_sentence, quote),
       .description = "The words of the passage that it rests on." },
+    { JSON_OUT_AS("mark", struct answer_sentence, mark, mark_type),
+      .description = "What the check has found of this sentence, whatever the answer's verdict." },
+    { JSON_OUT("calculation", struct answer_sentence, calculation), .if_empty = JSON_LEFT_OUT,
+      .description = "How its new numbers follow from cited ones." },
 };
 static const struct json_type sentence_type = {
     .name = "Sentence", JSON_OBJECT_TYPE(struct answer_sentence, sentence_keys)

@@ -59,6 +59,9 @@ struct trace_step {
     size_t candidates_len;
 };
 
+/* What the check has found of a sentence. A quote is supported. */
+enum sentence_mark { MARK_SUPPORTED, MARK_CALCULATED, MARK_UNSUPPORTED, MARK_CONTRADICTED };
+
 /* A sentence of the answer, and the part of a passage that it rests on. */
 struct answer_sentence {
     struct slice text; /* is set when the answer is complete */
@@ -67,6 +70,8 @@ struct answer_sentence {
     bool supported;    /* A passage bears it out, and it answers the question. */
     float support;     /* 0..1 */
     struct slice quote;
+    enum sentence_mark mark;
+    struct slice calculation; /* of the numbers that no passage has; may be empty */
 };
 
 struct answer {

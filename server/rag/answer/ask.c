@@ -23,6 +23,10 @@ static enum shoal_err say_draft(struct answer_run *a)
     if (d->text.len == 0 || d->confidence < a->draft_min) {
         out->abstained = true;
         out->nearest = out->passages.len > 0 ? &out->passages.list[0] : NULL;
+        if (a->has_left_out) {
+            return answer__say(a, SLICE_LIT("The language model's reply was withheld, since the "
+                                            "check could not confirm it in the documents."));
+        }
         return answer__say(
             a, slice_from_str(a->needs_calculation ? ASK_UNCALCULATED_TEXT : ASK_ABSTAIN_TEXT));
     }
@@ -236,6 +240,10 @@ static enum shoal_err add_notes(struct answer_run *a)
         rc = note_successor(a);
     }
     rc = rc == SHOAL_OK && a->out->is_generated ? note_written(a) : rc;
+    if (rc == SHOAL_OK && a->has_left_out && !a->out->is_generated && !a->out->abstained) {
+        rc = note(a, "(This is quoted. The language model's reply was withheld, since the check "
+                     "could not confirm it.)");
+    }
     if (rc == SHOAL_OK && a->out->passages.truncated) {
         rc = note(a, "(The question is too long for the embedder, which has read its beginning.)");
     }
