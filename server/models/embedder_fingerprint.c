@@ -8,6 +8,9 @@
 /* A sketch of unit length has numbers of about 1/8, which this makes about 32. */
 #define SCALE 256
 #define OFFSET 128
+/* The sketch blurs a baseline of 0 by about 0.07, and rounding blurs one of 1. */
+#define BASELINE_MIN 0.1
+#define BASELINE_MAX 0.97
 
 #define PROBE(text)              \
     {                            \
@@ -80,4 +83,20 @@ double fingerprint_similarity(const char *a, const char *b)
         yy += y[i] * y[i];
     }
     return xx > 0 && yy > 0 ? xy / sqrt(xx * yy) : 0;
+}
+
+float fingerprint_baseline(const char *text)
+{
+    double x[NUMBERS_LEN];
+    double products = 0;
+    double squares = 0;
+    if (!parse(text, x)) {
+        return 0;
+    }
+    for (size_t i = 0; i < NUMBERS_LEN; i++) {
+        products += x[i] * x[(i + FINGERPRINT_SKETCH_LEN) % NUMBERS_LEN];
+        squares += x[i] * x[i];
+    }
+    const bool is_clear = products > BASELINE_MIN * squares && products < BASELINE_MAX * squares;
+    return is_clear ? (float)(products / squares) : 0;
 }

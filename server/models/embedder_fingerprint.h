@@ -29,5 +29,15 @@ struct embedder_fingerprint {
 void fingerprint_make(const float *vectors, uint32_t dim, struct embedder_fingerprint *out);
 /* Returns the cosine between two fingerprints, or 0 if a text is none. */
 double fingerprint_similarity(const char *a, const char *b);
+/* Returns the cosine that unrelated texts have under the embedder, judged by its probes. It is 0
+ * if the text is no fingerprint, or if the sketch cannot tell that cosine from 0 or from 1. */
+float fingerprint_baseline(const char *text);
+
+/* Scales a cosine so that unrelated texts have about 0 under any embedder, and equal ones 1. */
+static inline float fingerprint_rescale(float cosine, float baseline)
+{
+    const float scaled = (cosine - baseline) / (1 - baseline);
+    return scaled > -1 ? scaled : -1;
+}
 
 #endif

@@ -164,7 +164,7 @@ static enum shoal_err describe(const struct answer_search *s, const struct compa
                                float *f)
 {
     const struct mention *m = &part->mention;
-    f[FEATURE_COSINE] = part->passage->score;
+    f[FEATURE_COSINE] = part->passage->similarity;
     f[FEATURE_IS_FIRST] = (float)(found->len > 0 &&
                                   slice_equal(found->list[0].document, part->passage->document));
     f[FEATURE_BEGINS] = (float)m->is_begin;

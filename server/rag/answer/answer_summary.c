@@ -165,7 +165,8 @@ static enum shoal_err choose_sentences(const struct answer_search *s, struct pas
     if (rc != SHOAL_OK) {
         return rc;
     }
-    summary_choose(sentences, len, got.vectors, got.dim, chosen, &chosen_len);
+    summary_choose(sentences, len, got.vectors, got.dim,
+                   fingerprint_baseline(s->collection->fingerprint), chosen, &chosen_len);
     take_chosen(sentences, chosen, chosen_len, found, out);
     return SHOAL_OK;
 }

@@ -48,6 +48,7 @@ struct ask_request {
     uint32_t max_tokens;         /* 0: the prompt decides */
     float temperature;
     uint32_t seed;
+    struct passages_tuning tuning;
 };
 
 struct ask_listener {

@@ -197,7 +197,7 @@ static enum shoal_err describe(const struct candidates *all, struct answer_candi
     f[FEATURE_IS_FOREIGN] = (float)(english_is(all->question) != english_is(whole));
     f[FEATURE_FOLLOWS_UP] = (float)all->follows_up;
     f[FEATURE_BIAS] = 1;
-    f[FEATURE_COSINE] = c->quotes[0].passage->score;
+    f[FEATURE_COSINE] = c->quotes[0].passage->similarity;
     f[FEATURE_KIND_MISSING] = (float)(answer_kind_is_seen(all->kind) && !has_kind);
     f[FEATURE_NAMES_MISSING] = share_of_names_missing(&all->asked, &whole_words);
     f[FEATURE_HAS_CODE] = (float)code_is_in(all->question, headed);

@@ -1,6 +1,7 @@
 #include "server/rag/answer/summary.h"
 
 #include "base/scan.h"
+#include "server/models/embedder_fingerprint.h"
 #include "server/rag/answer/quote.h"
 #include "server/rag/calibration.h"
 #include "text/lines.h"
@@ -153,24 +154,25 @@ enum shoal_err summary_list(const struct passage *texts, size_t len, struct aren
 
 /* --- choosing ------------------------------------------------------------------------------- */
 
-static float dot(const float *a, const float *b, size_t dim)
+static float similarity(const float *a, const float *b, size_t dim, float baseline)
 {
     float sum = 0;
     for (size_t i = 0; i < dim; i++) {
         sum += a[i] * b[i];
     }
-    return sum;
+    return fingerprint_rescale(sum, baseline);
 }
 
 /* Cosine of each sentence and the middle of all: that of a and b summed over all b, by the length
  * of the sum. */
-static void measure_nearness(const float *vectors, size_t len, size_t dim, float *near)
+static void measure_nearness(const float *vectors, size_t len, size_t dim, float baseline,
+                             float *near)
 {
     float length = 0;
     for (size_t a = 0; a < len; a++) {
         near[a] = 0;
         for (size_t b = 0; b < len; b++) {
-            near[a] += dot(vectors + a * dim, vectors + b * dim, dim);
+            near[a] += similarity(vectors + a * dim, vectors + b * dim, dim, baseline);
         }
         length += near[a];
     }
@@ -181,12 +183,12 @@ static void measure_nearness(const float *vectors, size_t len, size_t dim, float
 
 /* What choosing sentence i brings, beside those that are chosen. */
 static float worth(const struct summary_sentence *s, size_t i, float near, const float *vectors,
-                   size_t dim, const bool *is_chosen, size_t len)
+                   size_t dim, float baseline, const bool *is_chosen, size_t len)
 {
     float like = 0;
     for (size_t k = 0; k < len; k++) {
         if (is_chosen[k]) {
-            const float alike = dot(vectors + i * dim, vectors + k * dim, dim);
+            const float alike = similarity(vectors + i * dim, vectors + k * dim, dim, baseline);
             like = alike > like ? alike : like;
         }
     }
@@ -196,21 +198,21 @@ static float worth(const struct summary_sentence *s, size_t i, float near, const
 }
 
 void summary_choose(const struct summary_sentence *sentences, size_t len, const float *vectors,
-                    size_t dim, size_t *chosen, size_t *chosen_len)
+                    size_t dim, float baseline, size_t *chosen, size_t *chosen_len)
 {
     float near[SUMMARY_SENTENCES_MAX];
     bool is_chosen[SUMMARY_SENTENCES_MAX] = { false };
     assert(len <= SUMMARY_SENTENCES_MAX);
     size_t wanted = CHOSEN_MIN + len / SENTENCES_EACH;
     wanted = wanted < SUMMARY_CHOSEN_MAX ? wanted : SUMMARY_CHOSEN_MAX;
-    measure_nearness(vectors, len, dim, near);
+    measure_nearness(vectors, len, dim, baseline, near);
     for (size_t n = 0; n < wanted && n < len; n++) {
         size_t best = len;
         float most = 0;
         for (size_t i = 0; i < len; i++) {
-            const float w = is_chosen[i]
-                                ? 0
-                                : worth(sentences, i, near[i], vectors, dim, is_chosen, len);
+            const float w = is_chosen[i] ? 0
+                                         : worth(sentences, i, near[i], vectors, dim, baseline,
+                                                 is_chosen, len);
             if (!is_chosen[i] && (best == len || w > most)) {
                 best = i;
                 most = w;

@@ -30,8 +30,8 @@ SHOAL_MUST_CHECK enum shoal_err summary_list(const struct passage *texts, size_t
                                              size_t *out_len);
 
 /* Which of the sentences make the summary: up to SUMMARY_CHOSEN_MAX indexes, ascending. `vectors`
- * has a row of dim floats for each, of unit length. */
+ * has a row of dim floats for each, of unit length. `baseline` is fingerprint_baseline's. */
 void summary_choose(const struct summary_sentence *sentences, size_t len, const float *vectors,
-                    size_t dim, size_t *chosen, size_t *chosen_len);
+                    size_t dim, float baseline, size_t *chosen, size_t *chosen_len);
 
 #endif

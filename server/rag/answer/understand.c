@@ -20,6 +20,7 @@ static enum shoal_err measure_likeness(void *arg, const struct slice *list, size
     const struct metered_texts texts = {
         .collection = call->run->collection, .use = TEXT_QUERY, .list = list, .len = len
     };
+    const float baseline = fingerprint_baseline(texts.collection->fingerprint);
     struct embed_result got;
     const enum shoal_err rc = embed_queries(call->run->models, call->run->ctx, &texts, &got,
                                             call->why);
@@ -28,6 +29,7 @@ static enum shoal_err measure_likeness(void *arg, const struct slice *list, size
         for (size_t k = 0; k < got.dim; k++) {
             cosines[i] += got.vectors[k] * got.vectors[i * got.dim + k];
         }
+        cosines[i] = fingerprint_rescale(cosines[i], baseline);
     }
     return rc;
 }

@@ -124,6 +124,9 @@ enum shoal_err passage_read(const struct collection *c, const struct query_hit *
     }
     struct json_value payload = json_root(doc);
     *out = (struct passage){ .id = hit->id, .score = hit->score, .logit = NAN };
+    if (hit->score != 0) {
+        out->similarity = fingerprint_rescale(hit->score, fingerprint_baseline(c->fingerprint));
+    }
     (void)json_get_u64(payload, "begin", &out->begin);
     (void)json_get_u64(payload, "end", &out->end);
     (void)json_get_u64(payload, "page", &out->page);
@@ -410,6 +413,7 @@ static enum shoal_err read_hits(const struct hybrid_search *s, const struct quer
         }
         p->is_by_words = !has_score;
         p->score = has_score ? hit->score : 0;
+        p->similarity = has_score ? p->similarity : 0;
         *len += is_new && (s->query->translation.len == 0 || english_is(p->text));
     }
     return SHOAL_OK;

@@ -31,6 +31,7 @@ struct passage {
     uint64_t number; /* its place in the list that shows it, from 1 */
     struct point_id id;
     float score;           /* cosine of its vector and the question's */
+    float similarity;      /* the score on one scale for all embedders (fingerprint_rescale) */
     float relevance;       /* 0..1: how likely it answers the question; falls along the list */
     struct slice document; /* the document's id */
     struct slice tenant;   /* whose document it is; set only for a caller who sees all points */
@@ -60,9 +61,11 @@ struct passage {
 struct passages {
     struct passage list[PASSAGES_MAX]; /* best first */
     size_t len;
-    bool truncated;  /* The embedder has not read the end of the question. */
-    bool is_english; /* The question is, and so is the passage that came first. */
-    bool is_scored;  /* A reranker has read passages, and its logits fit the calibration. */
+    bool truncated;   /* The embedder has not read the end of the question. */
+    bool is_english;  /* The question is, and so is the passage that came first. */
+    bool is_scored;   /* A reranker has read passages, and its logits fit the calibration. */
+    bool is_reranked; /* A reranker has read passages, whatever the scale of its logits. */
+    struct slice rerank_problem; /* It tells why a reranking did not finish; it may be empty. */
     struct query_coverage coverage;
     struct backlog_status backlog;
     const struct query_shard_trace *shards;
@@ -90,6 +93,15 @@ enum passages_rerank {
     PASSAGES_RERANK_NOT
 };
 
+/* These are the parts of a passage's rank. */
+enum passages_signal { SIGNAL_VECTORS, SIGNAL_WORDS, SIGNAL_NAME, SIGNAL_RERANKER, SIGNALS };
+
+/* A request may change the ranking by these. Zeros leave it as it is. */
+struct passages_tuning {
+    const float *weights;  /* It has a factor for each signal's weight, or is NULL. */
+    uint32_t rerank_depth; /* The reranker reads so many passages whole; up to PASSAGES_MAX. */
+};
+
 struct passages_query {
     struct slice text;
     /* An English translation of the text may be given. It is then searched for instead, and only
@@ -100,6 +112,8 @@ struct passages_query {
     uint32_t limit;     /* 1..PASSAGES_MAX */
     const struct filter *filter; /* NULL: none */
     enum passages_rerank rerank;
+    struct passages_tuning tuning;
+    bool skips_parts; /* The caller only shows the passages, and needs no `parts`. */
     /* The text may only name a subject. Passages with an `asked_heading` then come first, and next
      * those that define the subject. */
     bool names_subject;

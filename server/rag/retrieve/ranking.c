@@ -40,11 +40,12 @@ struct candidate {
  * any size and subject. */
 static float relevance(const struct passage *p)
 {
-    return isnan(p->logit) ? ranking_probability(calibration.fitted.retrieved.bias +
-                                                 calibration.fitted.retrieved.cosine * p->score +
-                                                 calibration.fitted.retrieved.overlap * p->overlap)
-                           : ranking_probability(calibration.fitted.reranked.bias +
-                                                 calibration.fitted.reranked.logit * p->logit);
+    return isnan(p->logit)
+               ? ranking_probability(calibration.fitted.retrieved.bias +
+                                     calibration.fitted.retrieved.cosine * p->similarity +
+                                     calibration.fitted.retrieved.overlap * p->overlap)
+               : ranking_probability(calibration.fitted.reranked.bias +
+                                     calibration.fitted.reranked.logit * p->logit);
 }
 
 float ranking_answers(float logit)
@@ -208,13 +209,13 @@ static enum shoal_err order_first(struct ranking *r)
     }
     float best = 0; /* A passage without a score counts as close as any, so its words decide. */
     for (size_t i = 0; i < r->len; i++) {
-        best = fmaxf(best, r->list[i].passage.score);
+        best = fmaxf(best, r->list[i].passage.similarity);
     }
     for (size_t i = 0; i < r->len; i++) {
         struct candidate *c = &r->list[i];
         c->passage.overlap = overlap[i];
         c->passage.topic = topic[i];
-        c->order = (c->passage.is_by_words ? best : c->passage.score) +
+        c->order = (c->passage.is_by_words ? best : c->passage.similarity) +
                    calibration.ordering.overlap_weight * overlap[i] +
                    calibration.ordering.topic_weight * topic[i] +
                    keywords_literal_bonus(r->query->text, &c->passage);
@@ -396,6 +397,7 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
     if (rc != SHOAL_OK) {
         return rc;
     }
+    r->out->is_reranked = true;
     r->out->is_scored = !is_at_provider;
     lower_other_codes(r->query->text, texts, len, scores);
     for (size_t i = 0; i < len; i++) {
@@ -518,7 +520,7 @@ enum shoal_err ranking_sort(struct model_router *models, const struct query_cont
     }
     enum shoal_err rc = q->names_subject ? find_precedences(&r) : SHOAL_OK;
     rc = rc == SHOAL_OK ? order_first(&r) : rc;
-    out->is_scored = false;
+    out->is_scored = out->is_reranked = false;
     out->is_english = english_is(q->text) && (len == 0 || english_is(r.list[0].passage.text));
     if (rc == SHOAL_OK && len > 0 && q->rerank != PASSAGES_RERANK_NOT) {
         rc = read_doubtful(&r, why);

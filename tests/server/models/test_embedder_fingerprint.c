@@ -55,10 +55,26 @@ static void test_the_stored_form_stays(void **state)
     assert_true(fingerprint_similarity(own.text, "1:00") == 0);
 }
 
+static void test_the_baseline_is_the_cosine_of_unrelated_texts(void **state)
+{
+    float vectors[FLOATS_LEN];
+    struct embedder_fingerprint narrow;
+    uint64_t seed = 1;
+    (void)state;
+    for (size_t i = 0; i < FLOATS_LEN; i++) {
+        vectors[i] = draw(&seed) + 0.5f; /* Two such vectors have a cosine of 0.75. */
+    }
+    fingerprint_make(vectors, DIM, &narrow);
+    assert_float_equal(fingerprint_baseline(narrow.text), 0.75f, 0.08f);
+    assert_float_equal(fingerprint_rescale(0.875f, 0.75f), 0.5f, 1e-6f);
+    assert_true(fingerprint_baseline("") == 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_cosine_of_99_percent_passes_and_one_of_93_does_not),
+        cmocka_unit_test(test_the_baseline_is_the_cosine_of_unrelated_texts),
         cmocka_unit_test(test_the_stored_form_stays),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

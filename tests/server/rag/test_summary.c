@@ -132,7 +132,7 @@ static void test_the_chosen_tell_most_and_each_something_else(void **state)
         s[i].text = i;
         vectors[i][i < 9 ? 0 : 1] = 1;
     }
-    summary_choose(s, 12, &vectors[0][0], 2, chosen, &len);
+    summary_choose(s, 12, &vectors[0][0], 2, 0, chosen, &len);
     assert_int_equal(len, 5);
     assert_int_equal(chosen[0], 0); /* where authors say what follows */
     for (size_t i = 0; i < len; i++) {
@@ -140,9 +140,9 @@ static void test_the_chosen_tell_most_and_each_something_else(void **state)
         assert_true(i == 0 || chosen[i] > chosen[i - 1]);
     }
     assert_in_range(others, 1, 2);
-    summary_choose(s, 2, &vectors[0][0], 2, chosen, &len);
+    summary_choose(s, 2, &vectors[0][0], 2, 0, chosen, &len);
     assert_int_equal(len, 2);
-    summary_choose(s, 0, &vectors[0][0], 2, chosen, &len);
+    summary_choose(s, 0, &vectors[0][0], 2, 0, chosen, &len);
     assert_int_equal(len, 0);
 }
 
