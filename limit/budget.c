@@ -17,7 +17,7 @@ void budget_init(struct budget *b, struct limiter *limiter, const struct limit_w
     b->who = who;
     b->clock = clock;
     b->entered = b->request = b->points = (struct limit_reservation){ 0 };
-    b->is_late = false;
+    b->is_late = b->is_nested = false;
     b->told.allowed = true;
     b->told.refused_by = NULL;
     b->told.retry_after_ms = 0;
@@ -126,13 +126,13 @@ static enum shoal_err begin_late(struct budget *b, struct errbuf *why)
 
 enum shoal_err budget_enter(struct budget *b, uint64_t body_bytes, struct errbuf *why)
 {
-    /* How long the answer will be is not known: there has to be something left. */
-    const struct limit_cost cost = { .amount = { [LIMIT_CONCURRENT_REQUESTS] = 1,
-                                                 [LIMIT_BYTES_WRITTEN] = body_bytes,
-                                                 [LIMIT_BYTES_READ] = 1 } };
     if (b == NULL) {
         return SHOAL_OK;
     }
+    /* How long the answer will be is not known: there has to be something left. */
+    const struct limit_cost cost = { .amount = { [LIMIT_CONCURRENT_REQUESTS] = !b->is_nested,
+                                                 [LIMIT_BYTES_WRITTEN] = body_bytes,
+                                                 [LIMIT_BYTES_READ] = 1 } };
     const enum shoal_err rc = b->is_late ? begin_late(b, why) : SHOAL_OK;
     return rc == SHOAL_OK ? budget_take(b, &cost, &b->entered, why) : rc;
 }
@@ -199,6 +199,26 @@ enum shoal_err budget_check_money(struct budget *b, uint64_t millionths, struct 
         }
     }
     return SHOAL_OK;
+}
+
+uint64_t budget_left(const struct budget *b, enum limit_unit unit)
+{
+    const struct limit_cost nothing = { .amount = { 0 } };
+    struct limit_cost one = nothing;
+    struct limit_decision d;
+    uint64_t left = UINT64_MAX;
+    one.amount[unit] = 1;
+    if (b == NULL) {
+        return left;
+    }
+    if (budget_ask(b->limiter, b->who, &one, b->clock, &d) != SHOAL_OK || !d.allowed) {
+        return 0; /* The step that takes from the budget tells why. */
+    }
+    limiter_settle(b->limiter, b->who, &d.reservation, &nothing, clock_mono_ns(b->clock));
+    for (const struct limit_status *s = d.statuses; s < d.statuses + d.statuses_len; s++) {
+        left = !s->rule->dry_run && s->remaining < left ? s->remaining + 1 : left;
+    }
+    return left;
 }
 
 enum shoal_err budget_spend(struct budget *b, enum limit_unit unit, uint64_t amount,

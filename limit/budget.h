@@ -22,7 +22,8 @@ struct budget {
     const struct clock *clock;
     struct limit_reservation entered;
     struct limit_reservation request, points; /* the last that were counted, for budget_add_work */
-    bool is_late; /* the request itself is still to be counted: another process has to be asked */
+    bool is_nested; /* It works for another request, whose place among concurrent ones it has. */
+    bool is_late;   /* the request itself is still to be counted: another process has to be asked */
     /* The latest status of every rule that was asked, and who refused last: for the fields of the
      * answer. */
     struct limit_decision told;
@@ -63,6 +64,8 @@ void budget_forget_refusal(struct budget *b);
 /* Takes nothing. SHOAL_ELIMITED: a rule of money has fewer than so many millionths left. */
 SHOAL_MUST_CHECK enum shoal_err budget_check_money(struct budget *b, uint64_t millionths,
                                                    struct errbuf *why);
+/* Takes nothing. Returns how much of the unit is left, or UINT64_MAX if no rule limits it. */
+uint64_t budget_left(const struct budget *b, enum limit_unit unit);
 /* What is known exactly. */
 SHOAL_MUST_CHECK enum shoal_err budget_spend(struct budget *b, enum limit_unit unit,
                                              uint64_t amount, struct errbuf *why);

@@ -282,7 +282,11 @@ enum shoal_err alias_chat(struct model_router *router, const struct query_contex
         const struct alias_target *t = &plan->targets[plan->at];
         *stats = (struct generate_stats){ .prompt_tokens = 0 };
         alias_plan_fallback(router, MODEL_GENERATOR, plan, &walk, &run.fallback);
-        const enum shoal_err rc = try_target(&run, t, stats, why);
+        run.outcome = "length";
+        enum shoal_err rc = plan->prepare == NULL ? SHOAL_OK : plan->prepare(plan->arg, why);
+        if (rc == SHOAL_OK) {
+            rc = try_target(&run, t, stats, why);
+        }
         alias_chat_count(router, plan, run.outcome);
         if (rc == SHOAL_OK) {
             plan->answered_len = plan->at + 1;

@@ -12,6 +12,10 @@
 #include "server/models/routing/model_router.h"
 
 struct alias_plan {
+    /* alias_chat() calls this before each target, so that the request can be remade for it. An
+     * error counts as the target's. May be NULL. */
+    enum shoal_err (*prepare)(void *arg, struct errbuf *why);
+    void *arg;
     char alias[MODEL_NAME_MAX + 1];                     /* empty: the name is none */
     struct alias_target targets[ALIAS_TARGETS_MAX + 1]; /* One place is for alias_plan_offer. */
     size_t len;

@@ -23,6 +23,7 @@ struct stored_window {
     struct errbuf *why;
     uint32_t stamp;           /* of the document's hash, which stays when it gets its vectors */
     struct offset_range rest; /* that is left to read */
+    const struct shard_record *records;
     bool has_holes;
 };
 
@@ -71,6 +72,7 @@ static enum shoal_err fetch(struct window *w, size_t first, size_t end, struct a
         atomic_fetch_add(&ctx.stats->work, BYTE_STEPS * e.document.text.len);
     }
     s->has_holes |= e.has_holes;
+    s->records = e.records;
     w->document = e.document;
     w->fragments = e.fragments;
     w->len = e.len;
@@ -185,6 +187,7 @@ static enum shoal_err read_page(struct stored_window *s, const struct reading_qu
         return rc;
     }
     out->window = (struct window){ .fragments = w->fragments, .len = w->len };
+    out->records = s->records;
     out->range = (struct offset_range){ window_offset(w, from), window_offset(w, to) };
     const struct block *b = out->selection.blocks;
     for (uint32_t i = 0; i < out->selection.blocks_len; i = document_skip(&out->selection, i)) {

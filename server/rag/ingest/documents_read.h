@@ -40,6 +40,8 @@ struct document_reading {
     struct offset_range range; /* of this page; for an outline, of the document */
     struct place_range places;
     uint64_t namesakes; /* how many sections fit the name */
+
+    const struct shard_record *records; /* the points of the window's fragments */
 };
 
 /* SHOAL_ENOTFOUND: no such document, section, page or line. SHOAL_ECONFLICT: the document has

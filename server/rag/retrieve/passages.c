@@ -639,6 +639,8 @@ static const struct json_key citation_keys[] = {
     { JSON_OUT_BY(NULL, place_type) },
     { JSON_OUT("quote", struct passage, quote), .if_empty = JSON_LEFT_OUT,
       .description = "The part of its text that the question is about." },
+    { JSON_OUT("uncited", struct passage, is_uncited), .if_empty = JSON_LEFT_OUT,
+      .description = "The language model has read it, but the answer does not rest on it." },
 };
 const struct json_type passage_citation_type = { .name = "Citation",
                                                  JSON_OBJECT_TYPE(struct passage, citation_keys) };

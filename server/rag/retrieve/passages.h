@@ -44,6 +44,7 @@ struct passage {
     uint64_t page, line;  /* of the source, from 1, where it begins; 0: not known */
     bool is_ocr;          /* OCR has read it from a picture, so letters may be wrong. */
     bool is_by_words;     /* It or the question has no vector, so it has no score. */
+    bool is_uncited;      /* It is among the citations only to keep their numbers in a row. */
     const struct passage_box *boxes; /* that its text fills; in a citation, its quotes */
     size_t boxes_len;
     struct slice spans;   /* as its payload has them (spans.h); empty: none */

@@ -236,7 +236,8 @@ static enum shoal_err put_result(struct sql_tables *all, sqlite3_stmt *statement
     *out = (struct sql_result){ .columns = slice_make(kept.data, rows_at),
                                 .rows = slice_make(kept.data + rows_at, warnings_at - rows_at),
                                 .warnings = line_from(kept, warnings_at),
-                                .is_truncated = code == SQLITE_ROW };
+                                .is_truncated = code == SQLITE_ROW,
+                                .source = all->used == NULL ? NULL : all->used->series.tables };
     return rc;
 }
 

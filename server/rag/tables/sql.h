@@ -13,6 +13,7 @@
 struct sql_result {
     struct slice columns, rows, warnings;
     bool is_truncated;
+    const struct stored_table *source; /* one of the tables that it has read; NULL: none */
 };
 
 /* Gives at most `limit` rows. SHOAL_EINVAL: the query is refused. SHOAL_ETIMEOUT and SHOAL_ETOOBIG:
