@@ -5,6 +5,7 @@
 #include "base/sibling.h"
 #include "base/thread.h"
 #include "server/models/providers/provider_registry.h"
+#include "server/models/routing/document_embedder.h"
 #include "server/process/child.h"
 #include "server/process/options.h"
 
@@ -144,6 +145,7 @@ enum shoal_err embedded_models_new(const struct embedded_models_config *config,
     if (m->has_generator) {
         model_router_on_need(config->model_router, start, m);
     }
+    document_embedder_set(config->model_router, getenv("SHOALD_DOCUMENT_EMBEDDER"));
     return provider_registry_add(
         model_router_providers(config->model_router),
         given.providers != NULL ? given.providers : getenv("SHOALD_PROVIDER"), why);

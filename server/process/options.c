@@ -241,6 +241,7 @@ static void take(struct options *o)
     o->labels = config_string(c, "labels");
     o->scheduler = config_string(c, "scheduler");
     o->pins = config_string(c, "pin");
+    o->document_embedder = config_string(c, "document-embedder");
     o->worker_wait_ms = config_u64(c, "worker-wait");
     o->model_context = config_u64(c, "model-context");
     o->model_slots = config_u64(c, "model-slots");

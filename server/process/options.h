@@ -36,7 +36,8 @@ struct options {
     const char *scheduler;
     const char *pins; /* NULL: none */
     uint64_t worker_wait_ms;
-    uint64_t model_context; /* 0: the model's own */
+    const char *document_embedder; /* NULL: none is named */
+    uint64_t model_context;        /* 0: the model's own */
     uint64_t model_slots;
     uint64_t model_draft;
     uint64_t prompt_cache_bytes;

@@ -293,6 +293,11 @@ const struct config_option options_table[] = {
       .section = "Models",
       .help = "The model runs only at those generators of this gateway that have the label or the "
               "name; may be repeated." },
+    { .key = "document-embedder",
+      .kind = CONFIG_STRING,
+      .value = "MODEL",
+      .section = "Models",
+      .help = "The embedder of new collections of documents that name none." },
     { .key = "worker-wait",
       .kind = CONFIG_DURATION_MS,
       .fallback = "0ms",

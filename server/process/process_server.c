@@ -15,6 +15,7 @@
 #include "server/limits/lease_client.h"
 #include "server/limits/quota_client.h"
 #include "server/models/providers/provider_registry.h"
+#include "server/models/routing/document_embedder.h"
 #include "server/models/routing/model_discovery.h"
 #include "server/process/backups_setup.h"
 #include "server/process/descriptors.h"
@@ -93,6 +94,7 @@ static enum shoal_err open_foundations(struct process *p, struct errbuf *why)
         return rc;
     }
     model_router_set_metrics(p->model_router, p->metrics);
+    document_embedder_set(p->model_router, o->document_embedder);
     const struct model_scheduling scheduling = { o->scheduler, o->pins, o->worker_wait_ms,
                                                  &p->model_keys };
     rc = model_router_schedule(p->model_router, &scheduling, why);

@@ -5,7 +5,7 @@
 #include "server/front/qdrant/settings.h"
 #include "server/front/v1/typed.h"
 #include "server/gateway/gateway_config.h"
-#include "server/models/routing/model_router.h"
+#include "server/models/routing/document_embedder.h"
 #include "server/service/call_zones.h"
 #include "server/service/models.h"
 
@@ -26,7 +26,13 @@ static enum shoal_err find_embedder(struct call *call, struct json_value body, s
     const uint64_t now_ns = clock_mono_ns(call->ctx.clock);
     const uint64_t left_ns = now_ns < call->ctx.deadline_ns ? call->ctx.deadline_ns - now_ns : 0;
     const struct model_wait wait = { now_ns + left_ns / 2, call->ctx.flow };
-    const enum shoal_err rc = model_router_fingerprint(router, name, wait, model, out, &call->why);
+    enum shoal_err rc = name.len > 0
+                            ? SHOAL_OK
+                            : document_embedder_choose(router, wait.deadline_ns, &name, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = model_router_fingerprint(router, name, wait, model, out, &call->why);
     if (rc == SHOAL_OK || model->name[0] == '\0' || model->provider[0] != '\0') {
         return rc;
     }

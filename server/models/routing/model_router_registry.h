@@ -42,6 +42,7 @@ struct worker_registry {
     const struct trusted_keys *keys; /* as in model_scheduling */
     uint64_t secret;                 /* of the hashes of prompts */
     struct metric_gauge *running, *waiting;
+    char document_embedder[MODEL_NAME_MAX + 1]; /* empty: the operator names none */
     struct mutex mutex;
     struct cond changed; /* A worker has registered, or none is expected any more. */
     /* guarded by mutex */

@@ -1,6 +1,7 @@
 #include "server/rag/retrieve/spelling.h"
 
 #include "base/buf.h"
+#include "server/models/routing/document_embedder.h"
 #include "server/models/routing/model_router.h"
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/regional_spelling.h"
@@ -162,7 +163,7 @@ static void list_suspects(struct model_router *models, const struct collection *
         len += s->word->content && s->len >= letters_min;
     }
     texts[len] = SLICE_LIT("a"); /* Its count is that of a word of one token. */
-    const struct worker_texts asked = { .model = slice_from_str(c->embedder),
+    const struct worker_texts asked = { .model = document_embedder_for_words(models, c->embedder),
                                         .list = texts,
                                         .len = len + 1,
                                         .wait = { ctx->deadline_ns, ctx->flow } };

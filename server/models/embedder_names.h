@@ -1,0 +1,11 @@
+/* The two embedders that come with Shoal. Their vectors have the same dimension, and cannot be
+ * compared. */
+#ifndef SHOAL_SERVER_MODELS_EMBEDDER_NAMES_H
+#define SHOAL_SERVER_MODELS_EMBEDDER_NAMES_H
+
+/* Clients keep the vectors that they get without naming a model, so this one stays the first. */
+#define SMALL_EMBEDDER "all-minilm-l6-v2"
+/* New collections of documents get this one in its place. */
+#define DOCUMENT_EMBEDDER "granite-embedding-97m-multilingual-r2"
+
+#endif

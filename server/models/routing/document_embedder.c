@@ -1,0 +1,74 @@
+#include "server/models/routing/document_embedder.h"
+
+#include "base/log.h"
+#include "server/models/routing/model_router_registry.h"
+#include "slm/hub/pull.h"
+
+#define HUB_WAIT_NS UINT64_C(10000000000)
+#define LOOK_NS UINT64_C(100000000)
+
+void document_embedder_set(struct model_router *router, const char *name)
+{
+    struct worker_registry *r = router->registry;
+    (void)slice_put(r->document_embedder, sizeof(r->document_embedder), 0, slice_from_str(name));
+}
+
+static bool is_at_workers(struct model_router *router, struct slice name)
+{
+    struct model_load load;
+    model_router_load(router, MODEL_EMBEDDER, name, &load);
+    return load.workers > 0;
+}
+
+/* A download tells its size once the hub has answered. Until then the machine may be offline. */
+static bool awaits_hub(const char *fetch)
+{
+    return strcmp(fetch, PULL_WAITING) == 0 ||
+           (strstr(fetch, "fetching") == fetch && strstr(fetch, " MB") == NULL);
+}
+
+static bool is_usable(struct model_router *router, struct slice name, uint64_t deadline_ns)
+{
+    const uint64_t until_ns = clock_mono_ns(router->clock) + HUB_WAIT_NS;
+    struct served_model model;
+    while (is_at_workers(router, name) &&
+           model_router_find(router, MODEL_EMBEDDER, name, &model, NULL) == SHOAL_OK) {
+        if (!awaits_hub(model.fetch)) {
+            return strcmp(model.fetch, PULL_GIVEN_UP) != 0 && model.trouble[0] == '\0';
+        }
+        const uint64_t next_ns = clock_mono_ns(router->clock) + LOOK_NS;
+        if (next_ns > until_ns || next_ns > deadline_ns) {
+            return false;
+        }
+        clock_pause_until(router->clock, next_ns);
+    }
+    return false;
+}
+
+enum shoal_err document_embedder_choose(struct model_router *router, uint64_t deadline_ns,
+                                        struct slice *out, struct errbuf *why)
+{
+    *out = slice_from_str(router->registry->document_embedder);
+    if (out->len > 0) {
+        return SHOAL_OK;
+    }
+    struct served_model first;
+    const enum shoal_err rc = model_router_find(router, MODEL_EMBEDDER, *out, &first, why);
+    if (rc != SHOAL_OK || first.provider[0] != '\0' || strcmp(first.name, SMALL_EMBEDDER) != 0) {
+        return rc;
+    }
+    if (is_usable(router, SLICE_LIT(DOCUMENT_EMBEDDER), deadline_ns)) {
+        *out = SLICE_LIT(DOCUMENT_EMBEDDER);
+    } else {
+        log_info("a new collection gets the small embedder", LOG_STR("missing", DOCUMENT_EMBEDDER));
+    }
+    return SHOAL_OK;
+}
+
+struct slice document_embedder_for_words(struct model_router *router, const char *own)
+{
+    const struct slice small = SLICE_LIT(SMALL_EMBEDDER);
+    return strcmp(own, DOCUMENT_EMBEDDER) == 0 && is_at_workers(router, small)
+               ? small
+               : slice_from_str(own);
+}
