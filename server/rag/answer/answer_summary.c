@@ -1,6 +1,5 @@
 #include "server/rag/answer/answer_summary.h"
 
-#include "server/models/routing/document_embedder.h"
 #include "server/rag/answer/summary.h"
 #include "server/rag/calibration.h"
 #include "server/rag/embed_queries.h"
@@ -158,17 +157,11 @@ static enum shoal_err choose_sentences(const struct answer_search *s, struct pas
     for (size_t i = 0; i < len; i++) {
         plain[i] = sentences[i].sentence;
     }
-    struct model_router *models = model_router_for(gateway_model_router(s->gateway), s->ctx,
-                                                   s->collection);
     const struct metered_texts all = {
-        .collection = s->collection,
-        .model = document_embedder_for_words(models, s->collection->embedder),
-        .use = TEXT_QUERY,
-        .list = plain,
-        .len = len,
+        .collection = s->collection, .use = TEXT_QUERY, .list = plain, .len = len
     };
     struct embed_result got;
-    rc = embed_queries(models, s->ctx, &all, &got, why);
+    rc = embed_queries(gateway_model_router(s->gateway), s->ctx, &all, &got, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -1,6 +1,5 @@
 #include "server/rag/answer/understand.h"
 
-#include "server/models/routing/document_embedder.h"
 #include "server/rag/embed_queries.h"
 #include "text/words.h"
 
@@ -19,11 +18,7 @@ static enum shoal_err measure_likeness(void *arg, const struct slice *list, size
 {
     const struct embedding_call *call = arg;
     const struct metered_texts texts = {
-        .collection = call->run->collection,
-        .model = document_embedder_for_words(call->run->models, call->run->collection->embedder),
-        .use = TEXT_QUERY,
-        .list = list,
-        .len = len,
+        .collection = call->run->collection, .use = TEXT_QUERY, .list = list, .len = len
     };
     const float baseline = fingerprint_baseline(texts.collection->fingerprint);
     struct embed_result got;
