@@ -57,11 +57,13 @@ enum shoal_err snapshots__files(struct snapshots *s, const struct catalog_map *m
                                 uint64_t deadline_ns, struct shard_files *out, struct errbuf *why)
 {
     *out = (struct shard_files){ .clock = s->config.clock, .deadline_ns = deadline_ns };
-    if (s->config.node != NULL && node_id(s->config.node) == node) {
+    const struct catalog_node *n = catalog_map_node(m, node);
+    /* Until it has joined, the node here has no id, and the map may have its former address. */
+    const bool is_self = n != NULL && directory_is_self(s->config.directory, n);
+    if (s->config.node != NULL && (is_self || node_id(s->config.node) == node)) {
         out->node = s->config.node;
         return SHOAL_OK;
     }
-    const struct catalog_node *n = catalog_map_node(m, node);
     return n == NULL ? err_set(why, SHOAL_ECORRUPT, "a shard lies on a node that is not known")
                      : peers_get(s->config.peers, catalog_node_address(n).text, &out->peer, why);
 }

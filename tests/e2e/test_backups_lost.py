@@ -313,3 +313,14 @@ def test_backups_that_are_made_during_a_split_have_all_points(tmp_path):
         for name in names[-3:]:
             restore(a, name)
             assert count(a, "c") == 2000
+
+
+def test_a_backup_that_is_due_at_the_start_has_every_collection(tmp_path):
+    """Each start has another port, and the catalog has the last one until the node has joined."""
+    with Shoald(tmp_path / "a") as a:
+        create(a, "books", 5)
+    for start in range(30):
+        options = ["--backup-to", tmp_path / f"store{start}", "--backup-every", "24h"]
+        with Shoald(tmp_path / "a", args=options) as a:
+            until(a, lambda: whole(a))
+            assert [b["collections"] for b in whole(a).values()] == [["books"]]
