@@ -181,6 +181,8 @@ static const struct config_option table[] = {
       .help = "model shrink, model adapt: the name of the new model." },
     { OPTION("models", CONFIG_STRING, "DIR", NULL),
       .help = "model: another directory than your own, ~/.local/share/shoal/models." },
+    { OPTION("way", CONFIG_STRING, "WAY", NULL),
+      .help = "model check: stores sentence, passages or tools without an exam." },
     { OPTION("share", CONFIG_U64, "PERCENT", "3"), .min = 1, .max = 50,
       .help = "model rollout: the share of the requests that the new model gets first." },
     { OPTION("slower", CONFIG_U64, "N", "2"), .min = 1, .max = 1000,

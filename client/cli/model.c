@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/cli/model_alias.h"
 #include "client/cli/model_bundle.h"
+#include "client/cli/model_check.h"
 #include "client/cli/model_rollout.h"
 #include "client/cli/model_shrink.h"
 #include "client/cli/model_status.h"
@@ -299,7 +300,8 @@ static const struct {
     { "status", model_status_run },    { "alias", model_alias_run },
     { "price", model_price_run },      { "costs", model_costs_run },
     { "rollout", model_rollout_run },  { "rollouts", model_rollout_run },
-    { "rollback", model_rollout_run },
+    { "rollback", model_rollout_run }, { "check", model_check_run },
+    { "checks", model_check_run },     { "uncheck", model_check_run },
 };
 #define SERVED_VERBS_LEN (sizeof(served_verbs) / sizeof(served_verbs[0]))
 
@@ -361,6 +363,9 @@ static const struct command_usage usages[] = {
     { "model pull ORG/NAME", "fetches one from huggingface.co; needs no server" },
     { "model remove NAME", "deletes one that was pulled" },
     { "model status", "shows a server's workers, with their models, speeds and queues" },
+    { "model check NAME", "examines a language model, and stores its way of answering" },
+    { "model checks", "shows the ways that are stored" },
+    { "model uncheck NAME", "forgets one, so that the model's size decides again" },
     { "model shrink NAME PATH...",
       "makes a smaller model, and compares the two on the texts of these files and folders" },
     { "model adapt NAME ADAPTER", "makes a language model of one and a LoRA adapter" },

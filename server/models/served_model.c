@@ -3,6 +3,31 @@
 #include "base/json/json_members.h"
 #include "slm/hub/signature.h"
 
+#define PASSAGES_PARAMETERS_MIN UINT64_C(1000000000)
+#define TOOLS_PARAMETERS_MIN UINT64_C(7000000000)
+
+static uint64_t size_of(const struct served_model *model)
+{
+    return model->parameters == 0 && model->provider[0] != '\0' ? UINT64_MAX : model->parameters;
+}
+
+enum model_way served_model_way(const struct served_model *model)
+{
+    if (model->is_checked) {
+        return model->checked_way;
+    }
+    if (size_of(model) >= TOOLS_PARAMETERS_MIN) {
+        return MODEL_WAY_TOOLS;
+    }
+    return size_of(model) >= PASSAGES_PARAMETERS_MIN ? MODEL_WAY_PASSAGES : MODEL_WAY_SENTENCE;
+}
+
+bool served_model_is_better(const struct served_model *a, const struct served_model *b)
+{
+    return served_model_way(a) == served_model_way(b) ? size_of(a) > size_of(b)
+                                                      : served_model_way(a) > served_model_way(b);
+}
+
 void served_model_add_zones(struct served_model *model, const char *list)
 {
     struct zone_set all = zone_set_parse(slice_make(model->zones, strlen(model->zones)));
@@ -98,6 +123,7 @@ static void put_load(struct json_writer *w, const struct served_model *model)
         { "slots", model->slots },
         { "load_ms", model->load_ms },
         { "bytes", model->bytes },
+        { "weights", model->weights },
         { "cache_tokens", model->cache_tokens },
         { "copies", model->copies },
         { "running", model->running },
@@ -120,6 +146,7 @@ static void parse_load(struct json_value v, struct served_model *out)
     out->slots = json_u32_or(v, "slots", 0);
     out->load_ms = json_u32_or(v, "load_ms", 0);
     out->bytes = json_u64_or(v, "bytes", 0);
+    out->weights = json_u32_or(v, "weights", 0);
     out->cache_tokens = json_u64_or(v, "cache_tokens", 0);
     out->copies = json_u32_or(v, "copies", 0);
     out->running = json_u32_or(v, "running", 0);

@@ -17,6 +17,13 @@
 
 struct trusted_keys;
 
+/* How a language model answers questions, from the least trust to the most. */
+enum model_way {
+    MODEL_WAY_SENTENCE, /* It words what the reader has found. */
+    MODEL_WAY_PASSAGES, /* It answers from one prompt, and is checked strictly. */
+    MODEL_WAY_TOOLS     /* It also searches, reads and queries by itself. */
+};
+
 /* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): the members are grouped by use. */
 struct served_model {
     char name[MODEL_NAME_MAX + 1];
@@ -32,6 +39,9 @@ struct served_model {
     uint32_t load_ms;            /* how long it last took to load; 0: not known */
     uint64_t bytes;              /* of its weights; 0: not known */
     uint64_t cache_tokens;       /* how many its prompt cache holds */
+    uint32_t weights; /* a hash that tells a language model from another of its name; 0: none */
+    bool is_checked;  /* The router has found its way in the catalog (model_check.h). */
+    enum model_way checked_way;
     bool is_loading;
     /* A gateway tells these of its workers. In its list of models the speeds and the queue are
      * those of the worker at which a request would now be answered first. */
@@ -81,10 +91,10 @@ void served_model_put(struct json_writer *w, const struct served_model *model);
  * dimension. */
 bool served_model_parse(struct json_value v, struct served_model *out);
 
-/* Returns its parameters. A provider's model of unknown size counts as larger than any other. */
-static inline uint64_t served_model_size(const struct served_model *model)
-{
-    return model->parameters == 0 && model->provider[0] != '\0' ? UINT64_MAX : model->parameters;
-}
+/* Returns the way that a check has given it, or else the one that its size suggests. A provider's
+ * model of unknown size counts as larger than any other. */
+enum model_way served_model_way(const struct served_model *model);
+/* Returns whether `a` has the better way, or the same way and more parameters. */
+bool served_model_is_better(const struct served_model *a, const struct served_model *b);
 
 #endif

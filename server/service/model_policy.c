@@ -1,8 +1,9 @@
-/* The operations on the aliases and prices of models. */
+/* The operations on the aliases, prices and checks of models. */
 #include "base/typo.h"
 #include "server/directory/record_change.h"
 #include "server/gateway/gateway_config.h"
 #include "server/models/routing/model_alias.h"
+#include "server/models/routing/model_check.h"
 #include "server/models/routing/model_price.h"
 #include "server/service/models.h"
 
@@ -13,8 +14,8 @@ static struct directory *directory_of(const struct call *call)
     return gateway_parts(call->gateway)->directory;
 }
 
-/* Makes `value` the record that the path names, unless `max` others of the kind are there. */
-static enum shoal_err put(struct call *call, const char *kind, size_t max,
+/* Makes `value` the record of this name, unless `max` others of the kind are there. */
+static enum shoal_err put(struct call *call, const char *kind, struct slice name, size_t max,
                           const struct json_type *type, const void *value)
 {
     const struct catalog_map *m = call_map(call);
@@ -25,7 +26,7 @@ static enum shoal_err put(struct call *call, const char *kind, size_t max,
         return SHOAL_ENOMEM;
     }
     (void)catalog_records_list(m, kind, &len);
-    if (len >= max && catalog_records_find(m, kind, call->names[0]) == NULL) {
+    if (len >= max && catalog_records_find(m, kind, name) == NULL) {
         return err_set(&call->why, SHOAL_EFULL, "there are %zu already; delete one first", max);
     }
     buf_init(&text, RECORD_VALUE_MAX);
@@ -33,9 +34,8 @@ static enum shoal_err put(struct call *call, const char *kind, size_t max,
     json_type_write(&w, type, value);
     const enum shoal_err rc = text.failed != SHOAL_OK
                                   ? text.failed
-                                  : record_put(directory_of(call), kind, call->names[0],
-                                               buf_slice(&text), RECORD_ANY, call->ctx.deadline_ns,
-                                               &call->why);
+                                  : record_put(directory_of(call), kind, name, buf_slice(&text),
+                                               RECORD_ANY, call->ctx.deadline_ns, &call->why);
     buf_release(&text);
     return rc;
 }
@@ -106,7 +106,8 @@ static enum shoal_err put_alias(struct call *call, const void *request, void *re
     look_up_targets(&served, alias);
     rc = model_alias_check(alias, &call->why);
     rc = rc == SHOAL_OK ? check_no_collection(call, alias->name) : rc;
-    return rc == SHOAL_OK ? put(call, MODEL_ALIAS_KIND, MODEL_ALIASES_MAX, &model_alias_type, alias)
+    return rc == SHOAL_OK ? put(call, MODEL_ALIAS_KIND, call->names[0], MODEL_ALIASES_MAX,
+                                &model_alias_type, alias)
                           : rc;
 }
 
@@ -222,9 +223,9 @@ static enum shoal_err put_price(struct call *call, const void *request, void *re
     out->price = *(const struct model_price *)request;
     enum shoal_err rc = keep_name(call, &out->model);
     rc = rc == SHOAL_OK ? warn_unless_served(call, out->model) : rc;
-    return rc == SHOAL_OK
-               ? put(call, MODEL_PRICE_KIND, MODEL_PRICES_MAX, &model_price_type, request)
-               : rc;
+    return rc == SHOAL_OK ? put(call, MODEL_PRICE_KIND, call->names[0], MODEL_PRICES_MAX,
+                                &model_price_type, request)
+                          : rc;
 }
 
 const struct handler put_price_handler = {
@@ -278,4 +279,149 @@ const struct handler delete_price_handler = {
     .summary = "Deletes the price of a model.",
     .reply = &json_bool_type,
     .run = delete_price,
+};
+
+/* --- checks ----------------------------------------------------------------------------------- */
+
+struct named_check {
+    struct model_check check;
+    char model[MODEL_NAME_MAX + 1];
+    const char *state;
+};
+
+static const struct json_key named_check_keys[] = {
+    { JSON_OUT("model", struct named_check, model), .description = "MODEL, or MODEL@PROVIDER." },
+    { JSON_OUT_AS(NULL, struct named_check, check, model_check_type) },
+    { JSON_OUT("state", struct named_check, state), .if_empty = JSON_LEFT_OUT,
+      .description = "In the list: `holds`, `not served`, or `outdated` by other weights." },
+};
+static const struct json_type named_check_type = {
+    .name = "ModelCheck", JSON_OBJECT_TYPE(struct named_check, named_check_keys)
+};
+
+/* Finds the language model that the path names, and gives the name of its record. */
+static enum shoal_err find_checked(struct call *call, struct served_model *model,
+                                   char name[MODEL_NAME_MAX + 1])
+{
+    const struct slice given = call->names[0];
+    const bool is_alias = model_alias_find(call_map(call), given) != NULL;
+    const bool is_default = !is_alias && slice_is(given, MODEL_ALIAS_DEFAULT);
+    const enum shoal_err rc = model_router_find(models_router(call), MODEL_GENERATOR,
+                                                is_default ? SLICE_LIT("") : given, model,
+                                                &call->why);
+    if (rc == SHOAL_OK) {
+        model_check_name(model, name);
+        return SHOAL_OK;
+    }
+    if (is_alias) {
+        return err_set(&call->why, SHOAL_EVALIDATION, "that is an alias: check each of its models");
+    }
+    /* This tells a wrong name from a model that is down. */
+    return models_choose(call, MODEL_GENERATOR, given, model) == SHOAL_ENOTFOUND ? SHOAL_ENOTFOUND
+                                                                                 : rc;
+}
+
+static enum shoal_err store_check(struct call *call, const struct named_check *named)
+{
+    return put(call, MODEL_CHECK_KIND, slice_from_str(named->model), MODEL_CHECKS_MAX,
+               &model_check_type, &named->check);
+}
+
+static enum shoal_err put_check(struct call *call, const void *request, void *reply)
+{
+    struct named_check *out = reply;
+    struct served_model model;
+    const char *name = NULL;
+    out->check = *(const struct model_check *)request;
+    const bool is_for_served = out->check.weights == MODEL_CHECK_AS_SERVED;
+    const enum shoal_err rc = is_for_served ? find_checked(call, &model, out->model)
+                                            : keep_name(call, &name);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (is_for_served) {
+        out->check.weights = model.weights;
+    } else {
+        (void)slice_put(out->model, sizeof(out->model), 0, slice_from_str(name));
+    }
+    return store_check(call, out);
+}
+
+const struct handler put_model_check_handler = {
+    .summary = "Sets a language model's way of answering, without an exam.",
+    .request = &model_check_type,
+    .reply = &named_check_type,
+    .run = put_check,
+    .example = "{\"way\": \"tools\", \"weights\": 0}",
+};
+
+struct check_list {
+    struct named_check *list;
+    size_t len;
+};
+
+static const struct json_key checks_key = { JSON_OUT_LIST(NULL, struct check_list, list, len,
+                                                          named_check_type) };
+static const struct json_type checks_type = { JSON_BARE_TYPE(struct check_list, checks_key) };
+
+static const char *state_of_check(const struct model_list *served, const char *checked)
+{
+    for (size_t i = 0; i < served->len; i++) {
+        char name[MODEL_NAME_MAX + 1];
+        model_check_name(served->entries[i].served, name);
+        if (strcmp(name, checked) == 0) {
+            return served->entries[i].served->is_checked ? "holds" : "outdated";
+        }
+    }
+    return "not served";
+}
+
+static enum shoal_err list_checks(struct call *call, const void *request, void *reply)
+{
+    struct check_list *out = reply;
+    struct model_list served;
+    const struct catalog_map *m = call_map(call);
+    (void)request;
+    if (m == NULL || models_list_served(call, &served) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    struct catalog_record *const *records = catalog_records_list(m, MODEL_CHECK_KIND, &out->len);
+    out->list = arena_array(call->arena, out->len + 1, sizeof(*out->list));
+    enum shoal_err rc = out->list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    for (size_t i = 0; i < out->len && rc == SHOAL_OK; i++) {
+        struct named_check *named = &out->list[i];
+        (void)slice_put(named->model, sizeof(named->model), 0, slice_from_str(records[i]->name));
+        named->state = state_of_check(&served, named->model);
+        rc = model_check_parse(records[i], &named->check, &call->why);
+    }
+    return rc;
+}
+
+const struct handler list_model_checks_handler = {
+    .summary = "Lists the language models that have a way of answering by an exam or an operator.",
+    .reply = &checks_type,
+    .run = list_checks,
+};
+
+/* The path has the name of the record, or any name of a model that is served. */
+static enum shoal_err delete_check(struct call *call, const void *request, void *reply)
+{
+    struct served_model model;
+    char name[MODEL_NAME_MAX + 1];
+    (void)request;
+    const enum shoal_err rc = drop(call, MODEL_CHECK_KIND, reply);
+    if (rc != SHOAL_ENOTFOUND || model_router_find(models_router(call), MODEL_GENERATOR,
+                                                   call->names[0], &model, NULL) != SHOAL_OK) {
+        return rc;
+    }
+    err_clear(&call->why);
+    model_check_name(&model, name);
+    return record_delete(directory_of(call), MODEL_CHECK_KIND, slice_from_str(name), RECORD_ANY,
+                         call->ctx.deadline_ns, &call->why);
+}
+
+const struct handler delete_model_check_handler = {
+    .summary = "Forgets a language model's way of answering, so that its size decides again.",
+    .reply = &json_bool_type,
+    .run = delete_check,
 };

@@ -58,6 +58,7 @@ static const struct {
     { "model-aliases",
       { "alias", &name_type, "The alias. It has no `@` and no `:`.", "\"chat\"" } },
     { "prices", { "model", &name_type, "MODEL, or MODEL@PROVIDER.", "\"large\"" } },
+    { "model-checks", { "model", &name_type, "MODEL, or MODEL@PROVIDER.", "\"large\"" } },
     { "keys", { "key", &name_type, "The key's id.", NULL } },
     { "documents",
       { "id", &name_type, "The document's id, with its slashes as `%2F`.", "\"harbour.md\"" } },

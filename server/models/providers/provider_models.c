@@ -3,6 +3,7 @@
  * /api/show, a probe if the server has just this model, and the words in its name. */
 #include "server/models/providers/provider_models.h"
 
+#include "base/hash.h"
 #include "base/json/json_members.h"
 #include "base/mem.h"
 #include "server/models/providers/provider_private.h"
@@ -145,6 +146,7 @@ static void take_shown(struct json_value shown, struct provider_model *m)
     char family[64] = "";
     char key[96];
     m->dialect = DIALECT_OLLAMA;
+    m->served.weights = (uint32_t)m->created; /* Ollama tells when the model was last changed. */
     m->thinks = can(shown, "thinking");
     m->served.kind = can(shown, "embedding") ? MODEL_EMBEDDER : MODEL_GENERATOR;
     if (!json_get(shown, "model_info", &info)) {
@@ -241,6 +243,7 @@ static void take_listed(struct json_value entry, struct provider_model *m)
     static const char *const contexts[] = { "max_model_len", "context_length", "context_window",
                                             "max_context_length", "max_input_tokens" };
     struct json_value meta;
+    uint64_t bytes = 0;
     m->created = json_u64_or(entry, "created", 0);
     m->served.parameters = json_u64_or(entry, "parameter_count", 0);
     for (size_t i = 0; i < LEN(contexts); i++) {
@@ -249,6 +252,12 @@ static void take_listed(struct json_value entry, struct provider_model *m)
     if (json_get(entry, "meta", &meta)) {
         m->served.context = json_u32_or(meta, "n_ctx", json_u32_or(meta, "n_ctx_train", 0));
         m->served.parameters = json_u64_or(meta, "n_params", 0);
+        bytes = json_u64_or(meta, "size", 0);
+    }
+    const struct slice root = json_string_or(entry, "root", ""); /* vLLM's path of the weights */
+    if (root.len > 0 || m->served.parameters > 0) {
+        m->served.weights = (uint32_t)hash64_seeded(root.data, root.len,
+                                                    m->served.parameters + bytes);
     }
     if (json_has_string(entry, "owned_by", "llamacpp")) {
         m->dialect = DIALECT_LLAMA_CPP;
@@ -313,7 +322,7 @@ static const struct provider_model *find_known(const struct provider_models *kno
             m->is_assumed == listed->is_assumed &&
             (m->dialect == DIALECT_OLLAMA || m->served.is_relayed == listed->served.is_relayed) &&
             (m->dialect == DIALECT_OLLAMA ? m->created == listed->created
-                                          : m->served.parameters == listed->served.parameters)) {
+                                          : m->served.weights == listed->served.weights)) {
             return m;
         }
     }

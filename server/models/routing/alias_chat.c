@@ -146,7 +146,9 @@ static enum shoal_err check_conditions(struct alias_run *run, const struct alias
 {
     if (!alias_plan_takes(run->plan, model)) {
         run->outcome = "size";
-        return err_set(why, SHOAL_EUNAVAILABLE, "it is too small for this task");
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       model->is_checked ? "its check does not allow this task"
+                                         : "it is too small for this task");
     }
     if (t->max_prompt_tokens > 0 && prompt_tokens(run->chat) > t->max_prompt_tokens) {
         run->outcome = "length";
@@ -322,7 +324,7 @@ static bool is_never_gone(void *text)
 }
 
 enum shoal_err alias_chat_text(struct model_router *router, const struct query_context *ctx,
-                               const struct generator_request *chat, uint64_t parameters_min,
+                               const struct generator_request *chat, enum model_way way_min,
                                struct buf *out, uint64_t *generated_tokens, struct errbuf *why)
 {
     const struct generate_listener listener = { .piece = append_piece,
@@ -332,7 +334,7 @@ enum shoal_err alias_chat_text(struct model_router *router, const struct query_c
     struct alias_plan plan;
     enum shoal_err rc = alias_plan_make(router, MODEL_GENERATOR, SLICE_LIT(""), &plan, why);
     if (rc == SHOAL_OK) {
-        plan.parameters_min = parameters_min;
+        plan.way_min = way_min;
         rc = alias_chat(router, ctx, &plan, chat, &listener, &stats, why);
         *generated_tokens += stats.generated_tokens;
     }

@@ -140,7 +140,7 @@ bool alias_plan_next(struct alias_plan *plan, struct alias_walk *walk,
 
 bool alias_plan_takes(const struct alias_plan *plan, const struct served_model *model)
 {
-    return plan->alias[0] == '\0' || served_model_size(model) >= plan->parameters_min;
+    return plan->alias[0] == '\0' || served_model_way(model) >= plan->way_min;
 }
 
 enum shoal_err alias_plan_find(struct model_router *router, struct slice name,
@@ -160,7 +160,7 @@ enum shoal_err alias_plan_find(struct model_router *router, struct slice name,
         /* The first target is the one to repair, so its reason is kept. */
         rc = model_router_find(router, MODEL_GENERATOR, slice_from_str(plan.targets[i].model),
                                &model, i == 0 ? why : NULL);
-        if (rc == SHOAL_OK && (!is_found || served_model_size(&model) > served_model_size(out))) {
+        if (rc == SHOAL_OK && (!is_found || served_model_is_better(&model, out))) {
             *out = model;
             is_found = true;
         }

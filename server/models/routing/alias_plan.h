@@ -19,9 +19,9 @@ struct alias_plan {
     char alias[MODEL_NAME_MAX + 1];                     /* empty: the name is none */
     struct alias_target targets[ALIAS_TARGETS_MAX + 1]; /* One place is for alias_plan_offer. */
     size_t len;
-    size_t at;               /* the target whose turn it is */
-    uint64_t parameters_min; /* Smaller models of an alias are passed over. */
-    size_t answered_len;     /* The target before this place has answered; 0: none has. */
+    size_t at;              /* the target whose turn it is */
+    enum model_way way_min; /* Models of an alias with a lesser way are passed over. */
+    size_t answered_len;    /* The target before this place has answered; 0: none has. */
 };
 
 struct model_fallback;
@@ -60,11 +60,11 @@ void alias_plan_fallback(struct model_router *router, enum model_kind kind,
 /* Moves on after the present target has failed. Returns false if no target is left. */
 bool alias_plan_next(struct alias_plan *plan, struct alias_walk *walk,
                      const struct model_fallback *fallback);
-/* Returns whether the model is large enough. One of a provider that tells no size is. */
+/* Returns whether the model has the way that the plan needs. */
 bool alias_plan_takes(const struct alias_plan *plan, const struct served_model *model);
 
 /* Finds a generator as model_router_find does. An alias is found under its own name, and otherwise
- * as the largest of its targets that the view can reach. */
+ * as the best of its targets that the view can reach. */
 SHOAL_MUST_CHECK enum shoal_err alias_plan_find(struct model_router *router, struct slice name,
                                                 struct served_model *out, struct errbuf *why);
 

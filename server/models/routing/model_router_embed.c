@@ -237,7 +237,11 @@ enum shoal_err model_router_find(struct model_router *router, enum model_kind ki
                                      .is_query = true,
                                      .attempt = attempt_find,
                                      .arg = &l };
-    return model_router__run(router, &call, why);
+    const enum shoal_err rc = model_router__run(router, &call, why);
+    if (rc == SHOAL_OK && kind == MODEL_GENERATOR) {
+        model_router__add_checks(router, out, 1);
+    }
+    return rc;
 }
 
 enum shoal_err model_router_fingerprint(struct model_router *router, struct slice name,

@@ -16,7 +16,9 @@
 #include "base/log.h"
 #include "query/query.h"
 #include "server/models/providers/provider_models.h"
+#include "server/models/routing/alias_plan.h"
 #include "server/models/routing/model_bill.h"
+#include "server/models/routing/model_check.h"
 #include "server/models/routing/model_router_private.h"
 #include "server/models/routing/model_router_registry.h"
 #include "server/models/routing/model_trail.h"
@@ -522,7 +524,7 @@ static size_t list_providers(struct model_router *router, bool defaults, struct 
     return len;
 }
 
-size_t model_router_list(struct model_router *router, struct served_model *out, size_t max)
+static size_t list_places(struct model_router *router, struct served_model *out, size_t max)
 {
     if (router->reach != REACH_PROVIDERS) {
         return model_router__list_workers(router, out, max);
@@ -539,6 +541,21 @@ size_t model_router_list(struct model_router *router, struct served_model *out, 
             }
         }
     }
+    return len;
+}
+
+void model_router__add_checks(const struct model_router *router, struct served_model *models,
+                              size_t len)
+{
+    struct catalog_map *m = alias_plan_map(router);
+    model_check_apply(m, models, len);
+    catalog_map_unref(m);
+}
+
+size_t model_router_list(struct model_router *router, struct served_model *out, size_t max)
+{
+    const size_t len = list_places(router, out, max);
+    model_router__add_checks(router, out, len);
     return len;
 }
 

@@ -200,4 +200,8 @@ SHOAL_MUST_CHECK enum shoal_err model_router__forward_verbatim(struct model_rout
 /* Sets the flags of the texts that a worker's reply names as cut. `flags` may be NULL. */
 void model_router__take_truncated(struct json_value reply, bool *flags, size_t len);
 
+/* Gives the models the ways that the catalog has for them (model_check.h). */
+void model_router__add_checks(const struct model_router *router, struct served_model *models,
+                              size_t len);
+
 #endif

@@ -9,6 +9,7 @@
 
 #include "base/cgroup.h"
 #include "base/clock.h"
+#include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
@@ -22,10 +23,12 @@
 #include "slm/reranker.h"
 
 #include <assert.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 _Static_assert(PULL_STATE_MAX == SERVED_MODEL_FETCH_MAX, "the state of a download is told whole");
 
@@ -109,6 +112,28 @@ void model_cache__foresee_trouble(const struct model_cache *cache, struct model_
     }
 }
 
+/* A file on no list has no checksum, and reading gigabytes would delay the start. Training changes
+ * whole tensors, so samples from all over the file tell it from another. */
+static uint32_t hash_weights(const struct model_cache_slot *m)
+{
+    enum { SAMPLES = 64, SAMPLE_BYTES = 512 };
+    if (m->file.sha256[0] != '\0') {
+        return (uint32_t)hash64(m->file.sha256, strlen(m->file.sha256));
+    }
+    const int fd = open(m->file.path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return 0;
+    }
+    uint64_t hash = m->bytes;
+    for (uint64_t i = 0; i < SAMPLES; i++) {
+        char sample[SAMPLE_BYTES];
+        const ssize_t len = pread(fd, sample, sizeof(sample), (off_t)(m->bytes / SAMPLES * i));
+        hash = hash64_seeded(sample, len < 0 ? 0 : (size_t)len, hash);
+    }
+    (void)close(fd);
+    return (uint32_t)hash;
+}
+
 /* Reads what can be known of a model before it is loaded. A damaged file stays in the cache, so
  * that a request for it is told what is wrong. */
 void model_cache__describe(const struct model_cache *cache, struct model_cache_slot *m)
@@ -127,6 +152,7 @@ void model_cache__describe(const struct model_cache *cache, struct model_cache_s
         embedder_prefixes_read(m->file.path, m->file.name, &m->prefixes);
     }
     if (m->file.kind == MODEL_GENERATOR) {
+        m->weights = hash_weights(m);
         struct generator_config config = cache->generator;
         if (model_cache__is_too_large(cache, m)) {
             config.context_tokens = model_cache__split_context(cache);

@@ -23,6 +23,7 @@ struct model_cache_slot {
     struct model_info info;       /* It comes from the file's head until the model is loaded. */
     struct served_model measured; /* has a generator's speeds, and the time of the last load */
     uint64_t bytes;               /* of its file */
+    uint32_t weights;             /* as in struct served_model */
     uint64_t head_bytes;          /* what it takes here if it is split */
     unsigned waiters;             /* requests that wait until it is loaded */
     bool is_dismissed;            /* It is the next to make room for another. */

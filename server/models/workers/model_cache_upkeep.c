@@ -227,6 +227,7 @@ size_t model_cache_list(struct model_cache *cache, struct served_model *out)
             .slots = m->file.kind == MODEL_GENERATOR ? slots : 0,
             .load_ms = m->measured.load_ms,
             .bytes = m->bytes,
+            .weights = m->weights,
             .cache_tokens = m->measured.cache_tokens,
             .is_loading = m->state == SLOT_BUSY,
             .asleep = m->state == SLOT_ASLEEP,

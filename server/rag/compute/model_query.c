@@ -8,7 +8,6 @@
 
 #include <math.h>
 
-#define PARAMETERS_MIN 1000000000u /* of a model that is asked */
 #define COLUMNS_MAX 40
 #define WORDS_ROWS_MIN 6    /* of a table without numbers */
 #define VALUES_SHOWN_MAX 12 /* of a column of texts; of others 2 are shown */
@@ -131,8 +130,8 @@ static enum shoal_err generate(const struct compute_request *r, const struct tab
                                             .max_tokens = TOKENS_MAX };
     enum shoal_err rc = schema.failed != SHOAL_OK ? schema.failed : prompt.failed;
     if (rc == SHOAL_OK) {
-        rc = alias_chat_text(r->models, r->ctx, &chat, PARAMETERS_MIN, said, r->generated_tokens,
-                             why);
+        rc = alias_chat_text(r->models, r->ctx, &chat, MODEL_WAY_PASSAGES, said,
+                             r->generated_tokens, why);
     }
     buf_release(&schema);
     buf_release(&prompt);
@@ -335,7 +334,7 @@ enum shoal_err model_query_answer(const struct compute_request *r, const struct 
     }
     enum shoal_err rc = alias_plan_find(r->models, SLICE_LIT(""), &model, why);
     buf_init(&said, TEXT_BYTES_MAX);
-    if (rc == SHOAL_OK && served_model_size(&model) >= PARAMETERS_MIN) {
+    if (rc == SHOAL_OK && served_model_way(&model) >= MODEL_WAY_PASSAGES) {
         rc = generate(r, t, &said, why);
         if (rc == SHOAL_OK) {
             rc = take_query(t, question, object_in(buf_slice(&said)), answer);
