@@ -18,6 +18,8 @@ import pytest
 gc.set_threshold(100_000)
 # Before the tests are read, which draw from it.
 SEED = os.environ.setdefault("SHOAL_TEST_SEED", str(random.randrange(1, 1 << 31)))
+# No test measures the machine, or gets a hint about it.
+os.environ.setdefault("SHOAL_MODEL_SPEED", "0,0")
 
 
 def pytest_terminal_summary(terminalreporter):
