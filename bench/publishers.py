@@ -6,7 +6,8 @@ Each model is fetched from huggingface.co, converted by `shoal model pull`, and 
 as transformers or sentence-transformers in float32. The tokens must be equal, and the outputs near.
 It fetches about 9 GB. SmolLM3 is cut down to its first four layers, of which the last has no
 rotary positions. Models marked "saved anew" are written again by the installed libraries, so that
-today's form of their settings is tried, too.
+today's form of their settings is tried, too. ModernBERT's classifiers are seeded heads on the
+weights of an embedder.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ import sys
 import tempfile
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -43,33 +45,45 @@ PAIRS = [
      " ".join(f"In week {n} the board met and put off the repair of the roof." for n in range(18))
      + " At last it chose slate."),
 ]  # fmt: skip
+# A ModernBERT also gets odd texts, and one that is many times as long as its local window.
+ODD_PAIRS = [
+    ("Empty?", ""),
+    ("Accents?", "Cafe\u0301 A\u030angstro\u0308m \u1112\u1161\u11ab \ufb01n \u212b"),
+    ("Capitals?", "HTTPServer getÜberSize РосНефть WE'RE 东京ABC ǅx don\u2019t"),
+    ("Marks?", "पुस्तकालय आठ बजे बंद होता है। ห้องสมุดปิดสองทุ่ม"),
+    ("Blanks?", "a \t b\r\n\r\n" + " " * 31 + "c\u00a0\u00a0d\u3000e\x0cf\x00g  "),
+    ("Signs?", "👩\u200d👩\u200d👧 ½ ٣٤٥٦ https://example.org/a_b?c=1#d */\n// " + "=" * 90),
+    ("A long word?", "GATTACA" * 60),
+    ("What was decided?", "\n".join(text for _, text in PAIRS * 3)),
+]
 COSINE_MIN = 0.995
 LOGIT_ERROR_MAX = 0.25  # of a reranker, whose logits lie between about -10 and 10
 PROBABILITY_ERROR_MAX = 0.03
 
+Pairs = list[tuple[str, str]]
 Floats = np.ndarray[Any, np.dtype[np.float32]]
 
 
 @dataclass
 class Reference:
-    """What the publisher's library makes of PAIRS."""
+    """What the publisher's library makes of the pairs."""
 
     tokenizer: Any
     outputs: list[Floats]
     read: list[int]
 
 
-def embed(folder: Path) -> Reference:
+def embed(folder: Path, pairs: Pairs) -> Reference:
     model = SentenceTransformer(str(folder), device="cpu").float()
-    texts = [text for _, text in PAIRS]
+    texts = [text for _, text in pairs]
     read = [min(len(model.tokenizer(text).input_ids), model.max_seq_length) for text in texts]
     return Reference(model.tokenizer, list(model.encode(texts, batch_size=1)), read)
 
 
-def classify(folder: Path) -> Reference:
+def classify(folder: Path, pairs: Pairs) -> Reference:
     tokenizer = transformers.AutoTokenizer.from_pretrained(folder)
     model = transformers.AutoModelForSequenceClassification.from_pretrained(folder).float()
-    inputs = [tokenizer(*pair, return_tensors="pt") for pair in PAIRS]
+    inputs = [tokenizer([a], [b], truncation=True, max_length=512, return_tensors="pt") for a, b in pairs]
     outputs = [model(**given).logits[0] for given in inputs]
     if model.config.num_labels == 3:
         order = [model.config.label2id[k] for k in ("entailment", "neutral", "contradiction")]
@@ -77,10 +91,10 @@ def classify(folder: Path) -> Reference:
     return Reference(tokenizer, [o.numpy() for o in outputs], [i.input_ids.numel() for i in inputs])
 
 
-def predict(folder: Path) -> Reference:
+def predict(folder: Path, pairs: Pairs) -> Reference:
     tokenizer = transformers.AutoTokenizer.from_pretrained(folder)
     model = transformers.AutoModelForCausalLM.from_pretrained(folder).float()
-    inputs = [tokenizer(text, return_tensors="pt").input_ids for _, text in PAIRS]
+    inputs = [tokenizer(text, return_tensors="pt").input_ids for _, text in pairs]
     outputs = [model(ids, logits_to_keep=1).logits[0, -1].numpy() for ids in inputs]
     return Reference(tokenizer, outputs, [ids.numel() for ids in inputs])
 
@@ -99,6 +113,18 @@ def save_four_layers(source: Path, folder: Path) -> None:
     transformers.AutoTokenizer.from_pretrained(source).save_pretrained(folder)
 
 
+def save_with_head(labels: list[str], pooling: str, source: Path, folder: Path) -> None:
+    torch.manual_seed(1)
+    transformers.AutoModelForSequenceClassification.from_pretrained(
+        source,
+        id2label=dict(enumerate(labels)),
+        label2id={label: i for i, label in enumerate(labels)},
+        classifier_pooling=pooling,
+        classifier_activation="gelu",
+    ).save_pretrained(folder)
+    transformers.AutoTokenizer.from_pretrained(source).save_pretrained(folder)
+
+
 @dataclass
 class Model:
     repository: str
@@ -106,6 +132,8 @@ class Model:
     save: Callable[[Path, Path], None] | None = None
 
 
+MODERNBERT = "ibm-granite/granite-embedding-small-english-r2"
+LABELS = ["contradiction", "entailment", "neutral"]
 MODELS = [
     Model("intfloat/e5-small-v2", "embedder"),
     Model("sentence-transformers/paraphrase-multilingual-MiniLM-L12-v2", "embedder"),
@@ -113,6 +141,10 @@ MODELS = [
     Model("sentence-transformers/all-distilroberta-v1", "embedder"),
     Model("ibm-granite/granite-embedding-30m-english", "embedder"),
     Model("ibm-granite/granite-embedding-30m-english", "embedder", save_embedder),
+    Model("ibm-granite/granite-embedding-97m-multilingual-r2", "embedder"),
+    Model(MODERNBERT, "embedder"),
+    Model(MODERNBERT, "reranker", partial(save_with_head, ["score"], "mean")),
+    Model(MODERNBERT, "entailment", partial(save_with_head, LABELS, "cls")),
     Model("cross-encoder/ms-marco-MiniLM-L6-v2", "reranker"),
     Model("cross-encoder/mmarco-mMiniLMv2-L12-H384-v1", "reranker"),
     Model("cross-encoder/nli-deberta-v3-xsmall", "entailment"),
@@ -141,14 +173,14 @@ def judge(kind: str, ours: list[Floats], theirs: list[Floats]) -> tuple[str, boo
     return f"probability off by {worst:.3f}", worst <= PROBABILITY_ERROR_MAX
 
 
-def run_ours(build: Path, kind: str, folder: Path, scratch: Path) -> list[dict[str, Any]]:
+def run_ours(build: Path, kind: str, folder: Path, pairs: Pairs, scratch: Path) -> list[dict[str, Any]]:
     store = scratch / "store"
     subprocess.run(
-        [build / "bin/shoal", "--models", store, "model", "pull", folder],
+        [build.parent / "bin/shoal", "--models", store, "model", "pull", folder],
         check=True,
         stdout=subprocess.DEVNULL,
     )
-    (scratch / "pairs.json").write_text(json.dumps(PAIRS))
+    (scratch / "pairs.json").write_text(json.dumps(pairs))
     printed = subprocess.check_output(
         [build / "bench/bench_outputs", kind, next(store.glob("*.gguf")), scratch / "pairs.json"]
     )
@@ -165,20 +197,22 @@ def compare(model: Model, build: Path, scratch: Path) -> bool:
     if model.save:
         model.save(folder, scratch / "model")
         folder = scratch / "model"
-    ours = run_ours(build, model.kind, folder, scratch)
+    is_modern = json.loads((folder / "config.json").read_text())["model_type"] == "modernbert"
+    pairs = PAIRS + ODD_PAIRS if is_modern else PAIRS
+    ours = run_ours(build, model.kind, folder, pairs, scratch)
     with torch.no_grad():
-        theirs = REFERENCES[model.kind](folder)
+        theirs = REFERENCES[model.kind](folder, pairs)
     differing = [
         text
-        for (_, text), own, read in zip(PAIRS, ours, theirs.read, strict=True)
+        for (_, text), own, read in zip(pairs, ours, theirs.read, strict=True)
         if own["tokens"] != theirs.tokenizer(text, add_special_tokens=False).input_ids
         or own["read"] != read
     ]
     outputs = [np.array(own["outputs"], dtype=np.float32) for own in ours]
     figure, is_near = judge(model.kind, outputs, theirs.outputs)
-    name = model.repository + (" (saved anew)" if model.save else "")
+    name = model.repository + (f" ({model.kind}, saved anew)" if model.save else "")
     verdict = "ok" if is_near and not differing else "FAILED"
-    print(f"{name:62} tokens equal {len(PAIRS) - len(differing)}/{len(PAIRS)}, {figure}: {verdict}")
+    print(f"{name:62} tokens equal {len(pairs) - len(differing)}/{len(pairs)}, {figure}: {verdict}")
     for text in differing:
         print(f"    other tokens: {text[:60]!r}")
     sys.stdout.flush()

@@ -30,9 +30,6 @@
 #define BATCH_TOKENS_AIM 128
 #define BATCH_TEXTS_MAX 32
 #define LLAMA_WORKERS_MAX 4 /* Each takes about 50 MB. */
-/* Models with a longer context exist; a passage to embed is not that long, and the thread's
- * buffers grow with it. */
-#define CONTEXT_TOKENS_MAX 2048
 
 struct embed_call {
     const llama_token *tokens; /* of all texts, one after the other */
@@ -274,7 +271,7 @@ static enum shoal_err worker_start(struct embedder *e, struct worker *w, struct 
 static enum shoal_err start_workers(struct embedder *e, uint32_t threads, struct errbuf *why)
 {
     uint32_t *context = &e->model.info.context_tokens;
-    *context = *context < CONTEXT_TOKENS_MAX ? *context : CONTEXT_TOKENS_MAX;
+    *context = *context < MODEL_EMBEDDER_TOKENS_MAX ? *context : MODEL_EMBEDDER_TOKENS_MAX;
     e->threads = threads;
     e->workers_len = e->model.bert != NULL || threads < LLAMA_WORKERS_MAX ? threads
                                                                           : LLAMA_WORKERS_MAX;
@@ -415,7 +412,7 @@ static enum shoal_err list_add(const struct embedder *e, struct token_list *list
     *each = (struct model_input){ .tokens = (uint32_t)len, .truncated = len > max };
     if (len > max) {
         /* The mark at the end is a part of what the model learned: it moves up. */
-        if (llama_vocab_is_control(e->model.vocab, tokens[len - 1])) {
+        if (e->model.o200k != NULL || llama_vocab_is_control(e->model.vocab, tokens[len - 1])) {
             tokens[max - 1] = tokens[len - 1];
         }
         each->tokens = (uint32_t)max;

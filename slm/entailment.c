@@ -16,16 +16,20 @@ struct entailment {
     size_t output_of[LABELS]; /* Publishers order the labels as they like. */
 };
 
+static const char *label_of(const struct model *m, size_t i)
+{
+    return m->bert != NULL ? m->bert->labels[i] : llama_model_cls_label(m->llama, (uint32_t)i);
+}
+
 static bool find_labels(struct entailment *e)
 {
     static const char *const words[LABELS] = { "entailment", "neutral", "contradiction" };
-    const struct bert *b = e->scorer.encoder.model.bert;
-    if (b == NULL || e->scorer.outputs != LABELS) {
+    if (e->scorer.outputs != LABELS) {
         return false;
     }
     for (size_t label = 0; label < LABELS; label++) {
         size_t i = 0;
-        while (i < LABELS && strcmp(b->labels[i], words[label]) != 0) {
+        while (i < LABELS && strcmp(label_of(&e->scorer.encoder.model, i), words[label]) != 0) {
             i++;
         }
         if (i == LABELS) {

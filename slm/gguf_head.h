@@ -14,4 +14,12 @@
  * `vocabulary_len` gets the number of its tokens; it may be NULL. */
 struct gguf_context *gguf_head__read(const char *path, uint64_t *vocabulary_len);
 
+/* Returns the key's number, or -1 if it is missing or has another type. */
+static inline int64_t gguf_head__key(const struct gguf_context *head, const char *name,
+                                     enum gguf_type type)
+{
+    const int64_t id = gguf_find_key(head, name);
+    return id >= 0 && gguf_get_kv_type(head, id) == type ? id : -1;
+}
+
 #endif

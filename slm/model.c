@@ -8,6 +8,7 @@
 #include "base/thread.h"
 #include "slm/backend/backend.h"
 #include "slm/encoder/bert.h"
+#include "slm/encoder/o200k.h"
 #include "slm/encoder/static_table.h"
 #include "slm/gpu.h"
 #include "slm/long_word.h"
@@ -21,6 +22,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <utf8proc.h>
 
 /* --- kinds ---------------------------------------------------------------------------------- */
 
@@ -230,11 +232,11 @@ static void describe(struct model *m, const char *path)
 }
 
 /* Returns whether libllama computes this encoder as our own runtime does. libllama has no further
- * layers, no relative positions, and no token types, which classifiers need. */
-static bool is_plain_embedder(const struct bert *b)
+ * layers, no relative positions, and no token types, which BERT's classifiers need. */
+static bool suits_libllama(const struct bert *b)
 {
-    return b->pooling != LLAMA_POOLING_TYPE_NONE && b->classifier.rows == NULL &&
-           b->dense_len == 0 && b->relative == NULL;
+    const bool is_embedder = b->pooling != LLAMA_POOLING_TYPE_NONE && b->classifier.rows == NULL;
+    return (b->is_modern || is_embedder) && b->dense_len == 0 && b->relative == NULL;
 }
 
 /* Puts as much of the model on the GPU as fits, and then libllama computes it. */
@@ -242,7 +244,7 @@ static void use_gpu(const char *path, struct model *m, struct llama_model_params
 {
     struct model head;
     /* Loading a file that libllama refuses gives the reason. */
-    if ((m->bert != NULL && !is_plain_embedder(m->bert)) ||
+    if ((m->bert != NULL && !suits_libllama(m->bert)) ||
         model__open_head(path, false, &head, NULL) != SHOAL_OK) {
         return;
     }
@@ -271,6 +273,13 @@ static enum shoal_err load(const struct model_file *file, bool is_checked, FILE 
     }
     params.check_tensors = !is_checked;
     params.vocab_only = m->bert != NULL || m->table != NULL;
+    static const struct llama_model_kv_override no_vocab[2] = {
+        { .tag = LLAMA_KV_OVERRIDE_TYPE_STR, .key = "tokenizer.ggml.model", .val_str = "no_vocab" }
+    };
+    if (m->o200k != NULL && params.vocab_only &&
+        (m->bert == NULL || m->bert->classifier.len == 0)) {
+        params.kv_overrides = no_vocab;
+    }
     take_reason(reason);
     m->llama = is_first_part(file->path) ? llama_model_load_from_file(file->path, params)
                                          : llama_model_load_from_file_ptr(stream, params);
@@ -284,7 +293,7 @@ static enum shoal_err load(const struct model_file *file, bool is_checked, FILE 
                        reason[0] == '\0' ? "it gave no reason" : reason);
     }
     m->vocab = llama_model_get_vocab(m->llama);
-    if (llama_vocab_type(m->vocab) == LLAMA_VOCAB_TYPE_NONE) {
+    if (llama_vocab_type(m->vocab) == LLAMA_VOCAB_TYPE_NONE && m->o200k == NULL) {
         return err_set(why, SHOAL_EINVAL, "the model has no vocabulary");
     }
     describe(m, file->path);
@@ -292,6 +301,26 @@ static enum shoal_err load(const struct model_file *file, bool is_checked, FILE 
         return err_set(why, SHOAL_EINVAL, "its file gives the model no room for a single token");
     }
     return SHOAL_OK;
+}
+
+/* Opens the parts of an encoder that need no libllama. */
+static enum shoal_err open_own(FILE *stream, bool validates, struct model *m, struct errbuf *why)
+{
+    struct gguf_context *head = gguf_init_from_file_ptr(
+        stream, (struct gguf_init_params){ .no_alloc = true });
+    rewind(stream);
+    if (head == NULL) {
+        return SHOAL_OK; /* libllama says what is wrong with the file. */
+    }
+    m->is_nfc = gguf_find_key(head, MODEL_KEY_NFC) >= 0;
+    enum shoal_err rc = o200k__new(head, &m->o200k);
+    if (rc == SHOAL_OK) {
+        rc = gguf_find_tensor(head, MODEL_TENSOR_STATIC) >= 0
+                 ? static_table__open(stream, validates, &m->table, why)
+                 : bert__open(stream, head, validates, &m->bert);
+    }
+    gguf_free(head);
+    return rc;
 }
 
 static enum shoal_err open_model(const struct model_file *file, bool is_encoder,
@@ -315,10 +344,7 @@ static enum shoal_err open_model(const struct model_file *file, bool is_encoder,
     }
     out->info.file_bytes = seal.bytes;
     const bool is_checked = is_sealed || file->sha256 != NULL;
-    rc = is_encoder ? bert__open(stream, !is_checked, &out->bert) : SHOAL_OK;
-    if (rc == SHOAL_OK && is_encoder && out->bert == NULL) {
-        rc = static_table__open(stream, !is_checked, &out->table, why);
-    }
+    rc = is_encoder ? open_own(stream, !is_checked, out, why) : SHOAL_OK;
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -376,6 +402,7 @@ void model__release(struct model *m)
 {
     bert__close(m->bert);
     static_table__close(m->table);
+    o200k__free(m->o200k);
     if (m->llama != NULL) {
         llama_model_free(m->llama);
     }
@@ -436,6 +463,18 @@ static enum shoal_err tokenize(const struct model *m, struct slice text, bool ma
     *len_out = 0;
     if (text.len > INT32_MAX / 2) {
         return SHOAL_ETOOBIG;
+    }
+    if (m->o200k != NULL && !control) {
+        struct buf list;
+        buf_init(&list, SIZE_MAX / 2);
+        o200k__tokenize(m->o200k, text, marks, &list);
+        const enum shoal_err rc = list.failed;
+        if (rc == SHOAL_OK && list.len > 0) {
+            *out = (void *)buf_detach(&list, len_out);
+            *len_out /= sizeof(**out);
+        }
+        buf_release(&list);
+        return rc;
     }
     /* A token stands for four bytes or so; when it is not enough libllama says what is. */
     size_t room = text.len / 3 + 16;
@@ -517,9 +556,43 @@ static enum shoal_err tokenize_around(const struct model *m, struct slice text, 
     return append_text(m, slice_make(text.data + at, text.len - at), false, list);
 }
 
+/* Appends the text in Unicode's form NFC. Sorting accents takes quadratic time, so it goes in short
+ * pieces, which end before a character of ASCII if one comes soon. A piece that is no UTF-8 stays.
+ */
+static void put_nfc(struct slice text, struct buf *out)
+{
+    enum { PIECE_BYTES_MAX = 1024, POINTS_MAX = 2 * PIECE_BYTES_MAX };
+    const utf8proc_option_t nfc = UTF8PROC_STABLE | UTF8PROC_COMPOSE;
+    utf8proc_int32_t points[POINTS_MAX + 1];
+    for (size_t at = 0, len = 1; at < text.len; at += len, len = 1) {
+        const uint8_t *piece = (const uint8_t *)text.data + at;
+        while (at + len < text.len && piece[len] >= 0x80 &&
+               (len < PIECE_BYTES_MAX || piece[len] < 0xc0)) {
+            len++;
+        }
+        utf8proc_ssize_t n = utf8proc_decompose(piece, (utf8proc_ssize_t)len, points, POINTS_MAX,
+                                                nfc);
+        n = n > 0 && n <= POINTS_MAX ? utf8proc_reencode(points, n, nfc) : 0;
+        (void)(n > 0 ? buf_append(out, points, (size_t)n) : buf_append(out, piece, len));
+    }
+}
+
 enum shoal_err model__tokenize(const struct model *m, struct slice text, bool marks, bool control,
                                llama_token **out, size_t *len_out)
 {
+    *out = NULL;
+    *len_out = 0;
+    if (m->is_nfc) {
+        struct buf composed;
+        buf_init(&composed, INT32_MAX);
+        put_nfc(text, &composed);
+        const enum shoal_err rc = composed.failed != SHOAL_OK
+                                      ? composed.failed
+                                      : tokenize(m, buf_slice(&composed), marks, control, out,
+                                                 len_out);
+        buf_release(&composed);
+        return rc;
+    }
     size_t begin = 0;
     size_t end = 0;
     if (llama_vocab_type(m->vocab) != LLAMA_VOCAB_TYPE_WPM ||
@@ -546,7 +619,5 @@ enum shoal_err model__tokenize(const struct model *m, struct slice text, bool ma
     return SHOAL_OK;
 fail:
     mem_free(list.tokens);
-    *out = NULL;
-    *len_out = 0;
     return rc;
 }

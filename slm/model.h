@@ -11,6 +11,10 @@
 #include <llama.h>
 #include <stdint.h>
 
+/* Models with a longer context exist; a passage to embed is not that long, and the thread's
+ * buffers grow with it. */
+#define MODEL_EMBEDDER_TOKENS_MAX 2048
+
 struct model {
     struct llama_model *llama; /* owned */
     const struct llama_vocab *vocab;
@@ -18,6 +22,8 @@ struct model {
     struct bert *bert;          /* owned; if it is set, libllama has loaded only the vocabulary */
     struct static_table *table; /* owned; a static embedder has this in the place of `bert` */
     struct layer_split *split;  /* the parts that hold its last layers; NULL: it is whole */
+    struct o200k *o200k;        /* owned; if an embedder has it, `vocab` may be empty */
+    bool is_nfc;                /* MODEL_KEY_NFC */
 };
 
 /* Sets libllama up, once for all who call. Opening does it, too. */

@@ -3,7 +3,9 @@
 #include "slm/gguf_head.h"
 #include "slm/inference.h"
 #include "slm/model.h"
+#include "slm/model_keys.h"
 #include "slm/model_memory.h"
+#include "slm/pair_scorer.h"
 
 #include <gguf.h>
 
@@ -40,6 +42,18 @@ static uint64_t count_parameters(const struct gguf_context *head)
     return sum;
 }
 
+/* An encoder reads fewer tokens here than its file may allow. */
+static uint32_t context_of(const struct gguf_context *head, const char *arch)
+{
+    const uint32_t trained = (uint32_t)number(head, arch, "context_length");
+    const uint64_t pooling = number(head, arch, "pooling_type");
+    const uint32_t max = pooling == LLAMA_POOLING_TYPE_RANK ? PAIR_SCORER_TOKENS_MAX
+                                                            : MODEL_EMBEDDER_TOKENS_MAX;
+    const bool is_encoder = pooling != LLAMA_POOLING_TYPE_NONE &&
+                            gguf_find_tensor(head, MODEL_TENSOR_STATIC) < 0;
+    return is_encoder && trained > max ? max : trained;
+}
+
 enum shoal_err model_peek(const char *path, struct model_info *out, struct errbuf *why)
 {
     *out = (struct model_info){ .dim = 0 };
@@ -55,7 +69,7 @@ enum shoal_err model_peek(const char *path, struct model_info *out, struct errbu
     if (out->dim == 0) {
         out->dim = (uint32_t)number(head, out->arch, "embedding_length");
     }
-    out->context_tokens = (uint32_t)number(head, out->arch, "context_length");
+    out->context_tokens = context_of(head, out->arch);
     out->parameters = count_parameters(head);
     gguf_free(head);
     return SHOAL_OK;
@@ -90,7 +104,7 @@ struct model_memory model_memory_of(const char *path)
     if (arch >= 0 && gguf_get_kv_type(head, arch) == GGUF_TYPE_STRING) {
         const char *name = gguf_get_val_str(head, arch);
         memory.token_bytes = token_bytes(head, name);
-        memory.context_tokens = (uint32_t)number(head, name, "context_length");
+        memory.context_tokens = context_of(head, name);
     }
     gguf_free(head);
     return memory;

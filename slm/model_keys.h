@@ -29,7 +29,10 @@
  * drop the character, so no text has such a word. */
 #define MODEL_SECOND_WORD "\x01"
 
-/* libllama's key for the names of a classifier's outputs, in their order. */
-#define MODEL_KEY_LABELS "bert.classifier.output_labels"
+/* If the file has this key, a text is put into Unicode's form NFC before it is tokenized. */
+#define MODEL_KEY_NFC "shoal.tokenizer.nfc"
+
+/* libllama's key for the names of a classifier's outputs, behind that of the architecture. */
+#define MODEL_KEY_LABELS ".classifier.output_labels"
 
 #endif

@@ -72,6 +72,9 @@ enum shoal_err pair_layout__init(struct pair_layout *l, const struct model *m, s
     const char *source = llama_model_chat_template(m->llama, "rerank");
     const llama_token half = llama_vocab_n_tokens(m->vocab) / 2;
     l->model = m;
+    if (llama_vocab_type(m->vocab) == LLAMA_VOCAB_TYPE_NONE) {
+        return err_set(why, SHOAL_EINVAL, "%s ranks no texts: it is an embedder", m->info.name);
+    }
     if (source != NULL) {
         return read_template(l, source, why);
     }

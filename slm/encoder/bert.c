@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "slm/encoder/relative.h"
+#include "slm/gguf_head.h"
 
 #include <assert.h>
 #include <gguf.h>
@@ -15,11 +16,13 @@
 /* The state of reading a file. After the first misfit every lookup gives something empty. */
 struct loader {
     struct bert *bert;
-    struct gguf_context *head;
+    const struct gguf_context *head;
+    const char *arch;
     bool validates;
     bool is_unfit;
     int64_t tensors_used;
     float epsilon;
+    size_t period;        /* The first of so many layers of a ModernBERT is global. */
     float *row;           /* scratch for one row of the widest matrix */
     size_t quantized_len; /* blocks */
     size_t quantized_len_max;
@@ -39,11 +42,13 @@ void bert__table_row(const struct bert_table *table, size_t i, float *out)
 
 /* --- keys ------------------------------------------------------------------------------------- */
 
-/* Returns the key's number, or -1 if it is missing or has another type. */
+/* Returns the key's number, or -1 if it is missing or has another type. A name that begins with a
+ * dot stands behind that of the architecture. */
 static int64_t find_key(const struct loader *l, const char *name, enum gguf_type type)
 {
-    const int64_t id = gguf_find_key(l->head, name);
-    return id >= 0 && gguf_get_kv_type(l->head, id) == type ? id : -1;
+    char whole[96];
+    (void)snprintf(whole, sizeof(whole), "%s%s", name[0] == '.' ? l->arch : "", name);
+    return gguf_head__key(l->head, whole, type);
 }
 
 static uint32_t number(const struct loader *l, const char *name)
@@ -52,29 +57,58 @@ static uint32_t number(const struct loader *l, const char *name)
     return id < 0 ? 0 : gguf_get_val_u32(l->head, id);
 }
 
+static float real(const struct loader *l, const char *name)
+{
+    const int64_t id = find_key(l, name, GGUF_TYPE_FLOAT32);
+    return id < 0 ? 0 : gguf_get_val_f32(l->head, id);
+}
+
+static const char *string(const struct loader *l, const char *name, const char *fallback)
+{
+    const int64_t id = find_key(l, name, GGUF_TYPE_STRING);
+    return id < 0 ? fallback : gguf_get_val_str(l->head, id);
+}
+
 static bool is_width(size_t len, size_t step)
 {
     return len > 0 && len <= WIDTH_MAX && len % step == 0;
 }
 
+static bool read_modern_shape(struct loader *l)
+{
+    struct bert *b = l->bert;
+    const char *activation = string(l, ".hidden_activation", "gelu");
+    b->has_silu = strcmp(activation, "silu") == 0;
+    b->reach = number(l, ".attention.sliding_window") / 2;
+    b->rope_bases[0] = real(l, ".rope.freq_base");
+    b->rope_bases[1] = real(l, ".rope.freq_base_swa");
+    b->classifies_mean = number(l, ".classifier.pooling_type") != LLAMA_POOLING_TYPE_CLS;
+    l->period = number(l, ".attention.sliding_window_pattern");
+    return (b->has_silu || strcmp(activation, "gelu") == 0) && b->reach > 0 && l->period > 0 &&
+           b->rope_bases[0] >= 1 && b->rope_bases[1] >= 1 && real(l, ".rope.scaling.factor") == 0 &&
+           number(l, ".rope.dimension_count") == 0;
+}
+
 static bool read_shape(struct loader *l)
 {
     struct bert *b = l->bert;
-    const int64_t arch = find_key(l, "general.architecture", GGUF_TYPE_STRING);
-    const int64_t causal = find_key(l, "bert.attention.causal", GGUF_TYPE_BOOL);
-    const int64_t epsilon = find_key(l, "bert.attention.layer_norm_epsilon", GGUF_TYPE_FLOAT32);
-    const uint32_t pooling = number(l, "bert.pooling_type");
-    if (arch < 0 || strcmp(gguf_get_val_str(l->head, arch), "bert") != 0 || causal < 0 ||
-        gguf_get_val_bool(l->head, causal) || epsilon < 0 || pooling > LLAMA_POOLING_TYPE_RANK) {
+    l->arch = string(l, "general.architecture", "");
+    b->is_modern = strcmp(l->arch, "modern-bert") == 0;
+    const bool is_known = b->is_modern ? read_modern_shape(l) : strcmp(l->arch, "bert") == 0;
+    const int64_t causal = find_key(l, ".attention.causal", GGUF_TYPE_BOOL);
+    const int64_t epsilon = find_key(l, ".attention.layer_norm_epsilon", GGUF_TYPE_FLOAT32);
+    const uint32_t pooling = number(l, ".pooling_type");
+    if (!is_known || causal < 0 || gguf_get_val_bool(l->head, causal) || epsilon < 0 ||
+        pooling > LLAMA_POOLING_TYPE_RANK) {
         return false;
     }
     l->epsilon = gguf_get_val_f32(l->head, epsilon);
     b->pooling = (enum llama_pooling_type)pooling;
-    b->dim = number(l, "bert.embedding_length");
-    b->inner = number(l, "bert.feed_forward_length");
-    b->heads = number(l, "bert.attention.head_count");
-    b->layers_len = number(l, "bert.block_count");
-    b->context = number(l, "bert.context_length");
+    b->dim = number(l, ".embedding_length");
+    b->inner = number(l, ".feed_forward_length");
+    b->heads = number(l, ".attention.head_count");
+    b->layers_len = number(l, ".block_count");
+    b->context = number(l, ".context_length");
     return is_width(b->dim, TILE_BLOCK) && is_width(b->inner, TILE_BLOCK) && b->heads > 0 &&
            is_width(b->dim, b->heads * TILE_HEAD_STEP) && b->layers_len > 0 &&
            b->layers_len <= LAYERS_MAX;
@@ -131,7 +165,7 @@ static struct tile_norm read_norm(struct loader *l, const char *name)
     struct tile_norm norm = { .dim = l->bert->dim, .epsilon = l->epsilon };
     norm.weight = find_floats(l, name, "weight", norm.dim);
     norm.bias = find_floats(l, name, "bias", norm.dim);
-    l->is_unfit |= norm.weight == NULL || norm.bias == NULL;
+    l->is_unfit |= norm.weight == NULL || (norm.bias == NULL) != l->bert->is_modern;
     return norm;
 }
 
@@ -173,6 +207,33 @@ static void read_layer(struct loader *l, size_t i)
     layer->up = read_matrix(l, in_layer(name, i, "ffn_up"), l->bert->inner, dim);
     layer->down = read_matrix(l, in_layer(name, i, "ffn_down"), dim, l->bert->inner);
     layer->output_norm = read_norm(l, in_layer(name, i, "layer_output_norm"));
+}
+
+/* The file has queries, keys and values in one matrix, and `up` with its gate in another. */
+static void read_modern_layer(struct loader *l, size_t i)
+{
+    char name[GGML_MAX_NAME];
+    const size_t dim = l->bert->dim;
+    const size_t inner = l->bert->inner;
+    struct bert_layer *layer = &l->bert->layers[i];
+    const struct tile_matrix qkv = read_matrix(l, in_layer(name, i, "attn_qkv"), 3 * dim, dim);
+    const struct tile_matrix up = read_matrix(l, in_layer(name, i, "ffn_up"), 2 * inner, dim);
+    if (l->is_unfit) {
+        return;
+    }
+    const struct tile_norm none = { .dim = dim };
+    layer->is_local = i % l->period != 0;
+    layer->attention_input_norm = i == 0 ? none : read_norm(l, in_layer(name, i, "attn_norm"));
+    layer->query = tile_matrix_rows(&qkv, 0, dim);
+    layer->key = tile_matrix_rows(&qkv, dim, dim);
+    layer->value = tile_matrix_rows(&qkv, 2 * dim, dim);
+    layer->attention_output = read_matrix(l, in_layer(name, i, "attn_output"), dim, dim);
+    layer->attention_norm = none;
+    layer->up_input_norm = read_norm(l, in_layer(name, i, "ffn_norm"));
+    layer->up = tile_matrix_rows(&up, 0, inner);
+    layer->gate = tile_matrix_rows(&up, inner, inner);
+    layer->down = read_matrix(l, in_layer(name, i, "ffn_down"), dim, inner);
+    layer->output_norm = i + 1 < l->bert->layers_len ? none : read_norm(l, "output_norm");
 }
 
 /* Returns the key's number, or -1 unless it is a list of strings. */
@@ -235,10 +296,14 @@ static void read_tensors(struct loader *l)
     struct bert *b = l->bert;
     const int64_t tokens = find_key(l, "tokenizer.ggml.tokens", GGUF_TYPE_ARRAY);
     b->words = find_tensor(l, "token_embd", "weight", b->dim);
-    read_positions(l);
     b->types = find_tensor(l, "token_types", "weight", b->dim);
     b->embedding_norm = read_norm(l, "token_embd_norm");
     b->pooler = read_table(l, "cls", b->dim);
+    if (!b->is_modern) {
+        read_positions(l);
+    } else if (b->pooler.rows != NULL) {
+        b->pooler_norm = read_norm(l, "cls.norm");
+    }
     b->classifier = read_table(l, "cls.output", b->dim);
     l->is_unfit |= tokens < 0 || b->words.len != gguf_get_arr_n(l->head, tokens) ||
                    b->classifier.len > b->dim ||
@@ -247,7 +312,7 @@ static void read_tensors(struct loader *l)
     read_labels(l);
     read_dense(l);
     for (size_t i = 0; i < b->layers_len; i++) {
-        read_layer(l, i);
+        (b->is_modern ? read_modern_layer : read_layer)(l, i);
     }
     /* A tensor that is not known here would change the result. */
     l->is_unfit |= l->tensors_used != gguf_get_n_tensors(l->head);
@@ -274,7 +339,7 @@ static enum shoal_err load(struct loader *l, FILE *file)
 {
     struct bert *b = l->bert;
     struct stat st;
-    if (l->head == NULL || !read_shape(l) || fstat(fileno(file), &st) != 0) {
+    if (!read_shape(l) || fstat(fileno(file), &st) != 0) {
         l->is_unfit = true;
         return SHOAL_OK;
     }
@@ -288,7 +353,7 @@ static enum shoal_err load(struct loader *l, FILE *file)
     mem_read_ahead(b->map, b->map_bytes);
     l->quantized_len_max = count_blocks_to_quantize(l);
     b->quantized = mem_array(l->quantized_len_max + 1, sizeof(*b->quantized));
-    b->layers = mem_array(b->layers_len, sizeof(*b->layers));
+    b->layers = mem_calloc(b->layers_len, sizeof(*b->layers));
     l->row = mem_array(b->dim + b->inner, sizeof(*l->row));
     if (b->quantized == NULL || b->layers == NULL || l->row == NULL) {
         return SHOAL_ENOMEM;
@@ -302,18 +367,18 @@ static enum shoal_err load(struct loader *l, FILE *file)
     return rc;
 }
 
-enum shoal_err bert__open(FILE *file, bool validates, struct bert **out)
+enum shoal_err bert__open(FILE *file, const struct gguf_context *head, bool validates,
+                          struct bert **out)
 {
     *out = NULL;
-    struct loader l = { .bert = mem_calloc(1, sizeof(*l.bert)), .validates = validates };
+    struct loader l = { .bert = mem_calloc(1, sizeof(*l.bert)),
+                        .head = head,
+                        .validates = validates };
     if (l.bert == NULL) {
         return SHOAL_ENOMEM;
     }
     l.bert->kernels = tile_kernels();
-    l.head = gguf_init_from_file_ptr(file, (struct gguf_init_params){ .no_alloc = true });
-    rewind(file);
     const enum shoal_err rc = load(&l, file);
-    gguf_free(l.head);
     mem_free(l.row);
     if (rc != SHOAL_OK || l.is_unfit) {
         bert__close(l.bert);

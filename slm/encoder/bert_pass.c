@@ -18,8 +18,8 @@
 
 /* What one thread computes in. */
 struct bert_scratch {
-    float *tiles; /* a group's, of dim features */
-    float *strip;
+    float *tiles;      /* a group's, of dim features */
+    float *strip;      /* and behind it, that of the gate */
     char *codes;       /* of `tiles` */
     char *inner_codes; /* of the feed-forward part */
     float *scores;
@@ -39,6 +39,7 @@ struct bert_pass {
     float *keys;
     float *values;
     float *products; /* of queries and keys with distances, for relative attention */
+    float *angles;   /* for rotary positions: each tile has those of global and of local layers */
     /* The features from one tile of keys or values to the next. One head more than dim keeps a
      * head's tiles out of the same sets of the cache. */
     size_t stride;
@@ -74,7 +75,7 @@ static bool scratch_init(struct bert_scratch *s, const struct bert *b, size_t to
     const size_t tiles = GROUP_TOKENS_MAX / b->kernels->lanes;
     const size_t scores_bytes = TILE_QUERIES_MAX * tokens * b->kernels->lanes * sizeof(float);
     s->tiles = mem_aligned(GROUP_TOKENS_MAX * b->dim * sizeof(float));
-    s->strip = mem_aligned(GROUP_TOKENS_MAX * STRIP_FEATURES * sizeof(float));
+    s->strip = mem_aligned(2 * sizeof(float) * GROUP_TOKENS_MAX * STRIP_FEATURES);
     s->codes = mem_aligned(tiles * tile_codes_bytes(b->kernels, b->dim));
     s->inner_codes = mem_aligned(tiles * tile_codes_bytes(b->kernels, b->inner));
     s->scores = mem_aligned(scores_bytes);
@@ -93,9 +94,10 @@ static enum shoal_err pass_init(struct bert_pass *p, struct errbuf *why)
     p->queries = mem_aligned(bytes);
     p->keys = mem_aligned(p->tokens_max * p->stride * sizeof(float));
     p->values = mem_aligned(p->tokens_max * p->stride * sizeof(float));
+    p->angles = mem_aligned(2 * bytes / p->bert->heads);
     p->scratch = mem_calloc(p->threads, sizeof(*p->scratch));
     if (p->states == NULL || p->queries == NULL || p->keys == NULL || p->values == NULL ||
-        p->scratch == NULL) {
+        p->angles == NULL || p->scratch == NULL) {
         return SHOAL_ENOMEM;
     }
     if (p->bert->relative != NULL) {
@@ -160,6 +162,7 @@ void bert_pass__free(struct bert_pass *p)
     mem_free(p->keys);
     mem_free(p->values);
     mem_free(p->products);
+    mem_free(p->angles);
     mem_free(p);
 }
 
@@ -180,6 +183,23 @@ static void add_row(const struct bert_table *table, size_t i, float *sum, float 
     for (size_t f = 0; f < table->cols; f++) {
         sum[f] += scratch[f];
     }
+}
+
+/* Writes the angles of the `len` tokens from `first` on, which begin a tile. `rows` is scratch. */
+static void put_angles(const struct bert_pass *p, size_t first, size_t len, float *rows)
+{
+    const size_t half = p->bert->dim / p->bert->heads / 2;
+    const size_t width = 4 * half;
+    for (size_t base = 0; base < 2; base++) {
+        for (size_t f = 0; f < half; f++) {
+            const float step = powf(p->bert->rope_bases[base], -(float)f / (float)half);
+            float *cosine = rows + base * 2 * half + f;
+            for (size_t t = 0; t < len; t++, cosine += width) {
+                sincosf((float)p->batch->pos[first + t] * step, cosine + half, cosine);
+            }
+        }
+    }
+    p->bert->kernels->from_rows(rows, width, len, width, p->angles + first * width);
 }
 
 static bool embed(void *arg, size_t group, unsigned worker)
@@ -206,8 +226,27 @@ static bool embed(void *arg, size_t group, unsigned worker)
         float *tile = p->states + first * b->dim;
         b->kernels->from_rows(rows, b->dim, len, b->dim, tile);
         b->kernels->add_norm(tile, NULL, &b->embedding_norm);
+        if (b->is_modern) {
+            put_angles(p, first, len, rows);
+        }
     }
     return true;
+}
+
+/* Leaves the codes of the group's states in s->codes. The norm applies to the codes alone. */
+static void quantize_states(const struct bert_pass *p, const struct bert_scratch *s,
+                            struct tile_range g, const struct tile_norm *norm)
+{
+    const struct tile_kernels *k = p->bert->kernels;
+    const size_t dim = p->bert->dim;
+    for (size_t t = 0; t < g.len; t++) {
+        float *tile = p->states + g.offset + t * dim * k->lanes;
+        if (norm->weight != NULL) {
+            tile = memcpy(s->tiles, tile, dim * k->lanes * sizeof(*tile));
+            k->add_norm(tile, NULL, norm);
+        }
+        k->quantize(tile, dim, s->codes + tile_codes_bytes(k, t * dim));
+    }
 }
 
 static bool project(void *arg, size_t group, unsigned worker)
@@ -217,10 +256,17 @@ static bool project(void *arg, size_t group, unsigned worker)
     const struct bert_scratch *s = &p->scratch[worker];
     const struct tile_range g = group_at(p, group);
     const size_t at = g.first * p->stride * k->lanes;
-    k->quantize(p->states + g.offset, g.len * p->bert->dim, s->codes);
+    quantize_states(p, s, g, &p->layer->attention_input_norm);
     k->multiply(&p->layer->query, s->codes, g.len, p->queries + g.offset, p->bert->dim, s->panel);
     k->multiply(&p->layer->key, s->codes, g.len, p->keys + at, p->stride, s->panel);
     k->multiply(&p->layer->value, s->codes, g.len, p->values + at, p->stride, s->panel);
+    for (size_t t = g.first; p->bert->is_modern && t < g.first + g.len; t++) {
+        const size_t dim = p->bert->dim;
+        const size_t head_dim = dim / p->bert->heads;
+        const float *angles = p->angles + (2 * t + p->layer->is_local) * head_dim * k->lanes;
+        k->rotate(p->queries + t * dim * k->lanes, dim, angles, head_dim);
+        k->rotate(p->keys + t * p->stride * k->lanes, dim, angles, head_dim);
+    }
     if (p->products != NULL) {
         const struct relative_tiles tiles = { .layer = (size_t)(p->layer - p->bert->layers),
                                               .tokens = (size_t)p->batch->n_tokens,
@@ -252,6 +298,7 @@ static void attend_head(const struct bert_pass *p, const struct bert_scratch *s,
                                 .head_dim = head_dim,
                                 .begin = begin,
                                 .end = end,
+                                .reach = p->layer->is_local ? b->reach : 0,
                                 .scale = 1 / sqrtf((float)(terms * head_dim)),
                                 .bias = s->bias,
                                 .scores = s->scores };
@@ -263,6 +310,10 @@ static void attend_head(const struct bert_pass *p, const struct bert_scratch *s,
         a.first = tile * lanes;
         a.queries = p->queries + a.first * b->dim + at;
         a.out = s->tiles + a.first * b->dim - g.offset + at;
+        if (a.reach > 0) { /* The kernel gets only the part of the text that these tiles reach. */
+            a.begin = a.first > begin + a.reach ? a.first - a.reach : begin;
+            a.end = smaller(end, a.first + a.tiles * lanes + a.reach);
+        }
         if (p->products != NULL) {
             relative__bias(b, p->products, head, &a, s->bias);
         }
@@ -307,14 +358,22 @@ static void widen(const struct bert_pass *p, const struct bert_scratch *s, struc
 {
     const struct tile_kernels *k = p->bert->kernels;
     const struct tile_matrix *up = &p->layer->up;
-    k->quantize(p->states + g.offset, g.len * up->cols, s->codes);
+    quantize_states(p, s, g, &p->layer->up_input_norm);
     for (size_t row = 0; row < up->rows; row += STRIP_FEATURES) {
         const struct tile_matrix strip = tile_matrix_rows(up, row,
                                                           smaller(STRIP_FEATURES, up->rows - row));
         k->multiply(&strip, s->codes, g.len, s->strip, strip.rows, s->panel);
+        const size_t gate_at = g.len * strip.rows * k->lanes;
+        if (p->bert->is_modern) {
+            const struct tile_matrix gate = tile_matrix_rows(&p->layer->gate, row, strip.rows);
+            k->multiply(&gate, s->codes, g.len, s->strip + gate_at, strip.rows, s->panel);
+        }
         for (size_t t = 0; t < g.len; t++) {
             float *tile = s->strip + t * strip.rows * k->lanes;
-            k->gelu(tile, strip.rows);
+            (p->bert->has_silu ? k->silu : k->gelu)(tile, strip.rows);
+            if (p->bert->is_modern) {
+                k->gate(tile, tile + gate_at, strip.rows);
+            }
             k->quantize(tile, strip.rows, s->inner_codes + tile_codes_bytes(k, t * up->rows + row));
         }
     }

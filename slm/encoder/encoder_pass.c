@@ -70,19 +70,38 @@ static float gelu(float x)
     return x / 2 * (1 + erff(x / sqrtf(2)));
 }
 
+/* Applies a norm without bias to one vector. A zeroed norm does nothing. */
+static void normalize(const struct tile_norm *norm, float *x)
+{
+    float mean = 0;
+    float variance = 0;
+    for (size_t f = 0; f < norm->dim; f++) {
+        mean += x[f] / (float)norm->dim;
+    }
+    for (size_t f = 0; f < norm->dim; f++) {
+        variance += (x[f] - mean) * (x[f] - mean) / (float)norm->dim;
+    }
+    for (size_t f = 0; f < norm->dim; f++) {
+        x[f] = (x[f] - mean) / sqrtf(variance + norm->epsilon) * norm->weight[f];
+    }
+}
+
+/* Returns how the tokens become one vector, which a classifier then reads. */
+static enum llama_pooling_type token_pooling(const struct encoder_pass *p)
+{
+    if (p->pooling != LLAMA_POOLING_TYPE_RANK) {
+        return p->pooling;
+    }
+    return p->bert->classifies_mean ? LLAMA_POOLING_TYPE_MEAN : LLAMA_POOLING_TYPE_CLS;
+}
+
 /* Pools the states of a text's `len` tokens into `out`, behind which lies scratch. */
 static void pool_text(const struct encoder_pass *p, const float *states, size_t len, float *out)
 {
     const size_t dim = p->bert->dim;
     float *pooled = out + p->bert->width_max;
     float *row = pooled + p->bert->width_max;
-    if (p->pooling == LLAMA_POOLING_TYPE_RANK) {
-        apply(&p->bert->pooler, states, pooled, row);
-        for (size_t f = 0; f < dim; f++) {
-            pooled[f] = p->bert->relative != NULL ? gelu(pooled[f]) : tanhf(pooled[f]);
-        }
-        apply(&p->bert->classifier, pooled, out, row);
-    } else if (p->pooling == LLAMA_POOLING_TYPE_MEAN) {
+    if (token_pooling(p) == LLAMA_POOLING_TYPE_MEAN) {
         memset(out, 0, dim * sizeof(*out));
         for (size_t t = 0; t < len; t++) {
             for (size_t f = 0; f < dim; f++) {
@@ -92,6 +111,15 @@ static void pool_text(const struct encoder_pass *p, const float *states, size_t 
     } else {
         const size_t t = p->pooling == LLAMA_POOLING_TYPE_LAST ? len - 1 : 0;
         memcpy(out, states + t * dim, dim * sizeof(*out));
+    }
+    if (p->pooling == LLAMA_POOLING_TYPE_RANK) {
+        const bool has_gelu = p->bert->relative != NULL || p->bert->is_modern;
+        apply(&p->bert->pooler, out, pooled, row);
+        for (size_t f = 0; f < dim; f++) {
+            pooled[f] = has_gelu ? gelu(pooled[f]) : tanhf(pooled[f]);
+        }
+        normalize(&p->bert->pooler_norm, pooled);
+        apply(&p->bert->classifier, pooled, out, row);
     }
     for (const struct bert_dense *d = p->bert->dense; d < p->bert->dense + p->bert->dense_len;
          d++) {
@@ -111,8 +139,7 @@ bool encoder_pass__run(struct encoder_pass *p)
         return llama_decode(p->context.ctx, *batch) == 0;
     }
     const size_t len = (size_t)batch->n_tokens;
-    const bool is_first_enough = !p->wants_all_states && (p->pooling == LLAMA_POOLING_TYPE_CLS ||
-                                                          p->pooling == LLAMA_POOLING_TYPE_RANK);
+    const bool is_first_enough = !p->wants_all_states && token_pooling(p) == LLAMA_POOLING_TYPE_CLS;
     p->states = bert_pass__run(p->bert_pass, batch,
                                is_first_enough ? len - (size_t)batch->pos[len - 1] : len,
                                p->second_type_from);

@@ -41,7 +41,8 @@ static uint64_t count_parameters(const struct model_shape *s)
            (uint64_t)s->vocabulary * s->dim;
 }
 
-/* Embedders are small and their results are compared, so they keep sixteen bits. */
+/* Embedders are small and their results are compared, so they keep sixteen bits. A ModernBERT is
+ * several times as large, and gets the eight bits that the kernels compute with anyway. */
 static enum ggml_type matrix_type(const struct model_shape *s)
 {
     switch (s->kind) {
@@ -52,7 +53,7 @@ static enum ggml_type matrix_type(const struct model_shape *s)
     case MODEL_ENTAILMENT:
     case MODEL_EMBEDDER: break;
     }
-    return GGML_TYPE_BF16;
+    return s->family->type == FAMILY_MODERNBERT ? GGML_TYPE_Q8_0 : GGML_TYPE_BF16;
 }
 
 /* What loses most at four bits keeps eight: the words' vectors, and what each layer adds up last.
@@ -440,7 +441,9 @@ static void put_modules(struct conversion *c)
     }
     if (m->dense_len > 0) {
         gguf_set_arr_str(c->head, MODEL_KEY_DENSE_ACTIVATIONS, activations, m->dense_len);
-        gguf_set_val_u32(c->head, "bert.embedding_length_out", m->dense[m->dense_len - 1].outputs);
+        char key[NAME_MAX_BYTES];
+        fill_name(c->shape.family->architecture, 0, "embedding_length_out", key);
+        gguf_set_val_u32(c->head, key, m->dense[m->dense_len - 1].outputs);
     }
 }
 
@@ -453,6 +456,7 @@ static enum shoal_err put_keys(struct conversion *c, const char *dir, const char
         .len = c->shape.vocabulary,
         .twice = has_words_twice(&c->shape),
         .has_marks = c->shape.kind == MODEL_EMBEDDER,
+        .is_modernbert = c->shape.family->type == FAMILY_MODERNBERT,
         .lowercases = c->modules.lowercases,
     };
     c->head = gguf_init_empty();

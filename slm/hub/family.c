@@ -105,6 +105,29 @@ static const struct family_part distilbert_layer[] = {
     { .theirs = NULL },
 };
 
+static const char *const modernbert_prefixes[] = { "", "model.", NULL };
+static const struct family_part modernbert_once[] = {
+    { .theirs = "embeddings.tok_embeddings", .ours = "token_embd" },
+    { .theirs = "embeddings.norm", .ours = "token_embd_norm" },
+    { .theirs = "final_norm", .ours = "output_norm" },
+    { .theirs = NULL },
+};
+static const struct family_part modernbert_layer[] = {
+    { .theirs = "layers.*.attn_norm", .ours = "blk.*.attn_norm", .optional = true },
+    { .theirs = "layers.*.attn.Wqkv", .ours = "blk.*.attn_qkv" },
+    { .theirs = "layers.*.attn.Wo", .ours = "blk.*.attn_output" },
+    { .theirs = "layers.*.mlp_norm", .ours = "blk.*.ffn_norm" },
+    { .theirs = "layers.*.mlp.Wi", .ours = "blk.*.ffn_up" },
+    { .theirs = "layers.*.mlp.Wo", .ours = "blk.*.ffn_down" },
+    { .theirs = NULL },
+};
+static const struct family_part modernbert_classifier[] = {
+    { .theirs = "head.dense", .ours = "cls", .exact = true },
+    { .theirs = "head.norm", .ours = "cls.norm" },
+    { .theirs = "classifier", .ours = "cls.output", .exact = true },
+    { .theirs = NULL },
+};
+
 /* libllama has no DeBERTa. As a BERT its file still gives it the vocabulary. */
 static const struct family families[] = {
     { FAMILY_LLAMA, "llama", "llama", plain, llama_once, llama_layer, NULL },
@@ -118,6 +141,8 @@ static const struct family families[] = {
       distilbert_layer, NULL },
     { FAMILY_DEBERTA, "deberta-v2", "bert", deberta_prefixes, deberta_once, deberta_layer,
       bert_classifier },
+    { FAMILY_MODERNBERT, "modernbert", "modern-bert", modernbert_prefixes, modernbert_once,
+      modernbert_layer, modernbert_classifier },
 };
 
 /* --- config.json ------------------------------------------------------------------------------ */
@@ -140,6 +165,7 @@ static struct model_shape shape_of(const struct family *family, struct json_valu
         .context = json_u32_or(config, "max_position_embeddings", 0),
         .token_types = json_u32_or(config, "type_vocab_size",
                                    family->type == FAMILY_ROBERTA ? 1 : 2),
+        .period = json_u32_or(config, "global_attn_every_n_layers", 3),
     };
     s.key_heads = json_u32_or(config, "num_key_value_heads", 0);
     s.key_heads = s.key_heads == 0 ? s.heads : s.key_heads;
@@ -179,14 +205,15 @@ static enum shoal_err find_classifier(struct json_value config, struct model_sha
     const char *names[ENTAILMENT_LABELS];
     struct json_value labels;
     const bool is_deberta = out->family->type == FAMILY_DEBERTA;
-    out->kind = is_deberta ? MODEL_ENTAILMENT : MODEL_RERANKER;
-    if (is_deberta ? find_labels(config, names)
-                   : !json_given(config, "id2label", &labels) || json_len(labels) == 1) {
+    const bool has_one = !json_given(config, "id2label", &labels) || json_len(labels) == 1;
+    const bool judges = is_deberta || (out->family->type == FAMILY_MODERNBERT && !has_one);
+    out->kind = judges ? MODEL_ENTAILMENT : MODEL_RERANKER;
+    if (judges ? find_labels(config, names) : has_one) {
         return SHOAL_OK;
     }
     return err_set(why, SHOAL_EUNSUPPORTED, "config.json: id2label must have %s",
-                   is_deberta ? "the labels entailment, neutral and contradiction"
-                              : "a single label, whose score ranks texts");
+                   judges ? "the labels entailment, neutral and contradiction"
+                          : "a single label, whose score ranks texts");
 }
 
 /* By the name of the class that the publisher computes with: "BertForQuestionAnswering". */
@@ -211,7 +238,7 @@ static enum shoal_err find_kind(struct json_value config, bool has_modules, stru
         return find_classifier(config, out, why);
     }
     if (is_encoder && strcmp(family->word, "xlm-roberta") != 0 &&
-        strstr(word, "ForQuestionAnswering") != NULL) {
+        family->type != FAMILY_MODERNBERT && strstr(word, "ForQuestionAnswering") != NULL) {
         out->kind = MODEL_READER;
         return SHOAL_OK;
     }
@@ -234,8 +261,8 @@ enum shoal_err family_find(struct json_value config, bool has_modules, struct mo
     if (family == end) {
         return err_set(why, SHOAL_EUNSUPPORTED,
                        "models of type \"%.*s\" are not converted here, only llama, smollm3, bert, "
-                       "roberta, xlm-roberta, distilbert and deberta-v2: look for a GGUF file of "
-                       "the model",
+                       "roberta, xlm-roberta, distilbert, modernbert and deberta-v2: look for a "
+                       "GGUF file of the model",
                        (int)word.len, word.data);
     }
     *out = shape_of(family, config);
@@ -299,19 +326,51 @@ static void put_bert(const struct model_shape *s, struct json_value config,
 {
     const bool is_deberta = s->family->type == FAMILY_DEBERTA;
     const char *labels[ENTAILMENT_LABELS];
-    if (s->kind != MODEL_EMBEDDER) {
-        pooling = s->kind == MODEL_READER ? LLAMA_POOLING_TYPE_NONE : LLAMA_POOLING_TYPE_RANK;
-    }
     put_f32(out, "bert", "attention.layer_norm_epsilon",
             json_f64_or(config, "layer_norm_eps", is_deberta ? 1e-7 : 1e-12));
     gguf_set_val_bool(out, "bert.attention.causal", false);
     put_u32(out, "bert", "pooling_type", (uint32_t)pooling);
     gguf_set_val_u32(out, "tokenizer.ggml.token_type_count", is_deberta ? 0 : s->token_types);
     if (is_deberta && find_labels(config, labels)) {
-        gguf_set_arr_str(out, MODEL_KEY_LABELS, labels, ENTAILMENT_LABELS);
+        gguf_set_arr_str(out, "bert" MODEL_KEY_LABELS, labels, ENTAILMENT_LABELS);
         gguf_set_val_u32(out, MODEL_KEY_RELATIVE_BUCKETS,
                          json_u32_or(config, "position_buckets", 0));
         gguf_set_val_u32(out, MODEL_KEY_RELATIVE_DISTANCE_MAX, s->context);
+    }
+}
+
+/* transformers 5 saves a base under the type of its layers, and earlier versions under `name`. */
+static double layer_theta(struct json_value config, const char *type, const char *name,
+                          double usual)
+{
+    struct json_value v;
+    const double theta = json_f64_or(config, name, usual);
+    return json_given(config, "rope_parameters", &v) && json_given(v, type, &v)
+               ? json_f64_or(v, "rope_theta", theta)
+               : theta;
+}
+
+static void put_modernbert(const struct model_shape *s, struct json_value config,
+                           enum llama_pooling_type pooling, struct gguf_context *out)
+{
+    const char *arch = s->family->architecture;
+    const char *labels[ENTAILMENT_LABELS];
+    const bool is_mean = json_has_string(config, "classifier_pooling", "mean");
+    put_f32(out, arch, "attention.layer_norm_epsilon", json_f64_or(config, "norm_eps", 1e-5));
+    put_u32(out, arch, "attention.sliding_window", json_u32_or(config, "local_attention", 128));
+    put_u32(out, arch, "attention.sliding_window_pattern", s->period);
+    put_f32(out, arch, "rope.freq_base",
+            layer_theta(config, "full_attention", "global_rope_theta", 160000));
+    put_f32(out, arch, "rope.freq_base_swa",
+            layer_theta(config, "sliding_attention", "local_rope_theta", 10000));
+    put_u32(out, arch, "pooling_type", (uint32_t)pooling);
+    put_u32(out, arch, "classifier.pooling_type",
+            is_mean ? LLAMA_POOLING_TYPE_MEAN : LLAMA_POOLING_TYPE_CLS);
+    gguf_set_val_bool(out, "modern-bert.attention.causal", false);
+    gguf_set_val_str(out, "modern-bert.hidden_activation",
+                     json_has_string(config, "hidden_activation", "silu") ? "silu" : "gelu");
+    if (s->kind == MODEL_ENTAILMENT && find_labels(config, labels)) {
+        gguf_set_arr_str(out, "modern-bert" MODEL_KEY_LABELS, labels, ENTAILMENT_LABELS);
     }
 }
 
@@ -325,8 +384,13 @@ void family_put(const struct model_shape *s, struct json_value config,
     put_u32(out, arch, "feed_forward_length", s->inner);
     put_u32(out, arch, "block_count", s->layers);
     put_u32(out, arch, "attention.head_count", s->heads);
+    if (s->kind != MODEL_EMBEDDER) {
+        pooling = s->kind == MODEL_READER ? LLAMA_POOLING_TYPE_NONE : LLAMA_POOLING_TYPE_RANK;
+    }
     if (generates(s->family)) {
         put_llama(s, config, out);
+    } else if (s->family->type == FAMILY_MODERNBERT) {
+        put_modernbert(s, config, pooling, out);
     } else {
         put_bert(s, config, pooling, out);
     }

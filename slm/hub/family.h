@@ -39,6 +39,7 @@ enum family_type {
     FAMILY_ROBERTA, /* XLM-RoBERTa differs only in its tokenizer. */
     FAMILY_DISTILBERT,
     FAMILY_DEBERTA,
+    FAMILY_MODERNBERT,
 };
 
 struct family {
@@ -64,6 +65,7 @@ struct model_shape {
     uint32_t context; /* tokens that it reads */
     uint32_t unread;  /* rows before the first position's: RoBERTa counts positions from 2 */
     uint32_t token_types;
+    uint32_t period; /* The first of so many layers of a ModernBERT has global attention. */
 };
 
 /* `has_modules` says that sentence-transformers uses the model, whatever it was trained for first.

@@ -83,6 +83,21 @@ static const struct known_setting deberta[] = {
     { .names = NULL },
 };
 
+static const struct known_setting modernbert[] = {
+    { "hidden_size intermediate_size num_hidden_layers num_attention_heads norm_eps "
+      "local_attention global_attn_every_n_layers global_rope_theta local_rope_theta",
+      SETTING_NUMBER },
+    { "hidden_activation", "\"gelu\" \"silu\"" },
+    { "classifier_pooling", "\"cls\" \"mean\"" },
+    { "attention_bias mlp_bias norm_bias classifier_bias is_causal causal_mask", "false" },
+    { "rope_parameters layer_types classifier_activation", SETTING_ANY }, /* checked below */
+    /* These serve training, or are BERT's and not read by the publisher's class either. */
+    { "decoder_bias deterministic_flash_attn initializer_cutoff_factor reference_compile sparse_* "
+      "repad_logits_with_grad hidden_act layer_norm_eps position_embedding_type",
+      SETTING_ANY },
+    { .names = NULL },
+};
+
 static enum shoal_err refuse(const char *name, struct errbuf *why)
 {
     return err_set(why, SHOAL_EUNSUPPORTED,
@@ -161,12 +176,48 @@ static enum shoal_err check_deberta(struct json_value config, struct errbuf *why
     return SHOAL_OK;
 }
 
+static enum shoal_err check_modernbert(const struct model_shape *s, struct json_value config,
+                                       struct errbuf *why)
+{
+    static const char *const types[] = { "full_attention", "sliding_attention" };
+    struct json_value list;
+    struct json_value v;
+    struct slice word;
+    if (s->period == 0 || json_u32_or(config, "local_attention", 2) < 2) {
+        return refuse(s->period == 0 ? "global_attn_every_n_layers" : "local_attention", why);
+    }
+    if (json_given(config, "layer_types", &list)) {
+        unsigned layer = 0;
+        for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v); layer++) {
+            if (!json_string(v, &word) || !slice_is(word, types[layer % s->period != 0])) {
+                return refuse("layer_types", why);
+            }
+        }
+    }
+    if (json_given(config, "rope_parameters", &list)) {
+        for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+            const enum shoal_err rc = known_settings_check("rope_parameters", v, rope, NULL, why);
+            if (rc != SHOAL_OK) {
+                return err_prefix(why, rc, "config.json");
+            }
+        }
+    }
+    /* libllama's head has GELU, whatever the file says. */
+    const bool has_gelu = slice_is(json_string_or(config, "classifier_activation", "gelu"), "gelu");
+    return has_gelu || s->kind == MODEL_EMBEDDER ? SHOAL_OK : refuse("classifier_activation", why);
+}
+
 enum shoal_err family_settings_check(const struct model_shape *shape, struct json_value config,
                                      struct errbuf *why)
 {
     static const struct known_setting *const tables[] = {
-        [FAMILY_LLAMA] = llama,  [FAMILY_SMOLLM3] = llama,         [FAMILY_BERT] = bert,
-        [FAMILY_ROBERTA] = bert, [FAMILY_DISTILBERT] = distilbert, [FAMILY_DEBERTA] = deberta,
+        [FAMILY_LLAMA] = llama,
+        [FAMILY_SMOLLM3] = llama,
+        [FAMILY_BERT] = bert,
+        [FAMILY_ROBERTA] = bert,
+        [FAMILY_DISTILBERT] = distilbert,
+        [FAMILY_DEBERTA] = deberta,
+        [FAMILY_MODERNBERT] = modernbert,
     };
     const struct known_setting *table = tables[shape->family->type];
     const enum shoal_err rc = known_settings_check("config.json", config, table, common, why);
@@ -175,6 +226,9 @@ enum shoal_err family_settings_check(const struct model_shape *shape, struct jso
     }
     if (table == llama) {
         return check_llama(shape, config, why);
+    }
+    if (table == modernbert) {
+        return check_modernbert(shape, config, why);
     }
     return table == deberta ? check_deberta(config, why) : SHOAL_OK;
 }

@@ -1,5 +1,6 @@
 #include "slm/hub/tokenizer_rules.h"
 
+#include "slm/encoder/o200k.h"
 #include "slm/hub/given.h"
 
 #define STEPS_MAX 8
@@ -7,6 +8,12 @@
 #define LLAMA3_SPLIT                                                          \
     "(?i:'s|'t|'re|'ve|'m|'ll|'d)|[^\\r\\n\\p{L}\\p{N}]?\\p{L}+|\\p{N}{1,3}|" \
     " ?[^\\s\\p{L}\\p{N}]+[\\r\\n]*|\\s*[\\r\\n]+|\\s+(?!\\S)|\\s+"
+/* This is the expression of OpenAI's o200k, which Granite's multilingual embedder has. */
+#define O200K_LEAD "[^\\r\\n\\p{L}\\p{N}]?[\\p{Lu}\\p{Lt}\\p{Lm}\\p{Lo}\\p{M}]"
+#define O200K_SPLIT                                                                       \
+    O200K_LEAD "*[\\p{Ll}\\p{Lm}\\p{Lo}\\p{M}]+(?i:'s|'t|'re|'ve|'m|'ll|'d)?|" O200K_LEAD \
+               "+[\\p{Ll}\\p{Lm}\\p{Lo}\\p{M}]*(?i:'s|'t|'re|'ve|'m|'ll|'d)?|"            \
+               "\\p{N}{1,3}| ?[^\\s\\p{L}\\p{N}]+[\\r\\n/]*|\\s*[\\r\\n]+|\\s+(?!\\S)|\\s+"
 
 /* One stage of a tokenizer has no step, one, or a sequence of them. */
 struct tokenizer_steps {
@@ -62,12 +69,17 @@ static bool is_byte_level(struct json_value step, bool splits)
            !json_is_true(step, "add_prefix_space");
 }
 
+static bool splits_by(const struct tokenizer_steps *s, const char *expression)
+{
+    return s->len == 2 && is_type(s->list[0], "Split") && has_pattern(s->list[0], expression) &&
+           json_has_string(s->list[0], "behavior", "Isolated") &&
+           !json_is_true(s->list[0], "invert") && is_byte_level(s->list[1], false);
+}
+
 /* With `whole_words`, a word that is a token is taken without a look at the merges. */
 static const char *split_rule(const struct tokenizer_steps *s, bool whole_words)
 {
-    if (s->len == 2 && is_type(s->list[0], "Split") && has_pattern(s->list[0], LLAMA3_SPLIT) &&
-        json_has_string(s->list[0], "behavior", "Isolated") &&
-        !json_is_true(s->list[0], "invert") && is_byte_level(s->list[1], false)) {
+    if (splits_by(s, LLAMA3_SPLIT)) {
         return whole_words ? "llama-bpe" : "smaug-bpe";
     }
     if (whole_words) {
@@ -80,12 +92,15 @@ static const char *split_rule(const struct tokenizer_steps *s, bool whole_words)
     return s->len == 1 && is_byte_level(s->list[0], true) ? "gpt-2" : NULL;
 }
 
-enum shoal_err tokenizer_rules_of_bpe(struct json_value tokenizer, const char **name,
-                                      struct errbuf *why)
+enum shoal_err tokenizer_rules_of_bpe(struct json_value tokenizer, bool is_modernbert,
+                                      const char **name, bool *is_nfc, struct errbuf *why)
 {
     struct json_value model;
     const struct tokenizer_steps steps = steps_of(tokenizer, "pre_tokenizer", "pretokenizers");
-    if (steps_of(tokenizer, "normalizer", "normalizers").len > 0) {
+    const struct tokenizer_steps changes = steps_of(tokenizer, "normalizer", "normalizers");
+    if (is_modernbert && changes.len == 1 && is_type(changes.list[0], "NFC")) {
+        *is_nfc = true;
+    } else if (changes.len > 0) {
         return refuse("normalizer", why);
     }
     if (!json_given(tokenizer, "model", &model) ||
@@ -94,6 +109,9 @@ enum shoal_err tokenizer_rules_of_bpe(struct json_value tokenizer, const char **
         return refuse("model", why);
     }
     *name = split_rule(&steps, json_is_true(model, "ignore_merges"));
+    if (is_modernbert && json_is_true(model, "ignore_merges") && splits_by(&steps, O200K_SPLIT)) {
+        *name = O200K_RULE;
+    }
     return *name == NULL ? refuse("pre_tokenizer", why) : SHOAL_OK;
 }
 
@@ -156,15 +174,21 @@ enum shoal_err tokenizer_rules_of_word_piece(struct json_value tokenizer, struct
 
 /* --- special tokens --------------------------------------------------------------------------- */
 
-bool tokenizer_rules_add_first(struct json_value tokenizer)
+size_t tokenizer_rules_marks(struct json_value tokenizer, const char *form,
+                             struct slice marks[TOKENIZER_MARKS_MAX])
 {
     const struct tokenizer_steps steps = steps_of(tokenizer, "post_processor", "processors");
     for (size_t i = 0; i < steps.len && i < STEPS_MAX; i++) {
+        struct json_value list;
         struct json_value v;
-        if (json_given(steps.list[i], "single", &v)) {
-            struct json_iter it = json_iter(v);
-            return json_next(&it, NULL, &v) && json_given(v, "SpecialToken", &v);
+        if (json_given(steps.list[i], form, &list)) {
+            struct json_iter it = json_iter(list);
+            for (size_t n = 0; n < TOKENIZER_MARKS_MAX && json_next(&it, NULL, &v); n++) {
+                marks[n] = json_given(v, "SpecialToken", &v) ? json_string_or(v, "id", "?")
+                                                             : SLICE_LIT("");
+            }
+            return json_len(list);
         }
     }
-    return false;
+    return 0;
 }

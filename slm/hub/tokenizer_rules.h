@@ -10,9 +10,12 @@
 
 #include <stdbool.h>
 
-/* Finds libllama's name of the rule by which byte-level BPE splits a text. SHOAL_EUNSUPPORTED. */
+/* Finds libllama's name of the rule by which byte-level BPE splits a text. Sets *is_nfc if texts
+ * are put into that form first. Only a ModernBERT may have that, or the rule of o200k.h.
+ * SHOAL_EUNSUPPORTED. */
 SHOAL_MUST_CHECK enum shoal_err tokenizer_rules_of_bpe(struct json_value tokenizer,
-                                                       const char **name, struct errbuf *why);
+                                                       bool is_modernbert, const char **name,
+                                                       bool *is_nfc, struct errbuf *why);
 /* Finds the table, in base64, by which Unigram makes one character of several that look alike. It
  * is empty if there is none. SHOAL_EUNSUPPORTED. */
 SHOAL_MUST_CHECK enum shoal_err tokenizer_rules_of_unigram(struct json_value tokenizer,
@@ -22,7 +25,11 @@ SHOAL_MUST_CHECK enum shoal_err tokenizer_rules_of_unigram(struct json_value tok
 SHOAL_MUST_CHECK enum shoal_err tokenizer_rules_of_word_piece(struct json_value tokenizer,
                                                               struct errbuf *why);
 
-/* Returns whether a special token is put before each text. */
-bool tokenizer_rules_add_first(struct json_value tokenizer);
+#define TOKENIZER_MARKS_MAX 5
+
+/* Returns how many parts the template "single" or "pair" has, and writes the first of them: a
+ * special token, or an empty slice in the place of a text. */
+size_t tokenizer_rules_marks(struct json_value tokenizer, const char *form,
+                             struct slice marks[TOKENIZER_MARKS_MAX]);
 
 #endif

@@ -5,6 +5,7 @@
 #include "slm/embedder.h"
 #include "slm/entailment.h"
 #include "slm/generator.h"
+#include "slm/gguf_head.h"
 #include "slm/hub/gguf_parts.h"
 #include "slm/model.h"
 #include "slm/model_keys.h"
@@ -34,8 +35,7 @@ static int64_t find_own_key(const struct gguf_context *head, const char *name, e
 {
     char key[128];
     (void)snprintf(key, sizeof(key), "%.64s.%s", string_of(head, "general.architecture"), name);
-    const int64_t id = gguf_find_key(head, key);
-    return id >= 0 && gguf_get_kv_type(head, id) == type ? id : -1;
+    return gguf_head__key(head, key, type);
 }
 
 /* A file does not say what it is for, but how it pools its tokens tells. Many rerankers name no
@@ -51,7 +51,9 @@ static enum shoal_err find_kind(const struct gguf_context *head, enum model_kind
         return err_set(why, SHOAL_EUNSUPPORTED, "the file is no model, but of the type \"%.32s\"",
                        type);
     }
-    if (gguf_find_key(head, MODEL_KEY_RELATIVE_BUCKETS) >= 0) {
+    const int64_t labels = gguf_head__key(head, "modern-bert" MODEL_KEY_LABELS, GGUF_TYPE_ARRAY);
+    if (gguf_find_key(head, MODEL_KEY_RELATIVE_BUCKETS) >= 0 ||
+        (labels >= 0 && gguf_get_arr_n(head, labels) == 3)) {
         *kind = MODEL_ENTAILMENT;
     } else if (gguf_find_key(head, "shoal.reader.head") >= 0) {
         *kind = MODEL_READER;

@@ -2,6 +2,7 @@
 
 #include "base/arena.h"
 #include "base/mem.h"
+#include "slm/encoder/o200k.h"
 #include "slm/hub/given.h"
 #include "slm/hub/tokenizer_rules.h"
 #include "slm/model_keys.h"
@@ -408,13 +409,25 @@ static enum shoal_err put_sentence_piece(struct vocabulary *v, struct json_value
 
 /* --- byte-level BPE --------------------------------------------------------------------------- */
 
+/* Moves *id on to the token that the halves make. Returns false if none from there on is it. */
+static bool seek_merged(const struct vocabulary *v, const struct slice half[2], size_t *id)
+{
+    while (*id < v->len && (strlen(v->texts[*id]) < half[0].len ||
+                            memcmp(v->texts[*id], half[0].data, half[0].len) != 0 ||
+                            !slice_is(half[1], v->texts[*id] + half[0].len))) {
+        ++*id;
+    }
+    return *id < v->len;
+}
+
 /* Pairs that become one token, the first to be joined first: "a b" or ["a", "b"]. */
-static enum shoal_err put_merges(struct vocabulary *v, struct json_value model,
+static enum shoal_err put_merges(struct vocabulary *v, struct json_value model, const char *rule,
                                  struct gguf_context *out)
 {
     struct json_value list;
     struct json_value pair;
     size_t n = 0;
+    size_t merged = 0;
     if (!json_given(model, "merges", &list) || json_len(list) == 0) {
         return wrong(v, "it has no merges");
     }
@@ -426,6 +439,9 @@ static enum shoal_err put_merges(struct vocabulary *v, struct json_value model,
         struct slice half[2];
         if (!take_merge(pair, half)) {
             return wrong(v, "a merge is no pair of tokens");
+        }
+        if (strcmp(rule, O200K_RULE) == 0 && !seek_merged(v, half, &merged)) {
+            return wrong(v, "its merges are not in the order of their tokens");
         }
         const size_t size = half[0].len + half[1].len + 2;
         char *text = arena_alloc(&v->arena, size);
@@ -445,7 +461,12 @@ static enum shoal_err put_bpe(struct vocabulary *v, struct json_value tokenizer,
                               struct gguf_context *out)
 {
     const char *rule = NULL;
-    const enum shoal_err rc = tokenizer_rules_of_bpe(tokenizer, &rule, v->why);
+    bool is_nfc = false;
+    struct slice marks[TOKENIZER_MARKS_MAX];
+    const bool adds_first = tokenizer_rules_marks(tokenizer, "single", marks) > 0 &&
+                            marks[0].len > 0;
+    const enum shoal_err rc = tokenizer_rules_of_bpe(tokenizer, v->source->is_modernbert, &rule,
+                                                     &is_nfc, v->why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -453,12 +474,35 @@ static enum shoal_err put_bpe(struct vocabulary *v, struct json_value tokenizer,
     gguf_set_val_str(out, "tokenizer.ggml.model", "gpt2");
     gguf_set_val_str(out, "tokenizer.ggml.pre", rule);
     gguf_set_val_bool(out, "tokenizer.ggml.add_bos_token",
-                      v->source->has_marks || tokenizer_rules_add_first(tokenizer) ||
-                          json_is_true(config, "add_bos_token"));
+                      v->source->has_marks || adds_first || json_is_true(config, "add_bos_token"));
     if (v->source->has_marks) {
         gguf_set_val_bool(out, "tokenizer.ggml.add_eos_token", true);
     }
-    return put_merges(v, model, out);
+    if (is_nfc) {
+        gguf_set_val_bool(out, MODEL_KEY_NFC, true);
+    }
+    return put_merges(v, model, rule, out);
+}
+
+/* ModernBERTs have tokenizers of many origins, so only the template tells their marks. */
+static enum shoal_err put_template_marks(struct vocabulary *v, struct gguf_context *out)
+{
+    struct slice marks[TOKENIZER_MARKS_MAX];
+    uint32_t first = 0;
+    uint32_t last = 0;
+    const bool is_pair = !v->source->has_marks;
+    const size_t len = tokenizer_rules_marks(v->source->tokenizer, is_pair ? "pair" : "single",
+                                             marks);
+    if (len != (is_pair ? 5 : 3) || !find_token(v, marks[0], &first) ||
+        !find_token(v, marks[2], &last) || !slice_is(marks[len - 1], v->texts[last])) {
+        return err_set(v->why, SHOAL_EUNSUPPORTED,
+                       "tokenizer.json: its post_processor must put one special token first, and "
+                       "another behind each text");
+    }
+    gguf_set_val_u32(out, "tokenizer.ggml.bos_token_id", first);
+    gguf_set_val_u32(out, "tokenizer.ggml.eos_token_id", last);
+    gguf_set_val_u32(out, "tokenizer.ggml.seperator_token_id", last);
+    return SHOAL_OK;
 }
 
 static enum shoal_err list_again(struct vocabulary *v)
@@ -517,10 +561,13 @@ static enum shoal_err put_vocabulary(struct vocabulary *v, struct gguf_context *
         return rc;
     }
     rc = unigram ? put_unigram(v, tokenizer, config, out)
-         : bpe && given_flag(model, "byte_fallback", false)
+         : bpe && !v->source->is_modernbert && given_flag(model, "byte_fallback", false)
              ? put_sentence_piece(v, model, config, out)
          : bpe ? put_bpe(v, tokenizer, model, config, out)
                : put_word_piece(v, tokenizer, out);
+    if (rc == SHOAL_OK && v->source->is_modernbert) {
+        rc = put_template_marks(v, out);
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }

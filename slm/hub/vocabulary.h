@@ -28,6 +28,7 @@ struct vocabulary_source {
     bool twice;
     bool has_marks;  /* A special token goes before each text, and another behind it. */
     bool lowercases; /* Texts must be read in small letters. */
+    bool is_modernbert;
 };
 
 /* SHOAL_EUNSUPPORTED says what is not known; SHOAL_ECORRUPT, SHOAL_ENOMEM. */

@@ -38,8 +38,8 @@ struct tile_matrix {
 };
 
 struct tile_norm {
-    const float *weight;
-    const float *bias;
+    const float *weight; /* NULL: nothing is normalized */
+    const float *bias;   /* or NULL */
     size_t dim;
     float epsilon;
 };
@@ -58,7 +58,8 @@ struct tile_attention {
     size_t first; /* the token in the first lane of `queries` */
     size_t begin; /* The text has the tokens from here to before `end`. */
     size_t end;
-    float scale; /* of a query's product with a key */
+    size_t reach; /* Unless it is 0, a query meets only keys that are at most so far from it. */
+    float scale;  /* of a query's product with a key */
     /* For each tile, and in it for each key of the text, a register to add before scaling; or NULL.
      */
     const float *bias;
@@ -101,6 +102,12 @@ struct tile_kernels {
                          void *scratch);
     /* Applies GELU in place. Its error is below 0.0001. */
     void (*gelu)(float *tiles, size_t features);
+    void (*silu)(float *tiles, size_t features);
+    /* Multiplies each feature by that of `factors`, in place. */
+    void (*gate)(float *tiles, const float *factors, size_t features);
+    /* Applies rotary positions (Su and others, 2021) to each head of a tile, whose halves make the
+     * pairs. `angles` is a tile of head_dim features: the cosines, and then the sines. */
+    void (*rotate)(float *tile, size_t features, const float *angles, size_t head_dim);
     /* Adds `residual` (may be NULL) to the tile, and applies layer normalization in place. */
     void (*add_norm)(float *tile, const float *residual, const struct tile_norm *norm);
     void (*attend)(const struct tile_attention *a);

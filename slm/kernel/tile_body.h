@@ -263,6 +263,39 @@ TARGET static void gelu(float *tiles, size_t features)
     }
 }
 
+TARGET static void silu(float *tiles, size_t features)
+{
+    vec *x = (void *)tiles;
+    for (size_t f = 0; f < features; f++) {
+        const vec minus = vec_max(-vec_max(x[f], vec_all(-30)), vec_all(-30));
+        x[f] /= 1 + vec_exp2(minus * (float)M_LOG2E);
+    }
+}
+
+TARGET static void gate(float *tiles, const float *factors, size_t features)
+{
+    vec *x = (void *)tiles;
+    const vec *by = (const void *)factors;
+    for (size_t f = 0; f < features; f++) {
+        x[f] *= by[f];
+    }
+}
+
+TARGET static void rotate(float *tile, size_t features, const float *angles, size_t head_dim)
+{
+    const size_t half = head_dim / 2;
+    const vec *cosines = (const void *)angles;
+    const vec *sines = cosines + half;
+    vec *x = (void *)tile;
+    for (const vec *end = x + features; x < end; x += head_dim) {
+        for (size_t f = 0; f < half; f++) {
+            const vec first = x[f];
+            x[f] = vec_fma(first, cosines[f], -x[half + f] * sines[f]);
+            x[half + f] = vec_fma(first, sines[f], x[half + f] * cosines[f]);
+        }
+    }
+}
+
 TARGET static void add_norm(float *tile, const float *residual, const struct tile_norm *norm)
 {
     vec *x = (void *)tile;
@@ -275,6 +308,9 @@ TARGET static void add_norm(float *tile, const float *residual, const struct til
         }
         mean += x[f] + x[f + 1];
     }
+    if (norm->weight == NULL) {
+        return;
+    }
     mean /= (float)norm->dim;
     vec factor = vec_all(0);
     for (size_t f = 0; f < norm->dim; f += 2) {
@@ -286,7 +322,8 @@ TARGET static void add_norm(float *tile, const float *residual, const struct til
         factor[t] = 1 / sqrtf(factor[t] / (float)norm->dim + norm->epsilon);
     }
     for (size_t f = 0; f < norm->dim; f++) {
-        x[f] = vec_fma((x[f] - mean) * factor, vec_all(norm->weight[f]), vec_all(norm->bias[f]));
+        x[f] = vec_fma((x[f] - mean) * factor, vec_all(norm->weight[f]),
+                       vec_all(norm->bias == NULL ? 0 : norm->bias[f]));
     }
 }
 
@@ -397,6 +434,18 @@ INLINE void weigh_values(const struct tile_attention *a, size_t tiles, const vec
     }
 }
 
+/* Gives the keys that are out of reach of tile t a score whose weight is exactly zero. */
+INLINE void mask_far_keys(const struct tile_attention *a, size_t t, vec *scores)
+{
+    vec distance = vec_all((float)(a->first + t * LANES) - (float)a->begin);
+    for (size_t lane = 0; lane < LANES; lane++) {
+        distance[lane] += (float)lane;
+    }
+    for (size_t i = t; i < (a->end - a->begin) * a->tiles; i += a->tiles, distance -= 1) {
+        scores[i] += (vec)((vec_abs(distance) > (float)a->reach) & (ivec)vec_all(-1e30f));
+    }
+}
+
 /* `tiles` is a->tiles as a constant. */
 INLINE void attend_tiles(const struct tile_attention *a, size_t tiles)
 {
@@ -413,6 +462,9 @@ INLINE void attend_tiles(const struct tile_attention *a, size_t tiles)
     for (size_t t = 0; t < tiles; t++) {
         for (size_t i = 0; a->bias != NULL && i < len; i++) {
             scores[i * tiles + t] += ((const vec *)(const void *)a->bias)[t * len + i];
+        }
+        if (a->reach > 0) {
+            mask_far_keys(a, t, scores);
         }
         factors[t] = softmax(scores + t, tiles, len, a->scale);
         for (size_t lane = 0; lane < LANES; lane++) {
@@ -484,7 +536,7 @@ TARGET static void attend_step(const struct tile_attention_step *a)
         .name = (level), .lanes = LANES, .from_rows = from_rows, .to_rows = to_rows,     \
         .quantize = quantize, .multiply = multiply, .multiply_one = (one), .gelu = gelu, \
         .add_norm = add_norm, .attend = attend, .attend_step = attend_step,              \
-        .from_halves = from_halves                                                       \
+        .from_halves = from_halves, .silu = silu, .gate = gate, .rotate = rotate         \
     }
 
 #endif

@@ -4,6 +4,7 @@
 #include "base/rand.h"
 #include "slm/embedder_prefixes.h"
 #include "slm/embedder_tokens.h"
+#include "slm/encoder/o200k.h"
 #include "slm/encoder/static_table.h"
 #include "slm/floats.h"
 #include "slm/model_keys.h"
@@ -125,7 +126,8 @@ static enum shoal_err embed_vocabulary(struct distillation *d, const llama_token
 {
     llama_token tokens[TOKENS_AT_ONCE * (MARKS_MAX + 1)];
     uint32_t ends[TOKENS_AT_ONCE];
-    const size_t before = marks_len > 0 && marks[0] == llama_vocab_bos(d->model->vocab) ? 1 : 0;
+    const size_t before = marks_len > 0 &&
+                          (d->model->o200k != NULL || marks[0] == llama_vocab_bos(d->model->vocab));
     enum shoal_err rc = SHOAL_OK;
     for (size_t first = 0; rc == SHOAL_OK && first < d->vocabulary; first += TOKENS_AT_ONCE) {
         struct embedder_tokens texts = { tokens, ends, 0 };
@@ -274,7 +276,8 @@ enum shoal_err distill__write(const struct measure_run *run, const char *path, s
     embedder_prefixes_read(run->file.path, config->base->name, &d.prefixes);
     d.model = embedder__model(d.teacher);
     d.dim = d.model->info.dim;
-    d.vocabulary = (size_t)llama_vocab_n_tokens(d.model->vocab);
+    d.vocabulary = d.model->o200k != NULL ? d.model->o200k->len
+                                          : (size_t)llama_vocab_n_tokens(d.model->vocab);
     if (d.dim > STATIC_TABLE_DIM_MAX) {
         rc = err_set(why, SHOAL_EUNSUPPORTED, "a table has at most %d dimensions",
                      STATIC_TABLE_DIM_MAX);
