@@ -12,11 +12,17 @@
 #define BODY_MAX (1u << 20)
 /* Less would show as 0 %. Such a passage is cited for another reason, as the rows of a sum are. */
 #define FIT_SHOWN_ABOVE 0.005
+#define QUOTE_LEAD "\n\nThe documents say: \"" /* The evidence behind an answer is not bold. */
 
 enum shoal_err ask_send(const struct cli *cli, struct json_writer *request,
                         bool (*event)(void *arg, const char *json), void *arg, struct errbuf *why)
 {
-    json_member_u64(request, "limit", config_u64(cli->options, "limit"));
+    if (config_is_set(cli->options, "limit")) {
+        json_member_u64(request, "limit", config_u64(cli->options, "limit"));
+    }
+    if (config_is_set(cli->options, "instructions")) {
+        json_member_str(request, "instructions", config_string(cli->options, "instructions"));
+    }
     if (config_is_set(cli->options, "effort")) { /* An earlier server would refuse it. */
         json_member_str(request, "effort", config_string(cli->options, "effort"));
     }
@@ -116,7 +122,9 @@ static void print_citations(struct json_value v)
     if (json_get(v, "citations", &list) && json_len(list) > 0) {
         printf("\n");
         for (struct json_iter it = json_iter(list); json_next(&it, NULL, &c);) {
-            print_passage(c);
+            if (!json_is_true(c, "uncited")) {
+                print_passage(c);
+            }
         }
     }
 }
@@ -205,14 +213,30 @@ static void print_timings(struct json_value v)
     printf("\n");
 }
 
+static void print_note(struct slice label, struct slice text)
+{
+    struct buf line;
+    buf_init(&line, BODY_MAX);
+    (void)buf_printf(&line, "%.*s: %.*s", (int)label.len, label.data, (int)text.len, text.data);
+    fflush(stdout);
+    cli_note(buf_cstr(&line) != NULL ? line.data : err_text(line.failed));
+    buf_release(&line);
+}
+
 static void print_event(struct printed_answer *a, struct json_value v)
 {
     const struct slice type = cli_text(v, "type", "");
     if (slice_is(type, "token")) {
+        const struct slice text = cli_text(v, "text", "");
+        const char *quote = memmem(text.data, text.len, QUOTE_LEAD, strlen(QUOTE_LEAD));
+        const size_t own_len = quote == NULL ? text.len : (size_t)(quote - text.data);
         set_style(STYLE_BOLD);
-        cli_put(cli_text(v, "text", ""));
+        cli_put(slice_make(text.data, own_len));
         set_style(STYLE_PLAIN);
+        cli_put(line_from(text, own_len));
         a->in_line = true;
+    } else if (slice_is(type, "step")) {
+        print_note(cli_text(v, "tool", ""), cli_text(v, "detail", ""));
     } else if (slice_is(type, "citations")) {
         end_line(a);
         print_citations(v);
@@ -226,6 +250,9 @@ static void print_event(struct printed_answer *a, struct json_value v)
         }
         set_style(STYLE_PLAIN);
         print_trace(v);
+        if (cli_text(v, "hint", "").len > 0) {
+            print_note(SLICE_LIT("hint"), cli_text(v, "hint", ""));
+        }
     }
 }
 

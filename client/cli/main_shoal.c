@@ -77,6 +77,8 @@ static const struct config_option table[] = {
     { OPTION("effort", CONFIG_STRING, "NAME", "auto"),
       .help =
           "ask, chat, eval, examples: quick, auto or thorough; how much work an answer may take." },
+    { OPTION("instructions", CONFIG_STRING, "TEXT", NULL),
+      .help = "ask, chat, eval: tells a capable language model how to answer." },
     { FLAG("trace"),
       .help = "ask, chat, eval: shows the steps that an answer took; eval saves them." },
     { OPTION("save", CONFIG_STRING, "FILE", NULL),

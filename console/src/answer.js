@@ -83,7 +83,8 @@ function reasoning({ trace, step, timings, model, generated }, passages, open) {
             trace.map((each) => stepView(each, timings.total_ms)),
           )
         : h("p", {}, `The step “${step}” answered. A key that shares its collection is not shown each step.`),
-      generated && h("p", {}, `The language model ${model} wrote the text.`),
+      generated &&
+        h("p", {}, `The language model ${model} wrote the ${step === "read" ? "first sentence" : "text"}.`),
       h("h3", {}, `${count(passages.length, "passage")} found`),
       found,
     ),
@@ -103,9 +104,12 @@ export function answerView(answer, citations, passages, open) {
     (rest, note) => (rest.endsWith(note) ? rest.slice(0, -note.length).trimEnd() : rest),
     answer.answer.trimEnd(),
   );
+  const quoteAt = answer.generated ? text.indexOf("\n\nThe documents say:") : -1;
+  const ownEnd = quoteAt < 0 ? text.length : quoteAt;
+  const evidence = h("span.evidence", {}, withMarks(text.slice(ownEnd), citations, open));
   return [
     answer.understood && h("small", {}, `Understood as: ${answer.understood}`),
-    h("p.answer", { dir: "auto" }, withMarks(text, citations, open)),
+    h("p.answer", { dir: "auto" }, withMarks(text.slice(0, ownEnd), citations, open), evidence),
     answer.notes.map((note) => notice("warn", note.replace(/^\((.*)\)$/s, "$1"))),
     answer.finish === "length" && notice("warn", "The answer was cut at its limit of tokens."),
     h(
@@ -118,5 +122,6 @@ export function answerView(answer, citations, passages, open) {
     citations.map((citation) => source(citation, citation.number, open)),
     answer.nearest && source(answer.nearest, "Nearest", open),
     reasoning(answer, passages, open),
+    answer.hint && h("small", {}, answer.hint),
   ];
 }

@@ -59,13 +59,16 @@ async function follow(response, reply, conversation) {
       passages = event.passages;
       const documents = new Set(passages.map((passage) => passage.document)).size;
       fill(reply, waiting(`Reading ${count(passages.length, "passage")} of ${count(documents, "document")}`));
+    } else if (event.type === "step") {
+      fill(reply, waiting(`${event.tool}: ${event.detail}`));
     } else if (event.type === "token") {
       keepInView(reply, () => {
         if (!text.parentNode) fill(reply, text);
         text.append(event.text);
       });
     } else if (event.type === "citations") {
-      citations = event.citations;
+      citations = event.citations.filter(({ uncited }) => !uncited);
+      passages = event.passages ?? passages;
     } else if (event.type === "error") {
       throw new Error(event.message);
     } else if (event.type === "done") {

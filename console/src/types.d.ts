@@ -117,6 +117,7 @@ interface Citation extends Passage {
   id?: string;
   quote?: string;
   relevance?: number;
+  uncited?: boolean;
 }
 
 interface DocumentInfo {
@@ -154,6 +155,7 @@ interface Answer {
   notes: string[];
   finish: string;
   generated: boolean;
+  hint?: string;
   model?: string;
   timings: { total_ms: number };
   trace?: Step[];
@@ -161,8 +163,9 @@ interface Answer {
 
 type AnswerEvent =
   | { type: "passages"; passages: Citation[] }
+  | { type: "step"; tool: string; detail: string }
   | { type: "token"; text: string }
-  | { type: "citations"; citations: Citation[] }
+  | { type: "citations"; citations: Citation[]; passages?: Citation[] }
   | ({ type: "done" } & Answer)
   | { type: "error"; message: string };
 
