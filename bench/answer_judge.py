@@ -73,6 +73,8 @@ WORD = re.compile(rf"date\d{{8}}|\d+th\b|\d+(?:\.\d+)*|[{CJK}]|[^\W\d_{CJK}]+|[%
 # Shoal may quote the passage, in a paragraph of its own; lists and commands are quoted as they are,
 # up to the end of the answer.
 QUOTED = re.compile(r'(?:^|\n)\s*The documents say:(?: ".*?"\s*(?=\n\n|$)|\n.*)', re.DOTALL)
+# A sentence ends at a stop that follows no initial or title, or with its paragraph.
+SENTENCE_END = re.compile(r'(?<!\b[A-Z])(?<!\b[A-Z][a-z])[.!?]"?(?=\s+[^a-z\s])|。|(?<!:)\n\n')
 
 
 def _without_accents(text: str) -> str:
@@ -164,6 +166,11 @@ def says_a_part(text: str, accepted: list[Accepted]) -> bool:
 def own_words(answer: str) -> str:
     """The answer without the passage that is quoted after it."""
     return QUOTED.sub("", answer).strip()
+
+
+def first_sentence(answer: str) -> str:
+    end = SENTENCE_END.search(answer)
+    return answer[:end.end()].strip() if end else answer
 
 
 @dataclass

@@ -7,6 +7,7 @@ SOURCES is a folder with these files, which keep their own licences:
 
     WikiQA-dev.tsv       WikiQA (Yang, Yih and Meek, 2015): searches, many without an answer
     boolq.csv            BoolQ (Clark and others, 2019): question, title, answer, passage
+    qed-dev.jsonlines    QED (Lamm and others, 2020): searches for facts, from Natural Questions
     hotpot.json          HotpotQA (Yang and others, 2018), in its own form: two hops
     hotpot_judge.json    other questions of it, which only judge
     mtrag.json           MTRAG (Katsis and others, 2025), its subset with human evaluations
@@ -99,6 +100,25 @@ def boolq(path: Path) -> Iterator[Group]:
         )
 
 
+def untokenized(text: str) -> str:
+    text = re.sub(r"`` | ''", '"', text).replace(" - ", "-").replace(" -- ", " \N{EN DASH} ")
+    return re.sub(r" (?=[.,;:)%?!]|'s\b|n't\b)|(?<=[($]) ", "", text)
+
+
+def qed(path: Path) -> Iterator[Group]:
+    """Plain questions of fact: the labellers found one answer, of at most five words."""
+    for item in shuffled([json.loads(line) for line in path.read_bytes().splitlines()]):
+        marked = item["original_nq_answers"]
+        answers = [untokenized(spans[0]["string"]) for spans in marked if len(spans) == 1]
+        is_short = any(len(answer.split()) <= 5 for answer in answers)
+        if is_short and item["annotation"]["explanation_type"] != "none":
+            name = f"paragraph{item['example_id']}"
+            yield Group(
+                [document(name, item["title_text"], untokenized(item["paragraph_text"]))],
+                [question(item["question_text"], answers, [name])],
+            )
+
+
 def hotpot(path: Path) -> Iterator[Group]:
     """The two paragraphs that are needed come with two that distract."""
     for item in load(path):
@@ -173,6 +193,7 @@ def squad(path: Path, asked_in: str = "") -> Iterator[Group]:
 SETS: list[tuple[str, Callable[[Path], Iterator[Group]], str, int]] = [
     ("wikiqa", wikiqa, "WikiQA-dev.tsv", 160),
     ("boolq", boolq, "boolq.csv", 240),
+    ("qed", qed, "qed-dev.jsonlines", 320),
     ("mtrag", mtrag, "mtrag.json", 100),
     ("cmrc", squad, "cmrc2018_trial.json", 64),
     *(

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from answer_ask import Asked
-from answer_judge import Sentence, holds_words, is_right, judge_sentences, own_words
+from answer_judge import Sentence, first_sentence, holds_words, is_right, judge_sentences, own_words
 from answer_set import Question, is_called, words_shown
 from common import say
 
@@ -33,6 +33,11 @@ class Verdict:
     @property
     def answerable(self) -> bool:
         return bool(self.asked.question.answers)
+
+    @property
+    def begins_right(self) -> bool:
+        answer, accepted = self.asked.response["answer"], self.asked.question.answers
+        return not self.abstained and is_right(first_sentence(answer), accepted)
 
     @property
     def good(self) -> bool:
@@ -79,10 +84,17 @@ def answer_rows(verdicts: list[Verdict]) -> list[Row]:
     sentences = [s for v in answerable for s in v.sentences]
     supported = [s for s in sentences if s.is_supported]
     wrong = [s for s in sentences if not s.is_right]
+    written = [v for v in verdicts if v.asked.response.get("generated")]
     quotes = sum(not (v.right or v.abstained or v.sentences) for v in answerable)
     return [
         Row("the answer's own words contain the right answer",
             sum(v.right for v in answerable), len(answerable)),
+        Row("the first sentence contains the right answer",
+            sum(v.begins_right for v in answerable), len(answerable)),
+        Row("answers that begin with a written sentence",
+            sum(v.answerable for v in written), len(answerable)),
+        Row("written first sentences that are right",
+            sum(v.begins_right for v in written), len(written)),
         Row("sentences marked supported that are right",
             sum(s.is_right for s in supported), len(supported)),
         Row("wrong sentences that are marked, or not shown",

@@ -6,7 +6,7 @@ import unittest
 from collections import Counter
 
 from answer_documents import LISTED
-from answer_judge import is_right, judge_sentences, own_words, words_of
+from answer_judge import first_sentence, is_right, judge_sentences, own_words, words_of
 from answer_set import QUESTIONS, Question, alternatives, check_question
 from common import read_json_lines
 
@@ -60,6 +60,11 @@ class Judge(unittest.TestCase):
         for said in ("ctDNA", "cpDNA"):
             self.assertTrue(is_right(said, [*alternatives("ctDNA, or cpDNA")]), said)
         self.assertTrue(is_right("ENR counts them.", [*alternatives("News-Record (ENR)")]))
+
+    def test_the_first_sentence_stands_by_itself(self) -> None:
+        for first in ("Dr. J. Berg paid 4.5 euros.", "The documents say:\n\nIt is open."):
+            self.assertEqual(first_sentence(f"{first} It shuts at six."), first)
+        self.assertEqual(first_sentence('In the U.S.\n\nThe documents say: "No."'), "In the U.S.")
 
     def test_a_quote_is_none_of_the_own_words(self) -> None:
         said = 'It is open.\n\nThe documents say: "The harbour opens at six."'

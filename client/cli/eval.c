@@ -5,9 +5,11 @@
 #include "base/mem.h"
 #include "client/cli/ask.h"
 #include "client/cli/progress.h"
+#include "text/sentence.h"
 
 #include <errno.h>
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 
 #define RESPONSE_BYTES_MAX (64u << 20)
@@ -21,6 +23,7 @@ struct eval_response {
     uint64_t first_words_ns; /* 0 until they have come */
     struct buf json;
     struct json_writer writer;
+    struct json_doc *with_passages; /* the last event that has them */
 };
 
 static bool collect_event(void *arg, const char *json)
@@ -38,13 +41,16 @@ static bool collect_event(void *arg, const char *json)
     }
     struct slice key;
     struct json_value v;
-    for (struct json_iter it = json_iter(json_root(doc)); !is_token && json_next(&it, &key, &v);) {
-        if (!slice_is(key, "type")) {
+    const bool is_kept = !is_token && !json_has_string(json_root(doc), "type", "step");
+    for (struct json_iter it = json_iter(json_root(doc)); is_kept && json_next(&it, &key, &v);) {
+        if (!slice_is(key, "type") && !slice_is(key, "passages")) {
             json_key_slice(&r->writer, key);
             json_put_value(&r->writer, v);
         }
     }
-    json_free(doc);
+    const bool has_passages = json_get(json_root(doc), "passages", &v);
+    json_free(has_passages ? r->with_passages : doc);
+    r->with_passages = has_passages ? doc : r->with_passages;
     return r->json.failed == SHOAL_OK;
 }
 
@@ -64,6 +70,11 @@ enum shoal_err eval_ask(const struct cli *cli, struct eval_question *q, struct j
     json_begin_body(&r.writer, &r.json, RESPONSE_BYTES_MAX);
     const uint64_t begun_ns = clock_mono_ns(cli->clock);
     enum shoal_err rc = ask_send(cli, &w, collect_event, &r, why);
+    struct json_value passages;
+    if (r.with_passages != NULL && json_get(json_root(r.with_passages), "passages", &passages)) {
+        json_member_value(&r.writer, "passages", passages);
+    }
+    json_free(r.with_passages);
     json_end_object(&r.writer);
     if (r.json.failed != SHOAL_OK) {
         rc = err_set(why, r.json.failed, "the response: %s", err_text(r.json.failed));
@@ -78,19 +89,47 @@ enum shoal_err eval_ask(const struct cli *cli, struct eval_question *q, struct j
 
 /* --- judging ---------------------------------------------------------------------------------- */
 
-/* The id of a file is its whole path, and a question may name the end of that. */
-static bool has_document(struct json_value passages, struct slice name)
+/* Returns the place of the document's first passage, from 1 on, or else 0. The id of a file is its
+ * whole path, and a question may name the end of that. */
+static size_t rank_of(struct json_value passages, struct slice name)
 {
     struct json_value passage;
-    for (struct json_iter it = json_iter(passages); json_next(&it, NULL, &passage);) {
+    size_t rank = 1;
+    for (struct json_iter it = json_iter(passages); json_next(&it, NULL, &passage); rank++) {
         const struct slice id = cli_text(passage, "document", "");
         if (slice_equal(id, name) ||
             (id.len > name.len && id.data[id.len - name.len - 1] == '/' &&
              slice_equal(slice_make(id.data + id.len - name.len, name.len), name))) {
-            return true;
+            return rank;
         }
     }
-    return false;
+    return 0;
+}
+
+/* Each of the question's documents gains 1, at its first passage. */
+static void judge_passages(struct eval_question *q, struct json_value passages)
+{
+    double gain = 0;
+    double ideal = 0;
+    for (size_t i = 0; i < q->documents_len; i++) {
+        const size_t rank = rank_of(passages, q->documents[i]);
+        gain += rank > 0 ? 1 / log2((double)rank + 1) : 0;
+        ideal += i < json_len(passages) ? 1 / log2((double)i + 2) : 0;
+        q->recall += rank > 0 ? 1 / (double)q->documents_len : 0;
+    }
+    q->ndcg = ideal > 0 ? fmin(1, gain / ideal) : 0; /* Two names may mean one document. */
+}
+
+/* A line that ends with a colon only introduces the sentence behind it. */
+static struct slice first_sentence(struct slice answer)
+{
+    struct sentence s = { 0, 0 };
+    size_t end = 0;
+    for (struct sentence_iter it = sentence_iter(answer);
+         (end == 0 || answer.data[end - 1] == ':') && sentence_next(&it, &s);) {
+        end = s.end;
+    }
+    return slice_make(answer.data, end);
 }
 
 /* Sets *is_missing if it is known that the passages lack what the answer needs. No passage need
@@ -106,7 +145,7 @@ static enum shoal_err find_evidence(const struct eval_question *q, struct json_v
     }
     size_t found = 0;
     for (size_t i = 0; i < q->documents_len; i++) {
-        found += has_document(passages, q->documents[i]);
+        found += rank_of(passages, q->documents[i]) > 0;
     }
     const bool is_stated = q->key.rule != MATCH_NUMBER && q->key.rule != MATCH_YES_NO;
     bool has_it = q->documents_len == 0 ? !is_stated
@@ -154,7 +193,15 @@ static enum shoal_err judge(struct eval *e, struct eval_question *q, struct json
     q->answer = cli_text(response, "answer", "");
     q->abstained = json_is_true(response, "abstained");
     q->is_verified = json_has_string(response, "verdict", "verified");
-    const enum shoal_err rc = find_failed_step(q, response, &step);
+    q->is_generated = json_is_true(response, "generated");
+    struct json_value passages;
+    if (json_get(response, "passages", &passages)) {
+        judge_passages(q, passages);
+    }
+    enum shoal_err rc = find_failed_step(q, response, &step);
+    if (rc == SHOAL_OK && !q->abstained && q->key.accepted_len > 0) {
+        rc = answer_match(&q->key, first_sentence(q->answer), &q->begins_right);
+    }
     q->answer.data = arena_strndup(&e->arena, q->answer.data, q->answer.len);
     q->failed_step = slice_make(arena_strndup(&e->arena, step.data, step.len), step.len);
     return q->answer.data == NULL || q->failed_step.data == NULL ? SHOAL_ENOMEM : rc;

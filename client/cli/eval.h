@@ -26,6 +26,9 @@ struct eval_question {
     struct slice answer;
     bool abstained;
     bool is_verified;
+    bool is_generated;
+    bool begins_right;        /* Its first sentence is right by itself. */
+    double ndcg, recall;      /* of `documents` among those of the answer's passages */
     struct slice failed_step; /* empty if the answer or the refusal is right */
     double first_words_s;
 };

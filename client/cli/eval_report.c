@@ -18,6 +18,11 @@ struct eval_figures {
     struct eval_share verified_right; /* of the verified answers */
     struct eval_share refused;        /* of the questions without an answer */
     double first_words_s;             /* the median */
+    struct eval_share begins_right;   /* of the questions with an answer */
+    struct eval_share written;        /* of the questions with an answer */
+    struct eval_share written_right;  /* first sentences, of the written answers */
+    size_t ranked;                    /* questions with an answer that name their documents */
+    double ndcg, recall;              /* sums over these */
 };
 
 struct eval_report {
@@ -58,6 +63,14 @@ static struct eval_figures figures_of(const struct eval *e, size_t set, double *
             count_in(&f.wrong, true, !is_right && !q->abstained);
             count_in(&f.verified_right, q->is_verified, is_right);
             count_in(&f.refused, q->key.accepted_len == 0, is_right);
+            count_in(&f.begins_right, q->key.accepted_len > 0, q->begins_right);
+            count_in(&f.written, q->key.accepted_len > 0, q->is_generated);
+            count_in(&f.written_right, q->is_generated, q->begins_right);
+            if (q->key.accepted_len > 0 && q->documents_len > 0) {
+                f.ranked++;
+                f.ndcg += q->ndcg;
+                f.recall += q->recall;
+            }
             times[len++] = q->first_words_s;
         }
     }
@@ -104,6 +117,13 @@ static void put_json_figures(struct json_writer *w, const struct eval_figures *f
     put_json_share(w, "verified_right", f->verified_right);
     put_json_share(w, "refused", f->refused);
     json_member_f32(w, "first_words_s", (float)f->first_words_s);
+    put_json_share(w, "first_sentence_right", f->begins_right);
+    put_json_share(w, "written", f->written);
+    put_json_share(w, "written_right", f->written_right);
+    if (f->ranked > 0) {
+        json_member_f32(w, "ndcg", (float)(f->ndcg / (double)f->ranked));
+        json_member_f32(w, "recall", (float)(f->recall / (double)f->ranked));
+    }
     json_end_object(w);
 }
 
@@ -122,6 +142,7 @@ void eval_put_outcome(struct json_writer *w, const struct eval *e, const struct 
     json_end_array(w);
     json_member_string(w, "answer", q->answer);
     json_member_bool(w, "right", q->failed_step.len == 0);
+    json_member_bool(w, "first_sentence_right", q->begins_right);
     if (q->failed_step.len > 0) {
         json_member_string(w, "failed_step", q->failed_step);
     }
@@ -171,18 +192,31 @@ static struct slice set_name(const struct eval *e, size_t set)
     return e->sets[set].len > 0 ? e->sets[set] : SLICE_LIT("(none)");
 }
 
-static void put_row(struct cli_table *t, struct slice name, const struct eval_figures *f)
+static void put_mean(struct cli_table *t, double sum, size_t len)
 {
-    const struct eval_share shares[] = { f->right, f->wrong, f->verified_right, f->refused };
-    table_put(t, name);
-    for (size_t i = 0; i < sizeof(shares) / sizeof(*shares); i++) {
-        if (shares[i].of == 0) {
-            table_printf(t, "-");
-        } else {
-            table_printf(t, "%.2f of %zu", ratio_of(shares[i]), shares[i].of);
-        }
+    if (len == 0) {
+        table_printf(t, "-");
+    } else {
+        table_printf(t, "%.2f of %zu", sum / (double)len, len);
     }
-    table_printf(t, "%.2f s", f->first_words_s);
+}
+
+/* The first table judges whole answers, and the second their first sentences and passages. */
+static void put_rows(struct cli_table t[2], struct slice name, const struct eval_figures *f)
+{
+    const struct eval_share whole[] = { f->right, f->wrong, f->verified_right, f->refused };
+    const struct eval_share first[] = { f->begins_right, f->written, f->written_right };
+    table_put(&t[0], name);
+    for (size_t i = 0; i < sizeof(whole) / sizeof(*whole); i++) {
+        put_mean(&t[0], (double)whole[i].count, whole[i].of);
+    }
+    table_printf(&t[0], "%.2f s", f->first_words_s);
+    table_put(&t[1], name);
+    for (size_t i = 0; i < sizeof(first) / sizeof(*first); i++) {
+        put_mean(&t[1], (double)first[i].count, first[i].of);
+    }
+    put_mean(&t[1], f->ndcg, f->ranked);
+    put_mean(&t[1], f->recall, f->ranked);
 }
 
 static int print_figures(const struct eval *e, const struct eval_report *r)
@@ -192,21 +226,29 @@ static int print_figures(const struct eval *e, const struct eval_report *r)
         { "WRONG", TABLE_WHOLE },   { "VERIFIED RIGHT", TABLE_WHOLE },
         { "REFUSED", TABLE_WHOLE }, { "FIRST WORDS", TABLE_WHOLE }
     };
-    struct cli_table t;
-    table_init(&t, columns, sizeof(columns) / sizeof(*columns));
+    static const struct table_column further[] = {
+        { "SET", TABLE_CUT_END },   { "FIRST SENTENCE", TABLE_WHOLE },
+        { "WRITTEN", TABLE_WHOLE }, { "WRITTEN RIGHT", TABLE_WHOLE },
+        { "NDCG", TABLE_WHOLE },    { "RECALL", TABLE_WHOLE }
+    };
+    struct cli_table t[2];
+    table_init(&t[0], columns, sizeof(columns) / sizeof(*columns));
+    table_init(&t[1], further, sizeof(further) / sizeof(*further));
     for (size_t i = 0; e->sets_len > 1 && i < e->sets_len; i++) {
         if (r->sets[i].wrong.of > 0) {
-            put_row(&t, set_name(e, i), &r->sets[i]);
+            put_rows(t, set_name(e, i), &r->sets[i]);
         }
     }
-    put_row(&t, SLICE_LIT("all"), &r->all);
-    const int code = table_print(&t);
+    put_rows(t, SLICE_LIT("all"), &r->all);
+    const int code = table_print(&t[0]);
+    printf("\n");
+    const int further_code = table_print(&t[1]);
     if (e->sets_len > 1 && r->worst < EVAL_SETS_MAX) {
         printf("\nworst set: ");
         cli_put_line(set_name(e, r->worst));
         printf(", %.2f right\n", ratio_of(r->sets[r->worst].right));
     }
-    return code;
+    return code != CLI_OK ? code : further_code;
 }
 
 static void print_failure(const struct eval_question *q)

@@ -86,6 +86,44 @@ def test_the_table_has_each_set_and_all(server):
     assert lines[at + 1 : at + 4] == ["line 5: When?", "wanted: Ada", "got: Bob. (verified)"]
 
 
+def test_the_first_sentence_and_the_passages_are_judged_by_themselves(server):
+    def written(text):
+        return stream(
+            {"type": "passages", "passages": PASSAGES},
+            {"type": "step", "tool": "search", "detail": "port"},
+            {"type": "citations", "passages": [{"document": name} for name in "xxaa"]},
+            {"type": "done", "answer": text, "generated": True},
+        )
+
+    replies = [written("At six. Or so."), written('Late.\n\nThe documents say: "At six."')]
+    replies.append(answer("The documents say:\n\nIt opens at six."))
+    lines = "".join(
+        json.dumps({"question": "When?", "answers": ["six"], "documents": names}) + "\n"
+        for names in (["a"], ["x", "b"], [])
+    )
+    server.plan(ASK, *replies, *replies)
+    report = json.loads(evaluate(server, lines, "--json").stdout)["all"]
+    assert report["right"]["count"] == 3 and report["first_sentence_right"]["count"] == 2
+    assert report["recall"] == 0.75
+    assert report["ndcg"] == pytest.approx((1 / 2 + 1 / 1.63093) / 2)
+    table = " ".join(evaluate(server, lines).stdout.split())
+    assert "RECALL all 0.67 of 3 0.67 of 3 0.50 of 2 0.56 of 2 0.75 of 2" in table
+
+
+def test_ask_shows_the_steps_of_a_model_and_only_what_it_cites(server):
+    citations = [{"document": "read.md", "uncited": True}, {"document": "cited.md"}]
+    step = {"type": "step", "tool": "search", "detail": "port \x1b[2J"}
+    end = {"type": "done", "hint": "A larger model would fit."}
+    server.plan(ASK, stream(step, {"type": "citations", "citations": citations}, end))
+    command = [BIN / "shoal", "--url", server.url, "ask", "c", "When?", "--instructions=Be brief."]
+    done = subprocess.run(command, capture_output=True, text=True, check=True, timeout=scaled(30))
+    assert "search: port" in done.stderr and "\x1b" not in done.stderr
+    assert done.stderr.endswith("would fit.\n")
+    assert "cited.md" in done.stdout and "read.md" not in done.stdout
+    sent = server.sent(ASK)[0]
+    assert sent["instructions"] == "Be brief." and "limit" not in sent
+
+
 def test_all_bad_lines_are_named_before_a_question_is_asked(server):
     bad = {
         "{": "",
