@@ -2,6 +2,7 @@
 
 #include "server/gateway/gateway_sleep.h"
 #include "server/models/routing/alias_chat.h"
+#include "server/models/tool_calls.h"
 #include "server/service/chat_relay.h"
 #include "server/service/models.h"
 #include "server/service/questions.h"
@@ -32,10 +33,9 @@ struct chat_run {
     bool has_begun;
     struct buf text;
     struct buf thought;
-    struct buf arguments; /* of its last call */
-    struct buf logprobs;  /* an array of struct token_logprobs */
+    struct buf logprobs; /* an array of struct token_logprobs */
     size_t logprobs_told;
-    struct tool_call *calls;
+    struct tool_calls calls;
 };
 
 /* --- collecting an answer --------------------------------------------------------------------- */
@@ -99,29 +99,6 @@ static bool add_extra(void *arg, enum generate_extra kind, struct slice text)
             tell(run, (struct chat_event){ .kind = CHAT_RELAYED, .relayed = chunk }));
 }
 
-static bool end_call(struct chat_run *run)
-{
-    const size_t len = run->choice->calls_len;
-    const bool is_kept = len == 0 || keep(run, &run->calls[len - 1].arguments);
-    buf_reset(&run->arguments);
-    return is_kept;
-}
-
-static bool begin_call(struct chat_run *run, const struct tool_call_delta *delta)
-{
-    struct chat_choice *choice = run->choice;
-    if (choice->calls_len == 0) {
-        run->calls = arena_array(run->call->arena, CHAT_TOOL_CALLS_MAX, sizeof(*run->calls));
-        choice->calls = run->calls;
-    }
-    if (!check(run, run->calls == NULL ? SHOAL_ENOMEM : SHOAL_OK) || !end_call(run)) {
-        return false;
-    }
-    struct tool_call *call = &run->calls[choice->calls_len++];
-    *call = (struct tool_call){ .id = delta->id, .name = delta->name };
-    return keep(run, &call->id) && keep(run, &call->name);
-}
-
 static bool add_call(void *arg, const struct tool_call_delta *delta)
 {
     struct chat_run *run = arg;
@@ -129,17 +106,15 @@ static bool add_call(void *arg, const struct tool_call_delta *delta)
     if (run->relay.has_begun) {
         return run->rc == SHOAL_OK;
     }
-    if (delta->index >= CHAT_TOOL_CALLS_MAX || delta->index > len || delta->index + 1 < len) {
+    const enum shoal_err rc = tool_calls_add(&run->calls, delta, run->call->arena);
+    if (rc == SHOAL_EPROTO) {
         return check(run, err_set(&run->call->why, SHOAL_EPROTO,
                                   "the model went on with tool call %" PRIu32 " after %zu calls",
                                   delta->index, len));
     }
-    if ((delta->index == len && !begin_call(run, delta)) ||
-        !check(run, buf_append_slice(&run->arguments, delta->arguments))) {
-        return false;
-    }
-    run->calls[delta->index].arguments = buf_slice(&run->arguments);
-    return tell(run, (struct chat_event){ .kind = CHAT_CALL, .call = delta });
+    run->choice->calls = run->calls.list;
+    run->choice->calls_len = run->calls.len;
+    return check(run, rc) && tell(run, (struct chat_event){ .kind = CHAT_CALL, .call = delta });
 }
 
 static bool add_logprobs(void *arg, const struct token_logprobs *token)
@@ -170,7 +145,7 @@ static void begin_choice(struct chat_run *run)
     *run->choice = (struct chat_choice){ .index = index,
                                          .has_logprobs = run->request->wants_logprobs };
     run->has_begun = false;
-    run->logprobs_told = 0;
+    run->logprobs_told = run->calls.len = 0;
     buf_reset(&run->text);
     buf_reset(&run->thought);
     buf_reset(&run->logprobs);
@@ -181,7 +156,7 @@ static bool end_choice(struct chat_run *run, enum chat_finish finish)
     struct slice logprobs = buf_slice(&run->logprobs);
     run->choice->thought = buf_slice(&run->thought);
     if (!keep(run, &run->choice->text) || !keep(run, &run->choice->thought) ||
-        !keep(run, &logprobs) || !end_call(run)) {
+        !keep(run, &logprobs)) {
         return false;
     }
     run->choice->logprobs = (const struct token_logprobs *)(const void *)logprobs.data;
@@ -359,8 +334,11 @@ static bool add_places(struct chat_run *run, const struct answer *a)
     struct buf places;
     buf_init(&places, ANSWER_BYTES_MAX);
     for (const struct passage *p = a->citations; p < a->citations + a->citations_len; p++) {
+        if (p->is_uncited) {
+            continue;
+        }
         (void)buf_printf(&places, "\n\n[%" PRIu64 "] ", p->number);
-        (void)buf_append_slice(&places, p->document);
+        (void)buf_append_slice(&places, p->document.len > 0 ? p->document : p->title);
         if (p->page > 0) {
             (void)buf_printf(&places, ", page %" PRIu64 "%s", p->page, p->is_ocr ? " (OCR)" : "");
         }
@@ -415,6 +393,7 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
     struct chat_completion *out = run->out;
     struct ask_request question = {
         .history = r->messages,
+        .messages_len = r->messages_len,
         .limit = PASSAGES_DEFAULT,
         .max_tokens = r->max_tokens,
         .temperature = r->temperature,
@@ -444,6 +423,7 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
                                   : service_ask(run->call, &question, on_answer_event, run, a);
     if (rc == SHOAL_OK) {
         count(run, &a->generation);
+        out->usage.cost = a->cost;
         out->generator = a->generation.model;
         out->place = a->generation.place;
         out->citations = a->citations;
@@ -581,6 +561,9 @@ static enum shoal_err choose(struct chat_run *run, struct slice name, const char
     }
     err_clear(&call->why);
     call->collection = c;
+    /* Tools ask for it by name, and a key may have been given only its alias. */
+    call->names[0] = slice_from_str(c->name);
+    call->names[0] = caller_covers(call->caller, call->names[0]) ? call->names[0] : name;
     *out = c->name;
     return SHOAL_OK;
 }
@@ -627,7 +610,6 @@ enum shoal_err chat_complete(struct call *call, const struct chat_request *reque
     buf_init(&run.text, ANSWER_BYTES_MAX);
     buf_init(&run.thought, ANSWER_BYTES_MAX);
     chat_relay_init(&run.relay);
-    buf_init(&run.arguments, ANSWER_BYTES_MAX);
     buf_init(&run.logprobs, CHAT_TOKENS_MAX * sizeof(struct token_logprobs));
     rc = call->collection != NULL ? answer_from_documents(&run) : answer_by_model(&run);
     if (rc == SHOAL_OK) {
@@ -636,7 +618,6 @@ enum shoal_err chat_complete(struct call *call, const struct chat_request *reque
     chat_relay_release(&run.relay);
     buf_release(&run.thought);
     buf_release(&run.text);
-    buf_release(&run.arguments);
     buf_release(&run.logprobs);
     return rc != SHOAL_OK || run.is_unheard ? rc : run.rc;
 }

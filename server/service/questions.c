@@ -1,9 +1,11 @@
 /* The operations that search documents by a text and answer questions from them. */
 #include "server/service/questions.h"
 
+#include "base/json/json_body.h"
 #include "server/rag/answer/prompt.h"
 #include "server/service/request.h"
 #include "server/service/service.h"
+#include "server/service/tool_run.h"
 
 #define ANSWER_TOKENS_MAX 100000u
 
@@ -125,6 +127,45 @@ static bool relay_is_gone(void *arg)
     return r->is_gone;
 }
 
+/* Appends the member "instructions" of the collection's metadata. */
+static enum shoal_err put_stored_instructions(struct call *call, struct buf *out)
+{
+    struct catalog_map *m = gateway_map(call->gateway);
+    const struct catalog_collection *c = catalog_map_find(m,
+                                                          slice_from_str(call->collection->name));
+    struct json_doc *doc = NULL;
+    struct json_value metadata;
+    const bool may_have = c != NULL && strstr(c->settings, "instructions") != NULL;
+    const enum shoal_err rc = may_have ? json_parse(slice_from_str(c->settings), &doc, NULL)
+                                       : SHOAL_OK;
+    if (doc != NULL && json_get(json_root(doc), "given", &metadata) &&
+        json_get(metadata, "metadata", &metadata)) {
+        (void)buf_append_slice(out, json_string_or(metadata, "instructions", ""));
+    }
+    json_free(doc);
+    catalog_map_unref(m);
+    return rc;
+}
+
+/* Joins the collection's instructions, the system's messages and the request's own. */
+static enum shoal_err join_instructions(struct call *call, struct ask_request *r)
+{
+    struct buf text;
+    buf_init(&text, call->arena->max);
+    const enum shoal_err rc = put_stored_instructions(call, &text);
+    for (size_t i = 0; i < r->messages_len; i++) {
+        if (slice_is(r->history[i].role, "system") || slice_is(r->history[i].role, "developer")) {
+            (void)buf_append(&text, "\n", text.len > 0);
+            (void)buf_append_slice(&text, r->history[i].content);
+        }
+    }
+    r->has_own_instructions = r->instructions.len > 0;
+    (void)buf_append(&text, "\n", text.len > 0 && r->has_own_instructions);
+    (void)buf_append_slice(&text, r->instructions);
+    const enum shoal_err kept = buf_keep(&text, call->arena, &r->instructions);
+    return rc != SHOAL_OK ? rc : kept;
+}
+
 enum shoal_err service_ask(struct call *call, const struct ask_request *request,
                            service_answer_fn *on_event, void *arg, struct answer *out)
 {
@@ -137,7 +178,15 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
         return rc;
     }
     struct ask_request granted = *request;
+    struct tool_run pattern = { .request = call, .question = &granted };
     granted.wants_trace = call->options.trace;
+    granted.toolbox = tool_run_toolbox(&pattern);
+    granted.cache_key = call_tenant_key(call);
+    granted.tokens_allowed = budget_left(call->ctx.budget, LIMIT_GENERATED_TOKENS);
+    rc = join_instructions(call, &granted);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     const uint32_t wanted = request->max_tokens != 0 ? request->max_tokens
                                                      : PROMPT_ANSWER_TOKENS_DEFAULT;
     uint32_t tokens = 0;
@@ -148,6 +197,7 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
     if (tokens < wanted) {
         granted.max_tokens = tokens;
     }
+    granted.tokens_allowed = granted.tokens_allowed > tokens ? granted.tokens_allowed : tokens;
     struct relay relay = { .call = call, .on_event = on_event, .arg = arg };
     const struct ask_listener listener = { relay_event, relay_is_gone, &relay };
     backlog_enter(call->gateway);
@@ -155,6 +205,10 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
                  &granted, &listener, out, &call->why);
     backlog_leave(call->gateway);
     call_settle_tokens(call, out->generation.generated_tokens + out->step_tokens);
+    if (rc == SHOAL_OK && granted.instructions.len > 0 && out->step != ANSWER_STEP_WRITE &&
+        !out->abstained) {
+        rc = call_warn(call, "%s", ASK_UNINSTRUCTED_TEXT);
+    }
     return relay.is_gone ? err_set(&call->why, SHOAL_ECANCELED, "the client has gone") : rc;
 }
 
@@ -185,6 +239,7 @@ static enum shoal_err take_messages(struct json_reader *r, struct json_value lis
         return SHOAL_ENOMEM;
     }
     body->ask.history = all;
+    body->ask.messages_len = json_len(list);
     for (struct json_iter it = json_iter(list); json_next(&it, NULL, &message); i++) {
         if (!json_get(message, "role", &v) || !json_string(v, &all[i].role) ||
             !json_get(message, "content", &v) || !json_string(v, &all[i].content)) {
@@ -214,7 +269,7 @@ static enum shoal_err take_effort(struct json_reader *r, struct json_value v, vo
 }
 
 static const struct json_key message_keys[] = {
-    { .name = "role", .type = &json_slice_type, .description = "`user` or `assistant`." },
+    { .name = "role", .type = &json_slice_type, .description = "`user`, `assistant` or `system`." },
     { .name = "content", .type = &json_slice_type, .description = "The message's text." },
 };
 static const struct json_type message_type = { JSON_OBJECT_TYPE(struct ask_body, message_keys) };
@@ -242,6 +297,13 @@ static enum shoal_err take_temperature(struct json_reader *r, struct json_value 
     return SHOAL_OK;
 }
 
+static enum shoal_err take_given_limit(struct json_reader *r, struct json_value v, void *out)
+{
+    struct ask_body *body = out;
+    body->ask.has_limit = true;
+    return take_number(r, v, &body->ask.limit);
+}
+
 #define TO_NUMBER(key, member, most) \
     JSON_TO(uint32_t, key, struct ask_body, member, take_number), .max = (most)
 
@@ -256,12 +318,18 @@ static const struct json_key ask_keys[] = {
       .description = "When a language model writes the answer. `quick`: never. `auto`, the "
                      "default: if no other answer is verified, and the model has a billion "
                      "parameters or is a provider's. `thorough`: also if one is, and at any size. "
-                     "No model rewrites code, steps, a long list, a calculation, an answer about "
-                     "the files, or one that shows how documents differ." },
-    { TO_NUMBER("limit", ask.limit, PASSAGES_MAX), .min = 1,
-      .description = "How many passages are retrieved; 5 by default." },
+                     "Only a capable model rewrites code, steps, lists and calculations. It has "
+                     "tools, for 4 rounds or with `thorough` for 8." },
+    { JSON_TO(struct slice, "instructions", struct ask_body, ask.instructions, take_question),
+      .type = &json_slice_type,
+      .description = "How a language model is to write. They follow the `instructions` in the "
+                     "collection's metadata, and any system messages." },
+    { JSON_BY("limit", take_given_limit), .min = 1, .max = PASSAGES_MAX,
+      .description =
+          "How many passages are retrieved; by default 5, and up to 40 for a capable model." },
     { TO_NUMBER("max_tokens", ask.max_tokens, ANSWER_TOKENS_MAX),
-      .description = "The most tokens that a language model writes; by default, and with 0, "
+      .description = "The most tokens that a language model writes; by default, and with 0, 2,048 "
+                     "for a capable one, else "
                      "96 at a worker and 512 at a provider, whose thoughts do not count." },
     { TO_NUMBER("seed", ask.seed, UINT32_MAX),
       .description = "The seed of the language model's sampling; 0 by default." },

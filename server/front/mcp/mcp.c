@@ -46,7 +46,7 @@ enum rpc_code {
 
 struct rpc_request {
     struct rest_call *call;
-    struct mcp_scope scope;
+    struct tool_scope scope;
     bool is_relayed;
     bool has_id;
     struct json_value id;
@@ -54,7 +54,7 @@ struct rpc_request {
     struct json_value params; /* without any, a value that has no members */
     struct slice version;     /* empty: none was named */
     bool is_stateless;        /* It is of a revision without a handshake. */
-    const struct mcp_tool *tool;
+    const struct tool *tool;
     struct errbuf why;
 };
 
@@ -96,7 +96,7 @@ static enum rpc_code read_envelope(struct rpc_request *r, struct json_value mess
     if (json_get(message, "id", &r->id)) {
         const enum json_kind kind = json_kind(r->id);
         r->has_id = kind == JSON_STRING || kind == JSON_U64 || kind == JSON_I64 ||
-                    mcp_is_whole_float(r->id);
+                    tool_is_whole_float(r->id);
         if (!r->has_id) {
             return refuse(r, RPC_INVALID_REQUEST, "id: must be a string or an integer");
         }
@@ -259,7 +259,7 @@ static enum shoal_err list_tools(struct rpc_request *r)
 {
     write_cache_hints(r);
     json_key(&r->call->w, "tools");
-    return mcp_tools_write(&r->call->w, &r->scope);
+    return tools_write(&r->call->w, &r->scope);
 }
 
 static enum rpc_code check_call(struct rpc_request *r)
@@ -276,8 +276,7 @@ static enum rpc_code check_call(struct rpc_request *r)
     if (json_given(r->params, "arguments", &arguments) && json_kind(arguments) != JSON_OBJECT) {
         return refuse(r, RPC_INVALID_PARAMS, "arguments: must be an object");
     }
-    return mcp_tool_find(name, &r->scope, &r->tool, &r->why) == SHOAL_OK ? RPC_OK
-                                                                         : RPC_INVALID_PARAMS;
+    return tool_find(name, &r->scope, &r->tool, &r->why) == SHOAL_OK ? RPC_OK : RPC_INVALID_PARAMS;
 }
 
 static enum shoal_err call_tool(struct rpc_request *r)

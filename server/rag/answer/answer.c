@@ -3,7 +3,7 @@
 
 static const char *const step_words[] = { "understand", "files",  "retrieve", "compute",
                                           "points",     "read",   "hop",      "entail",
-                                          "write",      "verify", NULL };
+                                          "write",      "verify", "tool",     NULL };
 static const struct json_type step_type = { JSON_WORD_TYPE(step_words) };
 
 /* --- passages --------------------------------------------------------------------------------- */
@@ -201,6 +201,26 @@ static const struct json_key token_keys[] = { { JSON_OUT("text", struct answer_e
                                                 .description = "The next piece of the answer." } };
 static const struct json_type token_type = { JSON_OBJECT_TYPE(struct answer_event, token_keys) };
 
+static const struct json_key tool_keys[] = {
+    { JSON_OUT("tool", struct answer_event, call.name), .description = "The tool's name." },
+    { JSON_OUT("detail", struct answer_event, call.arguments),
+      .description = "Its arguments, as the model wrote them." },
+};
+static const struct json_type tool_type = { JSON_OBJECT_TYPE(struct answer_event, tool_keys) };
+
+static bool has_new_passages(const void *answer)
+{
+    return ((const struct answer *)answer)->has_new_passages;
+}
+
+static const struct json_key cited_keys[] = {
+    { JSON_OUT_BY(NULL, citations_part) },
+    { JSON_OUT_ARRAY("passages", struct answer, passages.list, passages.len, passage_type),
+      .if_empty = JSON_LEFT_OUT, .is_there = has_new_passages,
+      .description = "What a capable model has read. They replace those of the first event." },
+};
+static const struct json_type cited_type = { JSON_OBJECT_TYPE(struct answer, cited_keys) };
+
 static const struct json_key error_keys[] = {
     { JSON_OUT("code", struct answer_event, code),
       .description = "The error's code, as in a refusal." },
@@ -213,13 +233,14 @@ static const struct json_key event_variants[] = {
                           .description = "The first event, when the search is done." },
     [ANSWER_TOKEN] = { JSON_OUT_BY("token", token_type),
                        .description = "Any number of these follow the passages." },
-    [ANSWER_CITATIONS] = { JSON_OUT_POINTER("citations", struct answer_event, answer,
-                                            citations_part),
+    [ANSWER_CITATIONS] = { JSON_OUT_POINTER("citations", struct answer_event, answer, cited_type),
                            .description = "It follows the text." },
     [ANSWER_DONE] = { JSON_OUT_POINTER("done", struct answer_event, answer, done_part),
                       .description = "The last event." },
     [ANSWER_ERROR] = { JSON_OUT_BY("error", error_type),
                        .description = "It ends the stream in place of what could not come." },
+    [ANSWER_TOOL] = { JSON_OUT_BY("step", tool_type),
+                      .description = "A capable model calls a tool." },
 };
 const struct json_type answer_event_type = { JSON_VARIANT_TYPE(struct answer_event,
                                                                event_variants) };

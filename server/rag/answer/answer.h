@@ -1,8 +1,8 @@
 /* Answer: what a question gets, as a whole and as the events that stream it.
  *
- * The events come in this order: the passages, any number of tokens, the citations, and the end. An
+ * The events come in this order: the passages, any steps and tokens, the citations, and the end. An
  * error takes the place of whatever could not come. The whole answer has the members of all events
- * but the tokens, whose text it has in one piece.
+ * but the steps and the tokens, whose text it has in one piece.
  *
  * Threads: these are plain values. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_ANSWER_H
@@ -13,7 +13,7 @@
 #include "server/rag/retrieve/passages.h"
 
 #define ANSWER_SENTENCES_MAX 256
-#define ANSWER_NOTES_MAX 11
+#define ANSWER_NOTES_MAX 16
 #define ANSWER_TRACE_MAX 64
 
 /* The steps of an answer, in their order. Those from "files" to "write" can give one. */
@@ -28,6 +28,7 @@ enum answer_step {
     ANSWER_STEP_ENTAIL,
     ANSWER_STEP_WRITE,
     ANSWER_STEP_VERIFY,
+    ANSWER_STEP_TOOL, /* a call by the model that writes */
 };
 
 enum answer_verdict {
@@ -81,6 +82,7 @@ struct answer {
     /* These are set before the event of the citations. */
     struct passage *citations; /* numbered as the text cites them */
     size_t citations_len;
+    bool has_new_passages; /* `passages` have become what a capable model has read. */
     struct answer_sentence sentences[ANSWER_SENTENCES_MAX];
     size_t sentences_len;
     uint64_t supported, unsupported; /* counts of sentences */
@@ -112,13 +114,15 @@ enum answer_event_kind {
     ANSWER_TOKEN,
     ANSWER_CITATIONS,
     ANSWER_DONE,
-    ANSWER_ERROR
+    ANSWER_ERROR,
+    ANSWER_TOOL
 };
 
 struct answer_event {
     enum answer_event_kind kind;
     const struct answer *answer; /* as far as it is set */
     struct slice token;          /* ANSWER_TOKEN: the next piece of the text */
+    struct tool_call call;       /* ANSWER_TOOL */
     const char *code, *message;  /* ANSWER_ERROR */
 };
 

@@ -46,6 +46,14 @@ struct answer_run {
     struct errbuf table_trouble; /* why no model has queried a table; may be empty */
     struct errbuf translation_trouble; /* why the question was not translated; may be empty */
     struct buf text;                   /* of the answer so far */
+
+    bool needs_capable; /* No other model may replace the draft. */
+    /* These are of a capable model (tool_loop.h). */
+    bool lacks_turns;              /* Some of the conversation has found no room. */
+    size_t unread;                 /* So many of the hits that were asked for have found none. */
+    struct errbuf tool_trouble;    /* why it could not look further; may be empty */
+    const struct sources *sources; /* of its answer; NULL: it has given none */
+
     uint64_t start_ns;
     uint64_t step_ns; /* when the step under way began */
 };

@@ -2,6 +2,7 @@
 
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/quote.h"
+#include "server/rag/answer/sources.h"
 #include "server/rag/calibration.h"
 #include "server/rag/ingest/documents.h"
 #include "server/rag/retrieve/spans.h"
@@ -26,6 +27,10 @@ static enum shoal_err say_draft(struct answer_run *a)
         if (a->has_left_out) {
             return answer__say(a, SLICE_LIT("The language model's reply was withheld, since the "
                                             "check could not confirm it in the documents."));
+        }
+        if (a->model_trouble.code != SHOAL_OK || a->text_trouble.code != SHOAL_OK) {
+            return answer__say(
+                a, SLICE_LIT("There is no answer, since the language model has failed."));
         }
         return answer__say(
             a, slice_from_str(a->needs_calculation ? ASK_UNCALCULATED_TEXT : ASK_ABSTAIN_TEXT));
@@ -68,12 +73,12 @@ static enum shoal_err has_evidence(const struct answer_run *a, bool *out)
 }
 
 /* A language model and the reader fail on different questions. So a draft that would do is quoted
- * behind a written answer that lacks its words. */
+ * behind a written answer that lacks its words, unless the model is a capable one. */
 static enum shoal_err say_evidence(struct answer_run *a)
 {
     struct answer_draft *d = &a->draft;
     struct answer *out = a->out;
-    if ((d->step != ANSWER_STEP_READ && d->step != ANSWER_STEP_HOP) ||
+    if (a->sources != NULL || (d->step != ANSWER_STEP_READ && d->step != ANSWER_STEP_HOP) ||
         d->confidence < calibration.fitted.answer_min ||
         out->sentences_len == ANSWER_SENTENCES_MAX) {
         return SHOAL_OK;
@@ -103,13 +108,27 @@ static enum shoal_err say_evidence(struct answer_run *a)
     return answer__say(a, said);
 }
 
-static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
+/* A rule is as sure of a question that it has misread. So a capable model is spared only a plain
+ * question that the reader has verified. */
+static bool wants_writer(struct answer_run *a)
 {
     const struct answer_draft *d = &a->draft;
+    const struct ask_request *r = a->request;
+    const bool is_enough = d->confidence >= calibration.fitted.verified_min &&
+                           r->effort != ASK_EFFORT_THOROUGH && r->instructions.len == 0;
+    if (!a->has_writer || (d->passages->len == 0 && !answer_draft_answers(d))) {
+        return false;
+    }
+    a->needs_capable = is_enough || d->passages->len == 0 || answer_draft_is_verbatim(d);
+    const bool is_plain = d->step == ANSWER_STEP_READ && r->history_len == 0;
+    return !a->needs_capable ||
+           (served_model_way(&a->writer) == MODEL_WAY_TOOLS && !(is_enough && is_plain));
+}
+
+static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
+{
     enum shoal_err rc = SHOAL_OK;
-    if (a->has_writer && d->passages->len > 0 && !answer_draft_is_verbatim(d) &&
-        (d->confidence < calibration.fitted.verified_min ||
-         a->request->effort == ASK_EFFORT_THOROUGH)) {
+    if (wants_writer(a)) {
         rc = answer__write_in_turn(a, why);
         a->out->step = ANSWER_STEP_WRITE;
     }
@@ -205,6 +224,32 @@ static enum shoal_err note_trouble(struct answer_run *a)
     return trouble->code == SHOAL_OK ? SHOAL_OK : note(a, text);
 }
 
+/* Tells what a language model has not been given. */
+static enum shoal_err note_unread(struct answer_run *a)
+{
+    const struct answer *out = a->out;
+    char hits[128];
+    char tools[ERRBUF_TEXT_MAX + 64];
+    (void)snprintf(hits, sizeof(hits),
+                   "(The language model's context or budget had no room for %zu of the passages.)",
+                   a->unread);
+    (void)snprintf(tools, sizeof(tools), "(The language model could not look further: %s.)",
+                   a->tool_trouble.text);
+    const bool is_quoted = out->step != ANSWER_STEP_WRITE && !out->abstained;
+    const bool is_unsure = out->confidence < calibration.fitted.verified_min;
+    const char *const texts[] = {
+        a->unread > 0 ? hits : NULL,
+        a->lacks_turns ? "(The language model has read only a part of the conversation.)" : NULL,
+        a->tool_trouble.code != SHOAL_OK && is_unsure ? tools : NULL,
+        a->request->has_own_instructions && is_quoted ? ASK_UNINSTRUCTED_TEXT : NULL,
+    };
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts) && rc == SHOAL_OK; i++) {
+        rc = texts[i] == NULL ? SHOAL_OK : note(a, texts[i]);
+    }
+    return rc;
+}
+
 static enum shoal_err note_successor(struct answer_run *a)
 {
     const struct slice name = a->draft.successor;
@@ -254,6 +299,7 @@ static enum shoal_err add_notes(struct answer_run *a)
         return rc;
     }
     rc = note_trouble(a);
+    rc = rc == SHOAL_OK ? note_unread(a) : rc;
     rc = rc == SHOAL_OK ? note_backlog(a) : rc;
     if (rc != SHOAL_OK) {
         return rc;
@@ -289,8 +335,9 @@ static enum shoal_err add_notes(struct answer_run *a)
 /* --- the whole ------------------------------------------------------------------------------ */
 
 /* A citation names the place of its quote, and of those of the sentences that cite it. */
-static enum shoal_err locate_citation(struct answer *out, size_t citation, struct arena *arena)
+static enum shoal_err locate_citation(const struct answer_run *a, size_t citation)
 {
+    struct answer *out = a->out;
     struct slice quotes[1 + ANSWER_SENTENCES_MAX] = { out->citations[citation].quote };
     size_t len = 1;
     for (size_t i = 0; i < out->sentences_len; i++) {
@@ -298,7 +345,8 @@ static enum shoal_err locate_citation(struct answer *out, size_t citation, struc
             quotes[len++] = out->sentences[i].quote;
         }
     }
-    return spans_narrow(&out->citations[citation], quotes, len, arena);
+    return a->sources != NULL ? sources_locate(a->sources, &out->citations[citation], quotes, len)
+                              : spans_narrow(&out->citations[citation], quotes, len, a->ctx->arena);
 }
 
 static enum shoal_err list_citations(struct answer_run *a)
@@ -312,7 +360,7 @@ static enum shoal_err list_citations(struct answer_run *a)
     for (size_t i = 0; i < len; i++) {
         out->citations[i] = a->draft.passages->list[i];
         out->citations[i].number = i + 1;
-        if (locate_citation(out, i, a->ctx->arena) != SHOAL_OK) {
+        if (locate_citation(a, i) != SHOAL_OK) {
             return SHOAL_ENOMEM;
         }
     }
@@ -344,7 +392,7 @@ static enum shoal_err finish(struct answer_run *a)
     if (g->generated_tokens > 1 && writing_ns > 0) {
         out->tokens_per_second = (double)(g->generated_tokens - 1) * 1e9 / (double)writing_ns;
     }
-    out->cost = a->ctx->used == NULL ? 0 : a->ctx->used->money;
+    out->cost += a->ctx->used == NULL ? 0 : a->ctx->used->money;
     out->total_ns = answer__now_ns(a) - a->start_ns;
     answer__emit(a, (struct answer_event){ .kind = ANSWER_CITATIONS });
     answer__emit(a, (struct answer_event){ .kind = ANSWER_DONE });

@@ -14,14 +14,16 @@
  * "read" by itself.
  *
  * Each step that can answer makes a draft with a confidence. A verified draft ends the question.
- * Otherwise the later steps try, and the language model is asked if the effort allows it. Below a
- * confidence (server/rag/calibration.h) the answer abstains, and shows the nearest passage as such.
+ * Otherwise the later steps try, and the language model is asked if the effort allows it. A
+ * capable one (tool_loop.h) is asked after a rule's verified draft too. Below a confidence
+ * (server/rag/calibration.h) the answer abstains, and shows the nearest passage as such.
  *
  * Threads: any; ask_run blocks until the answer has ended. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_ASK_H
 #define SHOAL_SERVER_RAG_ANSWER_ASK_H
 
 #include "server/rag/answer/answer.h"
+#include "server/rag/answer/toolbox.h"
 #include "server/rag/ingest/document_progress.h"
 
 #define ASK_QUESTION_MAX 8192
@@ -30,6 +32,8 @@
 #define ASK_UNCALCULATED_TEXT                                                                \
     "I cannot calculate this from the table. Ask with the names of its columns and values, " \
     "or use `shoal sql`."
+#define ASK_UNINSTRUCTED_TEXT \
+    "(The instructions were not followed, since this is taken from the documents.)"
 
 enum ask_effort {
     ASK_EFFORT_AUTO,     /* A large default generator writes unless an answer is verified. */
@@ -41,14 +45,23 @@ struct ask_request {
     struct slice question;              /* 1..ASK_QUESTION_MAX bytes */
     const struct chat_message *history; /* the messages before it, oldest first */
     size_t history_len;
+    size_t messages_len;       /* at `history`, with the question and any that follow it */
+    struct slice instructions; /* for a language model; may be empty */
     enum ask_effort effort;
     bool wants_trace;
+    bool has_limit;              /* `limit` is not the default. */
     uint32_t limit;              /* how many passages are retrieved */
     const struct filter *filter; /* NULL: none */
     uint32_t max_tokens;         /* 0: the prompt decides */
     float temperature;
     uint32_t seed;
     struct passages_tuning tuning;
+
+    /* The service sets these. */
+    struct toolbox toolbox;
+    struct slice cache_key;    /* under which a worker keeps the prompt for the next round */
+    uint64_t tokens_allowed;   /* The budgets let models write so many. */
+    bool has_own_instructions; /* Some were given for this question alone. */
 };
 
 struct ask_listener {

@@ -41,6 +41,7 @@ static void restore(struct answer_run *a, struct writing_state *from)
 {
     memcpy(from->out.trace, a->out->trace, sizeof(from->out.trace));
     from->out.trace_len = a->out->trace_len;
+    from->out.cost = a->out->cost;
     from->run.text = a->text;
     from->run.stopped = a->stopped;
     from->run.step_ns = a->step_ns;
@@ -49,7 +50,7 @@ static void restore(struct answer_run *a, struct writing_state *from)
     buf_reset(&a->text);
 }
 
-/* Has the targets from plan->at on write. The prompt is made for the first that is there. */
+/* Has the targets from plan->at on write. The writer is the first that is there. */
 static enum shoal_err write_next(struct answer_run *a, struct errbuf *why)
 {
     struct served_model model;
@@ -137,6 +138,9 @@ enum shoal_err answer__write_in_turn(struct answer_run *a, struct errbuf *why)
 {
     a->plan = arena_alloc(a->ctx->arena, sizeof(*a->plan));
     enum shoal_err rc = a->plan == NULL ? SHOAL_ENOMEM : answer__plan_writers(a, why);
+    if (rc == SHOAL_OK && a->needs_capable) {
+        a->plan->way_min = MODEL_WAY_TOOLS;
+    }
     if (rc != SHOAL_OK || a->plan->alias[0] == '\0') {
         return rc != SHOAL_OK ? rc : answer__write(a, why);
     }

@@ -12,6 +12,7 @@
 #define SHOAL_SERVER_RAG_ANSWER_PROMPT_H
 
 #include "base/arena.h"
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/slice.h"
 #include "slm/generator.h"
@@ -42,6 +43,7 @@ struct prompt_config {
     /* What this answer must be like; may be empty. A small model heeds it better behind the
      * question than as a condition in the instruction. */
     struct slice form;
+    struct slice instructions;          /* of the user or the collection; may be empty */
     const struct chat_message *history; /* the messages before it, oldest first */
     size_t history_len;
     const struct prompt_passage *passages;
@@ -75,5 +77,18 @@ struct slice prompt_form(struct slice question);
 
 /* Never less than what the usual tokenizers need for ordinary text. */
 uint32_t prompt_estimate_tokens(struct slice text);
+
+/* --- the parts of a capable model's prompt (tool_loop.h) -------------------------------------- */
+
+struct passage;
+
+extern const char prompt_capable_instruction[];
+/* These two append to a message. Errors stay in out->failed. */
+void prompt_put_instructions(struct slice instructions, struct buf *out);
+void prompt_put_source(const struct passage *p, size_t number, struct slice text, struct buf *out);
+/* Returns about what today's large vocabularies need. It may be too little. */
+uint64_t prompt_count_tokens(struct slice text);
+/* Returns the longest beginning that has at most so many by that count. */
+struct slice prompt_fit_tokens(struct slice text, uint64_t tokens);
 
 #endif

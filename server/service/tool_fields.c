@@ -1,4 +1,4 @@
-#include "server/front/mcp/fields.h"
+#include "server/service/tool_fields.h"
 
 #include "base/json/json_body.h"
 #include "base/json/json_read.h"
@@ -63,7 +63,7 @@ static void copy_schema(struct json_writer *w, struct json_value schema)
     }
 }
 
-static void describe_field(struct json_writer *w, const struct mcp_field *f,
+static void describe_field(struct json_writer *w, const struct tool_field *f,
                            struct json_value schema)
 {
     struct json_value items;
@@ -73,10 +73,10 @@ static void describe_field(struct json_writer *w, const struct mcp_field *f,
     } else if (json_get(schema, "items", &items)) {
         json_member_str(w, "type", "array");
         json_open_object(w, "items");
-        mcp_fields_describe(w, f->members, items, NULL);
+        tool_fields_describe(w, f->members, items, NULL);
         json_end_object(w);
     } else {
-        mcp_fields_describe(w, f->members, schema, NULL);
+        tool_fields_describe(w, f->members, schema, NULL);
     }
     if (f->description != NULL) {
         json_member_str(w, "description", f->description);
@@ -87,8 +87,8 @@ static void describe_field(struct json_writer *w, const struct mcp_field *f,
     json_end_object(w);
 }
 
-void mcp_fields_describe(struct json_writer *w, const struct mcp_field *fields,
-                         struct json_value schema, const struct mcp_field *also)
+void tool_fields_describe(struct json_writer *w, const struct tool_field *fields,
+                          struct json_value schema, const struct tool_field *also)
 {
     json_member_str(w, "type", "object");
     json_open_object(w, "properties");
@@ -98,7 +98,7 @@ void mcp_fields_describe(struct json_writer *w, const struct mcp_field *fields,
         json_member_str(w, "description", also->description);
         json_end_object(w);
     }
-    for (const struct mcp_field *f = fields; f->name != NULL; f++) {
+    for (const struct tool_field *f = fields; f->name != NULL; f++) {
         describe_field(w, f, member_of(member_of(schema, "properties"), f->name));
     }
     json_end_object(w);
@@ -106,7 +106,7 @@ void mcp_fields_describe(struct json_writer *w, const struct mcp_field *fields,
     if (also != NULL) {
         json_put_str(w, also->name);
     }
-    for (const struct mcp_field *f = fields; f->name != NULL; f++) {
+    for (const struct tool_field *f = fields; f->name != NULL; f++) {
         if (f->is_required || is_required_by(schema, f->name)) {
             json_put_str(w, f->name);
         }
@@ -117,21 +117,21 @@ void mcp_fields_describe(struct json_writer *w, const struct mcp_field *fields,
 
 /* --- replies ---------------------------------------------------------------------------------- */
 
-void mcp_fields_write(struct json_writer *w, const struct mcp_field *fields, struct json_value v)
+void tool_fields_write(struct json_writer *w, const struct tool_field *fields, struct json_value v)
 {
     struct json_value member;
     if (fields != NULL && json_kind(v) == JSON_ARRAY) {
         json_begin_array(w);
         for (struct json_iter it = json_iter(v); json_next(&it, NULL, &member);) {
-            mcp_fields_write(w, fields, member);
+            tool_fields_write(w, fields, member);
         }
         json_end_array(w);
     } else if (fields != NULL && json_kind(v) == JSON_OBJECT) {
         json_begin_object(w);
-        for (const struct mcp_field *f = fields; f->name != NULL; f++) {
+        for (const struct tool_field *f = fields; f->name != NULL; f++) {
             if (json_get(v, f->name, &member)) {
                 json_key(w, f->name);
-                mcp_fields_write(w, f->members, member);
+                tool_fields_write(w, f->members, member);
             }
         }
         json_end_object(w);
@@ -142,13 +142,13 @@ void mcp_fields_write(struct json_writer *w, const struct mcp_field *fields, str
 
 /* --- arguments -------------------------------------------------------------------------------- */
 
-static enum shoal_err check_names(const struct mcp_field *fields, struct json_value arguments,
-                                  const struct mcp_field *also, struct errbuf *why)
+static enum shoal_err check_names(const struct tool_field *fields, struct json_value arguments,
+                                  const struct tool_field *also, struct errbuf *why)
 {
     struct slice key;
     struct json_value v;
     for (struct json_iter it = json_iter(arguments); json_next(&it, &key, &v);) {
-        const struct mcp_field *f = fields;
+        const struct tool_field *f = fields;
         while (f->name != NULL && !slice_is(key, f->name)) {
             f++;
         }
@@ -160,7 +160,7 @@ static enum shoal_err check_names(const struct mcp_field *fields, struct json_va
     return SHOAL_OK;
 }
 
-bool mcp_is_whole_float(struct json_value v)
+bool tool_is_whole_float(struct json_value v)
 {
     double number = 0;
     return json_kind(v) == JSON_F64 && json_f64(v, &number) && fabs(number) < EXACT_INTEGERS_END &&
@@ -186,7 +186,7 @@ static void put_with_integers(struct json_writer *w, struct json_value v)
             put_with_integers(w, member);
         }
         json_end_array(w);
-    } else if (mcp_is_whole_float(v) && json_f64(v, &number)) {
+    } else if (tool_is_whole_float(v) && json_f64(v, &number)) {
         json_put_i64(w, (int64_t)number);
     } else {
         json_put_value(w, v);
@@ -194,12 +194,12 @@ static void put_with_integers(struct json_writer *w, struct json_value v)
 }
 
 /* A value of the wrong kind is passed on, since the operation says best what is wrong with it. */
-static enum shoal_err take_value(struct json_writer *w, const struct mcp_field *fields,
+static enum shoal_err take_value(struct json_writer *w, const struct tool_field *fields,
                                  struct json_value v, struct errbuf *why)
 {
     struct json_value item;
     if (fields != NULL && json_kind(v) == JSON_OBJECT) {
-        return mcp_fields_take(w, fields, v, NULL, why);
+        return tool_fields_take(w, fields, v, NULL, why);
     }
     if (fields == NULL || json_kind(v) != JSON_ARRAY) {
         put_with_integers(w, v);
@@ -216,9 +216,9 @@ static enum shoal_err take_value(struct json_writer *w, const struct mcp_field *
     return SHOAL_OK;
 }
 
-enum shoal_err mcp_fields_take(struct json_writer *w, const struct mcp_field *fields,
-                               struct json_value arguments, const struct mcp_field *also,
-                               struct errbuf *why)
+enum shoal_err tool_fields_take(struct json_writer *w, const struct tool_field *fields,
+                                struct json_value arguments, const struct tool_field *also,
+                                struct errbuf *why)
 {
     struct json_value v;
     enum shoal_err rc = check_names(fields, arguments, also, why);
@@ -226,7 +226,7 @@ enum shoal_err mcp_fields_take(struct json_writer *w, const struct mcp_field *fi
         return rc;
     }
     json_begin_object(w);
-    for (const struct mcp_field *f = fields; f->name != NULL; f++) {
+    for (const struct tool_field *f = fields; f->name != NULL; f++) {
         if (json_given(arguments, f->name, &v)) {
             json_key(w, f->name);
             rc = take_value(w, f->members, v, why);

@@ -1,4 +1,4 @@
-#include "server/front/mcp/tools.h"
+#include "server/service/tools.h"
 
 #include "base/json/json_body.h"
 
@@ -12,20 +12,20 @@
                    "[{\"key\": \"document\", \"match\": {\"value\": \"notes/plan.md\"}}]}. A " \
                    "member of a document's metadata has the key \"metadata.NAME\"."
 
-static const struct mcp_field collection_field = {
+static const struct tool_field collection_field = {
     .name = "collection", .description = "The collection of documents; see list_collections."
 };
-static const struct mcp_field no_fields[] = { { 0 } };
+static const struct tool_field no_fields[] = { { 0 } };
 
 /* --- search ----------------------------------------------------------------------------------- */
 
-static const struct mcp_field search_arguments[] = {
+static const struct tool_field search_arguments[] = {
     { .name = "text", .description = "A question or some words.", .is_required = true },
     { .name = "limit", .description = "How many passages to return." },
     { FILTER },
     { 0 },
 };
-static const struct mcp_field passage_fields[] = {
+static const struct tool_field passage_fields[] = {
     { .name = "document" },
     { .name = "title" },
     { .name = "section" },
@@ -38,13 +38,13 @@ static const struct mcp_field passage_fields[] = {
     { .name = "text" },
     { 0 },
 };
-static const struct mcp_field search_results[] = {
+static const struct tool_field search_results[] = {
     { .name = "passages", .members = passage_fields },
     { .name = "truncated", .description = "The text was too long to be embedded whole." },
     { 0 },
 };
 
-static const struct mcp_field grep_arguments[] = {
+static const struct tool_field grep_arguments[] = {
     { .name = "pattern", .is_required = true },
     { .name = "regex" },
     { .name = "ignore_case" },
@@ -54,29 +54,29 @@ static const struct mcp_field grep_arguments[] = {
     { FILTER },
     { 0 },
 };
-static const struct mcp_field grep_results[] = {
+static const struct tool_field grep_results[] = {
     { .name = "lines" }, { .name = "stopped" }, { .name = "next_offset" }, { 0 }
 };
 
-static const struct mcp_field tables_arguments[] = {
+static const struct tool_field tables_arguments[] = {
     { .name = "limit" },
     { .name = "offset" },
     { FILTER },
     { 0 },
 };
-static const struct mcp_field tables_results[] = {
+static const struct tool_field tables_results[] = {
     { .name = "tables" },
     { .name = "warnings" },
     { .name = "next_offset" },
     { 0 },
 };
-static const struct mcp_field sql_arguments[] = {
+static const struct tool_field sql_arguments[] = {
     { .name = "query", .is_required = true },
     { .name = "limit" },
     { FILTER },
     { 0 },
 };
-static const struct mcp_field sql_results[] = {
+static const struct tool_field sql_results[] = {
     { .name = "columns" },
     { .name = "rows" },
     { .name = "truncated" },
@@ -86,7 +86,7 @@ static const struct mcp_field sql_results[] = {
 
 /* --- ask -------------------------------------------------------------------------------------- */
 
-static const struct mcp_field ask_arguments[] = {
+static const struct tool_field ask_arguments[] = {
     { .name = "question",
       .description = "One question that is clear without the conversation.",
       .is_required = true },
@@ -94,7 +94,7 @@ static const struct mcp_field ask_arguments[] = {
     { FILTER },
     { 0 },
 };
-static const struct mcp_field citation_fields[] = {
+static const struct tool_field citation_fields[] = {
     { .name = "number", .description = "The number by which the answer refers to it." },
     { .name = "document" },
     { .name = "title" },
@@ -107,13 +107,13 @@ static const struct mcp_field citation_fields[] = {
     { .name = "quote", .description = "The document's own words." },
     { 0 },
 };
-static const struct mcp_field sentence_fields[] = {
+static const struct tool_field sentence_fields[] = {
     { .name = "text" },
     { .name = "passage", .description = "The number of its citation." },
     { .name = "supported", .description = "The citation bears the sentence out." },
     { 0 },
 };
-static const struct mcp_field ask_results[] = {
+static const struct tool_field ask_results[] = {
     { .name = "answer" },
     { .name = "verdict",
       .description = "verified: the citations bear the answer out. unverified: check it against "
@@ -129,12 +129,12 @@ static const struct mcp_field ask_results[] = {
 
 /* --- documents -------------------------------------------------------------------------------- */
 
-static const struct mcp_field outline_arguments[] = {
+static const struct tool_field outline_arguments[] = {
     { .name = "document", .is_required = true },
     { .name = "offset" },
     { 0 },
 };
-static const struct mcp_field outline_results[] = {
+static const struct tool_field outline_results[] = {
     { .name = "title" },
     { .name = "bytes" },
     { .name = "entries" },
@@ -142,7 +142,7 @@ static const struct mcp_field outline_results[] = {
     { 0 },
 };
 
-static const struct mcp_field read_arguments[] = {
+static const struct tool_field read_arguments[] = {
     { .name = "document", .is_required = true },
     { .name = "section", .description = "A name, or a path as search gives it." },
     { .name = "begin" },
@@ -157,7 +157,7 @@ static const struct mcp_field read_arguments[] = {
     { .name = "offset" },
     { 0 },
 };
-static const struct mcp_field read_results[] = {
+static const struct tool_field read_results[] = {
     { .name = "page" },
     { .name = "last_page" },
     { .name = "line" },
@@ -167,7 +167,7 @@ static const struct mcp_field read_results[] = {
     { 0 },
 };
 
-static const struct mcp_field get_arguments[] = {
+static const struct tool_field get_arguments[] = {
     { .name = "document",
       .description = "The id, as search, ask and list_documents give it.",
       .is_required = true },
@@ -178,10 +178,10 @@ static const struct mcp_field get_arguments[] = {
       .fallback = PASSAGES_AT_ONCE },
     { 0 },
 };
-static const struct mcp_field chunk_fields[] = {
+static const struct tool_field chunk_fields[] = {
     { .name = "section" }, { .name = "page" }, { .name = "line" }, { .name = "text" }, { 0 },
 };
-static const struct mcp_field get_results[] = {
+static const struct tool_field get_results[] = {
     { .name = "id" },
     { .name = "title" },
     { .name = "source" },
@@ -194,23 +194,23 @@ static const struct mcp_field get_results[] = {
     { 0 },
 };
 
-static const struct mcp_field list_arguments[] = {
+static const struct tool_field list_arguments[] = {
     { .name = "limit", .description = "How many documents to return." },
     { .name = "offset", .description = "The next_offset of the page before." },
     { FILTER },
     { 0 },
 };
-static const struct mcp_field listed_fields[] = {
+static const struct tool_field listed_fields[] = {
     { .name = "id" }, { .name = "title" }, { .name = "pages" }, { .name = "metadata" }, { 0 },
 };
-static const struct mcp_field list_results[] = {
+static const struct tool_field list_results[] = {
     { .name = "documents", .members = listed_fields },
     { .name = "next_offset" },
     { 0 },
 };
-static const struct mcp_field collections_results[] = { { .name = "collections" }, { 0 } };
+static const struct tool_field collections_results[] = { { .name = "collections" }, { 0 } };
 
-static const struct mcp_field stored_fields[] = {
+static const struct tool_field stored_fields[] = {
     { .name = "id", .description = "Any name, such as a path.", .is_required = true },
     { .name = "text", .is_required = true },
     { .name = "title" },
@@ -218,91 +218,96 @@ static const struct mcp_field stored_fields[] = {
     { .name = "metadata", .description = "Any members, by which searches can filter." },
     { 0 },
 };
-static const struct mcp_field put_arguments[] = {
+static const struct tool_field put_arguments[] = {
     { .name = "documents", .members = stored_fields, .is_required = true },
     { 0 },
 };
-static const struct mcp_field put_results[] = { { .name = "documents" }, { 0 } };
+static const struct tool_field put_results[] = { { .name = "documents" }, { 0 } };
 
-static const struct mcp_field delete_arguments[] = {
+static const struct tool_field delete_arguments[] = {
     { .name = "documents", .description = "Their ids.", .is_required = true },
     { 0 },
 };
-static const struct mcp_field delete_results[] = { { .name = "deleted" }, { 0 } };
+static const struct tool_field delete_results[] = { { .name = "deleted" }, { 0 } };
 
 /* --- the table -------------------------------------------------------------------------------- */
 
-static const struct mcp_tool tools[] = {
+static const struct tool tools[] = {
     { "search", "Search the documents",
       "Finds the passages of the user's documents that fit a text, by meaning and by words, best "
       "first. Use it to gather sources, and whenever you want to reason over them yourself.",
-      "search_passages", search_arguments, search_results },
+      "search_passages", search_arguments, search_results, .evidence = EVIDENCE_PASSAGES,
+      .size = { "limit", 0 } },
     { "grep", "Find lines",
       "Finds every line of the user's documents that has a text or matches a regular expression. "
       "Use it for names, paths and error codes, and with first_only to list the files that have "
       "one. While next_offset is not null, call again with that offset.",
-      "grep", grep_arguments, grep_results },
+      "grep", grep_arguments, grep_results, .evidence = EVIDENCE_GREP_PAGE,
+      .size = { "limit", 3 } },
     { "ask", "Ask the documents",
       "Answers a factual question from the user's documents. The answer cites and quotes them, and "
       "its verdict says whether the citations bear it out. It also counts and adds the rows of "
       "tables. If the verdict is not \"verified\", use search and read the passages.",
-      "ask", ask_arguments, ask_results },
+      "ask", ask_arguments, ask_results, .evidence = EVIDENCE_NONE },
     { "outline", "Outline a document",
       "Lists a document's headings, functions, classes and tables, with their places for read.",
-      "outline", outline_arguments, outline_results },
+      "outline", outline_arguments, outline_results, .evidence = EVIDENCE_JSON,
+      .size = { "limit", 15 } },
     { "read", "Read a document",
       "Returns a document as Markdown, or its section, pages or lines. For what surrounds a hit, "
       "give its begin and end, or its line, with expand. If next_offset is not null, that offset "
       "gives more.",
-      "read", read_arguments, read_results },
+      "read", read_arguments, read_results, .evidence = EVIDENCE_READING,
+      .size = { "max_bytes", 2000 } },
     { "tables", "List the tables",
       "Lists the tables of the documents, with the names, types and examples of their columns.",
-      "list_tables", tables_arguments, tables_results },
+      "list_tables", tables_arguments, tables_results, .evidence = EVIDENCE_JSON,
+      .size = { "limit", 2 } },
     { "sql", "Query the tables",
       "Runs one SELECT of SQLite over those tables. Dates are ISO text. The hidden columns "
       "_document, _sheet, _page and _line tell a row's source. Rows of totals are left out unless "
       "the query uses _total.",
-      "sql", sql_arguments, sql_results },
+      "sql", sql_arguments, sql_results, .evidence = EVIDENCE_SQL_RESULT, .size = { "limit", 30 } },
     { "get_document", "Get a document's passages",
       "Returns the text of one document as passages in their order; neighbours may overlap. While "
       "the result has passages_left, call again with a higher skip. After that, if next_offset is "
       "not null, call again with that offset and without skip.",
-      "show_document", get_arguments, get_results },
+      "show_document", get_arguments, get_results, .evidence = EVIDENCE_NONE },
     { "list_documents", "List the documents",
       "Lists the ids and titles of the documents, a page at a time.", "list_documents",
-      list_arguments, list_results },
+      list_arguments, list_results, .evidence = EVIDENCE_NONE },
     { "list_collections", "List the collections",
       "Lists the names of the collections, which the other tools need.", "list_collections",
-      no_fields, collections_results },
+      no_fields, collections_results, .evidence = EVIDENCE_NONE },
     { "put_documents", "Store documents",
       "Stores texts as documents. Each replaces the document that has its id.", "put_documents",
-      put_arguments, put_results },
+      put_arguments, put_results, .evidence = EVIDENCE_NONE },
     { "delete_documents", "Delete documents", "Deletes documents by their ids.", "delete_documents",
-      delete_arguments, delete_results },
+      delete_arguments, delete_results, .evidence = EVIDENCE_NONE },
 };
 #define TOOLS_LEN (sizeof(tools) / sizeof(tools[0]))
 
-static bool only_reads(const struct mcp_tool *tool)
+static bool only_reads(const struct tool *tool)
 {
     return (operation_named(tool->operation)->flags & OPERATION_READS) != 0;
 }
 
-static bool is_in_collection(const struct mcp_tool *tool)
+static bool is_in_collection(const struct tool *tool)
 {
     return operation_named(tool->operation)->handler->in_collection;
 }
 
-static bool is_offered(const struct mcp_tool *tool, const struct mcp_scope *scope)
+static bool is_offered(const struct tool *tool, const struct tool_scope *scope)
 {
     return (scope->may_write || only_reads(tool)) &&
            (scope->collection.len == 0 || is_in_collection(tool));
 }
 
-enum shoal_err mcp_tool_find(struct slice name, const struct mcp_scope *scope,
-                             const struct mcp_tool **out, struct errbuf *why)
+enum shoal_err tool_find(struct slice name, const struct tool_scope *scope, const struct tool **out,
+                         struct errbuf *why)
 {
     *out = NULL;
-    for (const struct mcp_tool *tool = tools; tool < tools + TOOLS_LEN; tool++) {
+    for (const struct tool *tool = tools; tool < tools + TOOLS_LEN; tool++) {
         if (slice_is(name, tool->name) && is_offered(tool, scope)) {
             *out = tool;
             return SHOAL_OK;
@@ -318,8 +323,7 @@ enum shoal_err mcp_tool_find(struct slice name, const struct mcp_scope *scope,
                    (int)(name.len < JSON_QUOTE_MAX ? name.len : JSON_QUOTE_MAX), name.data);
 }
 
-const struct mcp_field *mcp_tool_collection(const struct mcp_tool *tool,
-                                            const struct mcp_scope *scope)
+const struct tool_field *tool_collection(const struct tool *tool, const struct tool_scope *scope)
 {
     return scope->collection.len == 0 && is_in_collection(tool) ? &collection_field : NULL;
 }
@@ -327,13 +331,10 @@ const struct mcp_field *mcp_tool_collection(const struct mcp_tool *tool,
 /* --- listing ---------------------------------------------------------------------------------- */
 
 /* `type` is NULL for an operation without a body. */
-static enum shoal_err write_schema(struct json_writer *w, const char *key,
-                                   const struct json_type *type, const struct mcp_field *fields,
-                                   const struct mcp_field *also)
+static enum shoal_err parse_schema(const struct json_type *type, struct json_doc **out)
 {
     struct buf text;
     struct json_writer whole;
-    struct json_doc *doc = NULL;
     buf_init(&text, SCHEMA_BYTES_MAX);
     json_writer_init(&whole, &text);
     if (type != NULL) {
@@ -342,19 +343,28 @@ static enum shoal_err write_schema(struct json_writer *w, const char *key,
         json_put_raw(&whole, SLICE_LIT("{}"));
     }
     const enum shoal_err rc = text.failed != SHOAL_OK ? text.failed
-                                                      : json_parse(buf_slice(&text), &doc, NULL);
-    if (rc == SHOAL_OK) {
-        json_open_object(w, key);
-        mcp_fields_describe(w, fields, json_root(doc), also);
-        json_end_object(w);
-    }
-    json_free(doc);
+                                                      : json_parse(buf_slice(&text), out, NULL);
     buf_release(&text);
     return rc;
 }
 
-static enum shoal_err write_tool(struct json_writer *w, const struct mcp_tool *tool,
-                                 const struct mcp_scope *scope)
+static enum shoal_err write_schema(struct json_writer *w, const char *key,
+                                   const struct json_type *type, const struct tool_field *fields,
+                                   const struct tool_field *also)
+{
+    struct json_doc *doc = NULL;
+    const enum shoal_err rc = parse_schema(type, &doc);
+    if (rc == SHOAL_OK) {
+        json_open_object(w, key);
+        tool_fields_describe(w, fields, json_root(doc), also);
+        json_end_object(w);
+    }
+    json_free(doc);
+    return rc;
+}
+
+static enum shoal_err write_tool(struct json_writer *w, const struct tool *tool,
+                                 const struct tool_scope *scope)
 {
     const struct handler *h = operation_named(tool->operation)->handler;
     json_begin_object(w);
@@ -362,7 +372,7 @@ static enum shoal_err write_tool(struct json_writer *w, const struct mcp_tool *t
     json_member_str(w, "title", tool->title);
     json_member_str(w, "description", tool->description);
     enum shoal_err rc = write_schema(w, "inputSchema", h->request, tool->arguments,
-                                     mcp_tool_collection(tool, scope));
+                                     tool_collection(tool, scope));
     rc = rc == SHOAL_OK ? write_schema(w, "outputSchema", h->reply, tool->results, NULL) : rc;
     json_open_object(w, "annotations");
     json_member_bool(w, "readOnlyHint", only_reads(tool));
@@ -374,7 +384,7 @@ static enum shoal_err write_tool(struct json_writer *w, const struct mcp_tool *t
     return rc;
 }
 
-enum shoal_err mcp_tools_write(struct json_writer *w, const struct mcp_scope *scope)
+enum shoal_err tools_write(struct json_writer *w, const struct tool_scope *scope)
 {
     enum shoal_err rc = SHOAL_OK;
     json_begin_array(w);
@@ -383,4 +393,81 @@ enum shoal_err mcp_tools_write(struct json_writer *w, const struct mcp_scope *sc
     }
     json_end_array(w);
     return rc;
+}
+
+/* --- the tools of answers --------------------------------------------------------------------- */
+
+const struct tool_field *tool_document(const struct tool *tool)
+{
+    static const struct tool_field document = {
+        .name = "document", .description = "Leave it out to look in all documents."
+    };
+    for (const struct tool_field *f = tool->arguments; f->name != NULL; f++) {
+        if (strcmp(f->name, "filter") == 0) {
+            return &document;
+        }
+    }
+    return NULL;
+}
+
+/* A model on a CPU reads slowly, so the schema has no bounds, no filter and no size. */
+static void write_parameters(struct json_writer *w, const struct tool *tool,
+                             struct json_value schema)
+{
+    (void)json_get(schema, "properties", &schema);
+    json_member_str(w, "type", "object");
+    json_open_object(w, "properties");
+    for (const struct tool_field *f = tool->arguments; f->name != NULL; f++) {
+        const struct tool_field *shown = strcmp(f->name, "filter") == 0 ? tool_document(tool) : f;
+        struct json_value v;
+        if (strcmp(f->name, tool->size.name) == 0 || !json_get(schema, f->name, &v)) {
+            continue;
+        }
+        json_open_object(w, shown->name);
+        json_member_string(w, "type",
+                           shown == f ? json_string_or(v, "type", "string") : SLICE_LIT("string"));
+        if (json_get(v, "enum", &v)) {
+            json_member_value(w, "enum", v);
+        }
+        if (shown->description != NULL) {
+            json_member_str(w, "description", shown->description);
+        }
+        json_end_object(w);
+    }
+    json_end_object(w);
+    json_open_array(w, "required");
+    for (const struct tool_field *f = tool->arguments; f->name != NULL; f++) {
+        if (f->is_required) {
+            json_put_str(w, f->name);
+        }
+    }
+    json_end_array(w);
+}
+
+enum shoal_err tools_for_answers(struct arena *arena, struct chat_tools *out)
+{
+    struct chat_tool *list = arena_array(arena, TOOLS_LEN, sizeof(*list));
+    *out = (struct chat_tools){ .list = list, .allows_parallel = true };
+    for (const struct tool *tool = tools; tool < tools + TOOLS_LEN; tool++) {
+        struct json_doc *doc = NULL;
+        struct json_writer w;
+        struct buf text;
+        if (tool->evidence == EVIDENCE_NONE) {
+            continue;
+        }
+        if (list == NULL ||
+            parse_schema(operation_named(tool->operation)->handler->request, &doc) != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
+        json_begin_body(&w, &text, SCHEMA_BYTES_MAX);
+        write_parameters(&w, tool, json_root(doc));
+        json_end_object(&w);
+        json_free(doc);
+        list[out->len] = (struct chat_tool){ .name = slice_from_str(tool->name),
+                                             .description = slice_from_str(tool->description) };
+        if (buf_keep(&text, arena, &list[out->len++].parameters) != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
+    }
+    return SHOAL_OK;
 }

@@ -1,0 +1,38 @@
+#include "server/models/tool_calls.h"
+
+static struct slice copy(struct slice text, struct arena *arena)
+{
+    return slice_make(arena_strndup(arena, text.len > 0 ? text.data : "", text.len), text.len);
+}
+
+enum shoal_err tool_calls_add(struct tool_calls *c, const struct tool_call_delta *delta,
+                              struct arena *arena)
+{
+    if (delta->index >= CHAT_TOOL_CALLS_MAX || delta->index > c->len || delta->index + 1 < c->len) {
+        return SHOAL_EPROTO;
+    }
+    c->list = c->len > 0 ? c->list : arena_array(arena, CHAT_TOOL_CALLS_MAX, sizeof(*c->list));
+    if (c->list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    struct tool_call *call = &c->list[delta->index];
+    if (delta->index == c->len) {
+        *call = (struct tool_call){ .id = copy(delta->id, arena),
+                                    .name = copy(delta->name, arena) };
+        c->capacity = 0;
+        c->len++;
+    }
+    const size_t len = call->arguments.len + delta->arguments.len;
+    if (len >= c->capacity) {
+        char *larger = arena_alloc(arena, (2 * len) + 1);
+        if (larger == NULL || call->id.data == NULL || call->name.data == NULL) {
+            return SHOAL_ENOMEM;
+        }
+        c->arguments = larger;
+        c->capacity = (2 * len) + 1;
+        (void)slice_put(larger, c->capacity, 0, call->arguments);
+    }
+    (void)slice_put(c->arguments, c->capacity, call->arguments.len, delta->arguments);
+    call->arguments = slice_make(c->arguments, len);
+    return SHOAL_OK;
+}

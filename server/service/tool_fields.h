@@ -1,0 +1,42 @@
+/* Fields: the members of an operation's request or reply that a tool shows.
+ *
+ * An assistant pays for each token that it reads, so a tool leaves out seeds, timings, hashes and
+ * the like. One list of fields narrows both a value and its schema, so the two cannot drift apart.
+ * A list that is applied to an array is applied to each of its items.
+ *
+ * Threads: pure functions. */
+#ifndef SHOAL_SERVER_SERVICE_TOOL_FIELDS_H
+#define SHOAL_SERVER_SERVICE_TOOL_FIELDS_H
+
+#include "base/json/json.h"
+
+/* A list of these ends with one that has no name. */
+struct tool_field {
+    const char *name;                 /* The operation's schema must have it. */
+    const char *description;          /* for the assistant; may be NULL */
+    const struct tool_field *members; /* NULL: the whole value is shown */
+    bool is_required;                 /* even if the operation's schema does not say so */
+    uint32_t fallback;                /* stands in for an argument that is not given; 0: nothing */
+};
+
+/* Writes the members of the schema of an object with these fields, into the object that is open.
+ * `also` is a required text that the operation's schema does not have, or NULL. */
+void tool_fields_describe(struct json_writer *w, const struct tool_field *fields,
+                          struct json_value schema, const struct tool_field *also);
+
+/* Writes the value with these fields alone. */
+void tool_fields_write(struct json_writer *w, const struct tool_field *fields, struct json_value v);
+
+/* JSON Schema counts 5.0 as an integer. Returns whether `v` is such a number, with a fraction or an
+ * exponent, and small enough to be exact. */
+bool tool_is_whole_float(struct json_value v);
+
+/* Writes arguments as the body of a request, without `also`. A member that is null counts as not
+ * given, and 5.0 becomes 5, since the operations take no other form of an integer.
+ * SHOAL_EINVAL: a member is unknown, or a required one is missing. */
+SHOAL_MUST_CHECK enum shoal_err tool_fields_take(struct json_writer *w,
+                                                 const struct tool_field *fields,
+                                                 struct json_value arguments,
+                                                 const struct tool_field *also, struct errbuf *why);
+
+#endif

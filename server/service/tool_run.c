@@ -1,0 +1,224 @@
+#include "server/service/tool_run.h"
+
+#include "base/json/json_body.h"
+#include "server/rag/ingest/documents.h"
+#include "server/rag/ingest/documents_named.h"
+#include "server/service/request.h"
+#include "server/service/service.h"
+
+/* The JSON of one request or reply has at most so many bytes. */
+#define JSON_BYTES_MAX (64U << 20)
+
+/* --- the work --------------------------------------------------------------------------------- */
+
+static void free_doc(void *doc)
+{
+    json_free(doc);
+}
+
+/* Gives a value that lives as long as the call. */
+static enum shoal_err parse(struct call *call, struct slice text, struct json_value *out)
+{
+    struct json_doc *doc = NULL;
+    enum shoal_err rc = json_parse(text, &doc, &call->why);
+    rc = rc == SHOAL_OK ? call_defer(call, free_doc, doc) : rc;
+    if (rc == SHOAL_OK) {
+        *out = json_root(doc);
+    }
+    return rc;
+}
+
+/* `text` is scratch, here and below. */
+static enum shoal_err read_request(struct tool_run *c, struct buf *text, void **out)
+{
+    struct json_writer w;
+    struct json_value v;
+    enum shoal_err rc = c->arguments == NULL ? parse(&c->base, SLICE_LIT("{}"), &v) : SHOAL_OK;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    json_writer_init(&w, text);
+    rc = tool_fields_take(&w, c->tool->arguments, c->arguments == NULL ? v : *c->arguments, c->also,
+                          &c->base.why);
+    rc = rc == SHOAL_OK ? text->failed : rc;
+    rc = rc == SHOAL_OK ? parse(&c->base, buf_slice(text), &v) : rc;
+    return rc == SHOAL_OK ? request_read(&c->base, c->base.operation->handler, &v, out) : rc;
+}
+
+static enum shoal_err write_result(struct tool_run *c, struct buf *text, const void *reply)
+{
+    struct json_writer w;
+    struct json_value v;
+    buf_reset(text);
+    json_writer_init(&w, text);
+    json_type_write(&w, c->base.operation->handler->reply, reply);
+    const enum shoal_err rc = text->failed == SHOAL_OK ? parse(&c->base, buf_slice(text), &v)
+                                                       : text->failed;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    json_writer_init(&w, &c->result);
+    tool_fields_write(&w, c->tool->results, v);
+    c->base.reply_bytes = c->result.len;
+    return c->result.failed;
+}
+
+/* Holds the operation's request to the question that it is for. */
+static enum shoal_err confine(struct tool_run *c, char *request)
+{
+    const struct json_type *type = c->base.operation->handler->request;
+    const struct tool *tool = c->tool;
+    const struct filter *filter = c->question->filter;
+    struct slice document;
+    c->base.part = call_strict(c->request).collection;
+    if (c->also != NULL && json_get_string(*c->arguments, c->also->name, &document) &&
+        document.len > 0 && documents_only(document, filter, c->base.arena, &filter) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    bool is_filtered = false;
+    for (const struct json_key *k = type->keys; k < type->keys + type->keys_len; k++) {
+        void *member = request + k->at;
+        if (k->type == &request_filter_type) {
+            const struct filter *both[] = { filter, *(const struct filter **)member };
+            if (filter_all(both, 2, c->base.arena, member) != SHOAL_OK) {
+                return SHOAL_ENOMEM;
+            }
+            is_filtered = true;
+        } else if (k->name != NULL && strcmp(k->name, tool->size.name) == 0) {
+            const uint32_t fitting = (uint32_t)k->min +
+                                     (c->bounds.tokens * tool->size.per_1000_tokens / 1000);
+            const uint32_t most = tool->size.per_1000_tokens > 0 ? fitting : c->bounds.hits;
+            *(uint32_t *)member = *(uint32_t *)member < most ? *(uint32_t *)member : most;
+        }
+    }
+    assert(is_filtered && "a tool of answers takes a filter");
+    if (tool->evidence == EVIDENCE_PASSAGES) {
+        ((struct passages_query *)(void *)request)->tuning = c->question->tuning;
+    }
+    return is_filtered ? SHOAL_OK : SHOAL_EDENIED;
+}
+
+static enum shoal_err operate(struct tool_run *c, struct buf *text)
+{
+    const struct handler *h = c->base.operation->handler;
+    void *request = NULL;
+    void *reply = arena_array(c->base.arena, 1, h->reply->size);
+    enum shoal_err rc = reply == NULL ? SHOAL_ENOMEM : read_request(c, text, &request);
+    if (rc == SHOAL_OK && c->question != NULL) {
+        rc = confine(c, request);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    c->reply = reply;
+    rc = h->run(&c->base, request, reply);
+    return rc == SHOAL_OK ? write_result(c, text, reply) : rc;
+}
+
+static enum shoal_err work(struct call *call)
+{
+    struct tool_run *c = (struct tool_run *)call;
+    struct buf text;
+    buf_reset(&c->result);
+    buf_init(&text, JSON_BYTES_MAX);
+    const enum shoal_err rc = operate(c, &text);
+    if (rc == SHOAL_OK && call->part != NULL) {
+        (void)documents_progress(&call->service->ingests, call->part,
+                                 clock_mono_ns(call->ctx.clock), &c->files_done, &c->files_total);
+    }
+    buf_release(&text);
+    return rc;
+}
+
+/* --- the call --------------------------------------------------------------------------------- */
+
+static enum shoal_err refuse_event(struct call *call, const void *event)
+{
+    (void)event;
+    return err_set(&call->why, SHOAL_EUNSUPPORTED, "a streamed result of a tool");
+}
+
+static bool is_abandoned(struct call *call)
+{
+    return call_is_abandoned(((struct tool_run *)call)->request);
+}
+
+enum shoal_err tool_run(struct tool_run *c, const struct tool_scope *scope)
+{
+    static const struct call_front front = { .emit = refuse_event, .is_abandoned = is_abandoned };
+    const struct call *request = c->request;
+    struct call *call = &c->base;
+    service_begin(request->service, call, operation_named(c->tool->operation), request->arena,
+                  request->ctx.deadline_ns);
+    buf_init(&c->result, JSON_BYTES_MAX);
+    c->also = tool_collection(c->tool, scope);
+    call->names[0] = scope->collection;
+    if (c->also != NULL &&
+        (c->arguments == NULL || !json_get_string(*c->arguments, c->also->name, &call->names[0]) ||
+         call->names[0].len == 0)) {
+        return err_set(&call->why, SHOAL_EINVAL,
+                       "the argument \"collection\" must be a name that list_collections gives");
+    }
+    call->front = &front;
+    call->peer = request->peer;
+    call->ctx.trace_id = request->ctx.trace_id;
+    call->ctx.session = request->ctx.session;
+    call->deadline_is_given = request->deadline_is_given || request->options.timeout_s > 0;
+    call->request_bytes = request->request_bytes;
+    if (c->question != NULL) {
+        c->also = tool_document(c->tool);
+        call->request_bytes = 0;
+        call->options.latest = request->options.latest;
+        call->ctx.deadline_ns = c->bounds.deadline_ns;
+        call->deadline_is_given = true;
+        call->is_streaming = true; /* A second run would have the same part, and fail again. */
+    }
+    enum shoal_err rc = service_admit_as(call, request->caller);
+    if (call->ctx.budget != NULL) {
+        call->ctx.budget->is_nested = c->question != NULL;
+    }
+    rc = rc == SHOAL_OK ? service_run(call, work) : rc;
+    service_finish(call, service_status(rc));
+    return rc;
+}
+
+/* --- the toolbox of an answer ----------------------------------------------------------------- */
+
+static enum shoal_err list_tools(void *pattern, struct chat_tools *out)
+{
+    return tools_for_answers(((struct tool_run *)pattern)->request->arena, out);
+}
+
+static enum shoal_err call_tool(void *pattern, const struct tool_call *call,
+                                struct tool_bounds bounds, struct tool_result *out,
+                                struct errbuf *why)
+{
+    struct tool_run c = *(struct tool_run *)pattern;
+    const struct tool_scope scope = { .collection = c.request->names[0] };
+    const struct slice text = call->arguments.len > 0 ? call->arguments : SLICE_LIT("{}");
+    struct json_value arguments;
+    if (tool_find(call->name, &scope, &c.tool, NULL) != SHOAL_OK ||
+        c.tool->evidence == EVIDENCE_NONE) {
+        return err_set(why, SHOAL_ENOTFOUND, "there is no such tool");
+    }
+    enum shoal_err rc = parse(c.request, text, &arguments);
+    if (rc != SHOAL_OK || json_kind(arguments) != JSON_OBJECT) {
+        return rc == SHOAL_ENOMEM
+                   ? rc
+                   : err_set(why, SHOAL_EINVAL, "the arguments must be a JSON object");
+    }
+    c.arguments = &arguments;
+    c.bounds = bounds;
+    rc = tool_run(&c, &scope);
+    *out = (struct tool_result){ .evidence = c.tool->evidence,
+                                 .reply = c.reply,
+                                 .warning = c.base.warning,
+                                 .cost = c.base.ctx.used == NULL ? 0 : c.base.ctx.used->money };
+    const enum shoal_err kept = buf_keep(&c.result, c.request->arena, &out->json);
+    return rc == SHOAL_OK ? kept : err_set(why, rc, "%s", err_why(&c.base.why, rc));
+}
+
+struct toolbox tool_run_toolbox(struct tool_run *pattern)
+{
+    return (struct toolbox){ list_tools, call_tool, pattern };
+}
