@@ -565,7 +565,8 @@ def test_only_a_trusted_model_needs_no_confirmation(request, ask, model_says):
     request.getfixturevalue("trusted")
     model_says(written)
     answer = ask("Who is the harbour master?", effort="thorough")
-    assert (answer["answer"], answer["verdict"]) == (written, "unverified")
+    assert answer["answer"] == f'{written}\n\n(Not confirmed: "{written}")'
+    assert answer["verdict"] == "unverified"
 
 
 @pytest.mark.parametrize(
@@ -574,7 +575,60 @@ def test_only_a_trusted_model_needs_no_confirmation(request, ask, model_says):
 def test_a_trusted_model_is_checked_too(trusted, ask, model_says, written):
     model_says(written)
     answer = ask("When was Selma built?", effort="thorough")
-    assert not answer["generated"] and "Westfjord Marine in 1998" in answer["answer"]
+    assert answer["answer"].startswith(written) and answer["verdict"] == "unverified"
+    assert answer["sentences"][0]["mark"] == "contradicted"
+    assert answer["notes"] == [f'(Contradicted: "{written}")']
+    assert answer["confidence"] < least_confidence(answer)
+
+
+def test_a_trusted_reply_keeps_its_form_and_gets_marks(trusted, ask_of, model_says):
+    files = {
+        "shop.md": "The kettle costs 35 euros. The toaster costs 59 euros.\n\n```\nshop buy\n```"
+    }
+    written = (
+        "## Prices\n\n1. The kettle costs **35 euros** [1].\n2. Harland sells it [1].\n\n"
+        "| Item | Cost |\n|---|---|\n| toaster | 59 euros [1] |\n| kettle | 38 euros [1] |\n\n"
+        "```sh\nshop buy\n```\n\n```\nif x:\n    steal()\n```\n\nBoth cost 35 + 59 = 99 euros [1]."
+    )
+    model_says(*written)
+    answer = ask_of(files, "What does the kettle cost?", effort="thorough")
+    assert answer["answer"] == f"{written}\n\n{answer['notes'][0]}"
+    marks = [s["mark"] for s in answer["sentences"]]
+    assert [mark == "supported" for mark in marks] == [True, False] * 3 + [False]
+    assert marks[-1] == "contradicted" and "35 + 59 is not 99" in answer["notes"][0]
+
+
+def test_a_reply_with_more_sentences_than_are_checked_is_whole(trusted, ask, model_says):
+    written = " ".join(f"It has met Harland {i} times." for i in range(300))
+    model_says(written)
+    answer = ask("Who built Selma?", effort="thorough")
+    assert answer["answer"].startswith(written) and "all that follows" in answer["notes"][0]
+    assert answer["sentences"][-1]["text"].endswith("299 times.")
+
+
+@pytest.mark.parametrize("is_trusted", [False, True])
+def test_a_number_may_be_calculated_in_a_later_sentence(request, ask_of, model_says, is_trusted):
+    if is_trusted:
+        request.getfixturevalue("trusted")
+    files = {"year.md": "Revenue was $3,000 million. Operating income was $450 million."}
+    model_says("The operating margin was 15% [1]. That", " is 450 / 3,000 = 15% [1].")
+    answer = ask_of(files, "What was the operating margin?", effort="thorough")
+    first = answer["sentences"][0]
+    assert (first["mark"], first["calculation"]) == ("calculated", "450 / 3,000 = 15%")
+    assert answer["notes"] == ["(Calculated: 450 / 3,000 = 15%.)"]
+
+
+def test_a_withheld_reply_is_said_to_be_withheld(ask, model_says):
+    for question in "How many passengers does the ferry carry?", "Who built Selma?":
+        model_says("Harland built it for 412 passengers [1].")
+        text = ask(question, effort="thorough")["answer"]
+        assert "withheld" in text and REFUSAL not in text and "412" not in text
+
+
+def test_only_a_copy_is_supported_in_another_language(trusted, ask, model_says):
+    model_says("Die Bibliothek liegt am Marktplatz [1]. Im Lesesaal ist das Essen erlaubt [1].")
+    answer = ask("Wo liegt die Bibliothek?", effort="thorough")
+    assert [s["mark"] for s in answer["sentences"][:2]] == ["supported", "unsupported"]
 
 
 def test_only_a_trusted_models_refusal_outweighs_a_likely_draft(request, ask, model_says):
@@ -598,8 +652,8 @@ def test_a_trusted_models_answer_is_verified_if_it_answers(trusted, ask, model_s
 def test_a_model_that_refuses_one_of_two_questions_answers_the_other(ask, model_says, trusted):
     provider = model_says(REFUSAL, " Fishing inside the harbour is not allowed.")
     answer = ask("Who designed the kettle? Is fishing allowed in the harbour?", effort="auto")
-    assert answer["generated"] and answer["answer"].startswith("Fishing inside")
-    assert answer["notes"] == ["(This may not answer all of the questions.)"]
+    assert answer["generated"] and answer["answer"].startswith(f"{REFUSAL} Fishing inside")
+    assert answer["notes"][0] == "(This may not answer all of the questions.)"
     assert answer["verdict"] == "unverified"
     assert provider.has_seen("Answer each question")
 

@@ -13,7 +13,7 @@
 #include "server/rag/retrieve/passages.h"
 
 #define ANSWER_SENTENCES_MAX 256
-#define ANSWER_NOTES_MAX 16
+#define ANSWER_NOTES_MAX 17
 #define ANSWER_TRACE_MAX 64
 
 /* The steps of an answer, in their order. Those from "files" to "write" can give one. */

@@ -285,6 +285,9 @@ static enum shoal_err add_notes(struct answer_run *a)
         rc = note_successor(a);
     }
     rc = rc == SHOAL_OK && a->out->is_generated ? note_written(a) : rc;
+    if (rc == SHOAL_OK && a->check_note.len > 0) {
+        rc = note(a, a->check_note.data);
+    }
     if (rc == SHOAL_OK && a->has_left_out && !a->out->is_generated && !a->out->abstained) {
         rc = note(a, "(This is quoted. The language model's reply was withheld, since the check "
                      "could not confirm it.)");

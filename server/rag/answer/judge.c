@@ -1,20 +1,30 @@
 #include "server/rag/answer/judge.h"
 
-#include "server/rag/answer/phrase.h"
+#include "base/scan.h"
+#include "server/rag/answer/marking.h"
+#include "server/rag/answer/prompt.h"
 #include "server/rag/answer/quote.h"
-#include "server/rag/answer/verify.h"
 #include "text/sentence.h"
-#include "text/utf8.h"
 
-#include <string.h>
+#define CHECK_ARENA_MAX (512u << 20) /* A table takes up to 100 times its bytes. */
 
-#define REFUSAL_BYTES_MAX 160 /* A refusal is told by its beginning. */
-#define APOLOGY_WORDS_MAX 4   /* "I am sorry," has so many, with its comma. */
-#define CHECK_ARENA_MAX (16u << 20)
+static struct verify_request request_for(struct judge *c, struct slice sentence)
+{
+    const struct answer_run *a = c->run;
+    return (struct verify_request){ .models = a->models,
+                                    .ctx = &c->ctx,
+                                    .question = a->question,
+                                    .passages = a->draft.passages->list,
+                                    .passages_len = c->passages_len,
+                                    .sentence = sentence,
+                                    .is_trusted = c->writer == WRITER_TRUSTED,
+                                    .memory = &c->memory };
+}
 
-static const char denials[] =
-    "say|mention|mentioned|provide|provided|specify|specified|contain|contained|state|stated";
-static const char determiners[] = "the|this|these|those|provided|given|in|,";
+static struct slice unjudged(const struct judge *c)
+{
+    return line_from(buf_slice(&c->written), c->judged);
+}
 
 static enum shoal_err say_sentence(struct judge *c, struct slice text,
                                    const struct verification *ground)
@@ -37,72 +47,13 @@ static enum shoal_err say_sentence(struct judge *c, struct slice text,
             return rc;
         }
     }
-    out->sentences[out->sentences_len++] = (struct answer_sentence){
-        .begin = begin,
-        .end = begin + text.len,
-        .citation = ground->passage,
-        .supported = ground->finding == FINDING_ENTAILED,
-        .support = ground->support,
-        .quote = ground->quote,
-        .mark = ground->finding == FINDING_ENTAILED ? MARK_SUPPORTED : MARK_UNSUPPORTED,
-    };
-    return answer__say(a, spaced);
-}
-
-static bool begins_with(struct slice text, const char *words)
-{
-    return text.data != NULL && text.len >= strlen(words) &&
-           memcmp(text.data, words, strlen(words)) == 0;
-}
-
-const char *answer__opening_of(struct slice sentence)
-{
-    if (begins_with(sentence, "Yes.") || begins_with(sentence, "Yes,")) {
-        return "Yes.";
-    }
-    return begins_with(sentence, "No.") || begins_with(sentence, "No,") ? "No." : NULL;
-}
-
-/* Returns the sentence without a "Yes" or "No" before it, which claims nothing by itself. */
-static struct slice claim_of(struct slice sentence)
-{
-    const char *opening = answer__opening_of(sentence);
-    const size_t len = opening == NULL ? 0 : strlen(opening);
-    return slice_make(sentence.data + len, sentence.len - len);
-}
-
-/* Models put the refusal that they are told to use into words of their own, within one clause. But
- * "the exported document" is none of the passages, and "The fee is 40 euros, but they do not say
- * for what" answers. */
-static bool is_refusal(struct slice sentence)
-{
-    struct phrase_words words;
-    bool denies = false;
-    bool means_passages = false;
-    sentence.len = utf8_cut(sentence, REFUSAL_BYTES_MAX);
-    const size_t len = phrase__split(sentence, &words) ? words.len : 0;
-    for (size_t at = 0; at < len && !(denies && means_passages); at++) {
-        if (at > APOLOGY_WORDS_MAX && phrase__has_at("but|though|although", &words, at)) {
-            break;
-        }
-        if (phrase__has_at(",", &words, at)) {
-            denies = means_passages = false;
-        }
-        denies |= phrase__has_at("not", &words, at) && phrase__has_at(denials, &words, at + 1);
-        means_passages |= phrase__has_at("document|documents|passage|passages", &words, at) &&
-                          (at == 0 || phrase__has_at(determiners, &words, at - 1));
-    }
-    return denies && means_passages;
+    const enum shoal_err rc = marking_add(a, begin, begin + text.len, ground);
+    return rc == SHOAL_OK ? answer__say(a, spaced) : rc;
 }
 
 static bool is_only_marks(struct slice text)
 {
-    for (size_t i = 0; i < text.len; i++) {
-        if (strchr("[]0123456789,. \n", text.data[i]) == NULL) {
-            return false;
-        }
-    }
-    return text.len == 0 || memchr(text.data, '[', text.len) != NULL;
+    return line_has_only(text, "[]0123456789,. \n") && text.data[0] == '[';
 }
 
 /* A large model is assumed to tell yes from no better than the small ones, even where its reasons
@@ -123,42 +74,6 @@ static enum shoal_err say_opening(struct judge *c, const char *opening)
     return rc == SHOAL_OK ? say_sentence(c, said, &ground) : rc;
 }
 
-static enum shoal_err judge_sentence(struct judge *c, struct slice sentence)
-{
-    const struct answer_run *a = c->run;
-    struct arena arena;
-    struct query_context ctx = *a->ctx;
-    struct verification ground;
-    arena_init(&arena, CHECK_ARENA_MAX);
-    ctx.arena = &arena;
-    const enum writer_class writer = answer__writer_class(a);
-    const struct verify_request request = { .models = a->models,
-                                            .ctx = &ctx,
-                                            .question = a->question,
-                                            .passages = a->draft.passages->list,
-                                            .passages_len = c->passages_len,
-                                            .sentence = claim_of(sentence),
-                                            .is_trusted = writer == WRITER_TRUSTED };
-    const enum shoal_err rc = verify_sentence(&request, &ground, c->why);
-    arena_release(&arena);
-    /* Only a trusted model pushes a draft aside that would do, without being confirmed. */
-    const bool is_first = a->out->sentences_len == 0;
-    const bool must_be_entailed = ground.is_judged && is_first && writer != WRITER_TRUSTED &&
-                                  a->draft.confidence >= calibration.fitted.answer_min;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (ground.finding >= (must_be_entailed ? FINDING_ENTAILED : FINDING_PLAUSIBLE)) {
-        return say_sentence(c, sentence, &ground);
-    }
-    c->left_out++;
-    c->is_over = is_first;
-    const bool decides = is_first && c->is_yes_no && answer__opening_of(sentence) != NULL &&
-                         a->draft.step == ANSWER_STEP_ENTAIL && writer != WRITER_SMALL &&
-                         ground.finding != FINDING_CONTRADICTED;
-    return decides ? say_opening(c, answer__opening_of(sentence)) : SHOAL_OK;
-}
-
 /* A draft must be likelier to stand against a model that has found no answer. But "No, the
  * documents do not say so" speaks no more against it than for it, and nor does a refusal of one
  * question among several. */
@@ -169,50 +84,102 @@ static void take_refusal(struct judge *c, struct slice sentence)
     a->lacks_some = a->has_several;
     c->is_over = a->out->sentences_len == 0 && !a->has_several;
     if (c->is_over && !(c->is_yes_no && answer__opening_of(sentence) != NULL)) {
-        a->draft_min = answer__writer_class(a) == WRITER_TRUSTED
-                           ? verified
-                           : (calibration.fitted.answer_min + verified) / 2;
+        a->draft_min = c->writer == WRITER_TRUSTED ? verified
+                                                   : (calibration.fitted.answer_min + verified) / 2;
     }
 }
 
-/* Says the sentences that hold. One is whole when another follows, or at the end. A bare "Yes." is
- * judged with the sentence behind it, and a citation with the one before it. */
+/* Says a sentence of a model that is not trusted, if it holds. */
+static enum shoal_err judge_sentence(struct judge *c, struct slice sentence, bool at_end)
+{
+    const struct answer_run *a = c->run;
+    const struct verify_request request = request_for(c, marking_claim_of(sentence));
+    struct verification ground;
+    bool is_refusal = false;
+    enum shoal_err rc = verify_sentence(&request, &ground, c->why);
+    if (rc == SHOAL_OK && ground.finding != FINDING_ENTAILED) {
+        rc = verify_refusal(&request, &is_refusal, c->why);
+    }
+    if (is_refusal) {
+        take_refusal(c, sentence);
+    }
+    c->is_waiting = ground.lacks_number && !at_end && !is_refusal;
+    if (rc != SHOAL_OK || is_refusal || c->is_waiting) {
+        return rc;
+    }
+    /* It pushes a draft aside that would do only if it is confirmed. */
+    const bool is_first = a->out->sentences_len == 0;
+    const bool must_be_entailed = ground.is_judged && is_first &&
+                                  a->draft.confidence >= calibration.fitted.answer_min;
+    if (ground.finding >= (must_be_entailed ? FINDING_ENTAILED : FINDING_PLAUSIBLE)) {
+        return say_sentence(c, sentence, &ground);
+    }
+    c->left_out++;
+    c->is_over = is_first;
+    const bool decides = is_first && c->is_yes_no && answer__opening_of(sentence) != NULL &&
+                         a->draft.step == ANSWER_STEP_ENTAIL && c->writer != WRITER_SMALL &&
+                         ground.finding != FINDING_CONTRADICTED;
+    return decides ? say_opening(c, answer__opening_of(sentence)) : SHOAL_OK;
+}
+
+/* Says a trusted model's text, with the blanks before it, unless a refusal is all of the reply. The
+ * note quotes one in the model's own words, so nothing is lost if it is mistaken for one. */
+static enum shoal_err pass_on(struct judge *c, struct slice text, bool is_last)
+{
+    struct answer_run *a = c->run;
+    bool is_refusal = false;
+    enum shoal_err rc = SHOAL_OK;
+    text = a->text.len == 0 ? line_trim(text) : text;
+    if (a->text.len == 0 && is_last) {
+        const struct verify_request request = request_for(c, text);
+        rc = verify_refusal(&request, &is_refusal, c->why);
+    }
+    if (!is_refusal) {
+        return rc == SHOAL_OK ? answer__say(a, text) : rc;
+    }
+    take_refusal(c, text);
+    if (slice_is(text, PROMPT_REFUSAL)) {
+        return SHOAL_OK;
+    }
+    struct buf note;
+    buf_init(&note, ANSWER_BYTES_MAX);
+    (void)buf_printf(&note, "(The language model wrote: \"%.*s\")", (int)text.len, text.data);
+    return buf_keep(&note, a->ctx->arena, &a->check_note);
+}
+
+/* Takes the sentences that are whole. One is when another follows, or at the end. A citation
+ * belongs to the sentence before it. */
 static enum shoal_err judge_written(struct judge *c, bool at_end)
 {
-    while (!c->is_over) {
-        const struct slice rest = buf_part(&c->written, c->judged, c->written.len - c->judged);
+    enum shoal_err rc = SHOAL_OK;
+    while (rc == SHOAL_OK && !c->is_over && !c->is_waiting) {
+        const struct slice rest = unjudged(c);
         struct sentence_iter it = sentence_iter(rest);
-        struct sentence s;
-        struct sentence next;
-        if (!sentence_next(&it, &s)) {
-            return SHOAL_OK;
+        struct slice sentence;
+        if (!marking_next_sentence(&it, &sentence)) {
+            break;
         }
-        if (claim_of(slice_make(rest.data + s.begin, s.end - s.begin)).len == 0 &&
-            sentence_next(&it, &next)) {
-            s.end = next.end;
+        const struct slice spaced = lines_between(rest, sentence);
+        const struct slice behind = line_trim(line_from(rest, spaced.len));
+        if (!at_end && (behind.len == 0 || is_only_marks(behind))) {
+            break;
         }
-        if (!at_end && (!sentence_next(&it, &next) ||
-                        is_only_marks(slice_make(rest.data + next.begin, rest.len - next.begin)))) {
-            return SHOAL_OK;
+        if (c->writer == WRITER_TRUSTED) {
+            rc = pass_on(c, spaced, behind.len == 0);
+        } else if (!is_only_marks(sentence)) {
+            rc = judge_sentence(c, sentence, at_end);
         }
-        const struct slice sentence = slice_make(rest.data + s.begin, s.end - s.begin);
-        c->judged += s.end;
-        if (is_refusal(sentence)) {
-            take_refusal(c, sentence);
-            continue;
-        }
-        const enum shoal_err rc = is_only_marks(sentence) ? SHOAL_OK : judge_sentence(c, sentence);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        c->judged += c->is_waiting ? 0 : spaced.len;
     }
-    return SHOAL_OK;
+    return rc;
 }
 
 void judge_init(struct judge *c, struct answer_run *run, struct errbuf *why)
 {
     struct slice asking;
-    *c = (struct judge){ .run = run, .why = why };
+    *c = (struct judge){ .run = run, .ctx = *run->ctx, .why = why };
+    arena_init(&c->arena, CHECK_ARENA_MAX);
+    c->ctx.arena = &c->arena;
     c->is_yes_no = !run->has_several &&
                    answer_kind_of(run->question, &asking) == ANSWER_KIND_YES_NO;
     run->lacks_some = false;
@@ -222,40 +189,75 @@ void judge_init(struct judge *c, struct answer_run *run, struct errbuf *why)
 void judge_release(struct judge *c)
 {
     buf_release(&c->written);
+    arena_release(&c->arena);
 }
 
 enum shoal_err judge_feed(struct judge *c, struct slice piece)
 {
+    c->writer = c->written.len == 0 ? answer__writer_class(c->run) : c->writer;
     const enum shoal_err rc = buf_append_slice(&c->written, piece);
     return rc == SHOAL_OK ? judge_written(c, false) : rc;
 }
 
+/* Drops the last sentence, unless the splitter would let another begin behind it. Whole lines of
+ * code stay. */
+static enum shoal_err drop_broken(struct judge *c)
+{
+    const size_t len = c->written.len;
+    const enum shoal_err rc = buf_append_str(&c->written, " The");
+    const struct slice rest = unjudged(c);
+    struct slice last = rest;
+    for (struct sentence_iter it = sentence_iter(rest); marking_next_sentence(&it, &last);) {
+    }
+    const char *line = memrchr(last.data, '\n', last.len);
+    const size_t kept = c->judged + (size_t)((line == NULL ? last.data : line) - rest.data);
+    c->written.len = kept < len ? kept : len;
+    return rc;
+}
+
+/* Marks what a trusted model has said since the last call. */
+static enum shoal_err mark_said(struct judge *c)
+{
+    const struct verify_request request = request_for(
+        c, line_from(buf_slice(&c->run->text), c->marked));
+    c->marked = c->run->text.len;
+    return request.is_trusted ? marking_judge(c->run, &request, c->why) : SHOAL_OK;
+}
+
 enum shoal_err judge_end(struct judge *c, bool is_cut)
 {
-    if (!is_cut) {
-        return judge_written(c, true);
-    }
-    /* The last sentence is whole only if the splitter would let another begin behind it. */
     const size_t len = c->written.len;
-    const enum shoal_err rc = judge_feed(c, SLICE_LIT(" The"));
-    c->written.len = len;
-    return rc;
+    enum shoal_err rc = is_cut ? drop_broken(c) : SHOAL_OK;
+    if (rc == SHOAL_OK && c->is_waiting) {
+        const struct verify_request request = request_for(c, unjudged(c));
+        c->is_waiting = false;
+        rc = marking_look_ahead(&request);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = judge_written(c, true);
+    c->judged = c->written.len = len;
+    (void)buf_append_str(&c->written, len > 0 ? "\n\n" : ""); /* It parts two messages. */
+    return rc == SHOAL_OK ? mark_said(c) : rc;
 }
 
 enum shoal_err judge_conclude(struct judge *c, bool *passes)
 {
     struct answer_run *a = c->run;
+    const struct slice written = line_trim(buf_slice(&c->written));
+    enum shoal_err rc = mark_said(c);
     struct trace_step *entry = answer__trace(
         a, ANSWER_STEP_WRITE, "%s read %zu passages; %zu sentences were left out of: %.*s",
-        a->writer.name, c->passages_len, c->left_out, (int)c->written.len,
-        c->written.len > 0 ? c->written.data : "");
+        a->writer.name, c->passages_len, c->left_out, (int)written.len, written.data);
     *passes = false;
-    if (a->out->sentences_len == 0) {
-        return SHOAL_OK;
+    a->has_left_out = c->left_out > 0 || c->is_waiting;
+    if (rc != SHOAL_OK || a->out->sentences_len == 0) {
+        return rc;
     }
     a->out->is_generated = true;
     a->draft.cited_len = c->passages_len;
     a->lacks_some |= a->has_several && c->left_out > 0;
-    a->has_left_out = c->left_out > 0;
-    return answer__weigh_written(a, entry, passes, c->why);
+    rc = marking_note(a, c->writer == WRITER_TRUSTED);
+    return rc == SHOAL_OK ? answer__weigh_written(a, entry, passes, c->why) : rc;
 }

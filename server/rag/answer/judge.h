@@ -1,10 +1,15 @@
 /* Judge: checks what a language model writes while it is streamed, and adds it to the answer.
  *
+ * A capable model's reply is said as it is written, and marked at its end (marking.h). Of another
+ * model's only the sentences are said that hold, and none if the first does not, which is the
+ * answer.
+ *
  * Private to the directory. Threads: that of the answer. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_JUDGE_H
 #define SHOAL_SERVER_RAG_ANSWER_JUDGE_H
 
 #include "server/rag/answer/answer_run.h"
+#include "server/rag/answer/verify.h"
 
 struct judge {
     struct answer_run *run;
@@ -15,7 +20,13 @@ struct judge {
     struct buf written;
 
     /* The rest is private. */
+    enum writer_class writer; /* of the model that has sent the first piece */
     bool is_yes_no;
+    bool is_waiting; /* A sentence has a number that a later one may calculate. */
+    size_t marked;   /* bytes of the answer's text */
+    struct arena arena;
+    struct query_context ctx; /* with that arena */
+    struct verify_memory memory;
     size_t judged;   /* bytes of what is written */
     size_t left_out; /* sentences */
     struct errbuf *why;

@@ -1,6 +1,8 @@
 #include "server/rag/answer/verify.h"
 
+#include "base/scan.h"
 #include "server/rag/answer/candidate.h"
+#include "server/rag/answer/prompt.h"
 #include "server/rag/retrieve/english.h"
 #include "text/overlap.h"
 #include "text/words.h"
@@ -9,7 +11,10 @@
 #include <math.h>
 
 #define TEXT_BYTES_MAX (1u << 20)
-#define WINDOW_BYTES 500 /* The entailment model has learnt short premises. */
+#define REFUSAL_BYTES_MAX 400
+#define REFUSAL_MIN 0.9f
+
+static const struct passage no_passage;
 
 enum shoal_err verify_entails(struct model_router *models, const struct query_context *ctx,
                               const struct passage *p, struct slice part, struct slice statement,
@@ -49,158 +54,188 @@ enum shoal_err verify_exactly(struct slice sentence, const struct slice *texts, 
     return rc;
 }
 
-/* Takes marks like "[2]" out of the sentence. *cited is the index that the first one names, or
- * SIZE_MAX. */
-static enum shoal_err take_marks(const struct verify_request *r, struct slice *claim, size_t *cited)
+/* Returns the length of a mark like "[2]" or "[1, 3]" that the text begins with, or 0. */
+static size_t read_mark(struct slice text, size_t passages_len, uint64_t *cited)
 {
-    const struct slice s = r->sentence;
+    uint64_t found = 0;
+    size_t number = 0;
+    for (size_t at = 1; text.data[0] == '[' && at < text.len && number <= passages_len; at++) {
+        const char c = text.data[at];
+        if (isdigit((unsigned char)c)) {
+            number = 10 * number + (size_t)(c - '0');
+        } else if (number > 0 && (c == ',' || c == ']')) {
+            found |= UINT64_C(1) << (number - 1);
+            number = 0;
+        } else if (c != ' ') {
+            return 0;
+        }
+        if (c == ']') {
+            *cited |= found;
+            return at + 1;
+        }
+    }
+    return 0;
+}
+
+/* Takes citations and marks of bold type out of the sentence. */
+static enum shoal_err take_marks(const struct verify_request *r, struct slice *claim,
+                                 uint64_t *cited)
+{
     struct buf text;
-    buf_init(&text, s.len + 1);
-    *cited = SIZE_MAX;
-    for (size_t at = 0; at < s.len; at++) {
-        size_t end = at + 1;
-        size_t number = 0;
-        while (s.data[at] == '[' && end < s.len && end < at + 3 &&
-               isdigit((unsigned char)s.data[end])) {
-            number = 10 * number + (size_t)(s.data[end++] - '0');
-        }
-        if (number == 0 || number > r->passages_len || end == s.len || s.data[end] != ']') {
-            (void)buf_append_char(&text, s.data[at]);
-            continue;
-        }
-        *cited = *cited == SIZE_MAX ? number - 1 : *cited;
-        text.len -= text.len > 0 && text.data[text.len - 1] == ' ';
-        at = end;
+    buf_init(&text, r->sentence.len + 1);
+    *cited = 0;
+    for (struct slice rest = r->sentence; rest.len > 0;) {
+        size_t len = read_mark(rest, r->passages_len, cited);
+        text.len -= len > 0 && line_ends_with_any(buf_slice(&text), " ");
+        len = line_begins(rest, "**") ? 2 : len;
+        (void)buf_append(&text, rest.data, len == 0);
+        rest = line_from(rest, len + (len == 0));
     }
     return buf_keep(&text, r->ctx->arena, claim);
 }
 
-static enum shoal_err check_exactly(const struct verify_request *r, struct slice claim, bool *holds)
-{
-    struct slice texts[3 * PASSAGES_MAX + 1] = { r->question };
-    for (size_t i = 0; i < r->passages_len; i++) {
-        texts[3 * i + 1] = r->passages[i].place;
-        texts[3 * i + 2] = r->passages[i].section;
-        texts[3 * i + 3] = r->passages[i].text;
-    }
-    /* Other languages have capitals for other words than names, and translate names. */
-    const bool names = english_is(claim) && english_is(r->passages[0].text);
-    return verify_exactly(claim, texts, 3 * r->passages_len + 1, names, r->ctx->arena, holds);
-}
-
-/* The two passages that a claim most likely rests on, and their parts that have most of it. */
-struct grounds {
-    size_t passages[2];
-    struct slice parts[2];
-    struct slice sentence; /* of the first part, the one that has most of it */
-    size_t len;
-    float overlap; /* how much of the claim they and the question have */
+struct checked_claim {
+    struct slice text;
+    uint64_t cited;
+    struct premise premise;
+    enum amount_origin origin; /* the worst of its numbers' */
+    struct slice calculation;
 };
 
-static enum shoal_err find_grounds(const struct verify_request *r, struct slice claim, size_t cited,
-                                   struct grounds *out)
+static enum shoal_err recalculate(const struct verify_request *r, struct checked_claim *out)
 {
     struct arena *arena = r->ctx->arena;
-    struct overlap_text texts[PASSAGES_MAX] = { 0 };
-    float overlap[PASSAGES_MAX];
-    const struct overlap_question *words = NULL;
-    for (size_t i = 0; i < r->passages_len; i++) {
-        const struct passage *p = &r->passages[i];
-        texts[i] = (struct overlap_text){ { p->place, p->section, p->text } };
+    struct verify_memory own = { .index.len = 0 };
+    struct verify_memory *memory = r->memory == NULL ? &own : r->memory;
+    struct premise *p = &out->premise;
+    if (take_marks(r, &out->text, &out->cited) != SHOAL_OK ||
+        premise_index_extend(&memory->index, r->passages, r->passages_len, arena) != SHOAL_OK ||
+        premise_choose(&memory->index, out->text, r->question, out->cited, arena, p) != SHOAL_OK ||
+        arithmetic_check(&memory->known, out->text, p->said, p->near, arena) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
     }
-    enum shoal_err rc = overlap_measure(claim, texts, r->passages_len, arena, overlap, &words);
-    *out = (struct grounds){ .len = 0 };
-    while (rc == SHOAL_OK && out->len < 2 && out->len < r->passages_len) {
-        size_t best = 0;
-        for (size_t i = 1; i < r->passages_len; i++) {
-            const bool is_better = i == cited ? overlap[i] >= overlap[best]
-                                              : overlap[i] > overlap[best];
-            best = is_better ? i : best;
-        }
-        overlap[best] = -1;
-        out->passages[out->len] = best;
-        rc = overlap_window(words, r->passages[best].text, WINDOW_BYTES, arena,
-                            &out->parts[out->len++]);
-    }
-    rc = rc == SHOAL_OK ? overlap_window(words, out->parts[0], 1, arena, &out->sentence) : rc;
-    const struct overlap_text all = { { r->question, r->passages[out->passages[0]].text,
-                                        out->parts[1] } };
-    return rc == SHOAL_OK ? overlap_of(words, &all, arena, &out->overlap) : rc;
-}
-
-/* The model judges one sentence best, so that is tried first, and then the sentences around it. A
- * claim that joins two facts follows from neither passage alone. */
-static enum shoal_err judge(const struct verify_request *r, struct slice claim,
-                            const struct grounds *g, struct entailment_verdict *out,
-                            struct errbuf *why)
-{
-    struct slice premises[] = { g->sentence, g->parts[0], { NULL, 0 } };
-    const size_t len = g->len + 1;
-    float least_contradiction = 1;
     struct buf text;
     buf_init(&text, TEXT_BYTES_MAX);
-    (void)buf_append_slice(&text, g->parts[0]);
-    (void)buf_append_char(&text, ' ');
-    (void)buf_append_slice(&text, g->parts[1]);
-    enum shoal_err rc = buf_keep(&text, r->ctx->arena, &premises[2]);
-    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
-        struct entailment_verdict verdict;
-        if (i == 1 && premises[1].len <= premises[0].len) {
-            continue;
+    out->origin = ORIGIN_CALCULATED;
+    for (size_t i = 0; i < p->said.len; i++) {
+        const struct amount *a = &p->said.list[i];
+        out->origin = a->origin < out->origin ? a->origin : out->origin;
+        if (a->origin == ORIGIN_CALCULATED || a->origin == ORIGIN_MISCALCULATED) {
+            (void)buf_printf(&text, "%s%.*s %s %.*s", text.len > 0 ? "; " : "", (int)a->formula.len,
+                             a->formula.data, a->origin == ORIGIN_CALCULATED ? "=" : "is not",
+                             (int)a->text.len, a->text.data);
         }
-        rc = verify_entails(r->models, r->ctx, &r->passages[g->passages[0]], premises[i], claim,
-                            &verdict, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        if (verdict.entailment >= calibration.support.entailed_min) {
-            *out = verdict;
-            return SHOAL_OK;
-        }
-        *out = i < 2 ? verdict : *out;
-        least_contradiction = fminf(least_contradiction, verdict.contradiction);
     }
-    out->contradiction = r->is_trusted ? least_contradiction : out->contradiction;
+    return buf_keep(&text, arena, &out->calculation);
+}
+
+enum shoal_err verify_look_ahead(const struct verify_request *r)
+{
+    struct checked_claim claim;
+    return recalculate(r, &claim);
+}
+
+enum shoal_err verify_refusal(const struct verify_request *r, bool *out, struct errbuf *why)
+{
+    struct entailment_verdict verdict;
+    struct slice text;
+    uint64_t cited = 0;
+    enum shoal_err rc = take_marks(r, &text, &cited);
+    *out = rc == SHOAL_OK &&
+           slice_equal(line_strip(text, " .\""), line_strip(SLICE_LIT(PROMPT_REFUSAL), "."));
+    if (rc != SHOAL_OK || *out || cited != 0 || text.len > REFUSAL_BYTES_MAX) {
+        return rc;
+    }
+    rc = verify_entails(r->models, r->ctx, &no_passage, text,
+                        SLICE_LIT("The information is not provided."), &verdict, why);
+    *out = rc == SHOAL_OK && verdict.entailment >= REFUSAL_MIN;
+    return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+}
+
+/* The model judges one sentence best, so that is tried first. What it has cut counts as neutral. */
+static enum shoal_err judge(const struct verify_request *r, const struct checked_claim *c,
+                            struct entailment_verdict *out, struct errbuf *why)
+{
+    const struct premise *p = &c->premise;
+    struct slice whole;
+    struct buf text;
+    float contradiction = 1;
+    buf_init(&text, (size_t)2 * TEXT_BYTES_MAX);
+    (void)buf_append_slice(&text, p->text);
+    (void)buf_append_slice(&text, c->calculation);
+    (void)buf_append_str(&text, c->calculation.len > 0 ? "." : "");
+    enum shoal_err rc = buf_keep(&text, r->ctx->arena, &whole);
+    for (int i = p->needs_all || c->calculation.len > 0;
+         rc == SHOAL_OK && i < 2 && out->entailment < calibration.support.entailed_min; i++) {
+        rc = verify_entails(r->models, r->ctx, i == 0 ? &r->passages[p->passage] : &no_passage,
+                            i == 0 ? p->best : whole, c->text, out, why);
+        if (rc != SHOAL_OK || out->input.truncated) {
+            *out = (struct entailment_verdict){ .neutral = 1 };
+        }
+        contradiction = fminf(contradiction, out->contradiction);
+    }
+    out->contradiction = r->is_trusted ? contradiction : out->contradiction;
+    return rc;
+}
+
+/* Sets the finding and the support by the claim's words. */
+static enum shoal_err weigh(const struct verify_request *r, const struct checked_claim *c,
+                            struct verification *out, struct errbuf *why)
+{
+    const struct premise *p = &c->premise;
+    const struct overlap_text all = { { r->question, p->text, c->calculation } };
+    struct entailment_verdict verdict = { .neutral = 1 };
+    float overlap = 0;
+    enum shoal_err rc = overlap_measure(c->text, &all, 1, r->ctx->arena, &overlap, NULL);
+    const bool is_english = english_is(c->text);
+    const bool is_as_passage = is_english == english_is(p->text);
+    const bool is_translated = !is_as_passage && is_english == english_is(r->question) &&
+                               c->cited != 0;
+    if (rc == SHOAL_OK && is_english && is_as_passage) {
+        rc = judge(r, c, &verdict, why);
+        out->is_judged = rc == SHOAL_OK;
+        rc = candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+    } else if (slice_equal(line_strip(c->text, " ."), line_strip(p->best, " .-"))) {
+        verdict.entailment = 1;
+    }
+    const struct sentence_limits *limits = r->is_trusted ? &calibration.support.trusted
+                                                         : &calibration.support.strict;
+    const bool is_entailed = verdict.entailment >= calibration.support.entailed_min &&
+                             c->origin >= ORIGIN_PREMISE &&
+                             (!p->has_wrong_row || c->calculation.len > 0);
+    out->support = is_entailed ? verdict.entailment : overlap * verdict.neutral / 2;
+    if (is_entailed) {
+        out->finding = FINDING_ENTAILED;
+    } else if (verdict.contradiction >= limits->contradicted_min) {
+        out->finding = FINDING_CONTRADICTED;
+    } else if (c->origin > ORIGIN_NONE && (is_translated || overlap >= limits->overlap_min)) {
+        out->finding = FINDING_PLAUSIBLE;
+    }
     return rc;
 }
 
 enum shoal_err verify_sentence(const struct verify_request *r, struct verification *out,
                                struct errbuf *why)
 {
-    struct entailment_verdict verdict = { .neutral = 1 };
-    struct grounds grounds;
-    struct slice claim;
-    size_t cited = SIZE_MAX;
-    bool holds = false;
+    struct checked_claim c;
+    const struct premise *p = &c.premise;
     *out = (struct verification){ .finding = FINDING_INVENTED };
-    enum shoal_err rc = take_marks(r, &claim, &cited);
-    rc = rc == SHOAL_OK ? check_exactly(r, claim, &holds) : rc;
-    rc = rc == SHOAL_OK && holds ? find_grounds(r, claim, cited, &grounds) : rc;
-    if (rc != SHOAL_OK || !holds) {
+    const enum shoal_err rc = recalculate(r, &c);
+    if (rc != SHOAL_OK || p->text.len == 0) {
         return rc;
     }
-    out->passage = grounds.passages[0];
-    out->quote = grounds.parts[0];
-    const bool is_english = english_is(claim);
-    const bool is_as_passage = is_english == english_is(out->quote);
-    /* A refusal in the question's language cites nothing. */
-    const bool is_translated = !is_as_passage && is_english == english_is(r->question) &&
-                               cited != SIZE_MAX;
-    if (is_english && is_as_passage) {
-        rc = judge(r, claim, &grounds, &verdict, why);
-        out->is_judged = rc == SHOAL_OK;
-        rc = candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
-    }
-    const struct sentence_limits *limits = r->is_trusted ? &calibration.support.trusted
-                                                         : &calibration.support.strict;
-    const bool is_entailed = verdict.entailment >= calibration.support.entailed_min;
-    out->support = is_entailed ? verdict.entailment : grounds.overlap * verdict.neutral / 2;
-    if (is_entailed) {
-        out->finding = FINDING_ENTAILED;
-    } else if (verdict.contradiction >= limits->contradicted_min) {
-        out->finding = FINDING_CONTRADICTED;
-    } else if (is_translated || grounds.overlap >= limits->overlap_min) {
-        out->finding = FINDING_PLAUSIBLE;
-    }
-    return rc;
+    *out = (struct verification){
+        .finding = c.origin == ORIGIN_MISCALCULATED ? FINDING_CONTRADICTED : FINDING_INVENTED,
+        .passage = p->passage,
+        .quote = p->quote,
+        .calculation = c.calculation,
+        .lacks_number = c.origin == ORIGIN_NONE || c.origin == ORIGIN_ELSEWHERE
+    };
+    /* Other languages have capitals for other words than names, and translate names. */
+    const bool lacks_name = p->lacks_code ||
+                            (p->lacks_name && english_is(c.text) && english_is(p->text));
+    /* A new number contradicts a premise only if that has too few to calculate it from. */
+    const bool may_contradict = c.origin == ORIGIN_NONE && r->is_trusted && p->near.len == 1;
+    return !lacks_name && (c.origin > ORIGIN_NONE || may_contradict) ? weigh(r, &c, out, why)
+                                                                     : SHOAL_OK;
 }

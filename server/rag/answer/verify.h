@@ -1,24 +1,31 @@
 /* Verify: does a passage bear out a sentence that a language model has written?
  *
- * Each number and each name of the sentence must stand in the passages or the question. Then the
- * entailment model judges it against the passage that has most of its words, and against the best
- * two together. That model knows only English. Without its word a sentence can be plausible at
- * best, which it is if the passages have most of its words, or if it cites and translates them
- * into the language of the question. It finds contradictions in right sentences too, so a trusted
- * sentence counts as contradicted only if it is so by each of these premises.
+ * Each name of the sentence must stand in the passages or the question, and each number too unless
+ * it can be recalculated (arithmetic.h). Then the entailment model judges it against the best piece
+ * of its premise (premise.h), and against the whole premise with the calculations. That model knows
+ * only English. Without its word a sentence is entailed only as a copy. It is plausible if the
+ * premise has most of its words, or if it cites and translates them into the language of the
+ * question. The model finds contradictions in right sentences too, so a trusted sentence counts as
+ * contradicted only if it is so both times.
  *
  * Threads: any; blocks. Everything lies in ctx->arena. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_VERIFY_H
 #define SHOAL_SERVER_RAG_ANSWER_VERIFY_H
 
 #include "server/models/routing/model_router.h"
-#include "server/rag/retrieve/passages.h"
+#include "server/rag/answer/premise.h"
 
 enum finding {
     FINDING_INVENTED, /* It has a number or a name that no passage has, or few of their words. */
-    FINDING_CONTRADICTED, /* Its passage says otherwise. */
+    FINDING_CONTRADICTED, /* Its passage or its formula says otherwise. */
     FINDING_PLAUSIBLE,
     FINDING_ENTAILED,
+};
+
+/* What the sentences of one reply share. It begins zeroed, and all must use the same arena. */
+struct verify_memory {
+    struct premise_index index;
+    struct arithmetic known;
 };
 
 struct verify_request {
@@ -27,21 +34,31 @@ struct verify_request {
     struct slice question;
     const struct passage *passages; /* as the sentence numbers them; at least one */
     size_t passages_len;
-    struct slice sentence; /* It may cite, as in "It opens at six [2]." */
-    bool is_trusted;       /* Its model is assumed to err less than the entailment model. */
+    struct slice sentence;        /* It may cite, as in "It opens at six [2]." */
+    bool is_trusted;              /* Its model is assumed to err less than the entailment model. */
+    struct verify_memory *memory; /* NULL: the sentence stands alone */
 };
 
 struct verification {
     enum finding finding;
-    bool is_judged;     /* The entailment model has read it. */
-    float support;      /* 0..1; below a half unless it is entailed */
-    size_t passage;     /* index of the one that it rests on */
-    struct slice quote; /* of that passage */
+    bool is_judged;           /* The entailment model has read it. */
+    float support;            /* 0..1; below a half unless it is entailed */
+    size_t passage;           /* index of the one that it rests on */
+    struct slice quote;       /* of that passage */
+    struct slice calculation; /* such as "450 / 3,000 = 15%"; may be empty */
+    bool lacks_number;        /* A later sentence may yet calculate it. */
 };
 
 /* Errors as model_router_entail's, but a model that is missing is none. */
 SHOAL_MUST_CHECK enum shoal_err verify_sentence(const struct verify_request *r,
                                                 struct verification *out, struct errbuf *why);
+
+/* Only adds the sentence's numbers and formulas to the memory, so that one before it can rest on
+ * them. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err verify_look_ahead(const struct verify_request *r);
+/* Tells whether the sentence says that the passages have no answer. Errors as verify_sentence's. */
+SHOAL_MUST_CHECK enum shoal_err verify_refusal(const struct verify_request *r, bool *out,
+                                               struct errbuf *why);
 
 /* Tells whether each number of the sentence stands in the texts, and with `names` each name too.
  * Pure. SHOAL_ENOMEM. */

@@ -13,6 +13,8 @@ struct written_checks {
     float logit;                 /* that it answers the question; NaN: no reranker has read it */
     float support;               /* the least of a sentence */
     bool is_supported;           /* Each sentence is. */
+    bool is_calculated;          /* One of them is. */
+    bool is_suspect; /* One is contradicted, or the first has a number or a name of its own. */
 };
 
 static enum shoal_err check(const struct answer_run *a, struct written_checks *out,
@@ -28,6 +30,9 @@ static enum shoal_err check(const struct answer_run *a, struct written_checks *o
     for (size_t i = 0; i < a->out->sentences_len; i++) {
         out->support = fminf(out->support, a->out->sentences[i].support);
         out->is_supported = out->is_supported && a->out->sentences[i].supported;
+        out->is_calculated |= a->out->sentences[i].mark == MARK_CALCULATED;
+        out->is_suspect |= a->out->sentences[i].mark == MARK_CONTRADICTED ||
+                           a->out->sentences[0].support == 0;
     }
     if (!found->is_scored) {
         return SHOAL_OK;
@@ -85,6 +90,9 @@ enum shoal_err answer__weigh_written(struct answer_run *a, struct trace_step *en
     *passes = checks.is_supported && checked >= calibration.fitted.verified_min;
     if (is_read && answer__writer_class(a) == WRITER_TRUSTED) {
         rc = weigh_trusted(a, checks.cited, entry);
+        /* The bound is not fitted. It lets an alias ask its next model. */
+        a->out->confidence = fminf(a->out->confidence,
+                                   checks.is_suspect ? calibration.fitted.answer_min / 2 : 1);
     } else {
         /* A model repeats the question in its answer, which the reranker takes for answering it. So
          * the checks can lower the confidence that the passages have earned, but not raise it. */
@@ -99,7 +107,8 @@ enum shoal_err answer__weigh_written(struct answer_run *a, struct trace_step *en
                         : rc;
     if (!*passes || !is_read || !has_opening_of_draft(a) || a->lacks_some ||
         a->draft.is_unverifiable || a->draft.successor.len > 0 ||
-        (a->needs_calculation && answer_draft_form(&a->draft, a->out->sentences).has_row)) {
+        (a->needs_calculation && !checks.is_calculated &&
+         answer_draft_form(&a->draft, a->out->sentences).has_row)) {
         a->out->confidence = fminf(a->out->confidence, calibration_unverified_max());
     }
     return rc;
