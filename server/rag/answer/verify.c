@@ -195,7 +195,8 @@ static enum shoal_err weigh(const struct verify_request *r, const struct checked
         rc = judge(r, c, &verdict, why);
         out->is_judged = rc == SHOAL_OK;
         rc = candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
-    } else if (slice_equal(line_strip(c->text, " ."), line_strip(p->best, " .-"))) {
+    }
+    if (!out->is_judged && slice_equal(line_strip(c->text, " ."), line_strip(p->best, " .-"))) {
         verdict.entailment = 1;
     }
     const struct sentence_limits *limits = r->is_trusted ? &calibration.support.trusted
