@@ -265,10 +265,11 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         self,
         question: str,
         *,
-        limit: int = 5,
+        limit: int | None = None,
         filter: Filter | None = None,
         shard_key: ShardKey | None = None,
         effort: Effort | None = None,
+        instructions: str | None = None,
         trace: bool = False,
     ) -> AnswerStream:
         """Answers a question piece by piece::
@@ -276,7 +277,9 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         for text in db.stream("..."):
             print(text, end="")
         """
-        request = {"question": question, "limit": limit, **_key(shard_key)}
+        request = {"question": question, **_key(shard_key)}
+        request.update({"limit": limit} if limit is not None else {})
+        request.update({"instructions": instructions} if instructions else {})
         request.update({"filter": filter} if filter else {})
         request.update({"effort": effort} if effort is not None else {})
         return AnswerStream(self._connection, self.name, request, trace)
@@ -285,20 +288,28 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         self,
         question: str,
         *,
-        limit: int = 5,
+        limit: int | None = None,
         filter: Filter | None = None,
         shard_key: ShardKey | None = None,
         effort: Effort | None = None,
+        instructions: str | None = None,
         trace: bool = False,
     ) -> Answer:
         """Answers a question from the documents, with citations.
 
-        :param limit: how many passages it may stand on.
+        :param limit: how many passages it may stand on; by default 5, or more for a capable model.
+        :param instructions: how a language model is to write.
         :param effort: how much work it may take; "auto" if not given.
         :param trace: whether the answer's ``trace`` lists the steps that were taken.
         """
         with self.stream(
-            question, limit=limit, filter=filter, shard_key=shard_key, effort=effort, trace=trace
+            question,
+            limit=limit,
+            filter=filter,
+            shard_key=shard_key,
+            effort=effort,
+            instructions=instructions,
+            trace=trace,
         ) as stream:
             return stream.answer
 

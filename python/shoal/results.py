@@ -118,6 +118,8 @@ class Passage:
     #: Where it stands in a PDF file: ``page``, and ``left``, ``top``, ``right`` and ``bottom``
     #: from 0 to 1.
     boxes: Sequence[Mapping[str, float]] = field(default=(), hash=False, repr=False)
+    #: It is among the citations only to keep their numbers in a row.
+    uncited: bool = False
     #: Its bytes in the document's plain text.
     begin: int | None = None
     end: int | None = None
@@ -270,7 +272,8 @@ class Answer:
         return [said[self.verdict]] if self.verdict in said else []
 
     def __str__(self) -> str:
-        cited = (f'[{c.number}] {c.place}\n    "{c.quote or ""}"' for c in self.citations)
+        used = (c for c in self.citations if not c.uncited)
+        cited = (f'[{c.number}] {c.place}\n    "{c.quote or ""}"' for c in used)
         return "\n".join([self.text, *self._warnings(), *(["", *cited] if self.citations else [])])
 
     __repr__ = __str__
