@@ -83,7 +83,9 @@ def embed(folder: Path, pairs: Pairs) -> Reference:
 def classify(folder: Path, pairs: Pairs) -> Reference:
     tokenizer = transformers.AutoTokenizer.from_pretrained(folder)
     model = transformers.AutoModelForSequenceClassification.from_pretrained(folder).float()
-    inputs = [tokenizer([a], [b], truncation=True, max_length=512, return_tensors="pt") for a, b in pairs]
+    inputs = [
+        tokenizer([a], [b], truncation=True, max_length=512, return_tensors="pt") for a, b in pairs
+    ]
     outputs = [model(**given).logits[0] for given in inputs]
     if model.config.num_labels == 3:
         order = [model.config.label2id[k] for k in ("entailment", "neutral", "contradiction")]
@@ -173,7 +175,9 @@ def judge(kind: str, ours: list[Floats], theirs: list[Floats]) -> tuple[str, boo
     return f"probability off by {worst:.3f}", worst <= PROBABILITY_ERROR_MAX
 
 
-def run_ours(build: Path, kind: str, folder: Path, pairs: Pairs, scratch: Path) -> list[dict[str, Any]]:
+def run_ours(
+    build: Path, kind: str, folder: Path, pairs: Pairs, scratch: Path
+) -> list[dict[str, Any]]:
     store = scratch / "store"
     subprocess.run(
         [build.parent / "bin/shoal", "--models", store, "model", "pull", folder],

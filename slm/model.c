@@ -10,6 +10,7 @@
 #include "slm/encoder/bert.h"
 #include "slm/encoder/o200k.h"
 #include "slm/encoder/static_table.h"
+#include "slm/gguf_head.h"
 #include "slm/gpu.h"
 #include "slm/long_word.h"
 #include "slm/split/layer_split.h"
@@ -258,6 +259,19 @@ static void use_gpu(const char *path, struct model *m, struct llama_model_params
     }
 }
 
+/* Gives libllama the keys without the vocabulary, which would take most of the time to load. */
+static struct llama_model *load_keys(const char *path, struct llama_model_params params)
+{
+    struct gguf_context *head = gguf_head__read(path, NULL);
+    if (head == NULL) {
+        return NULL;
+    }
+    gguf_set_val_str(head, "tokenizer.ggml.model", "no_vocab");
+    struct llama_model *llama = llama_model_init_from_user(head, NULL, NULL, params);
+    gguf_free(head);
+    return llama;
+}
+
 static enum shoal_err load(const struct model_file *file, bool is_checked, FILE *stream,
                            struct model *m, struct errbuf *why)
 {
@@ -273,16 +287,15 @@ static enum shoal_err load(const struct model_file *file, bool is_checked, FILE 
     }
     params.check_tensors = !is_checked;
     params.vocab_only = m->bert != NULL || m->table != NULL;
-    static const struct llama_model_kv_override no_vocab[2] = {
-        { .tag = LLAMA_KV_OVERRIDE_TYPE_STR, .key = "tokenizer.ggml.model", .val_str = "no_vocab" }
-    };
+    take_reason(reason);
     if (m->o200k != NULL && params.vocab_only &&
         (m->bert == NULL || m->bert->classifier.len == 0)) {
-        params.kv_overrides = no_vocab;
+        m->llama = load_keys(file->path, params);
+    } else if (is_first_part(file->path)) {
+        m->llama = llama_model_load_from_file(file->path, params);
+    } else {
+        m->llama = llama_model_load_from_file_ptr(stream, params);
     }
-    take_reason(reason);
-    m->llama = is_first_part(file->path) ? llama_model_load_from_file(file->path, params)
-                                         : llama_model_load_from_file_ptr(stream, params);
     take_reason(reason);
     const enum shoal_err lost = layer_split__check(m->split, why);
     if (lost != SHOAL_OK) {

@@ -108,7 +108,7 @@ def safetensors(shapes, seed, lively=False):
     for name, shape in shapes.items():
         count = shape[0] * (shape[1] if len(shape) > 1 else 1)
         first = len(body)
-        mean = 1 if lively and name.endswith("LayerNorm.weight") else 0
+        mean = 1 if lively and name.lower().endswith("norm.weight") else 0
         spread = 0.05 if not lively else 0.2 if "attention.self" in name else 0.12
         body += struct.pack(f"<{count}f", *(rand.gauss(mean, spread) for _ in range(count)))
         head[name] = {"dtype": "F32", "shape": shape, "data_offsets": [first, len(body)]}

@@ -190,6 +190,29 @@ static void test_gelu_is_that_of_the_error_function(void **state)
     }
 }
 
+static void test_silu_is_gated_and_heads_are_rotated_by_halves(void **state)
+{
+    (void)state;
+    _Alignas(64) float x[LANES * INPUTS] = { 1000, -1000 };
+    _Alignas(64) float by[LANES * INPUTS];
+    _Alignas(64) float gated[LANES * INPUTS];
+    _Alignas(64) float turned[LANES * INPUTS];
+    draw_all(x + 2, LANES * INPUTS - 2, 12);
+    draw_all(by, LANES * INPUTS, 1);
+    const struct tile_kernels *k = NULL;
+    for (size_t level = 0; (k = level_at(level)) != NULL; level++) {
+        k->silu(memcpy(gated, x, sizeof(x)), INPUTS);
+        k->gate(gated, by, INPUTS);
+        k->rotate(memcpy(turned, x, sizeof(x)), INPUTS, by, HEAD);
+        const size_t half = HEAD / 2 * k->lanes;
+        for (size_t i = 0; i < INPUTS * k->lanes; i++) {
+            const float other = i / half % 2 == 0 ? -x[i + half] : x[i - half];
+            assert_true(fabs(gated[i] - x[i] / (1 + exp(-x[i])) * by[i]) < 1e-4);
+            assert_true(fabs(turned[i] - x[i] * by[i % half] - other * by[half + i % half]) < 1e-3);
+        }
+    }
+}
+
 static void test_norm_has_the_residual_and_each_tokens_own_mean(void **state)
 {
     (void)state;
@@ -246,7 +269,7 @@ static void test_attention_reads_and_writes_its_own_text_alone(void **state)
     static _Alignas(64) float tiles[3][TOKENS * HEAD];
     _Alignas(64) float scores[TILE_QUERIES_MAX * TOKENS * LANES];
     const struct tile_kernels *k = NULL;
-    for (size_t round = 0; (k = level_at(round / 20)) != NULL; round++) {
+    for (size_t round = 0; (k = level_at(round / 40)) != NULL; round++) {
         for (size_t i = 0; i < 3; i++) {
             draw_all(rows[i], TOKENS * HEAD, 4);
             make_tiles(k, rows[i], HEAD, tiles[i]);
@@ -257,6 +280,7 @@ static void test_attention_reads_and_writes_its_own_text_alone(void **state)
         const size_t first = (round % 2 == 0 ? begin : end - 1) / k->lanes * k->lanes;
         size_t len = 1 + round % TILE_QUERIES_MAX;
         len = first + len * k->lanes <= TOKENS ? len : (TOKENS - first) / k->lanes;
+        const size_t reach = round % 40 < 20 ? 0 : round % 20 + 1;
         k->attend(&(struct tile_attention){ .queries = tiles[0] + first * HEAD,
                                             .tiles = len,
                                             .queries_stride = HEAD,
@@ -267,14 +291,17 @@ static void test_attention_reads_and_writes_its_own_text_alone(void **state)
                                             .first = first,
                                             .begin = begin,
                                             .end = end,
+                                            .reach = reach,
                                             .scale = 0.5f,
                                             .scores = scores,
                                             .out = out });
         for (size_t i = 0; i < len * k->lanes * HEAD; i++) {
             const size_t t = first + i / HEAD;
+            const size_t from = reach > 0 && t > begin + reach ? t - reach : begin;
+            const size_t to = reach > 0 && t + reach < end ? t + reach + 1 : end;
             const double exact = t < begin || t >= end ? 0
                                                        : attended(rows[0] + t * HEAD, rows[1],
-                                                                  rows[2], begin, end, i % HEAD);
+                                                                  rows[2], from, to, i % HEAD);
             assert_true(fabs(at(k, out, HEAD, t - first, i % HEAD) - exact) < 1e-3);
         }
     }
@@ -308,6 +335,7 @@ int main(void)
         cmocka_unit_test(test_products_are_near_exact_and_alike_at_all_levels),
         cmocka_unit_test(test_a_token_alone_has_the_product_that_it_has_in_a_tile),
         cmocka_unit_test(test_gelu_is_that_of_the_error_function),
+        cmocka_unit_test(test_silu_is_gated_and_heads_are_rotated_by_halves),
         cmocka_unit_test(test_norm_has_the_residual_and_each_tokens_own_mean),
         cmocka_unit_test(test_attention_reads_and_writes_its_own_text_alone),
         cmocka_unit_test(test_weights_are_quantized_to_the_bits_that_ggml_gives),
