@@ -1,5 +1,5 @@
-"""ModernBERT computes what its publisher's library does, on our kernels and in libllama. The numbers
-are those of transformers 5.27 in float32, and of tokenizers, for the models of tiny_modernbert.py."""
+"""ModernBERT computes what transformers does, on our kernels and in libllama. The numbers
+are those of transformers 5.27 in float32, and of tokenizers, for tiny_modernbert.py."""
 
 import json
 

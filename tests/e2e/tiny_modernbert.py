@@ -1,4 +1,4 @@
-"""Seeded ModernBERTs of three layers, in the files that a publisher has. The middle one is local."""
+"""Seeded ModernBERTs of three layers, in a publisher's files. The middle layer is local."""
 
 import json
 
