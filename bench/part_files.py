@@ -38,6 +38,7 @@ def ingest_shoal(bench: Any, folder: Path) -> tuple[float, float]:
     """Returns the seconds, and the share of all cores' time that went to the embedder."""
     server = bench.server(Path(tempfile.mkdtemp(dir=bench.work)) / "data")
     server.roles += ",generator"
+    server.options = (*server.options, "--document-embedder", "all-minilm-l6-v2")  # as the peer
     with server:
         server.wait_models()
         command = [bench.args.bin / "shoal", "--url", server.nng]

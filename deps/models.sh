@@ -31,7 +31,7 @@ pull_all() {
     for round in first second; do
         pulls=()
         while read -r model sha256 mark; do
-            [[ $round == second || $mark != second ]] || continue
+            [[ $round == second || ($mark != second && $mark != documents) ]] || continue
             "$1" --models "$2" --sha256 "$sha256" model pull "$model" &
             pulls+=($!)
         done < <(missing "$2")

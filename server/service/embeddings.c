@@ -2,8 +2,11 @@
 
 #include "base/json/json_members.h"
 #include "server/catalog/refusals.h"
+#include "server/models/embedder_fingerprint.h"
+#include "server/models/embedder_names.h"
 #include "server/models/routing/alias_plan.h"
 #include "server/models/routing/metered.h"
+#include "server/models/scheduling/scheduler.h"
 #include "server/service/chat_relay.h"
 #include "wire/frame.h"
 
@@ -244,6 +247,12 @@ enum shoal_err embeddings_create(struct call *call, const struct embeddings_requ
 
 /* --- for points ------------------------------------------------------------------------------- */
 
+static bool is_document_space(const struct collection *c, uint32_t space)
+{
+    return strcmp(c->embedder, DOCUMENT_EMBEDDER) == 0 && space < c->schema.spaces_len &&
+           c->schema.spaces[space].name[0] == '\0' && c->schema.spaces[space].kind == VECTOR_DENSE;
+}
+
 /* An embedder that is away and one that never existed look the same from here. Both are refused as
  * the client's mistake, with the router's advice on how to get a model. */
 static enum shoal_err find_embedder(struct call *call, const struct text_vector *t,
@@ -258,7 +267,11 @@ static enum shoal_err find_embedder(struct call *call, const struct text_vector 
                        space->name);
     }
     struct model_router *router = models_router(call);
-    enum shoal_err rc = model_router_find(router, MODEL_EMBEDDER, t->model, out, &why);
+    /* Programs name the small embedder for any collection of documents, as it was the only one. */
+    const bool is_replaced = t->model.len > 0 && is_document_space(call->collection, t->space) &&
+                             scheduler_is_named(t->model, SMALL_EMBEDDER);
+    const struct slice name = is_replaced ? SLICE_LIT(DOCUMENT_EMBEDDER) : t->model;
+    enum shoal_err rc = model_router_find(router, MODEL_EMBEDDER, name, out, &why);
     if (t->model.len == 0 || (rc == SHOAL_EUNAVAILABLE &&
                               !model_router_provider_may_have(router, MODEL_EMBEDDER, t->model))) {
         return err_set(&call->why, SHOAL_EINVAL,
@@ -281,7 +294,9 @@ static enum shoal_err find_embedder(struct call *call, const struct text_vector 
         return err_set(&call->why, rc, "%s from the model \"%.*s\"", why.text, quoted,
                        t->model.data);
     }
-    return SHOAL_OK;
+    return is_replaced ? call_warn(call, "the collection's embedder %s was used in place of %s",
+                                   DOCUMENT_EMBEDDER, SMALL_EMBEDDER)
+                       : SHOAL_OK;
 }
 
 /* Fills one batch of rows, those from *list on that name the same model, and moves *list past it.
@@ -293,7 +308,9 @@ static enum shoal_err fill_batch(struct call *call, const struct text_vector **l
     struct served_model model = { 0 };
     struct embed_result got;
     size_t len = 0;
-    for (; t != NULL && len < FILL_BATCH_LEN && slice_equal(t->model, (*list)->model);
+    for (; t != NULL && len < FILL_BATCH_LEN && slice_equal(t->model, (*list)->model) &&
+           is_document_space(call->collection, t->space) ==
+               is_document_space(call->collection, (*list)->space);
          t = t->next) {
         const enum shoal_err rc = find_embedder(call, t, &model); /* Their spaces may differ. */
         if (rc != SHOAL_OK) {
@@ -324,6 +341,59 @@ enum shoal_err embeddings_fill(struct call *call, const struct text_vector *list
     while (rc == SHOAL_OK && list != NULL) {
         rc = fill_batch(call, &list);
         call_lap(call, STAGE_EMBED);
+    }
+    return rc;
+}
+
+/* --- vectors of another embedder -------------------------------------------------------------- */
+
+static enum shoal_err refuse_foreign(struct call *call, const struct collection *c)
+{
+    return err_set(&call->why, SHOAL_EINVAL,
+                   "a vector is not of the collection's embedder: name %s as the model of "
+                   "/v1/embeddings, or make the collection with \"embedder\": \"" SMALL_EMBEDDER
+                   "\"",
+                   c->embedder);
+}
+
+enum shoal_err embeddings_check_op(struct call *call, const struct collection *c,
+                                   const struct op *op)
+{
+    uint32_t space = 0;
+    if (!op_carries_vectors(op->kind) || !schema_find(&c->schema, SLICE_LIT(""), &space) ||
+        !is_document_space(c, space) || op->of[space].kind != VECTOR_DENSE ||
+        op->of[space].dim != c->schema.spaces[space].dim) {
+        return SHOAL_OK;
+    }
+    for (uint32_t i = 0; i < op->points_len; i++) {
+        if (fingerprint_excludes(c->fingerprint, op->vectors[i].of[space], op->of[space].dim)) {
+            return refuse_foreign(call, c);
+        }
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err embeddings_check_query(struct call *call, const struct collection *c,
+                                      const struct query_node *node)
+{
+    for (size_t i = 0; i < node->inputs_len && is_document_space(c, node->space); i++) {
+        if (node->inputs[i].kind == QUERY_INPUT_VECTOR &&
+            fingerprint_excludes(c->fingerprint, node->inputs[i].vector,
+                                 c->schema.spaces[node->space].dim)) {
+            return refuse_foreign(call, c);
+        }
+    }
+    const struct collection *other = node->lookup.collection;
+    if (other != NULL && other->embedder[0] != '\0' && c->embedder[0] != '\0' &&
+        node->inputs_len > 0 &&
+        is_document_space(c, node->space) != is_document_space(other, node->lookup.space)) {
+        return err_set(&call->why, SHOAL_EINVAL,
+                       "lookup_from: vectors of %s cannot be compared with those of %s",
+                       other->embedder, c->embedder);
+    }
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; rc == SHOAL_OK && i < node->prefetch_len; i++) {
+        rc = embeddings_check_query(call, c, &node->prefetch[i]);
     }
     return rc;
 }

@@ -1,5 +1,7 @@
 #include "server/service/points.h"
 
+#include "server/service/embeddings.h"
+
 enum shoal_err points_write(struct call *call, const struct collection *c, struct op *op,
                             uint64_t nth, struct query_written *out)
 {
@@ -11,7 +13,11 @@ enum shoal_err points_write(struct call *call, const struct collection *c, struc
     for (size_t i = 0; i < sizeof(nth); i++) {
         op->id[i] ^= (uint8_t)(nth >> 8 * i);
     }
-    const enum shoal_err rc = query_write(c, &call->ctx, op, call_until(call), out, &call->why);
+    enum shoal_err rc = embeddings_check_op(call, c, op);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = query_write(c, &call->ctx, op, call_until(call), out, &call->why);
     call_lap(call, STAGE_SHARDS);
     return rc;
 }
@@ -19,7 +25,12 @@ enum shoal_err points_write(struct call *call, const struct collection *c, struc
 enum shoal_err points_query(struct call *call, const struct collection *c,
                             const struct query_plan *plan, struct query_answer *out)
 {
-    const enum shoal_err rc = query_run(c, &call->ctx, plan, out, &call->why);
+    *out = (struct query_answer){ .len = 0 };
+    enum shoal_err rc = embeddings_check_query(call, c, &plan->root);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = query_run(c, &call->ctx, plan, out, &call->why);
     call_lap(call, STAGE_SHARDS);
     call->stage_ns[STAGE_SHARDS] -= out->merge_ns;
     call->stage_ns[STAGE_MERGE] += out->merge_ns;

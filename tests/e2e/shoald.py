@@ -20,6 +20,9 @@ MODELS = pathlib.Path(os.environ.get("SHOAL_MODELS") or BIN.parent / "models")
 READY_SECONDS = 60
 PORT_TAKEN = "in use by another process; stop it, or choose another "  # address, or port
 ALL_ROLES = "gateway,node,catalog,generator"
+SMALL_EMBEDDER, DOCUMENT_EMBEDDER = "all-minilm-l6-v2", "granite-embedding-97m-multilingual-r2"
+# These options are for tests that embed much text and judge no quality. They halve the time.
+QUICK_VECTORS = ["--document-embedder", SMALL_EMBEDDER]
 # How much longer everything may take than without a sanitizer; tests/CMakeLists.txt sets it.
 SLOWDOWN = int(os.environ.get("SHOAL_TEST_SLOWDOWN", "1"))
 IS_LONG = os.environ.get("SHOAL_TEST_LONG") == "1"
@@ -58,9 +61,12 @@ def until(has_come, nodes=(), seconds=90):
     return found
 
 
-def link_models(folder, kinds):
-    """Makes the folder a store with the default models of these kinds, and returns it."""
+def link_models(folder, kinds, with_document_embedder=False):
+    """Makes the folder a store with the default models of these kinds, and returns it. A test
+    without a reranker judges no quality, so it gets only the small embedder unless it asks."""
     listed = [m for m in json.loads((MODELS / "models.json").read_text()) if m["kind"] in kinds]
+    if "reranker" not in kinds and not with_document_embedder:
+        listed = [m for m in listed if m["name"] != DOCUMENT_EMBEDDER]
     folder.mkdir(parents=True)
     (folder / "models.json").write_text(json.dumps(listed))
     for model in listed:

@@ -6,7 +6,7 @@ import json
 import urllib.parse
 
 import pytest
-from shoald import ALL_ROLES, Shoald
+from shoald import ALL_ROLES, QUICK_VECTORS, Shoald
 
 COLLECTION = "/v1/collections/docs"
 API = f"{COLLECTION}/documents"
@@ -14,7 +14,8 @@ API = f"{COLLECTION}/documents"
 
 @pytest.fixture(scope="module")
 def running(tmp_path_factory):
-    with Shoald(tmp_path_factory.mktemp("documents") / "data", roles=ALL_ROLES) as s:
+    with Shoald(tmp_path_factory.mktemp("documents") / "data", roles=ALL_ROLES,
+                args=QUICK_VECTORS) as s:
         s.wait_models()
         yield s
 

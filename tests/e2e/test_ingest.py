@@ -11,12 +11,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import scans
-from shoald import ALL_ROLES, BIN, Shoald, scaled
+from shoald import ALL_ROLES, BIN, QUICK_VECTORS, Shoald, scaled
 
 
 @pytest.fixture(scope="module")
 def running(tmp_path_factory):
-    with Shoald(tmp_path_factory.mktemp("ingest") / "data", roles=ALL_ROLES) as s:
+    with Shoald(tmp_path_factory.mktemp("ingest") / "data", roles=ALL_ROLES,
+                args=QUICK_VECTORS) as s:
         s.wait_models()
         yield s
 

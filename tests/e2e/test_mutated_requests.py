@@ -15,7 +15,7 @@ from every_route import MODEL_REQUESTS
 from mutate import mutated, unchanged
 from openapi import OpenApi
 from schemas import faults, reply_faults
-from shoald import ALL_ROLES, Shoald, scaled
+from shoald import ALL_ROLES, QUICK_VECTORS, Shoald, scaled
 from victims import Victims
 
 ROUNDS = int(os.environ.get("SHOAL_TEST_ROUNDS", "5"))
@@ -28,7 +28,7 @@ PLACES = ["", ".", "..", "%00", "%ff", "%2f", "a%2Fb", "-1", "0", "1.5", "184467
 @pytest.fixture(scope="module")
 def victims(tmp_path_factory):
     data = tmp_path_factory.mktemp("mutated") / "data"
-    with Shoald(data, roles=ALL_ROLES, args=["--log-level", "error"]) as server:
+    with Shoald(data, roles=ALL_ROLES, args=["--log-level", "error", *QUICK_VECTORS]) as server:
         yield Victims(server)
 
 

@@ -8,7 +8,7 @@ import threading
 
 import pytest
 from provider import DIM, Provider, chunk, silence, stream, whole
-from shoald import ALL_ROLES, BIN, Shoald, until
+from shoald import ALL_ROLES, BIN, DOCUMENT_EMBEDDER, Shoald, until
 
 KEY = "sk-test-0123456789abcdefghijklmnop"
 CHAT = "chat/completions"
@@ -563,7 +563,7 @@ def test_local_only_is_refused_where_only_providers_have_models(running, gateway
 
 def test_local_only_uses_local_models_whatever_the_defaults_are(tmp_path):
     """The provider also has models with the names of the collection and of the local embedder."""
-    local = "all-minilm-l6-v2"
+    local = DOCUMENT_EMBEDDER
     with Provider(
         ["big-chat", "word-embed", "word-rerank", "vault", "vault:latest", local]
     ) as provider:

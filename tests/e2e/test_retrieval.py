@@ -3,7 +3,7 @@
 import time
 
 import pytest
-from shoald import ALL_ROLES, Shoald, scaled
+from shoald import ALL_ROLES, DOCUMENT_EMBEDDER, Shoald, scaled
 
 WORDS = {"text", "section", "title"}
 PARTS = ("pump", "filter", "valve", "sensor", "fan")
@@ -132,8 +132,8 @@ def test_a_collection_keeps_its_embedder(server):
     status, answer = server.call("PUT", path, {"embedder": "no-such-model"})
     assert status == 503 and "no-such-model" in str(answer)
     server.ok("PUT", path, {"embedder": "sentence-transformers/all-MiniLM-L6-v2"})
-    for name in ("named", "docs"):  # the second has named none
-        assert server.ok("GET", f"/collections/{name}")["config"]["embedder"] == "all-minilm-l6-v2"
+    for name, embedder in (("named", "all-minilm-l6-v2"), ("docs", DOCUMENT_EMBEDDER)):
+        assert server.ok("GET", f"/collections/{name}")["config"]["embedder"] == embedder
     server.call("PATCH", "/collections/named", {"embedder": "another", "metadata": {"a": 1}})
     config = server.ok("GET", "/collections/named")["config"]
     assert config["embedder"] == "all-minilm-l6-v2"

@@ -45,7 +45,11 @@ static enum shoal_err answer(struct rest_call *call, const struct collection *c,
     };
     struct json_writer *w = &call->w;
     struct query_grouped found;
-    enum shoal_err rc = query_group(c, &call->base.ctx, &q, &found, &call->base.why);
+    enum shoal_err rc = embeddings_check_query(&call->base, c, &q.plan.root);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = query_group(c, &call->base.ctx, &q, &found, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }

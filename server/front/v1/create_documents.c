@@ -10,7 +10,7 @@
 #include "server/service/models.h"
 
 /* A worker may still be fetching or unable to load its embedder. That has never kept a collection
- * from being made, so such a one goes without a fingerprint. */
+ * from being made, so such a one goes without a fingerprint, unless that is known. */
 static enum shoal_err find_embedder(struct call *call, struct json_value body, struct slice name,
                                     struct served_model *model, struct embedder_fingerprint *out)
 {
@@ -35,6 +35,11 @@ static enum shoal_err find_embedder(struct call *call, struct json_value body, s
     rc = model_router_fingerprint(router, name, wait, model, out, &call->why);
     if (rc == SHOAL_OK || model->name[0] == '\0' || model->provider[0] != '\0') {
         return rc;
+    }
+    if (strcmp(model->name, DOCUMENT_EMBEDDER) == 0) {
+        *out = (struct embedder_fingerprint){ DOCUMENT_EMBEDDER_FINGERPRINT };
+        err_clear(&call->why);
+        return SHOAL_OK;
     }
     log_warn("a new collection gets no fingerprint of its embedder", LOG_ERR(rc, &call->why));
     err_clear(&call->why);

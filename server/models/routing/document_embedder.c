@@ -20,11 +20,12 @@ static bool is_at_workers(struct model_router *router, struct slice name)
     return load.workers > 0;
 }
 
-/* A download tells its size once the hub has answered. Until then the machine may be offline. */
+/* Until a download tells a size or has come to the weights, the machine may be offline. */
 static bool awaits_hub(const char *fetch)
 {
     return strcmp(fetch, PULL_WAITING) == 0 ||
-           (strstr(fetch, "fetching") == fetch && strstr(fetch, " MB") == NULL);
+           (strstr(fetch, "fetching") == fetch && strstr(fetch, " MB") == NULL &&
+            strstr(fetch, "safetensors") == NULL);
 }
 
 static bool is_usable(struct model_router *router, struct slice name, uint64_t deadline_ns)

@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "server/models/embedder_names.h"
 #include "server/models/scheduling/scheduler_private.h"
 
 #include <assert.h>
@@ -177,8 +178,14 @@ void scheduler_forget(struct scheduler *s, size_t worker)
 /* Returns the place of the model that the worker would use, or the length of its list. */
 static size_t find_offer(const struct scheduler_worker *w, const struct placement_request *request)
 {
+    bool has_default = false;
     for (size_t i = 0; i < w->report.models_len; i++) {
         const struct served_model *m = &w->report.models[i];
+        /* A pin that keeps the default embedder from this worker must not change its vectors. */
+        if (has_default && request->model.len == 0 && strcmp(m->name, DOCUMENT_EMBEDDER) == 0) {
+            continue;
+        }
+        has_default = has_default || m->kind == MODEL_EMBEDDER;
         if (m->kind == request->kind && w->copies[i].is_allowed &&
             (request->model.len == 0 || scheduler_is_named(request->model, m->name)) &&
             (request->zones == NULL || zone_set_allows_any(request->zones, m->zones))) {

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "server/models/embedder_names.h"
 #include "server/models/workers/model_cache_private.h"
 #include "server/models/workers/model_transfer.h"
 #include "server/models/workers/split_model.h"
@@ -585,20 +586,24 @@ static bool pause_pull(struct model_cache *cache, uint64_t until_ns)
 }
 
 /* A download that fails holds up no other. One that another process is making does: the first model
- * in the list is needed first, and would otherwise have to wait for the downloads behind it. */
+ * in the list is needed first, and would otherwise have to wait for the downloads behind it. The
+ * embedder of documents trades places with that one, since a new collection waits for its start. */
 void model_cache_load_defaults(struct model_cache *cache)
 {
     bool is_new[MODELS_MAX] = { false };
     const uint64_t ms = 1000000;
+    size_t first = 0;
     load_defaults(cache);
     for (size_t i = 0; i < cache->first_len; i++) {
+        first = strcmp(cache->models[i].file.name, DOCUMENT_EMBEDDER) == 0 ? i : first;
         is_new[i] = is_wanted(cache, &cache->models[i]) && !is_pulled(&cache->models[i].file, NULL);
     }
     bool failed = false;
     do {
         bool pulled = false;
         failed = false;
-        for (size_t i = 0; i < cache->first_len; i++) {
+        for (size_t turn = 0; turn < cache->first_len; turn++) {
+            const size_t i = turn == 0 || turn == first ? first - turn : turn;
             if (!is_wanted(cache, &cache->models[i])) {
                 continue;
             }

@@ -2,6 +2,7 @@
 
 #include "base/cgroup.h"
 #include "base/log.h"
+#include "server/models/embedder_names.h"
 
 #define MB UINT64_C(1000000)
 /* The database, the reader of files and the system get a quarter of the memory, up to this. */
@@ -116,6 +117,10 @@ void model_fit_choose(const struct model_fit_config *config, struct models *mode
     (void)admit_next(&c, MODEL_RERANKER, 0, false);
     (void)admit_next(&c, MODEL_READER, 0, false);
     (void)admit_next(&c, MODEL_ENTAILMENT, 0, false);
+    const struct listed_model *second = store_find_name(models, DOCUMENT_EMBEDDER);
+    if (second != NULL && second != store_find(models, MODEL_EMBEDDER, slice_make(NULL, 0))) {
+        (void)admit(&c, (size_t)(second - models->files), false);
+    }
     if (!config->is_generator_named) {
         (void)admit_next(&c, MODEL_GENERATOR, 0, false);
     }

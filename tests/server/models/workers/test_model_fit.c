@@ -1,4 +1,5 @@
 /* The choice of models, among made-up ones whose paths say how many bytes they take. */
+#include "server/models/embedder_names.h"
 #include "server/models/workers/model_fit.h"
 #include "tests/slm/models.h"
 
@@ -77,6 +78,17 @@ static void test_models_go_in_the_order_of_their_worth(void **state)
     assert_string_equal(choose(0, false, 0), "E");
 }
 
+static void test_the_embedder_of_documents_is_counted(void **state)
+{
+    (void)state;
+    const struct model_fit_config config = { 3500, false, memory_of };
+    assert_string_equal(choose(config.budget_bytes, false, 0), "EKR");
+    models.files[models.len++] =
+        (struct listed_model){ .name = DOCUMENT_EMBEDDER, .kind = MODEL_EMBEDDER, .path = "1000" };
+    model_fit_choose(&config, &models, &generator, &fit);
+    assert_true(models.len == 3 && model_fit_leaves_out(&fit, DOCUMENT_EMBEDDER));
+}
+
 static void test_what_the_operator_has_set_stays(void **state)
 {
     (void)state;
@@ -103,6 +115,7 @@ int main(void)
         cmocka_unit_test(test_enough_memory_changes_nothing),
         cmocka_unit_test(test_the_cache_shrinks_first_and_then_the_context),
         cmocka_unit_test(test_models_go_in_the_order_of_their_worth),
+        cmocka_unit_test(test_the_embedder_of_documents_is_counted),
         cmocka_unit_test(test_what_the_operator_has_set_stays),
         cmocka_unit_test(test_a_real_file_tells_what_it_takes),
     };
