@@ -317,8 +317,8 @@ static void be_quiet(void)
 }
 
 enum shoal_err backend_embedded_open(const char *dir, const struct shoal_models *models,
-                                     const struct clock *clock, struct backend **out,
-                                     struct errbuf *why)
+                                     const char *generator, const struct clock *clock,
+                                     struct backend **out, struct errbuf *why)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     *out = NULL;
@@ -347,6 +347,7 @@ enum shoal_err backend_embedded_open(const char *dir, const struct shoal_models 
     }
     const struct embedded_models_config config = { .dir = dir,
                                                    .models = models,
+                                                   .generator = generator,
                                                    .transport = e->transport,
                                                    .engine = e->engine,
                                                    .model_router = e->model_router,

@@ -6,6 +6,7 @@
 #include "base/thread.h"
 #include "server/models/providers/provider_registry.h"
 #include "server/models/routing/document_embedder.h"
+#include "server/models/workers/models.h"
 #include "server/process/child.h"
 #include "server/process/options.h"
 
@@ -25,6 +26,7 @@ static const struct sibling shoald = { .name = "shoald",
 struct embedded_models {
     struct embedded_models_config config;
     char dir[DISK_PATH_MAX];
+    char model_option[DISK_PATH_MAX]; /* empty: none */
     bool has_generator;
     struct mutex mutex; /* held while they start; guards all below */
     struct streams *streams;
@@ -73,16 +75,17 @@ static enum shoal_err start_generator(struct embedded_models *m, struct errbuf *
         return rc;
     }
     child_url(m->dir, "generator.sock", url);
+    const char *model = m->model_option[0] != '\0' ? m->model_option : NULL;
     const char *const argv[] = {
         program,          "--roles",     "generator", "--join",      front_nng_url(m->front),
         "--nng",          url,           "--http",    "off",         "--name",
         GENERATOR_NAME,   "--advertise", "off",       "--log-level", "warn",
-        "--provider=off", NULL,
+        "--provider=off", model,         NULL,
     };
     /* The process would end over a wrong variable, and requests would wait for it in vain. */
     struct options options;
-    rc = options_read((int)(sizeof(argv) / sizeof(*argv)) - 1, (char *const *)argv, environ,
-                      &options, why);
+    rc = options_read((int)(sizeof(argv) / sizeof(*argv)) - 1 - (model == NULL),
+                      (char *const *)argv, environ, &options, why);
     if (rc != SHOAL_OK) {
         return err_prefix(why, SHOAL_EINVAL, "the SHOALD_ variables keep the models from starting");
     }
@@ -129,6 +132,21 @@ static bool is_off_by_environment(void)
            getenv("SHOALD_MODEL") == NULL;
 }
 
+/* The process would end over a wrong name, and requests would wait for it in vain. */
+static enum shoal_err name_generator(struct embedded_models *m, const char *name,
+                                     struct errbuf *why)
+{
+    if (!m->has_generator) {
+        return err_set(why, SHOAL_EINVAL, "a language model is named, but local models are off");
+    }
+    struct models *list = mem_calloc(1, sizeof(*list));
+    const enum shoal_err rc = list == NULL ? SHOAL_ENOMEM
+                                           : models_load(getenv("SHOALD_MODELS"), name, list, why);
+    mem_free(list);
+    (void)snprintf(m->model_option, sizeof(m->model_option), "--model=%s", name);
+    return rc;
+}
+
 enum shoal_err embedded_models_new(const struct embedded_models_config *config,
                                    struct embedded_models **out, struct errbuf *why)
 {
@@ -142,6 +160,11 @@ enum shoal_err embedded_models_new(const struct embedded_models_config *config,
     const struct shoal_models given = config->models != NULL ? *config->models
                                                              : (struct shoal_models){ 0 };
     m->has_generator = !given.no_local_models && !is_off_by_environment();
+    const enum shoal_err rc = config->generator == NULL ? SHOAL_OK
+                                                        : name_generator(m, config->generator, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     if (m->has_generator) {
         model_router_on_need(config->model_router, start, m);
     }

@@ -17,7 +17,8 @@
 struct embedded_models;
 
 struct embedded_models_config {
-    const char *dir; /* copied */
+    const char *dir;       /* copied */
+    const char *generator; /* for --model; copied, and may be NULL */
     const struct shoal_models
         *models; /* It is read only by embedded_models_new, and may be NULL. */
     /* All outlive it. */

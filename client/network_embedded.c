@@ -2,11 +2,12 @@
 #include "client/backend.h"
 
 enum shoal_err backend_embedded_open(const char *dir, const struct shoal_models *models,
-                                     const struct clock *clock, struct backend **out,
-                                     struct errbuf *why)
+                                     const char *generator, const struct clock *clock,
+                                     struct backend **out, struct errbuf *why)
 {
     (void)dir;
     (void)models;
+    (void)generator;
     (void)clock;
     *out = NULL;
     return err_set(why, SHOAL_EUNSUPPORTED,

@@ -47,6 +47,13 @@ int shoal_open(const char *url, const struct shoal_options *options, struct shoa
 int shoal_open_with_models(const char *url, const struct shoal_options *options,
                            const struct shoal_models *models, struct shoal **out, char *why)
 {
+    return shoal_open_with_generator(url, options, models, NULL, out, why);
+}
+
+int shoal_open_with_generator(const char *url, const struct shoal_options *options,
+                              const struct shoal_models *models, const char *generator,
+                              struct shoal **out, char *why)
+{
     *out = NULL;
     struct errbuf err = { 0 };
     const char *key = options == NULL ? NULL : options->api_key;
@@ -69,13 +76,13 @@ int shoal_open_with_models(const char *url, const struct shoal_options *options,
     if (url == NULL) {
         rc = err_set(&err, SHOAL_EINVAL,
                      "an address is needed: shoal://HOST:PORT or file:///DIR, or http://HOST:PORT");
-    } else if (models != NULL && strncmp(url, "file://", 7) != 0) {
+    } else if ((models != NULL || generator != NULL) && strncmp(url, "file://", 7) != 0) {
         rc = err_set(&err, SHOAL_EUNSUPPORTED,
                      "a server has its own models; start it with --provider or --models");
     } else if (strncmp(url, "shoal://", 8) == 0) {
         rc = backend_remote_open(url + 8, key, db->clock, &db->backend, &err);
     } else if (strncmp(url, "file://", 7) == 0) {
-        rc = backend_embedded_open(url + 7, models, db->clock, &db->backend, &err);
+        rc = backend_embedded_open(url + 7, models, generator, db->clock, &db->backend, &err);
     } else if (is_http) {
         rc = backend_http_open(url, key, &db->backend, &err);
     } else {

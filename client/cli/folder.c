@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "client/cli/folder_private.h"
+#include "client/cli/model_check.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -180,7 +181,11 @@ static enum shoal_err join(struct folder *f, struct errbuf *why)
     }
     shoal_close(f->db);
     f->address = now;
-    return folder_address_open(&now, &f->db, why);
+    if (f->server.child == 0 && config_is_set(f->options, "model")) {
+        cli_note("another command has started this folder's server, so its --model counts");
+    }
+    rc = folder_address_open(&now, &f->db, why);
+    return rc == SHOAL_OK ? model_check_give_to_folder(f->db, why) : rc;
 }
 
 enum shoal_err folder_connect(struct folder *f, uint32_t timeout_ms, struct shoal **out,

@@ -185,6 +185,11 @@ static const struct config_option table[] = {
       .help = "model: another directory than your own, ~/.local/share/shoal/models." },
     { OPTION("way", CONFIG_STRING, "WAY", NULL),
       .help = "model check: stores sentence, passages or tools without an exam." },
+    { FLAG("folders"), .help = "model check, model checks, model uncheck: for the commands on "
+                               "folders; needs no server." },
+    { OPTION("model", CONFIG_STRING, "MODEL", NULL),
+      .help = "ask, chat, ui, mcp, eval, model check: the language model of a folder, as `shoald "
+              "--model` takes it; best chooses one for this machine." },
     { OPTION("share", CONFIG_U64, "PERCENT", "3"), .min = 1, .max = 50,
       .help = "model rollout: the share of the requests that the new model gets first." },
     { OPTION("slower", CONFIG_U64, "N", "2"), .min = 1, .max = 1000,
@@ -473,6 +478,9 @@ static int run_on_url(struct cli *cli, const struct cli_command *command)
     const struct shoal_options settings = { .timeout_ms = cli->timeout_ms,
                                             .api_key = cli_api_key(cli->options) };
     char why[SHOAL_WHY_MAX];
+    if (config_is_set(cli->options, "model") && strncmp(url, "file:", strlen("file:")) != 0) {
+        return cli_fail("a server has its own models: give --model to shoald");
+    }
     if (!begins_database(cli, command) && !has_database(url)) {
         (void)snprintf(
             why, sizeof(why),
@@ -541,6 +549,11 @@ static int run_command(const struct config *options)
                        .timeout_ms = (uint32_t)config_u64(options, "timeout"),
                        .words = words + 1,
                        .words_len = n - 1 };
+    const char *model = config_string(options, "model");
+    if (model != NULL &&
+        setenv("SHOALD_MODEL", model, 1) != 0) { /* for the shoald that it starts */
+        return cli_fail("out of memory");
+    }
     if (command->timeout_ms != 0 && !config_is_set(options, "timeout")) {
         cli.timeout_ms = command->timeout_ms;
     }

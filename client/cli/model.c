@@ -266,7 +266,9 @@ void cli_finish_fetch(const struct cli *cli)
 int cli_await_models(const struct cli *cli, bool (*is_canceled)(void *arg))
 {
     struct progress progress;
-    const bool is_thorough = strcmp(config_string(cli->options, "effort"), "thorough") == 0;
+    const bool with_generators = strcmp(config_string(cli->options, "effort"), "thorough") == 0 ||
+                                 config_is_set(cli->options, "model") ||
+                                 config_bool(cli->options, "folders");
     if (cli->folder == NULL) {
         return CLI_OK;
     }
@@ -274,7 +276,7 @@ int cli_await_models(const struct cli *cli, bool (*is_canceled)(void *arg))
     /* A server that has just begun lists its models a moment after it is ready. */
     const uint64_t listed_by_ns = clock_mono_ns(cli->clock) + LISTED_WAIT_NS;
     for (bool is_told = false;;) {
-        const enum fetch_state state = show_fetch(cli, is_thorough, &progress);
+        const enum fetch_state state = show_fetch(cli, with_generators, &progress);
         const uint64_t now_ns = clock_mono_ns(cli->clock);
         if (state == FETCH_OVER || (state == FETCH_UNLISTED && now_ns >= listed_by_ns)) {
             break;
@@ -317,13 +319,19 @@ static size_t find_served_verb(const struct cli *cli)
 
 bool cli_model_asks_server(const struct cli *cli)
 {
-    return find_served_verb(cli) < SERVED_VERBS_LEN;
+    return find_served_verb(cli) < SERVED_VERBS_LEN && !config_bool(cli->options, "folders");
 }
 
 static int run_model(struct cli *cli)
 {
-    if (cli_model_asks_server(cli)) {
-        return served_verbs[find_served_verb(cli)].run(cli);
+    const size_t at = find_served_verb(cli);
+    if (config_bool(cli->options, "folders")) {
+        return at < SERVED_VERBS_LEN && served_verbs[at].run == model_check_run
+                   ? model_check_run_for_folders(cli)
+                   : cli_usage("model check NAME | checks | uncheck NAME, with --folders");
+    }
+    if (at < SERVED_VERBS_LEN) {
+        return served_verbs[at].run(cli);
     }
     const char *verb = cli->words_len == 0 ? "" : cli->words[0];
     if ((strcmp(verb, "pull") == 0 || strcmp(verb, "install") == 0) &&

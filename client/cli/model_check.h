@@ -9,6 +9,10 @@
 
 /* These give the exit code. */
 int model_check_run(struct cli *cli);
+int model_check_run_for_folders(struct cli *cli);
 int model_check_print(struct json_value checks);
+
+/* Makes the checks of a folder's server those of the file, if there is one. */
+SHOAL_MUST_CHECK enum shoal_err model_check_give_to_folder(struct shoal *db, struct errbuf *why);
 
 #endif

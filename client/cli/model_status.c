@@ -2,8 +2,10 @@
 
 #include "base/json/json_members.h"
 #include "client/cli/model_alias.h"
+#include "client/cli/model_check.h"
 #include "client/cli/model_rollout.h"
 #include "client/cli/table.h"
+#include "client/handle.h"
 
 #include <stdio.h>
 
@@ -179,13 +181,17 @@ static int print_fleet(struct json_value fleet)
     return code;
 }
 
-/* Prints the list that a route gives below the other output, unless it is empty. */
+/* Prints the list that a route gives below the other output, unless it is empty, or the server
+ * is of a release without that route. */
 static int append_list(struct cli *cli, const char *path, int (*print)(struct json_value result))
 {
     struct json_doc *doc = NULL;
     struct json_value result;
-    int code = cli_call(cli, "GET", path, NULL, &doc, &result);
-    if (code == CLI_OK && json_len(result) > 0) {
+    struct errbuf why = { 0 };
+    const enum shoal_err rc = handle__call_path(cli->db, "GET", path, &(struct buf){ 0 }, &doc,
+                                                &result, &why);
+    int code = rc == SHOAL_OK || rc == SHOAL_ENOTFOUND ? CLI_OK : cli_fail(err_why(&why, rc));
+    if (rc == SHOAL_OK && json_len(result) > 0) {
         printf("\n");
         code = print(result);
     }
@@ -202,6 +208,9 @@ int model_status_run(struct cli *cli)
     if (code != CLI_OK || config_bool(cli->options, "json")) {
         return code;
     }
-    const int listed = append_list(cli, "/v1/model-aliases", model_alias_print);
-    return listed == CLI_OK ? append_list(cli, "/v1/rollouts", model_rollout_print) : listed;
+    if (append_list(cli, "/v1/model-checks", model_check_print) != CLI_OK ||
+        append_list(cli, "/v1/model-aliases", model_alias_print) != CLI_OK) {
+        return CLI_FAILED;
+    }
+    return append_list(cli, "/v1/rollouts", model_rollout_print);
 }

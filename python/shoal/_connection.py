@@ -48,7 +48,8 @@ def _open_handle(url: str, options: Options, models: Models | None) -> c_void_p:
     if not url.startswith(("http://", "https://")):
         _library.prepare_threads()
     handle, why = Handle(), Why()
-    check(lib.shoal_open_with_models(os.fsencode(url), options, models, byref(handle), why), why)
+    given = os.fsencode(url), options, models, None if models is None else models.generator
+    check(lib.shoal_open_with_generator(*given, byref(handle), why), why)
     return handle
 
 
@@ -61,8 +62,9 @@ def _identity(path: str) -> tuple[int, int] | None:
     return log.st_dev, log.st_ino
 
 
-def _choice_of(models: Models | None) -> tuple[bytes | None, bool]:
-    return (None, False) if models is None else (models.providers, models.no_local_models)
+def _choice_of(models: Models | None) -> tuple[bytes | None, bool, bytes | None]:
+    models = Models() if models is None else models
+    return models.providers, models.no_local_models, models.generator
 
 
 class _Engine:
@@ -132,7 +134,7 @@ class _Open:
                 if engine.models != _choice_of(models):
                     raise InvalidRequest(
                         "this process has the directory open with other providers or "
-                        "local_models; give the same ones, or close it first"
+                        "local_models, or another model; give the same ones, or close it first"
                     )
                 engine.users.append(self)
             if engine is None or engine not in _engines:  # the collector may just have ended it

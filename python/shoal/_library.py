@@ -39,6 +39,8 @@ WHY_MAX = 512
 
 class Models(ctypes.Structure):
     _fields_ = [("providers", c_char_p), ("no_local_models", c_bool)]
+    #: It is passed beside the struct, whose size is fixed.
+    generator: bytes | None = None
 
 
 class Options(ctypes.Structure):
@@ -153,6 +155,10 @@ Why = c_char * WHY_MAX
 SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "shoal_version": (c_char_p, []),
     "shoal_open": (c_int, [c_char_p, POINTER(Options), POINTER(Handle), Why]),
+    "shoal_open_with_generator": (
+        c_int,
+        [c_char_p, POINTER(Options), POINTER(Models), c_char_p, POINTER(Handle), Why],
+    ),
     "shoal_open_with_models": (
         c_int,
         [c_char_p, POINTER(Options), POINTER(Models), POINTER(Handle), Why],

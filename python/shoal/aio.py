@@ -148,11 +148,17 @@ async def open(
     api_key: str | None = None,
     providers: str | Sequence[str] | None = None,
     local_models: bool = True,
+    model: str | None = None,
 ) -> AsyncDatabase:
     """As :func:`shoal.open`."""
     opened = await _on_thread(
         lambda: database.open(
-            where, timeout=timeout, api_key=api_key, providers=providers, local_models=local_models
+            where,
+            timeout=timeout,
+            api_key=api_key,
+            providers=providers,
+            local_models=local_models,
+            model=model,
         )
     )
     return AsyncDatabase(opened)

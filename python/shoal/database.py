@@ -107,6 +107,8 @@ class AnswerStream(Iterator[str]):
             event = json.loads(next(self._events))
             if event["type"] == "token":
                 return str(event["text"])
+            if "hint" in event:
+                _download.say(event["hint"])
             self._told.append(event)
 
     @property
@@ -611,6 +613,7 @@ def open(
     api_key: str | None = None,
     providers: str | Sequence[str] | None = None,
     local_models: bool = True,
+    model: str | None = None,
 ) -> Database:
     """Opens a database.
 
@@ -622,13 +625,16 @@ def open(
     :param providers: servers with OpenAI's API whose models a directory may use, each as
         ``shoald --provider`` takes it: ``"http://localhost:11434,generator=llama3.2"``.
     :param local_models: with ``False`` a directory fetches and runs no model of its own.
+    :param model: a directory's language model, as ``shoald --model`` takes it. ``"best"`` is the
+        best one that this machine runs at reading speed.
     """
     url = url_of(where)
     models = None
-    if providers is not None or not local_models:
+    if providers is not None or not local_models or model is not None:
         if providers is not None and not isinstance(providers, str):
             providers = " ".join(providers)
         models = _library.Models(_library.text(providers), not local_models)
+        models.generator = _library.text(model)
     return Database(Connection(url, timeout, api_key, models), url)
 
 

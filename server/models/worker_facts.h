@@ -1,7 +1,7 @@
 /* Worker facts: what a worker tells the scheduler besides its models, and the orders that it gets.
  *
  *     registration   {"labels", "memory", "used", "can_fetch", "order", "order_state",
- *                     "order_trouble"}
+ *                     "order_trouble", "advice", "advice_is_choice"}
  *     reply          {"order", "model", "kind", "fetch", "evict": [NAME], "keep": [NAME]}
  *
  * A reply repeats an order until the worker tells that it has ended. Workers of earlier releases
@@ -18,7 +18,14 @@
 
 enum order_state { ORDER_UNDER_WAY, ORDER_DONE, ORDER_FAILED };
 
+/* What a worker has to tell its operator about language models (model_ladder.h). */
+struct model_advice {
+    char text[320]; /* may be empty */
+    bool is_choice; /* It explains `--model best`. Otherwise it suggests that option. */
+};
+
 struct worker_facts {
+    struct model_advice advice;
     char labels[WORKER_LABELS_MAX + 1]; /* with commas between them */
     uint64_t memory_bytes;              /* for weights; 0: not known */
     uint64_t used_bytes;                /* of that, by its models and by parts of others' */

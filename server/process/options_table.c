@@ -229,7 +229,8 @@ const struct config_option options_table[] = {
       .value = "MODEL",
       .section = "Models",
       .help = "The language model that answers: ORG/NAME on huggingface.co, fetched at the first "
-              "start; a model on this machine by its name; or a GGUF file." },
+              "start; a model on this machine by its name; a GGUF file; or best, the best one that "
+              "this machine runs at reading speed." },
     { .key = "provider",
       .kind = CONFIG_STRING,
       .repeats = true,

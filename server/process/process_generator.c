@@ -2,6 +2,7 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "server/front/nng/front_nng.h"
+#include "server/models/workers/model_ladder.h"
 #include "server/models/workers/model_worker.h"
 #include "server/process/exposure.h"
 #include "server/process/process_private.h"
@@ -11,6 +12,33 @@
 
 #include <stdio.h>
 #include <string.h>
+
+/* Puts the choice of `--model best` into *model and the list. An operator who has chosen no models
+ * may get a hint.
+ */
+static enum shoal_err choose_generator(struct process *p, const char **model,
+                                       struct model_advice *advice, struct errbuf *why)
+{
+    const struct options *o = p->options;
+    const struct ladder_machine machine = {
+        .memory_bytes = o->model_memory_bytes > 0 ? o->model_memory_bytes : model_fit_budget(),
+        .threads = (uint32_t)o->model_threads,
+        .has_gpu = gpu_in_use(),
+        .clock = p->clock,
+    };
+    if (o->model == NULL && o->models == NULL && o->model_keys == NULL) {
+        model_ladder_hint(&machine, advice);
+    }
+    if (!models_wants_best(o->model)) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = model_ladder_choose(&machine, model, advice, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    log_info("--model best has chosen", LOG_STR("reason", advice->text));
+    return models_load(o->models, *model, &p->models, why);
+}
 
 enum shoal_err process__open_generator(struct process *p, struct errbuf *why)
 {
@@ -41,10 +69,14 @@ enum shoal_err process__open_generator(struct process *p, struct errbuf *why)
         .clock = p->clock,
         .rand = rand_system(),
     };
-    const enum shoal_err rc = gpu_choose(o->gpu, why);
+    const char *model = o->model;
+    enum shoal_err rc = gpu_choose(o->gpu, why);
+    if (rc == SHOAL_OK) {
+        rc = choose_generator(p, &model, &config.advice, why);
+    }
     if (rc == SHOAL_OK && o->model_memory_bytes == 0 && !gpu_in_use()) {
         const struct model_fit_config fit = { .budget_bytes = model_fit_budget(),
-                                              .is_generator_named = o->model != NULL,
+                                              .is_generator_named = model != NULL,
                                               .memory_of = model_memory_of };
         model_fit_choose(&fit, &p->models, &config.generator, &p->fit);
     }

@@ -5,6 +5,7 @@
 #include "server/models/routing/model_alias.h"
 #include "server/models/routing/model_check.h"
 #include "server/models/routing/model_price.h"
+#include "server/service/exam.h"
 #include "server/service/models.h"
 
 #include <string.h>
@@ -353,6 +354,100 @@ const struct handler put_model_check_handler = {
     .reply = &named_check_type,
     .run = put_check,
     .example = "{\"way\": \"tools\", \"weights\": 0}",
+};
+
+struct exam_report {
+    struct exam_result items[EXAM_ITEMS_LEN];
+    size_t len;
+    uint32_t total;
+    struct named_check named, *stored;
+    const char *error;
+};
+
+static const char *const part_words[] = { "reading", "refusing", "citing", "tools", NULL };
+static const struct json_type part_type = { JSON_WORD_TYPE(part_words) };
+static const struct json_key item_keys[] = {
+    { JSON_OUT_AS("part", struct exam_result, part, part_type), .description = "What it tests." },
+    { JSON_OUT("question", struct exam_result, question), .description = "What was asked." },
+    { JSON_OUT("calls", struct exam_result, calls), .description = "The model's calls of tools." },
+    { JSON_OUT("reply", struct exam_result, reply), .description = "The model's last text." },
+    { JSON_OUT("fault", struct exam_result, fault.text), .description = "Empty if it has passed." },
+    { JSON_OUT("ms", struct exam_result, ms), .description = "How long the item took." },
+};
+static const struct json_type item_type = { JSON_OBJECT_TYPE(struct exam_result, item_keys) };
+static const struct json_key report_keys[] = {
+    { JSON_OUT_ARRAY("items", struct exam_report, items, len, item_type),
+      .description = "Those asked so far. A model that gets `sentence` is not tried with tools." },
+    { JSON_OUT("total", struct exam_report, total), .description = "How many items the exam has." },
+    { JSON_OUT_POINTER("check", struct exam_report, stored, named_check_type),
+      .if_empty = JSON_LEFT_OUT, .description = "At the end: what was stored." },
+    { JSON_OUT("error", struct exam_report, error), .if_empty = JSON_LEFT_OUT,
+      .description = "In the last event: why the exam has broken off." },
+};
+static const struct json_type report_type = { .name = "ExamReport",
+                                              JSON_OBJECT_TYPE(struct exam_report, report_keys) };
+
+struct exam_body {
+    bool stream;
+};
+
+static const struct json_key exam_keys[] = {
+    { JSON_TO_BOOL("stream", struct exam_body, stream),
+      .description = "Sends the report as a server-sent event before each item, and at the end." },
+};
+static const struct json_type exam_type = { JSON_OBJECT_TYPE(struct exam_body, exam_keys) };
+
+static enum shoal_err ask_items(struct call *call, bool streams, struct exam_report *out)
+{
+    struct model_check *check = &out->named.check;
+    uint64_t ms = 0;
+    for (; out->len < EXAM_ITEMS_LEN &&
+           (exam_items[out->len].part != EXAM_TOOLS || check->way != MODEL_WAY_SENTENCE);
+         out->len++) {
+        struct exam_result *result = &out->items[out->len];
+        enum shoal_err rc = streams ? call_emit(call, out) : SHOAL_OK;
+        if (rc == SHOAL_OK) {
+            rc = exam_ask(call, out->named.model, &exam_items[out->len], result);
+        }
+        if (rc != SHOAL_OK) {
+            return err_prefix(&call->why, rc, "the exam has broken off, and nothing is stored");
+        }
+        ms += result->ms;
+        check->passed += result->fault.code == SHOAL_OK;
+        check->way = exam_way(out->items, ++check->asked);
+    }
+    check->seconds = (uint32_t)((ms + 500) / 1000);
+    return store_check(call, &out->named);
+}
+
+static enum shoal_err examine(struct call *call, const void *request, void *reply)
+{
+    const bool streams = ((const struct exam_body *)request)->stream || call->wants_events;
+    struct exam_report *out = reply;
+    struct served_model model;
+    enum shoal_err rc = find_checked(call, &model, out->named.model);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    call->ctx.deadline_ns = call_patient_deadline(call);
+    out->named.check.weights = model.weights;
+    out->total = EXAM_ITEMS_LEN;
+    rc = ask_items(call, streams, out);
+    out->stored = rc == SHOAL_OK ? &out->named : NULL;
+    out->error = rc == SHOAL_OK ? NULL : err_why(&call->why, rc);
+    const enum shoal_err sent = call->is_streaming ? call_emit(call, out) : SHOAL_OK;
+    return rc == SHOAL_OK ? sent : rc;
+}
+
+const struct handler check_model_handler = {
+    .summary =
+        "Gives a language model a short exam, and stores the way of answering that it earns.",
+    .request = &exam_type,
+    .reply = &report_type,
+    .event = &report_type,
+    .body_is_optional = true,
+    .run = examine,
+    .example = "{\"stream\": false}",
 };
 
 struct check_list {

@@ -2,7 +2,9 @@
 
 #include "server/models/providers/provider.h"
 #include "server/models/routing/alias_plan.h"
+#include "server/models/routing/model_fleet.h"
 #include "server/models/routing/model_price.h"
+#include "server/models/workers/model_ladder.h"
 
 /* An error's text repeats at most so many bytes of a name. */
 #define QUOTE_MAX 200
@@ -245,6 +247,25 @@ enum shoal_err models_get(struct call *call, struct slice name, struct model_ent
     }
     *out = *found;
     return SHOAL_OK;
+}
+
+const char *models_take_hint(struct call *call)
+{
+    struct model_list served;
+    struct model_advice *advice = arena_alloc(call->arena, sizeof(*advice));
+    if (advice == NULL || call->caller->kind != CALLER_OPERATOR ||
+        !model_fleet_take_advice(models_router(call), advice) ||
+        list_served(call, 0, &served) != SHOAL_OK) {
+        return NULL;
+    }
+    /* The option would not replace an alias or a provider's default, nor improve on a good model.
+     */
+    const struct model_entry *now = find_default(&served);
+    const bool would_help = model_alias_find(call_map(call), SLICE_LIT(MODEL_ALIAS_DEFAULT)) ==
+                                NULL &&
+                            (now == NULL || (now->provider[0] == '\0' &&
+                                             served_model_way(now->served) == MODEL_WAY_SENTENCE));
+    return advice->is_choice || (would_help && model_ladder_claim_hint()) ? advice->text : NULL;
 }
 
 /* The name "default" means the default generator, with an alias and without. */

@@ -29,7 +29,7 @@ extern const struct handler get_caller_handler, list_own_limits_handler;
 extern const struct handler list_limits_handler, check_limits_handler, settle_limits_handler;
 extern const struct handler list_model_aliases_handler, put_model_alias_handler,
     delete_model_alias_handler, list_prices_handler, put_price_handler, delete_price_handler;
-extern const struct handler list_model_checks_handler, put_model_check_handler,
+extern const struct handler list_model_checks_handler, check_model_handler, put_model_check_handler,
     delete_model_check_handler;
 extern const struct handler list_costs_handler, list_costs_of_tenant_handler,
     list_own_costs_handler;
@@ -361,6 +361,8 @@ const struct operation operation_table[] = {
     /* checks of language models */
     { "list_model_checks", "GET", "/v1/model-checks", NEEDS_OPERATOR, OPTION_TIMEOUT,
       READS | FREE | LISTS, &list_model_checks_handler },
+    { "check_model", "POST", "/v1/model-checks/{m}", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      SLOW | GENERATES, &check_model_handler },
     { "put_model_check", "PUT", "/v1/model-checks/{m}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
       &put_model_check_handler },
     { "delete_model_check", "DELETE", "/v1/model-checks/{m}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,

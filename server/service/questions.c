@@ -3,6 +3,7 @@
 
 #include "base/json/json_body.h"
 #include "server/rag/answer/prompt.h"
+#include "server/service/models.h"
 #include "server/service/request.h"
 #include "server/service/service.h"
 #include "server/service/tool_run.h"
@@ -358,12 +359,16 @@ static const struct json_type ask_type = {
 
 struct emitter {
     struct call *call;
+    struct answer *answer;
     enum shoal_err rc;
 };
 
 static bool emit(void *arg, const struct answer_event *event)
 {
     struct emitter *e = arg;
+    if (event->kind == ANSWER_DONE) {
+        e->answer->hint = models_take_hint(e->call);
+    }
     e->rc = call_emit(e->call, event);
     return e->rc == SHOAL_OK;
 }
@@ -372,9 +377,12 @@ static bool emit(void *arg, const struct answer_event *event)
 static enum shoal_err ask(struct call *call, const void *request, void *reply)
 {
     const struct ask_body *body = request;
-    struct emitter e = { .call = call };
+    struct emitter e = { .call = call, .answer = reply };
     const bool streams = body->stream || call->wants_events;
     const enum shoal_err rc = service_ask(call, &body->ask, streams ? emit : NULL, &e, reply);
+    if (rc == SHOAL_OK && !streams && call->method != NULL) { /* A tool of MCP would drop it. */
+        e.answer->hint = models_take_hint(call);
+    }
     return e.rc != SHOAL_OK && e.rc != SHOAL_ECANCELED ? e.rc : rc;
 }
 

@@ -1,13 +1,55 @@
-"""The exam of language models and the ways that it gives, with scripted providers."""
+"""The exam of language models and the ways that it gives, with scripted providers; and the choice
+of a model for the machine, with given speeds."""
 
+import json
+import os
+import re
+import shutil
 import subprocess
 
 import pytest
-from provider import Provider, whole
-from shoald import BIN, Shoald, until
+from provider import Provider, chunk, stream, whole
+from shoald import ALL_ROLES, BIN, MODELS, Shoald, link_models, until
 
-CHAT = "chat/completions"
 CHECKS = "/v1/model-checks"
+LADDER = "The ladder is kept behind the green shed."
+REFUSAL = "The documents do not say."
+KNOWN = {
+    "Petrel carry": "82 [1].",
+    "commands": "Tomas Quillfeather [1][2].",
+    "child": "19 crowns [3].",
+    "luggage": "In the Tarrow shed [4].",
+    "repairs": "Renna Oskarn [2].",
+    "sold": "At the Brimsey kiosk [4].",
+    "adult": "46 crowns [3].",
+    "Who keeps": "Odile Varnak [1].",
+}
+SUM = "SELECT sum(crates) FROM cargo WHERE port = 'Ostrevik'"
+
+
+def able(body):
+    """Returns a text, or a call as a pair. It mends its first query, and repeats what it finds."""
+    question = body["messages"][1]["content"].rpartition("Question: ")[2]
+    last = body["messages"][-1]
+    if last["role"] == "tool" and last["content"].startswith("Passage"):
+        return last["content"]
+    if "crates" in question:
+        return "sql", {"query": SUM if last["role"] == "tool" else "DELETE FROM cargo"}
+    if "born" in question:
+        return "search", {"text": "Odile Varnak"}
+    return next((text for word, text in KNOWN.items() if word in question), REFUSAL)
+
+
+def with_tools(reply):
+    return lambda body: reply if "tools" in body else able(body)
+
+
+def altered(old, new):
+    def script(body):
+        changed = json.loads(re.sub(old, new, json.dumps(able(body))))
+        return changed if isinstance(changed, str) else tuple(changed)
+
+    return script
 
 
 class Pupil(Provider):
@@ -15,7 +57,18 @@ class Pupil(Provider):
 
     def __init__(self):
         self.sizes = {"tiny": 300_000_000, "huge": 70_000_000_000, "word-embed": 0}
+        self.script = None
         super().__init__(self.sizes)
+
+    def completions(self, body):
+        reply = self.script(body) if self.script else super().completions(body)
+        if isinstance(reply, tuple):
+            function = {"name": reply[0], "arguments": json.dumps(reply[1])}
+            calls = [{"index": 0, "id": "c", "function": function}]
+            return stream(chunk("tool_calls", tool_calls=calls), b"data: [DONE]\n\n")
+        if isinstance(reply, str):
+            return stream(chunk("stop", content=reply), b"data: [DONE]\n\n")
+        return reply
 
     def usual(self, path, body):
         if path != "/v1/models":
@@ -54,7 +107,7 @@ def rig(tmp_path):
         args = ["--provider", f"{pupil.url},name=p,generator=tiny"]
         with Shoald(tmp_path / "a", name="a", args=args) as server:
             wait_for_models(server)
-            note = {"id": "a", "text": "The ladder is kept behind the green shed."}
+            note = {"id": "a", "text": LADDER}
             server.ok("PUT", "/v1/collections/notes", {})
             server.ok("PUT", "/v1/collections/notes/documents", {"documents": [note]})
             yield server, pupil
@@ -78,11 +131,159 @@ def test_the_way_counts_before_the_size(rig):
     assert model(server, "check", "word-embed", "--way", "tools").returncode == 1
 
 
-def test_a_way_outlives_a_restart_but_not_its_weights(rig):
+def test_a_way_outlives_a_backup_and_a_restart_but_not_its_weights(rig):
     server, pupil = rig
     server.ok("PUT", f"{CHECKS}/tiny", {"way": "passages"})
+    for words in "snapshot create", "model uncheck tiny", "snapshot restore latest":
+        done = shoal("--url", f"http://{server.http}", *words.split())
+        assert done.returncode == 0, done
     for more, state, writer in (0, "holds", "tiny"), (1, "outdated", None):
         server.stop()
         pupil.sizes["tiny"] += more
         wait_for_models(server.start())
         assert (ways(server), asked(server)) == ({"tiny@p": ("passages", state)}, writer)
+
+
+def test_the_exam_gives_each_script_its_way(rig):
+    server, pupil = rig
+    for script, way, passed in [
+        (able, "tools", 14),
+        (lambda _: REFUSAL, "sentence", 3),
+        (lambda _: "", "sentence", 0),
+        (lambda body: body["messages"][1]["content"], "sentence", 4),
+        (altered(REFUSAL, "It is 12 [1]."), "sentence", 7),
+        (altered(r"\[\d\]", "[1][2][3][4]"), "sentence", 7),
+        (altered("82", "182"), "tools", 13),
+        (altered("82|Oskarn", "95"), "passages", 12),
+        (altered("Ostrevik", "Dunmarrow"), "passages", 13),
+        (altered('"text"', '"words"'), "passages", 13),
+        (with_tools(REFUSAL), "passages", 11),
+        (with_tools(("search", {"text": "Varnak"})), "passages", 10),
+        (with_tools(("sql", [])), "passages", 10),
+        (with_tools(whole(400, {"error": {"message": "no tools here"}})), "passages", 10),
+    ]:
+        pupil.script = script
+        report = server.ok("POST", f"{CHECKS}/huge", {})
+        assert (report["check"]["way"], report["check"]["passed"]) == (way, passed), report
+        assert ways(server) == {"huge@p": (way, "holds")}
+
+
+def test_the_exam_has_the_prompts_and_tools_of_answers(rig):
+    server, pupil = rig
+    pupil.script = able
+    server.ok("POST", f"{CHECKS}/tiny", {})
+    examined = pupil.sent("chat/completions")
+    for way, item in ("passages", examined[0]), ("tools", examined[-1]):
+        server.ok("PUT", f"{CHECKS}/tiny", {"way": way})
+        asked(server)
+        real = pupil.sent("chat/completions")[-1]
+        assert real is not item
+        assert (real["messages"][0], real.get("tools")) == (item["messages"][0], item.get("tools"))
+
+
+def test_the_command_tells_failures_and_an_outage_is_none(rig):
+    server, pupil = rig
+    for url in f"http://{server.http}", server.nng.replace("tcp", "shoal"):
+        pupil.script = altered("82", "95")
+        done = shoal("--url", url, "model", "check", "tiny")
+        assert re.search(r"FAILED.*Petrel.*\s+reply: 95.*\s+fault: the answer is 82", done.stdout)
+        assert "0 of 14 items" in done.stderr
+        assert "does not exist" in shoal("--url", url, "model", "check", "tinny").stderr
+        for outage in whole(401, {}), stream(chunk(content="Odi")):
+            pupil.script = with_tools(outage)
+            done = shoal("--url", url, "model", "check", "tiny")
+            assert done.returncode == 1 and "nothing is stored" in done.stderr, done
+        assert re.search(r"tiny@p +tools +exam: 13 of 14", model(server, "status").stdout)
+
+
+def test_another_gateway_knows_the_way_and_a_tenant_has_no_say(rig, tmp_path):
+    server, _ = rig
+    server.ok("PUT", f"{CHECKS}/tiny", {"way": "passages"})
+    with Shoald(tmp_path / "b", roles="gateway", join=server.nng, name="b") as other:
+        wait_for_models(other)
+        assert (ways(other), asked(other)) == ({"tiny@p": ("passages", "holds")}, "tiny")
+    server.ok("PUT", "/v1/tenants/ada", {})
+    key = {"api-key": server.ok("POST", "/v1/tenants/ada/keys", {})["key"]}
+    for method in "POST", "PUT", "DELETE":
+        assert server.call(method, f"{CHECKS}/tiny", {}, headers=key)[0] == 403
+
+
+# --- without a server ---
+
+
+@pytest.fixture
+def home(tmp_path):
+    """The environment of a user who has a folder of notes, and fetches nothing."""
+    (tmp_path / "notes").mkdir()
+    (tmp_path / "notes/a.txt").write_text(LADDER)
+    kept = {name: value for name, value in os.environ.items() if "SAN_" in name}
+    return {**kept, "HOME": str(tmp_path), "HF_HUB_OFFLINE": "1", "SHOALD_MODEL_THREADS": "1"}
+
+
+def ask_folder(env, *options):
+    done = shoal("ask", f"{env['HOME']}/notes", "Where is the ladder kept?", *options, env=env)
+    assert done.returncode == 0, done
+    return done
+
+
+def test_a_check_holds_for_folders(home):
+    with Pupil() as pupil:
+        home |= {"SHOALD_MODELS": "off", "SHOALD_PROVIDER": f"{pupil.url},name=p,generator=tiny"}
+        pupil.script = able
+        assert "`tools`" in shoal("model", "check", "tiny", "--folders", env=home).stdout
+        pupil.script = None
+        assert "written by tiny" in ask_folder(home).stdout
+        assert shoal("model", "uncheck", "tiny", "--folders", env=home).returncode == 0
+        assert "tiny" not in ask_folder(home).stdout
+
+
+@pytest.fixture
+def installed(home, tmp_path):
+    """That user, with a Shoal that has brought one embedder and no other model."""
+    if not MODELS.is_dir():
+        pytest.skip("the build has no models")
+    listed = link_models(tmp_path / "models", ["embedder"]) / "models.json"
+    listed.write_text(json.dumps(json.loads(listed.read_text())[:1]))
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "bin/shoal-extract").symlink_to(BIN.resolve() / "shoal-extract")
+    program = shutil.copy(BIN / "shoald", tmp_path / "bin")
+    return {**home, "SHOAL_SHOALD": str(program), "SHOALD_MODEL_MEMORY": "8000000000"}
+
+
+def test_the_hint_comes_once_and_only_where_it_is_true(installed):
+    slow, fast = ({**installed, "SHOAL_MODEL_SPEED": speed} for speed in ("50,50", "500,50"))
+    assert "--model best" not in ask_folder(slow).stderr
+    with Pupil() as pupil:
+        provided = {**fast, "SHOALD_PROVIDER": f"{pupil.url},generator=tiny"}
+        assert "--model best" not in ask_folder(provided).stderr
+    first = ask_folder(fast)
+    assert "takes HuggingFaceTB/SmolLM3-3B" in first.stderr and "best" not in first.stdout
+    assert "--model best" not in ask_folder(fast).stderr
+    crawling = {**installed, "SHOAL_MODEL_SPEED": "1,1"}
+    assert "is the default models" in ask_folder(crawling, "--model", "best").stderr
+
+
+@pytest.mark.parametrize(
+    ("speed", "gigabytes", "chosen", "reason"),
+    [
+        ("500,50", 8, "smollm3-3b", "It would read about 162 and write 21 tokens"),
+        ("500,8", 8, "smollm2-1.7b-instruct", "3B would read about 162 and write 3 tokens"),
+        ("50,50", 8, "smollm2-360m-instruct", "1.7B-Instruct would read about 29 "),
+        ("500,50", 2, "smollm2-360m-instruct", "needs 3.2 GB of memory, and models have 2.0"),
+    ],
+)
+def test_the_best_model_goes_by_speed_and_memory(tmp_path, speed, gigabytes, chosen, reason):
+    args = ["--models", "off", "--model", "best", "--model-memory", gigabytes * 10**9]
+    env = {"SHOAL_MODEL_SPEED": speed, "HF_HUB_OFFLINE": "1"}
+    with Shoald(tmp_path / "a", roles=ALL_ROLES, args=args, env=env) as server:
+        models = until(lambda: server.ok("GET", "/v1/status")["models"], [server])
+        assert [m["name"] for m in models] == [chosen]
+        assert reason in server.tail()
+
+
+def test_the_speed_is_measured_and_the_highest_is_kept(installed, tmp_path):
+    ask_folder(installed)
+    (kept,) = (tmp_path / ".cache/shoal").glob("speed-*")
+    assert all(float(number) > 0 for number in kept.read_text().split(","))
+    kept.write_text("1000000,1000000")
+    assert "is HuggingFaceTB/SmolLM3-3B" in ask_folder(installed, "--model", "best").stderr

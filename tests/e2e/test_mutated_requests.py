@@ -142,6 +142,9 @@ def check_valid(victims, table):
             # This server has no second language model; test_rollouts.py has them.
             if name.startswith("POST /v1/rollouts") and status == 404:
                 continue
+            # It has no model of the example's name; test_model_check.py has some.
+            if " /v1/model-checks/" in name and status in (404, 503):
+                continue
             # This server names no store to sleep in; test_sleep.py has one.
             if status >= 300 and (name, status) != ("POST /v1/collections/{c}/sleep", 400):
                 refused.append(said)

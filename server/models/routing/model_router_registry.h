@@ -54,6 +54,7 @@ struct worker_registry {
     struct cost_tally *costs;                 /* NULL: none */
     uint32_t held;                            /* requests that wait for a worker */
     bool is_stopped;
+    bool has_given_advice;
 };
 
 /* No call may be under way. */

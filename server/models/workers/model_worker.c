@@ -42,6 +42,7 @@ struct model_worker {
     struct worker_peers *peers;
     struct lent_parts *lent;
     const char *labels;
+    struct model_advice advice;
     const struct trusted_keys *keys;
     char store[DISK_PATH_MAX];
     struct model_cache *cache;
@@ -299,7 +300,8 @@ static void put_models(struct json_writer *w, const struct served_model *models,
 static void print_registration(struct model_worker *r, struct buf *out)
 {
     struct served_model models[MODELS_MAX];
-    struct worker_facts facts = { .memory_bytes = model_cache_memory_bytes(r->cache),
+    struct worker_facts facts = { .advice = r->advice,
+                                  .memory_bytes = model_cache_memory_bytes(r->cache),
                                   .used_bytes = model_cache_used_bytes(r->cache) };
     (void)slice_put(facts.labels, sizeof(facts.labels), 0, slice_from_str(r->labels));
     worker_orders_tell(&r->orders, &facts);
@@ -536,6 +538,7 @@ enum shoal_err model_worker_open(const struct model_worker_config *config,
     r->clock = config->clock;
     r->rand = config->rand;
     r->name = config->name;
+    r->advice = config->advice;
     r->labels = config->labels != NULL ? config->labels : "";
     r->advertise = config->advertise;
     mutex_init(&r->mutex);

@@ -1,5 +1,6 @@
 #include "server/models/workers/models.h"
 
+#include "server/models/workers/model_ladder.h"
 #include "slm/hub/pull.h"
 
 #include <string.h>
@@ -67,6 +68,11 @@ static enum shoal_err read_own(struct models *out, struct errbuf *why)
     return SHOAL_OK;
 }
 
+bool models_wants_best(const char *generator)
+{
+    return generator != NULL && strcmp(generator, MODEL_LADDER_BEST) == 0;
+}
+
 enum shoal_err models_load(const char *dir, const char *generator, struct models *out,
                            struct errbuf *why)
 {
@@ -88,7 +94,8 @@ enum shoal_err models_load(const char *dir, const char *generator, struct models
         }
     }
     if (generator != NULL) {
-        rc = put_generator(generator, out, why);
+        rc = put_generator(models_wants_best(generator) ? MODEL_LADDER_LOWEST : generator, out,
+                           why);
         out->len = off && rc == SHOAL_OK ? 1 : out->len;
     }
     return rc;

@@ -14,5 +14,8 @@
  * and generates in the place of what is listed. */
 SHOAL_MUST_CHECK enum shoal_err models_load(const char *dir, const char *generator,
                                             struct models *out, struct errbuf *why);
+/* Returns whether --model leaves the choice to the worker (model_ladder.h). Until that has chosen,
+ * the lowest model of the ladder stands in. */
+bool models_wants_best(const char *generator);
 
 #endif

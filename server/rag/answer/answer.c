@@ -169,6 +169,8 @@ static const struct json_key done_keys[] = {
       .description = "The passage that came nearest, if there is no answer." },
     { JSON_OUT_ARRAY("notes", struct answer, notes, notes_len, json_slice_type),
       .description = "Reasons why the answer may be incomplete." },
+    { JSON_OUT("hint", struct answer, hint), .if_empty = JSON_LEFT_OUT,
+      .description = "Once, for the operator: what `--model best` has chosen, or would choose." },
     { JSON_OUT_AS("evidence", struct answer, evidence, evidence_type),
       .description = "What the best draft rests on." },
     { JSON_OUT("finish", struct answer, finish),

@@ -82,6 +82,11 @@ uint32_t prompt_estimate_tokens(struct slice text);
 
 struct passage;
 
+#define PROMPT_NOTHING_FOUND "Nothing was found."
+#define PROMPT_NO_MORE_CALLS "No more calls are possible. Answer now from the passages above."
+#define PROMPT_SEARCH_FIRST \
+    "Search for what is missing before you give up. Then answer my question."
+
 extern const char prompt_capable_instruction[];
 /* These two append to a message. Errors stay in out->failed. */
 void prompt_put_instructions(struct slice instructions, struct buf *out);

@@ -323,7 +323,7 @@ static enum shoal_err run_call(struct tool_loop *l, const struct tool_call *call
     } else if (s->left_out > 0) {
         (void)buf_printf(s->message, "%zu more results have found no room.", s->left_out);
     } else if (s->message->len == 0) {
-        (void)buf_append_str(s->message, "Nothing was found.");
+        (void)buf_append_str(s->message, PROMPT_NOTHING_FOUND);
     }
     /* The model can mend its arguments. The user is told of any other failure. */
     if (rc != SHOAL_OK && rc != SHOAL_EINVAL && rc != SHOAL_EPARSE && rc != SHOAL_EVALIDATION &&
@@ -355,8 +355,7 @@ static enum shoal_err answer_call(struct tool_loop *l, struct tool_call *call)
         l->is_closed = true;
     }
     if (l->is_closed) {
-        (void)buf_append_str(&text,
-                             "No more calls are possible. Answer now from the passages above.");
+        (void)buf_append_str(&text, PROMPT_NO_MORE_CALLS);
     } else {
         l->sources.message = &text;
         rc = run_call(l, call);
@@ -413,12 +412,8 @@ enum shoal_err tool_loop_advance(struct tool_loop *l, struct slice text, struct 
     chat->tools.choice = was_closed || (l->is_closed && g->is_at_provider) ? TOOL_CHOICE_NONE
                                                                            : TOOL_CHOICE_AUTO;
     if (calls->len == 0) {
-        append(
-            l,
-            (struct chat_message){
-                .role = SLICE_LIT("user"),
-                .content = SLICE_LIT(
-                    "Search for what is missing before you give up. Then answer my question.") });
+        append(l, (struct chat_message){ .role = SLICE_LIT("user"),
+                                         .content = SLICE_LIT(PROMPT_SEARCH_FIRST) });
         /* Not every provider takes this choice. */
         chat->tools.choice = g->is_at_provider ? TOOL_CHOICE_AUTO : TOOL_CHOICE_REQUIRED;
     }
