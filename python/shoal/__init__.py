@@ -11,8 +11,9 @@
 
 from __future__ import annotations
 
+from ._answers import AnswerStream
 from ._library import lib as _lib
-from .database import AnswerStream, Collection, Database, open
+from .database import Collection, Database, open
 from .errors import (
     AlreadyExists,
     Canceled,

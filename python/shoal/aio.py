@@ -18,7 +18,8 @@ from collections.abc import AsyncIterator, Coroutine, Sequence
 from typing import TYPE_CHECKING, Any, Callable, TypeVar
 
 from . import database
-from .database import AnswerStream, Collection, Database
+from ._answers import AnswerStream
+from .database import Collection, Database
 from .results import Answer
 
 if TYPE_CHECKING:
