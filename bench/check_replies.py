@@ -1,11 +1,12 @@
 """Measures the check of written answers (docs/answer-check.md), and no language model.
 
 A mock provider replies with known answers, each over its own evidence, and stands in for the
-embedder. Every third question is for tuning. Each reply is given in up to three forms:
+embedder. Every third question is for tuning. Each reply is given in up to four forms:
 
     true       as it is
     falsified  Its last number, but for years, is changed by 5 to 50 %.
-    swapped    That number is replaced by another one of the evidence.
+    swapped    That number is replaced by the nearest other one of the evidence.
+    misread    That is done to the first operand of a difference, which is then rightly calculated.
 
 The sets are FinanceBench's reference answers (github.com/patronus-ai/financebench, CC BY-NC 4.0),
 and the arithmetic questions of TAT-QA (github.com/NExTplusplus/TAT-QA, CC BY 4.0), with and without
@@ -57,11 +58,17 @@ def financebench(path: Path) -> Iterator[Case]:
 
 
 def tatqa(path: Path) -> Iterator[Case]:
-    """Yields the first arithmetic question of each table."""
+    """Yields the first arithmetic question of each table. Its rows become paragraphs, or Shoal
+    would calculate the result itself, and add it to the evidence."""
     for page in json.loads(path.read_text()):
-        rows = ["| " + " | ".join(row) + " |" for row in page["table"]["table"]]
-        rows.insert(1, "|---" * len(page["table"]["table"][0]) + "|")
-        text = "\n\n".join([*(p["text"] for p in page["paragraphs"]), "\n".join(rows)])
+        table = page["table"]["table"]
+        body = next((i for i, row in enumerate(table) if i and row[0]), 1)
+        heads = [" ".join(cells).strip() for cells in zip(*table[:body], strict=True)]
+        rows = [
+            "; ".join([row[0], *(f"{heads[i]}: {c}" for i, c in enumerate(row) if i and c)])
+            for row in table[body:]
+        ]
+        text = "\n\n".join([*(p["text"] for p in page["paragraphs"]), heads[0], *rows])
         for q in [q for q in page["questions"] if q["answer_type"] == "arithmetic"][:1]:
             value = f"{q['answer']:,} {q['scale']}".replace(" percent", "%").strip()
             replies = {
@@ -75,6 +82,12 @@ def value_of(number: str) -> float:
     return float(number.replace(",", ""))
 
 
+def nearest(value: float, evidence: list[str]) -> list[str]:
+    """Returns the nearest number that differs by more than 5 %, if there is one."""
+    gaps = sorted((abs(value_of(n) - value), n) for n in NUMBER.findall(" ".join(evidence)))
+    return [number for gap, number in gaps if gap > value / 20][:1]
+
+
 def forms_of(reply: str, evidence: list[str]) -> Iterator[tuple[str, str]]:
     yield "true", reply
     draw = random.Random(reply)
@@ -83,9 +96,12 @@ def forms_of(reply: str, evidence: list[str]) -> Iterator[tuple[str, str]]:
         change = max(value * draw.uniform(0.05, 0.5), 10**-decimals) * draw.choice((-1, 1))
         before, after = reply[: last.start()], reply[last.end() :]
         yield "falsified", f"{before}{abs(value + change):,.{decimals}f}{after}"
-        others = [n for n in NUMBER.findall(" ".join(evidence)) if abs(value_of(n) - value) > value / 20]
-        if others:  # The nearest one is the hardest to tell.
-            yield "swapped", before + min(others, key=lambda n: abs(value_of(n) - value)) + after
+        for other in nearest(value, evidence):
+            yield "swapped", before + other + after
+    for found in re.finditer(rf"(?<=[a-z] )({NUMBER.pattern}) ?- ?({NUMBER.pattern}) ?= [-\d,.]*\d", reply):
+        for other in nearest(value_of(found[1]), [e.replace(found[2], "") for e in evidence]):
+            result = value_of(other) - value_of(found[2])
+            yield "misread", reply.replace(found[0], f"{other} - {found[2]} = {result:,.10g}")
 
 
 def outcome(reply: str, answer: dict[str, Any]) -> list[str]:

@@ -221,6 +221,9 @@ static bool is_grounded(struct slice formula, struct amount *operands)
             continue;
         }
         struct amount *a = &operands[index_of(*c)];
+        if (a->origin < ORIGIN_NONE) {
+            return false;
+        }
         const bool is_small = a->value <=
                               (memchr(formula.data, '^', formula.len) != NULL ? 30 : (double)terms);
         bool is_factor = is_power_of_ten(a->value) || (is_small && a->value > 1 && a->step == 1);
@@ -277,9 +280,12 @@ static enum shoal_err check_written(struct arithmetic *known, struct slice sente
         struct amount *result = *end == '=' && is_operand(end[1]) && !is_among(end[2], "+-*/^")
                                     ? &said.list[index_of(end[1])]
                                     : NULL;
-        if (!is_grounded(tried.formula, said.list)) {
+        struct amount marked[ARITHMETIC_AMOUNTS_MAX];
+        memcpy(marked, said.list, said.len * sizeof(*marked));
+        if (!is_grounded(tried.formula, marked)) {
             continue;
         }
+        memcpy(said.list, marked, said.len * sizeof(*marked));
         if (keep(known, evaluate(at, said.list), said.list, arena) != SHOAL_OK) {
             return SHOAL_ENOMEM;
         }

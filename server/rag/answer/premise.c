@@ -226,10 +226,22 @@ static bool is_wrong_row(const struct premise_piece *p, const struct premise_ter
     return false;
 }
 
+/* Tells whether the piece is a calculation of which the claim has an operand, but no result. */
+static bool lacks_result(const struct premise_piece *p, struct amounts said)
+{
+    const char *equals = memmem(p->text.data, p->text.len, " = ", 3);
+    bool has[2] = { false, false };
+    for (size_t i = 0; equals != NULL && i < p->amounts.len * said.len; i++) {
+        const struct amount *b = &p->amounts.list[i / said.len];
+        has[b->text.data > equals] |= !b->is_label && amount_copies(&said.list[i % said.len], b);
+    }
+    return has[0] && !has[1];
+}
+
 static void take(struct premise_piece *p, struct premise_terms *terms, struct premise *out)
 {
     p->is_chosen = p->heading->is_chosen = true;
-    out->has_wrong_row |= is_wrong_row(p, terms);
+    out->has_wrong_row |= is_wrong_row(p, terms) || lacks_result(p, out->said);
     for (size_t i = 0; i < terms->len; i++) {
         struct premise_term *t = &terms->list[i];
         const bool has = find_term(p, t, ORIGIN_PREMISE) ||

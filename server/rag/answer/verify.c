@@ -207,6 +207,8 @@ static enum shoal_err weigh(const struct verify_request *r, const struct checked
     out->support = is_entailed ? verdict.entailment : overlap * verdict.neutral / 2;
     if (is_entailed) {
         out->finding = FINDING_ENTAILED;
+        /* A formula need not name its rows, but then nothing shows that they are the right ones. */
+        out->support = p->has_wrong_row ? calibration.support.entailed_min : out->support;
     } else if (verdict.contradiction >= limits->contradicted_min) {
         out->finding = FINDING_CONTRADICTED;
     } else if (c->origin > ORIGIN_NONE && (is_translated || overlap >= limits->overlap_min)) {

@@ -93,6 +93,8 @@ static void test_numbers_are_recalculated(void **state)
         { report, "It is 450 / 3,000 = 0.15 = 15%.", ORIGIN_CALCULATED },
         { report, "It is 450 / 3,000 = 0.15%.", ORIGIN_MISCALCULATED },
         { report, "It is 450 / 3,000 = 21.5%.", ORIGIN_MISCALCULATED },
+        { report, "It is 450 / 3,000 = 1.", ORIGIN_DOUBTFUL },
+        { report, "Its rank is (1).", ORIGIN_NONE },
         { report, "It is 2,400 - 3,000 = 600.", ORIGIN_DOUBTFUL },
         { report, "It is 450 * 21.5% = $96.75 million.", ORIGIN_CALCULATED },
         { report, "It is $1.2 billion - $450 million = $750 million.", ORIGIN_CALCULATED },
@@ -136,6 +138,8 @@ static void test_a_number_of_another_row_is_noticed(void **state)
     assert_int_equal(check(table, "The result was 203."), ORIGIN_PREMISE);
     assert_false(premise.has_wrong_row);
     assert_int_equal(check(table, "Assets were 203."), ORIGIN_PREMISE);
+    assert_true(premise.has_wrong_row);
+    assert_int_equal(check("Change: 17 - 8 = 9", "The change was 8."), ORIGIN_PREMISE);
     assert_true(premise.has_wrong_row);
     assert_int_equal(check(table, "The result was 203%."), ORIGIN_ELSEWHERE);
 }
