@@ -424,6 +424,10 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
     if (rc == SHOAL_OK) {
         count(run, &a->generation);
         out->usage.cost = a->cost;
+        if (out->ignored.data == NULL && a->step != ANSWER_STEP_WRITE && !a->abstained &&
+            slice_is(r->messages[0].role, "system")) {
+            out->ignored = SLICE_LIT("system");
+        }
         out->generator = a->generation.model;
         out->place = a->generation.place;
         out->citations = a->citations;

@@ -276,7 +276,7 @@ def refusal(status, code, **fields):
     [
         ([refusal(429, "insufficient_quota", Retry_After=60)], "insufficient_quota"),
         ([refusal(400, "content_filter")], "content_filter"),
-        ([refusal(400, "context_length_exceeded")] * 2, "context_length_exceeded"),
+        ([refusal(400, "context_length_exceeded")] * 4, "context_length_exceeded"),
         ([refusal(501, "absent")], "501"),
         ([stream(chunk("stop"), DONE)], "empty text"),
         ([stream(chunk("content_filter"), DONE)], "content filter"),
@@ -317,5 +317,6 @@ def test_a_refusal_that_names_nothing_is_met_by_the_barest_request(server, provi
     provider.plan(CHAT, whole(400, [{"error": {"code": 400, "message": "Invalid argument."}}]))
     assert ask(server)["generated"] and ask(server)["generated"]
     server.ok("DELETE", "/v1/model-aliases/default")
-    first, *later = (set(body) - {"model", "messages", "stream"} for body in provider.sent(CHAT))
+    needed = {"model", "messages", "stream", "tools"}
+    first, *later = (set(body) - needed for body in provider.sent(CHAT))
     assert first == {"max_tokens", "temperature", "stream_options"} and later == [set(), set()]

@@ -64,7 +64,7 @@ class Vendor(Provider):
         return f"{found[0]} [1]." if found else "Hello there"
 
     def chat(self, path, body):
-        calls = "tools" in body and body["messages"][-1]["role"] == "user"
+        calls = "weather" in str(body.get("tools")) and body["messages"][-1]["role"] == "user"
         call = {"id": "c1", "type": "function", "function": {"name": "weather", "arguments": "{}"}}
         words = [] if calls else re.findall(r"\s*\S+", self.text_for(body))
         bound = body.get("max_completion_tokens") or body.get("max_tokens") or 10**9

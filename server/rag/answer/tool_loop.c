@@ -223,6 +223,7 @@ static enum shoal_err append_question(struct tool_loop *l, uint64_t room)
         return err_set(s->why, SHOAL_EUNAVAILABLE, "there is no passage for it to read");
     }
     (void)buf_printf(s->message, "Question: %.*s", (int)r->question.len, r->question.data);
+    (void)buf_append_str(s->message, a->has_several ? "\n" PROMPT_FORM_SEVERAL : "");
     rc = append_text(l, (struct chat_message){ .role = SLICE_LIT("user") }, s->message);
     (void)answer__trace(
         a, ANSWER_STEP_RETRIEVE,

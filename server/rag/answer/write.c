@@ -131,6 +131,8 @@ static enum shoal_err begin(struct model_writing *w, uint64_t context, bool lack
     w->chat = (struct generator_request){ .temperature = a->request->temperature,
                                           .seed = a->request->seed };
     w->loop = NULL;
+    a->lacks_turns = false;
+    a->unread = 0;
     a->draft.passages = w->found;
     if (answer__writer_class(a) != WRITER_TRUSTED) {
         const enum shoal_err rc = build_prompt(w, &a->writer, &w->prompt, w->why);
@@ -212,9 +214,9 @@ static enum shoal_err begin_with_less(struct model_writing *w, enum shoal_err rc
     const struct tool_loop *l = w->loop;
     const char *cause = err_why(w->why, rc);
     const bool is_long = rc == SHOAL_ETOOBIG && l->context > CONTEXT_MIN;
+    const bool is_invalid = rc == SHOAL_EINVAL && strstr(cause, "content_filter") == NULL;
     const bool blames_tools = !is_long && w->chat.tools.len > 0 &&
-                              (rc == SHOAL_EINVAL || rc == SHOAL_EUNSUPPORTED ||
-                               strcasestr(cause, "tool") != NULL);
+                              (is_invalid || strcasestr(cause, "tool") != NULL);
     if ((!is_long && !blames_tools) || w->check.written.len > 0) {
         return rc;
     }
