@@ -206,8 +206,8 @@ static void test_silu_is_gated_and_heads_are_rotated_by_halves(void **state)
         k->rotate(memcpy(turned, x, sizeof(x)), INPUTS, by, HEAD);
         const size_t half = HEAD / 2 * k->lanes;
         for (size_t i = 0; i < INPUTS * k->lanes; i++) {
-            const float other = i / half % 2 == 0 ? -x[i + half] : x[i - half];
-            assert_true(fabs(gated[i] - x[i] / (1 + exp(-x[i])) * by[i]) < 1e-4);
+            const double other = i / half % 2 == 0 ? -x[i + half] : x[i - half];
+            assert_true(fabs(gated[i] - x[i] / (1 + exp(-(double)x[i])) * by[i]) < 1e-4);
             assert_true(fabs(turned[i] - x[i] * by[i % half] - other * by[half + i % half]) < 1e-3);
         }
     }
