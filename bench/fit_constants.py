@@ -22,7 +22,6 @@ from fit_answers import SET_WEIGHTS
 
 # The values that are tried for each constant.
 GRID = {
-    "ordering.overlap_weight": (0.4, 0.7, 1.2),
     "ordering.topic_weight": (0.0, 0.3, 0.8),
     "ordering.reranker_weight": (0.1, 0.2, 0.4),
     "ordering.snippet_overlap_weight": (0.25, 0.5, 1.0),

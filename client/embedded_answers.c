@@ -10,7 +10,7 @@
 
 float embedded_overlap_weight(void)
 {
-    return calibration.ordering.overlap_weight;
+    return calibration.ordering.words_weight / 2; /* The other half goes to BM25. */
 }
 
 static enum shoal_err read_passages(struct json_value response, struct arena *arena,

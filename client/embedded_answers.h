@@ -7,7 +7,7 @@
 
 #include "base/json/json.h"
 
-/* What the words that a question shares with a passage count in a search, beside the cosine. */
+/* What the words that a question shares with a passage count at most in a search. */
 float embedded_overlap_weight(void);
 
 struct embedded_example {

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/scan.h"
 #include "client/cli/cite.h"
+#include "client/cli/search.h"
 #include "client/cli/terminal.h"
 
 #include <stdio.h>
@@ -26,6 +27,7 @@ enum shoal_err ask_send(const struct cli *cli, struct json_writer *request,
     if (config_is_set(cli->options, "effort")) { /* An earlier server would refuse it. */
         json_member_str(request, "effort", config_string(cli->options, "effort"));
     }
+    search_put_tuning(request, cli);
     cli_put_shard_key(request, cli);
     cli_put_tenant_filter(request, cli);
     json_end_object(request);

@@ -48,6 +48,11 @@ static const struct config_option table[] = {
     { OPTION("rerank", CONFIG_BOOL, NULL, NULL),
       .help =
           "search: has a model read the ten best passages, or none; where in doubt unless given." },
+    { OPTION("rerank-depth", CONFIG_U64, "N", NULL), .min = 1, .max = 64,
+      .help = "search, ask, chat, eval: has the reranker read so many passages whole." },
+    { OPTION("weights", CONFIG_STRING, "LIST", NULL),
+      .help = "search, ask, chat, eval: factors for the ranking, as in "
+              "vectors=2,words=0.5,name=1,reranker=1." },
     { OPTION("consistency", CONFIG_STRING, "NAME", "one"),
       .help = "search, ask, eval: one takes the answer of any replica; majority and leader have it "
               "show "

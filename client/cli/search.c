@@ -1,9 +1,12 @@
 /* shoal search: passages of documents by a text, or points by a vector. */
+#include "client/cli/search.h"
+
 #include "client/cli/cite.h"
-#include "client/cli/cli.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define BODY_MAX (4u << 20)
@@ -12,6 +15,33 @@
 static void put_limit(struct json_writer *w, struct cli *cli)
 {
     json_member_u64(w, "limit", config_u64(cli->options, "limit"));
+}
+
+/* A weight that is no number is sent as a text, so the server's refusal names it. */
+void search_put_tuning(struct json_writer *w, const struct cli *cli)
+{
+    if (config_is_set(cli->options, "rerank-depth")) {
+        json_member_u64(w, "rerank_depth", config_u64(cli->options, "rerank-depth"));
+    }
+    const char *at = config_string(cli->options, "weights");
+    if (at == NULL) {
+        return;
+    }
+    json_open_object(w, "weights");
+    for (; *at != '\0'; at += strspn(at, ", ")) {
+        const size_t name_len = strcspn(at, "=,");
+        const char *value = at + name_len + (at[name_len] == '=');
+        char *end = NULL;
+        const double number = strtod(value, &end);
+        json_key_slice(w, slice_make(at, name_len));
+        at = value + strcspn(value, ",");
+        if (end == at && end > value && isfinite(number)) {
+            json_put_f64(w, number);
+        } else {
+            json_put_string(w, slice_make(value, (size_t)(at - value)));
+        }
+    }
+    json_end_object(w);
 }
 
 /* {"text": "<text>", "limit": n, "rerank"?: bool, "shard_key"?: key} */
@@ -23,6 +53,7 @@ static void print_text_query(struct cli *cli, struct json_writer *w)
     if (config_is_set(cli->options, "rerank")) {
         json_member_bool(w, "rerank", config_bool(cli->options, "rerank"));
     }
+    search_put_tuning(w, cli);
     cli_put_shard_key(w, cli);
     cli_put_tenant_filter(w, cli);
     json_end_object(w);

@@ -167,6 +167,8 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         limit: int = 10,
         filter: Filter | None = None,
         rerank: bool | None = None,
+        weights: Mapping[str, float] | None = None,
+        rerank_depth: int | None = None,
         shard_key: ShardKey | None = None,
     ) -> Passages:
         """Finds passages by meaning and by words.
@@ -174,8 +176,10 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         :param filter: conditions as in the HTTP API:
             ``{"must": [{"key": "metadata.author", "match": {"value": "Ann"}}]}``
         :param rerank: has a model read the best passages, or none; by default where it is in doubt.
+        :param weights: factors for "vectors", "words", "name" and "reranker"; each is 1 by default.
+        :param rerank_depth: has the model read so many passages whole, up to 64.
         """
-        body: dict[str, Any] = {"text": query, **_key(shard_key)}
+        body: dict[str, Any] = {"text": query, **_key(shard_key), **_tuning(weights, rerank_depth)}
         body.update({"filter": filter} if filter else {})
         body.update({} if rerank is None else {"rerank": rerank})
         found: list[dict[str, Any]] = []
@@ -204,13 +208,15 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         effort: Effort | None = None,
         instructions: str | None = None,
         trace: bool = False,
+        weights: Mapping[str, float] | None = None,
+        rerank_depth: int | None = None,
     ) -> AnswerStream:
         """Answers a question piece by piece::
 
         for text in db.stream("..."):
             print(text, end="")
         """
-        request = {"question": question, **_key(shard_key)}
+        request = {"question": question, **_key(shard_key), **_tuning(weights, rerank_depth)}
         request.update({"limit": limit} if limit is not None else {})
         request.update({"instructions": instructions} if instructions else {})
         request.update({"filter": filter} if filter else {})
@@ -227,6 +233,8 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         effort: Effort | None = None,
         instructions: str | None = None,
         trace: bool = False,
+        weights: Mapping[str, float] | None = None,
+        rerank_depth: int | None = None,
     ) -> Answer:
         """Answers a question from the documents, with citations.
 
@@ -234,6 +242,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         :param instructions: how a language model is to write.
         :param effort: how much work it may take; "auto" if not given.
         :param trace: whether the answer's ``trace`` lists the steps that were taken.
+        :param weights: as for ``search``, and so is ``rerank_depth``.
         """
         with self.stream(
             question,
@@ -243,6 +252,8 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
             effort=effort,
             instructions=instructions,
             trace=trace,
+            weights=weights,
+            rerank_depth=rerank_depth,
         ) as stream:
             return stream.answer
 
@@ -585,6 +596,11 @@ def _parts(items: list[Any], len_max: int) -> Iterable[list[Any]]:
 
 def _create(connection: Connection, name: str, body: Mapping[str, Any]) -> None:
     connection.call("PUT", f"/collections/{quote(name, safe='')}", body)
+
+
+def _tuning(weights: Mapping[str, float] | None, rerank_depth: int | None) -> dict[str, Any]:
+    given = {"weights": dict(weights) if weights else None, "rerank_depth": rerank_depth}
+    return {name: value for name, value in given.items() if value is not None}
 
 
 def _key(shard_key: ShardKey | None) -> dict[str, Any]:

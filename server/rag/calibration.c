@@ -222,7 +222,10 @@ const struct calibration calibration = {
     .english_reranker = "ms-marco-minilm-l6-v2",
     .multilingual_reranker = "mmarco-mminilmv2-l12-h384-v1",
     .ordering = {
-        .overlap_weight = 0.7f,
+        .vectors_weight = 1.2f,
+        .words_weight = 1.4f,
+        .name_weight = 0.2f,
+        .doubt_weight = 0.03f,
         .topic_weight = 0.3f,
         .reranker_weight = 0.2f,
         .snippet_overlap_weight = 0.5f,
@@ -243,6 +246,7 @@ const struct calibration calibration = {
         .late_logit = -5.0f,
         .unread_logit = -11.0f,
         .other_code_penalty = 6.0f,
+        .logit_range = 12.0f,
     },
     .rival = { .confidence_min = 0.3f },
     .ellipsis = {

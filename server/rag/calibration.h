@@ -120,9 +120,12 @@ struct calibration {
 
     /* The order of passages (retrieve/ranking.c) depends on the embedder and the reranker. */
     struct {
-        /* A passage is ranked by its cosine, plus these times the overlap of its words with the
-         * question, that with the conversation's topic, and the reranker's logit. */
-        float overlap_weight, topic_weight, reranker_weight;
+        /* These weigh the signals of retrieve/signals.h, and a default reranker's logit in a search
+         * that reranks only in doubt. bench/ranking.py fits them. */
+        float vectors_weight, words_weight, name_weight, doubt_weight;
+        /* These weigh the overlap with the conversation's topic, and the logit in all other cases.
+         */
+        float topic_weight, reranker_weight;
         /* Snippets are read in the order of their passage's rank plus this times their overlap. */
         float snippet_overlap_weight;
     } ordering;
@@ -146,12 +149,14 @@ struct calibration {
         float margin, relevant_min;
         /* Unless a snippet has this logit, `ask` has the first passages read as a whole too. */
         float sure_logit;
-        /* This is assumed for a snippet that there was no time to read. No labelled question is so
+        /* This is assumed for a sentence that there was no time to read. No labelled question is so
          * late, so it is chosen by hand. */
         float late_logit;
         float unread_logit; /* This is assumed for a passage without a snippet worth reading. */
         /* A snippet's logit loses this if it lacks a version or part number that others have. */
         float other_code_penalty;
+        /* Another reranker's scores for one question are spread over so many logits. */
+        float logit_range;
     } reranking;
 
     /* With so much confidence, another document's answer is shown if it disagrees

@@ -3,6 +3,7 @@
 
 #include "base/json/json_body.h"
 #include "server/rag/answer/prompt.h"
+#include "server/rag/retrieve/signals.h"
 #include "server/service/models.h"
 #include "server/service/request.h"
 #include "server/service/service.h"
@@ -18,6 +19,14 @@ static enum shoal_err hold_to_strict_mode(struct call *call, uint32_t limit,
     const enum shoal_err rc = passages_space(r.collection, &q.space, &call->why);
     return rc == SHOAL_OK ? strict_hold_search(r, &q) : rc;
 }
+
+#define WEIGHTS_KEY(s, tuning)                                                   \
+    JSON_TO(struct passages_tuning, "weights", s, tuning, signals_take_weights), \
+        .type = &signals_type,                                                   \
+        .description = "A factor from 0 to 100 for each signal of the ranking; 1 by default."
+#define DEPTH_KEY(s, depth)                                 \
+    JSON_TO_U32("rerank_depth", s, depth, 1, PASSAGES_MAX), \
+        .description = "The reranker reads so many of the best passages whole."
 
 /* --- search_passages -------------------------------------------------------------------------- */
 
@@ -62,6 +71,10 @@ static const struct json_key search_keys[] = {
     { JSON_BY("rerank", take_rerank), .type = &json_bool_type,
       .description = "With `true` a model reads the ten best passages, with `false` none. By "
                      "default it reads those close to the best." },
+    { DEPTH_KEY(struct passages_query, tuning.rerank_depth) },
+    { WEIGHTS_KEY(struct passages_query, tuning) },
+    { JSON_TO_BOOL("explain", struct passages_query, explains),
+      .description = "Gives each passage its `signals`." },
     { REQUEST_SHARD_KEY },
 };
 
@@ -74,7 +87,7 @@ static enum shoal_err take_search(struct json_reader *r, struct json_value body,
 
 static const struct json_type search_type = {
     JSON_OBJECT_TYPE(struct passages_query, search_keys),
-    .defaults = &(const struct passages_query){ .limit = PASSAGES_DEFAULT },
+    .defaults = &(const struct passages_query){ .limit = PASSAGES_DEFAULT, .skips_parts = true },
     .take = take_search,
 };
 
@@ -82,6 +95,10 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
 {
     const struct passages_query *q = request;
     struct passages *found = reply;
+    if (q->rerank == PASSAGES_RERANK_NOT && q->tuning.rerank_depth > 0) {
+        return err_set(&call->why, SHOAL_EVALIDATION,
+                       "rerank_depth: cannot be given if rerank is false");
+    }
     enum shoal_err rc = hold_to_strict_mode(call, q->limit, q->filter);
     if (rc != SHOAL_OK) {
         return rc;
@@ -94,7 +111,11 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
     }
     char note[BACKLOG_NOTE_MAX];
     call->coverage = found->coverage;
-    return backlog_note(&found->backlog, note) ? call_warn(call, "%s", note) : SHOAL_OK;
+    const char *problem = found->rerank_problem.len > 0 ? found->rerank_problem.data : "";
+    if (backlog_note(&found->backlog, note)) {
+        return call_warn(call, "%s%s%s", note, problem[0] != '\0' ? " " : "", problem);
+    }
+    return problem[0] != '\0' ? call_warn(call, "%s", problem) : SHOAL_OK;
 }
 
 const struct handler search_passages_handler = {
@@ -337,6 +358,8 @@ static const struct json_key ask_keys[] = {
     { JSON_TO_BOOL("stream", struct ask_body, stream),
       .description = "Sends the answer as server-sent events." },
     { REQUEST_FILTER("filter", struct ask_body, ask.filter) },
+    { DEPTH_KEY(struct ask_body, ask.tuning.rerank_depth) },
+    { WEIGHTS_KEY(struct ask_body, ask.tuning) },
     { JSON_TO(float, "temperature", struct ask_body, ask.temperature, take_temperature),
       .type = &json_f32_type,
       .description = "How freely the language model samples, from 0 to 2; 0 by default." },

@@ -175,6 +175,11 @@ def test_a_server_does_the_same(shoal, home, server):
         by_ann = {"must": [{"key": "metadata.by", "match": {"value": "Ann"}}]}
         assert [d.id for d in db.documents(filter=by_ann)] == ["x"]
         assert [p.document for p in db.search("bread", filter=by_ann)] == ["x"]
+        assert db.search("sourdough", weights={"vectors": 0})[0].document == "x"
+        for call in db.search, db.ask:
+            for name, wrong in ("weights", {"words": -1}), ("rerank_depth", 65):
+                with pytest.raises(shoal.Error, match=name):
+                    call("bread", **{name: wrong})
         assert db.remove("x", "y") == 1 and len(db.documents()) == 2
         assert db.erase("x")["receipt"]["nodes"][0]["state"] == "clean"
 

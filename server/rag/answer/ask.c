@@ -292,6 +292,10 @@ static enum shoal_err add_notes(struct answer_run *a)
         rc = note(a, "(This is quoted. The language model's reply was withheld, since the check "
                      "could not confirm it.)");
     }
+    if (rc == SHOAL_OK && a->out->passages.rerank_problem.len > 0) {
+        (void)snprintf(text, sizeof(text), "(%s)", a->out->passages.rerank_problem.data);
+        rc = note(a, text);
+    }
     if (rc == SHOAL_OK && a->out->passages.truncated) {
         rc = note(a, "(The question is too long for the embedder, which has read its beginning.)");
     }

@@ -27,6 +27,7 @@ enum shoal_err step__retrieve(struct step_state *s, struct errbuf *why)
         .limit = limit == 0 || limit > PASSAGES_WORKED_WITH ? limit : PASSAGES_WORKED_WITH,
         .filter = s->filter,
         .rerank = PASSAGES_RERANK,
+        .tuning = a->request->tuning,
         .names_subject = answer_kind_wants_section(a->question),
     };
     struct slice mended = a->question;
@@ -44,7 +45,7 @@ enum shoal_err step__retrieve(struct step_state *s, struct errbuf *why)
         const struct slice first = s->found->len > 0 ? s->found->list[0].document
                                                      : SLICE_LIT("none");
         (void)answer__trace(a, ANSWER_STEP_RETRIEVE, "%zu passages, %s; the first is of %.*s",
-                            s->found->len, s->found->is_scored ? "reranked" : "not reranked",
+                            s->found->len, s->found->is_reranked ? "reranked" : "not reranked",
                             STEP_TEXT(first));
     }
     return rc;
@@ -56,7 +57,9 @@ static enum shoal_err bring_successor(const struct step_state *s, struct errbuf 
     struct answer_run *a = s->run;
     struct arena *arena = a->ctx->arena;
     const struct passage *successor = NULL;
-    struct passages_query q = { .text = a->question, .limit = 1, .rerank = PASSAGES_RERANK };
+    struct passages_query q = {
+        .text = a->question, .limit = 1, .rerank = PASSAGES_RERANK, .tuning = a->request->tuning
+    };
     enum shoal_err rc = s->found->len == 0
                             ? SHOAL_OK
                             : edition_find_successor(a->question, s->found, s->found->list, arena,

@@ -4,14 +4,16 @@
 #include "base/scan.h"
 #include "server/rag/retrieve/english.h"
 #include "text/literal.h"
+#include "text/utf8.h"
 
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 #define STOP_WORD_BYTES_MAX 16
 #define LITERALS_MAX 8 /* Further ones count as ordinary words. */
-/* The bonus of a literal that is the whole query. It is as wide as the range of the reranker. */
-#define LITERAL_BONUS 4.0f
+/* Further on in a question or a name, words match only as the index cuts them. */
+#define SPELLED_BYTES_MAX 256
 /* A literal with a smaller bonus is not worth the search for a phrase. */
 #define SEARCHED_BONUS_MIN 0.1f
 
@@ -38,9 +40,7 @@ static bool is_stop_word(stop_languages language, struct slice question, const s
     return stop_languages_have(language, false, lowered) || line_is_one_of(lowered, asking_words);
 }
 
-/* *out is the question with blanks in place of its stop words. */
-static enum shoal_err blank_stop_words(struct slice question, struct arena *arena,
-                                       struct slice *out)
+enum shoal_err keywords_text(struct slice question, struct arena *arena, struct slice *out)
 {
     const stop_languages language = english_or_other(question);
     char *copy = arena_strndup(arena, question.data, question.len);
@@ -63,7 +63,7 @@ static enum shoal_err blank_stop_words(struct slice question, struct arena *aren
 enum shoal_err keywords_of(struct slice text, struct arena *arena, struct words *out)
 {
     struct slice keywords;
-    const enum shoal_err rc = blank_stop_words(text, arena, &keywords);
+    const enum shoal_err rc = keywords_text(text, arena, &keywords);
     return rc == SHOAL_OK ? words_of(keywords, arena, out) : rc;
 }
 
@@ -71,14 +71,72 @@ enum shoal_err keywords_overlap(struct slice question, const struct overlap_text
                                 struct arena *arena, float *out)
 {
     struct slice keywords;
-    const enum shoal_err rc = blank_stop_words(question, arena, &keywords);
+    const enum shoal_err rc = keywords_text(question, arena, &keywords);
     return rc == SHOAL_OK ? overlap_measure(keywords, texts, len, arena, out, NULL) : rc;
+}
+
+enum byte_class { BYTE_OTHER, BYTE_DIGIT, BYTE_LETTER };
+
+static enum byte_class class_at(struct slice text, size_t at)
+{
+    const unsigned char c = at < text.len ? (unsigned char)text.data[at] : ' ';
+    return isdigit(c) ? BYTE_DIGIT : isalpha(c) || c >= 0x80 ? BYTE_LETTER : BYTE_OTHER;
+}
+
+static size_t run_end(struct slice text, size_t at)
+{
+    const enum byte_class own = class_at(text, at);
+    while (at < text.len && class_at(text, at) == own) {
+        at++;
+    }
+    return at;
+}
+
+/* Returns whether the text has a run of letters or of digits, as one word or as several. */
+static bool spells(struct slice text, struct slice run)
+{
+    for (size_t from = 0; from < text.len; from = run_end(text, from)) {
+        for (size_t at = from, done = 0; at < text.len; at = run_end(text, at) + 1) {
+            const size_t len = run_end(text, at) - at;
+            if (len > run.len - done || strncasecmp(text.data + at, run.data + done, len) != 0) {
+                break;
+            }
+            done += len;
+            if (done == run.len) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+enum shoal_err keywords_in_names(struct slice keywords, const struct passage *list, size_t len,
+                                 struct arena *arena, struct slice *out)
+{
+    struct buf words;
+    buf_init(&words, SIZE_MAX / 2);
+    (void)buf_append_slice(&words, keywords);
+    keywords.len = utf8_cut(keywords, SPELLED_BYTES_MAX);
+    for (const struct passage *p = list; p < list + len; p++) {
+        const struct slice name = slice_make(p->place.data, utf8_cut(p->place, SPELLED_BYTES_MAX));
+        for (size_t begin = 0, at = 0; at < name.len; begin = ++at) {
+            size_t spelled = 0;
+            for (; class_at(name, at) != BYTE_OTHER; at = run_end(name, at)) {
+                const struct slice run = slice_make(name.data + at, run_end(name, at) - at);
+                spelled += spells(keywords, run) ? run.len : 0;
+            }
+            if (2 * spelled > at - begin) {
+                (void)buf_printf(&words, " %.*s", (int)(at - begin), name.data + begin);
+            }
+        }
+    }
+    return buf_keep(&words, arena, out);
 }
 
 static float bonus_of(const struct literal *l, struct slice query)
 {
     const float share = l->is_quoted ? 1 : (float)l->text.len / (float)query.len;
-    return LITERAL_BONUS * share * share;
+    return KEYWORDS_QUOTE_BONUS * share * share;
 }
 
 float keywords_literal_bonus(struct slice query, const struct passage *p)

@@ -12,6 +12,18 @@
 #include "text/overlap.h"
 #include "text/words.h"
 
+/* A quote has this bonus, and so has a literal that is the whole query. */
+#define KEYWORDS_QUOTE_BONUS 4.0f
+
+/* *out is the question with blanks in place of its stop words. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err keywords_text(struct slice question, struct arena *arena,
+                                              struct slice *out);
+/* Names of files join what a question keeps apart. *out has the keywords, and each word of the
+ * passages' paths and titles that they spell for the most part: "Blue Bay, Q2 of FY2024" spells
+ * BLUEBAY and 2024Q2. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err keywords_in_names(struct slice keywords, const struct passage *list,
+                                                  size_t len, struct arena *arena,
+                                                  struct slice *out);
 /* If the text has nothing but stop words, those are its keywords. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err keywords_of(struct slice text, struct arena *arena,
                                             struct words *out);

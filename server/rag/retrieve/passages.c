@@ -10,6 +10,7 @@
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/keywords.h"
 #include "server/rag/retrieve/ranking.h"
+#include "server/rag/retrieve/signals.h"
 #include "server/rag/retrieve/word_index.h"
 #include "text/document.h"
 #include "text/heading_path.h"
@@ -23,10 +24,11 @@
 /* Only a client's own point is longer, and its first parts lie within this. */
 #define PARTS_TEXT_BYTES_MAX (256u << 10)
 #define PARTS_SCRATCH_BYTES_MAX (128u << 20)
-/* Found each way, so that the right one is among them: of 625 it was always among the first 8. */
-#define CANDIDATES_MIN 16
+/* The vectors and the literals each find PASSAGES_MAX candidates, the text's words half as many,
+ * and each other way a few. The request's limit has no say, so the order does not depend on it. */
+#define BY_TEXT_MAX (PASSAGES_MAX / 2)
+#define BY_OTHER_MAX 16
 #define WAYS_MAX (3 + WORD_INDEX_FIELDS)
-#define CANDIDATES_MAX (WAYS_MAX * PASSAGES_MAX + PASSAGES_MAX)
 /* Of the candidates by words, the text gives so many times as many as each other field. */
 #define TEXT_WEIGHT 4
 
@@ -228,31 +230,23 @@ struct hybrid_search {
     const struct passages_query *query;
     struct query_input vector;
     uint32_t space;
-    uint32_t each; /* So many are found each way. */
 };
-
-static struct query_node by_words(struct slice field, struct slice text, uint32_t limit)
-{
-    return (struct query_node){
-        .kind = QUERY_TEXT,
-        .text = { .key = field,
-                  .text = text,
-                  .k = QUERY_TEXT_K_DEFAULT,
-                  .b = QUERY_TEXT_B_DEFAULT },
-        .limit = limit,
-    };
-}
 
 static enum shoal_err add_word_ways(const struct hybrid_search *s, size_t fields,
                                     struct query_node *ways, size_t *len)
 {
+    struct slice keywords;
+    if (keywords_text(passages_wording(s->query), s->ctx->arena, &keywords) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
     for (size_t i = 0; i < fields; i++) {
-        ways[(*len)++] = by_words(word_index_fields[i], passages_wording(s->query), s->each);
+        ways[(*len)++] = word_index_query(word_index_fields[i], keywords,
+                                          i == 0 ? BY_TEXT_MAX : BY_OTHER_MAX);
     }
     if (s->query->words.len > 0) {
-        ways[(*len)++] = by_words(word_index_fields[0], s->query->words, s->each);
+        ways[(*len)++] = word_index_query(word_index_fields[0], s->query->words, BY_OTHER_MAX);
     }
-    ways[*len] = by_words(word_index_fields[0], s->query->text, s->each);
+    ways[*len] = word_index_query(word_index_fields[0], s->query->text, PASSAGES_MAX);
     const enum shoal_err rc = keywords_literal_filter(s->query->text, s->ctx->arena,
                                                       &ways[*len].filter);
     *len += ways[*len].filter != NULL;
@@ -268,14 +262,14 @@ static enum shoal_err search_fields(const struct hybrid_search *s, size_t fields
                                            .space = s->space,
                                            .inputs = &s->vector,
                                            .inputs_len = 1,
-                                           .limit = s->each } };
+                                           .limit = PASSAGES_MAX } };
     size_t len = 1;
     if (add_word_ways(s, fields, ways, &len) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     struct query_plan plan = { .root = ways[0], .what = { .with_payload = true } };
     plan.root.filter = s->query->filter;
-    plan.root.limit = (uint32_t)len * s->each;
+    plan.root.limit = PASSAGES_CANDIDATES_MAX - PASSAGES_MAX;
     plan.root.prefetch = ways;
     plan.root.prefetch_len = len;
     return query_run(s->collection, s->ctx, &plan, out, why);
@@ -293,18 +287,17 @@ static enum shoal_err search_words(const struct hybrid_search *s, struct query_a
     }
     for (size_t i = 0; i < len; i++) {
         weights[i] = slice_equal(ways[i].text.key, word_index_fields[0]) ? TEXT_WEIGHT : 1;
+        ways[i].limit = PASSAGES_MAX;
     }
-    const struct query_plan plan = {
-        .root = { .kind = QUERY_RRF,
-                  .rrf_k = QUERY_RRF_K_DEFAULT,
-                  .weights = weights,
-                  .weights_len = len,
-                  .filter = s->query->filter,
-                  .limit = s->each > BACKLOG_CANDIDATES_MAX ? s->each : BACKLOG_CANDIDATES_MAX,
-                  .prefetch = ways,
-                  .prefetch_len = len },
-        .what = { .with_payload = true, .spaces = 1U << s->space }
-    };
+    const struct query_plan plan = { .root = { .kind = QUERY_RRF,
+                                               .rrf_k = QUERY_RRF_K_DEFAULT,
+                                               .weights = weights,
+                                               .weights_len = len,
+                                               .filter = s->query->filter,
+                                               .limit = PASSAGES_MAX,
+                                               .prefetch = ways,
+                                               .prefetch_len = len },
+                                     .what = { .with_payload = true, .spaces = 1U << s->space } };
     return query_run(s->collection, s->ctx, &plan, out, why);
 }
 
@@ -326,7 +319,7 @@ static enum shoal_err embed_candidates(struct gateway *g, const struct hybrid_se
         *out = (struct query_answer){ .len = 0 };
         return SHOAL_OK;
     }
-    for (size_t i = 0; rc == SHOAL_OK && i < out->len && len < BACKLOG_CANDIDATES_MAX; i++) {
+    for (size_t i = 0; rc == SHOAL_OK && i < out->len && i < BACKLOG_CANDIDATES_MAX; i++) {
         ids[len] = out->hits[i].id;
         len += lacks_vector(s, &out->hits[i]);
     }
@@ -342,7 +335,7 @@ static enum shoal_err search_vectors(const struct hybrid_search *s, struct query
 {
     const struct query_search search = { .space = s->space,
                                          .vector = s->vector.vector,
-                                         .k = s->each,
+                                         .k = PASSAGES_MAX,
                                          .filter = s->query->filter,
                                          .what = { .with_payload = true } };
     return query_search(s->collection, s->ctx, &search, out, why);
@@ -469,11 +462,9 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
                            const struct query_context *ctx, const struct passages_query *q,
                            struct passages *out, struct errbuf *why)
 {
-    struct hybrid_search s = { .collection = c,
-                               .ctx = ctx,
-                               .query = q,
-                               .vector = { .kind = QUERY_INPUT_VECTOR },
-                               .each = q->limit < CANDIDATES_MIN ? CANDIDATES_MIN : q->limit };
+    struct hybrid_search s = {
+        .collection = c, .ctx = ctx, .query = q, .vector = { .kind = QUERY_INPUT_VECTOR }
+    };
     struct query_answer scored = { .len = 0 };
     struct query_answer worded = { .len = 0 };
     enum shoal_err rc = passages_space(c, &s.space, why);
@@ -488,13 +479,17 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     out->search_ns = answer->search_ns;
     out->merge_ns = answer->merge_ns;
     out->fetch_ns = answer->fetch_ns;
-    struct passage *list = arena_array(ctx->arena, CANDIDATES_MAX, sizeof(*list));
+    struct passage *list = arena_array(ctx->arena, scored.len + worded.len, sizeof(*list));
     size_t len = 0;
     rc = list == NULL ? SHOAL_ENOMEM : read_hits(&s, &scored, &worded, list, &len);
     if (rc != SHOAL_OK) {
         return rc;
     }
     const uint64_t found_ns = clock_mono_ns(ctx->clock);
+    rc = signals_measure(c, ctx, q, list, len, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     rc = ranking_sort(model_router_for(gateway_model_router(g), ctx, c), ctx, q, list, len, out,
                       why);
     out->rank_ns = clock_mono_ns(ctx->clock) - found_ns;
@@ -514,7 +509,7 @@ enum shoal_err passages_find(struct gateway *g, const struct collection *c,
         return err_set(why, SHOAL_EVALIDATION, "the text to look for is empty");
     }
     enum shoal_err rc = find(g, c, ctx, q, out, why);
-    for (size_t i = 0; rc == SHOAL_OK && i < out->len; i++) {
+    for (size_t i = 0; rc == SHOAL_OK && !q->skips_parts && i < out->len; i++) {
         rc = passage_set_parts(&out->list[i], ctx->arena);
     }
     return rc;
@@ -567,126 +562,3 @@ struct slice passage_heading(const struct passage *p, struct slice *above)
     }
     return last;
 }
-
-/* --- as JSON -------------------------------------------------------------------------------- */
-
-static void write_id(struct json_writer *w, const void *id)
-{
-    char text[POINT_ID_TEXT_MAX];
-    json_put_string(w, slice_make(text, point_id_print(id, text)));
-}
-
-static const struct json_type id_text_type = { .schema = "{\"type\":\"string\"}",
-                                               .write = write_id };
-
-static const struct json_key box_keys[] = {
-    { JSON_OUT("page", struct passage_box, page), .description = "The page, from 1." },
-    { JSON_OUT("left", struct passage_box, left),
-      .description = "The left edge, as a share of the page's width." },
-    { JSON_OUT("top", struct passage_box, top),
-      .description = "The upper edge, as a share of the page's height from its top." },
-    { JSON_OUT("right", struct passage_box, right),
-      .description = "The right edge, measured like `left`." },
-    { JSON_OUT("bottom", struct passage_box, bottom),
-      .description = "The lower edge, measured like `top`." },
-};
-const struct json_type passage_box_type = { .name = "Box",
-                                            JSON_OBJECT_TYPE(struct passage_box, box_keys) };
-
-static const struct json_key place_keys[] = {
-    { JSON_OUT("number", struct passage, number),
-      .description = "Its place in this list, from 1." },
-    { JSON_OUT("document", struct passage, document), .description = "The id of its document." },
-    { JSON_OUT("tenant", struct passage, tenant), .if_empty = JSON_LEFT_OUT,
-      .description = "The tenant that has stored the document, if the caller sees all points." },
-    { JSON_OUT("title", struct passage, title), .description = "The document's title." },
-    { JSON_OUT("section", struct passage, section), .description = "The headings above it." },
-    { JSON_OUT("score", struct passage, score),
-      .description = "The cosine of its vector and the question's." },
-    { JSON_OUT("relevance", struct passage, relevance),
-      .description = "How likely it answers the question, from 0 to 1." },
-    { JSON_OUT_AS("id", struct passage, id, id_text_type), .description = "The id of its point." },
-    { JSON_OUT("begin", struct passage, begin),
-      .description = "The byte at which it begins in the document's plain text." },
-    { JSON_OUT("end", struct passage, end), .description = "The byte behind its end." },
-    { JSON_OUT("source", struct passage, source), .if_empty = JSON_LEFT_OUT,
-      .description = "The address of the document's file." },
-    { JSON_OUT("page", struct passage, page), .if_empty = JSON_LEFT_OUT,
-      .description = "The page on which it begins, from 1." },
-    { JSON_OUT("line", struct passage, line), .if_empty = JSON_LEFT_OUT,
-      .description = "The line on which it begins, from 1." },
-    { JSON_OUT_LIST("boxes", struct passage, boxes, boxes_len, passage_box_type),
-      .if_empty = JSON_LEFT_OUT,
-      .description = "The rectangles that it fills on its pages; in a citation, its quotes." },
-    { JSON_OUT("ocr", struct passage, is_ocr), .if_empty = JSON_LEFT_OUT,
-      .description = "It was read from a picture, so letters may be wrong." },
-    { JSON_OUT("by_words", struct passage, is_by_words), .if_empty = JSON_LEFT_OUT,
-      .description = "Only its words have found it, since it or the question has no vector. Its "
-                     "`score` is 0." },
-};
-static const struct json_type place_type = { JSON_OBJECT_TYPE(struct passage, place_keys) };
-
-static const struct json_key passage_keys[] = {
-    { JSON_OUT_BY(NULL, place_type) },
-    { JSON_OUT("text", struct passage, text), .description = "Its text." },
-    { JSON_OUT("quote", struct passage, quote), .if_empty = JSON_LEFT_OUT,
-      .description = "The part of its text that the question is about." },
-};
-const struct json_type passage_type = { .name = "Passage",
-                                        JSON_OBJECT_TYPE(struct passage, passage_keys) };
-
-static const struct json_key citation_keys[] = {
-    { JSON_OUT_BY(NULL, place_type) },
-    { JSON_OUT("quote", struct passage, quote), .if_empty = JSON_LEFT_OUT,
-      .description = "The part of its text that the question is about." },
-    { JSON_OUT("uncited", struct passage, is_uncited), .if_empty = JSON_LEFT_OUT,
-      .description = "The language model has read it, but the answer does not rest on it." },
-};
-const struct json_type passage_citation_type = { .name = "Citation",
-                                                 JSON_OBJECT_TYPE(struct passage, citation_keys) };
-
-static void write_ms(struct json_writer *w, const void *ns)
-{
-    const uint64_t us = *(const uint64_t *)ns / 1000; /* Digits below this are noise. */
-    json_put_f64(w, (double)us / 1000.0);
-}
-
-const struct json_type passages_ms_type = { .schema = "{\"type\":\"number\"}", .write = write_ms };
-
-static const struct json_key shard_keys[] = {
-    { JSON_OUT("shard", struct query_shard_trace, shard), .description = "The shard's id." },
-    { JSON_OUT_AS("ms", struct query_shard_trace, took_ns, passages_ms_type),
-      .description = "How long it took." },
-    { JSON_OUT("plan", struct query_shard_trace, plan),
-      .description = "How it filtered, and which index it used." },
-};
-static const struct json_type shard_type = { JSON_OBJECT_TYPE(struct query_shard_trace,
-                                                              shard_keys) };
-
-static const struct json_key timings_keys[] = {
-    { JSON_OUT_AS("embed_ms", struct passages, embed_ns, passages_ms_type),
-      .description = "Embedding the question." },
-    { JSON_OUT_AS("search_ms", struct passages, search_ns, passages_ms_type),
-      .description = "Searching the shards." },
-    { JSON_OUT_AS("merge_ms", struct passages, merge_ns, passages_ms_type),
-      .description = "Merging their hits." },
-    { JSON_OUT_AS("fetch_ms", struct passages, fetch_ns, passages_ms_type),
-      .description = "Reading the payloads of the hits." },
-    { JSON_OUT_AS("rank_ms", struct passages, rank_ns, passages_ms_type),
-      .description = "Ranking and reranking." },
-    { JSON_OUT_LIST("shards", struct passages, shards, shards_len, shard_type),
-      .description = "The search in each shard." },
-};
-const struct json_type passages_timings_type = { .name = "SearchTimings",
-                                                 JSON_OBJECT_TYPE(struct passages, timings_keys) };
-
-static const struct json_key passages_keys[] = {
-    { JSON_OUT_ARRAY("passages", struct passages, list, len, passage_type),
-      .description = "The passages, the best first." },
-    { JSON_OUT("truncated", struct passages, truncated), .if_empty = JSON_LEFT_OUT,
-      .description = "The text was too long to be embedded whole." },
-    { JSON_OUT_AS("backlog", struct passages, backlog, backlog_status_type) },
-    { JSON_OUT_BY("timings", passages_timings_type),
-      .description = "The milliseconds of each step." },
-};
-const struct json_type passages_type = { JSON_OBJECT_TYPE(struct passages, passages_keys) };

@@ -19,6 +19,7 @@
 
 #define PASSAGES_MAX 64
 #define PASSAGES_DEFAULT 5
+#define PASSAGES_CANDIDATES_MAX 288 /* All ways of searching together find no more. */
 
 /* A rectangle on a page as a viewer shows it, in parts of its width and height from the upper left
  * corner. */
@@ -26,6 +27,9 @@ struct passage_box {
     uint64_t page; /* from 1 */
     double left, top, right, bottom;
 };
+
+/* These are the parts of a passage's rank. */
+enum passages_signal { SIGNAL_VECTORS, SIGNAL_WORDS, SIGNAL_NAME, SIGNAL_RERANKER, SIGNALS };
 
 struct passage {
     uint64_t number; /* its place in the list that shows it, from 1 */
@@ -57,6 +61,8 @@ struct passage {
     struct slice snippet; /* the part of the text that answers best; empty: it was not read */
     struct slice asked_heading; /* It says what was asked (heading_match.h); empty: none does. */
     struct slice quote;         /* of the text, what the question is about; empty: not looked for */
+    float signals[SIGNALS];     /* what each adds to its rank (signals.h) */
+    bool is_explained;          /* Its JSON has the signals. */
 };
 
 struct passages {
@@ -94,9 +100,6 @@ enum passages_rerank {
     PASSAGES_RERANK_NOT
 };
 
-/* These are the parts of a passage's rank. */
-enum passages_signal { SIGNAL_VECTORS, SIGNAL_WORDS, SIGNAL_NAME, SIGNAL_RERANKER, SIGNALS };
-
 /* A request may change the ranking by these. Zeros leave it as it is. */
 struct passages_tuning {
     const float *weights;  /* It has a factor for each signal's weight, or is NULL. */
@@ -114,6 +117,7 @@ struct passages_query {
     const struct filter *filter; /* NULL: none */
     enum passages_rerank rerank;
     struct passages_tuning tuning;
+    bool explains;    /* The passages show their signals. */
     bool skips_parts; /* The caller only shows the passages, and needs no `parts`. */
     /* The text may only name a subject. Passages with an `asked_heading` then come first, and next
      * those that define the subject. */

@@ -6,6 +6,7 @@
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/heading_match.h"
 #include "server/rag/retrieve/keywords.h"
+#include "server/rag/retrieve/signals.h"
 #include "text/code.h"
 #include "text/snippet.h"
 
@@ -25,14 +26,19 @@
 #define SNIPPETS_USUAL_MAX 12
 #define SNIPPETS_MAX 28
 #define READ_BYTES 400 /* of a text that is no passage */
-/* The answer should begin within a second, unless all were to be read. */
-#define READ_MS 500
+/* A search that has not asked for the reranker waits so long for a call. A late call is lost, so
+ * this leaves room for a slow machine. */
+#define READ_MS 2000
+/* So many candidates are taken apart to find a heading or a definition. */
+#define PRECEDENCES_MAX 32
 
 struct candidate {
     struct passage passage;
-    float order;       /* greatest first */
+    float order;       /* without the reranker's signal; greatest first */
+    float logit;       /* of its best piece; NaN: none was read */
     size_t first_rank; /* its index before any was read */
     bool is_copy;      /* An earlier one has the same text. */
+    bool has_quote;    /* It has what the question quotes, or the name that is all of it. */
     bool defines;      /* It says what the question's keywords are (definition.h). */
 };
 
@@ -56,7 +62,7 @@ float ranking_answers(float logit)
 
 static int precedence(const struct candidate *c)
 {
-    return c->passage.asked_heading.len > 0 ? 2 : c->defines;
+    return c->passage.asked_heading.len > 0 ? 3 : c->defines ? 2 : c->has_quote;
 }
 
 static int compare_candidates(const void *a, const void *b)
@@ -69,8 +75,10 @@ static int compare_candidates(const void *a, const void *b)
     if (precedence(x) != precedence(y)) {
         return precedence(y) - precedence(x);
     }
-    return x->order != y->order ? (x->order < y->order) - (x->order > y->order)
-                                : point_id_compare(&x->passage.id, &y->passage.id);
+    const float own = x->order + x->passage.signals[SIGNAL_RERANKER];
+    const float other = y->order + y->passage.signals[SIGNAL_RERANKER];
+    return own != other ? (own < other) - (own > other)
+                        : point_id_compare(&x->passage.id, &y->passage.id);
 }
 
 /* Half of the time that is left, so that what was read by then can still be answered. */
@@ -100,9 +108,10 @@ static bool choose_model(struct model_router *models, bool is_english, struct sl
     return true;
 }
 
-enum shoal_err ranking_score(struct model_router *models, const struct query_context *ctx,
-                             const struct ranking_texts *texts, float *logits, bool *is_at_provider,
-                             struct errbuf *why)
+/* A text that there was no time for gets NaN. */
+static enum shoal_err ask_reranker(struct model_router *models, const struct query_context *ctx,
+                                   const struct ranking_texts *texts, float *logits,
+                                   struct rank_stats *stats, struct errbuf *why)
 {
     struct rank_request request = {
         .question = texts->question,
@@ -110,11 +119,18 @@ enum shoal_err ranking_score(struct model_router *models, const struct query_con
         .len = texts->len,
         .within_ms = texts->within_ms != 0 ? texts->within_ms : half_left_ms(ctx),
     };
+    *stats = (struct rank_stats){ .tokens = 0 };
+    return choose_model(models, texts->is_english, &request.model)
+               ? metered_rank(models, ctx, &request, logits, stats, why)
+               : err_set(why, SHOAL_EUNAVAILABLE, "no reranker knows the language");
+}
+
+enum shoal_err ranking_score(struct model_router *models, const struct query_context *ctx,
+                             const struct ranking_texts *texts, float *logits, bool *is_at_provider,
+                             struct errbuf *why)
+{
     struct rank_stats stats;
-    if (!choose_model(models, texts->is_english, &request.model)) {
-        return err_set(why, SHOAL_EUNAVAILABLE, "no reranker knows the language");
-    }
-    const enum shoal_err rc = metered_rank(models, ctx, &request, logits, &stats, why);
+    const enum shoal_err rc = ask_reranker(models, ctx, texts, logits, &stats, why);
     for (size_t i = 0; rc == SHOAL_OK && i < texts->len; i++) {
         logits[i] = isnan(logits[i]) ? calibration.reranking.late_logit : logits[i];
     }
@@ -145,6 +161,10 @@ struct ranking {
     struct passages *out;
     struct candidate *list;
     size_t len;
+    bool reads_all;        /* The reranker is asked whether or not the order is in doubt. */
+    bool lacks_model;      /* The last call has found no reranker. */
+    bool is_fitted;        /* The reranker is a default one, whose scale is known. */
+    float lowest, highest; /* of its scores so far */
 };
 
 /* The list is sorted, so the copy that fits the question best is the one that keeps its place. */
@@ -164,7 +184,8 @@ static enum shoal_err find_precedences(const struct ranking *r)
     struct arena *arena = r->ctx->arena;
     struct words asked;
     enum shoal_err rc = keywords_of(r->query->text, arena, &asked);
-    for (struct candidate *c = r->list; rc == SHOAL_OK && c < r->list + r->len; c++) {
+    const size_t most = r->len < PRECEDENCES_MAX ? r->len : PRECEDENCES_MAX;
+    for (struct candidate *c = r->list; rc == SHOAL_OK && c < r->list + most; c++) {
         struct snippet *snippets = NULL;
         size_t len = 0;
         bool may_begin = true;
@@ -189,39 +210,22 @@ static enum shoal_err find_precedences(const struct ranking *r)
 
 static enum shoal_err order_first(struct ranking *r)
 {
-    struct arena *arena = r->ctx->arena;
-    struct overlap_text *texts = arena_array(arena, r->len, sizeof(*texts));
-    float *overlap = arena_array(arena, r->len, sizeof(*overlap));
-    float *topic = arena_array(arena, r->len, sizeof(*topic));
-    if (texts == NULL || overlap == NULL || topic == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    for (size_t i = 0; i < r->len; i++) {
-        const struct passage *p = &r->list[i].passage;
-        texts[i] = (struct overlap_text){ .parts = { p->place, p->section, p->text } };
-    }
-    enum shoal_err rc = keywords_overlap(passages_wording(r->query), texts, r->len, arena, overlap);
-    if (rc == SHOAL_OK && r->query->topic.len > 0) {
-        rc = keywords_overlap(r->query->topic, texts, r->len, arena, topic);
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    float best = 0; /* A passage without a score counts as close as any, so its words decide. */
-    for (size_t i = 0; i < r->len; i++) {
-        best = fmaxf(best, r->list[i].passage.similarity);
-    }
-    for (size_t i = 0; i < r->len; i++) {
-        struct candidate *c = &r->list[i];
-        c->passage.overlap = overlap[i];
-        c->passage.topic = topic[i];
-        c->order = (c->passage.is_by_words ? best : c->passage.similarity) +
-                   calibration.ordering.overlap_weight * overlap[i] +
-                   calibration.ordering.topic_weight * topic[i] +
-                   keywords_literal_bonus(r->query->text, &c->passage);
-        c->passage.relevance = relevance(&c->passage);
+    for (struct candidate *c = r->list; c < r->list + r->len; c++) {
+        struct passage *p = &c->passage;
+        const float bonus = keywords_literal_bonus(r->query->text, p);
+        c->has_quote = bonus >= KEYWORDS_QUOTE_BONUS;
+        c->order = p->signals[SIGNAL_VECTORS] + p->signals[SIGNAL_WORDS] + p->signals[SIGNAL_NAME] +
+                   calibration.ordering.topic_weight * p->topic + bonus;
+        p->relevance = relevance(p);
     }
     qsort(r->list, r->len, sizeof(*r->list), compare_candidates);
+    if (r->query->names_subject) {
+        const enum shoal_err rc = find_precedences(r);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        qsort(r->list, r->len, sizeof(*r->list), compare_candidates);
+    }
     move_copies_back(r);
     for (size_t i = 0; i < r->len; i++) {
         r->list[i].first_rank = i;
@@ -344,20 +348,76 @@ static enum shoal_err list_pieces(const struct ranking *r, size_t from, size_t t
     return rc;
 }
 
+/* Returns how much of the reranker's scale is worth one logit of the default ones. */
+static float logit_unit(const struct ranking *r)
+{
+    return r->is_fitted || r->highest <= r->lowest
+               ? 1
+               : (r->highest - r->lowest) / calibration.reranking.logit_range;
+}
+
 /* If the question names a version or a part number, and some texts have it, the others answer
  * something else. */
-static void lower_other_codes(struct slice question, const struct slice *texts, size_t len,
+static void lower_other_codes(const struct ranking *r, const struct ranking_texts *texts,
                               float *scores)
 {
-    bool has_code[SNIPPETS_MAX];
+    bool has_code[PASSAGES_MAX];
     bool any = false;
-    for (size_t i = 0; i < len; i++) {
-        has_code[i] = code_is_in(question, texts[i]);
+    for (size_t i = 0; i < texts->len; i++) {
+        has_code[i] = code_is_in(texts->question, texts->list[i]);
         any = any || has_code[i];
     }
-    for (size_t i = 0; i < len; i++) {
-        scores[i] -= any && !has_code[i] ? calibration.reranking.other_code_penalty : 0;
+    for (size_t i = 0; i < texts->len; i++) {
+        scores[i] -= any && !has_code[i] ? calibration.reranking.other_code_penalty * logit_unit(r)
+                                         : 0;
     }
+}
+
+/* Has the reranker score all of the texts. SHOAL_ETIMEOUT: it had no time for some. */
+static enum shoal_err score_all(struct ranking *r, const struct ranking_texts *texts, float *scores,
+                                struct errbuf *why)
+{
+    struct rank_stats stats;
+    const enum shoal_err rc = ask_reranker(r->models, r->ctx, texts, scores, &stats, why);
+    r->lacks_model = rc == SHOAL_EUNAVAILABLE && stats.model[0] == '\0';
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = 0; i < texts->len; i++) {
+        if (isnan(scores[i])) {
+            return err_set(why, SHOAL_ETIMEOUT, "the reranker did not finish in time");
+        }
+        r->lowest = fminf(r->lowest, scores[i]);
+        r->highest = fmaxf(r->highest, scores[i]);
+    }
+    r->out->is_reranked = true;
+    r->out->is_scored = !stats.is_at_provider;
+    r->is_fitted = r->out->is_scored &&
+                   (strcmp(stats.model, calibration.english_reranker) == 0 ||
+                    strcmp(stats.model, calibration.multilingual_reranker) == 0);
+    lower_other_codes(r, texts, scores);
+    return SHOAL_OK;
+}
+
+/* Sorts the first `len` candidates by what the reranker has read of them so far. */
+static void order_read(struct ranking *r, size_t len)
+{
+    const float least = r->is_fitted
+                            ? calibration.reranking.unread_logit
+                            : r->lowest - calibration.reranking.other_code_penalty * logit_unit(r);
+    const float weight = signals_factor(r->query, SIGNAL_RERANKER) *
+                         (r->reads_all || !r->is_fitted ? calibration.ordering.reranker_weight
+                                                        : calibration.ordering.doubt_weight);
+    for (struct candidate *c = r->list; c < r->list + len; c++) {
+        struct passage *p = &c->passage;
+        p->logit = isnan(c->logit) ? calibration.reranking.unread_logit : c->logit;
+        p->signals[SIGNAL_RERANKER] = isnan(c->logit) ? 0
+                                                      : weight * (c->logit - least) / logit_unit(r);
+        /* The calibration does not fit a provider's scores. llama-server gives a plain answer -3,
+         * so they may raise a passage's relevance, but do not lower it. */
+        p->relevance = r->out->is_scored ? relevance(p) : fmaxf(p->relevance, relevance(p));
+    }
+    qsort(r->list, len, sizeof(*r->list), compare_candidates);
 }
 
 /* Has the likeliest pieces of candidates [from, to) read, and sorts all before `to`. A candidate is
@@ -374,9 +434,8 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
     }
     const size_t most = SNIPPETS_EACH * (to - from);
     len = len < most ? len : most;
-    const bool reads_more = r->query->rerank == PASSAGES_RERANK &&
-                            english_is(passages_wording(r->query)) !=
-                                english_is(r->list[0].passage.text);
+    const bool reads_more = r->reads_all && english_is(passages_wording(r->query)) !=
+                                                english_is(r->list[0].passage.text);
     const size_t limit = reads_more ? SNIPPETS_MAX : SNIPPETS_USUAL_MAX;
     len = len < limit ? len : limit;
     for (size_t i = 0; i < len; i++) {
@@ -390,32 +449,20 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
         .is_english = r->out->is_english,
         .list = texts,
         .len = len,
-        .within_ms = r->query->rerank == PASSAGES_RERANK ? 0 : READ_MS,
+        .within_ms = r->reads_all ? 0 : READ_MS,
     };
-    bool is_at_provider = false;
-    rc = ranking_score(r->models, r->ctx, &request, scores, &is_at_provider, why);
+    rc = score_all(r, &request, scores, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    r->out->is_reranked = true;
-    r->out->is_scored = !is_at_provider;
-    lower_other_codes(r->query->text, texts, len, scores);
     for (size_t i = 0; i < len; i++) {
-        struct passage *p = &pieces[i].of->passage;
-        if (isnan(p->logit) || scores[i] > p->logit) {
-            p->snippet = pieces[i].snippet.text;
-            p->logit = scores[i];
+        struct candidate *c = pieces[i].of;
+        if (isnan(c->logit) || scores[i] > c->logit) {
+            c->passage.snippet = pieces[i].snippet.text;
+            c->logit = scores[i];
         }
     }
-    for (size_t i = from; i < to; i++) {
-        struct passage *p = &r->list[i].passage;
-        p->logit = isnan(p->logit) ? calibration.reranking.unread_logit : p->logit;
-        r->list[i].order += calibration.ordering.reranker_weight * p->logit;
-        /* The calibration does not fit a provider's scores. llama-server gives a plain answer -3,
-         * so they may raise a passage's relevance, but do not lower it. */
-        p->relevance = is_at_provider ? fmaxf(p->relevance, relevance(p)) : relevance(p);
-    }
-    qsort(r->list, to, sizeof(*r->list), compare_candidates);
+    order_read(r, to);
     return SHOAL_OK;
 }
 
@@ -423,13 +470,13 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
 static enum shoal_err read_whole_in(struct ranking *r, bool is_english, size_t len,
                                     struct errbuf *why)
 {
-    struct slice texts[READ_WHOLE_MAX];
-    float logits[READ_WHOLE_MAX];
-    struct candidate *own[READ_WHOLE_MAX];
+    struct slice texts[PASSAGES_MAX];
+    float logits[PASSAGES_MAX];
+    struct candidate *own[PASSAGES_MAX];
     struct ranking_texts request = { r->query->text, is_english, texts, 0, 0 };
     enum shoal_err rc = SHOAL_OK;
     for (struct candidate *c = r->list; rc == SHOAL_OK && c < r->list + len; c++) {
-        if (c->first_rank < READ_WHOLE_MAX &&
+        if ((c->first_rank < READ_WHOLE_MAX || r->query->tuning.rerank_depth > 0) &&
             is_english == (r->out->is_english && english_is(c->passage.text))) {
             struct snippet all = { .place = c->passage.place, .text = c->passage.text };
             all.heading = passage_heading(&c->passage, &all.outer);
@@ -440,19 +487,14 @@ static enum shoal_err read_whole_in(struct ranking *r, bool is_english, size_t l
     if (rc != SHOAL_OK || request.len == 0) {
         return rc;
     }
-    rc = ranking_score(r->models, r->ctx, &request, logits, NULL, why);
+    rc = score_all(r, &request, logits, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    lower_other_codes(r->query->text, texts, request.len, logits);
     for (size_t i = 0; i < request.len; i++) {
-        struct passage *p = &own[i]->passage;
-        const float gain = fmaxf(0, logits[i] - p->logit);
-        own[i]->order += calibration.ordering.reranker_weight * gain;
-        p->logit += gain;
-        p->relevance = relevance(p);
+        own[i]->logit = fmaxf(own[i]->logit, logits[i]);
     }
-    qsort(r->list, len, sizeof(*r->list), compare_candidates);
+    order_read(r, len);
     return SHOAL_OK;
 }
 
@@ -477,29 +519,52 @@ static size_t count_close(const struct ranking *r, size_t most)
     return n;
 }
 
-static enum shoal_err read_doubtful(struct ranking *r, struct errbuf *why)
+/* Only the scores of a default reranker tell that a further step is needless. */
+static enum shoal_err read_best(struct ranking *r, struct errbuf *why)
 {
-    const bool reads_all = r->query->rerank == PASSAGES_RERANK;
-    const size_t wanted = reads_all ? READ_ALWAYS : READ_MAX;
+    const size_t depth = r->query->tuning.rerank_depth;
+    const size_t usual = r->reads_all ? READ_ALWAYS : READ_MAX;
     size_t most = 1;
-    while (most < wanted && most < r->len && !r->list[most].is_copy) {
+    while (most < (depth > 0 ? depth : usual) && most < r->len && !r->list[most].is_copy) {
         most++;
     }
-    const size_t close = reads_all ? most : count_close(r, most);
-    enum shoal_err rc = read_some(r, 0, close, why);
-    if (rc == SHOAL_OK && close < most &&
-        r->list[0].passage.relevance < calibration.reranking.relevant_min) {
-        rc = read_some(r, close, most, why);
+    const size_t close = r->reads_all ? (most < usual ? most : usual) : count_close(r, most);
+    const enum shoal_err rc = read_some(r, 0, close, why);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
-    if (rc == SHOAL_OK && reads_all && r->out->is_scored &&
-        r->list[0].passage.logit < calibration.reranking.sure_logit) {
-        rc = read_whole(r, most, why);
+    const struct passage *first = &r->list[0].passage;
+    if (r->reads_all) {
+        const bool is_sure = r->is_fitted && first->logit >= calibration.reranking.sure_logit;
+        return is_sure && depth == 0 ? SHOAL_OK : read_whole(r, most, why);
     }
-    if (rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ETIMEOUT || rc == SHOAL_EBUSY) {
-        err_clear(why);
-        return SHOAL_OK; /* the first order stands */
+    const bool is_relevant = r->is_fitted && first->relevance >= calibration.reranking.relevant_min;
+    return is_relevant || close == most ? SHOAL_OK : read_some(r, close, most, why);
+}
+
+/* A reranking that is late or fails leaves the first order, and says why. That there is no reranker
+ * is a problem only to a request that sets a depth. */
+static enum shoal_err rerank(struct ranking *r, struct errbuf *why)
+{
+    const size_t size = (r->len < PASSAGES_MAX ? r->len : PASSAGES_MAX) * sizeof(*r->list);
+    struct candidate *first_order = arena_alloc(r->ctx->arena, size);
+    if (first_order == NULL) {
+        return SHOAL_ENOMEM;
     }
-    return rc;
+    memcpy(first_order, r->list, size);
+    const enum shoal_err rc = read_best(r, why);
+    if (rc != SHOAL_EUNAVAILABLE && rc != SHOAL_ETIMEOUT && rc != SHOAL_EBUSY) {
+        return rc;
+    }
+    struct buf problem;
+    buf_init(&problem, (size_t)2 * ERRBUF_TEXT_MAX);
+    if (!r->lacks_model || r->query->tuning.rerank_depth > 0) {
+        memcpy(r->list, first_order, size);
+        r->out->is_scored = r->out->is_reranked = false;
+        (void)buf_printf(&problem, "The passages were not reranked: %s.", err_why(why, rc));
+    }
+    err_clear(why);
+    return buf_keep(&problem, r->ctx->arena, &r->out->rerank_problem);
 }
 
 enum shoal_err ranking_sort(struct model_router *models, const struct query_context *ctx,
@@ -511,25 +576,29 @@ enum shoal_err ranking_sort(struct model_router *models, const struct query_cont
                          .query = q,
                          .out = out,
                          .list = arena_array(ctx->arena, len, sizeof(*r.list)),
-                         .len = len };
+                         .len = len,
+                         .reads_all = q->rerank == PASSAGES_RERANK || q->tuning.rerank_depth > 0,
+                         .lowest = INFINITY,
+                         .highest = -INFINITY };
     if (r.list == NULL) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {
-        r.list[i] = (struct candidate){ .passage = list[i] };
+        r.list[i] = (struct candidate){ .passage = list[i], .logit = NAN };
     }
-    enum shoal_err rc = q->names_subject ? find_precedences(&r) : SHOAL_OK;
-    rc = rc == SHOAL_OK ? order_first(&r) : rc;
+    enum shoal_err rc = order_first(&r);
+    out->rerank_problem = SLICE_LIT("");
     out->is_scored = out->is_reranked = false;
     out->is_english = english_is(q->text) && (len == 0 || english_is(r.list[0].passage.text));
     if (rc == SHOAL_OK && len > 0 && q->rerank != PASSAGES_RERANK_NOT) {
-        rc = read_doubtful(&r, why);
+        rc = rerank(&r, why);
     }
     out->len = len < q->limit ? len : q->limit;
     for (size_t i = 0; i < out->len; i++) {
         struct passage *p = &out->list[i];
         *p = r.list[i].passage;
         p->number = i + 1;
+        p->is_explained = q->explains;
         /* What the model was not asked about is no more likely than what it was. */
         p->relevance = i == 0 ? p->relevance : fminf(p->relevance, p[-1].relevance);
     }

@@ -1,7 +1,7 @@
 /* Ranking: puts passages in the order in which they are likely to answer a question, and says how
  * likely.
  *
- * The cosine of the vectors and the words that question and passage share (text/overlap.h) order
+ * The sum of their signals (signals.h), the conversation's topic and the question's literals order
  * them at first. Mostly the first is then far ahead, and right. Where others are close behind it, a
  * reranking model reads the likeliest pieces of these (text/snippet.h) together with the question,
  * which costs some ten milliseconds a piece; and where nothing that was read answers the question,
@@ -20,8 +20,8 @@
 
 struct model_router; /* It is the view for the collection (model_router_for). */
 
-/* Puts the best of the candidates into `out`, best first, each with its relevance. Their scores are
- * cosines. Without a reranking model, or when it is too late, the first order is the last.
+/* Puts the best of the candidates into `out`, best first, each with its relevance. They have their
+ * signals. Without a reranking model, or when it is too late, the first order is the last.
  * SHOAL_ENOMEM, SHOAL_EIO. */
 SHOAL_MUST_CHECK enum shoal_err ranking_sort(struct model_router *models,
                                              const struct query_context *ctx,

@@ -15,6 +15,18 @@ const struct slice word_index_fields[WORD_INDEX_FIELDS] = {
     { WORD_INDEX_PATH, sizeof(WORD_INDEX_PATH) - 1 },
 };
 
+struct query_node word_index_query(struct slice field, struct slice text, uint32_t limit)
+{
+    return (struct query_node){
+        .kind = QUERY_TEXT,
+        .text = { .key = field,
+                  .text = text,
+                  .k = QUERY_TEXT_K_DEFAULT,
+                  .b = QUERY_TEXT_B_DEFAULT },
+        .limit = limit,
+    };
+}
+
 #define EXTENSION_BYTES_MAX 5
 
 struct slice word_index_without_extension(struct slice id)

@@ -20,6 +20,9 @@
 #define WORD_INDEX_PATH_MAX 200
 extern const struct slice word_index_fields[WORD_INDEX_FIELDS];
 
+/* Returns a search of one field by BM25. */
+struct query_node word_index_query(struct slice field, struct slice text, uint32_t limit);
+
 /* Writes the words of a document's id, "contracts Lakeside terms" for contracts/Lakeside/terms.md,
  * and returns them. A longer id than the room gives its last words. */
 struct slice word_index_path(struct slice document, char room[WORD_INDEX_PATH_MAX]);

@@ -1,0 +1,225 @@
+#include "server/rag/retrieve/signals.h"
+
+#include "server/rag/calibration.h"
+#include "server/rag/retrieve/keywords.h"
+#include "server/rag/retrieve/word_index.h"
+
+#include <math.h>
+#include <stdlib.h>
+
+/* The best score by words is compared with the one of this rank. */
+#define WORDS_RIVAL_RANK 8
+/* Words that many passages have alike still set these apart from all others. */
+#define WORDS_CLARITY_MIN 0.2f
+/* Each passage of a section repeats its headings, so they count less than its text. */
+#define SECTION_WEIGHT 0.5f
+/* A word has this BM25 score if one passage in twenty has it. Commoner ones name no document. */
+#define NAME_SCORE_FULL 3.0f
+#define WEIGHT_MAX 100
+
+struct scoring {
+    const struct collection *collection;
+    const struct query_context *ctx;
+    const struct passages_query *query;
+    struct passage *list;
+    size_t len;
+};
+
+/* Adds the candidates' BM25 scores to a signal. A field without a fitting index adds nothing. */
+static enum shoal_err add_bm25(const struct scoring *s, struct query_node node,
+                               enum passages_signal signal, float weight, struct errbuf *why)
+{
+    struct point_id ids[PASSAGES_CANDIDATES_MAX];
+    struct query_plan plan = { .root = node };
+    struct query_answer found;
+    if (node.text.text.len == 0) {
+        return SHOAL_OK;
+    }
+    for (size_t i = 0; i < s->len; i++) {
+        ids[i] = s->list[i].id;
+    }
+    if (filter_has_id(ids, s->len, s->ctx->arena, &plan.root.filter) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    const enum shoal_err rc = query_run(s->collection, s->ctx, &plan, &found, why);
+    if (rc == SHOAL_EINVAL) {
+        err_clear(why);
+        return SHOAL_OK;
+    }
+    for (size_t k = 0; rc == SHOAL_OK && k < found.len; k++) {
+        for (size_t i = 0; i < s->len; i++) {
+            if (point_id_compare(&ids[i], &found.hits[k].id) == 0) {
+                s->list[i].signals[signal] += weight * found.hits[k].score;
+            }
+        }
+    }
+    return rc;
+}
+
+static enum shoal_err score_words(const struct scoring *s, struct errbuf *why)
+{
+    struct slice keywords;
+    struct slice names;
+    if (keywords_text(passages_wording(s->query), s->ctx->arena, &keywords) != SHOAL_OK ||
+        keywords_in_names(keywords, s->list, s->len, s->ctx->arena, &names) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; rc == SHOAL_OK && i < WORD_INDEX_FIELDS; i++) {
+        const struct slice field = word_index_fields[i];
+        const bool is_name = slice_is(field, "title") || slice_is(field, WORD_INDEX_PATH);
+        struct query_node node = word_index_query(field, is_name ? names : keywords,
+                                                  (uint32_t)s->len);
+        if (is_name) {
+            node.text.k = 0; /* Only the rarity of a word counts, and not the name's length. */
+        }
+        rc = add_bm25(s, node, is_name ? SIGNAL_NAME : SIGNAL_WORDS,
+                      slice_is(field, "section") ? SECTION_WEIGHT : 1, why);
+    }
+    return rc;
+}
+
+static enum shoal_err measure_overlap(const struct scoring *s)
+{
+    const struct passages_query *q = s->query;
+    struct arena *arena = s->ctx->arena;
+    struct overlap_text *texts = arena_array(arena, s->len, sizeof(*texts));
+    float overlap[PASSAGES_CANDIDATES_MAX];
+    float topic[PASSAGES_CANDIDATES_MAX] = { 0 };
+    if (texts == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < s->len; i++) {
+        const struct passage *p = &s->list[i];
+        texts[i] = (struct overlap_text){ .parts = { p->place, p->section, p->text } };
+    }
+    if (keywords_overlap(passages_wording(q), texts, s->len, arena, overlap) != SHOAL_OK ||
+        (q->topic.len > 0 && keywords_overlap(q->topic, texts, s->len, arena, topic) != SHOAL_OK)) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < s->len; i++) {
+        s->list[i].overlap = overlap[i];
+        s->list[i].topic = topic[i];
+    }
+    return SHOAL_OK;
+}
+
+static int compare_falling(const void *a, const void *b)
+{
+    const float x = *(const float *)a;
+    const float y = *(const float *)b;
+    return (x < y) - (x > y);
+}
+
+/* A cosine counts by how far it has come from that of the last neighbour towards 1. A component
+ * that all of an embedder's vectors share does not change this. */
+static void scale_vectors(const struct scoring *s)
+{
+    float cosines[PASSAGES_CANDIDATES_MAX];
+    size_t len = 0;
+    for (size_t i = 0; i < s->len; i++) {
+        cosines[len] = s->list[i].score;
+        len += !s->list[i].is_by_words;
+    }
+    qsort(cosines, len, sizeof(*cosines), compare_falling);
+    const float last = len == 0 ? 1 : cosines[(len < PASSAGES_MAX ? len : PASSAGES_MAX) - 1];
+    if (len == 0 || last >= 1) {
+        return;
+    }
+    const float clarity = sqrtf((cosines[0] - last) / (1 - last));
+    const float weight = calibration.ordering.vectors_weight *
+                         signals_factor(s->query, SIGNAL_VECTORS);
+    for (struct passage *p = s->list; p < s->list + s->len; p++) {
+        /* A passage without a vector counts as close as any, so its words decide. */
+        const float cosine = p->is_by_words ? cosines[0] : p->score;
+        p->signals[SIGNAL_VECTORS] = weight * clarity * fmaxf(-1, (cosine - last) / (1 - last));
+    }
+}
+
+/* BM25 knows how rare a word is in the collection. The overlap forgives typing errors, and prefers
+ * a passage with all of the words to one that repeats a few. */
+static void scale_words(const struct scoring *s)
+{
+    float scores[PASSAGES_CANDIDATES_MAX] = { 0 };
+    float best_name = NAME_SCORE_FULL;
+    for (size_t i = 0; i < s->len; i++) {
+        scores[i] = s->list[i].signals[SIGNAL_WORDS];
+        best_name = fmaxf(best_name, s->list[i].signals[SIGNAL_NAME]);
+    }
+    qsort(scores, s->len, sizeof(*scores), compare_falling);
+    const float best = scores[0] > 0 ? scores[0] : 1;
+    const float clarity = fmaxf(WORDS_CLARITY_MIN, 1 - scores[WORDS_RIVAL_RANK - 1] / best);
+    const float words = calibration.ordering.words_weight * signals_factor(s->query, SIGNAL_WORDS);
+    const float name = calibration.ordering.name_weight * signals_factor(s->query, SIGNAL_NAME);
+    for (struct passage *p = s->list; p < s->list + s->len; p++) {
+        p->signals[SIGNAL_WORDS] = words * clarity *
+                                   (p->signals[SIGNAL_WORDS] / best + p->overlap) / 2;
+        p->signals[SIGNAL_NAME] *= name / best_name;
+    }
+}
+
+enum shoal_err signals_measure(const struct collection *c, const struct query_context *ctx,
+                               const struct passages_query *q, struct passage *list, size_t len,
+                               struct errbuf *why)
+{
+    const struct scoring s = { c, ctx, q, list, len };
+    if (len == 0) {
+        return SHOAL_OK;
+    }
+    if (measure_overlap(&s) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    const enum shoal_err rc = score_words(&s, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    scale_vectors(&s);
+    scale_words(&s);
+    return SHOAL_OK;
+}
+
+/* --- as JSON -------------------------------------------------------------------------------- */
+
+static enum shoal_err take_weight(struct json_reader *r, struct json_value v, void *float_out)
+{
+    double number = 0;
+    if (!json_f64(v, &number) || number < 0 || number > WEIGHT_MAX) {
+        return err_set(r->why, SHOAL_EVALIDATION, "must be a number from 0 to %d", WEIGHT_MAX);
+    }
+    *(float *)float_out = (float)number;
+    return SHOAL_OK;
+}
+
+#define KEY(key, signal) \
+    .name = (key), .take = take_weight, .at = (signal) * sizeof(float), .type = &json_f32_type
+
+static const struct json_key signal_keys[] = {
+    { KEY("vectors", SIGNAL_VECTORS), .description = "For the passage's vector." },
+    { KEY("words", SIGNAL_WORDS), .description = "For the words of its text and headings." },
+    { KEY("name", SIGNAL_NAME), .description = "For the path and the title of its document." },
+    { KEY("reranker", SIGNAL_RERANKER), .description = "For the reranker's score." },
+};
+const struct json_type signals_type = { JSON_OBJECT_TYPE(float[SIGNALS], signal_keys) };
+
+enum shoal_err signals_take_weights(struct json_reader *r, struct json_value v, void *out)
+{
+    float given[SIGNALS] = { 1, 1, 1, 1 };
+    const enum shoal_err rc = JSON_READ_CLOSED(r, v, signal_keys, given);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const float first = fmaxf(given[SIGNAL_VECTORS],
+                              fmaxf(given[SIGNAL_WORDS], given[SIGNAL_NAME]));
+    if (first == 0) {
+        return err_set(r->why, SHOAL_EVALIDATION, "vectors, words or name must be above 0");
+    }
+    float *weights = arena_array(r->arena, SIGNALS, sizeof(*weights));
+    if (weights == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < SIGNALS; i++) {
+        weights[i] = given[i] / fmaxf(first, given[SIGNAL_RERANKER]);
+    }
+    ((struct passages_tuning *)out)->weights = weights;
+    return SHOAL_OK;
+}
