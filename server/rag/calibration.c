@@ -221,6 +221,7 @@ const struct calibration calibration = {
     /* bench/fit_answers.py writes up to here. */
     .english_reranker = "ms-marco-minilm-l6-v2",
     .multilingual_reranker = "mmarco-mminilmv2-l12-h384-v1",
+    .embedder = { .name = "granite-embedding-97m-multilingual-r2", .baseline = 0.7f },
     .ordering = {
         .vectors_weight = 1.2f,
         .words_weight = 1.4f,

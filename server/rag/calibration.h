@@ -118,6 +118,13 @@ struct calibration {
     /* The names of the default reranker, and of the one for all other languages. */
     const char *english_reranker, *multilingual_reranker;
 
+    /* Rescaled by this baseline, the embedder's cosines are like those of all-MiniLM-L6-v2. It is
+     * measured on passages, for which the short probes of a fingerprint give too little. */
+    struct {
+        const char *name;
+        float baseline;
+    } embedder;
+
     /* The order of passages (retrieve/ranking.c) depends on the embedder and the reranker. */
     struct {
         /* These weigh the signals of retrieve/signals.h, and a default reranker's logit in a search

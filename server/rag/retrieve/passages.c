@@ -6,6 +6,7 @@
 #include "query/own.h"
 #include "query/own_id.h"
 #include "server/auth/caller.h"
+#include "server/rag/calibration.h"
 #include "server/rag/embed_queries.h"
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/keywords.h"
@@ -112,6 +113,13 @@ enum shoal_err passage_keep_tenant(const struct collection *c, const struct poin
                : SHOAL_OK;
 }
 
+static float baseline_of(const struct collection *c)
+{
+    return strcmp(c->embedder, calibration.embedder.name) == 0
+               ? calibration.embedder.baseline
+               : fingerprint_baseline(c->fingerprint);
+}
+
 enum shoal_err passage_read(const struct collection *c, const struct query_hit *hit,
                             struct arena *arena, struct passage *out, bool *is_passage)
 {
@@ -127,7 +135,7 @@ enum shoal_err passage_read(const struct collection *c, const struct query_hit *
     struct json_value payload = json_root(doc);
     *out = (struct passage){ .id = hit->id, .score = hit->score, .logit = NAN };
     if (hit->score != 0) {
-        out->similarity = fingerprint_rescale(hit->score, fingerprint_baseline(c->fingerprint));
+        out->similarity = fingerprint_rescale(hit->score, baseline_of(c));
     }
     (void)json_get_u64(payload, "begin", &out->begin);
     (void)json_get_u64(payload, "end", &out->end);
