@@ -230,6 +230,12 @@ def test_a_call_counts_as_a_request_but_takes_no_second_place(rig):
     )
 
 
+def test_the_tokens_of_all_rounds_are_counted(rig):
+    usage = {"choices": [], "usage": {"prompt_tokens": 90, "completion_tokens": 4321}}
+    rig.ask(*[stream(chunk(content=REFUSAL), chunk("stop"), usage, DONE)] * 2)
+    until(lambda: '"generated_tokens":8642' in rig.log.read_text(), [rig.server], 10)
+
+
 def test_wrong_calls_are_explained_to_the_model(rig):
     wrong = calls(
         delete_documents={"documents": ["key.md"]},

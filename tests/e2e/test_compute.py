@@ -1,12 +1,11 @@
 """Answers that are computed on tables, and questions about the files themselves.
 
-A mock provider embeds by words, and says as a language model what a test has planned."""
+A mock provider embeds by words. Its language model is too small for tools."""
 
-import json
 import subprocess
 
 import pytest
-from provider import Provider, chunk, stream
+from provider import Provider
 from shoald import BIN, Shoald, until
 
 SHOPS = ["Birch Cafe", "Harbour Inn", "Mill Bakery", "Corner Deli", "Station Kiosk"]
@@ -43,8 +42,8 @@ def running(tmp_path_factory):
         (home / "files" / name).parent.mkdir(parents=True, exist_ok=True)
         (home / "files" / name).write_text(text)
     with Provider() as provider, Shoald(home / "data", args=[
-            "--provider", f"{provider.url},generator=big-chat,embedder=word-embed",
-            "--request-log", home / "log"]) as server:
+            "--provider", f"{provider.url},generator=big-chat,embedder=word-embed,billions=1"
+    ]) as server:
         until(lambda: server.ok("GET", "/v1/status")["providers"][0]["up"], [server])
         subprocess.run([BIN / "shoal", "--url", f"http://{server.http}", "ingest", "c", "."],
                        cwd=home / "files", check=True, capture_output=True)
@@ -152,48 +151,16 @@ def test_a_filter_hides_rows_and_the_answer_says_so(ask):
     assert answer["verdict"] == "unverified"
 
 
-def test_a_model_chooses_the_query_and_shoal_calculates(running, ask):
-    query = {"operation": "sum", "column": "Amount",
-             "where": [{"column": "Status", "is": "=", "value": "late"}]}
-    provider = running[1]
-    provider.requests.clear()
-    usage = {"choices": [], "usage": {"prompt_tokens": 90, "completion_tokens": 4321}}
-    provider.plan("chat/completions",
-                  stream(chunk(content=json.dumps(query)), chunk("stop"), usage,
-                         b"data: [DONE]\n\n"),
-                  stream(chunk(content="The documents do not say."), chunk("stop"),
-                         b"data: [DONE]\n\n"))
-    answer = ask("What amount is outstanding from sales?", effort="thorough")
-    total = sum(amount for _, _, amount, status in SALES if status == "late")
-    assert f"= {total} " in answer["answer"] and answer["verdict"] != "verified"
-    assert '"enum": ["Sale", "Shop", "Amount", "Status"]' in json.dumps(
-        provider.sent("chat/completions")[0])
-    log = running[0].data.with_name("log")
-    until(lambda: '"generated_tokens":4321' in log.read_text(), [running[0]])
-
-
 MAJORS = {"must": [{"key": "document", "match": {"value": "majors.csv"}}]}
 
 
-def plan_query(provider, **query):
-    provider.requests.clear()
-    provider.plan("chat/completions", *(
-        stream(chunk(content=said), chunk("stop"), b"data: [DONE]\n\n")
-        for said in (json.dumps(query), "The documents do not say.")))
+def test_a_guessed_column_is_not_verified(ask):
+    assert ask("Which major has the highest rank?", filter=MAJORS)["verdict"] != "verified"
 
 
-def test_a_model_that_agrees_does_not_verify_a_guessed_column(running, ask):
-    plan_query(running[1], operation="largest", column="Students", where=[])
-    answer = ask("Which major has the highest rank?", effort="thorough", filter=MAJORS)
-    assert "response_format" in running[1].sent("chat/completions")[0]
-    assert answer["verdict"] != "verified"
-
-
-def test_no_model_counts_records_to_tell_what_is_allowed(running, ask):
-    plan_query(running[1], operation="count", column="Major", where=[])
-    answer = ask("How many majors can I have?", effort="thorough", filter=MAJORS)
+def test_records_are_not_counted_to_tell_what_is_allowed(ask):
+    answer = ask("How many majors can I have?", filter=MAJORS)
     assert answer["passages"] and answer["step"] != "compute"
-    assert not any("response_format" in sent for sent in running[1].sent("chat/completions"))
 
 
 def test_what_cannot_be_calculated_is_called_so(ask):
@@ -215,14 +182,9 @@ def test_an_answer_that_leaves_out_a_word_is_not_verified(running, ask, effort):
     assert not running[1].sent("chat/completions")
 
 
-def test_a_menu_is_no_table_for_a_model_to_query(running, ask):
-    provider = running[1]
-    provider.requests.clear()
-    provider.plan("chat/completions", stream(chunk(content="Call the depot [1]."), chunk("stop"),
-                                             b"data: [DONE]\n\n"))
-    answer = ask("Who takes the recycling?", effort="thorough")
+def test_a_menu_is_no_table(ask):
+    answer = ask("Who takes the recycling?")
     assert answer["passages"][0]["document"].endswith("menu.txt") and answer["step"] != "compute"
-    assert not any("response_format" in sent for sent in provider.sent("chat/completions"))
 
 
 def test_questions_about_the_files(ask):

@@ -107,7 +107,8 @@ def test_one_idempotency_key_deletes_for_each_tenant(server):
 
 def test_the_operators_answers_tell_the_documents_of_tenants_apart(server):
     def ask(question, query=""):
-        return server.ok("POST", "/v1/collections/shared/ask" + query, {"question": question})
+        body = {"question": question, "effort": "quick"}
+        return server.ok("POST", "/v1/collections/shared/ask" + query, body)
 
     for name, amount in (("finn", 3), ("gus", 7)):
         rows = "".join(f"{n},customer {n} of the north,{amount}\n" for n in range(ROWS))

@@ -38,13 +38,12 @@ struct answer_run {
     bool lacks_some;           /* What a language model has written may not answer them all. */
     bool has_left_out;         /* Some of its sentences have not been said. */
     bool has_writer;           /* The effort allows a language model, and there is one. */
-    struct slice check_note; /* tells the marks of the written sentences; may be empty */
+    struct slice check_note;   /* tells the marks of the written sentences; may be empty */
     struct served_model writer;
     struct alias_plan *plan;     /* the models that may write; see escalate.c */
     float draft_min;             /* A draft needs this confidence. A model's refusal raises it. */
     struct errbuf model_trouble; /* why a provider has not written the answer; may be empty */
     struct errbuf text_trouble;  /* why a text that it has ended is of no use; may be empty */
-    struct errbuf table_trouble; /* why no model has queried a table; may be empty */
     struct errbuf translation_trouble; /* why the question was not translated; may be empty */
     struct buf text;                   /* of the answer so far */
 

@@ -213,13 +213,11 @@ static enum shoal_err note_written(struct answer_run *a)
 static enum shoal_err note_trouble(struct answer_run *a)
 {
     char text[ERRBUF_TEXT_MAX + 64];
-    const struct errbuf *trouble = a->model_trouble.code != SHOAL_OK  ? &a->model_trouble
-                                   : a->text_trouble.code != SHOAL_OK ? &a->text_trouble
-                                                                      : &a->table_trouble;
+    const struct errbuf *trouble = a->model_trouble.code != SHOAL_OK ? &a->model_trouble
+                                                                     : &a->text_trouble;
     (void)snprintf(text, sizeof(text), "(%s: %s.)",
-                   trouble == &a->table_trouble ? "No language model has queried the table"
-                   : a->out->is_generated       ? "The language model's text is incomplete"
-                                                : "No language model has written this",
+                   a->out->is_generated ? "The language model's text is incomplete"
+                                        : "No language model has written this",
                    trouble->text);
     return trouble->code == SHOAL_OK ? SHOAL_OK : note(a, text);
 }

@@ -12,9 +12,6 @@ static struct compute_request compute_request_of(const struct step_state *s)
         .ctx = a->ctx,
         .filter = s->filter,
         .question = a->question,
-        .may_generate = a->has_writer,
-        .generated_tokens = &a->out->step_tokens,
-        .model_trouble = &s->run->table_trouble,
     };
 }
 

@@ -3,7 +3,6 @@
 #include "base/scan.h"
 #include "server/rag/calibration_tables.h"
 #include "server/rag/compute/citing.h"
-#include "server/rag/compute/model_query.h"
 #include "server/rag/compute/table_choice.h"
 #include "server/rag/compute/table_wording.h"
 
@@ -243,20 +242,13 @@ static struct table_candidate *find_best(const struct table_search *s)
 
 static enum shoal_err answer_from_tables(struct table_search *s, struct computation *out)
 {
-    const struct compute_request *r = s->request;
-    enum shoal_err rc = table_choice_ask(s);
+    const enum shoal_err rc = table_choice_ask(s);
     struct table_candidate *best = find_best(s);
     if (rc != SHOAL_OK || best == NULL) {
         return rc;
     }
     out->needs_calculation = best->is_first && best->answer.needs_calculation;
-    /* No model can add to an answer that only its cap keeps from being verified. */
-    if (best->confidence < calibration_unverified_max() && r->may_generate &&
-        best->answer.is_linked && best->is_first) {
-        rc = model_query_answer(r, &best->table, &s->terms, &best->answer, s->why);
-        best->confidence = best->answer.confidence;
-    }
-    if (rc != SHOAL_OK || best->confidence == 0) {
+    if (best->confidence == 0) {
         return rc;
     }
     return best->confidence < calibration.fitted.answer_min ? put_dropped(s, best, out)

@@ -1,8 +1,7 @@
 /* Compute: answers that are looked up or calculated in a table, and not read from prose.
  *
  * The question becomes a typed query on one of the tables that the passages show. It runs over all
- * rows, also those in chunks and files that the search has not found (table_choice.h). A language
- * model may choose the query, but it never does the arithmetic.
+ * rows, also those in chunks and files that the search has not found (table_choice.h).
  *
  * Threads: any; blocks. Results lie in ctx->arena. */
 #ifndef SHOAL_SERVER_RAG_COMPUTE_COMPUTE_H
@@ -21,9 +20,6 @@ struct compute_request {
     const struct query_context *ctx;
     const struct filter *filter; /* NULL: none */
     struct slice question;
-    bool may_generate;            /* A language model may be asked to choose the query. */
-    uint64_t *generated_tokens;   /* Its generated tokens are added to this. */
-    struct errbuf *model_trouble; /* gets the reason if it fails; may be NULL */
 };
 
 #define COMPUTED_SENTENCES_MAX 64 /* Further ones are in the text alone. */

@@ -1,6 +1,4 @@
 /* Questions to tables, from the text of their rows to the words of the answer. */
-#include "base/json/json.h"
-#include "server/rag/compute/model_query.h"
 #include "tests/server/rag/table_cases.h"
 
 static const char report[] = "Our costs were as follows, in thousands of euros:\n\n"
@@ -258,41 +256,6 @@ static void test_a_table_with_too_many_columns_is_refused(void **state)
     buf_release(&text);
 }
 
-static bool reads_query(const struct table *t, const char *where, struct table_query *out)
-{
-    struct question_terms terms;
-    struct json_doc *doc = NULL;
-    struct buf json;
-    buf_init(&json, 1024);
-    (void)buf_printf(&json, "{\"operation\":\"sum\",\"column\":\"Amount\",\"where\":[%s]}", where);
-    assert_true(terms_read(SLICE_LIT("What came in from sales over 100?"), &terms));
-    assert_int_equal(json_parse(buf_slice(&json), &doc, NULL), SHOAL_OK);
-    const bool is_read = model_query_read(t, &terms, json_root(doc), out);
-    json_free(doc);
-    buf_release(&json);
-    return is_read;
-}
-
-static void test_a_model_may_only_name_what_table_and_question_have(void **state)
-{
-    (void)state;
-    struct arena arena;
-    struct table t;
-    struct table_query q;
-    struct table_result r;
-    read_table(SLICE_LIT(orders), &arena, &t);
-    assert_true(reads_query(&t,
-                            "{\"column\":\"Amount\",\"is\":\">\",\"value\":\"100\"},"
-                            "{\"column\":\"Status\",\"is\":\"!=\",\"value\":\"Paid\"}",
-                            &q));
-    assert_int_equal(table_query_run(&t, &q, &r), SHOAL_OK);
-    assert_true(r.first.value == 260);
-    assert_false(reads_query(&t, "{\"column\":\"Amount\",\"is\":\">\",\"value\":\"110\"}", &q));
-    assert_false(reads_query(&t, "{\"column\":\"Status\",\"is\":\"=\",\"value\":\"lost\"}", &q));
-    assert_false(reads_query(&t, "{\"column\":\"Town\",\"is\":\"=\",\"value\":\"paid\"}", &q));
-    arena_release(&arena);
-}
-
 static void test_when_has_all_dates_unless_one_is_named(void **state)
 {
     (void)state;
@@ -412,7 +375,6 @@ int main(void)
         cmocka_unit_test(test_rows_of_earlier_releases_find_their_years),
         cmocka_unit_test(test_all_rows_count_also_behind_a_repeated_caption),
         cmocka_unit_test(test_a_table_with_too_many_columns_is_refused),
-        cmocka_unit_test(test_a_model_may_only_name_what_table_and_question_have),
         cmocka_unit_test(test_when_has_all_dates_unless_one_is_named),
         cmocka_unit_test(test_a_part_of_free_text_gives_only_a_draft),
         cmocka_unit_test(test_a_whole_cell_goes_before_a_part_of_free_text),
