@@ -240,6 +240,7 @@ const struct calibration calibration = {
         .hop_gain_min = 0.04f,
         .hop_title_bonus = 0.2f,
     },
+    .short_answer = { .score_min = -2.0f, .entailed_min = 0.95f },
     .reranking = {
         .margin = 0.15f,
         .relevant_min = 0.5f,

@@ -341,7 +341,8 @@ static const struct json_key ask_keys[] = {
                      "default: if no other answer is verified, and the model has a billion "
                      "parameters or is a provider's. `thorough`: also if one is, and at any size. "
                      "Only a capable model rewrites code, steps, lists and calculations. It has "
-                     "tools, for 4 rounds or with `thorough` for 8." },
+                     "tools, for 4 rounds or with `thorough` for 8. Under `auto` a local model "
+                     "may also put one sentence before a verified quote." },
     { JSON_TO(struct slice, "instructions", struct ask_body, ask.instructions, take_question),
       .type = &json_slice_type,
       .description = "How a language model is to write. They follow the `instructions` in the "

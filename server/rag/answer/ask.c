@@ -2,6 +2,7 @@
 
 #include "server/rag/answer/answer_run.h"
 #include "server/rag/answer/quote.h"
+#include "server/rag/answer/short_answer.h"
 #include "server/rag/answer/sources.h"
 #include "server/rag/calibration.h"
 #include "server/rag/ingest/documents.h"
@@ -127,11 +128,12 @@ static bool wants_writer(struct answer_run *a)
 
 static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
 {
-    enum shoal_err rc = SHOAL_OK;
-    if (wants_writer(a)) {
-        rc = answer__write_in_turn(a, why);
-        a->out->step = ANSWER_STEP_WRITE;
+    if (!wants_writer(a)) {
+        const enum shoal_err rc = short_answer_write(a);
+        return rc == SHOAL_OK ? say_draft(a) : rc;
     }
+    const enum shoal_err rc = answer__write_in_turn(a, why);
+    a->out->step = ANSWER_STEP_WRITE;
     if (rc != SHOAL_OK || a->stopped) {
         return rc;
     }
