@@ -28,7 +28,7 @@ from typing import Any, NamedTuple
 from server import Server
 
 sys.path.append(str(Path(__file__).parents[1] / "tests" / "e2e"))
-from provider import Provider, chunk, stream
+from provider import Provider, chunk, stream  # type: ignore[import-not-found]
 
 NUMBER = re.compile(r"(?<![\w.,])(?!(?:19|20)\d\d\b(?!\.\d))\d+(?:,\d{3})*(?:\.\d+)?(?![\dA-Z])")
 COLUMNS = ("replies", "reach", "recalculated", "borne out", "verified", "contradicted")
@@ -98,7 +98,9 @@ def forms_of(reply: str, evidence: list[str]) -> Iterator[tuple[str, str]]:
         yield "falsified", f"{before}{abs(value + change):,.{decimals}f}{after}"
         for other in nearest(value, evidence):
             yield "swapped", before + other + after
-    for found in re.finditer(rf"(?<=[a-z] )({NUMBER.pattern}) ?- ?({NUMBER.pattern}) ?= [-\d,.]*\d", reply):
+    for found in re.finditer(
+        rf"(?<=[a-z] )({NUMBER.pattern}) ?- ?({NUMBER.pattern}) ?= [-\d,.]*\d", reply
+    ):
         for other in nearest(value_of(found[1]), [e.replace(found[2], "") for e in evidence]):
             result = value_of(other) - value_of(found[2])
             yield "misread", reply.replace(found[0], f"{other} - {found[2]} = {result:,.10g}")
@@ -155,7 +157,11 @@ def main() -> None:
     parser.add_argument("--build", type=Path, default=Path("build"))
     parser.add_argument("--answers", type=argparse.FileType("w"), help="gets the tuning answers")
     args = parser.parse_args()
-    sets = [list(read(path)) for read, path in ((financebench, args.financebench), (tatqa, args.tatqa)) if path]
+    sets = [
+        list(read(path))
+        for read, path in ((financebench, args.financebench), (tatqa, args.tatqa))
+        if path
+    ]
     cases = [(i % 3 == 0, c) for cases in sets for i, c in enumerate(cases[: args.questions])]
     counts: dict[tuple[str, str, str], Counter[str]] = defaultdict(Counter)
     with tempfile.TemporaryDirectory() as folder, Provider(["big-chat", "word-embed"]) as provider:
@@ -165,12 +171,16 @@ def main() -> None:
         roles = "gateway,node,catalog,generator"
         with Server(args.build / "bin/shoald", Path(folder, "data"), roles, options) as server:
             server.wait_models()
-            while "entailment" not in {m["kind"] for m in server.call("GET", "/v1/status")["models"]}:
+            while "entailment" not in {
+                m["kind"] for m in server.call("GET", "/v1/status")["models"]
+            }:
                 time.sleep(0.1)  # polls the progress of another process
             for is_tuning, case in cases:
                 for row in replay(server, provider, case) if is_tuning or not args.tuning else ():
                     for part in ("tuning" if is_tuning else "held out", "all"):
-                        counts[row["set"], row["form"], part].update(outcome(row["reply"], row["answer"]))
+                        counts[row["set"], row["form"], part].update(
+                            outcome(row["reply"], row["answer"])
+                        )
                     if is_tuning and args.answers:
                         print(json.dumps(row), file=args.answers, flush=True)
             print(f"The server took {server.cpu_s():.0f} s of a core.")

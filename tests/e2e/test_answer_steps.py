@@ -505,6 +505,7 @@ def test_a_refusal_in_the_models_own_words_is_a_refusal(ask, model_says, written
     model_says(written)
     answer = ask("How many passengers does the ferry carry?", effort="auto")
     assert answer["verdict"] == "no_answer" and answer["model"] == "big-chat"
+    assert answer["notes"] == [f'(The language model wrote: "{written}")']
 
 
 def test_nothing_is_said_after_a_first_sentence_that_does_not_hold(ask, model_says):
@@ -649,13 +650,15 @@ def test_a_trusted_models_answer_is_verified_if_it_answers(trusted, ask, model_s
     assert ask("Who is the harbour master?", effort="thorough")["verdict"] == "unverified"
 
 
-def test_a_model_that_refuses_one_of_two_questions_answers_the_other(ask, model_says, trusted):
-    provider = model_says(REFUSAL, " Fishing inside the harbour is not allowed.")
-    answer = ask("Who designed the kettle? Is fishing allowed in the harbour?", effort="auto")
-    assert answer["generated"] and answer["answer"].startswith(f"{REFUSAL} Fishing inside")
-    assert answer["notes"][0] == "(This may not answer all of the questions.)"
-    assert answer["verdict"] == "unverified"
-    assert provider.has_seen("Answer each question")
+def test_a_model_that_refuses_one_of_two_questions_answers_the_other(request, ask, model_says):
+    for beginning in "Fishing inside", f"{REFUSAL} Fishing inside":
+        provider = model_says(REFUSAL, " Fishing inside the harbour is not allowed.")
+        answer = ask("Who designed the kettle? Is fishing allowed in the harbour?", effort="auto")
+        assert answer["generated"] and answer["answer"].startswith(beginning)
+        assert answer["notes"][0] == "(This may not answer all of the questions.)"
+        assert answer["verdict"] == "unverified"
+        assert provider.has_seen("Answer each question")
+        request.getfixturevalue("trusted")
 
 
 def test_what_a_model_writes_from_an_old_edition_says_so(trusted, ask_of, model_says):
@@ -696,7 +699,7 @@ def test_a_no_that_no_small_model_has_checked_is_not_verified(trusted, ask, mode
     assert answer["generated"] and answer["verdict"] == "unverified"
 
 
-def test_a_long_list_is_not_put_into_a_models_words(trusted, ask_of, model_says):
+def test_a_long_list_is_not_put_into_a_models_words( ask_of, model_says):
     names = [f"Dinghy {i} lies at pier {i}" for i in range(1, 21)]
     provider = model_says("Dinghy 1 lies at pier 1 [1].")
     files = {"fleet.md": "# Boats\n\n- " + "\n- ".join(names)}

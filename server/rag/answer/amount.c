@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/scan.h"
 #include "server/rag/retrieve/english.h"
+#include "text/date.h"
 #include "text/number.h"
 
 #include <ctype.h>
@@ -116,6 +117,9 @@ enum shoal_err amounts_of(struct slice text, struct words words, double *declare
     for (const struct word *w = words.list; out->list != NULL && w < words.list + words.len; w++) {
         const struct slice word = slice_make(text.data + w->begin, w->end - w->begin);
         if (read_amount(text, w, mark, &a)) {
+            a.is_label |= w > words.list && a.text.len <= 2 && w[-1].end + 1 == w->begin &&
+                          date_month(
+                              slice_make(text.data + w[-1].begin, w[-1].end - w[-1].begin)) != 0;
             a.scale = declared == NULL || a.scale > 0 || a.is_percent ? a.scale : *declared;
             out->list[out->len++] = a;
             read = a.text.data + a.text.len;

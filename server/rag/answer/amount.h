@@ -23,7 +23,7 @@ struct amount {
     double step;       /* 0.01, to which it may be rounded */
     double scale;      /* 1e6; 0: not known */
     bool is_percent;
-    bool is_label;     /* It looks like a year, or is part of a name such as "Q2". */
+    bool is_label;     /* It looks like a year or a day, or is part of a name such as "Q2". */
     bool is_bracketed; /* So it may be negative. */
     bool is_cited;     /* The question or a cited passage has it, so it may be an operand. */
     enum amount_origin origin;

@@ -76,8 +76,8 @@ static enum shoal_err say_opening(struct judge *c, const char *opening)
 
 /* A draft must be likelier to stand against a model that has found no answer. But "No, the
  * documents do not say so" speaks no more against it than for it, and nor does a refusal of one
- * question among several. */
-static void take_refusal(struct judge *c, struct slice sentence)
+ * question among several. The note quotes one in the model's own words, in case it is none. */
+static enum shoal_err take_refusal(struct judge *c, struct slice sentence)
 {
     struct answer_run *a = c->run;
     const float verified = calibration.fitted.verified_min;
@@ -87,6 +87,14 @@ static void take_refusal(struct judge *c, struct slice sentence)
         a->draft_min = c->writer == WRITER_TRUSTED ? verified
                                                    : (calibration.fitted.answer_min + verified) / 2;
     }
+    if (line_begins(sentence, PROMPT_REFUSAL)) {
+        return SHOAL_OK;
+    }
+    struct buf note;
+    buf_init(&note, ANSWER_BYTES_MAX);
+    (void)buf_printf(&note, "(The language model wrote: \"%.*s\")", (int)sentence.len,
+                     sentence.data);
+    return buf_keep(&note, a->ctx->arena, &a->check_note);
 }
 
 /* Says a sentence of a model that is not trusted, if it holds. */
@@ -101,10 +109,10 @@ static enum shoal_err judge_sentence(struct judge *c, struct slice sentence, boo
         rc = verify_refusal(&request, &is_refusal, c->why);
     }
     if (is_refusal) {
-        take_refusal(c, sentence);
+        return take_refusal(c, sentence);
     }
-    c->is_waiting = ground.lacks_number && !at_end && !is_refusal;
-    if (rc != SHOAL_OK || is_refusal || c->is_waiting) {
+    c->is_waiting = ground.lacks_number && !at_end;
+    if (rc != SHOAL_OK || c->is_waiting) {
         return rc;
     }
     /* It pushes a draft aside that would do only if it is confirmed. */
@@ -122,8 +130,7 @@ static enum shoal_err judge_sentence(struct judge *c, struct slice sentence, boo
     return decides ? say_opening(c, answer__opening_of(sentence)) : SHOAL_OK;
 }
 
-/* Says a trusted model's text, with the blanks before it, unless a refusal is all of the reply. The
- * note quotes one in the model's own words, so nothing is lost if it is mistaken for one. */
+/* Says a trusted model's text, with the blanks before it, unless a refusal is all of the reply. */
 static enum shoal_err pass_on(struct judge *c, struct slice text, bool is_last)
 {
     struct answer_run *a = c->run;
@@ -134,17 +141,10 @@ static enum shoal_err pass_on(struct judge *c, struct slice text, bool is_last)
         const struct verify_request request = request_for(c, text);
         rc = verify_refusal(&request, &is_refusal, c->why);
     }
-    if (!is_refusal) {
-        return rc == SHOAL_OK ? answer__say(a, text) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
     }
-    take_refusal(c, text);
-    if (slice_is(text, PROMPT_REFUSAL)) {
-        return SHOAL_OK;
-    }
-    struct buf note;
-    buf_init(&note, ANSWER_BYTES_MAX);
-    (void)buf_printf(&note, "(The language model wrote: \"%.*s\")", (int)text.len, text.data);
-    return buf_keep(&note, a->ctx->arena, &a->check_note);
+    return is_refusal ? take_refusal(c, text) : answer__say(a, text);
 }
 
 /* Takes the sentences that are whole. One is when another follows, or at the end. A citation

@@ -5,6 +5,7 @@
 
 #include <ctype.h>
 
+#define LEAD_BYTES_MAX 400 /* A longer one is not repeated for each item or row. */
 #define SHOWN_BYTES_MAX 72 /* of a sentence in the note */
 
 const char *answer__opening_of(struct slice sentence)
@@ -39,13 +40,18 @@ bool marking_next_sentence(struct sentence_iter *it, struct slice *out)
     return true;
 }
 
+static bool is_late(const struct verify_request *r)
+{
+    return clock_mono_ns(r->ctx->clock) >= r->ctx->deadline_ns;
+}
+
 enum shoal_err marking_look_ahead(const struct verify_request *r)
 {
     struct verify_request each = *r;
     struct sentence_iter it = sentence_iter(r->sentence);
     enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0;
-         rc == SHOAL_OK && i < ANSWER_SENTENCES_MAX && marking_next_sentence(&it, &each.sentence);
+    for (size_t i = 0; rc == SHOAL_OK && i < ANSWER_SENTENCES_MAX && !is_late(r) &&
+                       marking_next_sentence(&it, &each.sentence);
          i++) {
         each.sentence = marking_claim_of(each.sentence);
         rc = verify_look_ahead(&each);
@@ -179,14 +185,16 @@ static enum shoal_err judge_prose(struct answer_run *a, struct verify_request r,
             &(struct text_lines){ .rest = line_trim(line_from(text, it.at)) });
         const bool is_row = r.sentence.data[0] == '|';
         const bool is_item = sentence_block_begins(r.sentence, 0);
+        const bool may_lead = r.sentence.len <= LEAD_BYTES_MAX;
         lead = it.is_block ? lead : none;
         head = is_row ? head : none;
-        if (is_row && head.len == 0 && line_has_only(next, "|-: ")) {
+        if (may_lead && is_row && head.len == 0 && line_has_only(next, "|-: ")) {
             head = r.sentence;
-        } else if (!it.is_block && line_ends_with_any(line_strip(r.sentence, "*"), ":") &&
+        } else if (may_lead && !it.is_block &&
+                   line_ends_with_any(line_strip(r.sentence, "*"), ":") &&
                    sentence_block_begins(next, 0) && !is_layout(next)) {
             lead = marking_claim_of(r.sentence);
-        } else if (a->stopped || a->out->sentences_len == ANSWER_SENTENCES_MAX) {
+        } else if (a->stopped || is_late(&r) || a->out->sentences_len == ANSWER_SENTENCES_MAX) {
             rc = add_part(a, r.sentence, NULL);
         } else if (!is_layout(r.sentence)) {
             rc = judge_part(a, r, is_item ? lead : none, head, why);
@@ -227,15 +235,25 @@ enum shoal_err marking_note(struct answer_run *a, bool has_doubts)
 {
     struct buf note;
     buf_init(&note, ANSWER_BYTES_MAX);
-    for (size_t i = 0; i < a->out->sentences_len; i++) {
+    for (size_t i = 0, told = 0; i < a->out->sentences_len; i++) {
         const struct answer_sentence *s = &a->out->sentences[i];
         const struct slice formula = s->calculation;
-        if (has_doubts && s->mark >= MARK_UNSUPPORTED) {
+        if (has_doubts && s->mark >= MARK_UNSUPPORTED && i >= told) {
+            told = i + 1;
+            while (told < a->out->sentences_len && a->out->sentences[told].mark == s->mark) {
+                told++;
+            }
             (void)buf_printf(
                 &note, "(%s: ", s->mark == MARK_CONTRADICTED ? "Contradicted" : "Not confirmed");
             put_beginning(buf_part(&a->text, s->begin, s->end - s->begin), &note);
-            (void)buf_append_str(&note, i + 1 == ANSWER_SENTENCES_MAX ? " and all that follows)\n"
-                                                                      : ")\n");
+            if (told == ANSWER_SENTENCES_MAX) {
+                (void)buf_append_str(&note, " and all that follows");
+            } else if (told > i + 1) {
+                const struct answer_sentence *last = &a->out->sentences[told - 1];
+                (void)buf_append_str(&note, told > i + 2 ? " through " : " and ");
+                put_beginning(buf_part(&a->text, last->begin, last->end - last->begin), &note);
+            }
+            (void)buf_append_str(&note, ")\n");
         }
         if (formula.len > 0 &&
             (note.len == 0 || memmem(note.data, note.len, formula.data, formula.len) == NULL)) {

@@ -241,15 +241,22 @@ static bool lacks_result(const struct premise_piece *p, struct amounts said)
 static void take(struct premise_piece *p, struct premise_terms *terms, struct premise *out)
 {
     p->is_chosen = p->heading->is_chosen = true;
-    out->has_wrong_row |= is_wrong_row(p, terms) || lacks_result(p, out->said);
+    bool adds_number = false;
+    bool adds_word = false;
     for (size_t i = 0; i < terms->len; i++) {
         struct premise_term *t = &terms->list[i];
         const bool has = find_term(p, t, ORIGIN_PREMISE) ||
                          find_term(p->heading, t, ORIGIN_PREMISE);
         out->needs_all |= has && t->amount != NULL && !t->is_covered &&
                           p->text.data != out->best.data;
+        const bool is_new = has && t->is_claimed && !t->is_covered;
+        const bool is_number = t->amount != NULL && !t->amount->is_label;
+        adds_number |= is_new && is_number;
+        adds_word |= is_new && !is_number;
         t->is_covered |= has || p->has[i] || p->heading->has[i];
     }
+    out->has_wrong_row |= adds_number && (is_wrong_row(p, terms) || lacks_result(p, out->said));
+    out->has_unnamed_row |= adds_number && !adds_word;
     for (size_t i = 0; i < p->amounts.len && out->near.len < ARITHMETIC_AMOUNTS_MAX; i++) {
         out->near.list[out->near.len] = p->amounts.list[i];
         out->near.list[out->near.len].is_cited = !p->is_uncited;

@@ -18,14 +18,15 @@ struct premise_index {
 };
 
 struct premise {
-    size_t passage;      /* index of the one that has the best piece */
-    struct slice best;   /* that piece */
-    struct slice quote;  /* It includes the chosen pieces near it. */
-    struct slice text;   /* all chosen pieces under their headings; empty: the claim is too long */
-    struct amounts said; /* of the claim, with the origins of those that are copied */
-    struct amounts near; /* of the chosen pieces */
-    bool needs_all;      /* The best piece lacks some of the numbers. */
-    bool has_wrong_row;  /* A number seems to be of another row than the one that it names. */
+    size_t passage;       /* index of the one that has the best piece */
+    struct slice best;    /* that piece */
+    struct slice quote;   /* It includes the chosen pieces near it. */
+    struct slice text;    /* all chosen pieces under their headings; empty: the claim is too long */
+    struct amounts said;  /* of the claim, with the origins of those that are copied */
+    struct amounts near;  /* of the chosen pieces */
+    bool needs_all;       /* The best piece lacks some of the numbers. */
+    bool has_wrong_row;   /* A number seems to be of another row than the one that it names. */
+    bool has_unnamed_row; /* A piece is chosen only for its number. */
     bool lacks_name, lacks_code; /* No passage has one of its names, or a number like "2.4.0". */
 };
 

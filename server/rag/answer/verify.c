@@ -208,7 +208,8 @@ static enum shoal_err weigh(const struct verify_request *r, const struct checked
     if (is_entailed) {
         out->finding = FINDING_ENTAILED;
         /* A formula need not name its rows, but then nothing shows that they are the right ones. */
-        out->support = p->has_wrong_row ? calibration.support.entailed_min : out->support;
+        out->support = p->has_wrong_row || p->has_unnamed_row ? calibration.support.entailed_min
+                                                              : out->support;
     } else if (verdict.contradiction >= limits->contradicted_min) {
         out->finding = FINDING_CONTRADICTED;
     } else if (c->origin > ORIGIN_NONE && (is_translated || overlap >= limits->overlap_min)) {

@@ -139,6 +139,10 @@ static void test_a_number_of_another_row_is_noticed(void **state)
     assert_false(premise.has_wrong_row);
     assert_int_equal(check(table, "Assets were 203."), ORIGIN_PREMISE);
     assert_true(premise.has_wrong_row);
+    assert_int_equal(check(table, "Fuel rose by 517 - 433 = 84."), ORIGIN_CALCULATED);
+    assert_false(premise.has_unnamed_row);
+    assert_int_equal(check(table, "Fuel rose by 517 - 203 = 314."), ORIGIN_CALCULATED);
+    assert_true(premise.has_unnamed_row);
     assert_int_equal(check("Change: 17 - 8 = 9", "The change was 8."), ORIGIN_PREMISE);
     assert_true(premise.has_wrong_row);
     assert_int_equal(check(table, "The result was 203%."), ORIGIN_ELSEWHERE);
