@@ -226,7 +226,7 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
     rc = ask_run(call->gateway, &call->service->ingests, call_strict(call).collection, &call->ctx,
                  &granted, &listener, out, &call->why);
     backlog_leave(call->gateway);
-    call_settle_tokens(call, out->generation.generated_tokens + out->step_tokens);
+    call_settle_tokens(call, out->generation.generated_tokens);
     if (rc == SHOAL_OK && granted.instructions.len > 0 && out->step != ANSWER_STEP_WRITE &&
         !out->abstained) {
         rc = call_warn(call, "%s", ASK_UNINSTRUCTED_TEXT);

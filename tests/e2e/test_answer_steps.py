@@ -7,7 +7,7 @@ has planned. Its models have three billion parameters, or are trusted under the 
 import re
 
 import pytest
-from provider import Provider, chunk, stream, whole
+from provider import Provider, chunk, stream
 from shoald import ALL_ROLES, Shoald, until
 
 FILES = {
@@ -418,36 +418,12 @@ def test_a_passage_in_another_language_is_read_whole_by_its_own_reranker(running
     assert "vier Wochen" in answer["answer"]
 
 
-def test_a_translation_finds_the_english_passage(ask, model_says):
-    provider = model_says("Where is the password of the printer?")
-    assert ask(IN_RUSSIAN)["abstained"] and not provider.sent("chat/completions")
-    answer = ask(IN_RUSSIAN, effort="auto")
+def test_a_question_in_another_language_finds_the_english_passage(ask):
+    answer = ask(IN_RUSSIAN)
     assert "sticker" in answer["answer"] and answer["citations"][0]["document"] == "printer.md"
-    assert IN_RUSSIAN in provider.sent("chat/completions")[0]["messages"][-1]["content"]
-    assert any("translated as" in step["detail"] for step in answer["trace"])
-
-
-def test_the_question_is_answered_and_not_its_wrong_translation(running, ask):
-    running[1].plan("chat/completions", reply("How much is the toaster?"), reply(REFUSAL))
-    answer = ask("Кто директор школы?", effort="auto")
+    assert answer["verdict"] == "verified"
+    answer = ask("Кто директор школы?")
     assert answer["abstained"] and answer["evidence"]["sure"] < least_confidence(answer)
-
-
-def test_the_tokens_of_a_translation_are_counted(running, ask):
-    server, provider = running
-    usage = {"choices": [], "usage": {"prompt_tokens": 90, "completion_tokens": 4321}}
-    said = [chunk(content="Where is the password of the printer?"), chunk("stop"), usage]
-    provider.plan("chat/completions", stream(*said, b"data: [DONE]\n\n"))
-    assert ask(IN_RUSSIAN, effort="auto")["verdict"] == "verified"
-    until(lambda: '"generated_tokens":4321' in server.data.with_name("log").read_text(), [server])
-
-
-def test_a_refusal_tells_that_the_translation_has_failed(running, ask):
-    failure = whole(400, {"error": {"message": "no such luck"}})
-    # A refusal without a cause is tried once more, without the members that Shoal has added.
-    running[1].plan("chat/completions", failure, failure, reply(REFUSAL))
-    answer = ask(IN_RUSSIAN, effort="auto")
-    assert answer["abstained"] and "not searched for in English" in answer["notes"][0]
 
 
 def test_the_trace_is_given_when_it_is_asked_for(running, ask):

@@ -309,34 +309,3 @@ enum shoal_err alias_chat(struct model_router *router, const struct query_contex
         budget_forget_refusal(ctx->budget);
     }
 }
-
-/* --- a short text ----------------------------------------------------------------------------- */
-
-static bool append_piece(void *text, struct slice piece)
-{
-    return buf_append_slice(text, piece) == SHOAL_OK;
-}
-
-static bool is_never_gone(void *text)
-{
-    (void)text;
-    return false; /* The text is short, and the deadline ends it. */
-}
-
-enum shoal_err alias_chat_text(struct model_router *router, const struct query_context *ctx,
-                               const struct generator_request *chat, enum model_way way_min,
-                               struct buf *out, uint64_t *generated_tokens, struct errbuf *why)
-{
-    const struct generate_listener listener = { .piece = append_piece,
-                                                .is_gone = is_never_gone,
-                                                .arg = out };
-    struct generate_stats stats = { .prompt_tokens = 0 };
-    struct alias_plan plan;
-    enum shoal_err rc = alias_plan_make(router, MODEL_GENERATOR, SLICE_LIT(""), &plan, why);
-    if (rc == SHOAL_OK) {
-        plan.way_min = way_min;
-        rc = alias_chat(router, ctx, &plan, chat, &listener, &stats, why);
-        *generated_tokens += stats.generated_tokens;
-    }
-    return rc;
-}

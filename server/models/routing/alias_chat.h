@@ -17,14 +17,6 @@ SHOAL_MUST_CHECK enum shoal_err alias_chat(struct model_router *router,
                                            const struct generator_request *chat,
                                            const struct generate_listener *listener,
                                            struct generate_stats *stats, struct errbuf *why);
-/* Has the default generator write a short text, and appends it to *out. Targets of an alias with
- * a lesser way than `way_min` are passed over. The generated tokens are added to *generated_tokens,
- * after a failure too. Errors as alias_plan_make's and alias_chat's. */
-SHOAL_MUST_CHECK enum shoal_err alias_chat_text(struct model_router *router,
-                                                const struct query_context *ctx,
-                                                const struct generator_request *chat,
-                                                enum model_way way_min, struct buf *out,
-                                                uint64_t *generated_tokens, struct errbuf *why);
 /* Counts in the metrics what has become of the target at plan->at. */
 void alias_chat_count(const struct model_router *router, const struct alias_plan *plan,
                       const char *outcome);

@@ -101,7 +101,6 @@ struct answer {
     struct evidence evidence;
     const char *finish;               /* "stop", "length", "canceled" or "abstained" */
     struct generate_stats generation; /* zero if no language model was asked */
-    uint64_t step_tokens;             /* that were generated for a translation or a table's query */
     double tokens_per_second;
     uint64_t cost; /* of all models that were asked (limit/money.h) */
     uint64_t prompt_ns;

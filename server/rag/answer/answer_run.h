@@ -44,8 +44,7 @@ struct answer_run {
     float draft_min;             /* A draft needs this confidence. A model's refusal raises it. */
     struct errbuf model_trouble; /* why a provider has not written the answer; may be empty */
     struct errbuf text_trouble;  /* why a text that it has ended is of no use; may be empty */
-    struct errbuf translation_trouble; /* why the question was not translated; may be empty */
-    struct buf text;                   /* of the answer so far */
+    struct buf text;             /* of the answer so far */
 
     bool needs_capable; /* No other model may replace the draft. */
     /* These are of a capable model (tool_loop.h). */

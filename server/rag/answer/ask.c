@@ -311,14 +311,6 @@ static enum shoal_err add_notes(struct answer_run *a)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (a->translation_trouble.code != SHOAL_OK && a->out->abstained) {
-        snprintf(text, sizeof(text), "(The question was not searched for in English: %s.)",
-                 a->translation_trouble.text);
-        rc = note(a, text);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
     if (coverage->answered < coverage->asked) {
         snprintf(text, sizeof(text),
                  "(Only %u of %u parts of the collection could be searched; the answer may lie in "

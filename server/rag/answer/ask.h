@@ -8,10 +8,9 @@
  *     read         the passages' own sentences (read.h, hop.h, yes_no.h, combine.h, rival.h)
  *     write        a language model's sentences, as far as the passages bear them out (verify.h)
  *
- * A follow-up may be retrieved and read again in another reading, or with its subject, and a
- * question in another language by its translation (translate.h). A quote of some numbered steps
- * gets the others (answer_procedure.h). Each question of a message goes through the steps up to
- * "read" by itself.
+ * A follow-up may be retrieved and read again in another reading, or with its subject. A quote of
+ * some numbered steps gets the others (answer_procedure.h). Each question of a message goes through
+ * the steps up to "read" by itself.
  *
  * Each step that can answer makes a draft with a confidence. A verified draft ends the question.
  * Otherwise the later steps try, and the language model is asked if the effort allows it. A
@@ -73,8 +72,8 @@ struct ask_listener {
 };
 
 /* Hands each event to the listener and fills *out, whose texts lie in ctx->arena. A failure before
- * the first event is only returned; a later one is also told as an event. out->generation and
- * out->step_tokens count the generated tokens after a failure too. */
+ * the first event is only returned; a later one is also told as an event. out->generation counts
+ * the generated tokens after a failure too. */
 SHOAL_MUST_CHECK enum shoal_err ask_run(struct gateway *g, struct document_progress *ingests,
                                         const struct collection *c, const struct query_context *ctx,
                                         const struct ask_request *request,

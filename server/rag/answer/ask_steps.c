@@ -1,12 +1,8 @@
 /* The order of the steps that make drafts before a language model writes, and the other readings of
  * a question that are tried if the first one fails. ask.h lists the steps. */
-#include "limit/budget.h"
-#include "server/models/routing/alias_plan.h"
 #include "server/rag/answer/answer_procedure.h"
 #include "server/rag/answer/step.h"
-#include "server/rag/answer/translate.h"
 #include "server/rag/answer/understand.h"
-#include "server/rag/retrieve/english.h"
 
 #include <math.h>
 
@@ -151,39 +147,6 @@ static enum shoal_err read_with_subject(struct step_state *s, struct errbuf *why
     return rc;
 }
 
-/* An answer from a passage in the question's own language is not worth the time of a second try. */
-static bool wants_translation(const struct step_state *s)
-{
-    const struct answer_run *a = s->run;
-    struct served_model model;
-    if (a->request->effort == ASK_EFFORT_QUICK || step__is_verified(s) || !s->found->is_scored ||
-        a->question.len > TRANSLATE_BYTES_MAX || english_is(a->question)) {
-        return false;
-    }
-    return (!answer_draft_answers(&a->draft) || english_is(a->draft.passages->list[0].text)) &&
-           alias_plan_find(a->models, SLICE_LIT(""), &model, NULL) == SHOAL_OK;
-}
-
-/* The drafts so far stand if the model fails, or if the limits do not allow it. */
-static enum shoal_err read_translated(struct step_state *s, struct errbuf *why)
-{
-    struct answer_run *a = s->run;
-    enum shoal_err rc = translate_to_english(a->models, a->ctx, a->question, &s->translation,
-                                             &a->out->step_tokens, why);
-    if (rc != SHOAL_OK && rc != SHOAL_ENOMEM && rc != SHOAL_ECANCELED) {
-        (void)err_set(&a->translation_trouble, rc, "%s", err_why(why, rc));
-        budget_forget_refusal(a->ctx->budget);
-        err_clear(why);
-        return SHOAL_OK;
-    }
-    if (rc != SHOAL_OK || s->translation.len == 0) {
-        return rc;
-    }
-    (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "translated as \"%.*s\"",
-                        STEP_TEXT(s->translation));
-    return read_again(s, why);
-}
-
 /* The last answer draws its own passage to the front, so the follow-up is asked without it. */
 static enum shoal_err read_without_topic(struct step_state *s, bool *is_repeat, struct errbuf *why)
 {
@@ -233,7 +196,6 @@ static enum shoal_err run_steps(struct step_state *s, struct errbuf *why)
         s->whole.with_subject.len > 0 && s->found->is_scored && a->draft.sentences_len > 0) {
         rc = read_with_subject(s, why);
     }
-    rc = rc == SHOAL_OK && !is_settled && wants_translation(s) ? read_translated(s, why) : rc;
     rc = rc == SHOAL_OK ? check_repeat(s, why) : rc;
     if (s->has_guessed) {
         s->run->draft.confidence = fminf(a->draft.confidence, calibration_unverified_max());

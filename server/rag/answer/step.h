@@ -16,9 +16,8 @@
 struct step_state {
     struct answer_run *run;
     struct follow_up whole;
-    struct slice topic;       /* the turn before the question, with its answer */
-    struct slice translation; /* of the question, while that is searched for; or empty */
-    bool has_guessed; /* The question has its subject in brackets, so nothing is verified. */
+    struct slice topic; /* the turn before the question, with its answer */
+    bool has_guessed;   /* The question has its subject in brackets, so nothing is verified. */
     const struct filter *filter;
     struct passages *found;
     struct answer_draft *offer; /* room for the draft of the step under way */

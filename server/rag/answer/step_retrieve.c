@@ -22,7 +22,6 @@ enum shoal_err step__retrieve(struct step_state *s, struct errbuf *why)
     struct answer_run *a = s->run;
     const uint32_t limit = a->request->limit;
     struct passages_query q = {
-        .translation = s->translation,
         .topic = s->topic,
         .limit = limit == 0 || limit > PASSAGES_WORKED_WITH ? limit : PASSAGES_WORKED_WITH,
         .filter = s->filter,
@@ -32,10 +31,9 @@ enum shoal_err step__retrieve(struct step_state *s, struct errbuf *why)
     };
     struct slice mended = a->question;
     enum shoal_err rc = search(s, &q, why);
-    rc = rc == SHOAL_OK && s->translation.len == 0
-             ? spelling_mend(a->gateway, a->collection, a->ctx, &q, question_matter(q.text),
-                             s->found, &mended, why)
-             : rc;
+    rc = rc == SHOAL_OK ? spelling_mend(a->gateway, a->collection, a->ctx, &q,
+                                        question_matter(q.text), s->found, &mended, why)
+                        : rc;
     if (rc == SHOAL_OK && !slice_equal(mended, a->question)) {
         a->question = mended;
         (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "spelled as \"%.*s\"", STEP_TEXT(mended));

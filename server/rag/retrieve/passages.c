@@ -8,7 +8,6 @@
 #include "server/auth/caller.h"
 #include "server/rag/calibration.h"
 #include "server/rag/embed_queries.h"
-#include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/keywords.h"
 #include "server/rag/retrieve/ranking.h"
 #include "server/rag/retrieve/signals.h"
@@ -244,7 +243,7 @@ static enum shoal_err add_word_ways(const struct hybrid_search *s, size_t fields
                                     struct query_node *ways, size_t *len)
 {
     struct slice keywords;
-    if (keywords_text(passages_wording(s->query), s->ctx->arena, &keywords) != SHOAL_OK) {
+    if (keywords_text(s->query->text, s->ctx->arena, &keywords) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < fields; i++) {
@@ -415,7 +414,7 @@ static enum shoal_err read_hits(const struct hybrid_search *s, const struct quer
         p->is_by_words = !has_score;
         p->score = has_score ? hit->score : 0;
         p->similarity = has_score ? p->similarity : 0;
-        *len += is_new && (s->query->translation.len == 0 || english_is(p->text));
+        *len += is_new;
     }
     return SHOAL_OK;
 }
@@ -426,7 +425,7 @@ static enum shoal_err embed_question(struct gateway *g, struct hybrid_search *s,
                                      struct passages *out, struct errbuf *why)
 {
     const uint64_t start_ns = clock_mono_ns(s->ctx->clock);
-    const enum shoal_err rc = embed(g, s->collection, s->ctx, passages_wording(s->query),
+    const enum shoal_err rc = embed(g, s->collection, s->ctx, s->query->text,
                                     s->collection->schema.spaces[s->space].dim, &s->vector.vector,
                                     &out->truncated, why);
     out->embed_ns = clock_mono_ns(s->ctx->clock) - start_ns;

@@ -108,9 +108,6 @@ struct passages_tuning {
 
 struct passages_query {
     struct slice text;
-    /* An English translation of the text may be given. It is then searched for instead, and only
-     * English passages are found. The reranker still reads `text`. */
-    struct slice translation;
     struct slice words; /* Passages with these words are candidates as well; may be empty. */
     struct slice topic; /* Passages about this come earlier; may be empty. */
     uint32_t limit;     /* 1..PASSAGES_MAX */
@@ -123,12 +120,6 @@ struct passages_query {
      * those that define the subject. */
     bool names_subject;
 };
-
-/* The text whose meaning and words are looked for. */
-static inline struct slice passages_wording(const struct passages_query *q)
-{
-    return q->translation.len > 0 ? q->translation : q->text;
-}
 
 /* The space in which a collection's documents have their vectors. SHOAL_EINVAL. */
 SHOAL_MUST_CHECK enum shoal_err passages_space(const struct collection *c, uint32_t *space,

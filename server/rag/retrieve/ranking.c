@@ -336,7 +336,7 @@ static enum shoal_err list_pieces(const struct ranking *r, size_t from, size_t t
             all[len] = lists[i - from][k];
         }
     }
-    const enum shoal_err rc = ranking_trim(passages_wording(r->query), all, len, arena, overlap);
+    const enum shoal_err rc = ranking_trim(r->query->text, all, len, arena, overlap);
     for (size_t i = 0; i < len; i++) {
         pieces[i].snippet = all[i];
         pieces[i].order = pieces[i].of->order +
@@ -434,8 +434,8 @@ static enum shoal_err read_some(struct ranking *r, size_t from, size_t to, struc
     }
     const size_t most = SNIPPETS_EACH * (to - from);
     len = len < most ? len : most;
-    const bool reads_more = r->reads_all && english_is(passages_wording(r->query)) !=
-                                                english_is(r->list[0].passage.text);
+    const bool reads_more = r->reads_all &&
+                            english_is(r->query->text) != english_is(r->list[0].passage.text);
     const size_t limit = reads_more ? SNIPPETS_MAX : SNIPPETS_USUAL_MAX;
     len = len < limit ? len : limit;
     for (size_t i = 0; i < len; i++) {

@@ -60,7 +60,7 @@ static enum shoal_err score_words(const struct scoring *s, struct errbuf *why)
 {
     struct slice keywords;
     struct slice names;
-    if (keywords_text(passages_wording(s->query), s->ctx->arena, &keywords) != SHOAL_OK ||
+    if (keywords_text(s->query->text, s->ctx->arena, &keywords) != SHOAL_OK ||
         keywords_in_names(keywords, s->list, s->len, s->ctx->arena, &names) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
@@ -93,7 +93,7 @@ static enum shoal_err measure_overlap(const struct scoring *s)
         const struct passage *p = &s->list[i];
         texts[i] = (struct overlap_text){ .parts = { p->place, p->section, p->text } };
     }
-    if (keywords_overlap(passages_wording(q), texts, s->len, arena, overlap) != SHOAL_OK ||
+    if (keywords_overlap(q->text, texts, s->len, arena, overlap) != SHOAL_OK ||
         (q->topic.len > 0 && keywords_overlap(q->topic, texts, s->len, arena, topic) != SHOAL_OK)) {
         return SHOAL_ENOMEM;
     }
