@@ -595,6 +595,16 @@ def test_a_number_may_be_calculated_in_a_later_sentence(request, ask_of, model_s
     assert answer["notes"] == ["(Calculated: 450 / 3,000 = 15%.)"]
 
 
+def test_a_quote_without_the_questions_words_spares_no_trusted_model(trusted, ask_of, model_says):
+    text = (
+        "# Alder Ferries: annual report\n\nRevenue was $2,400 million in 2023 and $3,000 million "
+        "in 2024. Operating income was $450 million in 2024."
+    )
+    model_says("The operating margin was 450 / 3,000 = 15% in 2024 [1].")
+    answer = ask_of({"report.md": text}, "What was the operating margin in 2024?", effort="auto")
+    assert answer["sentences"][0]["mark"] == "calculated"
+
+
 def test_a_withheld_reply_is_said_to_be_withheld(ask, model_says):
     for question in "How many passengers does the ferry carry?", "Who built Selma?":
         model_says("Harland built it for 412 passengers [1].")

@@ -58,13 +58,14 @@ static struct answer_sentence find_evidence(const struct answer_draft *d)
     return d->sentences[0];
 }
 
-/* Tells whether the answer so far has all telling words of the draft's evidence. */
-static enum shoal_err has_evidence(const struct answer_run *a, bool *out)
+/* Tells whether the text has all telling words of the other. */
+static enum shoal_err has_words(const struct answer_run *a, struct slice text, struct slice other,
+                                bool *out)
 {
     struct words said;
     struct words wanted;
-    enum shoal_err rc = words_of(buf_slice(&a->text), a->ctx->arena, &said);
-    rc = rc == SHOAL_OK ? words_of(a->draft.evidence.words, a->ctx->arena, &wanted) : rc;
+    enum shoal_err rc = words_of(text, a->ctx->arena, &said);
+    rc = rc == SHOAL_OK ? words_of(other, a->ctx->arena, &wanted) : rc;
     *out = true;
     for (size_t i = 0; rc == SHOAL_OK && i < wanted.len; i++) {
         const struct word *w = &wanted.list[i];
@@ -85,7 +86,7 @@ static enum shoal_err say_evidence(struct answer_run *a)
         return SHOAL_OK;
     }
     bool is_said = false;
-    enum shoal_err rc = has_evidence(a, &is_said);
+    enum shoal_err rc = has_words(a, buf_slice(&a->text), d->evidence.words, &is_said);
     if (rc != SHOAL_OK || is_said) {
         return rc;
     }
@@ -110,8 +111,8 @@ static enum shoal_err say_evidence(struct answer_run *a)
 }
 
 /* A rule is as sure of a question that it has misread. So a capable model is spared only a plain
- * question that the reader has verified. */
-static bool wants_writer(struct answer_run *a)
+ * question that the reader has verified, and whose words the quote has: an income is no margin. */
+static bool wants_writer(struct answer_run *a, bool is_literal)
 {
     const struct answer_draft *d = &a->draft;
     const struct ask_request *r = a->request;
@@ -121,14 +122,18 @@ static bool wants_writer(struct answer_run *a)
         return false;
     }
     a->needs_capable = is_enough || d->passages->len == 0 || answer_draft_is_verbatim(d);
-    const bool is_plain = d->step == ANSWER_STEP_READ && r->history_len == 0;
+    const bool is_plain = d->step == ANSWER_STEP_READ && r->history_len == 0 && is_literal;
     return !a->needs_capable ||
            (served_model_way(&a->writer) == MODEL_WAY_TOOLS && !(is_enough && is_plain));
 }
 
 static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
 {
-    if (!wants_writer(a)) {
+    bool is_literal = false;
+    if (has_words(a, a->draft.text, a->question, &is_literal) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    if (!wants_writer(a, is_literal)) {
         const enum shoal_err rc = short_answer_write(a);
         return rc == SHOAL_OK ? say_draft(a) : rc;
     }
