@@ -23,7 +23,7 @@ from itertools import groupby
 from pathlib import Path
 
 import numpy as np
-from answer_traces import CALIBRATION, Line, Traced, read_traces, says, share_said
+from answer_traces import CALIBRATION, Line, Traced, read_traces, says
 from numpy.typing import NDArray
 from plot_confidence import plot_confidence
 
@@ -139,15 +139,6 @@ LIST = HEADINGS | {
     "passage_gap": -1,
     "items": 0,
     "of_headings": 0,
-    "of_paragraphs": 0,
-}
-SIDE = HEADINGS | {
-    "cosine": 1,
-    "sentence_logit": 1,
-    "is_first": 1,
-    "begins": 1,
-    "has_others": 0,
-    "answer_bytes": 0,
 }
 # A regression has its features, and the regressions whose candidates it is fitted to.
 REGRESSIONS = {
@@ -162,7 +153,6 @@ REGRESSIONS = {
     "final": (FINAL, ["final"]),
     "write": (WRITE, ["write"]),
     "list": (LIST, ["list"]),
-    "side": (SIDE, ["side"]),
 }
 
 
@@ -237,11 +227,10 @@ def written_samples(traced: Traced) -> list[Sample]:
 
 
 def points_samples(traced: Traced) -> list[Sample]:
-    """A list is judged like an answer. A side of a comparison needs only one accepted text."""
+    """A list is judged like an answer."""
     return [
-        Sample(c["regression"], c["features"], judged(traced.question, c["text"]) > 0, 0, 1, 0)
+        Sample(c["regression"], c["features"], says(traced.question, c["text"]), 0, 1, 0)
         for c in traced.weighed_in("points")
-        for judged in [says if c["regression"] == "list" else share_said]
     ]
 
 

@@ -47,9 +47,6 @@ GRID = {
     "support.entailed_min": (0.3, 0.5, 0.8),
     "summary.name_min": (0.5, 0.75, 0.9),
     "summary.subject_min": (0.05, 0.15, 0.3),
-    "summary.first_bonus": (0.15, 0.4, 1.0),
-    "summary.section_first_bonus": (0.0, 0.08, 0.2),
-    "summary.repeat_penalty": (0.0, 0.3, 0.7),
     "list.likely_min": (0.1, 0.2, 0.4),
 }
 # A longer answer has the accepted words more often, and takes longer to read. So many bytes cost as

@@ -198,18 +198,6 @@ const struct calibration calibration = {
                 [FEATURE_PASSAGE_GAP] = -1.42f,
                 [FEATURE_ITEMS] = 1.22f,
                 [FEATURE_OF_HEADINGS] = -1.00f,
-                [FEATURE_OF_PARAGRAPHS] = -0.80f,
-            },
-            [REGRESSION_SIDE] = {
-                [FEATURE_BIAS] = -2.38f,
-                [FEATURE_COSINE] = 0.52f,
-                [FEATURE_HEADING_ASKED] = 0.96f,
-                [FEATURE_NOT_PROSE] = -0.32f,
-                [FEATURE_SENTENCE_LOGIT] = 0.67f,
-                [FEATURE_IS_FIRST] = 0.57f,
-                [FEATURE_BEGINS] = 0.21f,
-                [FEATURE_HAS_OTHERS] = -0.16f,
-                [FEATURE_ANSWER_BYTES] = 0.52f,
             },
         },
         .reranked = { .bias = -0.75f, .logit = 0.29f },
@@ -268,9 +256,6 @@ const struct calibration calibration = {
     .summary = {
         .name_min = 0.75f,
         .subject_min = 0.3f,
-        .first_bonus = 0.4f,
-        .section_first_bonus = 0.08f,
-        .repeat_penalty = 0.7f,
     },
     .list = { .likely_min = 0.2f },
 };

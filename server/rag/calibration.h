@@ -72,10 +72,7 @@
     X(HEADING_ASKED, heading_asked)       /* how much of that heading is asked for */              \
     X(ITEMS, items)                       /* the logarithm of the number of its items */           \
     X(OF_HEADINGS, of_headings)           /* Its items are headings. */                            \
-    X(WANTS_SEVERAL, wants_several)       /* The question wants a list or a comparison. */         \
-    X(BEGINS, begins)                     /* It begins with the compared thing. */                 \
-    X(OF_PARAGRAPHS, of_paragraphs)       /* Its items are paragraphs. */                          \
-    X(HAS_OTHERS, has_others)             /* It names the other things too. */
+    X(WANTS_SEVERAL, wants_several)       /* The question wants a list or a comparison. */
 
 #define FEATURE_LOGIT_UNIT 5.0f
 #define FEATURE_CONSTANT(constant, name) FEATURE_##constant,
@@ -95,7 +92,6 @@ enum regression {
     REGRESSION_FINAL,        /* one of these, by which it is the best (answer/combine.h) */
     REGRESSION_WRITE,        /* all of them, of what a trusted language model has written */
     REGRESSION_LIST,         /* the reranker, of a list (answer/answer_list.c) */
-    REGRESSION_SIDE,         /* the reranker, of what is said of a compared thing */
     REGRESSIONS_LEN
 };
 
@@ -202,19 +198,15 @@ struct calibration {
         } strict, trusted;
     } support;
 
-    /* Summaries (answer/answer_summary.c, summary.c) depend on the embedder and the reranker. */
+    /* Summaries (answer/answer_summary.c) depend on the embedder and the reranker. */
     struct {
         /* A document must have this share of the name that it is asked for by
          * (ingest/documents_named.c). */
         float name_min;
         float subject_min; /* A less relevant passage does not tell which document is meant. */
-        /* A sentence's nearness of 0 to 1 gains the first, divided by its number in the document,
-         * and the second for being first in its section. */
-        float first_bonus, section_first_bonus;
-        float repeat_penalty; /* It loses this times its likeness to a chosen sentence. */
     } summary;
 
-    /* Where there is no list, sentences are told that are so likely (answer/answer_list.c). */
+    /* Where there is no list, sentences are told that are so likely (answer_mentions). */
     struct {
         float likely_min;
     } list;

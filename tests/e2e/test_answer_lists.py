@@ -6,7 +6,6 @@ from shoald import ALL_ROLES, Shoald, scaled
 
 DETAIL = "It is checked by the warden every week, and the result is written into the log book. " * 9
 TRAILS = ["Fox Trail", "Lake Loop", "Ridge Path", "Old Mine Walk", "Birch Way"]
-CHAIRS = ["Ada Berg", "Bo Lind", "Cleo Dahl", "Dag Holm", "Eva Nord", "Finn Moe"]
 VALUES = ["Be better than yesterday", "Listen first", "Share what you know"]
 PAPER = ["width", "height", "ruling", "tint", "margin", "grain", "weight", "gloss"]
 OPTIONS = ["timeout", "retries", "verbose", "colour", "output", "locale", "threads"]
@@ -30,8 +29,6 @@ FILES = {
     + "".join(f"{i}. Hammer peg {i} in. {CARE}\n" for i in range(1, 41)),
     "park.md": "# Park\n\n## Hiking trails\n\n"
     + "".join(f"### {name}\n\nThis one begins at the gate. {DETAIL}\n\n" for name in TRAILS),
-    "chairs.md": "# Chairs of the club\n\n"
-    + "".join(f"{name} led the club from {1990 + i}.\n\n" for i, name in enumerate(CHAIRS)),
     "sync.md": "# Sync\n\n## Options of sync\n\n"
     + "".join(f"- {name} is a setting. It can be left out. Default: none.\n" for name in OPTIONS),
     "menu.md": "# Menus\n\n## File menu\n\n| | |\n|---|---|\n| Open | Opens a file |\n"
@@ -83,7 +80,6 @@ def ask(tmp_path_factory):
     "question, items",
     [
         ("List all hiking trails", TRAILS),
-        ("List all chairs of the club", CHAIRS),
         ("List the options of sync", OPTIONS),
         ("What entries are in the File menu?", ["Open", "Save", "Print", "Quit"]),
         ("List the plugins that are not deprecated", ["Mail", "Chat"]),
@@ -104,6 +100,10 @@ def test_a_list_that_is_narrowed_says_so(ask):
     answer = ask("List the deprecated plugins")
     assert "Telex" in answer["answer"] and "Mail" not in answer["answer"]
     assert "2 more" in answer["notes"][0]
+
+
+def test_a_list_is_no_answer_to_its_opposite(ask):
+    assert ask("List the tools that are not on board")["step"] != "points"
 
 
 def test_the_trace_has_the_lists_that_were_weighed(ask):

@@ -74,11 +74,6 @@ def test_a_heading_does_not_answer_what_is_asked_about_it(ask):
     assert ask("When was the license signed?")["abstained"]
 
 
-def test_a_question_takes_the_spelling_of_the_documents(ask):
-    assert ask("what is the licence of larch")["understood"].lower().endswith("license of larch")
-    assert "colours" in ask("were colors fixed on Windows")["understood"]
-
-
 def test_the_words_that_ask_find_no_passage(ask):
     assert "Client(timeout=10)" in ask("how do i set a timeout")["answer"]
 

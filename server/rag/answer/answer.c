@@ -83,8 +83,7 @@ static const struct json_type features_type = {
 
 static const char *const regression_words[] = { "full",  "reader", "reranker", "multilingual",
                                                 "words", "hop",    "yes_no",   "probe",
-                                                "final", "write",  "list",     "side",
-                                                NULL };
+                                                "final", "write",  "list",     NULL };
 static const struct json_type regression_type = { JSON_WORD_TYPE(regression_words) };
 
 static const struct json_key candidate_keys[] = {

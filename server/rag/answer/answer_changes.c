@@ -1,8 +1,7 @@
-#include "server/rag/answer/answer_changes.h"
-
+/* "What changed in 2.4?", "What changed between 2.2 and 2.4?" and "What is the latest version?" are
+ * answered with all that a changelog has under those versions. */
 #include "server/rag/answer/changelog.h"
 #include "server/rag/answer/neighbours.h"
-#include "server/rag/calibration.h"
 #include "server/rag/ingest/documents_named.h"
 
 #define NOTE_BYTES_MAX 400
@@ -87,11 +86,8 @@ static bool add_points(const struct version_range *range, const struct changelog
         if (out->len == ANSWER_POINTS_MAX) {
             return false;
         }
-        struct answer_point *point = &out->list[out->len++];
-        *point = (struct answer_point){ .passage = answer_points_cite(out, found, change->passage),
-                                        .quote = change->text };
+        struct answer_point *point = answer_points_add(out, found, change->passage, change->text);
         *(is_one ? &out->heading : &point->about) = change->release.heading;
-        found->list[point->passage].quote = change->text;
     }
     return true;
 }
@@ -122,6 +118,5 @@ enum shoal_err answer_changes(const struct answer_search *s, struct passages *fo
                           (around.has_earlier && is_wanted(&c.wanted, &changes[0])) ||
                           (around.has_later && is_wanted(&c.wanted, &changes[len - 1]));
     found->len = out->cited_len;
-    out->confidence = calibration_unverified_max();
     return put_note(&c, has_more, &out->note);
 }

@@ -17,7 +17,6 @@
 
 /* "What is a shard?" wants an explanation. With more words it asks for a fact. */
 #define DEFINITION_WORDS_MAX 5
-#define HASH_DIGITS_MIN 7
 
 struct question_cue {
     enum answer_kind kind;
@@ -310,16 +309,6 @@ static bool is_version(const struct words *said, size_t i, struct slice text)
     return has_v || (w->number && (is_named || memchr(word.data, '.', word.len) != NULL));
 }
 
-/* The "(#3139)" and the "(6b6b605)" of a changelog count nothing and date nothing. */
-static bool is_reference(const struct word *w, struct slice text)
-{
-    const bool is_hash = w->begin > 0 && text.data[w->begin - 1] == '(' && w->end < text.len &&
-                         text.data[w->end] == ')' && w->end - w->begin >= HASH_DIGITS_MIN &&
-                         line_has_only(slice_make(text.data + w->begin, w->end - w->begin),
-                                       "0123456789abcdef");
-    return is_hash || (w->begin > 0 && text.data[w->begin - 1] == '#');
-}
-
 enum shoal_err answer_kind_is_in(enum answer_kind kind, const struct words *asked,
                                  struct slice text, struct arena *arena, bool *out)
 {
@@ -329,7 +318,7 @@ enum shoal_err answer_kind_is_in(enum answer_kind kind, const struct words *aske
     for (size_t i = 0; rc == SHOAL_OK && i < said.len && !*out; i++) {
         const struct word *w = &said.list[i];
         const struct slice word = slice_make(text.data + w->begin, w->end - w->begin);
-        *out = !words_has(asked, w->stem) && !is_reference(w, text) &&
+        *out = !words_has(asked, w->stem) &&
                (kind == ANSWER_KIND_VERSION ? is_version(&said, i, text)
                                             : is_of_kind(kind, w, word));
     }

@@ -1,9 +1,5 @@
 #include "server/rag/answer/answer_points.h"
 
-#include "server/rag/answer/answer_changes.h"
-#include "server/rag/answer/answer_comparison.h"
-#include "server/rag/answer/answer_list.h"
-#include "server/rag/answer/answer_summary.h"
 #include "server/rag/answer/candidate.h"
 #include "server/rag/answer/quote.h"
 
@@ -12,14 +8,8 @@
 enum shoal_err answer_points_find(struct answer_search *s, struct passages *found,
                                   struct answer_points *out, struct errbuf *why)
 {
-    *out = (struct answer_points){ .len = 0 };
+    *out = (struct answer_points){ .confidence = calibration_unverified_max() };
     question_read(s->text, &s->question);
-    if (s->question.kind != QUESTION_FACT) {
-        out->weighed = arena_array(s->ctx->arena, ANSWER_POINTS_WEIGHED_MAX, sizeof(*out->weighed));
-        if (out->weighed == NULL) {
-            return SHOAL_ENOMEM;
-        }
-    }
     switch (s->question.kind) {
     case QUESTION_SUMMARY: return answer_summary(s, found, out, why);
     case QUESTION_COMPARISON: return answer_comparison(s, found, out, why);
@@ -42,17 +32,6 @@ enum shoal_err answer_points_score(const struct answer_search *s, const struct r
     return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
 }
 
-float answer_points_weigh(struct answer_points *p, struct trace_candidate c, bool is_read)
-{
-    c.features[FEATURE_BIAS] = 1;
-    c.confidence = fminf(candidate_weigh(c.regression, c.features),
-                         is_read ? 1 : calibration_unverified_max());
-    if (p->weighed_len < ANSWER_POINTS_WEIGHED_MAX) {
-        p->weighed[p->weighed_len++] = c;
-    }
-    return c.confidence;
-}
-
 enum shoal_err answer_join(struct slice a, const char *between, struct slice b, struct arena *arena,
                            struct slice *out)
 {
@@ -64,12 +43,15 @@ enum shoal_err answer_join(struct slice a, const char *between, struct slice b, 
     return buf_keep(&text, arena, out);
 }
 
-size_t answer_points_cite(struct answer_points *p, struct passages *found,
-                          const struct passage *passage)
+struct answer_point *answer_points_add(struct answer_points *p, struct passages *found,
+                                       const struct passage *passage, struct slice quote)
 {
+    assert(p->len < ANSWER_POINTS_MAX);
     const size_t at = passages_bring_forward(found, p->cited_len, passage);
     p->cited_len += at == p->cited_len;
-    return at;
+    found->list[at].quote = quote;
+    p->list[p->len] = (struct answer_point){ .passage = at, .quote = quote };
+    return &p->list[p->len++];
 }
 
 static void put_point(const struct answer_point *p, struct buf *out, struct answer_sentence *said,

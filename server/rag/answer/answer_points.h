@@ -17,7 +17,6 @@
 #include <stddef.h>
 
 #define ANSWER_POINTS_MAX 32
-#define ANSWER_POINTS_WEIGHED_MAX 128
 _Static_assert(ANSWER_POINTS_MAX <= ANSWER_DRAFT_SENTENCES_MAX, "a draft holds all points");
 
 struct answer_point {
@@ -57,6 +56,13 @@ struct answer_search {
 SHOAL_MUST_CHECK enum shoal_err answer_points_find(struct answer_search *s, struct passages *found,
                                                    struct answer_points *out, struct errbuf *why);
 
+/* Each of these does that for one kind of question. Only a list can be verified. */
+typedef enum shoal_err answer_points_fn(const struct answer_search *s, struct passages *found,
+                                        struct answer_points *out, struct errbuf *why);
+answer_points_fn answer_summary, answer_comparison, answer_list, answer_changes;
+/* Makes a list of the sentences of `found` that speak of the subject, if there are several. */
+answer_points_fn answer_mentions;
+
 /* Has the reranker give each text a logit for the question. Without a reranker all are 0, and
  * *is_read is false. Errors as ranking_score's. */
 SHOAL_MUST_CHECK enum shoal_err answer_points_score(const struct answer_search *s,
@@ -64,17 +70,13 @@ SHOAL_MUST_CHECK enum shoal_err answer_points_score(const struct answer_search *
                                                     float *logits, bool *is_read,
                                                     struct errbuf *why);
 
-/* Returns the confidence of a candidate by its regression, and keeps it for the trace. One that no
- * reranker has read cannot be verified. */
-float answer_points_weigh(struct answer_points *p, struct trace_candidate c, bool is_read);
-
 /* Joins two texts in the arena. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err answer_join(struct slice a, const char *between, struct slice b,
                                             struct arena *arena, struct slice *out);
 
-/* Puts the passage among those that are cited, once, and returns its index in found->list. */
-size_t answer_points_cite(struct answer_points *p, struct passages *found,
-                          const struct passage *passage);
+/* Adds a point, for which there must be room, and puts its passage among the cited ones. */
+struct answer_point *answer_points_add(struct answer_points *p, struct passages *found,
+                                       const struct passage *passage, struct slice quote);
 
 /* Appends the answer's text, with the number of its passage behind each point, and what of it is
  * said on which ground: `said` has room for ANSWER_POINTS_MAX. */

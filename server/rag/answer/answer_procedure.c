@@ -7,7 +7,6 @@
 #include "server/rag/answer/procedure.h"
 
 #define TEXT_BYTES_MAX (1u << 22)
-#define QUOTES_MAX 4 /* So many first quotes of a draft may be widened. */
 #define STEP_BYTES_MAX 1600
 
 /* What is said in place of a quote. */
@@ -43,11 +42,11 @@ static enum shoal_err set_whole(const struct answer_search *s, const struct pass
     return rc;
 }
 
-static enum shoal_err widen(const struct answer_search *s, const struct answer_draft *d, size_t i,
+static enum shoal_err widen(const struct answer_search *s, const struct answer_draft *d,
                             enum answer_kind kind, struct widened_quote *w, struct errbuf *why)
 {
-    const struct passage *p = &d->passages->list[d->sentences[i].citation];
-    const struct slice text = d->sentences[i].quote;
+    const struct passage *p = &d->passages->list[d->sentences[0].citation];
+    const struct slice text = d->sentences[0].quote;
     const bool announces = line_ends_with_any(text, ":");
     const bool is_list = d->step == ANSWER_STEP_POINTS;
     struct procedure *found = &w->procedure;
@@ -81,23 +80,18 @@ static enum shoal_err widen(const struct answer_search *s, const struct answer_d
     return rc;
 }
 
-/* Returns how many of the first quotes may be widened. An answer that is a date, a number or a name
- * is never widened. A list is widened only if its items are numbered 1, 2, 3 and so on. */
-static size_t count_worth_widening(const struct answer_draft *d, enum answer_kind kind)
+/* An answer that is a date, a number or a name is never widened. A list is widened only if its
+ * items are numbered 1, 2, 3 and so on. */
+static bool is_worth_widening(const struct answer_draft *d, enum answer_kind kind)
 {
-    if (!answer_draft_answers(d) || d->is_conflict) {
-        return 0;
-    }
-    if (d->step == ANSWER_STEP_READ && !answer_kind_is_seen(kind)) {
-        return d->sentences_len < QUOTES_MAX ? d->sentences_len : QUOTES_MAX;
-    }
     bool counts_up = d->step == ANSWER_STEP_POINTS && d->sentences_len > 1;
-    for (size_t i = 0; i < d->sentences_len; i++) {
+    for (size_t i = 0; counts_up && i < d->sentences_len; i++) {
         const struct parts *p = &d->passages->list[d->sentences[i].citation].parts;
         const struct part_range r = parts_in(p, d->sentences[i].quote);
-        counts_up = counts_up && r.first < r.end && p->list[r.first].number == i + 1;
+        counts_up = r.first < r.end && p->list[r.first].number == i + 1;
     }
-    return counts_up;
+    return !d->is_conflict &&
+           (counts_up || (d->step == ANSWER_STEP_READ && !answer_kind_is_seen(kind)));
 }
 
 /* --- the new draft ---------------------------------------------------------------------------- */
@@ -137,79 +131,20 @@ static enum shoal_err put_widened(const struct widened_quote *w, struct arena *a
                : SHOAL_OK;
 }
 
-/* Tells whether quote i overlaps the widened text of another quote. The longer text is kept, and
- * among texts of equal length the first. */
-static bool is_covered(const struct answer_draft *d, size_t i, const struct widened_quote *all,
-                       size_t len)
-{
-    const struct answer_sentence *s = &d->sentences[i];
-    const size_t own_len = i < len ? all[i].said.end - all[i].said.first : 0;
-    const struct passage *p = &d->passages->list[s->citation];
-    for (size_t k = 0; k < len; k++) {
-        if (all[k].said.end == 0 || all[k].said.end - all[k].said.first < own_len + (k >= i)) {
-            continue;
-        }
-        const struct part_range quote = neighbours_locate(&all[k].around, p, s->quote);
-        if (quote.first < all[k].said.end && quote.end > all[k].said.first) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* `w` is NULL for a quote that stays as it is. Among several, steps get their heading. */
-static enum shoal_err put_quote(const struct answer_draft *old, size_t i,
-                                const struct widened_quote *w, bool is_alone, struct arena *arena,
-                                struct answer_draft *d, struct buf *out)
-{
-    const struct answer_sentence *s = &old->sentences[i];
-    const struct passage *p = &old->passages->list[s->citation];
-    const size_t first = d->sentences_len;
-    enum shoal_err rc = SHOAL_OK;
-    (void)buf_append_str(out, first > 0 ? "\n\n" : is_alone ? "The documents say:\n\n" : "");
-    if (w == NULL) {
-        (void)answer_draft_add(d, p, s->quote, out->len, out->len + s->end - s->begin);
-        (void)buf_append(out, old->text.data + s->begin, s->end - s->begin);
-    } else {
-        const struct slice heading = passage_heading(p, NULL);
-        if (!is_alone && w->is_whole && w->said.first == w->procedure.steps.first &&
-            heading.len > 0) {
-            quote_put_line(heading, out);
-            (void)buf_append_str(out, ":\n\n");
-        }
-        rc = put_widened(w, arena, d, out);
-        d->is_verbatim |= w->is_whole;
-    }
-    const char *gap = w == NULL && line_end(old->text, s->begin) >= s->end ? " " : "\n\n";
-    for (size_t k = first; k < d->sentences_len && (!is_alone || d->cited_len > 1); k++) {
-        (void)buf_printf(out, "%s[%zu]", k == first ? gap : " ", d->sentences[k].citation + 1);
-    }
-    return rc;
-}
-
-static enum shoal_err say_widened(const struct widened_quote *all, size_t len, struct arena *arena,
+/* The steps take the place of all quotes. */
+static enum shoal_err say_widened(const struct widened_quote *w, struct arena *arena,
                                   struct answer_draft *d)
 {
-    const struct answer_draft old = *d;
     struct buf text;
-    size_t quotes = 0;
-    for (size_t i = 0; i < old.sentences_len; i++) {
-        quotes += !is_covered(&old, i, all, len);
-    }
-    enum shoal_err rc = answer_draft_init(d, old.step, old.passages, arena);
-    d->confidence = old.confidence;
-    d->evidence = old.evidence;
-    d->successor = old.successor;
-    d->is_verbatim = old.is_verbatim;
-    d->is_unverifiable = old.is_unverifiable;
+    d->sentences_len = d->cited_len = 0;
+    d->is_verbatim |= w->is_whole;
     /* The note of a list counts items that are there now. */
-    d->note = old.step == ANSWER_STEP_POINTS ? d->note : old.note;
+    d->note.len = d->step == ANSWER_STEP_POINTS ? 0 : d->note.len;
     buf_init(&text, TEXT_BYTES_MAX);
-    for (size_t i = 0; rc == SHOAL_OK && i < old.sentences_len; i++) {
-        if (!is_covered(&old, i, all, len) && d->sentences_len < ANSWER_DRAFT_SENTENCES_MAX) {
-            const struct widened_quote *w = i < len && all[i].said.end > 0 ? &all[i] : NULL;
-            rc = put_quote(&old, i, w, quotes == 1, arena, d, &text);
-        }
+    (void)buf_append_str(&text, "The documents say:\n\n");
+    const enum shoal_err rc = put_widened(w, arena, d, &text);
+    for (size_t i = 0; i < d->cited_len && d->cited_len > 1; i++) {
+        (void)buf_printf(&text, "%s[%zu]", i == 0 ? "\n\n" : " ", i + 1);
     }
     const enum shoal_err kept = buf_keep(&text, arena, &d->text);
     return rc == SHOAL_OK ? kept : rc;
@@ -256,18 +191,17 @@ static enum shoal_err note_cut(const struct answer_search *s, struct answer_draf
 enum shoal_err answer_procedure(const struct answer_search *s, struct answer_draft *d,
                                 struct errbuf *why)
 {
-    struct widened_quote all[QUOTES_MAX] = { { .is_whole = false } };
+    if (!answer_draft_answers(d)) {
+        return SHOAL_OK;
+    }
+    struct widened_quote w = { .is_whole = false };
     struct slice asking;
     const enum answer_kind kind = answer_kind_of(s->text, &asking);
-    const size_t len = count_worth_widening(d, kind);
-    bool is_any = false;
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
-        rc = widen(s, d, i, kind, &all[i], why);
-        is_any = is_any || all[i].said.end > 0;
+    enum shoal_err rc = is_worth_widening(d, kind) ? widen(s, d, kind, &w, why) : SHOAL_OK;
+    if (rc == SHOAL_OK && w.said.end > 0) {
+        rc = say_widened(&w, s->ctx->arena, d);
     }
-    rc = rc == SHOAL_OK && is_any ? say_widened(all, len, s->ctx->arena, d) : rc;
-    for (size_t i = 0; rc == SHOAL_OK && answer_draft_answers(d) && i < d->sentences_len; i++) {
+    for (size_t i = 0; rc == SHOAL_OK && i < d->sentences_len; i++) {
         rc = note_cut(s, d, i, why);
     }
     return rc;

@@ -1,14 +1,19 @@
-#include "server/rag/answer/answer_summary.h"
-
-#include "server/rag/answer/summary.h"
-#include "server/rag/calibration.h"
-#include "server/rag/embed_queries.h"
+/* A summary has the sentences with which a document and its sections begin, where authors say what
+ * follows. Those are right by themselves, while a small language model's summary only sounds so.
+ *
+ * The document is the one that the question names, else the only one, else the one whose beginning
+ * is likeliest to be about the subject. "These documents" get a sentence each. */
+#include "server/rag/answer/answer_points.h"
 #include "server/rag/ingest/documents_named.h"
 
 #include <ctype.h>
 #include <string.h>
 
 #define TEXT_MAX 65536
+#define SENTENCES_MIN 4
+#define SENTENCES_MAX 8
+#define SENTENCE_BYTES_MIN 25
+#define SENTENCE_BYTES_MAX 400
 /* Documents that are told of when none is named. */
 #define DOCUMENTS_TOLD_MAX 16
 /* Other documents with the same name that are named in the note. */
@@ -71,7 +76,6 @@ static enum shoal_err find_document(const struct answer_search *s, struct passag
     size_t len = 0;
     size_t equal = 0;
     *out = (struct document_name){ .id = { NULL, 0 } };
-    points->confidence = calibration_unverified_max();
     if (q->subjects_len > 0) {
         const enum shoal_err rc = documents_named(s->collection, s->ctx, q->subjects[0], s->filter,
                                                   names, &len, &equal, why);
@@ -125,50 +129,59 @@ static enum shoal_err read_document(const struct answer_search *s, const struct 
     return rc;
 }
 
-/* Keeps the passages that the chosen sentences stand in, and makes a point of each sentence. */
-static void take_chosen(const struct summary_sentence *sentences, const size_t *chosen,
-                        size_t chosen_len, struct passages *found, struct answer_points *out)
+/* A summary takes the best grades, until it has enough sentences. */
+enum sentence_grade {
+    GRADE_OPENS_SECTION,
+    GRADE_OPENS_PARAGRAPH,
+    GRADE_PROSE,
+    GRADE_OTHER,
+    GRADE_NONE
+};
+
+static enum sentence_grade grade_of(const struct parts *p, size_t i, bool is_new_section)
 {
-    size_t kept = 0;
-    for (size_t i = 0; i < chosen_len; i++) {
-        const struct summary_sentence *s = &sentences[chosen[i]];
-        if (i == 0 || s->text != sentences[chosen[i - 1]].text) {
-            found->list[kept] = found->list[s->text]; /* kept <= s->text: they ascend */
-            found->list[kept].quote = s->sentence;
-            found->list[kept++].relevance = 1;
-        }
-        out->list[out->len++] = (struct answer_point){ .passage = kept - 1, .quote = s->sentence };
+    const struct part *part = &p->list[i];
+    const struct slice text = parts_text(p, i);
+    if (part->is_repeated || part->is_heading || text.len > SENTENCE_BYTES_MAX) {
+        return GRADE_NONE;
     }
-    found->len = out->cited_len = kept;
+    if (text.len < SENTENCE_BYTES_MIN || part->is_field || parts_asks(text) ||
+        !quote_form(p, text).is_prose) {
+        return GRADE_OTHER;
+    }
+    if (!part->opens || part->depth > 0) {
+        return GRADE_PROSE;
+    }
+    return is_new_section ? GRADE_OPENS_SECTION : GRADE_OPENS_PARAGRAPH;
 }
 
-static enum shoal_err choose_sentences(const struct answer_search *s, struct passages *found,
-                                       struct answer_points *out, struct errbuf *why)
+struct summary_sentence {
+    const struct passage *passage;
+    struct slice text;
+};
+
+/* Lists the sentences of the best grades that give at least `enough`, in their order. `out` has
+ * room for all parts. Rows and the like count only where there is no prose. */
+static size_t list_sentences(const struct passage *list, size_t len, size_t enough,
+                             struct summary_sentence *out)
 {
-    struct summary_sentence sentences[SUMMARY_SENTENCES_MAX];
-    struct slice plain[SUMMARY_SENTENCES_MAX];
-    size_t chosen[SUMMARY_CHOSEN_MAX];
-    size_t len = 0;
-    size_t chosen_len = 0;
-    enum shoal_err rc = summary_list(found->list, found->len, s->ctx->arena, sentences, &len);
-    if (rc != SHOAL_OK || len == 0) {
-        return rc;
+    size_t found = 0;
+    for (enum sentence_grade worst = GRADE_OPENS_SECTION;
+         worst < GRADE_NONE && found < (worst == GRADE_OTHER ? 1 : enough); worst++) {
+        bool is_new_section = true;
+        found = 0;
+        for (const struct passage *p = list; p < list + len; p++) {
+            is_new_section |= p > list && !slice_equal(p->section, p[-1].section);
+            for (size_t i = 0; i < p->parts.len; i++) {
+                is_new_section |= p->parts.list[i].is_heading;
+                if (grade_of(&p->parts, i, is_new_section) <= worst) {
+                    out[found++] = (struct summary_sentence){ p, parts_text(&p->parts, i) };
+                    is_new_section = false;
+                }
+            }
+        }
     }
-    for (size_t i = 0; i < len; i++) {
-        plain[i] = sentences[i].sentence;
-    }
-    const struct metered_texts all = {
-        .collection = s->collection, .use = TEXT_QUERY, .list = plain, .len = len
-    };
-    struct embed_result got;
-    rc = embed_queries(gateway_model_router(s->gateway), s->ctx, &all, &got, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    summary_choose(sentences, len, got.vectors, got.dim,
-                   fingerprint_baseline(s->collection->fingerprint), chosen, &chosen_len);
-    take_chosen(sentences, chosen, chosen_len, found, out);
-    return SHOAL_OK;
+    return found;
 }
 
 /* "House guide (house.docx)" */
@@ -189,81 +202,60 @@ static enum shoal_err put_heading(const struct document_name *name, struct arena
     return buf_keep(&text, arena, out);
 }
 
-/* --- all documents -------------------------------------------------------------------------- */
-
-/* What documents begin with. */
-static enum shoal_err find_beginnings(const struct answer_search *s, struct passages *found,
-                                      struct errbuf *why)
+static enum shoal_err tell_of_each(const struct answer_search *s, struct passages *read,
+                                   struct passages *found, struct answer_points *out,
+                                   struct errbuf *why)
 {
+    struct summary_sentence sentences[PASSAGE_PARTS_MAX];
     struct passages_query q = { .text = s->text,
                                 .limit = PASSAGES_MAX,
                                 .rerank = PASSAGES_RERANK_NOT };
-    const enum shoal_err rc = documents_beginnings(s->filter, s->ctx->arena, &q.filter);
-    if (rc != SHOAL_OK) {
-        return rc;
+    if (documents_beginnings(s->filter, s->ctx->arena, &q.filter) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
     }
-    return passages_find(s->gateway, s->collection, s->ctx, &q, found, why);
-}
-
-/* Of "these documents": a sentence of each. */
-static enum shoal_err tell_of_each(const struct answer_search *s, struct passages *found,
-                                   struct answer_points *out, struct errbuf *why)
-{
-    struct summary_sentence sentences[SUMMARY_SENTENCES_MAX];
-    enum shoal_err rc = find_beginnings(s, found, why);
-    const size_t there = found->len;
-    found->len = 0;
-    if (rc != SHOAL_OK) {
-        return rc;
+    enum shoal_err rc = passages_find(s->gateway, s->collection, s->ctx, &q, read, why);
+    for (size_t i = 0; rc == SHOAL_OK && i < read->len && out->len < DOCUMENTS_TOLD_MAX; i++) {
+        const struct passage *p = &read->list[i];
+        const struct document_name name = { .id = p->document, .title = p->title };
+        if (list_sentences(p, 1, 1, sentences) > 0) {
+            rc = put_heading(&name, s->ctx->arena,
+                             &answer_points_add(out, found, p, sentences[0].text)->about);
+        }
     }
-    for (size_t i = 0; i < there && out->len < DOCUMENTS_TOLD_MAX; i++) {
-        const struct passage p = found->list[i];
-        size_t len = 0;
-        rc = summary_list(&p, 1, s->ctx->arena, sentences, &len);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        if (len == 0) {
-            continue;
-        }
-        const struct document_name name = { .id = p.document, .title = p.title };
-        struct answer_point *point = &out->list[out->len++];
-        *point = (struct answer_point){ .passage = found->len, .quote = sentences[0].sentence };
-        rc = put_heading(&name, s->ctx->arena, &point->about);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        found->list[found->len] = p;
-        found->list[found->len++].quote = point->quote;
-    }
-    out->cited_len = found->len;
-    if (there > out->len) {
+    if (read->len > out->len) {
         out->note = SLICE_LIT("(There are more documents than these.)");
     }
-    return SHOAL_OK;
+    return rc;
 }
 
 enum shoal_err answer_summary(const struct answer_search *s, struct passages *found,
                               struct answer_points *out, struct errbuf *why)
 {
+    struct arena *arena = s->ctx->arena;
+    struct passages *read = arena_array(arena, 1, sizeof(*read));
     struct document_name name;
-    enum shoal_err rc = find_document(s, found, &name, out, why);
+    enum shoal_err rc = read == NULL ? SHOAL_ENOMEM : find_document(s, read, &name, out, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (name.id.len == 0 && s->question.subjects_len == 0 && !s->question.in_doubt) {
-        return tell_of_each(s, found, out, why);
-    }
+    found->len = 0;
     if (name.id.len == 0) {
-        return SHOAL_OK;
+        const bool means_all = s->question.subjects_len == 0 && !s->question.in_doubt;
+        return means_all ? tell_of_each(s, read, found, out, why) : SHOAL_OK;
     }
-    rc = read_document(s, &name, found, why);
-    if (rc != SHOAL_OK) {
+    rc = read_document(s, &name, read, why);
+    if (rc != SHOAL_OK || read->len == 0) {
         return rc;
     }
-    rc = choose_sentences(s, found, out, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    struct summary_sentence *all = arena_array(arena, read->len * PASSAGE_PARTS_MAX, sizeof(*all));
+    if (all == NULL) {
+        return SHOAL_ENOMEM;
     }
-    return out->len > 0 ? put_heading(&name, s->ctx->arena, &out->heading) : SHOAL_OK;
+    const size_t len = list_sentences(read->list, read->len, SENTENCES_MIN, all);
+    const size_t wanted = len < SENTENCES_MAX ? len : SENTENCES_MAX;
+    for (size_t i = 0; i < wanted; i++) {
+        const struct summary_sentence *one = &all[i * len / wanted];
+        found->list[answer_points_add(out, found, one->passage, one->text)->passage].relevance = 1;
+    }
+    return put_heading(&name, arena, &out->heading);
 }

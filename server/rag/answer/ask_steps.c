@@ -94,7 +94,7 @@ static enum shoal_err read_again(struct step_state *s, struct errbuf *why)
     /* A draft may have the passages of the first try. */
     s->found = arena_array(s->run->ctx->arena, 1, sizeof(*s->found));
     const enum shoal_err rc = s->found == NULL ? SHOAL_ENOMEM : step__retrieve(s, why);
-    return rc == SHOAL_OK && s->found->is_scored ? step__read(s, why) : rc;
+    return rc == SHOAL_OK && s->found->is_reranked ? step__read(s, why) : rc;
 }
 
 /* The reading of an ellipsis that is answered with more confidence stays. */
@@ -147,32 +147,13 @@ static enum shoal_err read_with_subject(struct step_state *s, struct errbuf *why
     return rc;
 }
 
-/* The last answer draws its own passage to the front, so the follow-up is asked without it. */
-static enum shoal_err read_without_topic(struct step_state *s, bool *is_repeat, struct errbuf *why)
-{
-    struct answer_run *a = s->run;
-    const struct step_backup first = back_up(s);
-    s->topic.len = a->draft.text.len = 0;
-    (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "tried as a question of its own");
-    enum shoal_err rc = read_again(s, why);
-    rc = rc == SHOAL_OK ? understand_is_repeat(&s->whole, &a->draft, a->ctx->arena, is_repeat) : rc;
-    if (*is_repeat || !answer_draft_answers(&a->draft)) {
-        *is_repeat = true;
-        restore(s, &first);
-    }
-    return rc;
-}
-
 /* The sentence that has answered the last question looks like an answer to most follow-ups.
  * Without their words it is right for fewer than half of them. */
-static enum shoal_err check_repeat(struct step_state *s, struct errbuf *why)
+static enum shoal_err check_repeat(const struct step_state *s)
 {
     struct answer_run *a = s->run;
     bool is_repeat = false;
-    enum shoal_err rc = understand_is_repeat(&s->whole, &a->draft, a->ctx->arena, &is_repeat);
-    if (rc == SHOAL_OK && is_repeat && !s->whole.is_prompting) {
-        rc = read_without_topic(s, &is_repeat, why);
-    }
+    const enum shoal_err rc = understand_is_repeat(&s->whole, &a->draft, a->ctx->arena, &is_repeat);
     if (rc != SHOAL_OK || !is_repeat) {
         return rc;
     }
@@ -193,10 +174,10 @@ static enum shoal_err run_steps(struct step_state *s, struct errbuf *why)
         rc = try_other_reading(s, &is_settled, why);
     }
     if (rc == SHOAL_OK && !is_settled && !answer_draft_answers(&a->draft) &&
-        s->whole.with_subject.len > 0 && s->found->is_scored && a->draft.sentences_len > 0) {
+        s->whole.with_subject.len > 0 && s->found->is_reranked && a->draft.sentences_len > 0) {
         rc = read_with_subject(s, why);
     }
-    rc = rc == SHOAL_OK ? check_repeat(s, why) : rc;
+    rc = rc == SHOAL_OK ? check_repeat(s) : rc;
     if (s->has_guessed) {
         s->run->draft.confidence = fminf(a->draft.confidence, calibration_unverified_max());
     }

@@ -8,16 +8,10 @@
 #define MESSAGES_MAX 16 /* Older ones are not looked at. */
 #define OBJECT_WORTH 6
 #define TURN_BYTES_MAX 1000 /* A longer turn tells its own subject, and passes none on. */
-#define LEN_OF(list) (sizeof(list) / sizeof((list)[0]))
 
 static const char personal[] = "it|they|them|he|him|she";
 static const char possessive[] = "its|their|his|her";
 static const char of_person[] = "he|him|his|she|her";
-static const char pointing[] = "this|that|these|those";
-/* These cannot be replaced without a grammar, so the subject is put behind their question. */
-static const char foreign[] = "er|ihn|ihm|sein|seine|seiner|seinen|ihre|dessen|deren|dort|davon|"
-                              "dafur|dazu|son|sa|ses|leur|leurs|su|sus|alli|eso|ello";
-static const char *const written_pronouns[] = { "它", "他", "她", "那里" };
 /* What follows one of these is a verb. */
 static const char before_verb[] = "who|i|you|we|to|they";
 static const char after_empty_it[] = "is|was|be|take|takes|took|cost|costs|make|makes|mean|means|"
@@ -97,30 +91,17 @@ static struct slice find_subject(const struct phrase_words *words, size_t most)
     return subject;
 }
 
-/* In "How long does it take to boil?" and "Is there a lid?" the words point at nothing. In "Can it
- * export to PDF?" the word does. */
+/* In "How long does it take to boil?" the word points at nothing. In "Can it export to PDF?" it
+ * does. */
 static bool points_back(const struct phrase_words *words, size_t i)
 {
-    if (phrase__has_at("it", words, i)) {
-        const bool may_be_empty = (i > 0 && phrase__has_at("is|was|isn't", words, i - 1)) ||
-                                  phrase__has_at(after_empty_it, words, i + 1);
-        return !may_be_empty ||
-               (!phrase__has_at("to", words, i + 2) && !phrase__has_at("to", words, i + 3));
-    }
-    if (phrase__has_at("there", words, i)) {
-        static const char being[] = "is|are|was|were|be|been|a|an|any";
-        return i > 0 && !phrase__has_at(being, words, i - 1) &&
-               !phrase__has_at("out", words, i - 1) && !phrase__has_at(being, words, i + 1) &&
-               !phrase__has_at("is|are|be", words, i + 2);
-    }
-    if (phrase__has_at("one", words, i)) { /* It does in "How do I delete one?" */
-        return i > 1 && i + 1 == words->len && phrase__has_at(before_verb, words, i - 2);
-    }
-    if (phrase__has_at("that", words, i)) { /* It does not in "a lid that fits". */
-        return i == 0 || i + 1 == words->len || !telling_is(words, i - 1);
-    }
-    return phrase__has_at(personal, words, i) || phrase__has_at(possessive, words, i) ||
-           phrase__has_at(pointing, words, i) || phrase__has_at(foreign, words, i);
+    const bool is_empty = phrase__has_at("it", words, i) &&
+                          (phrase__has_at("is|was|isn't", words, i - 1) ||
+                           phrase__has_at(after_empty_it, words, i + 1)) &&
+                          (phrase__has_at("to", words, i + 2) ||
+                           phrase__has_at("to", words, i + 3));
+    return !is_empty &&
+           (phrase__has_at(personal, words, i) || phrase__has_at(possessive, words, i));
 }
 
 /* Returns the index of the first word that points at the subject, or words->len. One behind a name,
@@ -137,17 +118,6 @@ static size_t find_pronoun(const struct phrase_words *words)
     return i;
 }
 
-static bool has_written_pronoun(struct slice turn)
-{
-    for (size_t i = 0; i < LEN_OF(written_pronouns); i++) {
-        const size_t len = strlen(written_pronouns[i]);
-        if (turn.len >= len && memcmp(turn.data, written_pronouns[i], len) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static enum shoal_err put_behind(struct slice turn, const struct phrase_words *words,
                                  struct slice subject, struct arena *arena, struct slice *out)
 {
@@ -156,36 +126,16 @@ static enum shoal_err put_behind(struct slice turn, const struct phrase_words *w
                            out);
 }
 
-static enum shoal_err fill_in(const struct talk_so_far *c, struct slice turn,
+static enum shoal_err fill_in(struct talk_so_far *c, struct slice turn,
                               const struct phrase_words *words, size_t i, struct slice *out)
 {
-    const struct slice pronoun = words->list[i].text;
-    const bool has_noun = i + 1 < words->len && telling_is(words, i + 1);
-    if (phrase__has_at(foreign, words, i) || (phrase__has_at(pointing, words, i) && has_noun)) {
-        return put_behind(turn, words, c->subject, c->arena, out);
+    const bool is_genitive = phrase__has_at(possessive, words, i) && i + 1 < words->len &&
+                             telling_is(words, i + 1);
+    if (c->person.len > 0 && phrase__has_at(of_person, words, i)) {
+        c->subject = c->person;
     }
-    const char *before = phrase__has_at("there", words, i) ? "in " : "";
-    const char *behind = phrase__has_at(possessive, words, i) && has_noun ? "'s" : "";
-    return phrase__replace(turn, pronoun, before, c->subject, behind, c->arena, out);
-}
-
-/* In "When did he write it?" the person becomes the subject, and "it" is the one before. */
-static enum shoal_err fill_in_all(struct talk_so_far *c, struct slice turn,
-                                  const struct phrase_words *words, size_t first, struct slice *out)
-{
-    if (c->person.len == 0 || !phrase__has_at(of_person, words, first)) {
-        return fill_in(c, turn, words, first, out);
-    }
-    struct phrase_words filled;
-    enum shoal_err rc = SHOAL_OK;
-    if (phrase__has_at("it|them", words, words->len - 1)) {
-        rc = fill_in(c, turn, words, words->len - 1, &turn);
-    }
-    c->subject = c->person;
-    *out = turn;
-    return rc == SHOAL_OK && phrase__split(answer_kind_last_question(turn), &filled)
-               ? fill_in(c, turn, &filled, first, out)
-               : rc;
+    return phrase__replace(turn, words->list[i].text, "", c->subject, is_genitive ? "'s" : "",
+                           c->arena, out);
 }
 
 /* After "When is the drill?", "And where?" asks the same with another first word. */
@@ -254,16 +204,16 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
     } else if (asks_circumstance(c, &words, &old)) {
         rc = phrase__replace(c->question, old, "", words.list[words.len - 1].text, "", c->arena,
                              out);
-    } else if (!(telling_is_any(&words, 0) || is_circumstance) || has_written_pronoun(turn)) {
+    } else if (!telling_is_any(&words, 0) && !is_circumstance) {
         /* Small talk asks nothing, and does not change the subject either. */
-        c->is_prompting = parts_asks(turn) && !has_written_pronoun(turn);
+        c->is_prompting = parts_asks(turn);
         return parts_asks(turn) ? phrase__replace(turn, slice_make(turn.data, 0), "", c->question,
                                                   " ", c->arena, out)
                                 : SHOAL_OK;
     } else if (ellipsis_find(&words, parts_asks(turn), &ellipsis)) {
         rc = take_ellipsis(c, &ellipsis, &subject, out);
     } else if (pronoun < words.len) {
-        rc = fill_in_all(c, turn, &words, pronoun, out);
+        rc = fill_in(c, turn, &words, pronoun, out);
         subject = c->subject;
     } else {
         if (memmem(turn.data, turn.len, subject.data, subject.len) == NULL) {

@@ -11,7 +11,7 @@
  *
  * Any other question stays as it is, since it may have changed the subject. The turn before it is
  * its topic, and a second form of it has the subject behind it in brackets. Pronouns are known
- * in English, German, French, Spanish and Chinese.
+ * in English.
  *
  * Threads: any. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_CONVERSATION_H

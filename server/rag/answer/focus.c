@@ -111,19 +111,12 @@ static bool wants_previous(const struct parts *p, size_t first, size_t last, con
 struct slice focus_on(const struct parts *p, size_t i, enum answer_kind kind, const bool *is_likely)
 {
     const bool is_open = answer_kind_is_open(kind);
-    const size_t above = p->list[i].above;
     size_t first = i;
     size_t last = i;
     if (p->list[i].is_code && !answer_kind_is_seen(kind)) {
         return listing_around(p, i);
     }
     add_rest_of_item(p, &first, &last);
-    const bool is_step = (p->list[first].is_separate || !parts_has_stop(parts_text(p, i))) &&
-                         !p->list[i].is_row;
-    if (is_open && is_step && above != PART_NONE && p->list[above].introduces &&
-        !p->list[above].is_repeated && parts_bytes(p, above, last) <= FOCUS_BYTES_MAX) {
-        first = last = above;
-    }
     first -= wants_previous(p, first, last, is_likely);
     while (last + 1 < p->len && !p->list[last].introduces && !p->list[last + 1].is_line &&
            !p->list[last + 1].is_code && parts_bytes(p, first, last + 1) <= PROSE_BYTES_MAX) {

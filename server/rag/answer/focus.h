@@ -7,9 +7,8 @@
  *     one that begins with "It" or the like with the one before it,
  *     one that ends with a colon with the command or the list behind it.
  *
- * Where steps or an explanation are wanted, a step also has its introduction, and a short sentence
- * has those behind it, and the listing that follows it. A line of code has its listing. A row of a
- * table stands alone.
+ * Where steps or an explanation are wanted, a short sentence has those behind it, and the listing
+ * that follows it. A line of code has its listing. A row of a table stands alone.
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_FOCUS_H

@@ -11,7 +11,6 @@
 #define FIRSTS_MAX 2 /* The first passage of a pair is one of so many best ones. */
 #define SECONDS_FOUND 6
 #define POOL_MAX 14
-#define COMMON_TITLE_PASSAGES 3
 #define TEXT_BYTES_MAX (1u << 18)
 #define QUESTION_WORDS_MIN 3 /* A question with fewer that tell something has no two steps. */
 
@@ -105,16 +104,6 @@ static bool has_title(const struct words *text, const struct hop_passage *of)
     return words_find(text, 0, of->title) < text->len;
 }
 
-/* A title that most passages have, such as that of a product in its manual, leads nowhere. */
-static bool is_everywhere(const struct hop *h, const struct hop_passage *of)
-{
-    size_t having = 0;
-    for (size_t i = 0; i < h->len; i++) {
-        having += has_title(&h->pool[i].text, of);
-    }
-    return having > COMMON_TITLE_PASSAGES && 2 * having > h->len;
-}
-
 /* "See the changelog" names no thing, though a document has the title "Changelog". Nor does the
  * same word with a capital in that passage, which may stand in a heading. */
 static bool is_plain_word(const struct hop_passage *from, const struct hop_passage *to)
@@ -157,8 +146,7 @@ static bool find_link(const struct hop *h, const struct hop_passage *a, const st
         const struct hop_passage *from = pair[i];
         const struct words *title = &pair[i + 1]->title;
         const size_t at = words_find(&from->text, 0, *title);
-        if (at < from->text.len && !is_plain_word(from, pair[i + 1]) &&
-            !is_everywhere(h, pair[i + 1])) {
+        if (at < from->text.len && !is_plain_word(from, pair[i + 1])) {
             const struct slice name = words_text(from->passage->text, &from->text, at,
                                                  at + title->len);
             *out = (struct hop_link){ from, pair[i + 1], name, .is_title = true };

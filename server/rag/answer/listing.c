@@ -1,16 +1,11 @@
 #include "server/rag/answer/listing.h"
 
 #include "base/scan.h"
-#include "server/rag/answer/phrase.h"
-#include "server/rag/compute/terms.h"
 #include "text/heading_path.h"
 #include "text/words.h"
 
 #define LISTS_MAX ((size_t)PASSAGES_MAX * 24)
 #define WORD_BYTES_MIN 3
-#define NEGATION_WORDS_MAX 3 /* In a document, "not" denies so many words behind it. */
-
-static const char conjunctions[] = "and|or|nor|und|oder|et|ou|ni|y|o";
 
 /* Returns the kind of list in which the part begins an item, or LISTING_KINDS. */
 static enum listing_kind kind_of(const struct parts *p, size_t i)
@@ -22,9 +17,7 @@ static enum listing_kind kind_of(const struct parts *p, size_t i)
     if (part->is_separate || part->is_heading) {
         return part->is_heading ? LISTING_HEADINGS : part->is_row ? LISTING_ROWS : LISTING_ITEMS;
     }
-    return !part->is_line && !part->announces && parts_has_stop(parts_text(p, i))
-               ? LISTING_PARAGRAPHS
-               : LISTING_KINDS;
+    return LISTING_KINDS;
 }
 
 /* Items are of one list if they lie in one block, count on, or stand under the same words. A
@@ -139,120 +132,36 @@ enum shoal_err listing_share(struct slice subject, struct slice text, struct are
     return SHOAL_OK;
 }
 
-/* Returns where the last "not", "without" or the like ends that stands at most so many words before
- * byte `at`, or 0. */
-static size_t find_negation(struct slice text, size_t at, size_t reach)
+enum shoal_err listing_narrow(struct slice subject, bool is_negated, struct slice heading,
+                              struct arena *arena, struct found_list *list)
 {
-    struct question_terms terms;
-    const term_set nots = terms_read(text, &terms) ? terms_with(&terms, ROLE_NOT) : 0;
-    size_t word = 0;
-    while (nots != 0 && word < terms.len && terms.tokens[word].end <= at) {
-        word++;
-    }
-    const term_set before = nots & (term_bit(word) - 1);
-    return before != 0 && word - terms_last(before) <= reach ? terms.tokens[terms_last(before)].end
-                                                             : 0;
-}
-
-enum saying { SAYS_NOTHING, SAYS_IT, SAYS_NOT };
-
-static enum saying saying_of(struct slice text, const struct words *said, uint64_t stem)
-{
-    for (const struct word *w = said->list; w < said->list + said->len; w++) {
-        if (w->stem == stem) {
-            return find_negation(text, w->begin, NEGATION_WORDS_MAX) > 0 ? SAYS_NOT : SAYS_IT;
-        }
-    }
-    return SAYS_NOTHING;
-}
-
-struct narrowing {
-    struct slice heading;
-    struct words headed;
-    const struct slice *items;
-    struct words *said;
-    size_t len;
-    bool *is_wanted;
-    bool *is_excepted; /* It has all words so far of the exception that is being read. */
-    bool has_exception;
-};
-
-/* Keeps the items that say so of the word. Returns false, and keeps all, if none of them does. */
-static bool keep(const struct narrowing *n, uint64_t stem, enum saying saying, bool *is_kept)
-{
-    bool any = false;
-    for (size_t i = 0; i < n->len && !any; i++) {
-        any = is_kept[i] && saying_of(n->items[i], &n->said[i], stem) == saying;
-    }
-    for (size_t i = 0; i < n->len && any; i++) {
-        is_kept[i] = is_kept[i] && saying_of(n->items[i], &n->said[i], stem) == saying;
-    }
-    return any;
-}
-
-static void end_exception(struct narrowing *n)
-{
-    for (size_t i = 0; i < n->len; i++) {
-        n->is_wanted[i] = n->is_wanted[i] && !(n->has_exception && n->is_excepted[i]);
-        n->is_excepted[i] = true;
-    }
-    n->has_exception = false;
-}
-
-/* A negation holds to the end of the subject, but in "non-refundable fares" for one word. The
- * telling word before this one ends at `told`. */
-static void narrow_by(struct narrowing *n, struct slice subject, const struct word *w, size_t told)
-{
-    const enum saying above = saying_of(n->heading, &n->headed, w->stem);
-    const size_t end = find_negation(subject, w->begin, TERMS_MAX);
-    const bool is_prefix = end > 0 && subject.data[end] == '-';
-    if (end == 0 || (is_prefix && end + 1 < w->begin)) {
-        if (above == SAYS_NOTHING) {
-            for (size_t i = 0; i < n->len; i++) {
-                n->is_wanted[i] &= saying_of(n->items[i], &n->said[i], w->stem) != SAYS_NOT;
-            }
-            (void)keep(n, w->stem, SAYS_IT, n->is_wanted);
-        }
-    } else if (above != SAYS_NOTHING) {
-        n->has_exception |= above == SAYS_IT && end > told;
-    } else if (!is_prefix || !keep(n, w->stem, SAYS_NOT, n->is_wanted)) {
-        n->has_exception |= keep(n, w->stem, SAYS_IT, n->is_excepted);
-    }
-}
-
-enum shoal_err listing_narrow(struct slice subject, struct slice heading, const struct slice *items,
-                              size_t len, struct arena *arena, bool *is_wanted)
-{
-    struct narrowing n = { .heading = heading,
-                           .items = items,
-                           .said = arena_array(arena, len, sizeof(*n.said)),
-                           .len = len,
-                           .is_wanted = is_wanted,
-                           .is_excepted = arena_array(arena, len, sizeof(*n.is_excepted)) };
     struct words asked;
-    enum shoal_err rc = n.said == NULL || n.is_excepted == NULL ? SHOAL_ENOMEM
-                                                                : words_of(subject, arena, &asked);
-    rc = rc == SHOAL_OK ? words_of(heading, arena, &n.headed) : rc;
-    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
-        is_wanted[i] = n.is_excepted[i] = true;
-        rc = words_of(items[i], arena, &n.said[i]);
+    struct words headed;
+    if (words_of(subject, arena, &asked) != SHOAL_OK ||
+        words_of(heading, arena, &headed) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
     }
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    size_t told = 0; /* where the last word that tells something ends */
     for (const struct word *w = asked.list; w < asked.list + asked.len; w++) {
-        const struct slice word = slice_make(subject.data + w->begin, w->end - w->begin);
-        /* Pairs of ideographs overlap, so nothing may stand between two words. */
-        const size_t gap = w->begin > told ? w->begin - told : 0;
-        if (phrase__opens(conjunctions, word) || memchr(subject.data + told, ',', gap) != NULL) {
-            end_exception(&n);
+        if (!tells(subject, w) || words_has(&headed, w->stem)) {
+            continue;
         }
-        if (tells(subject, w) && find_negation(subject, w->end, 1) != w->end) {
-            narrow_by(&n, subject, w, told);
-            told = w->end;
+        size_t kept = 0;
+        uint32_t depth = UINT32_MAX; /* of the last item with the word, while its own follow */
+        for (const struct list_item *item = list->items; item < list->items + list->len; item++) {
+            struct words said;
+            const uint32_t own = item->part == NULL ? 0 : item->part->depth;
+            if (words_of(item->text, arena, &said) != SHOAL_OK) {
+                return SHOAL_ENOMEM;
+            }
+            depth = own > depth ? depth : words_has(&said, w->stem) ? own : UINT32_MAX;
+            if ((depth == UINT32_MAX) == is_negated) {
+                list->items[kept++] = *item;
+            }
+        }
+        if (kept > 0) {
+            list->unwanted_len += list->len - kept;
+            list->len = kept;
         }
     }
-    end_exception(&n);
     return SHOAL_OK;
 }

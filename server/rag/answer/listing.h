@@ -1,5 +1,5 @@
-/* Listing: the lists of some passages, and how well they and their items fit a question. Rows,
- * paragraphs, and headings under one heading are lists too.
+/* Listing: the lists of some passages, and how well they and their items fit a question. Rows and
+ * headings under one heading are lists too.
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_SERVER_RAG_ANSWER_LISTING_H
@@ -7,13 +7,7 @@
 
 #include "server/rag/retrieve/passages.h"
 
-enum listing_kind {
-    LISTING_ITEMS,
-    LISTING_ROWS,
-    LISTING_HEADINGS,
-    LISTING_PARAGRAPHS,
-    LISTING_KINDS
-};
+enum listing_kind { LISTING_ITEMS, LISTING_ROWS, LISTING_HEADINGS, LISTING_KINDS };
 
 struct list_item {
     struct slice text; /* its first sentence */
@@ -40,11 +34,11 @@ SHOAL_MUST_CHECK enum shoal_err listing_find(struct passages *all, struct arena 
 SHOAL_MUST_CHECK enum shoal_err listing_share(struct slice subject, struct slice text,
                                               struct arena *arena, float *out);
 
-/* Which items of a list are wanted: of "countries in Oceania", under the heading "Countries", those
- * with "Oceania". A word that no item has tells none apart. Of "plugins that are not
- * deprecated" they are the others, and under the heading "Deprecated" none. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err listing_narrow(struct slice subject, struct slice heading,
-                                               const struct slice *items, size_t len,
-                                               struct arena *arena, bool *is_wanted);
+/* Keeps the items that have the subject's words beyond the heading, with the items below them: for
+ * "countries in Oceania" under "Countries", those with "Oceania". A negated subject keeps the
+ * others. A word that would leave no item is passed over. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err listing_narrow(struct slice subject, bool is_negated,
+                                               struct slice heading, struct arena *arena,
+                                               struct found_list *list);
 
 #endif

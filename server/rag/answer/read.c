@@ -312,40 +312,6 @@ static void set_quote_features(const struct passage_reading *r, const struct can
     }
 }
 
-/* Sets bit i of *out if the text has word i of the question, and that word tells something. */
-static enum shoal_err find_asked(const struct candidates *all, struct slice text, uint64_t *out)
-{
-    struct words words;
-    const enum shoal_err rc = words_of(text, all->ctx->arena, &words);
-    for (size_t i = 0; i < all->asked.len && i < 64; i++) {
-        const struct word *w = &all->asked.list[i];
-        *out |= (uint64_t)(w->content && words_has(&words, w->stem)) << i;
-    }
-    return rc;
-}
-
-/* Sections that are alike, such as one for each system, mislead the reader. A sentence is passed
- * over if the question names the heading of a better one beside it, and not its own. */
-static enum shoal_err is_of_other_section(const struct passage_reading *r, size_t i, bool *out)
-{
-    const struct snippet *own = &r->snippets[i];
-    const struct slice texts[] = { own->place, own->outer, own->heading, own->lead, own->text };
-    uint64_t has = 0;
-    uint64_t named = 0;
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t k = 0; rc == SHOAL_OK && k < sizeof(texts) / sizeof(texts[0]); k++) {
-        rc = find_asked(r->all, texts[k], &has);
-    }
-    for (size_t k = 0; rc == SHOAL_OK && k < r->len; k++) {
-        if (r->sentences[k].of == r->sentences[i].of &&
-            r->sentences[k].logit > r->sentences[i].logit) {
-            rc = find_asked(r->all, r->snippets[k].heading, &named);
-        }
-    }
-    *out = (named & ~has) != 0;
-    return rc;
-}
-
 /* The models take one version for another, so what has changed in 2.4 would answer for 2.9. */
 static bool is_of_other_release(const struct passage_reading *r, size_t i)
 {
@@ -509,12 +475,9 @@ static enum shoal_err read_and_propose(struct candidates *all, bool keeps_to_hea
             }
         }
         is_done[best] = true;
-        if (is_within_section(&r, best) || is_of_other_release(&r, best)) {
-            continue;
+        if (!is_within_section(&r, best) && !is_of_other_release(&r, best)) {
+            rc = propose(&r, best, why);
         }
-        bool is_other = false;
-        rc = is_of_other_section(&r, best, &is_other);
-        rc = rc == SHOAL_OK && !is_other ? propose(&r, best, why) : rc;
     }
     return rc;
 }

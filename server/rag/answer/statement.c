@@ -94,23 +94,18 @@ enum shoal_err statement_of(struct slice question, struct arena *arena, struct s
     return buf_keep(&text, arena, out);
 }
 
-static bool has_at(const char *list, const struct phrase_words *words, size_t i)
-{
-    return i < words->len && phrase__has(list, &words->list[i]);
-}
-
 /* Returns the index of the word that asks, or words->len: one at the beginning, or else the last.
  */
 static size_t find_question_word(const struct phrase_words *words)
 {
     static const char asking[] = "what|which|who|whom|whose|when|where|how|why";
     for (size_t i = 0; i < 2; i++) {
-        if (has_at(asking, words, i)) {
+        if (phrase__has_at(asking, words, i)) {
             return i;
         }
     }
     size_t end = words->len;
-    while (end > 0 && !has_at(asking, words, end - 1)) {
+    while (end > 0 && !phrase__has_at(asking, words, end - 1)) {
         end--;
     }
     return end > 0 ? end - 1 : words->len;
@@ -127,7 +122,6 @@ static void put_words(const struct phrase_words *words, size_t begin, size_t end
 enum shoal_err statement_with(struct slice question, struct slice answer, struct arena *arena,
                               struct slice *out)
 {
-    enum { PHRASE_WORDS = 4 }; /* "how many big boats" */
     static const char verbs[] = "is|are|was|were|do|does|did|can|could|will|would|should|must";
     struct phrase_words words;
     *out = (struct slice){ NULL, 0 };
@@ -136,34 +130,15 @@ enum shoal_err statement_with(struct slice question, struct slice answer, struct
         return SHOAL_OK;
     }
     const size_t end = at + 1 +
-                       (has_at("how", &words, at) && at + 1 < words.len &&
-                        !has_at(verbs, &words, at + 1));
-    size_t verb = end;
-    while (verb < words.len && verb < at + PHRASE_WORDS && !has_at(verbs, &words, verb)) {
-        verb++;
-    }
-    const bool is_place_or_time = has_at("when|where", &words, at);
-    const bool is_inverted = at < 2 && has_at(verbs, &words, verb) &&
-                             (has_at("do|does|did", &words, verb) || is_place_or_time || at == 1 ||
-                              has_at("how|why", &words, at));
+                       (phrase__has_at("how", &words, at) && at + 1 < words.len &&
+                        !phrase__has_at(verbs, &words, at + 1));
+    const bool is_place_or_time = phrase__has_at("when|where", &words, at);
     struct buf text;
     buf_init(&text, 2 * question.len + answer.len + 16);
-    if (is_inverted) {
-        const struct phrase_range rest = { verb, words.len };
-        struct slice stated;
-        const enum shoal_err rc = statement_of(phrase__text(&words, rest), arena, &stated);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        const bool has_stop = stated.len > 0 && stated.data[stated.len - 1] == '.';
-        (void)buf_append(&text, stated.data, stated.len - has_stop);
-    }
     put_words(&words, 0, at, &text);
     (void)buf_append_str(&text, is_place_or_time ? " in " : text.len > 0 ? " " : "");
     (void)buf_append_slice(&text, answer);
-    if (!is_inverted) {
-        put_words(&words, end, words.len, &text);
-    }
+    put_words(&words, end, words.len, &text);
     (void)buf_append_char(&text, '.');
     return buf_keep(&text, arena, out);
 }

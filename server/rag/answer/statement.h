@@ -16,8 +16,8 @@
 SHOAL_MUST_CHECK enum shoal_err statement_of(struct slice question, struct arena *arena,
                                              struct slice *out);
 
-/* The same for any other question and the words that answer it: "When did it open?" and "1901" say
- * "it open in 1901." *out is empty if the question has no question word. SHOAL_ENOMEM. */
+/* The same for any other question and the words that answer it: "Who built it?" and "Burgi" say
+ * "Burgi built it." *out is empty if the question has no question word. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err statement_with(struct slice question, struct slice answer,
                                                struct arena *arena, struct slice *out);
 

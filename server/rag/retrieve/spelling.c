@@ -4,7 +4,6 @@
 #include "server/models/routing/document_embedder.h"
 #include "server/models/routing/model_router.h"
 #include "server/rag/retrieve/english.h"
-#include "server/rag/retrieve/regional_spelling.h"
 #include "text/words.h"
 
 #include <ctype.h>
@@ -23,7 +22,6 @@
 struct suspect {
     const struct word *word; /* of the question */
     char letters[LETTERS_MAX];
-    bool is_known; /* It is no typing error, but the documents may spell it otherwise. */
     size_t len;
     struct slice nearest; /* as a passage has it; empty: none is near */
     size_t slips;         /* 0: the word is right */
@@ -88,17 +86,6 @@ static size_t lower_letters(struct slice text, const struct word *w, char out[LE
     return len;
 }
 
-/* Outside English every long word is suspect, and a changed letter mostly makes another word:
- * "austreten" is not "auftreten". */
-static size_t slips_of(const struct suspect *s, struct slice meant, bool is_english)
-{
-    const struct slice typed = slice_make(s->letters, s->len);
-    if (s->is_known) {
-        return regional_spelling_differs(typed, meant) ? 1 : SIZE_MAX;
-    }
-    return spelling_slips(typed, meant, s->word->name || !is_english);
-}
-
 static void compare_with(struct suspects *s, struct slice text, const struct words *words)
 {
     for (size_t i = 0; i < words->len; i++) {
@@ -117,7 +104,9 @@ static void compare_with(struct suspects *s, struct slice text, const struct wor
                                  (!s->is_english && meant.len >= root &&
                                   meant.len <= typed.len + ENDING_LETTERS &&
                                   memcmp(typed.data, meant.data, root) == 0);
-            const size_t slips = is_same ? 0 : slips_of(one, meant, s->is_english);
+            /* Outside English a changed letter mostly makes another word, as it does in a name. */
+            const size_t slips =
+                is_same ? 0 : spelling_slips(typed, meant, one->word->name || !s->is_english);
             if (slips < one->slips) {
                 one->slips = slips;
                 one->nearest = slice_make(text.data + w->begin, w->end - w->begin);
@@ -171,12 +160,8 @@ static void list_suspects(struct model_router *models, const struct collection *
     if (len == 0 || model_router_count(models, &asked, tokens, &tokens_max, NULL) != SHOAL_OK) {
         return;
     }
-    size_t unknown = 0;
-    for (size_t i = 0; i < len; i++) {
-        all[i].is_known = tokens[i] <= tokens[len];
-        unknown += !all[i].is_known;
-        if (all[i].is_known ? out->is_english && !all[i].word->name
-                            : unknown <= UNKNOWN_WORDS_MAX) {
+    for (size_t i = 0; i < len && out->len < UNKNOWN_WORDS_MAX; i++) {
+        if (tokens[i] > tokens[len]) {
             out->list[out->len++] = all[i];
         }
     }
@@ -224,7 +209,7 @@ static enum shoal_err search_variants(struct gateway *g, const struct collection
     q.limit = PASSAGES_READ;
     q.rerank = PASSAGES_RERANK_NOT;
     for (size_t i = 0; rc == SHOAL_OK && i < s->len; i++) {
-        if (s->list[i].slips == 0 || s->list[i].is_known) {
+        if (s->list[i].slips == 0) {
             continue;
         }
         struct buf variants;

@@ -4,8 +4,7 @@
  * one token. The index of words is searched for it and for all words that one slip would turn into
  * it. If the word itself is not there, the nearest one that is takes its place. A name, or a word
  * that is not English, is mended only where letters were swapped, doubled or lost: Hansen is not
- * Hanson. A word that the embedder knows is only changed to the spelling that the passages have
- * (regional_spelling.h).
+ * Hanson.
  *
  * Threads: any; blocks. Everything lies in ctx->arena. */
 #ifndef SHOAL_SERVER_RAG_RETRIEVE_SPELLING_H

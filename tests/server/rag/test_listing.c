@@ -65,7 +65,7 @@ static void test_numbered_items_are_one_list_whatever_stands_between(void **stat
                  "2. Build it.");
 }
 
-static void test_rows_headings_and_paragraphs_are_lists_too(void **state)
+static void test_rows_and_headings_are_lists_too(void **state)
 {
     (void)state;
     check_second("- Oars cost extra. Ask for them.\n- Vests are free.", LISTING_ITEMS,
@@ -74,8 +74,6 @@ static void test_rows_headings_and_paragraphs_are_lists_too(void **state)
     check_second("Boat: Pike | Day: 20\nBoat: Heron | Day: 90", LISTING_ROWS,
                  "Boat: Heron | Day: 90");
     check_second("Pike\n\nIt has oars.\n\nHeron\n\nIt has sails.", LISTING_HEADINGS, "Heron");
-    check_second("Ada led from 1990. She left.\n\nBo led from 1995.", LISTING_PARAGRAPHS,
-                 "Bo led from 1995.");
 }
 
 static float share(const char *subject, const char *text)
@@ -98,70 +96,43 @@ static void test_general_words_say_nothing_of_the_subject(void **state)
     assert_true(share("", "Countries") == 0);
 }
 
+/* `kept` has the first letter of each item that stays. */
+static void check_narrowed(const char *subject, bool is_negated, const char *kept)
+{
+    struct arena arena;
+    struct found_list *list = NULL;
+    arena_init(&arena, 1u << 20);
+    assert_int_equal(find("- Fiji, in Oceania\n- Chad, in Africa\n- Peru, in South America",
+                          LISTING_ITEMS, &arena, &list),
+                     1);
+    assert_int_equal(
+        listing_narrow(slice_from_str(subject), is_negated, SLICE_LIT("Countries"), &arena, list),
+        SHOAL_OK);
+    assert_int_equal(list->len, strlen(kept));
+    assert_int_equal(list->len + list->unwanted_len, 3);
+    for (size_t i = 0; i < list->len; i++) {
+        assert_int_equal(list->items[i].text.data[2], kept[i]);
+    }
+    arena_release(&arena);
+}
+
 static void test_a_list_is_narrowed_by_words_that_tell_its_items_apart(void **state)
 {
     (void)state;
-    const struct slice items[] = { SLICE_LIT("- Fiji, in Oceania"), SLICE_LIT("- Chad, in Africa"),
-                                   SLICE_LIT("- Peru, in South America") };
-    static const struct {
-        const char *subject;
-        bool wanted[3];
-    } list[] = {
-        { "countries in Oceania", { true, false, false } },
-        { "countries in South America", { false, false, true } },
-        { "countries", { true, true, true } },
-        { "names of countries", { true, true, true } },
-        { "countries in Atlantis", { true, true, true } },
-    };
-    for (size_t i = 0; i < sizeof(list) / sizeof(list[0]); i++) {
-        struct arena arena;
-        bool wanted[3] = { false };
-        arena_init(&arena, 1u << 20);
-        assert_int_equal(listing_narrow(slice_from_str(list[i].subject), SLICE_LIT("Countries"),
-                                        items, 3, &arena, wanted),
-                         SHOAL_OK);
-        for (size_t k = 0; k < 3; k++) {
-            assert_int_equal(wanted[k], list[i].wanted[k]);
-        }
-        arena_release(&arena);
-    }
+    check_narrowed("countries in Oceania", false, "F");
+    check_narrowed("countries in South America", false, "P");
+    check_narrowed("countries", false, "FCP");
+    check_narrowed("names of countries", false, "FCP");
+    check_narrowed("countries in Atlantis", false, "FCP");
+    check_narrowed("countries in 東京都", false, "FCP");
 }
 
 static void test_a_negation_wants_the_other_items(void **state)
 {
     (void)state;
-    const struct slice items[] = { SLICE_LIT("- Fax sends faxes (deprecated)"),
-                                   SLICE_LIT("- Mail sends letters, and is not deprecated"),
-                                   SLICE_LIT("- Chat (not signed)") };
-    static const struct {
-        const char *subject, *heading;
-        bool wanted[3];
-    } list[] = {
-        { "deprecated plugins", "Plugins", { true, false, false } },
-        { "plugins that are not deprecated", "Plugins", { false, true, true } },
-        { "plugins that don't send letters", "Plugins", { true, false, true } },
-        { "plugins except Chat", "Plugins", { true, true, false } },
-        { "plugins except Chat and Fax", "Plugins", { false, true, false } },
-        { "plugins except Chat, Mail", "Plugins", { true, false, false } },
-        { "non-deprecated plugins", "Plugins", { false, true, false } },
-        { "plugins without 東京都, 大阪府", "Plugins", { true, true, true } },
-        { "plugins in 東京都", "Plugins", { true, true, true } },
-        { "signed plugins", "Plugins", { true, true, false } },
-        { "non-free plugins", "Plugins > Non-free", { true, true, true } },
-        { "non free plugins", "Plugins > Non-free", { true, true, true } },
-        { "plugins that are not tested", "Tested plugins", { false, false, false } },
-        { "plugins that are not tested", "Not tested", { true, true, true } },
-    };
-    for (size_t i = 0; i < sizeof(list) / sizeof(list[0]); i++) {
-        struct arena arena;
-        bool wanted[3] = { false };
-        arena_init(&arena, 1u << 20);
-        assert_int_equal(listing_narrow(slice_from_str(list[i].subject),
-                                        slice_from_str(list[i].heading), items, 3, &arena, wanted),
-                         SHOAL_OK);
-        assert_memory_equal(wanted, list[i].wanted, sizeof(wanted));
-        arena_release(&arena);
-    }
+    check_narrowed("countries that are not in Africa", true, "FP");
+    check_narrowed("countries except Chad and Fiji", true, "P");
+    check_narrowed("countries without 東京都, 大阪府", true, "FCP");
 }
 
 int main(void)
@@ -169,7 +140,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lists_are_found_with_what_introduces_them),
         cmocka_unit_test(test_numbered_items_are_one_list_whatever_stands_between),
-        cmocka_unit_test(test_rows_headings_and_paragraphs_are_lists_too),
+        cmocka_unit_test(test_rows_and_headings_are_lists_too),
         cmocka_unit_test(test_general_words_say_nothing_of_the_subject),
         cmocka_unit_test(test_a_list_is_narrowed_by_words_that_tell_its_items_apart),
         cmocka_unit_test(test_a_negation_wants_the_other_items),
