@@ -28,6 +28,7 @@ from pathlib import Path
 from typing import Any
 
 import answer_ask
+import calibration
 import part_answers
 from answer_documents import fetch_missing
 from answer_judge import is_right, words_of
@@ -36,7 +37,6 @@ from common import ROOT, read_json_lines
 from server import Server
 
 Line = dict[str, Any]
-CALIBRATION = ROOT / "server/rag/calibration.c"
 
 # An answer is right if it has this share of the words of a sentence that the labellers marked.
 EVIDENCE_SHARE = 0.7
@@ -152,8 +152,8 @@ def folder_questions(server: Server, shoal: Path, questions: Path) -> Iterator[L
 def with_overlaps(passages: list[Line]) -> Iterator[Line]:
     """A passage's overlap follows from its relevance, by the weights that the server was built
     with. One whose relevance was lowered to that of the passage before is left out."""
-    (weights,) = re.findall(r"\.retrieved = \{(.*?)\}", CALIBRATION.read_text())
-    bias, by_cosine, by_overlap = map(float, re.findall(r"-?\d+\.\d+", weights))
+    names = ("retrieved.bias", "retrieved.cosine", "retrieved.overlap")
+    bias, by_cosine, by_overlap = map(calibration.get, names)
     before = 1.0
     for p in passages:
         if 0 < p["relevance"] < before:

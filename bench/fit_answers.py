@@ -1,4 +1,4 @@
-"""Fits the confidence of answers, and writes it into server/rag/calibration.c.
+"""Fits the confidence of answers, and writes it into deps/calibration.json.
 
     fit_answers.py TRACES.jsonl..                   prints what a fit would give
     fit_answers.py TRACES.jsonl.. --write WRITTEN.jsonl POINTS.jsonl SEARCHED.jsonl   and writes it
@@ -22,14 +22,13 @@ from dataclasses import dataclass, replace
 from itertools import groupby
 from pathlib import Path
 
+import calibration
 import numpy as np
-from answer_traces import CALIBRATION, Line, Traced, read_traces, says
+from answer_traces import Line, Traced, read_traces, says
 from numpy.typing import NDArray
 from plot_confidence import plot_confidence
 
 Vector = NDArray[np.float64]
-BEGIN = "    /* bench/fit_answers.py writes from here. */\n"
-END = "    /* bench/fit_answers.py writes up to here. */\n"
 LOGIT_UNIT = 5.0  # FEATURE_LOGIT_UNIT of calibration.h
 FOLDS = 5
 RIDGE = 1.0
@@ -391,13 +390,13 @@ def fit_retrieved(searched: list[Traced]) -> Vector:
     return newton(table[:, 1:], table[:, 0])
 
 
-def weight_lines(name: str, samples: list[Sample], calibration: str) -> list[str]:
-    """The lines of C with a regression's weights. Without samples they are the present ones."""
-    _, sources = REGRESSIONS[name]
+def write_weights(name: str, samples: list[Sample]) -> None:
+    """Without samples a regression keeps its weights."""
+    signs, sources = REGRESSIONS[name]
     if any(s.regression in sources for s in samples):
-        return [f"[FEATURE_{f.upper()}] = {w:.2f}f," for f, w in fit(name, samples).items()]
-    block = calibration.split(f"[REGRESSION_{name.upper()}] = {{")[1].split("}")[0]
-    return [line.strip() for line in block.strip().splitlines()]
+        weights = fit(name, samples)
+        for feature in signs:
+            calibration.put(f"weights.{name}.{feature}", weights.get(feature, 0))
 
 
 def write(
@@ -408,25 +407,17 @@ def write(
     samples += [s for traced in points for s in samples_of(traced) if s.regression == "final"]
     samples += [s for traced in written for s in written_samples(traced)]
     samples += [s for traced in traces + points for s in points_samples(traced)]
-    text = CALIBRATION.read_text()
-    lines = [".fitted = {", "    .weights = {"]
     for name in REGRESSIONS:
-        lines.append(f"        [REGRESSION_{name.upper()}] = {{")
-        lines += [f"            {line}" for line in weight_lines(name, samples, text)]
-        lines.append("        },")
-    linear = "    .{} = {{ .bias = {:.2f}f, .logit = {:.2f}f }},".format
-    retrieved = "    .retrieved = {{ .bias = {:.2f}f, .cosine = {:.2f}f, .overlap = {:.2f}f }},"
-    lines += [
-        "    },",
-        linear("reranked", *fit_relevance(traces)),
-        retrieved.format(*fit_retrieved(searched)),
-        linear("answers", *fit_answering(samples)),
-        f"    .answer_min = {answer_min:.2f}f,",
-        f"    .verified_min = {verified_min:.2f}f,",
-        "},",
-    ]
-    fitted = "".join(f"    {line}\n" for line in lines)
-    CALIBRATION.write_text(text[: text.index(BEGIN)] + BEGIN + fitted + text[text.index(END) :])
+        write_weights(name, samples)
+    for group, members, values in (
+        ("reranked", ("bias", "logit"), fit_relevance(traces)),
+        ("retrieved", ("bias", "cosine", "overlap"), fit_retrieved(searched)),
+        ("answers", ("bias", "logit"), fit_answering(samples)),
+    ):
+        for member, value in zip(members, values, strict=True):
+            calibration.put(f"fitted.{group}.{member}", value)
+    calibration.put("fitted.answer_min", answer_min)
+    calibration.put("fitted.verified_min", verified_min)
 
 
 def judge(traces: list[Traced], plot: Path | None) -> None:

@@ -1,5 +1,5 @@
 """Searches the constants that steer the steps of an answer, and writes them into
-server/rag/calibration.c.
+deps/calibration.json.
 
     fit_constants.py COMMAND TRACES.jsonl.. [--only NAME..]
 
@@ -13,11 +13,11 @@ from __future__ import annotations
 
 import argparse
 import math
-import re
 import subprocess
 from pathlib import Path
 
-from answer_traces import CALIBRATION, Traced, read_traces, says, share_said
+from answer_traces import Traced, read_traces, says, share_said
+from calibration import get, put
 from fit_answers import SET_WEIGHTS
 
 # The values that are tried for each constant.
@@ -54,23 +54,6 @@ GRID = {
 BYTES_PER_ANSWER = 4000
 # The threshold is blurred by so much, so that a few answers near it do not decide.
 BLUR = 0.1
-
-
-def place_of(name: str, text: str) -> re.Match[str]:
-    """A name is "member" or "group.member"."""
-    path = r" = \{[^}]*?\.".join(name.split("."))
-    (found,) = re.finditer(rf"\.{path} = (-?[\d.]+)f", text)
-    return found
-
-
-def get(name: str) -> float:
-    return float(place_of(name, CALIBRATION.read_text())[1])
-
-
-def put(name: str, value: float) -> None:
-    text = CALIBRATION.read_text()
-    begin, end = place_of(name, text).span(1)
-    CALIBRATION.write_text(f"{text[:begin]}{value}{text[end:]}")
 
 
 def worth(traced: Traced, answer_min: float) -> float:

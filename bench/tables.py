@@ -38,12 +38,13 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+import calibration
+
 from server import Server
 
 HERE = Path(__file__).resolve().parent
 CALIBRATION = HERE.parent / "server/rag/calibration_tables.c"
-ANSWER_MIN, VERIFIED_MIN = map(float, re.findall(
-    r"\.(?:answer|verified)_min = ([\d.]+)", CALIBRATION.with_name("calibration.c").read_text()))
+ANSWER_MIN, VERIFIED_MIN = map(calibration.get, ("fitted.answer_min", "fitted.verified_min"))
 PRIOR_STRENGTH = 1.0  # pulls each weight towards PRIOR, so that a rare doubt keeps some weight
 PRIOR = 1.5
 GRID = {

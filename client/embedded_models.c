@@ -9,6 +9,7 @@
 #include "server/models/workers/models.h"
 #include "server/process/child.h"
 #include "server/process/options.h"
+#include "server/rag/calibration_file.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -167,6 +168,10 @@ enum shoal_err embedded_models_new(const struct embedded_models_config *config,
     }
     if (m->has_generator) {
         model_router_on_need(config->model_router, start, m);
+    }
+    const enum shoal_err calibrated = calibration_load(getenv("SHOALD_MODELS"), why);
+    if (calibrated != SHOAL_OK) {
+        return calibrated;
     }
     document_embedder_set(config->model_router, getenv("SHOALD_DOCUMENT_EMBEDDER"));
     return provider_registry_add(

@@ -21,6 +21,15 @@ add_custom_command(
     VERBATIM)
 target_sources(shoal_server PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/grpc_schema.c")
 
+set(make_calibration
+    "${CMAKE_CURRENT_SOURCE_DIR}/rag/make_calibration.py"
+    "${PROJECT_SOURCE_DIR}/deps/calibration.json")
+add_custom_command(OUTPUT calibration.c
+    COMMAND python3 -B ${make_calibration} calibration.c
+    DEPENDS ${make_calibration}
+    VERBATIM)
+target_sources(shoal_server PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/calibration.c")
+
 # The console's files become a part of the library as they are, so the build needs no Node.
 set(console_files html css js svg)
 list(TRANSFORM console_files PREPEND "${PROJECT_SOURCE_DIR}/console/src/*.")

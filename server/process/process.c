@@ -41,6 +41,7 @@
 #include "server/process/idle.h"
 #include "server/process/own_zone.h"
 #include "server/process/process_private.h"
+#include "server/rag/calibration_file.h"
 #include "wire/activation.h"
 #include "wire/streams.h"
 
@@ -70,6 +71,10 @@ static enum shoal_err open_common(struct process *p, struct errbuf *why)
     rc = o->model_keys == NULL ? SHOAL_OK : trusted_keys_read(o->model_keys, &p->model_keys, why);
     if (rc != SHOAL_OK) {
         return err_prefix(why, rc, "--model-keys");
+    }
+    rc = calibration_load(o->models, why);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     if ((o->roles & MODEL_WORKER) != 0) {
         rc = models_load(o->models, o->model, &p->models, why);

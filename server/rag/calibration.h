@@ -1,6 +1,6 @@
 /* Calibration: the weights and thresholds that decide how passages are reranked, how much
- * confidence an answer has, and when Shoal abstains. The values are in calibration.c. They are of
- * three kinds:
+ * confidence an answer has, and when Shoal abstains. The values are in deps/calibration.json. They
+ * are of three kinds:
  *
  * - bench/fit_answers.py fits those of `fitted` to labelled questions, and writes them there.
  * - bench/fit_constants.py searches the others, by asking the questions anew for each value.
@@ -10,7 +10,8 @@
  * They are not fitted, since no trusted model has been measured.
  *
  * They belong to the models that they were fitted with, which are the default ones of
- * deps/models.txt. Other models score on other scales, and get the same values all the same.
+ * deps/models.txt. Other models score on other scales, and may bring their own
+ * (calibration_file.h).
  *
  * Those for tables depend on no model, and are in calibration_tables.h. Limits of a length or a
  * count, such as the bytes of a quote, stand beside their code.
@@ -18,9 +19,11 @@
  * Two inputs are scaled before they come here: the reader's score (slm/reader.c), and the overlap
  * of words (text/overlap.c).
  *
- * Threads: it is constant. */
+ * Threads: it is constant once a server or a database is open. */
 #ifndef SHOAL_SERVER_RAG_CALIBRATION_H
 #define SHOAL_SERVER_RAG_CALIBRATION_H
+
+#include "slm/inference.h"
 
 /* What is known of a candidate for an answer. Logits and scores are divided by FEATURE_LOGIT_UNIT,
  * so that all features are about as large as 1. A feature that does not apply is 0. */
@@ -112,12 +115,12 @@ struct calibration {
     } fitted;
 
     /* The names of the default reranker, and of the one for all other languages. */
-    const char *english_reranker, *multilingual_reranker;
+    char english_reranker[MODEL_NAME_MAX + 1], multilingual_reranker[MODEL_NAME_MAX + 1];
 
     /* Rescaled by this baseline, the embedder's cosines are like those of all-MiniLM-L6-v2. It is
      * measured on passages, for which the short probes of a fingerprint give too little. */
     struct {
-        const char *name;
+        char name[MODEL_NAME_MAX + 1];
         float baseline;
     } embedder;
 
@@ -212,7 +215,7 @@ struct calibration {
     } list;
 };
 
-extern const struct calibration calibration;
+extern struct calibration calibration;
 
 /* Returns the most confidence of an answer that must not be verified. It shows in two digits. */
 static inline float calibration_unverified_max(void)
