@@ -38,7 +38,7 @@ DIRECTORIES = {
     "server": ("catalog", "directory", "collection", "node", "gateway", "cluster", "auth", "limits",
                "models", "models/scheduling", "models/workers", "models/providers",
                "models/routing", "rag", "rag/retrieve", "rag/ingest", "rag/tables", "rag/compute",
-               "rag/answer",
+               "rag/question", "rag/answer", "rag/ask",
                "snapshot", "backup", "", "service", "front/nng", "front/http", "front/qdrant",
                "front/grpc",
                "front/v1", "front/openai", "front/ollama", "front/cohere", "front/console",

@@ -148,7 +148,7 @@ struct calibration {
     } reading;
 
     /* A written sentence stands before a verified quote, if the reader's words have this
-     * score and the quote entails it so likely (answer/short_answer.c). They are chosen by hand,
+     * score and the quote entails it so likely (ask/short_answer.c). They are chosen by hand,
      * on the set "qed" of bench/answer_sources.py. */
     struct {
         float score_min, entailed_min;
@@ -178,7 +178,8 @@ struct calibration {
         float confidence_min;
     } rival;
 
-    /* These choose the words of the last question that a follow-up replaces (answer/ellipsis.c). */
+    /* These choose the words of the last question that a follow-up replaces (question/ellipsis.c).
+     */
     struct {
         /* Their likeness to the new words is their cosine, plus these if both are numbers, names or
          * identifiers, if both follow the same preposition, and if they stand where a noun begins.
@@ -189,7 +190,7 @@ struct calibration {
         float likeness_sure;  /* With so much, adding them is not tried. */
     } ellipsis;
 
-    /* These choose what a language model reads, and judge its sentences (answer/write.c, verify.c).
+    /* These choose what a language model reads, and judge its sentences (ask/write.c, verify.c).
      * None is fitted. `strict` and `passage_margin` are chosen by hand, and bench/fit_constants.py
      * needs a provider with a trusted model for the others. */
     struct {

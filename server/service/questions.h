@@ -4,7 +4,7 @@
 #ifndef SHOAL_SERVER_SERVICE_QUESTIONS_H
 #define SHOAL_SERVER_SERVICE_QUESTIONS_H
 
-#include "server/rag/answer/ask.h"
+#include "server/rag/ask/ask.h"
 #include "server/service/call.h"
 
 /* Is given each event of an answer. Returning false ends the answer. */

@@ -5,7 +5,7 @@
 #ifndef SHOAL_SERVER_SERVICE_TOOL_RUN_H
 #define SHOAL_SERVER_SERVICE_TOOL_RUN_H
 
-#include "server/rag/answer/ask.h"
+#include "server/rag/ask/ask.h"
 #include "server/service/call.h"
 #include "server/service/tools.h"
 

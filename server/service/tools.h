@@ -5,7 +5,7 @@
 #ifndef SHOAL_SERVER_SERVICE_TOOLS_H
 #define SHOAL_SERVER_SERVICE_TOOLS_H
 
-#include "server/rag/answer/toolbox.h"
+#include "server/rag/ask/toolbox.h"
 #include "server/service/operation.h"
 #include "server/service/tool_fields.h"
 

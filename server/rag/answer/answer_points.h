@@ -10,7 +10,7 @@
 #include "query/query.h"
 #include "server/gateway/gateway.h"
 #include "server/rag/answer/draft.h"
-#include "server/rag/answer/question.h"
+#include "server/rag/question/question.h"
 #include "server/rag/retrieve/passages.h"
 #include "server/rag/retrieve/ranking.h"
 
@@ -49,7 +49,7 @@ struct answer_search {
     const struct filter *filter; /* NULL: none */
 };
 
-/* Finds the points of a question that wants more than a fact (server/rag/answer/question.h), and
+/* Finds the points of a question that wants more than a fact (server/rag/question/question.h), and
  * puts the passages that they stand in first in *found. No points: it wants a fact, or may want
  * one, or the documents have nothing of the kind; then it is answered as any other. Blocks.
  * Everything lies in ctx->arena. Errors as passages_find's. */

@@ -1,10 +1,10 @@
 #include "server/rag/answer/answer_procedure.h"
 
 #include "base/scan.h"
-#include "server/rag/answer/answer_kind.h"
 #include "server/rag/answer/listing.h"
 #include "server/rag/answer/neighbours.h"
 #include "server/rag/answer/procedure.h"
+#include "server/rag/question/answer_kind.h"
 
 #define TEXT_BYTES_MAX (1u << 22)
 #define STEP_BYTES_MAX 1600

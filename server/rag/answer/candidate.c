@@ -2,9 +2,9 @@
 
 #include "base/scan.h"
 #include "server/rag/answer/quote.h"
-#include "server/rag/answer/statement.h"
 #include "server/rag/answer/verify.h"
 #include "server/rag/compute/terms.h"
+#include "server/rag/question/statement.h"
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/ranking.h"
 #include "text/code.h"

@@ -9,9 +9,9 @@
 #define SHOAL_SERVER_RAG_ANSWER_CANDIDATE_H
 
 #include "server/models/routing/model_router.h"
-#include "server/rag/answer/answer_kind.h"
 #include "server/rag/answer/draft.h"
 #include "server/rag/calibration.h"
+#include "server/rag/question/answer_kind.h"
 
 #define CANDIDATES_MAX_LEN 48
 #define CANDIDATE_QUOTES_MAX 4

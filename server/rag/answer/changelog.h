@@ -7,7 +7,7 @@
 #ifndef SHOAL_SERVER_RAG_ANSWER_CHANGELOG_H
 #define SHOAL_SERVER_RAG_ANSWER_CHANGELOG_H
 
-#include "server/rag/answer/question.h"
+#include "server/rag/question/question.h"
 #include "server/rag/retrieve/passages.h"
 
 struct release {

@@ -1,6 +1,6 @@
 #include "server/rag/answer/combine.h"
 
-#include "server/rag/answer/question.h"
+#include "server/rag/question/question.h"
 
 #define ADDED_MAX 2
 #define REPEAT_BYTES 40 /* A quote repeats another if that has so much of its beginning. */

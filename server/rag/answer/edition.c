@@ -1,6 +1,6 @@
 #include "server/rag/answer/edition.h"
 
-#include "server/rag/answer/phrase.h"
+#include "server/rag/question/phrase.h"
 #include "text/date.h"
 #include "text/words.h"
 

@@ -1,7 +1,7 @@
 #include "server/rag/answer/focus.h"
 
-#include "server/rag/answer/phrase.h"
 #include "server/rag/calibration.h"
+#include "server/rag/question/phrase.h"
 
 #define PROSE_BYTES_MAX 560 /* A quote does not grow by further sentences beyond this. */
 

@@ -14,7 +14,7 @@
 #ifndef SHOAL_SERVER_RAG_ANSWER_FOCUS_H
 #define SHOAL_SERVER_RAG_ANSWER_FOCUS_H
 
-#include "server/rag/answer/answer_kind.h"
+#include "server/rag/question/answer_kind.h"
 #include "text/parts.h"
 
 /* Nothing but a listing is added to a part beyond this. */

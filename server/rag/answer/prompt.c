@@ -17,7 +17,7 @@
 #include "server/rag/answer/prompt.h"
 
 #include "base/scan.h"
-#include "server/rag/answer/answer_kind.h"
+#include "server/rag/question/answer_kind.h"
 #include "server/rag/retrieve/english.h"
 #include "server/rag/retrieve/passages.h"
 #include "text/clean.h"

@@ -1,7 +1,7 @@
 #include "server/rag/answer/quote_heading.h"
 
 #include "server/rag/answer/changelog.h"
-#include "server/rag/answer/phrase.h"
+#include "server/rag/question/phrase.h"
 #include "text/code.h"
 #include "text/date.h"
 #include "text/parts.h"

@@ -3,8 +3,8 @@
 #include "base/scan.h"
 #include "server/rag/answer/read.h"
 #include "server/rag/answer/rival.h"
-#include "server/rag/answer/statement.h"
 #include "server/rag/answer/verify.h"
+#include "server/rag/question/statement.h"
 #include "text/parts.h"
 
 static enum shoal_err propose(struct candidates *all, struct answer_candidate c, bool says_yes,

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
-#include "server/rag/answer/question.h"
+#include "server/rag/question/question.h"
 
 struct asked {
     const char *text;

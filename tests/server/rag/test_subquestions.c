@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/buf.h"
-#include "server/rag/answer/subquestions.h"
+#include "server/rag/question/subquestions.h"
 
 /* `expected` has a bar behind each question, and then the number of those that were left out. */
 static void check(const char *message, const char *expected)

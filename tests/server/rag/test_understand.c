@@ -1,10 +1,10 @@
 /* Understanding a question: its conversation, the kind of its answer, its statement, its slips. */
 #include "base/rand.h"
 #include "base/scan.h"
-#include "server/rag/answer/answer_kind.h"
-#include "server/rag/answer/conversation.h"
-#include "server/rag/answer/statement.h"
 #include "server/rag/answer/verify.h"
+#include "server/rag/question/answer_kind.h"
+#include "server/rag/question/conversation.h"
+#include "server/rag/question/statement.h"
 #include "server/rag/retrieve/spelling.h"
 #include "server/rag/retrieve/word_index.h"
 #include "tests/support/heap.h"

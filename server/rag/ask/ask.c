@@ -1,0 +1,471 @@
+#include "server/rag/ask/ask.h"
+
+#include "server/rag/answer/quote.h"
+#include "server/rag/ask/answer_run.h"
+#include "server/rag/ask/short_answer.h"
+#include "server/rag/ask/sources.h"
+#include "server/rag/calibration.h"
+#include "server/rag/ingest/documents.h"
+#include "server/rag/retrieve/spans.h"
+#include "text/words.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* --- the answer ----------------------------------------------------------------------------- */
+
+static enum shoal_err say_draft(struct answer_run *a)
+{
+    const struct answer_draft *d = &a->draft;
+    struct answer *out = a->out;
+    out->confidence = d->confidence;
+    out->step = d->step;
+    if (d->text.len == 0 || d->confidence < a->draft_min) {
+        out->abstained = true;
+        out->nearest = out->passages.len > 0 ? &out->passages.list[0] : NULL;
+        if (a->has_left_out) {
+            return answer__say(a, SLICE_LIT("The language model's reply was withheld, since the "
+                                            "check could not confirm it in the documents."));
+        }
+        if (a->model_trouble.code != SHOAL_OK || a->text_trouble.code != SHOAL_OK) {
+            return answer__say(
+                a, SLICE_LIT("There is no answer, since the language model has failed."));
+        }
+        return answer__say(
+            a, slice_from_str(a->needs_calculation ? ASK_UNCALCULATED_TEXT : ASK_ABSTAIN_TEXT));
+    }
+    for (size_t i = 0; i < d->sentences_len; i++) {
+        out->sentences[i] = d->sentences[i];
+        out->sentences[i].supported = true;
+        out->sentences[i].support = d->confidence;
+    }
+    out->sentences_len = d->sentences_len;
+    return answer__say(a, d->text);
+}
+
+/* Returns the sentence of the draft that has the reader's words, or else its first one. */
+static struct answer_sentence find_evidence(const struct answer_draft *d)
+{
+    const struct slice words = d->evidence.words;
+    for (size_t i = 0; i < d->sentences_len; i++) {
+        const struct slice quote = d->sentences[i].quote;
+        if (memmem(quote.data, quote.len, words.data, words.len) != NULL) {
+            return d->sentences[i];
+        }
+    }
+    return d->sentences[0];
+}
+
+/* Tells whether the text has all telling words of the other. */
+static enum shoal_err has_words(const struct answer_run *a, struct slice text, struct slice other,
+                                bool *out)
+{
+    struct words said;
+    struct words wanted;
+    enum shoal_err rc = words_of(text, a->ctx->arena, &said);
+    rc = rc == SHOAL_OK ? words_of(other, a->ctx->arena, &wanted) : rc;
+    *out = true;
+    for (size_t i = 0; rc == SHOAL_OK && i < wanted.len; i++) {
+        const struct word *w = &wanted.list[i];
+        *out = *out && (!(w->content || w->number) || words_has(&said, w->stem));
+    }
+    return rc;
+}
+
+/* A language model and the reader fail on different questions. So a draft that would do is quoted
+ * behind a written answer that lacks its words, unless the model is a capable one. */
+static enum shoal_err say_evidence(struct answer_run *a)
+{
+    struct answer_draft *d = &a->draft;
+    struct answer *out = a->out;
+    if (a->sources != NULL || (d->step != ANSWER_STEP_READ && d->step != ANSWER_STEP_HOP) ||
+        d->confidence < calibration.fitted.answer_min ||
+        out->sentences_len == ANSWER_SENTENCES_MAX) {
+        return SHOAL_OK;
+    }
+    bool is_said = false;
+    enum shoal_err rc = has_words(a, buf_slice(&a->text), d->evidence.words, &is_said);
+    if (rc != SHOAL_OK || is_said) {
+        return rc;
+    }
+    const struct slice gap = SLICE_LIT("\n\n");
+    struct answer_sentence s = find_evidence(d);
+    struct slice said;
+    struct buf text;
+    buf_init(&text, ANSWER_BYTES_MAX);
+    (void)buf_append_slice(&text, gap);
+    quote_put(&d->passages->list[s.citation].parts, s.quote, &text);
+    rc = buf_keep(&text, a->ctx->arena, &said);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    s.begin = a->text.len + gap.len;
+    s.end = a->text.len + said.len;
+    s.supported = true;
+    s.support = d->confidence;
+    out->sentences[out->sentences_len++] = s;
+    d->cited_len = s.citation < d->cited_len ? d->cited_len : s.citation + 1;
+    return answer__say(a, said);
+}
+
+/* A rule is as sure of a question that it has misread. So a capable model is spared only a plain
+ * question that the reader has verified, and whose words the quote has: an income is no margin. */
+static bool wants_writer(struct answer_run *a, bool is_literal)
+{
+    const struct answer_draft *d = &a->draft;
+    const struct ask_request *r = a->request;
+    const bool is_enough = d->confidence >= calibration.fitted.verified_min &&
+                           r->effort != ASK_EFFORT_THOROUGH && r->instructions.len == 0;
+    if (!a->has_writer || (d->passages->len == 0 && !answer_draft_answers(d))) {
+        return false;
+    }
+    a->needs_capable = is_enough || d->passages->len == 0 || answer_draft_is_verbatim(d);
+    const bool is_plain = d->step == ANSWER_STEP_READ && r->history_len == 0 && is_literal;
+    return !a->needs_capable ||
+           (served_model_way(&a->writer) == MODEL_WAY_TOOLS && !(is_enough && is_plain));
+}
+
+static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
+{
+    bool is_literal = false;
+    if (has_words(a, a->draft.text, a->question, &is_literal) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    if (!wants_writer(a, is_literal)) {
+        const enum shoal_err rc = short_answer_write(a);
+        return rc == SHOAL_OK ? say_draft(a) : rc;
+    }
+    const enum shoal_err rc = answer__write_in_turn(a, why);
+    a->out->step = ANSWER_STEP_WRITE;
+    if (rc != SHOAL_OK || a->stopped) {
+        return rc;
+    }
+    return a->out->is_generated ? say_evidence(a) : say_draft(a);
+}
+
+/* A sentence that a passage bears out is supported only if it also answers the question. */
+static void give_verdict(struct answer_run *a)
+{
+    struct answer *out = a->out;
+    const bool answers = out->confidence >= calibration.fitted.verified_min &&
+                         !a->draft.is_conflict;
+    for (size_t i = 0; i < out->sentences_len; i++) {
+        out->sentences[i].supported = out->sentences[i].supported && answers;
+        out->supported += out->sentences[i].supported;
+    }
+    out->unsupported = out->sentences_len - out->supported;
+    out->verdict = out->abstained                     ? VERDICT_NO_ANSWER
+                   : a->draft.is_conflict             ? VERDICT_CONFLICTING
+                   : answers && out->unsupported == 0 ? VERDICT_VERIFIED
+                                                      : VERDICT_UNVERIFIED;
+    (void)answer__trace(a, ANSWER_STEP_VERIFY,
+                        "the confidence is %.2f; an answer needs %.2f, and a verified one %.2f",
+                        (double)out->confidence, (double)calibration.fitted.answer_min,
+                        (double)calibration.fitted.verified_min);
+}
+
+/* --- notes ---------------------------------------------------------------------------------- */
+
+static enum shoal_err note(struct answer_run *a, const char *text)
+{
+    char *copy = arena_strndup(a->ctx->arena, text, strlen(text));
+    if (copy == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    assert(a->out->notes_len < ANSWER_NOTES_MAX);
+    a->out->notes[a->out->notes_len++] = slice_make(copy, strlen(text));
+    const enum shoal_err rc = answer__say(a, SLICE_LIT("\n\n"));
+    return rc == SHOAL_OK ? answer__say(a, a->out->notes[a->out->notes_len - 1]) : rc;
+}
+
+/* An answer is worse while a model that would have read the passages is still on its way. */
+static enum shoal_err note_download(struct answer_run *a)
+{
+    size_t len = 0;
+    const struct served_model *list = answer__list_models(a, &len);
+    if (list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (const struct served_model *m = list; m < list + len; m++) {
+        const bool is_for_english = m->kind != MODEL_RERANKER ||
+                                    strcmp(m->name, calibration.multilingual_reranker) != 0;
+        if (m->fetch[0] != '\0' && m->kind != MODEL_EMBEDDER && m->kind != MODEL_GENERATOR &&
+            is_for_english == a->out->passages.is_english) {
+            char text[sizeof(m->name) + sizeof(m->fetch) + 96];
+            (void)snprintf(text, sizeof(text),
+                           "(This answer was made without the model %s, which would make it "
+                           "better. Its download: %s.)",
+                           m->name, m->fetch);
+            return note(a, text);
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* Tells what is missing of a language model's text. */
+static enum shoal_err note_written(struct answer_run *a)
+{
+    const char *missing = a->lacks_some ? "(This may not answer all of the questions.)"
+                                        : "(Some of the language model's text was left out, since "
+                                          "the documents do not bear it out.)";
+    const enum shoal_err rc = a->lacks_some || a->has_left_out ? note(a, missing) : SHOAL_OK;
+    return rc == SHOAL_OK && strcmp(a->out->generation.finish, "length") == 0
+               ? note(a, "(The language model was stopped at its limit of tokens.)")
+               : rc;
+}
+
+/* Tells what has kept a language model from its work. One cause is enough. */
+static enum shoal_err note_trouble(struct answer_run *a)
+{
+    char text[ERRBUF_TEXT_MAX + 64];
+    const struct errbuf *trouble = a->model_trouble.code != SHOAL_OK ? &a->model_trouble
+                                                                     : &a->text_trouble;
+    (void)snprintf(text, sizeof(text), "(%s: %s.)",
+                   a->out->is_generated ? "The language model's text is incomplete"
+                                        : "No language model has written this",
+                   trouble->text);
+    return trouble->code == SHOAL_OK ? SHOAL_OK : note(a, text);
+}
+
+/* Tells what a language model has not been given. */
+static enum shoal_err note_unread(struct answer_run *a)
+{
+    const struct answer *out = a->out;
+    char hits[128];
+    char tools[ERRBUF_TEXT_MAX + 64];
+    (void)snprintf(hits, sizeof(hits),
+                   "(The language model's context or budget had no room for %zu of the passages.)",
+                   a->unread);
+    (void)snprintf(tools, sizeof(tools), "(The language model could not look further: %s.)",
+                   a->tool_trouble.text);
+    const bool is_quoted = out->step != ANSWER_STEP_WRITE && !out->abstained;
+    const bool is_unsure = out->confidence < calibration.fitted.verified_min;
+    const char *const texts[] = {
+        a->unread > 0 ? hits : NULL,
+        a->lacks_turns ? "(The language model has read only a part of the conversation.)" : NULL,
+        a->tool_trouble.code != SHOAL_OK && is_unsure ? tools : NULL,
+        a->request->has_own_instructions && is_quoted ? ASK_UNINSTRUCTED_TEXT : NULL,
+    };
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts) && rc == SHOAL_OK; i++) {
+        rc = texts[i] == NULL ? SHOAL_OK : note(a, texts[i]);
+    }
+    return rc;
+}
+
+static enum shoal_err note_successor(struct answer_run *a)
+{
+    const struct slice name = a->draft.successor;
+    struct slice text;
+    struct buf made;
+    buf_init(&made, ANSWER_BYTES_MAX);
+    (void)buf_printf(&made, "(This may not hold in the edition %.*s, where no answer was found.)",
+                     (int)name.len, name.data);
+    const enum shoal_err rc = buf_keep(&made, a->ctx->arena, &text);
+    return rc == SHOAL_OK ? note(a, text.data) : rc;
+}
+
+static enum shoal_err note_backlog(struct answer_run *a)
+{
+    char status[BACKLOG_NOTE_MAX];
+    char text[BACKLOG_NOTE_MAX + 2];
+    if (!backlog_note(&a->out->passages.backlog, status)) {
+        return SHOAL_OK;
+    }
+    (void)snprintf(text, sizeof(text), "(%s)", status);
+    return note(a, text);
+}
+
+static enum shoal_err add_notes(struct answer_run *a)
+{
+    const struct query_coverage *coverage = &a->out->passages.coverage;
+    uint64_t done = 0;
+    uint64_t total = 0;
+    char text[ERRBUF_TEXT_MAX + 64];
+    const bool has_note = a->draft.note.len > 0 && !a->out->abstained && !a->out->is_generated;
+    enum shoal_err rc = has_note ? note(a, a->draft.note.data) : SHOAL_OK;
+    if (rc == SHOAL_OK && a->draft.successor.len > 0 && !a->out->abstained) {
+        rc = note_successor(a);
+    }
+    rc = rc == SHOAL_OK && a->out->is_generated ? note_written(a) : rc;
+    if (rc == SHOAL_OK && a->check_note.len > 0) {
+        rc = note(a, a->check_note.data);
+    }
+    if (rc == SHOAL_OK && a->has_left_out && !a->out->is_generated && !a->out->abstained) {
+        rc = note(a, "(This is quoted. The language model's reply was withheld, since the check "
+                     "could not confirm it.)");
+    }
+    if (rc == SHOAL_OK && a->out->passages.rerank_problem.len > 0) {
+        (void)snprintf(text, sizeof(text), "(%s)", a->out->passages.rerank_problem.data);
+        rc = note(a, text);
+    }
+    if (rc == SHOAL_OK && a->out->passages.truncated) {
+        rc = note(a, "(The question is too long for the embedder, which has read its beginning.)");
+    }
+    if (rc == SHOAL_OK && a->out->confidence < calibration.fitted.verified_min) {
+        rc = note_download(a);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = note_trouble(a);
+    rc = rc == SHOAL_OK ? note_unread(a) : rc;
+    rc = rc == SHOAL_OK ? note_backlog(a) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (coverage->answered < coverage->asked) {
+        snprintf(text, sizeof(text),
+                 "(Only %u of %u parts of the collection could be searched; the answer may lie in "
+                 "another.)",
+                 coverage->answered, coverage->asked);
+        rc = note(a, text);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    if (documents_progress(a->ingests, a->collection, answer__now_ns(a), &done, &total)) {
+        snprintf(text, sizeof(text),
+                 "(Documents are still being stored, %" PRIu64 " of %" PRIu64
+                 " files so far; ask again later.)",
+                 done, total);
+        rc = note(a, text);
+    }
+    return rc;
+}
+
+/* --- the whole ------------------------------------------------------------------------------ */
+
+/* A citation names the place of its quote, and of those of the sentences that cite it. */
+static enum shoal_err locate_citation(const struct answer_run *a, size_t citation)
+{
+    struct answer *out = a->out;
+    struct slice quotes[1 + ANSWER_SENTENCES_MAX] = { out->citations[citation].quote };
+    size_t len = 1;
+    for (size_t i = 0; i < out->sentences_len; i++) {
+        if (out->sentences[i].citation == citation) {
+            quotes[len++] = out->sentences[i].quote;
+        }
+    }
+    return a->sources != NULL ? sources_locate(a->sources, &out->citations[citation], quotes, len)
+                              : spans_narrow(&out->citations[citation], quotes, len, a->ctx->arena);
+}
+
+static enum shoal_err list_citations(struct answer_run *a)
+{
+    struct answer *out = a->out;
+    const size_t len = out->abstained ? 0 : a->draft.cited_len;
+    out->citations = arena_array(a->ctx->arena, len + 1, sizeof(*out->citations));
+    if (out->citations == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < len; i++) {
+        out->citations[i] = a->draft.passages->list[i];
+        out->citations[i].number = i + 1;
+        if (locate_citation(a, i) != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
+    }
+    out->citations_len = len;
+    return SHOAL_OK;
+}
+
+static enum shoal_err finish(struct answer_run *a)
+{
+    struct answer *out = a->out;
+    const struct generate_stats *g = &out->generation;
+    enum shoal_err rc = list_citations(a);
+    rc = rc == SHOAL_OK ? buf_keep(&a->text, a->ctx->arena, &out->text) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = 0; i < out->sentences_len; i++) {
+        struct answer_sentence *s = &out->sentences[i];
+        s->text = slice_make(out->text.data + s->begin, s->end - s->begin);
+    }
+    give_verdict(a);
+    out->evidence = a->draft.evidence;
+    out->evidence.confidence = a->draft.confidence;
+    out->understood = slice_equal(a->question, a->request->question) ? out->understood
+                                                                     : a->question;
+    const char *reason = g->finish[0] == '\0' ? "stop" : g->finish; /* if no model was asked */
+    out->finish = out->abstained ? "abstained" : reason;
+    const uint64_t writing_ns = g->total_ns - g->first_token_ns;
+    if (g->generated_tokens > 1 && writing_ns > 0) {
+        out->tokens_per_second = (double)(g->generated_tokens - 1) * 1e9 / (double)writing_ns;
+    }
+    out->cost += a->ctx->used == NULL ? 0 : a->ctx->used->money;
+    out->total_ns = answer__now_ns(a) - a->start_ns;
+    answer__emit(a, (struct answer_event){ .kind = ANSWER_CITATIONS });
+    answer__emit(a, (struct answer_event){ .kind = ANSWER_DONE });
+    return SHOAL_OK;
+}
+
+/* The whole answer shows the passages as this event does. All that are cited are among them. */
+static enum shoal_err show_passages(struct answer_run *a)
+{
+    struct passages *shown = &a->out->passages;
+    const size_t most = a->draft.cited_len > a->request->limit ? a->draft.cited_len
+                                                               : a->request->limit;
+    *shown = *a->draft.passages;
+    shown->len = shown->len < most ? shown->len : most;
+    for (size_t i = 0; i < shown->len; i++) {
+        shown->list[i].number = i + 1;
+    }
+    /* Not every step searches, and those that do may have embedded some passages. */
+    const enum shoal_err rc = backlog_status(a->gateway, a->collection, a->ctx, &shown->backlog);
+    shown->backlog.problem = a->draft.passages->backlog.problem.len > 0
+                                 ? a->draft.passages->backlog.problem
+                                 : shown->backlog.problem;
+    answer__emit(a, (struct answer_event){ .kind = ANSWER_PASSAGES });
+    return rc;
+}
+
+static enum shoal_err answer_question(struct answer_run *a, bool *begun, struct errbuf *why)
+{
+    a->has_writer = answer__choose_writer(a);
+    enum shoal_err rc = answer__draft_each(a, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    *begun = true;
+    rc = show_passages(a);
+    rc = rc == SHOAL_OK ? say_answer(a, why) : rc;
+    rc = rc == SHOAL_OK ? add_notes(a) : rc;
+    return rc == SHOAL_OK ? finish(a) : rc;
+}
+
+enum shoal_err ask_run(struct gateway *g, struct document_progress *ingests,
+                       const struct collection *c, const struct query_context *ctx,
+                       const struct ask_request *request, const struct ask_listener *listener,
+                       struct answer *out, struct errbuf *why)
+{
+    struct answer_run *a = arena_array(ctx->arena, 1, sizeof(*a));
+    bool begun = false;
+    memset(out, 0, sizeof(*out));
+    if (a == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *a = (struct answer_run){ .gateway = g,
+                              .models = model_router_for(gateway_model_router(g), ctx, c),
+                              .collection = c,
+                              .ingests = ingests,
+                              .ctx = ctx,
+                              .request = request,
+                              .listener = listener,
+                              .out = out,
+                              .question = request->question,
+                              .draft_min = calibration.fitted.answer_min };
+    a->start_ns = a->step_ns = answer__now_ns(a);
+    buf_init(&a->text, ANSWER_BYTES_MAX);
+    const enum shoal_err rc = answer_question(a, &begun, why);
+    if (rc != SHOAL_OK && begun) {
+        answer__emit(a, (struct answer_event){ .kind = ANSWER_ERROR,
+                                               .code = err_word(rc),
+                                               .message = err_why(why, rc) });
+    }
+    buf_release(&a->text);
+    return rc;
+}

@@ -1,0 +1,47 @@
+/* Judge: checks what a language model writes while it is streamed, and adds it to the answer.
+ *
+ * A capable model's reply is said as it is written, and marked at its end (marking.h). Of another
+ * model's only the sentences are said that hold, and none if the first does not, which is the
+ * answer.
+ *
+ * Private to the directory. Threads: that of the answer. */
+#ifndef SHOAL_SERVER_RAG_ASK_JUDGE_H
+#define SHOAL_SERVER_RAG_ASK_JUDGE_H
+
+#include "server/rag/answer/verify.h"
+#include "server/rag/ask/answer_run.h"
+
+struct judge {
+    struct answer_run *run;
+    /* The evidence is the first so many of run->draft.passages, which the reply cites from [1] on.
+     * The caller sets this, and may add passages between two calls. A text may have any length. */
+    size_t passages_len;
+    bool is_over; /* Nothing more of the reply is wanted, so the model can be stopped. */
+    struct buf written;
+
+    /* The rest is private. */
+    enum writer_class writer; /* of the model that has sent the first piece */
+    bool is_yes_no;
+    bool is_waiting; /* A sentence has a number that a later one may calculate. */
+    size_t marked;   /* bytes of the answer's text */
+    struct arena arena;
+    struct query_context ctx; /* with that arena */
+    struct verify_memory memory;
+    size_t judged;   /* bytes of what is written */
+    size_t left_out; /* sentences */
+    struct errbuf *why;
+};
+
+/* All later calls explain their errors in `why`. */
+void judge_init(struct judge *c, struct answer_run *run, struct errbuf *why);
+void judge_release(struct judge *c);
+/* Takes the next piece, and judges the sentences that are whole. Errors as verify_sentence's. */
+SHOAL_MUST_CHECK enum shoal_err judge_feed(struct judge *c, struct slice piece);
+/* Judges the rest of a message. `is_cut` tells that it has broken off, perhaps within a sentence.
+ * Another message may be fed afterwards. */
+SHOAL_MUST_CHECK enum shoal_err judge_end(struct judge *c, bool is_cut);
+/* Ends the writing's step of the trace. If anything was said, it sets the answer's confidence and
+ * the draft's number of citations. *passes tells whether the checks alone would verify it. */
+SHOAL_MUST_CHECK enum shoal_err judge_conclude(struct judge *c, bool *passes);
+
+#endif

@@ -1,0 +1,97 @@
+/* The steps that quote passages: "points", and "read" with "hop" and "entail". */
+#include "server/rag/answer/combine.h"
+#include "server/rag/answer/hop.h"
+#include "server/rag/answer/prompt.h"
+#include "server/rag/answer/read.h"
+#include "server/rag/answer/rival.h"
+#include "server/rag/answer/yes_no.h"
+#include "server/rag/ask/step.h"
+
+enum shoal_err step__points(const struct step_state *s, bool *is_meant, struct errbuf *why)
+{
+    struct answer_run *a = s->run;
+    struct answer_draft *d = s->offer;
+    struct answer_points points;
+    struct buf text;
+    struct answer_search search = step__search(s);
+    enum shoal_err rc = answer_draft_init(d, ANSWER_STEP_POINTS, s->found, a->ctx->arena);
+    rc = rc == SHOAL_OK ? answer_points_find(&search, d->passages, &points, why) : rc;
+    if (rc != SHOAL_OK || points.len + points.weighed_len == 0) {
+        return rc;
+    }
+    struct trace_step *entry = answer__trace(a, ANSWER_STEP_POINTS,
+                                             "%zu points, with confidence %.2f", points.len,
+                                             (double)points.confidence);
+    if (entry != NULL) {
+        entry->candidates = points.weighed;
+        entry->candidates_len = points.weighed_len;
+    }
+    if (points.len == 0) {
+        return SHOAL_OK;
+    }
+    buf_init(&text, ANSWER_BYTES_MAX);
+    rc = answer_points_put(&points, &text, d->sentences, &d->sentences_len);
+    const enum shoal_err kept = buf_keep(&text, a->ctx->arena, &d->text);
+    if (rc != SHOAL_OK || kept != SHOAL_OK) {
+        return rc != SHOAL_OK ? rc : kept;
+    }
+    d->cited_len = points.cited_len;
+    d->note = points.note;
+    d->confidence = points.confidence;
+    const enum question_kind kind = search.question.kind;
+    d->is_of_named_document = kind == QUESTION_SUMMARY || kind == QUESTION_CHANGES;
+    d->is_unverifiable = d->is_of_named_document;
+    *is_meant = answer_draft_answers(d) &&
+                (!search.question.in_doubt || d->is_of_named_document ||
+                 (points.is_asked && question_wants_several(&search.question)));
+    /* A language model would leave out items of a list that is longer than its answers are. */
+    d->is_verbatim = *is_meant && (kind == QUESTION_LIST || kind == QUESTION_CHANGES) &&
+                     prompt_estimate_tokens(d->text) > PROMPT_ANSWER_TOKENS_DEFAULT;
+    return step__offer(s);
+}
+
+/* The last entry that this leaves in a trace has the candidates as they compete. */
+static enum shoal_err propose(const struct step_state *s, struct candidates *all,
+                              struct errbuf *why)
+{
+    const bool is_yes_no = all->kind == ANSWER_KIND_YES_NO;
+    struct slice detail = { NULL, 0 };
+    enum shoal_err rc = read_passages(all, why);
+    struct trace_step *entry = answer__trace(s->run, ANSWER_STEP_READ, "%zu sentences", all->len);
+    if (rc == SHOAL_OK) {
+        rc = is_yes_no ? yes_no_decide(all, &detail, why) : hop_follow(all, &detail, why);
+    }
+    if (detail.len > 0) {
+        entry = answer__trace(s->run, is_yes_no ? ANSWER_STEP_ENTAIL : ANSWER_STEP_HOP, "%.*s",
+                              STEP_TEXT(detail));
+    }
+    if (rc == SHOAL_OK) {
+        combine_likeliest(all);
+    }
+    return rc == SHOAL_OK && entry != NULL ? candidates_trace(all, entry) : rc;
+}
+
+enum shoal_err step__read(const struct step_state *s, struct errbuf *why)
+{
+    const struct answer_run *a = s->run;
+    struct candidates *all = arena_array(a->ctx->arena, 1, sizeof(*all));
+    if (all == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    all->gateway = a->gateway;
+    all->models = a->models;
+    all->collection = a->collection;
+    all->ctx = a->ctx;
+    all->filter = s->filter;
+    all->question = a->question;
+    all->kind = answer_kind_of(a->question, &all->asking);
+    all->found = s->found;
+    all->follows_up = s->topic.len > 0;
+    enum shoal_err rc = words_of(a->question, a->ctx->arena, &all->asked);
+    rc = rc == SHOAL_OK ? propose(s, all, why) : rc;
+    if (rc != SHOAL_OK || all->len == 0) {
+        return rc;
+    }
+    rc = rival_draft(all, s->offer);
+    return rc == SHOAL_OK ? step__offer(s) : rc;
+}

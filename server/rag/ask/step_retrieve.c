@@ -1,0 +1,96 @@
+/* The step "retrieve": the passages for a question, of the edition that it means. */
+#include "server/rag/answer/edition.h"
+#include "server/rag/ask/step.h"
+#include "server/rag/ingest/documents_named.h"
+#include "server/rag/retrieve/spelling.h"
+
+/* So many passages are looked at, though the request may want to see fewer. */
+#define PASSAGES_WORKED_WITH 8
+
+static enum shoal_err search(struct step_state *s, struct passages_query *q, struct errbuf *why)
+{
+    const struct answer_run *a = s->run;
+    q->text = a->question;
+    const enum shoal_err rc = s->topic.len == 0 ? SHOAL_OK
+                                                : answer_join(s->topic, " ", a->question,
+                                                              a->ctx->arena, &q->words);
+    return rc == SHOAL_OK ? passages_find(a->gateway, a->collection, a->ctx, q, s->found, why) : rc;
+}
+
+enum shoal_err step__retrieve(struct step_state *s, struct errbuf *why)
+{
+    struct answer_run *a = s->run;
+    const uint32_t limit = a->request->limit;
+    struct passages_query q = {
+        .topic = s->topic,
+        .limit = limit == 0 || limit > PASSAGES_WORKED_WITH ? limit : PASSAGES_WORKED_WITH,
+        .filter = s->filter,
+        .rerank = PASSAGES_RERANK,
+        .tuning = a->request->tuning,
+        .names_subject = answer_kind_wants_section(a->question),
+    };
+    struct slice mended = a->question;
+    enum shoal_err rc = search(s, &q, why);
+    rc = rc == SHOAL_OK ? spelling_mend(a->gateway, a->collection, a->ctx, &q,
+                                        question_matter(q.text), s->found, &mended, why)
+                        : rc;
+    if (rc == SHOAL_OK && !slice_equal(mended, a->question)) {
+        a->question = mended;
+        (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "spelled as \"%.*s\"", STEP_TEXT(mended));
+        rc = search(s, &q, why);
+    }
+    if (rc == SHOAL_OK) {
+        const struct slice first = s->found->len > 0 ? s->found->list[0].document
+                                                     : SLICE_LIT("none");
+        (void)answer__trace(a, ANSWER_STEP_RETRIEVE, "%zu passages, %s; the first is of %.*s",
+                            s->found->len, s->found->is_reranked ? "reranked" : "not reranked",
+                            STEP_TEXT(first));
+    }
+    return rc;
+}
+
+/* A newer edition is read too, even if the older one has more of the question's words. */
+static enum shoal_err bring_successor(const struct step_state *s, struct errbuf *why)
+{
+    struct answer_run *a = s->run;
+    struct arena *arena = a->ctx->arena;
+    const struct passage *successor = NULL;
+    struct passages_query q = {
+        .text = a->question, .limit = 1, .rerank = PASSAGES_RERANK, .tuning = a->request->tuning
+    };
+    enum shoal_err rc = s->found->len == 0
+                            ? SHOAL_OK
+                            : edition_find_successor(a->question, s->found, s->found->list, arena,
+                                                     &successor);
+    if (rc != SHOAL_OK || successor == NULL || successor == &s->found->list[1]) {
+        return rc;
+    }
+    const struct slice document = successor->document;
+    /* The sentence that it has in place of the older one's is much like that. */
+    q.words = q.topic = s->found->list[0].snippet;
+    struct passages *own = arena_array(arena, 1, sizeof(*own));
+    rc = own == NULL ? SHOAL_ENOMEM : documents_only(document, s->filter, arena, &q.filter);
+    rc = rc == SHOAL_OK ? passages_find(a->gateway, a->collection, a->ctx, &q, own, why) : rc;
+    if (rc == SHOAL_OK && own->len > 0) {
+        own->list[0].topic = successor->topic; /* That of the conversation counts, as for all. */
+        (void)passages_bring_forward(s->found, 1, own->list);
+        (void)answer__trace(a, ANSWER_STEP_RETRIEVE, "the edition %.*s is read too",
+                            STEP_TEXT(document));
+    }
+    return rc;
+}
+
+/* "The old policy" is one document too, and it is searched anew. */
+enum shoal_err step__choose_edition(struct step_state *s, struct errbuf *why)
+{
+    struct answer_run *a = s->run;
+    struct earlier_edition meant;
+    enum shoal_err rc = edition_find_earlier(a->question, s->found, a->ctx->arena, &meant);
+    if (rc != SHOAL_OK || meant.document.len == 0) {
+        return rc == SHOAL_OK ? bring_successor(s, why) : rc;
+    }
+    a->question = meant.question;
+    (void)answer__trace(a, ANSWER_STEP_FILES, "%.*s is meant", STEP_TEXT(meant.document));
+    rc = documents_only(meant.document, s->filter, a->ctx->arena, &s->filter);
+    return rc == SHOAL_OK ? step__retrieve(s, why) : rc;
+}

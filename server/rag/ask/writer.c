@@ -1,0 +1,58 @@
+/* Which language model writes an answer, and how far it is believed. */
+#include "server/models/routing/alias_chat.h"
+#include "server/rag/ask/answer_run.h"
+
+#include <string.h>
+
+/* The default generator is the operator's choice. Only one of the cluster's own takes its place. */
+static void take_best(const struct answer_run *a, struct served_model *best)
+{
+    size_t len = 0;
+    const struct served_model *list = answer__list_models(a, &len);
+    for (size_t i = 0; i < len && best->provider[0] == '\0'; i++) {
+        if (list[i].kind == MODEL_GENERATOR && list[i].provider[0] == '\0' &&
+            list[i].fetch[0] == '\0' && served_model_is_better(&list[i], best)) {
+            *best = list[i];
+        }
+    }
+}
+
+bool answer__choose_writer(struct answer_run *a)
+{
+    struct served_model *out = &a->writer;
+    const struct slice any = { NULL, 0 };
+    if (a->request->effort == ASK_EFFORT_QUICK ||
+        alias_plan_find(a->models, any, out, NULL) != SHOAL_OK) {
+        return false;
+    }
+    if (a->request->effort == ASK_EFFORT_AUTO) {
+        return served_model_way(out) >= MODEL_WAY_PASSAGES;
+    }
+    if (strcmp(out->name, MODEL_ALIAS_DEFAULT) != 0) {
+        take_best(a, out);
+    }
+    return true;
+}
+
+enum shoal_err answer__plan_writers(struct answer_run *a, struct errbuf *why)
+{
+    const bool is_thorough = a->request->effort == ASK_EFFORT_THOROUGH;
+    const char *name = is_thorough && a->writer.provider[0] == '\0' ? a->writer.name : "";
+    const enum shoal_err rc = alias_plan_make(a->models, MODEL_GENERATOR, slice_from_str(name),
+                                              a->plan, why);
+    a->plan->way_min = is_thorough ? MODEL_WAY_SENTENCE : MODEL_WAY_PASSAGES;
+    return rc;
+}
+
+enum writer_class answer__writer_class(const struct answer_run *a)
+{
+    static const enum writer_class classes[] = { [MODEL_WAY_SENTENCE] = WRITER_SMALL,
+                                                 [MODEL_WAY_PASSAGES] = WRITER_LARGE,
+                                                 [MODEL_WAY_TOOLS] = WRITER_TRUSTED };
+    struct served_model model;
+    const struct slice name = slice_from_str(a->plan->targets[a->plan->at].model);
+    if (model_router_find(a->models, MODEL_GENERATOR, name, &model, NULL) != SHOAL_OK) {
+        return WRITER_SMALL;
+    }
+    return classes[served_model_way(&model)];
+}

@@ -1,0 +1,48 @@
+/* Ellipsis: a follow-up that has only the words that are new, such as "And children?".
+ *
+ * After "What does a ticket cost for adults?" it has two readings:
+ *
+ *     the new words replace some     "What does a ticket cost for children?"
+ *     they are added                 "children (ticket)"
+ *
+ * With a preposition of their own they are added at the end: ".. for adults on Sundays?"
+ *
+ * The words that are replaced are those most like the new ones: in meaning, in their form, and in
+ * the word before them. If none are like them enough, the second reading is the likelier one.
+ *
+ * Private to the directory. Threads: any. */
+#ifndef SHOAL_SERVER_RAG_QUESTION_ELLIPSIS_H
+#define SHOAL_SERVER_RAG_QUESTION_ELLIPSIS_H
+
+#include "server/rag/question/phrase.h"
+
+/* Sets cosines[i] to how alike in meaning text i and the first text are. */
+struct likeness {
+    enum shoal_err (*measure)(void *arg, const struct slice *texts, size_t len, float *cosines);
+    void *arg;
+};
+
+struct ellipsis {
+    struct slice words;       /* the new ones */
+    struct slice preposition; /* before them, with its article; may be empty */
+    const char *lead;         /* that preposition, or else the article; NULL: there is neither */
+    size_t len;               /* of the new words */
+    bool is_bare;             /* Nothing marks it as a follow-up, so it may be a new question. */
+};
+
+struct ellipsis_readings {
+    struct slice likelier;
+    struct slice other;    /* may be empty */
+    struct slice loose;    /* whichever of these has the subject in brackets; may be empty */
+    struct slice replaced; /* of the question, by the likelier reading; may be empty */
+};
+
+/* Returns false if the turn is no ellipsis. *out points into its words. */
+bool ellipsis_find(const struct phrase_words *turn, bool asks, struct ellipsis *out);
+/* The question and the subject are those before it. Errors as those of `likeness`, and
+ * SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err ellipsis_read(const struct ellipsis *e, struct slice question,
+                                              struct slice subject, const struct likeness *likeness,
+                                              struct arena *arena, struct ellipsis_readings *out);
+
+#endif
