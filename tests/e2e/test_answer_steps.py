@@ -718,6 +718,5 @@ def test_what_a_document_does_not_contain_is_no_refusal(trusted, ask_of, model_s
 
 
 def test_a_refusal_in_the_language_of_the_question_is_no_answer(running, trusted, ask):
-    replies = reply("Who designed the kettle?"), reply("Die Dokumente sagen dazu nichts.")
-    running[1].plan("chat/completions", *replies)
+    running[1].plan("chat/completions", reply("Die Dokumente sagen dazu nichts."))
     assert ask("Wer hat den Brook Wasserkocher entworfen?", effort="auto")["abstained"]
