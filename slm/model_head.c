@@ -105,6 +105,11 @@ struct model_memory model_memory_of(const char *path)
         const char *name = gguf_get_val_str(head, arch);
         memory.token_bytes = token_bytes(head, name);
         memory.context_tokens = context_of(head, name);
+        /* An encoder's table of tokens stays in the mapped file, and few of its rows are read. */
+        const int64_t table = gguf_find_tensor(head, "token_embd.weight");
+        if (table >= 0 && strstr(name, "bert") != NULL) {
+            memory.bytes -= gguf_get_tensor_size(head, table) / 2;
+        }
     }
     gguf_free(head);
     return memory;
