@@ -17,6 +17,8 @@ POINTS = "/collections/docs/points"
 
 def with_both(folder, *args):
     models = link_models(folder / "models", ["embedder"], with_document_embedder=True)
+    listed = models / "models.json"  # gets the order of a first download
+    listed.write_text(json.dumps(json.loads(listed.read_text())[::-1]))
     return Shoald(folder / "data", roles=ALL_ROLES, args=["--models", models, *args])
 
 
@@ -66,7 +68,8 @@ def test_a_text_for_the_small_embedder_gets_that_of_the_collection(server):
     text = {"text": QUESTION, "model": "sentence-transformers/all-MiniLM-L6-v2"}
     own = best(server, "docs", embed(server, model=DOCUMENT_EMBEDDER))
     assert best(server, "docs", text)["score"] == pytest.approx(own["score"], abs=1e-3)
-    assert DOCUMENT_EMBEDDER in server.call("POST", f"{POINTS}/query", {"query": text})[1]["warning"]
+    _, reply = server.call("POST", f"{POINTS}/query", {"query": text})
+    assert DOCUMENT_EMBEDDER in reply["warning"]
 
 
 def test_vectors_of_the_small_embedder_are_refused(server):

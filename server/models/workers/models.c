@@ -1,6 +1,7 @@
 #include "server/models/workers/models.h"
 
 #include "server/models/workers/model_ladder.h"
+#include "server/models/embedder_names.h"
 #include "slm/hub/pull.h"
 
 #include <string.h>
@@ -73,6 +74,18 @@ bool models_wants_best(const char *generator)
     return generator != NULL && strcmp(generator, MODEL_LADDER_BEST) == 0;
 }
 
+/* A store lists models as they arrive, and that order must not change the default's vectors. */
+static void order_embedders(struct models *m)
+{
+    const struct listed_model *small = store_find_name(m, SMALL_EMBEDDER);
+    const struct listed_model *other = store_find_name(m, DOCUMENT_EMBEDDER);
+    if (small != NULL && other != NULL && other < small) {
+        const struct listed_model moved = *other;
+        m->files[other - m->files] = *small;
+        m->files[small - m->files] = moved;
+    }
+}
+
 enum shoal_err models_load(const char *dir, const char *generator, struct models *out,
                            struct errbuf *why)
 {
@@ -93,6 +106,7 @@ enum shoal_err models_load(const char *dir, const char *generator, struct models
             return rc;
         }
     }
+    order_embedders(out);
     if (generator != NULL) {
         rc = put_generator(models_wants_best(generator) ? MODEL_LADDER_LOWEST : generator, out,
                            why);
