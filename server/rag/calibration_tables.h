@@ -84,8 +84,8 @@ struct calibration_tables {
 
 extern const struct calibration_tables calibration_tables;
 
-/* No regression judges an answer about the files, or the query of a language model. These return
- * the middle of the confidence of verified answers, and of unverified ones. */
+/* No regression judges an answer about the files. These return the middle of the confidence of
+ * verified answers, and of unverified ones. */
 static inline float calibration_verified(void)
 {
     return (calibration.fitted.verified_min + 1) / 2;

@@ -338,8 +338,8 @@ static const struct json_key ask_keys[] = {
     { JSON_TO(enum ask_effort, "effort", struct ask_body, ask.effort, take_effort),
       .type = &effort_type,
       .description = "When a language model writes the answer. `quick`: never. `auto`, the "
-                     "default: if no other answer is verified, and the model has a billion "
-                     "parameters or is a provider's. `thorough`: also if one is, and at any size. "
+                     "default: if no other answer is verified, and the model has the way "
+                     "`passages` or `tools`. `thorough`: also if one is, and with any way. "
                      "Only a capable model rewrites code, steps, lists and calculations. It has "
                      "tools, for 4 rounds or with `thorough` for 8. Under `auto` a local model "
                      "may also put one sentence before a verified quote." },

@@ -14,7 +14,7 @@
 
 #define ANSWER_BYTES_MAX (1u << 20)
 
-/* Language models are told apart by their size. */
+/* Language models are told apart by their exam, or else by their size. */
 enum writer_class {
     WRITER_SMALL,   /* It answers worse than the passages' own sentences do. */
     WRITER_LARGE,   /* It is about as good as they are, and fails on other questions. */
