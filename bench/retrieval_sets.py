@@ -14,6 +14,8 @@
 The sets are cut down to save time, so their figures are higher than published ones.
 """
 
+from __future__ import annotations
+
 import ast
 import base64
 import csv
