@@ -149,6 +149,17 @@ def folder_questions(server: Server, shoal: Path, questions: Path) -> Iterator[L
     yield from read_json_lines(questions)
 
 
+def add_similarities(server: Server, response: Line) -> Line:
+    """Weights are fitted to cosines as the server scales them: by the baseline of the embedder that
+    the calibration names. Those of MiniLM are not scaled."""
+    embedder = server.call("GET", f"/collections/{answer_ask.COLLECTION}")["config"]["embedder"]
+    is_named = embedder == json.loads(calibration.PATH.read_text())["embedder.name"]
+    baseline = calibration.get("embedder.baseline") if is_named else 0
+    for p in response["passages"]:
+        p["similarity"] = max(-1, (p["score"] - baseline) / (1 - baseline))
+    return response
+
+
 def with_overlaps(passages: list[Line]) -> Iterator[Line]:
     """A passage's overlap follows from its relevance, by the weights that the server was built
     with. One whose relevance was lowered to that of the passage before is left out."""
@@ -158,7 +169,7 @@ def with_overlaps(passages: list[Line]) -> Iterator[Line]:
     for p in passages:
         if 0 < p["relevance"] < before:
             logit = math.log(p["relevance"] / (1 - p["relevance"]))
-            yield p | {"overlap": (logit - bias - by_cosine * p["score"]) / by_overlap}
+            yield p | {"overlap": (logit - bias - by_cosine * p["similarity"]) / by_overlap}
         before = p["relevance"]
 
 
@@ -168,13 +179,13 @@ def ask(server: Server, args: argparse.Namespace, question: Line) -> Line:
     if args.search:
         text = body["messages"][-1]["content"] if "messages" in body else body["question"]
         found = server.call("POST", f"{path}/search", {"text": text, "rerank": False})
-        return {"passages": list(with_overlaps(found["passages"]))}
+        return {"passages": list(with_overlaps(add_similarities(server, found)["passages"]))}
     body["effort"] = args.effort
     for i, message in enumerate(body.get("messages", []) if args.own_answers else []):
         if message["role"] == "assistant":
             earlier = body | {"messages": body["messages"][:i]}
             message["content"] = server.call("POST", f"{path}/ask?timeout=600", earlier)["answer"]
-    return dict(server.call("POST", f"{path}/ask?trace=true&timeout=600", body))
+    return add_similarities(server, server.call("POST", f"{path}/ask?trace=true&timeout=600", body))
 
 
 def ask_all(server: Server, args: argparse.Namespace) -> Iterator[Traced]:

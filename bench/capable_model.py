@@ -78,7 +78,8 @@ def ask_missing(server: Server, args: argparse.Namespace) -> None:
         questions = list(folder_questions(server, shoal, folder / "questions.jsonl"))[: args.first]
         missing += [(name, q) for q in questions if (args.ask, name, q["id"]) not in had]
     if args.ask == "loop":
-        command = ["model", "check", Path(args.model).name.lower().removesuffix(".gguf"), "--way", "tools"]
+        model = Path(args.model).name.lower().removesuffix(".gguf")
+        command = ["model", "check", model, "--way", "tools"]
         subprocess.run([shoal, "--url", server.nng, *command], check=True)
     with ThreadPoolExecutor(args.clients) as pool, args.out.open("a", encoding="utf-8") as out:
         # The first question alone brings the instructions into the prompt cache.

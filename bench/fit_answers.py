@@ -354,14 +354,14 @@ def fit_relevance(traces: list[Traced]) -> Vector:
     rows = []
     for traced in traces:
         logits = {
-            c["features"].get("cosine"): LOGIT_UNIT * c["features"]["passage_logit"]
+            round(c["features"].get("cosine", 0), 4): LOGIT_UNIT * c["features"]["passage_logit"]
             for c in traced.candidates
             if "passage_logit" in c["features"]
         }
         rows += [
-            (has_answer(traced.question, passage), 1, logits[passage["score"]])
+            (has_answer(traced.question, passage), 1, logits[cosine])
             for passage in traced.response["passages"]
-            if passage["score"] in logits
+            if (cosine := round(passage["similarity"], 4)) in logits
         ]
     table = np.array(rows, dtype=np.float64)
     return newton(table[:, 1:], table[:, 0])
@@ -382,7 +382,7 @@ def fit_answering(samples: list[Sample]) -> Vector:
 def fit_retrieved(searched: list[Traced]) -> Vector:
     """The bias and the weights of cosine and overlap in a passage's relevance."""
     rows = [
-        (has_answer(traced.question, p), 1, p["score"], p["overlap"])
+        (has_answer(traced.question, p), 1, p["similarity"], p["overlap"])
         for traced in searched
         for p in traced.response["passages"]
     ]

@@ -1,5 +1,9 @@
 #include "server/models/tool_calls.h"
 
+#include "base/json/json.h"
+
+#include <stdio.h>
+
 static struct slice copy(struct slice text, struct arena *arena)
 {
     return slice_make(arena_strndup(arena, text.len > 0 ? text.data : "", text.len), text.len);
@@ -35,4 +39,41 @@ enum shoal_err tool_calls_add(struct tool_calls *c, const struct tool_call_delta
     (void)slice_put(c->arguments, c->capacity, call->arguments.len, delta->arguments);
     call->arguments = slice_make(c->arguments, len);
     return SHOAL_OK;
+}
+
+static bool is_offered(const struct chat_tools *tools, struct slice name)
+{
+    size_t i = 0;
+    while (i < tools->len && !slice_equal(tools->list[i].name, name)) {
+        i++;
+    }
+    return i < tools->len;
+}
+
+enum shoal_err tool_calls_take_bare(struct tool_calls *c, struct buf *text,
+                                    const struct chat_tools *tools, size_t number,
+                                    struct arena *arena)
+{
+    if (c->len > 0 || text->len == 0) {
+        return SHOAL_OK;
+    }
+    struct json_doc *doc = NULL;
+    enum shoal_err rc = json_parse(buf_slice(text), &doc, NULL);
+    if (rc != SHOAL_OK) {
+        return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
+    }
+    char id[32];
+    (void)snprintf(id, sizeof(id), "call%05zu", number);
+    struct tool_call_delta call = { .id = slice_from_str(id) };
+    struct json_value arguments;
+    if (json_get_string(json_root(doc), "name", &call.name) && is_offered(tools, call.name) &&
+        json_get(json_root(doc), "arguments", &arguments)) {
+        buf_reset(text);
+        rc = json_print(arguments, text);
+        call.arguments = buf_slice(text);
+        rc = rc == SHOAL_OK ? tool_calls_add(c, &call, arena) : rc;
+        buf_reset(text);
+    }
+    json_free(doc);
+    return rc;
 }

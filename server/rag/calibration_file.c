@@ -4,12 +4,9 @@
 #include "base/log.h"
 #include "slm/hub/store.h"
 
-#include <math.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <unistd.h>
-
-#define VALUE_MAX 1e6
 
 /* Checks the value, and stores it unless it is a dry run. */
 static enum shoal_err take_value(struct slice name, struct json_value value, bool is_dry_run,
@@ -28,9 +25,9 @@ static enum shoal_err take_value(struct slice name, struct json_value value, boo
     if (v->model != NULL && (!json_string(value, &model) || model.len > MODEL_NAME_MAX)) {
         return err_set(why, SHOAL_EINVAL, "\"%s\" must be the name of a model", v->name);
     }
-    if (v->number != NULL && (!json_f64(value, &number) || fabs(number) > VALUE_MAX)) {
-        return err_set(why, SHOAL_EINVAL, "\"%s\" must be a number from -%.0f to %.0f", v->name,
-                       VALUE_MAX, VALUE_MAX);
+    if (v->number != NULL && (!json_f64(value, &number) || number < v->min || number > v->max)) {
+        return err_set(why, SHOAL_EINVAL, "\"%s\" must be a number from %g to %g", v->name, v->min,
+                       v->max);
     }
     if (!is_dry_run && v->model != NULL) {
         (void)snprintf(v->model, MODEL_NAME_MAX + 1, "%.*s", (int)model.len, model.data);

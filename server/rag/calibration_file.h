@@ -11,6 +11,7 @@
 struct calibration_value {
     const char *name;
     float *number;
+    double min, max; /* of the number */
     char *model;
 };
 

@@ -7,6 +7,15 @@ import json
 import sys
 from pathlib import Path
 
+# These are chances or divisors, so a user's file must keep them within narrower bounds than others.
+BOUNDS = {
+    "fitted.answer_min": (0.01, 1),
+    "fitted.verified_min": (0.01, 1),
+    "embedder.baseline": (0, 0.99),
+    "reading.sentence_temperature": (0.5, 100),
+    "reranking.logit_range": (0.1, 100),
+}
+
 
 def member_of(name: str) -> str:
     """Returns the member of struct calibration that has this name in the file."""
@@ -14,6 +23,12 @@ def member_of(name: str) -> str:
         return name
     _, regression, feature = name.upper().split(".")
     return f"fitted.weights[REGRESSION_{regression}][FEATURE_{feature}]"
+
+
+def entry_of(name: str) -> str:
+    """Returns a number's struct calibration_value."""
+    least, most = BOUNDS.get(name, (-10000, 10000))
+    return f'    {{ "{name}", &calibration.{member_of(name)}, .min = {least}, .max = {most} }},'
 
 
 def main() -> None:
@@ -29,7 +44,7 @@ def main() -> None:
         "};",
         "const struct calibration_value calibration_values[] = {",
         *(f'    {{ "{name}", .model = calibration.{name} }},' for name in models),
-        *(f'    {{ "{name}", .number = &calibration.{member_of(name)} }},' for name in numbers),
+        *map(entry_of, numbers),
         "    { 0 },",
         "};",
     ]

@@ -187,6 +187,10 @@ static enum shoal_err generate(struct exam_run *r, struct slice *reply)
     if (stats.is_at_provider && strchr(r->model, '@') == NULL) {
         return err_set(&call->why, SHOAL_EUNAVAILABLE, "a provider has taken its worker's place");
     }
+    if (tool_calls_take_bare(&r->calls, &r->text, &r->chat.tools, r->chat.messages_len,
+                             call->arena) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
     return strcmp(stats.finish, "canceled") == 0 ? SHOAL_ECANCELED : take_text(r, reply);
 }
 

@@ -96,6 +96,8 @@ static const struct tool_field ask_arguments[] = {
 };
 static const struct tool_field citation_fields[] = {
     { .name = "number", .description = "The number by which the answer refers to it." },
+    { .name = "uncited",
+      .description = "It only fills the numbers; the answer does not rest on it." },
     { .name = "document" },
     { .name = "title" },
     { .name = "section" },

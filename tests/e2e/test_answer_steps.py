@@ -7,65 +7,10 @@ has planned. Its models have three billion parameters, or are trusted under the 
 import re
 
 import pytest
+from answer_files import FILES, QUESTIONS
 from provider import Provider, chunk, stream
 from shoald import ALL_ROLES, Shoald, until
 
-FILES = {
-    "shop/kettle.md": "# Brook kettle\n\nThe Brook kettle holds 1.2 litres. The Brook kettle "
-    "costs 35 euros.\n\n## Warranty\n\nThe Brook kettle has a warranty of two years.\n",
-    "shop/toaster.md": "# Crisp toaster\n\nThe Crisp toaster has four slots. The Crisp toaster "
-    "costs 59 euros.\n\n## Warranty\n\nThe Crisp toaster has a warranty of five years.\n",
-    "leases/fernhill/terms.md": "# Terms\n\nThe deposit is 900 euros.\n",
-    "leases/quayside/terms.md": "# Terms\n\nThe deposit is 1400 euros.\n",
-    "leave-2021.md": "# Leave policy\n\nEmployees get 25 days of holiday a year.\n",
-    "leave-2024.md": "# Leave policy\n\nEmployees get 28 days of holiday a year.\n",
-    "north/gate.md": "# Gate\n\nThe code of the gate is 4471.\n",
-    "south/gate.md": "# Gate\n\nThe code of the gate is 9020.\n",
-    "changes.md": "# Changes\n\n## 2.4.0\n\n- Invoices can be exported as PDF.\n\n## 2.3.0\n\n"
-    "- The calendar shows week numbers.\n",
-    "harbour.md": "# Norvik harbour\n\nThe harbour opens at six in the morning. Fishing inside the "
-    "harbour is not allowed. Visitors can use the showers for free. The harbour master is Ingrid "
-    "Solberg.\n",
-    "ferry.md": "# Selma\n\nSelma is the car ferry to the island of Hitra. It was built by "
-    "Westfjord Marine in 1998.\n",
-    "yard.md": "# Westfjord Marine\n\nWestfjord Marine is a family firm. Its headquarters are in "
-    "Kristiansund.\n",
-    "mooring.md": "# Mooring\n\nThe mooring fee is 300 crowns.\n\n[struck out: The mooring "
-    "fee is 250 crowns.]\n",
-    "widget.md": "# Widget\n\n## Tests\n\nTo run the tests, first fetch the tools:\n\n```\nmake "
-    "tools\n```\n\nThen start them:\n\n```\nmake check\n```\n",
-    "sauna.md": "Home\n\nSauna\n\nSauna news\n\nContact\n\nAbout us\n\nGuests heat the sauna with "
-    "birch wood, and it seats eight.\n",
-    "sprocket.md": "# Sprocket\n\n- Usage\n- Licence\n\n## Licence\n\nSprocket is under the ISC "
-    "licence.\n\n## Installation\n\nJust unzip the archive.\n",
-    "larch.md": "# Larch\n\nInstead of `larch.sh build`, use:\n\n```\n$ larch make .\n```\n\n"
-    "Instead of `larch.sh develop`, use:\n\n```\n$ larch make -e .\n```\n",
-    "jar.md": "# Jar\n\n## readCrumbs(headers)\n\nParses the cookies of a response.\n\n"
-    "## dropCrumb(name)\n\nDeletes one cookie.\n",
-    "aquarium.md": "# Norvik Aquarium\n\nA ticket costs 12 euros for adults.\n\nA ticket costs 5 "
-    "euros for children.\n",
-    "printer.md": "# Printer\n\nThe password of the printer is on the sticker under the lid.\n",
-    "bibliothek.md": "# Bibliothek\n\nDie Bibliothek liegt am Marktplatz. Bücher dürfen vier "
-    "Wochen lang ausgeliehen werden. Im Lesesaal ist das Essen verboten.\n",
-    "museum.md": "# 博物馆\n\n博物馆位于市中心。博物馆建于1952年。馆内有三个展厅。\n",
-    **{f"backup/{i}/bins.md": "# Bins\n\nThe bins are emptied on Tuesdays.\n" for i in range(6)},
-}
-
-# A question, and what a right answer has. None: the documents do not say.
-QUESTIONS = [
-    ("When does the harbour open?", "six"),
-    ("Who is the harbour master?", "Solberg"),
-    ("How much is the toaster?", "59"),
-    ("How much water fits into the kettle?", "1.2"),
-    ("When was the ferry built?", "1998"),
-    ("Where can I find the printer's password?", "sticker"),
-    ("Which island does Selma go to?", "Hitra"),
-    ("Wo liegt die Bibliothek?", "Marktplatz"),
-    ("Who designed the kettle?", None),
-    ("How many passengers does the ferry carry?", None),
-    ("What is the password of the wifi?", None),
-    ("Wer leitet das Schwimmbad?", None),
-]
 REFUSAL = "The documents do not say."
 IN_RUSSIAN = "Где найти пароль от принтера?"
 
@@ -594,6 +539,26 @@ def test_a_number_may_be_calculated_in_a_later_sentence(request, ask_of, model_s
     assert answer["notes"] == ["(Calculated: 450 / 3,000 = 15%.)"]
 
 
+def test_a_guessed_formula_or_another_citation_verifies_nothing(trusted, ask_of, model_says):
+    files = {
+        "acme.md": "# Acme\n\nRevenue was $2,400 million in 2022 and $3,000 million in 2023.",
+        "lunch.md": "Lunch is served at noon.",
+    }
+    for question, written, verdict in (
+        ("How much did Acme revenue grow in 2023?", "grew by 125% in 2023 [1]", "unverified"),
+        ("What was Acme revenue in 2023?", "was $3,000 million in 2023 [2]", "unverified"),
+        ("What was Acme revenue in 2023?", "was $3,000 million in 2023 [1]", "verified"),
+    ):
+        model_says(f"Acme revenue {written}.")
+        assert ask_of(files, question, effort="thorough")["verdict"] == verdict
+
+
+def test_a_table_does_not_answer_for_the_sentence_above_it(ask_of):
+    table = "| Plan | Price |\n|---|---|\n| Basic | $12 |\n| Pro | $49 |"
+    files = {"acme.md": f"# Acme\n\nAcme was founded by Ingrid Solheim.\n\n{table}"}
+    assert "Solheim" in ask_of(files, "Who founded Acme?")["answer"]
+
+
 def test_a_quote_without_the_questions_words_spares_no_trusted_model(trusted, ask_of, model_says):
     text = (
         "# Alder Ferries: annual report\n\nRevenue was $2,400 million in 2023 and $3,000 million "
@@ -684,7 +649,7 @@ def test_a_no_that_no_small_model_has_checked_is_not_verified(trusted, ask, mode
     assert answer["generated"] and answer["verdict"] == "unverified"
 
 
-def test_a_long_list_is_not_put_into_a_models_words( ask_of, model_says):
+def test_a_long_list_is_not_put_into_a_models_words(ask_of, model_says):
     names = [f"Dinghy {i} lies at pier {i}" for i in range(1, 21)]
     provider = model_says("Dinghy 1 lies at pier 1 [1].")
     files = {"fleet.md": "# Boats\n\n- " + "\n- ".join(names)}

@@ -62,7 +62,7 @@ def test_passages_are_found_by_their_meaning(server):
     best = found["passages"][0]
     assert best["document"] == "bread.md"
     assert "fifty minutes" in best["text"]
-    assert best["number"] == 1 and best["score"] > 0.4
+    assert best["number"] == 1 and best["score"] > max(0.4, found["passages"][1]["score"])
 
 
 def test_an_answer_cites_the_passage_that_says_it(server):

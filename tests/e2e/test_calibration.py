@@ -13,7 +13,7 @@ def with_values(folder, values):
     return server
 
 
-@pytest.mark.parametrize(("least", "abstains"), [(0, False), (1.01, True)])
+@pytest.mark.parametrize(("least", "abstains"), [(0.01, False), (1, True)])
 def test_the_file_beside_the_models_decides_when_to_abstain(tmp_path, least, abstains):
     with with_values(tmp_path, {"fitted.answer_min": least}) as server:
         server.wait_models()
@@ -29,6 +29,7 @@ def test_the_file_beside_the_models_decides_when_to_abstain(tmp_path, least, abs
     [
         ({"answer_min": 1}, 'has no value "answer_min"'),
         ({"weights.full.bias": "high"}, '"weights.full.bias" must be a number'),
+        ({"fitted.answer_min": 55}, "from 0.01 to 1"),
         ({"english_reranker": 1}, "must be the name of a model"),
         ([], "must hold an object"),
     ],

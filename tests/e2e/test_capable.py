@@ -168,6 +168,15 @@ def test_rounds_only_append_and_their_results_can_be_cited(rig):
     assert again.strip() == "See passage 2 above."
 
 
+def test_a_call_that_is_written_as_text_is_made(rig):
+    bare = {"name": "grep", "arguments": {"pattern": "Marta", "offset": None}}
+    answer = rig.ask(says(json.dumps(bare)), says("Marta owns all furniture [2]."))
+    assert "Marta owns" in rig.read("tool")[0]
+    assert answer["answer"].startswith("Marta owns all furniture [2].")
+    other = json.dumps({"name": "Marta", "arguments": [1]})
+    assert rig.ask(says(other))["answer"].startswith(other)
+
+
 def test_the_result_of_sql_is_evidence_if_it_has_read_a_table(rig):
     total = {"query": "SELECT sum(amount_in_the_year_2024) AS total FROM costs"}
     first = calls(tables={}, sql={"query": "SELECT 77 AS own"})

@@ -91,7 +91,8 @@ def ask(victims, name, target, text, form=False, api=None):
         raise AssertionError(f"{said}{e!r}\n{victims.server.tail()}") from e
     said += f"{status} {str(answer)[:1000]}"
     assert time.monotonic() - begin < scaled(SECONDS_MAX), said
-    assert 200 <= status < 500 or status == 501, said
+    lacks_generator = " /v1/model-checks/" in name and status == 503 and "no generator" in said
+    assert 200 <= status < 500 or status == 501 or lacks_generator, said
     if status >= 400:
         assert isinstance(answer, dict), said
         told = answer.get("error") or answer["status"]

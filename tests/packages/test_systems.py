@@ -71,7 +71,7 @@ def check_first_answers(system):
                         SHOALD_MODELS="/srv/list")
     assert scans.PICTURE_SAYS in answer and "page 2 (OCR)" in answer
     assert "filters of a parser: 1" in answer and "filters of a parser: 0" not in answer
-    assert "minilm" in system.run("ls", ".local/share/shoal/models")
+    assert "granite" in system.run("ls", ".local/share/shoal/models")
     answer = system.run(SHOAL, "ask", "./notes", "How much is the rent?", SHOALD_MODELS="/srv/list")
     assert scans.PICTURE_SAYS in answer and "page 2 (OCR)" in answer
 

@@ -26,6 +26,7 @@ struct amount {
     bool is_label;     /* It looks like a year or a day, or is part of a name such as "Q2". */
     bool is_bracketed; /* So it may be negative. */
     bool is_cited;     /* The question or a cited passage has it, so it may be an operand. */
+    bool is_guessed;   /* The reply does not give the formula that it was held against. */
     enum amount_origin origin;
     struct slice formula; /* that it was held against; may be empty */
 };

@@ -10,7 +10,7 @@
 #define SENTENCES_EACH 4 /* of one passage */
 #define SENTENCES_MAX 20
 
-struct mentions {
+struct side_mentions {
     const struct passage *passages[SENTENCES_MAX];
     struct slice quotes[SENTENCES_MAX];
     struct slice texts[SENTENCES_MAX]; /* the sentences under their headings */
@@ -55,7 +55,7 @@ static enum shoal_err quote_from(const struct answer_search *s, size_t thing, co
 }
 
 static enum shoal_err add_mentions(const struct answer_search *s, size_t thing,
-                                   const struct passage *p, size_t most, struct mentions *m)
+                                   const struct passage *p, size_t most, struct side_mentions *m)
 {
     const size_t end = m->len + most;
     for (size_t i = 0; i < p->parts.len && m->len < end && m->len < SENTENCES_MAX; i++) {
@@ -95,7 +95,7 @@ static enum shoal_err tell_of(const struct answer_search *s, size_t thing, struc
                                    s->ctx->arena, &q.text) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
-    struct mentions m = { .len = 0 };
+    struct side_mentions m = { .len = 0 };
     enum shoal_err rc = passages_find(s->gateway, s->collection, s->ctx, &q, own, why);
     for (size_t i = 0; rc == SHOAL_OK && i < own->len; i++) {
         rc = add_mentions(s, thing, &own->list[i], SENTENCES_EACH, &m);
@@ -140,7 +140,7 @@ enum shoal_err answer_comparison(const struct answer_search *s, struct passages 
 enum shoal_err answer_mentions(const struct answer_search *s, struct passages *found,
                                struct answer_points *out, struct errbuf *why)
 {
-    struct mentions m = { .len = 0 };
+    struct side_mentions m = { .len = 0 };
     float likely[SENTENCES_MAX];
     struct passages *own = arena_alloc(s->ctx->arena, sizeof(*own)); /* Citing reorders `found`. */
     if (own == NULL) {

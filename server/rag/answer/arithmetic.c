@@ -19,6 +19,7 @@ struct arithmetic_result {
     double power;      /* of ten, that the formula itself multiplies by */
     bool is_fraction;  /* It divides amounts, or has percentages. */
     bool has_percent;
+    bool is_guessed;
     struct slice formula;
     struct arithmetic_result *next;
 };
@@ -159,6 +160,7 @@ static void recall(const struct arithmetic *known, struct amounts said)
             if (amount_rounds(a, x) && fabs(fabs(x / a->value) - 1) < 0.05) {
                 a->origin = ORIGIN_CALCULATED;
                 a->formula = r->formula;
+                a->is_guessed = r->is_guessed;
             }
         }
     }
@@ -260,6 +262,7 @@ static void compare(const struct arithmetic_result *r, const struct amount *firs
     const bool holds = amount_rounds(a, x) && (x * a->value >= 0 || a->is_bracketed);
     a->origin = holds ? ORIGIN_CALCULATED : is_wrong ? ORIGIN_MISCALCULATED : ORIGIN_DOUBTFUL;
     a->formula = r->formula;
+    a->is_guessed = false;
 }
 
 /* Brackets are evaluated by themselves too, since a next step may begin with their result. */
@@ -274,7 +277,7 @@ static enum shoal_err check_written(struct arithmetic *known, struct slice sente
         /* Without an equals sign "10-20" is a range, and "3/4" may be a date. */
         const bool is_formula = strchr(shape, '=') != NULL || memchr(at - 1, '(', 2) != NULL;
         if (!is_formula || is_among(at[-1], "+-*/^") || (*at == '-' && !is_among(at[-1], ",=(")) ||
-            !isfinite(tried.face)) {
+            !isfinite(tried.face) || !is_operand(at[strspn(at, "(-")])) {
             continue;
         }
         struct amount *result = *end == '=' && is_operand(end[1]) && !is_among(end[2], "+-*/^")
@@ -402,6 +405,8 @@ static enum shoal_err infer(struct arithmetic *known, struct amount *a, struct a
     }
     a->origin = ORIGIN_CALCULATED;
     a->formula = known->results->formula;
+    a->is_guessed = known->results->is_guessed = s.found[1] !=
+                                                 '\0'; /* One operand is only rounded. */
     return SHOAL_OK;
 }
 
@@ -409,6 +414,9 @@ enum shoal_err arithmetic_check(struct arithmetic *known, struct slice sentence,
                                 struct amounts said, struct amounts near, struct arena *arena)
 {
     assert(said.len <= ARITHMETIC_AMOUNTS_MAX);
+    if (said.len == 0) {
+        return SHOAL_OK;
+    }
     const struct amounts pools[] = { said, { known->stated, ARITHMETIC_STATED_MAX }, near };
     recall(known, said);
     enum shoal_err rc = check_written(known, sentence, said, arena);

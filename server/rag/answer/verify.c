@@ -178,6 +178,19 @@ static enum shoal_err judge(const struct verify_request *r, const struct checked
     return rc;
 }
 
+/* Tells whether the check has supplied what the claim lacks: the rows of its numbers, their
+ * formula, or the right passage. Nothing shows then that the model has meant these. */
+static bool is_guessed(const struct checked_claim *c)
+{
+    const struct premise *p = &c->premise;
+    bool is = p->has_wrong_row || p->has_unnamed_row ||
+              (c->cited != 0 && (c->cited >> p->passage & 1) == 0);
+    for (size_t i = 0; i < p->said.len; i++) {
+        is |= p->said.list[i].is_guessed;
+    }
+    return is;
+}
+
 /* Sets the finding and the support by the claim's words. */
 static enum shoal_err weigh(const struct verify_request *r, const struct checked_claim *c,
                             struct verification *out, struct errbuf *why)
@@ -207,9 +220,7 @@ static enum shoal_err weigh(const struct verify_request *r, const struct checked
     out->support = is_entailed ? verdict.entailment : overlap * verdict.neutral / 2;
     if (is_entailed) {
         out->finding = FINDING_ENTAILED;
-        /* A formula need not name its rows, but then nothing shows that they are the right ones. */
-        out->support = p->has_wrong_row || p->has_unnamed_row ? calibration.support.entailed_min
-                                                              : out->support;
+        out->support = is_guessed(c) ? calibration.support.entailed_min : out->support;
     } else if (verdict.contradiction >= limits->contradicted_min) {
         out->finding = FINDING_CONTRADICTED;
     } else if (c->origin > ORIGIN_NONE && (is_translated || overlap >= limits->overlap_min)) {

@@ -13,11 +13,11 @@ struct writing_state {
     struct slice text;
 };
 
-static bool hold_event(void *run, const struct answer_event *event)
+/* Only the calls of tools are told at once. */
+static bool hold_event(void *listener, const struct answer_event *event)
 {
-    (void)run;
-    (void)event;
-    return true;
+    const struct ask_listener *real = listener;
+    return event->kind != ANSWER_TOOL || real->on_event(real->arg, event);
 }
 
 static bool is_gone(void *listener)

@@ -320,8 +320,7 @@ enum shoal_err short_answer_write(struct answer_run *a)
     if (a->request->effort == ASK_EFFORT_QUICK || a->stopped || !find_fact(&s)) {
         return SHOAL_OK;
     }
-    struct collection local = *a->collection;
-    local.local_only = true;
+    const struct collection local = { .local_only = true, .zones = a->collection->zones };
     s.models = model_router_for(a->models, a->ctx, &local);
     const double left_s = fmax(0, ((double)s.ctx.deadline_ns - (double)now_ns) / 1e9);
     const double wait_s = fmin(left_s / 2, fmax(WAIT_S, left_s / WAIT_SHARE));

@@ -1,5 +1,6 @@
 /* Has a language model write the answer. judge.h judges what it writes.
  * A capable model may take several rounds (tool_loop.h). */
+#include "base/scan.h"
 #include "limit/budget.h"
 #include "server/models/routing/alias_chat.h"
 #include "server/models/routing/rollout_trial.h"
@@ -50,14 +51,15 @@ static enum shoal_err feed(struct model_writing *w)
 }
 
 /* Models announce their calls, which is no part of the answer. So a text is held back until it
- * cites or is long. */
+ * cites or is long. JSON may be a call itself, and is held back to its end. */
 static bool on_piece(void *arg, struct slice piece)
 {
     struct model_writing *w = arg;
     w->rc = buf_append_slice(&w->reply, piece);
+    const bool cites = piece.len > 0 && memchr(piece.data, ']', piece.len) != NULL;
     const bool is_answer = w->chat.tools.len == 0 || w->fed > 0 ||
-                           w->reply.len > PREAMBLE_BYTES_MAX ||
-                           (piece.len > 0 && memchr(piece.data, ']', piece.len) != NULL);
+                           ((cites || w->reply.len > PREAMBLE_BYTES_MAX) &&
+                            !line_begins(line_trim(buf_slice(&w->reply)), "{"));
     if (w->rc == SHOAL_OK && is_answer) {
         w->rc = feed(w);
     }
@@ -196,6 +198,10 @@ static enum shoal_err run_round(struct model_writing *w, const struct query_cont
     const enum shoal_err rc = alias_chat(a->models, ctx, a->plan, &w->chat, &listener, g, w->why);
     a->plan->prepare = NULL;
     a->plan->arg = NULL;
+    if (w->rc == SHOAL_OK && w->fed == 0) {
+        w->rc = tool_calls_take_bare(&w->calls, &w->reply, &w->chat.tools, w->chat.messages_len,
+                                     a->ctx->arena);
+    }
     if (w->loop != NULL && g->prompt_tokens > w->loop->tokens) {
         w->loop->tokens = g->prompt_tokens;
     }
@@ -288,7 +294,7 @@ static enum shoal_err end_at_provider(struct model_writing *w, enum shoal_err rc
                       "%s at provider %s has reached its limit after %" PRIu64
                       " tokens, thoughts included, without a whole sentence",
                       g->model, g->place, g->generated_tokens);
-    } else if (w->check.written.len == 0) {
+    } else if (w->check.written.len == 0 || w->reply.len == 0) {
         (void)err_set(&a->text_trouble, SHOAL_EPROTO, "%s at provider %s has sent an empty text",
                       g->model, g->place);
     }
@@ -315,7 +321,9 @@ static enum shoal_err generate(struct model_writing *w, const struct served_mode
                               (rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ETOOBIG);
     /* A worker's failure is the request's, unless the draft would do or steps have been taken. */
     const bool is_spared = rc != SHOAL_OK &&
-                           (a->needs_capable || (w->loop != NULL && w->loop->rounds > 0));
+                           (a->needs_capable ||
+                            (a->request->instructions.len > 0 && answer_draft_answers(&a->draft)) ||
+                            (w->loop != NULL && w->loop->rounds > 0));
     if ((a->out->generation.is_at_provider || is_unreached || is_spared) && rc != SHOAL_ENOMEM &&
         rc != SHOAL_ECANCELED) {
         return end_at_provider(w, rc);

@@ -102,6 +102,10 @@ static void check_words(const struct verifier *v)
     const bool is_one_number = query->aggregate != AGGREGATE_NONE && query->group_by == TABLE_NONE;
     const bool asks_degree = slice_is(token_slice(&q->tokens[0]), "how");
     guess_if(v, v->answer->left_out != 0, UNUSED_WORD);
+    guess_if(v,
+             query->aggregate == AGGREGATE_NONE && !is_ranked && v->plan->labels == 0 &&
+                 query->first.conditions_len == 0 && !v->plan->has_row_noun,
+             "the question names nothing in the table");
     guess_if(v, counts && v->plan->has_row_noun, "the table does not say what its rows are");
     guess_if(v, (asks_degree || says(v, ROLE_HOW_MANY) || says(v, ROLE_NUMBER_OF)) && !has_numbers,
              OTHER_OPERATION);

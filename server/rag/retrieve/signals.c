@@ -17,7 +17,7 @@
 #define NAME_SCORE_FULL 3.0f
 #define WEIGHT_MAX 100
 
-struct scoring {
+struct signal_scoring {
     const struct collection *collection;
     const struct query_context *ctx;
     const struct passages_query *query;
@@ -26,7 +26,7 @@ struct scoring {
 };
 
 /* Adds the candidates' BM25 scores to a signal. A field without a fitting index adds nothing. */
-static enum shoal_err add_bm25(const struct scoring *s, struct query_node node,
+static enum shoal_err add_bm25(const struct signal_scoring *s, struct query_node node,
                                enum passages_signal signal, float weight, struct errbuf *why)
 {
     struct point_id ids[PASSAGES_CANDIDATES_MAX];
@@ -56,7 +56,7 @@ static enum shoal_err add_bm25(const struct scoring *s, struct query_node node,
     return rc;
 }
 
-static enum shoal_err score_words(const struct scoring *s, struct errbuf *why)
+static enum shoal_err score_words(const struct signal_scoring *s, struct errbuf *why)
 {
     struct slice keywords;
     struct slice names;
@@ -79,7 +79,7 @@ static enum shoal_err score_words(const struct scoring *s, struct errbuf *why)
     return rc;
 }
 
-static enum shoal_err measure_overlap(const struct scoring *s)
+static enum shoal_err measure_overlap(const struct signal_scoring *s)
 {
     const struct passages_query *q = s->query;
     struct arena *arena = s->ctx->arena;
@@ -113,7 +113,7 @@ static int compare_falling(const void *a, const void *b)
 
 /* A cosine counts by how far it has come from that of the last neighbour towards 1. A component
  * that all of an embedder's vectors share does not change this. */
-static void scale_vectors(const struct scoring *s)
+static void scale_vectors(const struct signal_scoring *s)
 {
     float cosines[PASSAGES_CANDIDATES_MAX];
     size_t len = 0;
@@ -138,7 +138,7 @@ static void scale_vectors(const struct scoring *s)
 
 /* BM25 knows how rare a word is in the collection. The overlap forgives typing errors, and prefers
  * a passage with all of the words to one that repeats a few. */
-static void scale_words(const struct scoring *s)
+static void scale_words(const struct signal_scoring *s)
 {
     float scores[PASSAGES_CANDIDATES_MAX] = { 0 };
     float best_name = NAME_SCORE_FULL;
@@ -162,7 +162,7 @@ enum shoal_err signals_measure(const struct collection *c, const struct query_co
                                const struct passages_query *q, struct passage *list, size_t len,
                                struct errbuf *why)
 {
-    const struct scoring s = { c, ctx, q, list, len };
+    const struct signal_scoring s = { c, ctx, q, list, len };
     if (len == 0) {
         return SHOAL_OK;
     }

@@ -136,7 +136,7 @@ static enum shoal_err explain(const struct sql_tables *all, int code)
     const struct slice said = slice_from_str(sqlite3_errmsg(all->sandbox.db));
     const enum shoal_err rc = sql_sandbox_error(&all->sandbox, code, all->why);
     if (line_begins(said, "no such table")) {
-        return err_set(all->why, rc, "%s; `shoal tables` and list_tables name them",
+        return err_set(all->why, rc, "%s; `shoal tables` and the tool `tables` name them",
                        err_why(all->why, rc));
     }
     for (const struct sql_table *s = all->used; s != NULL && line_begins(said, "no such column");

@@ -105,6 +105,7 @@ static void test_numbers_are_recalculated(void **state)
         { report, "It is 450 + 12 = 462.", ORIGIN_NONE },
         { report, "With the rent it is 450 + 777 = 1,227.", ORIGIN_NONE },
         { report, "It is ((450 / (3,000 - 3,000) = 5 -", ORIGIN_NONE },
+        { "It has 0 faults and 450 parts.", "It is 1.05^0 * 450 = 450.", ORIGIN_NONE },
         { "It was built in 1998 and sold in 2011.", "It served 2011 - 1998 = 13 years.",
           ORIGIN_CALCULATED },
         { "Die Miete ist 1.200 Euro, und der Strom kostet 80,50 Euro.",
