@@ -50,15 +50,25 @@ static bool is_offered(const struct chat_tools *tools, struct slice name)
     return i < tools->len;
 }
 
+size_t tool_calls_find_bare(struct slice text)
+{
+    if (text.len == 0 || text.data[0] == '{') {
+        return 0;
+    }
+    const char *found = memmem(text.data, text.len, "\n{", 2);
+    return found == NULL ? text.len : (size_t)(found + 1 - text.data);
+}
+
 enum shoal_err tool_calls_take_bare(struct tool_calls *c, struct buf *text,
                                     const struct chat_tools *tools, size_t number,
                                     struct arena *arena)
 {
-    if (c->len > 0 || text->len == 0) {
+    const size_t at = tool_calls_find_bare(buf_slice(text));
+    if (c->len > 0 || at == text->len) {
         return SHOAL_OK;
     }
     struct json_doc *doc = NULL;
-    enum shoal_err rc = json_parse(buf_slice(text), &doc, NULL);
+    enum shoal_err rc = json_parse(buf_part(text, at, text->len - at), &doc, NULL);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
     }
@@ -68,11 +78,11 @@ enum shoal_err tool_calls_take_bare(struct tool_calls *c, struct buf *text,
     struct json_value arguments;
     if (json_get_string(json_root(doc), "name", &call.name) && is_offered(tools, call.name) &&
         json_get(json_root(doc), "arguments", &arguments)) {
-        buf_reset(text);
+        text->len = at;
         rc = json_print(arguments, text);
-        call.arguments = buf_slice(text);
+        call.arguments = buf_part(text, at, text->len - at);
         rc = rc == SHOAL_OK ? tool_calls_add(c, &call, arena) : rc;
-        buf_reset(text);
+        text->len = at;
     }
     json_free(doc);
     return rc;

@@ -22,9 +22,12 @@ SHOAL_MUST_CHECK enum shoal_err tool_calls_add(struct tool_calls *c,
                                                const struct tool_call_delta *delta,
                                                struct arena *arena);
 
-/* Smaller models write a call as their text, without the marks of their format. If there is no call
- * and all of `text` is the JSON of one for these tools, it is added and the text is emptied.
- * `number` makes its id unique in the conversation. SHOAL_ENOMEM. */
+/* Smaller models end their text with a bare call: its JSON, without the marks of their format.
+ * This returns where one may begin, which is at the first line with a brace in front, or the end.
+ */
+size_t tool_calls_find_bare(struct slice text);
+/* If there is no call and the text ends with a bare one of these tools, that is moved from the text
+ * to the calls. `number` makes its id unique in the conversation. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err tool_calls_take_bare(struct tool_calls *c, struct buf *text,
                                                      const struct chat_tools *tools, size_t number,
                                                      struct arena *arena);

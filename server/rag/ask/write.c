@@ -1,6 +1,5 @@
 /* Has a language model write the answer. judge.h judges what it writes.
  * A capable model may take several rounds (tool_loop.h). */
-#include "base/scan.h"
 #include "limit/budget.h"
 #include "server/models/routing/alias_chat.h"
 #include "server/models/routing/rollout_trial.h"
@@ -42,10 +41,10 @@ struct model_writing {
     struct tool_calls calls;
 };
 
-static enum shoal_err feed(struct model_writing *w)
+static enum shoal_err feed(struct model_writing *w, size_t end)
 {
-    const struct slice rest = buf_part(&w->reply, w->fed, w->reply.len - w->fed);
-    w->fed = w->reply.len;
+    const struct slice rest = buf_part(&w->reply, w->fed, end - w->fed);
+    w->fed = end;
     w->check.passages_len = w->loop != NULL ? w->loop->sources.passages.len : w->prompt.used_len;
     return rest.len > 0 ? judge_feed(&w->check, rest) : SHOAL_OK;
 }
@@ -57,11 +56,10 @@ static bool on_piece(void *arg, struct slice piece)
     struct model_writing *w = arg;
     w->rc = buf_append_slice(&w->reply, piece);
     const bool cites = piece.len > 0 && memchr(piece.data, ']', piece.len) != NULL;
-    const bool is_answer = w->chat.tools.len == 0 || w->fed > 0 ||
-                           ((cites || w->reply.len > PREAMBLE_BYTES_MAX) &&
-                            !line_begins(line_trim(buf_slice(&w->reply)), "{"));
+    const bool has_tools = w->chat.tools.len > 0;
+    const bool is_answer = !has_tools || w->fed > 0 || cites || w->reply.len > PREAMBLE_BYTES_MAX;
     if (w->rc == SHOAL_OK && is_answer) {
-        w->rc = feed(w);
+        w->rc = feed(w, has_tools ? tool_calls_find_bare(buf_slice(&w->reply)) : w->reply.len);
     }
     return w->rc == SHOAL_OK && !w->run->stopped && !w->check.is_over;
 }
@@ -198,7 +196,7 @@ static enum shoal_err run_round(struct model_writing *w, const struct query_cont
     const enum shoal_err rc = alias_chat(a->models, ctx, a->plan, &w->chat, &listener, g, w->why);
     a->plan->prepare = NULL;
     a->plan->arg = NULL;
-    if (w->rc == SHOAL_OK && w->fed == 0) {
+    if (w->rc == SHOAL_OK) {
         w->rc = tool_calls_take_bare(&w->calls, &w->reply, &w->chat.tools, w->chat.messages_len,
                                      a->ctx->arena);
     }
@@ -264,7 +262,7 @@ static enum shoal_err converse(struct model_writing *w, const struct query_conte
         rc = rc == SHOAL_OK ? advance(w) : begin_with_less(w, rc);
     }
     if (w->rc == SHOAL_OK && w->calls.len == 0) {
-        w->rc = feed(w);
+        w->rc = feed(w, w->reply.len);
     }
     return rc;
 }

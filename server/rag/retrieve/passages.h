@@ -37,6 +37,10 @@ struct passage {
     float score;           /* cosine of its vector and the question's */
     float similarity;      /* the score on one scale for all embedders (fingerprint_rescale) */
     float relevance;       /* 0..1: how likely it answers the question; falls along the list */
+    bool is_ocr;           /* OCR has read it from a picture, so letters may be wrong. */
+    bool is_by_words;      /* It or the question has no vector, so it has no score. */
+    bool is_uncited;       /* It is among the citations only to keep their numbers in a row. */
+    bool is_explained;     /* Its JSON has the signals. */
     struct slice document; /* the document's id */
     struct slice tenant;   /* whose document it is; set only for a caller who sees all points */
     struct slice title;
@@ -46,9 +50,6 @@ struct passage {
     struct slice source;  /* the document's address; empty: not known */
     uint64_t begin, end;  /* of the text, without its context, in the document's plain text */
     uint64_t page, line;  /* of the source, from 1, where it begins; 0: not known */
-    bool is_ocr;          /* OCR has read it from a picture, so letters may be wrong. */
-    bool is_by_words;     /* It or the question has no vector, so it has no score. */
-    bool is_uncited;      /* It is among the citations only to keep their numbers in a row. */
     const struct passage_box *boxes; /* that its text fills; in a citation, its quotes */
     size_t boxes_len;
     struct slice spans;   /* as its payload has them (spans.h); empty: none */
@@ -62,7 +63,6 @@ struct passage {
     struct slice asked_heading; /* It says what was asked (heading_match.h); empty: none does. */
     struct slice quote;         /* of the text, what the question is about; empty: not looked for */
     float signals[SIGNALS];     /* what each adds to its rank (signals.h) */
-    bool is_explained;          /* Its JSON has the signals. */
 };
 
 struct passages {
