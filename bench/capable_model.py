@@ -21,6 +21,7 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
 import answer_ask
+from answer_set import words_shown
 from answer_traces import Line, folder_questions, says
 from common import ROOT, read_json_lines
 
@@ -44,7 +45,7 @@ def post(server: Server, path: str, body: Line, query: str = "") -> Line:
 def ask_plainly(server: Server, path: str, question: str, limit: int) -> Line:
     """One search and one chat, as a user's own pipeline has them. Nothing checks the reply."""
     found = post(server, f"{path}/search", {"text": question, "limit": limit, "rerank": True})
-    texts = [answer_ask.words_shown(passage) for passage in found["result"]["passages"]]
+    texts = [words_shown(passage) for passage in found["result"]["passages"]]
     messages = [
         {"role": "system", "content": INSTRUCTION},
         {"role": "user", "content": "\n\n".join([*texts, f"Question: {question}"])},
