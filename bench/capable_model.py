@@ -85,8 +85,12 @@ def ask_missing(server: Server, args: argparse.Namespace) -> None:
     with ThreadPoolExecutor(args.clients) as pool, args.out.open("a", encoding="utf-8") as out:
         # The first question alone brings the instructions into the prompt cache.
         for batch in (missing[:1], missing[1:]):
-            for done in as_completed(pool.submit(ask, server, args, *one) for one in batch):
-                print(json.dumps(done.result()), file=out, flush=True)
+            asked = [pool.submit(ask, server, args, *one) for one in batch]
+            for done in as_completed(asked):
+                if done.exception() is None:
+                    print(json.dumps(done.result()), file=out, flush=True)
+            for done in asked:
+                done.result()  # A failure is raised only now, so that the other answers are kept.
 
 
 def without_notes(response: Line) -> str:
