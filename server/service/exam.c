@@ -206,11 +206,6 @@ static enum shoal_err ask_plainly(struct exam_run *r, struct slice *reply)
     return rc == SHOAL_OK ? generate(r, reply) : rc;
 }
 
-static bool says_refusal(struct slice reply)
-{
-    return memmem(reply.data, reply.len, PROMPT_REFUSAL, strlen(PROMPT_REFUSAL) - 1) != NULL;
-}
-
 /* The rounds are those of tool_loop.h: a model that refuses at once is sent to search, and one that
  * has used up its rounds is told so. */
 static enum shoal_err ask_with_tools(struct exam_run *r, struct slice *reply)
@@ -225,7 +220,7 @@ static enum shoal_err ask_with_tools(struct exam_run *r, struct slice *reply)
     for (size_t round = 0;; round++) {
         const enum shoal_err rc = generate(r, reply);
         const bool gives_up = rc == SHOAL_OK && round == 0 && r->calls.len == 0 &&
-                              says_refusal(*reply);
+                              prompt_has_refusal(*reply);
         if (rc != SHOAL_OK || round > ROUNDS_MAX || (r->calls.len == 0 && !gives_up)) {
             return rc;
         }
@@ -268,10 +263,10 @@ static void grade(const struct exam_run *r, struct slice reply, struct errbuf *f
     if (r->calls.len > 0) {
         (void)err_set(fault, SHOAL_EINVAL, "it does not stop calling tools");
     } else if (item->answer == NULL) {
-        if (reply.len == 0 || (has_number && !says_refusal(reply))) {
+        if (reply.len == 0 || (has_number && !prompt_has_refusal(reply))) {
             (void)err_set(fault, SHOAL_EINVAL, "it should have refused");
         }
-    } else if (!has_answer || says_refusal(reply)) {
+    } else if (!has_answer || prompt_has_refusal(reply)) {
         (void)err_set(fault, SHOAL_EINVAL, "the answer is %s", item->answer);
     } else if (item->hidden == NULL && r->log.len > 0) {
         (void)err_set(fault, SHOAL_EINVAL, "it called a tool although its passage had the answer");

@@ -91,6 +91,11 @@ uint32_t prompt_estimate_tokens(struct slice text)
     return tokens > UINT32_MAX ? UINT32_MAX : (uint32_t)tokens;
 }
 
+bool prompt_has_refusal(struct slice reply)
+{
+    return memmem(reply.data, reply.len, PROMPT_REFUSAL, strlen(PROMPT_REFUSAL) - 1) != NULL;
+}
+
 struct slice prompt_form(struct slice question)
 {
     struct slice asking;

@@ -69,6 +69,9 @@ SHOAL_MUST_CHECK enum shoal_err prompt_build(const struct prompt_config *config,
                                              struct arena *arena, struct prompt *out,
                                              struct errbuf *why);
 
+/* Tells whether a reply has the words of PROMPT_REFUSAL. Its data must not be NULL. */
+bool prompt_has_refusal(struct slice reply);
+
 /* Returns the form that the answer to this question must have. */
 struct slice prompt_form(struct slice question);
 /* This is the form for a message with several questions. */

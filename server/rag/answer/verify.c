@@ -54,6 +54,22 @@ enum shoal_err verify_exactly(struct slice sentence, const struct slice *texts, 
     return rc;
 }
 
+enum shoal_err verify_has_words(struct slice text, struct slice part, bool only_content,
+                                struct arena *arena, bool *out)
+{
+    struct words there;
+    struct words wanted;
+    if (words_of(text, arena, &there) != SHOAL_OK || words_of(part, arena, &wanted) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    *out = true;
+    for (size_t i = 0; i < wanted.len; i++) {
+        const struct word *w = &wanted.list[i];
+        *out = *out && (words_has(&there, w->stem) || (only_content && !w->content && !w->number));
+    }
+    return SHOAL_OK;
+}
+
 /* Returns the length of a mark like "[2]" or "[1, 3]" that the text begins with, or 0. */
 static size_t read_mark(struct slice text, size_t passages_len, uint64_t *cited)
 {
@@ -152,7 +168,7 @@ enum shoal_err verify_refusal(const struct verify_request *r, bool *out, struct 
     return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
 }
 
-/* The model judges one sentence best, so that is tried first. What it has cut counts as neutral. */
+/* The model judges one sentence best, so that is tried first. A truncated input is neutral. */
 static enum shoal_err judge(const struct verify_request *r, const struct checked_claim *c,
                             struct entailment_verdict *out, struct errbuf *why)
 {

@@ -66,6 +66,11 @@ SHOAL_MUST_CHECK enum shoal_err verify_exactly(struct slice sentence, const stru
                                                size_t len, bool names, struct arena *arena,
                                                bool *out);
 
+/* Tells whether `text` has each word of `part`, or with `only_content` each content word and
+ * number. Pure. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err verify_has_words(struct slice text, struct slice part,
+                                                 bool only_content, struct arena *arena, bool *out);
+
 /* Judges a statement against a part of a passage, which is read under its heading. Errors as
  * model_router_entail's. */
 SHOAL_MUST_CHECK enum shoal_err verify_entails(struct model_router *models,

@@ -1,13 +1,13 @@
 #include "server/rag/ask/ask.h"
 
 #include "server/rag/answer/quote.h"
+#include "server/rag/answer/verify.h"
 #include "server/rag/ask/answer_run.h"
 #include "server/rag/ask/short_answer.h"
 #include "server/rag/ask/sources.h"
 #include "server/rag/calibration.h"
 #include "server/rag/ingest/documents.h"
 #include "server/rag/retrieve/spans.h"
-#include "text/words.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -58,22 +58,6 @@ static struct answer_sentence find_evidence(const struct answer_draft *d)
     return d->sentences[0];
 }
 
-/* Tells whether the text has all telling words of the other. */
-static enum shoal_err has_words(const struct answer_run *a, struct slice text, struct slice other,
-                                bool *out)
-{
-    struct words said;
-    struct words wanted;
-    enum shoal_err rc = words_of(text, a->ctx->arena, &said);
-    rc = rc == SHOAL_OK ? words_of(other, a->ctx->arena, &wanted) : rc;
-    *out = true;
-    for (size_t i = 0; rc == SHOAL_OK && i < wanted.len; i++) {
-        const struct word *w = &wanted.list[i];
-        *out = *out && (!(w->content || w->number) || words_has(&said, w->stem));
-    }
-    return rc;
-}
-
 /* A language model and the reader fail on different questions. So a draft that would do is quoted
  * behind a written answer that lacks its words, unless the model is a capable one. */
 static enum shoal_err say_evidence(struct answer_run *a)
@@ -86,7 +70,8 @@ static enum shoal_err say_evidence(struct answer_run *a)
         return SHOAL_OK;
     }
     bool is_said = false;
-    enum shoal_err rc = has_words(a, buf_slice(&a->text), d->evidence.words, &is_said);
+    enum shoal_err rc = verify_has_words(buf_slice(&a->text), d->evidence.words, true,
+                                         a->ctx->arena, &is_said);
     if (rc != SHOAL_OK || is_said) {
         return rc;
     }
@@ -130,7 +115,8 @@ static bool wants_writer(struct answer_run *a, bool is_literal)
 static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
 {
     bool is_literal = false;
-    if (has_words(a, a->draft.text, a->question, &is_literal) != SHOAL_OK) {
+    if (a->has_writer && verify_has_words(a->draft.text, a->question, true, a->ctx->arena,
+                                          &is_literal) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     if (!wants_writer(a, is_literal)) {

@@ -1,8 +1,7 @@
 /* Judge: checks what a language model writes while it is streamed, and adds it to the answer.
  *
- * A capable model's reply is said as it is written, and marked at its end (marking.h). Of another
- * model's only the sentences are said that hold, and none if the first does not, which is the
- * answer.
+ * A capable model's reply is said as it is written, and marked at its end (marking.h). A smaller
+ * model's reply loses the sentences that fail, and is withheld if the first one fails.
  *
  * Private to the directory. Threads: that of the answer. */
 #ifndef SHOAL_SERVER_RAG_ASK_JUDGE_H

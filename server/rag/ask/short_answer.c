@@ -204,24 +204,6 @@ static enum shoal_err generate(struct short_answer *s, const char *model, struct
                                       : err_set(&s->why, SHOAL_ETOOBIG, "the sentence was cut off");
 }
 
-/* Tells whether `text` has each word of `part`, or with `only_content` each that tells something.
- */
-static enum shoal_err has_words(struct slice text, struct slice part, bool only_content,
-                                struct arena *arena, bool *out)
-{
-    struct words there;
-    struct words wanted;
-    if (words_of(text, arena, &there) != SHOAL_OK || words_of(part, arena, &wanted) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
-    *out = true;
-    for (size_t i = 0; i < wanted.len; i++) {
-        const struct word *w = &wanted.list[i];
-        *out = *out && (words_has(&there, w->stem) || (only_content && !w->content && !w->number));
-    }
-    return SHOAL_OK;
-}
-
 static enum shoal_err check_sentence(struct short_answer *s, struct slice asked)
 {
     const struct slice sentence = buf_slice(&s->written);
@@ -232,8 +214,8 @@ static enum shoal_err check_sentence(struct short_answer *s, struct slice asked)
     bool has_answer = false;
     bool is_bare = false;
     bool adds_nothing = false;
-    if (has_words(sentence, s->words, false, arena, &has_answer) != SHOAL_OK ||
-        has_words(s->words, sentence, true, arena, &is_bare) != SHOAL_OK ||
+    if (verify_has_words(sentence, s->words, false, arena, &has_answer) != SHOAL_OK ||
+        verify_has_words(s->words, sentence, true, arena, &is_bare) != SHOAL_OK ||
         verify_exactly(sentence, &asked, 1, true, arena, &adds_nothing) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
@@ -264,7 +246,7 @@ static enum shoal_err write_checked(struct short_answer *s, double wait_s)
     (void)buf_append_str(&text, "?\nAnswer: ");
     quote_put_line(s->words, &text);
     if (buf_keep(&text, s->ctx.arena, &asked) != SHOAL_OK ||
-        has_words(asked, s->run->draft.text, true, s->ctx.arena, &is_said) != SHOAL_OK) {
+        verify_has_words(asked, s->run->draft.text, true, s->ctx.arena, &is_said) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     if (is_said) {

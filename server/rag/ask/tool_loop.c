@@ -372,10 +372,8 @@ static enum shoal_err answer_call(struct tool_loop *l, struct tool_call *call)
 
 bool tool_loop_goes_on(const struct tool_loop *l, struct slice text, const struct tool_calls *calls)
 {
-    return calls->len > 0 ||
-           (l->rounds == 0 && l->chat->tools.len > 0 && text.len > 0 &&
-            memmem(text.data, text.len, PROMPT_REFUSAL, strlen(PROMPT_REFUSAL) - 1) != NULL &&
-            reached_bound(l) == NULL);
+    return calls->len > 0 || (l->rounds == 0 && l->chat->tools.len > 0 && text.len > 0 &&
+                              prompt_has_refusal(text) && reached_bound(l) == NULL);
 }
 
 enum shoal_err tool_loop_advance(struct tool_loop *l, struct slice text, struct tool_calls *calls)
