@@ -35,6 +35,8 @@ static const struct json_key match_keys[] = {
       .description = "A string begins with these bytes." },
     { JSON_MAY_HAVE("substring", &json_slice_type),
       .description = "A string contains these bytes." },
+    { JSON_MAY_HAVE("glob", &json_slice_type),
+      .description = "A path or a folder above it matches these gitignore patterns, in any case." },
     { JSON_MAY_HAVE("text", &json_slice_type), .description = "All of these words." },
     { JSON_MAY_HAVE("text_any", &json_slice_type), .description = "One of these words." },
     { JSON_MAY_HAVE("phrase", &json_slice_type), .description = "These words in this order." },

@@ -1,4 +1,6 @@
-/* Tests of the characters of a text: match.prefix, match.substring. */
+/* Tests of the characters of a text: match.prefix, match.substring, match.glob. */
+#include "base/glob.h"
+#include "base/scan.h"
 #include "base/work.h"
 #include "shard/filter/filter_parser.h"
 #include "shard/filter/filter_verdict.h"
@@ -85,6 +87,7 @@ static bool contains(const void *test, const void *bound, struct json_value v)
 }
 
 struct containing {
+    bool (*has)(struct slice text, struct slice part);
     struct slice part;
     struct rows_union sure, maybe; /* the payloads of cut values are asked */
 };
@@ -103,17 +106,18 @@ static enum shoal_err see_value(void *arg, struct slice value, const struct rows
     if (rc != SHOAL_OK) {
         return err_set(why, rc, "a value of a payload index is damaged");
     }
-    return filter__text_has(scalar.text, c->part)
-               ? verdict__checked(rows_union_add(&c->sure, block), why)
-               : SHOAL_OK;
+    return c->has(scalar.text, c->part) ? verdict__checked(rows_union_add(&c->sure, block), why)
+                                        : SHOAL_OK;
 }
 
 /* Goes through all values there are. */
-static enum shoal_err look_up_substring(const struct test_lookup *l, const void *test,
-                                        struct verdict *out, struct errbuf *why)
+static enum shoal_err look_up_each(const struct test_lookup *l, const void *test,
+                                   bool (*has)(struct slice text, struct slice part),
+                                   struct verdict *out, struct errbuf *why)
 {
     struct arena *arena = l->postings->arena;
-    struct containing c = { .part = *(const struct slice *)test,
+    struct containing c = { .has = has,
+                            .part = *(const struct slice *)test,
                             .sure = { .arena = arena },
                             .maybe = { .arena = arena } };
     struct rows sure;
@@ -134,6 +138,12 @@ static enum shoal_err look_up_substring(const struct test_lookup *l, const void 
     return verdict__checked(rows_or(arena, &sure, &maybe, &out->maybe), why);
 }
 
+static enum shoal_err look_up_substring(const struct test_lookup *l, const void *test,
+                                        struct verdict *out, struct errbuf *why)
+{
+    return look_up_each(l, test, filter__text_has, out, why);
+}
+
 static unsigned substring_needs(const void *test)
 {
     (void)test;
@@ -147,6 +157,52 @@ const struct filter_test_kind filter_test_substring = {
     .print = print_string,
     .holds = contains,
     .look_up = look_up_substring,
+    .needs = substring_needs,
+    .values_len = count_one,
+};
+
+/* --- glob ------------------------------------------------------------------------------------- */
+
+static enum shoal_err parse_glob(struct filter_parser *p, struct json_value v, void *test)
+{
+    const enum shoal_err rc = filter__text(p, v, test);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (struct text_lines l = lines_of(*(const struct slice *)test); lines_next(&l);) {
+        if (l.line.len > GLOB_BYTES_MAX) {
+            return filter__refuse(p, SHOAL_EPARSE, "a pattern has at most %d bytes",
+                                  GLOB_BYTES_MAX);
+        }
+    }
+    return SHOAL_OK;
+}
+
+static bool is_selected(struct slice text, struct slice patterns)
+{
+    return glob_selects(patterns, text);
+}
+
+static bool matches_glob(const void *test, const void *bound, struct json_value v)
+{
+    struct slice text;
+    (void)bound;
+    return json_string(v, &text) && is_selected(text, *(const struct slice *)test);
+}
+
+static enum shoal_err look_up_glob(const struct test_lookup *l, const void *test,
+                                   struct verdict *out, struct errbuf *why)
+{
+    return look_up_each(l, test, is_selected, out, why);
+}
+
+const struct filter_test_kind filter_test_glob = {
+    .key = "glob",
+    .size = sizeof(struct slice),
+    .parse = parse_glob,
+    .print = print_string,
+    .holds = matches_glob,
+    .look_up = look_up_glob,
     .needs = substring_needs,
     .values_len = count_one,
 };

@@ -26,7 +26,7 @@
     X(range) X(geo_radius) X(geo_bounding_box) X(geo_polygon) X(values_count) X(is_empty) X(is_null)
 /* {"key": path, "match": {"value": ..}} */
 #define FILTER_MATCHES(X) \
-    X(value) X(any) X(except) X(text) X(text_any) X(phrase) X(prefix) X(substring)
+    X(value) X(any) X(except) X(text) X(text_any) X(phrase) X(prefix) X(substring) X(glob)
 
 /* The work (base/work.h) of asking one condition, or one test of one value. */
 #define FILTER_STEPS 16u

@@ -136,6 +136,7 @@ static void check_types(struct rig *r)
         { "\"key\":\"n\",\"match\":{\"prefix\":\"\"}", 0 },
         { "\"key\":\"n\",\"match\":{\"substring\":\"3\"}", 0 },
         { "\"key\":\"name\",\"match\":{\"substring\":\"29\"}", 6 },
+        { "\"key\":\"name\",\"match\":{\"glob\":\"*2[9]*\"}", 6 },
         { "\"key\":\"name\",\"geo_radius\":{\"center\":{\"lon\":0,\"lat\":0},\"radius\":1e9}", 0 },
         { "\"key\":\"name\",\"values_count\":{\"gte\":1}", POINTS },
         { "\"key\":\"name.further\",\"match\":{\"value\":1}", 0 },

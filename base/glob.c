@@ -1,0 +1,120 @@
+#include "base/glob.h"
+
+#include "base/scan.h"
+#include "base/work.h"
+
+#include <fnmatch.h>
+#include <limits.h>
+
+struct slice glob_of_line(struct slice line)
+{
+    line.len = strnlen(line.data, line.len);
+    while (line.len > 0 && line.data[line.len - 1] == ' ' &&
+           (line.len == 1 || line.data[line.len - 2] != '\\')) {
+        line.len--;
+    }
+    return line_begins(line, "#") ? SLICE_LIT("") : line;
+}
+
+/* Takes the text up to the next slash off *rest, and the slash too. */
+static struct slice take_name(struct slice *rest)
+{
+    const char *slash = memchr(rest->data, '/', rest->len);
+    const struct slice name = slice_make(rest->data,
+                                         slash == NULL ? rest->len : (size_t)(slash - rest->data));
+    *rest = line_from(*rest, name.len + 1);
+    return name;
+}
+
+static bool name_matches(struct slice glob, struct slice name, bool ignores_case)
+{
+    char glob_text[GLOB_BYTES_MAX + 1];
+    char name_text[PATH_MAX + 1];
+    if (glob.len > GLOB_BYTES_MAX || name.len > PATH_MAX) {
+        return false;
+    }
+    memcpy(glob_text, glob.data, glob.len);
+    glob_text[glob.len] = '\0';
+    memcpy(name_text, name.data, name.len);
+    name_text[name.len] = '\0';
+    return fnmatch(glob_text, name_text, ignores_case ? FNM_CASEFOLD : 0) == 0;
+}
+
+/* "**" stands for any number of folders. After a mismatch only the last one takes another name,
+ * which is enough and keeps the time in proportion to pattern times path. */
+static bool path_matches(struct slice pattern, struct slice path, bool ignores_case)
+{
+    struct slice pattern_again = { NULL, 0 };
+    struct slice path_again = { NULL, 0 };
+    while (path.len > 0) {
+        const struct slice glob = take_name(&pattern);
+        if (slice_is(glob, "**")) {
+            if (pattern.len == 0) {
+                return true;
+            }
+            pattern_again = pattern;
+            path_again = path;
+        } else if (!name_matches(glob, take_name(&path), ignores_case)) {
+            if (pattern_again.len == 0) {
+                return false;
+            }
+            (void)take_name(&path_again);
+            pattern = pattern_again;
+            path = path_again;
+        }
+    }
+    return pattern.len == 0;
+}
+
+bool glob_matches(struct slice pattern, struct slice path, bool is_folder, bool ignores_case)
+{
+    const bool wants_folder = pattern.len > 0 && pattern.data[pattern.len - 1] == '/';
+    pattern.len -= wants_folder;
+    if (pattern.len == 0 || (wants_folder && !is_folder)) {
+        return false;
+    }
+    if (memchr(pattern.data, '/', pattern.len) != NULL) {
+        return path_matches(line_from(pattern, line_begins(pattern, "/")), path, ignores_case);
+    }
+    const char *slash = memrchr(path.data, '/', path.len);
+    return name_matches(pattern,
+                        line_from(path, slash == NULL ? 0 : (size_t)(slash + 1 - path.data)),
+                        ignores_case);
+}
+
+bool glob_leads_into(struct slice pattern, struct slice folder, bool ignores_case)
+{
+    bool matches = !line_begins(pattern, "**");
+    pattern = line_from(pattern, line_begins(pattern, "/"));
+    while (matches && folder.len > 0 && !line_begins(pattern, "**")) {
+        matches = name_matches(take_name(&pattern), take_name(&folder), ignores_case);
+    }
+    return matches && pattern.len > 0;
+}
+
+/* The last pattern that matches decides. */
+static bool selects_entry(struct slice lines, struct slice path, bool is_folder)
+{
+    bool is_selected = false;
+    for (struct text_lines l = lines_of(lines);
+         lines_next(&l) && work_spend((1 + (l.line.len / 8)) * path.len);) {
+        const struct slice pattern = glob_of_line(l.line);
+        const bool is_negated = line_begins(pattern, "!");
+        if (glob_matches(line_from(pattern, is_negated), path, is_folder, true)) {
+            is_selected = !is_negated;
+        }
+    }
+    return is_selected;
+}
+
+bool glob_selects(struct slice lines, struct slice path)
+{
+    path = line_from(path, line_begins(path, "/"));
+    for (size_t len = 1; len <= path.len && path.len <= PATH_MAX; len++) {
+        if ((len == path.len || path.data[len] == '/') &&
+            selects_entry(lines, slice_make(path.data, len), len < path.len)) {
+            return true;
+        }
+    }
+    return false;
+}
