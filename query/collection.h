@@ -47,6 +47,8 @@ struct collection_source {
     /* The collection of this name as it is now, with a reference, or as it is after a moment: waits
      * for the next change, but not for long. NULL: there is none any more. */
     struct collection *(*renew)(void *arg, const char *name, uint64_t deadline_ns);
+    /* Returns when the collection takes readers (readers.h). NULL: it needs no preparation. */
+    enum shoal_err (*enable_readers)(void *arg, const char *name, struct errbuf *why);
     void *arg; /* outlives the collection */
 };
 
@@ -72,6 +74,8 @@ struct collection {
     struct collection_standby standby;
     bool local_only;       /* Its texts never go to a provider of models. */
     bool drops_originals;  /* Uploaded files are not kept beside their text. */
+    bool has_readers;      /* Callers are held to the readers of its points. */
+    bool takes_readers;    /* Every gateway does that, so readers may be written. */
     struct zone_set zones; /* where its data may go */
     struct collection_source source;
     void *rules; /* the maker's own, as in the configuration */
@@ -85,7 +89,7 @@ struct collection_config {
     struct slice name;
     struct slice embedder, query_prefix, passage_prefix, fingerprint;
     struct slice standby, standby_query_prefix, standby_passage_prefix, standby_fingerprint;
-    bool local_only, drops_originals;
+    bool local_only, drops_originals, has_readers, takes_readers;
     struct zone_set zones;
     const struct schema *schema;
     uint32_t idf;
@@ -113,6 +117,8 @@ static inline void collection_share_models(struct collection *part, const struct
     part->local_only = whole->local_only;
     part->zones = whole->zones;
     part->drops_originals = whole->drops_originals;
+    part->has_readers = whole->has_readers;
+    part->takes_readers = whole->takes_readers;
 }
 
 /* Where the slots of the i-th of `len` shards end that share all slots evenly. */

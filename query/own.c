@@ -3,6 +3,7 @@
 #include "base/json/json.h"
 #include "base/mem.h"
 #include "query/own_id.h"
+#include "query/readers.h"
 #include "shard/field/json_path.h"
 
 #include <assert.h>
@@ -20,7 +21,7 @@ struct collection_own {
     struct own_member list[OWN_MEMBERS_MAX];
     size_t len;
     const struct filter *filter;
-    struct arena arena; /* has all of this */
+    struct arena arena; /* has what is not borrowed from the collection that this confines */
 };
 
 /* --- making one ------------------------------------------------------------------------------- */
@@ -116,21 +117,16 @@ static enum shoal_err read_members(struct collection_own *own, struct json_value
     return SHOAL_OK;
 }
 
-static enum shoal_err own_new(struct slice members, struct collection_own **out, struct errbuf *why)
+static enum shoal_err take_members(struct collection_own *own, const void *members,
+                                   struct errbuf *why)
 {
     struct json_doc *doc = NULL;
     struct buf text;
-    *out = NULL;
-    enum shoal_err rc = json_parse(members, &doc, why);
+    assert(own->len == 0 && "a collection has one owner");
+    enum shoal_err rc = json_parse(*(const struct slice *)members, &doc, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct collection_own *own = mem_calloc(1, sizeof(*own));
-    if (own == NULL) {
-        json_free(doc);
-        return SHOAL_ENOMEM;
-    }
-    arena_init(&own->arena, OWN_BYTES_MAX);
     rc = read_members(own, json_root(doc), why);
     if (rc != SHOAL_OK) {
         goto done;
@@ -141,12 +137,37 @@ static enum shoal_err own_new(struct slice members, struct collection_own **out,
     rc = own->members.data == NULL ? SHOAL_ENOMEM : make_filter(own, why);
 done:
     json_free(doc);
-    if (rc != SHOAL_OK) {
-        own__free(own);
-        return rc;
+    return rc;
+}
+
+static enum shoal_err take_restriction(struct collection_own *own, const void *restriction,
+                                       struct errbuf *why)
+{
+    const struct own_restriction *r = restriction;
+    const struct filter *parts[2] = { NULL, NULL };
+    struct slice *names = arena_array(&own->arena, r->names_len, sizeof(*names));
+    for (size_t i = 0; names != NULL && i < r->names_len; i++) {
+        names[i] = r->names[i];
+        names[i].data = arena_strndup(&own->arena, names[i].data, names[i].len);
+        if (names[i].data == NULL) {
+            return SHOAL_ENOMEM;
+        }
     }
-    *out = own;
-    return SHOAL_OK;
+    if (names == NULL || (r->by_readers && readers_filter(names, r->names_len, &own->arena,
+                                                          &parts[0]) != SHOAL_OK)) {
+        return SHOAL_ENOMEM;
+    }
+    const enum shoal_err rc = r->filter.len == 0
+                                  ? SHOAL_OK
+                                  : filter_parse_text(r->filter, &own->arena, &parts[1], why);
+    return rc == SHOAL_OK ? filter_all(parts, 2, &own->arena, &own->filter) : rc;
+}
+
+static enum shoal_err with_own(const struct collection_own *own, const struct filter *filter,
+                               struct arena *arena, const struct filter **out)
+{
+    const struct filter *const parts[] = { own->filter, filter };
+    return filter_all(parts, 2, arena, out);
 }
 
 void own__free(struct collection_own *own)
@@ -157,20 +178,31 @@ void own__free(struct collection_own *own)
     }
 }
 
-enum shoal_err collection_confine(struct collection *whole, struct slice members,
-                                  struct collection **out, struct errbuf *why)
+/* Sets own->filter to a further condition. */
+typedef enum shoal_err own_take_fn(struct collection_own *own, const void *arg, struct errbuf *why);
+
+/* What confines `whole` already holds for the part, too. */
+static enum shoal_err confine(struct collection *whole, own_take_fn *take, const void *arg,
+                              struct collection **out, struct errbuf *why)
 {
+    static const struct collection_own unconfined;
+    const struct collection_own *outer = whole->own != NULL ? whole->own : &unconfined;
     *out = NULL;
-    assert(whole->own == NULL && "what is confined is not confined again");
-    struct collection *c = mem_calloc(1, sizeof(*c));
-    if (c == NULL) {
+    struct collection_own *own = mem_alloc(sizeof(*own));
+    if (own == NULL) {
         return SHOAL_ENOMEM;
     }
-    const enum shoal_err rc = own_new(members, &c->own, why);
-    if (rc != SHOAL_OK) {
-        mem_free(c);
-        return rc;
+    *own = *outer;
+    arena_init(&own->arena, FILTER_BYTES_MAX);
+    const enum shoal_err rc = take(own, arg, why);
+    const bool is_made = rc == SHOAL_OK &&
+                         with_own(outer, own->filter, &own->arena, &own->filter) == SHOAL_OK;
+    struct collection *c = is_made ? mem_calloc(1, sizeof(*c)) : NULL;
+    if (c == NULL) {
+        own__free(own);
+        return rc != SHOAL_OK ? rc : SHOAL_ENOMEM;
     }
+    c->own = own;
     c->name = whole->name;
     c->schema = whole->schema;
     c->idf = whole->idf;
@@ -189,9 +221,29 @@ enum shoal_err collection_confine(struct collection *whole, struct slice members
     return SHOAL_OK;
 }
 
+enum shoal_err collection_confine(struct collection *whole, struct slice members,
+                                  struct collection **out, struct errbuf *why)
+{
+    return confine(whole, take_members, &members, out, why);
+}
+
+enum shoal_err collection_restrict(struct collection *whole, const struct own_restriction *r,
+                                   struct collection **out, struct errbuf *why)
+{
+    return confine(whole, take_restriction, r, out, why);
+}
+
+bool collection_is_confined(const struct collection *c)
+{
+    return c->own != NULL;
+}
+
 const struct collection *collection_whole(const struct collection *c)
 {
-    return c->whole == NULL ? c : c->whole;
+    while (c->whole != NULL) {
+        c = c->whole;
+    }
+    return c;
 }
 
 struct slice collection_owner(const struct collection *c)
@@ -201,19 +253,15 @@ struct slice collection_owner(const struct collection *c)
 
 /* --- requests --------------------------------------------------------------------------------- */
 
-static enum shoal_err with_own(const struct collection_own *own, const struct filter *filter,
-                               struct arena *arena, const struct filter **out)
-{
-    const struct filter *const parts[] = { own->filter, filter };
-    return filter_all(parts, 2, arena, out);
-}
-
 enum shoal_err own__hold(const struct collection_own *own, struct shard_request *q,
                          struct arena *arena)
 {
     const struct filter **filter = shard_request_filter(q);
     if (q->kind == SHARD_WRITE) {
         return SHOAL_OK; /* own__hold_op has seen to it */
+    }
+    if (own->len == 0 && (q->kind == SHARD_OPTIMIZE || q->kind == SHARD_VERIFY)) {
+        return SHOAL_OK;
     }
     return filter == NULL ? SHOAL_EDENIED : with_own(own, *filter, arena, filter);
 }
@@ -378,7 +426,7 @@ static enum shoal_err choose(const struct collection_own *own, const struct op *
 static enum shoal_err check_ids(const struct collection_own *own, const struct op *op,
                                 struct errbuf *why)
 {
-    for (uint32_t i = 0; i < op->points_len; i++) {
+    for (uint32_t i = 0; own->len > 0 && i < op->points_len; i++) {
         if (own_id_is_foreign(own->members, &op->points[i])) {
             char id[POINT_ID_TEXT_MAX];
             (void)point_id_print(&op->points[i], id);
@@ -398,6 +446,9 @@ enum shoal_err own__hold_op(const struct collection_own *own, const struct op *o
     bool is_empty = true;
     enum shoal_err rc = SHOAL_OK;
     *out = *op;
+    if (own->len == 0 && op_is_of_shard(op->kind)) {
+        return SHOAL_OK; /* Readers take away no right to the collection itself. */
+    }
     switch (op->kind) {
     case OP_UPSERT:
         rc = check_ids(own, op, why);
@@ -408,6 +459,9 @@ enum shoal_err own__hold_op(const struct collection_own *own, const struct op *o
         return rc == SHOAL_OK ? with_own(own, op->filter, arena, &out->filter) : rc;
     case OP_UPDATE_VECTORS: return with_own(own, op->filter, arena, &out->filter);
     case OP_CLEAR_PAYLOAD:
+        if (own->len == 0) {
+            break;
+        }
         out->kind = OP_OVERWRITE_PAYLOAD;
         rc = stamp_all(own, &(struct op){ .payloads = NULL }, 1, arena, out, why);
         break;

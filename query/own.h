@@ -8,6 +8,9 @@
  * Ids are shared. An upsert never changes a point of others; it is refused with SHOAL_ECONFLICT
  * when it names one, and with SHOAL_EDENIED when it names an id that is another owner's (own_id.h).
  *
+ * A collection can also be restricted to what a caller may read (collection_restrict). That adds to
+ * the condition, but names no owner: ids and payloads stay as they are.
+ *
  * Threads: immutable. */
 #ifndef SHOAL_QUERY_OWN_H
 #define SHOAL_QUERY_OWN_H
@@ -25,10 +28,23 @@ struct collection_own;
  * unref. SHOAL_EINVAL, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err collection_confine(struct collection *whole, struct slice members,
                                                    struct collection **out, struct errbuf *why);
+
+struct own_restriction {
+    struct slice filter; /* JSON; empty: none */
+    bool by_readers;     /* Points that have readers (readers.h) must list one of the names. */
+    const struct slice *names;
+    size_t names_len;
+};
+/* As collection_confine, for the points that the restriction lets through. It is copied. */
+SHOAL_MUST_CHECK enum shoal_err collection_restrict(struct collection *whole,
+                                                    const struct own_restriction *r,
+                                                    struct collection **out, struct errbuf *why);
+/* Returns whether an owner or a restriction may hide points of the collection. */
+bool collection_is_confined(const struct collection *c);
 /* The collection that this is a part of, or itself: for what the process asks for its own sake.
  * Borrowed. */
 const struct collection *collection_whole(const struct collection *c);
-/* The members, as they were given; empty: all points are meant. */
+/* The members, as they were given; empty: it has no owner. */
 struct slice collection_owner(const struct collection *c);
 
 /* --- for query/ alone ------------------------------------------------------------------------- */

@@ -19,7 +19,7 @@
 #define WIRE_NAME_MAX 255           /* collection and model names */
 #define WIRE_OP_MAX 2048            /* name of a call; may be a method and a path with its query */
 #define WIRE_KEY_MAX 8192           /* path of a field */
-#define WIRE_CREDENTIAL_MAX 4096    /* an access key */
+#define WIRE_CREDENTIAL_MAX 65536   /* an access key or a token */
 #define WIRE_TERMS_MAX 65536        /* indices of a sparse vector */
 #define WIRE_WORDS_MAX 1024         /* words of a query */
 #define WIRE_PLACE_MAX 512          /* of a value in the order of a facet's pages */

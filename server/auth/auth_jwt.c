@@ -2,9 +2,13 @@
  * reads its claims, as Qdrant's clients write them:
  *
  *     "access"        "m" allows everything, and is the default. "r" allows what changes nothing.
- *                     Or a list of {"collection", "access": "r" | "rw", "payload": {member: value}}
+ *                     Or a list of {"collection", "access": "r" | "rw", "payload": {member:
+ * value}}. With "r", a value may be a list of which one must match, and there may be a "filter"
+ *     "readers"       ["user:NAME", "group:NAME", ..]: who the caller is (query/readers.h)
  *     "value_exists"  {"collection", "matches": [{"key", "value"}]}: see caller_confirm
  *     "sub"           the tenant whose budget it uses */
+#include "base/json/json_body.h"
+#include "query/readers.h"
 #include "server/auth/auth_method.h"
 #include "server/auth/jwt.h"
 #include "shard/field/json_path.h"
@@ -15,16 +19,6 @@
 /* These are the limits of one token. */
 #define GRANTS_MAX 256
 #define CLAIM_BYTES_MAX (64u << 10)
-
-static struct slice keep_json(struct arena *arena, struct json_value v, bool *ok)
-{
-    struct buf text;
-    buf_init(&text, CLAIM_BYTES_MAX);
-    *ok = *ok && json_print(v, &text) == SHOAL_OK;
-    const struct slice copy = *ok ? auth__copy(arena, buf_slice(&text), ok) : (struct slice){ 0 };
-    buf_release(&text);
-    return copy;
-}
 
 struct claim_reader {
     struct arena *arena;
@@ -57,12 +51,95 @@ static bool are_members(struct json_value payload)
     struct json_value value;
     bool fits = json_kind(payload) == JSON_OBJECT && json_len(payload) > 0;
     for (struct json_iter it = json_iter(payload); fits && json_next(&it, &key, &value);) {
-        fits = key.len > 0 && is_matchable(value);
+        fits = key.len > 0 && (is_matchable(value) || json_kind(value) == JSON_ARRAY);
         for (size_t i = 0; i < key.len; i++) {
             fits = fits && json_path_is_plain(key.data[i]);
         }
     }
     return fits;
+}
+
+/* Writes the single values of "payload", which name an owner. Returns how many there are. */
+static size_t put_owner(struct json_writer *w, struct json_value grant)
+{
+    struct json_value v;
+    struct slice key;
+    size_t len = 0;
+    if (!json_get(grant, "payload", &v)) {
+        return 0;
+    }
+    for (struct json_iter it = json_iter(v); json_next(&it, &key, &v);) {
+        if (is_matchable(v)) {
+            json_key_slice(w, key);
+            json_put_value(w, v);
+            len++;
+        }
+    }
+    return len;
+}
+
+/* Writes "filter" and the lists of "payload" as one clause. Returns how many there are. */
+static size_t put_conditions(struct json_writer *w, struct json_value grant)
+{
+    struct json_value v;
+    struct slice key;
+    size_t len = 0;
+    json_open_array(w, "must");
+    if (json_get(grant, "filter", &v)) {
+        json_put_value(w, v);
+        len++;
+    }
+    if (json_get(grant, "payload", &v)) {
+        for (struct json_iter it = json_iter(v); json_next(&it, &key, &v);) {
+            if (is_matchable(v)) {
+                continue;
+            }
+            json_begin_object(w);
+            json_member_string(w, "key", key);
+            json_open_object(w, "match");
+            json_key(w, "any");
+            json_put_value(w, v);
+            json_end_object(w);
+            json_end_object(w);
+            len++;
+        }
+    }
+    json_end_array(w);
+    return len;
+}
+
+/* Keeps the object whose members `put` writes, or nothing if it counts none. */
+static struct slice keep_object(struct arena *arena,
+                                size_t (*put)(struct json_writer *, struct json_value),
+                                struct json_value grant, bool *ok)
+{
+    struct buf text;
+    struct json_writer w;
+    struct slice kept = { NULL, 0 };
+    buf_init(&text, arena->max);
+    json_writer_init(&w, &text);
+    json_begin_object(&w);
+    const size_t len = put(&w, grant);
+    json_end_object(&w);
+    *ok = buf_keep(&text, arena, &kept) == SHOAL_OK && *ok;
+    return len > 0 ? kept : (struct slice){ NULL, 0 };
+}
+
+/* A filter does not say what a write has to put into a payload. */
+static enum shoal_err check_filter(struct claim_reader *r, const struct caller_grant *g)
+{
+    const struct filter *parsed = NULL;
+    if (g->filter.len == 0) {
+        return SHOAL_OK;
+    }
+    if (g->right != ACCESS_READ) {
+        return err_set(r->why, SHOAL_ENOKEY,
+                       "a JWT with a filter, or a list in its payload, must have the access \"r\"");
+    }
+    const enum shoal_err rc = filter_parse_text(g->filter, r->arena, &parsed, r->why);
+    return rc == SHOAL_OK || rc == SHOAL_ENOMEM
+               ? rc
+               : err_prefix(r->why, SHOAL_ENOKEY, "the JWT's filter");
 }
 
 static enum shoal_err read_grant(struct claim_reader *r, struct json_value v,
@@ -71,11 +148,13 @@ static enum shoal_err read_grant(struct claim_reader *r, struct json_value v,
     struct slice name;
     struct slice access;
     struct json_value payload;
+    struct json_value filter;
     bool ok = true;
     /* A further member may be a restriction that is misspelt, or that is not known here. */
     const bool is_confined = json_get(v, "payload", &payload);
-    if (json_len(v) != (is_confined ? 3 : 2) || !get_text(v, "collection", &name) ||
-        !get_text(v, "access", &access) || memchr(name.data, '\0', name.len) != NULL) {
+    if (json_len(v) != 2U + is_confined + json_get(v, "filter", &filter) ||
+        !get_text(v, "collection", &name) || !get_text(v, "access", &access) ||
+        memchr(name.data, '\0', name.len) != NULL) {
         return refuse(r->why, "access");
     }
     const bool writes = slice_is(access, "rw") || slice_is(access, "prw");
@@ -86,13 +165,12 @@ static enum shoal_err read_grant(struct claim_reader *r, struct json_value v,
                                   .is_name = true,
                                   .right = writes ? ACCESS_WRITE : ACCESS_READ,
                                   .may_index = slice_is(access, "rw") };
-    if (is_confined) {
-        if (!are_members(payload)) {
-            return refuse(r->why, "access.payload");
-        }
-        out->own = keep_json(r->arena, payload, &ok);
+    if (is_confined && !are_members(payload)) {
+        return refuse(r->why, "access.payload");
     }
-    return ok ? SHOAL_OK : SHOAL_ENOMEM;
+    out->own = keep_object(r->arena, put_owner, v, &ok);
+    out->filter = keep_object(r->arena, put_conditions, v, &ok);
+    return ok ? check_filter(r, out) : SHOAL_ENOMEM;
 }
 
 static enum shoal_err read_grants(struct claim_reader *r, struct json_value list)
@@ -129,6 +207,45 @@ static enum shoal_err read_access(struct claim_reader *r, struct json_value clai
     }
     r->out->kind = slice_is(word, "r") ? CALLER_READER : CALLER_OPERATOR;
     return slice_is(word, "r") || slice_is(word, "m") ? SHOAL_OK : refuse(r->why, "access");
+}
+
+/* Readers bind only a caller with grants, so "r" becomes one for all collections. */
+static enum shoal_err read_person(struct claim_reader *r, struct json_value claims)
+{
+    static const struct caller_grant reads_all = { .pattern = "*", .right = ACCESS_READ };
+    struct json_value v;
+    struct slice name;
+    struct slice user = SLICE_LIT("");
+    size_t len = 0;
+    if (!json_get(claims, "readers", &v)) {
+        return SHOAL_OK;
+    }
+    struct slice *groups = arena_array(r->arena, json_len(v), sizeof(*groups));
+    if (groups == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    bool fits = json_kind(v) == JSON_ARRAY && r->out->kind != CALLER_OPERATOR;
+    for (struct json_iter it = json_iter(v); fits && json_next(&it, NULL, &v);) {
+        fits = json_string(v, &name) && readers_check_name(name, NULL) == SHOAL_OK;
+        if (fits && name.data[0] == READERS_USER[0]) {
+            fits = user.len == 0;
+            user = slice_make(name.data + strlen(READERS_USER), name.len - strlen(READERS_USER));
+        } else if (fits) {
+            groups[len++] = slice_make(name.data + strlen(READERS_GROUP),
+                                       name.len - strlen(READERS_GROUP));
+        }
+    }
+    if (!fits) {
+        return err_set(r->why, SHOAL_ENOKEY,
+                       "the JWT's \"readers\" must list at most one \"user:NAME\" and any "
+                       "\"group:NAME\", and its \"access\" must be \"r\" or a list");
+    }
+    if (r->out->kind == CALLER_READER) {
+        r->out->kind = CALLER_TENANT;
+        r->out->grants = &reads_all;
+        r->out->grants_len = 1;
+    }
+    return caller_set_person(r->out, user, groups, len, r->arena, r->why);
 }
 
 /* Turns "value_exists" into a filter: {"must": [{"key", "match": {"value"}}]}. */
@@ -193,7 +310,11 @@ static enum shoal_err read_claims(const struct auth_request *request, struct jso
     sub.len = sub.len < LIMIT_TENANT_MAX ? sub.len : LIMIT_TENANT_MAX;
     (void)snprintf(out->name, sizeof(out->name), "jwt:%.*s", (int)sub.len, sub.data);
     auth__set_tenant(out, request, sub, &ok);
-    const enum shoal_err rc = ok ? read_access(&r, claims) : SHOAL_ENOMEM;
+    enum shoal_err rc = ok ? read_access(&r, claims) : SHOAL_ENOMEM;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = read_person(&r, claims);
     if (!is_named && out->kind != CALLER_TENANT) {
         out->flow = 0; /* It shares the operator's queue. */
     }

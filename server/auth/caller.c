@@ -1,6 +1,7 @@
 #include "server/auth/caller.h"
 
 #include "query/own.h"
+#include "query/readers.h"
 #include "server/auth/auth_method.h"
 #include "server/gateway/gateway.h"
 
@@ -42,6 +43,38 @@ enum shoal_err caller_identify(const struct operator_keys *keys, const struct ca
     return err_set(why, SHOAL_ENOKEY, "Invalid API key or JWT");
 }
 
+static bool add_reader(struct slice prefix, struct slice name, struct arena *arena,
+                       struct slice *list, size_t *len)
+{
+    char *text = arena_array(arena, prefix.len + name.len + 1, 1);
+    if (text != NULL && name.len > 0) {
+        memcpy(text, prefix.data, prefix.len);
+        memcpy(text + prefix.len, name.data, name.len);
+        list[(*len)++] = slice_make(text, prefix.len + name.len);
+    }
+    return text != NULL;
+}
+
+enum shoal_err caller_set_person(struct caller *c, struct slice user, const struct slice *groups,
+                                 size_t groups_len, struct arena *arena, struct errbuf *why)
+{
+    if (groups_len > CALLER_GROUPS_MAX) {
+        return err_set(why, SHOAL_ENOKEY, "the token names %zu groups; at most %d are possible",
+                       groups_len, CALLER_GROUPS_MAX);
+    }
+    struct slice *list = arena_array(arena, groups_len + 1, sizeof(*list));
+    size_t len = 0;
+    bool ok = list != NULL && add_reader(SLICE_LIT(READERS_USER), user, arena, list, &len);
+    c->subject = len > 0 ? slice_make(list[0].data + strlen(READERS_USER), user.len)
+                         : SLICE_LIT("");
+    for (size_t i = 0; ok && i < groups_len; i++) {
+        ok = add_reader(SLICE_LIT(READERS_GROUP), groups[i], arena, list, &len);
+    }
+    c->readers = list;
+    c->readers_len = len;
+    return ok ? SHOAL_OK : SHOAL_ENOMEM;
+}
+
 /* --- collections ------------------------------------------------------------------------------ */
 
 /* Returns NULL if no grant is for the collection. */
@@ -64,7 +97,32 @@ bool caller_covers(const struct caller *c, struct slice collection)
 bool caller_shares(const struct caller *c, struct slice collection)
 {
     const struct caller_grant *g = c->kind == CALLER_TENANT ? find_grant(c, collection) : NULL;
-    return g != NULL && g->own.len > 0;
+    return g != NULL && (g->own.len > 0 || g->filter.len > 0);
+}
+
+bool caller_obeys_readers(const struct caller *c, struct slice collection)
+{
+    const struct caller_grant *g = c->has_tenant_key ? find_grant(c, collection) : NULL;
+    return c->kind == CALLER_TENANT && (g == NULL || g->right < ACCESS_MANAGE);
+}
+
+/* Takes over the reference to `whole`, also on failure. */
+static enum shoal_err confine(const struct caller *c, const struct caller_grant *grant,
+                              bool by_readers, struct collection *whole, struct collection **out,
+                              struct errbuf *why)
+{
+    const struct own_restriction r = { grant->filter, by_readers, c->readers, c->readers_len };
+    *out = whole;
+    enum shoal_err rc = grant->own.len > 0 ? collection_confine(whole, grant->own, out, why)
+                                           : SHOAL_OK;
+    if (rc == SHOAL_OK && (by_readers || r.filter.len > 0)) {
+        whole = *out;
+        rc = collection_restrict(whole, &r, out, why);
+    }
+    if (rc != SHOAL_OK) {
+        collection_unref(whole);
+    }
+    return rc;
 }
 
 enum shoal_err caller_collection(const struct caller *c, struct gateway *g, struct slice name,
@@ -86,15 +144,11 @@ enum shoal_err caller_collection(const struct caller *c, struct gateway *g, stru
         collection_unref(whole);
         return rc;
     }
-    if (rc != SHOAL_OK || grant == NULL || grant->own.len == 0) {
+    if (rc != SHOAL_OK || grant == NULL) {
         *out = whole;
         return rc;
     }
-    rc = collection_confine(whole, grant->own, out, why);
-    if (rc != SHOAL_OK) {
-        collection_unref(whole);
-    }
-    return rc;
+    return confine(c, grant, whole->has_readers && caller_obeys_readers(c, name), whole, out, why);
 }
 
 struct slice caller_tenant_members(struct slice tenant, struct arena *arena)
@@ -190,7 +244,8 @@ enum shoal_err caller_check(const struct caller *c, enum caller_need need, struc
         return err_set(why, SHOAL_EDENIED, "this key is for %s; this request needs one for %s",
                        rights[g->right], rights[right_for(need)]);
     }
-    if (g->own.len > 0 && (need == NEEDS_WHOLE || need == NEEDS_INDEX || need == NEEDS_MANAGE)) {
+    if (caller_shares(c, collection) &&
+        (need == NEEDS_WHOLE || need == NEEDS_INDEX || need == NEEDS_MANAGE)) {
         return err_set(why, SHOAL_EDENIED,
                        "this key is for the tenant's own points, and not for what concerns all who "
                        "share the collection");

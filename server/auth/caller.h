@@ -10,6 +10,9 @@
  * Unless its key is for all points, a tenant sees in a collection those whose payload has
  * {"tenant": NAME}, and what it writes gets that (query/own.h).
  *
+ * Where points have readers (query/readers.h), a tenant sees those that list one of its names, and
+ * those without any. Only a key of the catalog that may manage the collection is exempt.
+ *
  * An operation names its right in server/service/operations.c. A caller is made once, where the
  * request comes in, and lives in the request's arena.
  *
@@ -38,13 +41,17 @@ enum caller_need {
 
 enum caller_kind { CALLER_OPERATOR, CALLER_READER, CALLER_TENANT };
 
+struct oidc;
+
 struct operator_keys {
     const char *full;      /* NULL: none */
     const char *read_only; /* NULL: none */
+    struct oidc *oidc;     /* NULL: no issuer's tokens are taken */
 };
 
-/* Of a tenant: its name, '/' and the key's id. */
-#define CALLER_NAME_MAX (CATALOG_TENANT_MAX + 1 + ACCESS_ID_LEN)
+/* It holds a tenant's name, '/' and the key's id, or a person's mail address. */
+#define CALLER_NAME_MAX 255
+#define CALLER_GROUPS_MAX 1000
 
 /* What a tenant may do in some collections. */
 struct caller_grant {
@@ -55,6 +62,7 @@ struct caller_grant {
     /* Members of the payloads of its points, as collection_confine takes them, where it shares the
      * collection with others. Empty: all points are its own. */
     struct slice own;
+    struct slice filter; /* JSON: only the points that match are read; empty: all are */
 };
 
 struct caller {
@@ -64,6 +72,9 @@ struct caller {
     bool has_tenant_key;            /* It was made from a key of the catalog. */
     const struct caller_grant *grants; /* of a tenant; the first that fits counts */
     size_t grants_len;
+    struct slice subject;        /* the person; empty: none is known */
+    const struct slice *readers; /* "user:" with the subject, and "group:" with each group */
+    size_t readers_len;
     /* The credential is good only while the collection has a point that the filter lets through;
      * empty: it always is. */
     struct slice exists_in, exists;
@@ -84,6 +95,11 @@ SHOAL_MUST_CHECK enum shoal_err caller_identify(const struct operator_keys *keys
                                                 struct errbuf *why);
 /* Who is trusted without a credential. */
 void caller_trust(struct caller *out);
+/* Sets `subject` and `readers` to copies of the names, which have no prefix. `user` may be empty.
+ * SHOAL_ENOKEY: there are more than CALLER_GROUPS_MAX. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err caller_set_person(struct caller *c, struct slice user,
+                                                  const struct slice *groups, size_t groups_len,
+                                                  struct arena *arena, struct errbuf *why);
 
 /* Whether a tenant's key is good for that, in the collection if one is named. SHOAL_EDENIED, the
  * same whether the collection is there or not. Operators may everything. */
@@ -105,7 +121,9 @@ struct slice caller_tenant_members(struct slice tenant, struct arena *arena);
  * the shards from answering. */
 SHOAL_MUST_CHECK enum shoal_err caller_confirm(const struct caller *c, struct gateway *g,
                                                const struct query_context *ctx, struct errbuf *why);
-/* Whether others have points there that the caller may not know of. */
+/* Returns whether the readers of points in that collection, if there are any, bind the caller. */
+bool caller_obeys_readers(const struct caller *c, struct slice collection);
+/* Whether its grant hides points there from the caller. Readers may hide some, too. */
 bool caller_shares(const struct caller *c, struct slice collection);
 /* Whether the caller may know of a collection of that name. */
 bool caller_covers(const struct caller *c, struct slice collection);

@@ -13,6 +13,8 @@
 #include <string.h>
 
 #define SETTINGS_VERSION 1u
+/* A gateway that would ignore readers cannot read such settings, and so refuses the collection. */
+#define READERS_VERSION 3u
 /* Earlier versions must refuse a collection with zones, which they would not keep to. */
 #define ZONES_VERSION 2u
 /* Members that only the API's form knows are kept as they are. */
@@ -404,7 +406,11 @@ enum shoal_err settings_print(const struct collection_settings *s, struct buf *o
     struct json_writer w;
     json_writer_init(&w, out);
     json_begin_object(&w);
-    json_member_u64(&w, "version", s->zones.len > 0 ? ZONES_VERSION : SETTINGS_VERSION);
+    const unsigned version = s->zones.len > 0 ? ZONES_VERSION : SETTINGS_VERSION;
+    json_member_u64(&w, "version", s->has_readers ? READERS_VERSION : version);
+    if (s->has_readers) {
+        json_member_bool(&w, "takes_readers", s->takes_readers);
+    }
     if (s->backlog_key.len > 0) {
         json_member_string(&w, "backlog_key", s->backlog_key);
     }
@@ -421,7 +427,7 @@ static enum shoal_err parse(struct json_value root, struct arena *arena,
     struct json_value member;
     uint64_t version = 0;
     if (json_get(root, "version", &member) && json_u64(member, &version) &&
-        version > ZONES_VERSION) {
+        version > READERS_VERSION) {
         return err_set(why, SHOAL_EUNSUPPORTED,
                        "settings of version %" PRIu64 " were written by a later version of the "
                        "program: use that one",
@@ -431,6 +437,8 @@ static enum shoal_err parse(struct json_value root, struct arena *arena,
         return err_set(why, SHOAL_ECORRUPT, "a collection's settings have no version");
     }
     enum shoal_err rc = json_read_record(&r, member, &collection_table, out);
+    out->has_readers = json_get(root, "takes_readers", &member);
+    out->takes_readers = json_is_true(root, "takes_readers");
     if (rc == SHOAL_OK && json_get(root, "backlog_key", &member)) {
         rc = json_take_kept_text(&r, member, &out->backlog_key);
     }

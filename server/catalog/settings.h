@@ -226,6 +226,8 @@ struct collection_settings {
     /* It signs the tickets of the collection's backlog (server/rag/backlog.h); empty: there has
      * never been one. It stands beside what was given, so no client sets or sees it. */
     struct slice backlog_key;
+    /* These stand beside what was given, too; server/gateway/collection_readers.h sets them. */
+    bool has_readers, takes_readers;
 };
 
 /* --- use -------------------------------------------------------------------------------------- */

@@ -59,6 +59,10 @@ enum shoal_err call_collection(struct call *call, struct collection **out)
             rc = caller_narrow(call->options.tenant, call->arena, &call->collection, &call->why);
         }
     }
+    if (rc == SHOAL_OK && call->collection->has_readers &&
+        caller_obeys_readers(call->caller, name)) {
+        call->options.trace = false; /* A trace counts hidden points, too. */
+    }
     *out = call->collection;
     return rc;
 }
@@ -200,6 +204,10 @@ struct slice call_tenant_key(struct call *call)
     for (size_t i = 0; i < c->grants_len; i++) {
         digest_field(&d, slice_from_str(c->grants[i].pattern));
         digest_field(&d, c->grants[i].own);
+        digest_field(&d, c->grants[i].filter);
+    }
+    for (size_t i = 0; i < c->readers_len; i++) {
+        digest_field(&d, c->readers[i]);
     }
     digest_end(&d, key);
     return slice_make(key, DIGEST_HEX_LEN);

@@ -16,7 +16,7 @@
 #include <stdatomic.h>
 
 /* The names and values of a call's header fields have at most so many bytes. */
-#define GRPC_HEAD_BYTES_MAX 16384u
+#define GRPC_HEAD_BYTES_MAX (80u << 10) /* A token may take 64 KiB. */
 /* A message begins with a byte that says whether it is compressed, and with its length. */
 #define GRPC_PREFIX_LEN 5u
 #define GRPC_TRAILERS_MAX (HTTP_ANSWER_FIELDS_MAX + 5)

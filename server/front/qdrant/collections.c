@@ -296,7 +296,8 @@ enum shoal_err rest_get_collection(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (caller_shares(call->base.caller, call->base.names[0])) {
+    if (caller_shares(call->base.caller, call->base.names[0]) ||
+        (settings.has_readers && caller_obeys_readers(call->base.caller, call->base.names[0]))) {
         rc = hide_others(call, &info);
         if (rc != SHOAL_OK) {
             return rc;
