@@ -39,6 +39,7 @@ struct embed_call {
     size_t done;               /* texts that came out of one */
     float *vectors;            /* the caller's */
     enum shoal_err rc;         /* first failure */
+    bool is_background;
     bool in_ring;
     struct embed_call *next; /* in the ring */
     struct embed_call *prev;
@@ -49,6 +50,7 @@ struct embed_call {
 struct worker {
     struct embedder *embedder;
     struct encoder_pass pass;
+    bool has_computed; /* the last batch */
     struct thread thread;
 };
 
@@ -172,12 +174,35 @@ static bool normalize(const float *from, float *to, uint32_t dim)
     return true;
 }
 
+static void compute_lowered(void *arg)
+{
+    struct worker *w = arg;
+    thread_lower_priority();
+    w->has_computed = encoder_pass__run(&w->pass);
+}
+
+/* A thread cannot raise its priority again, so a batch of the background gets one of its own. */
+static bool compute(struct worker *w, const struct batch_text *texts, size_t n)
+{
+    struct thread lowered = { .started = false };
+    bool is_background = true;
+    for (size_t i = 0; i < n; i++) {
+        is_background = is_background && texts[i].call->is_background;
+    }
+    if (!is_background ||
+        thread_start(&lowered, "embed-low", compute_lowered, w, NULL) != SHOAL_OK) {
+        return encoder_pass__run(&w->pass);
+    }
+    thread_join(&lowered);
+    return w->has_computed;
+}
+
 /* Computes the batch; rcs[i] is how text i came out. Without the lock: a call in a batch is not
  * freed before `done` says so. */
 static void batch_run(struct worker *w, const struct batch_text *texts, size_t n,
                       enum shoal_err *rcs)
 {
-    bool ok = encoder_pass__run(&w->pass);
+    bool ok = compute(w, texts, n);
     uint32_t dim = w->embedder->model.info.dim;
     for (size_t i = 0; i < n; i++) {
         const float *row = ok ? encoder_pass__output(&w->pass, i) : NULL;
@@ -529,6 +554,7 @@ enum shoal_err embedder__embed_tokens(struct embedder *e, const struct embedder_
 {
     struct embed_call c = { .tokens = texts->tokens, .ends = texts->ends, .len = texts->len };
     c.vectors = vectors;
+    c.is_background = texts->is_background;
     if (e->model.table != NULL) {
         return sum_from_table(e, &c, deadline_ns, why);
     }
@@ -543,9 +569,9 @@ enum shoal_err embedder__embed_tokens(struct embedder *e, const struct embedder_
     return rc;
 }
 
-enum shoal_err embedder_embed(struct embedder *e, const struct slice *texts, size_t len,
-                              uint64_t deadline_ns, float *vectors, struct model_input *each_out,
-                              struct errbuf *why)
+static enum shoal_err embed(struct embedder *e, const struct slice *texts, size_t len,
+                            bool is_background, uint64_t deadline_ns, float *vectors,
+                            struct model_input *each_out, struct errbuf *why)
 {
     if (len == 0) {
         return err_set(why, SHOAL_EINVAL, "no text to embed");
@@ -557,10 +583,24 @@ enum shoal_err embedder_embed(struct embedder *e, const struct slice *texts, siz
     struct token_list list = { .tokens = NULL };
     enum shoal_err rc = tokenize_all(e, texts, len, &list, each_out, why);
     if (rc == SHOAL_OK) {
-        const struct embedder_tokens tokens = { list.tokens, list.ends, len };
+        const struct embedder_tokens tokens = { list.tokens, list.ends, len, is_background };
         rc = embedder__embed_tokens(e, &tokens, deadline_ns, vectors, why);
     }
     mem_free(list.tokens);
     mem_free(list.ends);
     return rc;
+}
+
+enum shoal_err embedder_embed(struct embedder *e, const struct slice *texts, size_t len,
+                              uint64_t deadline_ns, float *vectors, struct model_input *each_out,
+                              struct errbuf *why)
+{
+    return embed(e, texts, len, false, deadline_ns, vectors, each_out, why);
+}
+
+enum shoal_err embedder_embed_in_background(struct embedder *e, const struct slice *texts,
+                                            size_t len, uint64_t deadline_ns, float *vectors,
+                                            struct model_input *each_out, struct errbuf *why)
+{
+    return embed(e, texts, len, true, deadline_ns, vectors, each_out, why);
 }

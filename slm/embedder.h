@@ -50,9 +50,12 @@ const struct model_info *embedder_info(const struct embedder *e);
  * and nothing of the call remains queued. SHOAL_EINVAL len of 0; SHOAL_ETOOBIG more than
  * EMBEDDER_TEXTS_MAX texts or a text over its limit; SHOAL_EBUSY queue full; SHOAL_ETIMEOUT;
  * SHOAL_ECANCELED closing; SHOAL_EIO the model failed; SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err embedder_embed(struct embedder *e, const struct slice *texts,
-                                               size_t len, uint64_t deadline_ns, float *vectors,
-                                               struct model_input *each_out, struct errbuf *why);
+typedef enum shoal_err embedder_embed_fn(struct embedder *e, const struct slice *texts, size_t len,
+                                         uint64_t deadline_ns, float *vectors,
+                                         struct model_input *each_out, struct errbuf *why);
+SHOAL_MUST_CHECK embedder_embed_fn embedder_embed;
+/* Does the same, but gives way to the machine's other threads. */
+SHOAL_MUST_CHECK embedder_embed_fn embedder_embed_in_background;
 
 /* Counts the tokens that each text has before it is cut, the model's own marks included. It does
  * not wait for the model. SHOAL_ETOOBIG a text over its limit; SHOAL_ENOMEM. */

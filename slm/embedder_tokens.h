@@ -16,6 +16,7 @@ struct embedder_tokens {
     const llama_token *tokens;
     const uint32_t *ends;
     size_t len; /* of texts */
+    bool is_background;
 };
 
 /* Embeds as embedder_embed does. */

@@ -97,6 +97,7 @@ static void put_model(struct cli_table *t, struct json_value v)
     (void)buf_append_str(&text, json_is_true(v, "relayed") ? ", relayed to another host" : "");
     append_part(&text, ", on ", device);
     (void)buf_append_str(&text, json_is_true(v, "asleep") ? ", asleep" : "");
+    (void)buf_append_str(&text, json_is_true(v, "on_demand") ? ", fetched at its first use" : "");
     append_part(&text, ", not here: ", fetch);
     if (provider.len > 0 && json_is_true(v, "default")) {
         (void)buf_append_str(&text, ", the default");

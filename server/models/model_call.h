@@ -27,6 +27,9 @@ struct model_wait {
     uint64_t flow; /* its fair queue (base/flows.h); 0: the common one */
 };
 
+/* The flow of texts whose vectors nobody waits for. A worker embeds them at a low priority. */
+#define EMBED_FLOW_BACKGROUND UINT64_MAX
+
 struct embed_request {
     struct slice model; /* empty: the default */
     const struct slice *texts;

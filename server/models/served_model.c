@@ -165,6 +165,9 @@ void served_model_put(struct json_writer *w, const struct served_model *model)
     json_member_u64(w, "parameters", model->parameters);
     json_member_u64(w, "read_tokens_per_s", model->read_tokens_per_s);
     json_member_bool(w, "asleep", model->asleep);
+    if (model->is_on_demand) {
+        json_member_bool(w, "on_demand", true);
+    }
     put_load(w, model);
     put_trust(w, model);
     if (model->version > 0) {
@@ -200,7 +203,8 @@ bool served_model_parse(struct json_value v, struct served_model *out)
                                   .parameters = json_u64_or(v, "parameters", 0),
                                   .read_tokens_per_s = json_u32_or(v, "read_tokens_per_s", 0),
                                   .version = json_u32_or(v, "version", 0),
-                                  .asleep = json_is_true(v, "asleep") };
+                                  .asleep = json_is_true(v, "asleep"),
+                                  .is_on_demand = json_is_true(v, "on_demand") };
     parse_load(v, out);
     parse_trust(v, out);
     (void)json_copy_string(v, "fetch", out->fetch, sizeof(out->fetch));

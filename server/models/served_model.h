@@ -48,9 +48,10 @@ struct served_model {
     uint32_t copies;           /* how many workers have it in memory */
     uint32_t running, waiting; /* requests */
     uint32_t wait_ms;          /* until a further request would be read */
-    uint32_t version; /* of the calls that its worker knows (generate_json.h); 0: the first */
-    bool asleep;      /* It is not in memory, so the next request waits until it is loaded. */
-    /* How far its download is, or "failed". Empty when the file is on the worker's machine. */
+    uint32_t version;  /* of the calls that its worker knows (generate_json.h); 0: the first */
+    bool asleep;       /* It is not in memory, so the next request waits until it is loaded. */
+    bool is_on_demand; /* Its download begins with the first request for it. */
+    /* How far its download is, or "failed". Empty: it is on demand, or the worker has the file. */
     char fetch[SERVED_MODEL_FETCH_MAX];
     char device[MODEL_DEVICE_MAX + 1]; /* the GPUs that it is on; empty for the CPU, and asleep */
     /* The provider that runs it; empty: a worker does. A provider's model may have 0 as its
@@ -69,6 +70,11 @@ struct served_model {
     char trouble[ERRBUF_TEXT_MAX]; /* about one of these two, or why it cannot be loaded; may be
                                       empty */
 };
+
+static inline bool served_model_has_file(const struct served_model *m)
+{
+    return m->fetch[0] == '\0' && !m->is_on_demand;
+}
 
 /* Returns whether its place knows all of model_worker_calls.h. A worker of the first version knows
  * "read" and "rank" for its default models, and a provider has calls of its own. */

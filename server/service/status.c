@@ -41,6 +41,8 @@ static const struct json_key model_keys[] = {
       .description = "The dimension of an embedder's vectors." },
     { JSON_OUT("asleep", struct served_model, asleep),
       .description = "It is not in memory, so the next request loads it." },
+    { JSON_OUT("on_demand", struct served_model, is_on_demand), .if_empty = JSON_LEFT_OUT,
+      .description = "It is not on the machine, and the first request for it has it fetched." },
     { JSON_OUT("fetch", struct served_model, fetch), .if_empty = JSON_LEFT_OUT,
       .description = "How far its download is, or `failed`." },
     { JSON_OUT("device", struct served_model, device), .if_empty = JSON_LEFT_OUT,

@@ -22,7 +22,8 @@ static bool take_model(struct json_value v, const char *dir, struct listed_model
     char file[256];
     struct json_value any;
     *out = (struct listed_model){ .dim = json_u32_or(v, "dims", 0),
-                                  .context = json_u32_or(v, "context", 0) };
+                                  .context = json_u32_or(v, "context", 0),
+                                  .is_on_demand = json_is_true(v, "on_demand") };
     (void)json_copy_string(v, "source", out->source, sizeof(out->source));
     if (!json_copy_string(v, "name", out->name, sizeof(out->name)) ||
         !json_copy_string(v, "kind", kind, kind_len) ||

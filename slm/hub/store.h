@@ -38,6 +38,7 @@ struct listed_model {
     uint32_t dim;
     char source[512];                        /* where it is from: "ORG/NAME"; may be empty */
     char signature[MODEL_SIGNATURE_MAX + 1]; /* as signature.h has it; "": it is not signed */
+    bool is_on_demand;                       /* It is fetched only when a request needs it. */
 };
 
 struct models {

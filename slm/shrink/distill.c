@@ -130,7 +130,7 @@ static enum shoal_err embed_vocabulary(struct distillation *d, const llama_token
                           (d->model->o200k != NULL || marks[0] == llama_vocab_bos(d->model->vocab));
     enum shoal_err rc = SHOAL_OK;
     for (size_t first = 0; rc == SHOAL_OK && first < d->vocabulary; first += TOKENS_AT_ONCE) {
-        struct embedder_tokens texts = { tokens, ends, 0 };
+        struct embedder_tokens texts = { .tokens = tokens, .ends = ends };
         uint32_t at = 0;
         for (; texts.len < TOKENS_AT_ONCE && first + texts.len < d->vocabulary; texts.len++) {
             for (size_t k = 0; k <= marks_len; k++) {

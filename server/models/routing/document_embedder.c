@@ -58,8 +58,11 @@ enum shoal_err document_embedder_choose(struct model_router *router, uint64_t de
     if (rc != SHOAL_OK || first.provider[0] != '\0' || strcmp(first.name, SMALL_EMBEDDER) != 0) {
         return rc;
     }
-    if (is_usable(router, SLICE_LIT(DOCUMENT_EMBEDDER), deadline_ns)) {
-        *out = SLICE_LIT(DOCUMENT_EMBEDDER);
+    /* While both are still to be fetched, waiting for the hub would decide nothing. */
+    const struct slice better = SLICE_LIT(DOCUMENT_EMBEDDER);
+    if (served_model_has_file(&first) ? is_usable(router, better, deadline_ns)
+                                      : is_at_workers(router, better)) {
+        *out = better;
     } else {
         log_info("a new collection gets the small embedder", LOG_STR("missing", DOCUMENT_EMBEDDER));
     }

@@ -113,7 +113,7 @@ void model_router__print_peers(struct model_router *router, struct slice model,
         bool has_file = model.len == 0;
         for (size_t k = 0; k < worker->models_len; k++) {
             const struct served_model *m = &worker->models[k];
-            has_file = has_file || (slice_is(model, m->name) && m->fetch[0] == '\0');
+            has_file = has_file || (slice_is(model, m->name) && served_model_has_file(m));
         }
         if (has_file && now_ns <= worker->seen_ns + MODEL_ROUTER_STALE_NS) {
             json_begin_object(w);

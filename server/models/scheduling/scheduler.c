@@ -202,7 +202,7 @@ static enum readiness readiness_of(const struct scheduler_worker *w, size_t mode
 {
     const struct served_model *m = &w->report.models[model];
     const uint64_t memory_bytes = w->report.facts.memory_bytes;
-    if (m->fetch[0] != '\0') {
+    if (!served_model_has_file(m)) {
         return LACKS_FILE;
     }
     if (m->kind != MODEL_GENERATOR || memory_bytes == 0) {

@@ -104,7 +104,7 @@ static bool is_ordered(const struct scheduler_worker *w, const char *model)
 static bool is_resident(const struct scheduler_worker *w, size_t model)
 {
     const struct served_model *m = &w->report.models[model];
-    return !is_leaving(w, model) && m->fetch[0] == '\0' &&
+    return !is_leaving(w, model) && served_model_has_file(m) &&
            (!m->asleep || is_ordered(w, m->name) ||
             scheduler__requests(w, w->copies[model].id) > 0);
 }
@@ -170,7 +170,7 @@ static bool draft_order(const struct copy_plan *p, const struct scheduler_worker
     if (w->report.is_remote || w->order.id != 0 || p->now_ns < w->rests_until_ns ||
         model->bytes > w->report.facts.memory_bytes ||
         !scheduler__check_pins(p->s, w, model->name, &is_pinned) ||
-        (is_listed ? is_resident(w, at) || w->report.models[at].fetch[0] != '\0'
+        (is_listed ? is_resident(w, at) || !served_model_has_file(&w->report.models[at])
                    : !w->report.facts.can_fetch)) {
         return false;
     }

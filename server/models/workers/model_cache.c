@@ -13,9 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
-#include "server/models/embedder_names.h"
 #include "server/models/workers/model_cache_private.h"
-#include "server/models/workers/model_transfer.h"
 #include "server/models/workers/split_model.h"
 #include "slm/embedder.h"
 #include "slm/entailment.h"
@@ -162,13 +160,6 @@ void model_cache__describe(const struct model_cache *cache, struct model_cache_s
     }
 }
 
-/* The caller holds the lock, or the cache is not shared yet. */
-static void set_fetch_state(struct model_cache_slot *m, const char *state)
-{
-    (void)snprintf(m->fetch, sizeof(m->fetch), "%s", state);
-    (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "%s" PULL_UNDER_WAY "%s", m->file.name, state);
-}
-
 static bool is_below(const char *dir, const char *path)
 {
     const size_t len = strlen(dir);
@@ -213,7 +204,9 @@ enum shoal_err model_cache_open(const struct model_cache_config *config, struct 
             m->info.dim = m->file.dim;
             m->info.context_tokens = GENERATOR_CONTEXT_DEFAULT; /* This is a guess. */
             embedder_prefixes_default(m->file.name, &m->prefixes);
-            set_fetch_state(m, PULL_WAITING);
+            model_cache__set_fetch_state(m, PULL_WAITING);
+            /* Under --model-keys no request is sent to a worker that lacks the file. */
+            m->is_on_demand = m->file.is_on_demand && trusted_keys_allow(cache->keys, "");
         }
     }
     cache->first_len = cache->len;
@@ -382,6 +375,7 @@ enum shoal_err model_cache_acquire(struct model_cache *cache, enum model_kind ki
     m->waiters++;
     while (rc == SHOAL_OK && m->state != SLOT_LOADED) {
         if (m->state == SLOT_MISSING) {
+            model_cache__request_fetch(cache, m);
             rc = err_set(why, SHOAL_EUNAVAILABLE, "%s", err_why(&m->why, SHOAL_EUNAVAILABLE));
         } else if (m->state == SLOT_ASLEEP) {
             rc = wake(cache, m, deadline_ns, why);
@@ -419,204 +413,4 @@ void model_cache_dismiss(struct model_cache *cache, struct slice name)
         m->is_dismissed = true;
     }
     mutex_unlock(&cache->lock);
-}
-
-/* --- downloads -------------------------------------------------------------------------------- */
-
-/* Loads the first model of each of these kinds, in the order of the list. A failure is logged. */
-static void load_kinds(struct model_cache *cache, unsigned kinds)
-{
-    for (size_t i = 0; i < cache->first_len; i++) {
-        struct model_handle handle;
-        const struct listed_model *file = &cache->models[i].file;
-        if (cache->models[i].is_default && (kinds >> file->kind & 1) != 0 &&
-            model_cache_acquire(cache, file->kind, slice_from_str(file->name), UINT64_MAX, &handle,
-                                NULL) == SHOAL_OK) {
-            model_cache_release(cache, &handle);
-        }
-    }
-}
-
-static void load_reranker(void *cache)
-{
-    load_kinds(cache, 1U << MODEL_RERANKER);
-}
-
-/* A search by text waits for the embedder and the reranker. So these come first, side by side. */
-static void load_defaults(struct model_cache *cache)
-{
-    struct thread thread = { .started = false };
-    if (thread_start(&thread, "load", load_reranker, cache, NULL) != SHOAL_OK) {
-        load_reranker(cache);
-    }
-    load_kinds(cache, 1U << MODEL_EMBEDDER);
-    thread_join(&thread);
-    load_kinds(cache, ~(1U << MODEL_EMBEDDER | 1U << MODEL_RERANKER));
-}
-
-struct fetching {
-    struct model_cache *cache;
-    struct model_cache_slot *model;
-};
-
-static bool on_progress(void *arg, const char *step, uint64_t done, uint64_t total)
-{
-    const struct fetching *f = arg;
-    char state[PULL_STATE_MAX];
-    (void)snprintf(state, sizeof(state), "%.72s, %" PRIu64 " of %" PRIu64 " MB", step,
-                   done / 1000000, total / 1000000);
-    mutex_lock(&f->cache->lock);
-    set_fetch_state(f->model, total == 0 ? step : state);
-    const bool going = !f->cache->stopped;
-    mutex_unlock(&f->cache->lock);
-    return going;
-}
-
-/* Returns whether the user's store has a file of this model. `out` may be NULL. */
-static bool is_pulled(const struct listed_model *file, struct listed_model *out)
-{
-    char dir[DISK_PATH_MAX];
-    struct models *list = mem_calloc(1, sizeof(*list));
-    const bool is_read = list != NULL && store_own_dir(dir, NULL) == SHOAL_OK &&
-                         store_read(dir, list, NULL) == SHOAL_OK;
-    const struct listed_model *found =
-        is_read ? store_find(list, file->kind, slice_from_str(file->name)) : NULL;
-    const bool has_file = found != NULL && found->path[0] != '\0';
-    if (has_file && out != NULL) {
-        *out = *found;
-    }
-    mem_free(list);
-    return has_file;
-}
-
-static enum shoal_err copy_from_peers(struct fetching *f, const char *dir, struct listed_model *out)
-{
-    const struct model_transfer_config config = { .peers = f->cache->peers,
-                                                  .name = f->model->file.name,
-                                                  .source = f->model->file.source,
-                                                  .dir = dir,
-                                                  .keys = f->cache->keys,
-                                                  .progress = on_progress,
-                                                  .arg = f };
-    return config.peers == NULL ? SHOAL_ENOTFOUND : model_transfer_fetch(&config, out, NULL);
-}
-
-/* Tries the download once; the next try resumes it. With `is_new` the store did not have the model
- * at the start, so a file that it has now was fetched by another process and will do. */
-static enum shoal_err pull(struct model_cache *cache, struct model_cache_slot *m, bool is_new)
-{
-    char dir[DISK_PATH_MAX];
-    struct fetching fetching = { .cache = cache, .model = m };
-    const struct pull_config config = {
-        .reference = m->file.source,
-        .dir = dir,
-        .only_if_missing = is_new,
-        .progress = on_progress,
-        .arg = &fetching,
-        .clock = cache->clock,
-    };
-    struct errbuf why = { 0 };
-    struct listed_model *pulled = mem_calloc(1, sizeof(*pulled));
-    enum shoal_err rc = pulled == NULL ? SHOAL_ENOMEM : store_own_dir(dir, &why);
-    if (rc != SHOAL_OK || (is_new && is_pulled(&m->file, pulled))) {
-        goto done;
-    }
-    rc = is_new ? copy_from_peers(&fetching, dir, pulled) : SHOAL_ENOTFOUND;
-    const bool needs_hub = rc != SHOAL_OK && rc != SHOAL_EBUSY && rc != SHOAL_ECANCELED;
-    if (needs_hub && !trusted_keys_allow(cache->keys, "")) {
-        /* What comes from the hub is unsigned. */
-        rc = is_pulled(&m->file, pulled)
-                 ? SHOAL_OK
-                 : err_set(&why, SHOAL_EDENIED,
-                           "no worker has given a copy that --model-keys allows");
-    } else if (needs_hub) {
-        log_info("fetching a model", LOG_STR("model", m->file.source), LOG_STR("to", dir));
-        rc = pull_model(&config, pulled, &why);
-    }
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    if (pulled->kind != m->file.kind) {
-        rc = err_set(&why, SHOAL_EINVAL, "%s is no %s", m->file.source,
-                     model_kind_word(m->file.kind));
-    }
-done:
-    mutex_lock(&cache->lock);
-    if (rc == SHOAL_OK) {
-        memcpy(m->file.path, pulled->path, sizeof(m->file.path));
-        memcpy(m->file.sha256, pulled->sha256, sizeof(m->file.sha256));
-        memcpy(m->file.signature, pulled->signature, sizeof(m->file.signature));
-        m->state = SLOT_ASLEEP;
-        m->fetch[0] = '\0';
-        model_cache__describe(cache, m);
-    } else if (rc == SHOAL_EBUSY) {
-        set_fetch_state(m, "another process is fetching it");
-    } else if (rc != SHOAL_ECANCELED) {
-        set_fetch_state(m, PULL_GIVEN_UP);
-        (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "%s" PULL_FAILED "%s", m->file.name,
-                      err_why(&why, rc));
-    }
-    mutex_unlock(&cache->lock);
-    if (rc != SHOAL_OK && rc != SHOAL_ECANCELED && rc != SHOAL_EBUSY) {
-        log_error("a model cannot be fetched", LOG_ERR(rc, &why));
-    }
-    mem_free(pulled);
-    return rc;
-}
-
-/* Returns whether the model is still to be pulled. */
-static bool is_wanted(struct model_cache *cache, const struct model_cache_slot *m)
-{
-    mutex_lock(&cache->lock);
-    const bool wanted = m->state == SLOT_MISSING && !cache->stopped;
-    mutex_unlock(&cache->lock);
-    return wanted;
-}
-
-/* Returns false if the cache was stopped first. */
-static bool pause_pull(struct model_cache *cache, uint64_t until_ns)
-{
-    mutex_lock(&cache->lock);
-    while (!cache->stopped &&
-           clock_wait_until(cache->clock, &cache->changed, &cache->lock, until_ns)) {
-    }
-    const bool going = !cache->stopped;
-    mutex_unlock(&cache->lock);
-    return going;
-}
-
-/* A download that fails holds up no other. One that another process is making does: the first model
- * in the list is needed first, and would otherwise have to wait for the downloads behind it. The
- * embedder of documents trades places with that one, since a new collection waits for its start. */
-void model_cache_load_defaults(struct model_cache *cache)
-{
-    bool is_new[MODELS_MAX] = { false };
-    const uint64_t ms = 1000000;
-    size_t first = 0;
-    load_defaults(cache);
-    for (size_t i = 0; i < cache->first_len; i++) {
-        first = strcmp(cache->models[i].file.name, DOCUMENT_EMBEDDER) == 0 ? i : first;
-        is_new[i] = is_wanted(cache, &cache->models[i]) && !is_pulled(&cache->models[i].file, NULL);
-    }
-    bool failed = false;
-    do {
-        bool pulled = false;
-        failed = false;
-        for (size_t turn = 0; turn < cache->first_len; turn++) {
-            const size_t i = turn == 0 || turn == first ? first - turn : turn;
-            if (!is_wanted(cache, &cache->models[i])) {
-                continue;
-            }
-            enum shoal_err rc = pull(cache, &cache->models[i], is_new[i]);
-            while (rc == SHOAL_EBUSY &&
-                   pause_pull(cache, now_ns(cache) + MODEL_CACHE_PULL_LOOK_MS * ms)) {
-                rc = pull(cache, &cache->models[i], is_new[i]);
-            }
-            pulled = pulled || rc == SHOAL_OK;
-            failed = failed || rc != SHOAL_OK;
-        }
-        if (pulled) {
-            load_defaults(cache);
-        }
-    } while (failed && pause_pull(cache, now_ns(cache) + MODEL_CACHE_PULL_AGAIN_MS * ms));
 }

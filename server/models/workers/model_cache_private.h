@@ -34,11 +34,15 @@ struct model_cache_slot {
     char fetch[PULL_STATE_MAX];           /* how far its download is, or "failed" */
     char signer[SSH_FINGERPRINT_LEN + 1]; /* empty: it has no good signature */
     bool has_bad_signature;
+    bool is_on_demand;     /* It is missing, and is not fetched before a request needs it. */
+    bool is_requested;     /* A request has needed it while it was missing. */
     struct errbuf trouble; /* about such a signature, or else why it cannot be loaded */
 
     /* While the slot is busy, these belong to the thread that loads it. */
     struct errbuf why; /* why it cannot be used: a failure, or its download */
     struct model_seal seal;
+
+    uint64_t fetch_again_ns; /* after a download has failed; only the fetching thread uses it */
 };
 
 struct model_cache {
@@ -82,6 +86,9 @@ void model_cache__foresee_split(const struct model_cache *cache, struct model_ca
 uint32_t model_cache__split_context(const struct model_cache *cache);
 
 /* The caller of these holds the lock. */
+void model_cache__set_fetch_state(struct model_cache_slot *m, const char *state);
+/* Has a missing model fetched before those that no request has needed. */
+void model_cache__request_fetch(struct model_cache *cache, struct model_cache_slot *m);
 bool model_cache__is_too_large(const struct model_cache *cache, const struct model_cache_slot *m);
 /* Returns whether it is split and has lost a part. */
 bool model_cache__is_lost(const struct model_cache_slot *m);

@@ -230,7 +230,8 @@ size_t model_cache_list(struct model_cache *cache, struct served_model *out)
             .weights = m->weights,
             .cache_tokens = m->measured.cache_tokens,
             .is_loading = m->state == SLOT_BUSY,
-            .asleep = m->state == SLOT_ASLEEP,
+            .asleep = m->state == SLOT_ASLEEP || m->is_on_demand,
+            .is_on_demand = m->is_on_demand,
             .prefixes = m->prefixes,
             .signers_len = m->signer[0] != '\0',
             .has_bad_signature = m->has_bad_signature,
@@ -239,7 +240,9 @@ size_t model_cache_list(struct model_cache *cache, struct served_model *out)
         memcpy(out[len - 1].signers[0], m->signer, sizeof(m->signer));
         memcpy(out[len - 1].trouble, m->trouble.text, sizeof(m->trouble.text));
         memcpy(out[len - 1].name, m->file.name, sizeof(m->file.name));
-        memcpy(out[len - 1].fetch, m->fetch, sizeof(m->fetch));
+        if (!m->is_on_demand) {
+            memcpy(out[len - 1].fetch, m->fetch, sizeof(m->fetch));
+        }
         if (m->state == SLOT_LOADED) {
             memcpy(out[len - 1].device, m->info.device, sizeof(m->info.device));
         }

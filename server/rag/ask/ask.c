@@ -177,13 +177,13 @@ static enum shoal_err note_download(struct answer_run *a)
     for (const struct served_model *m = list; m < list + len; m++) {
         const bool is_for_english = m->kind != MODEL_RERANKER ||
                                     strcmp(m->name, calibration.multilingual_reranker) != 0;
-        if (m->fetch[0] != '\0' && m->kind != MODEL_EMBEDDER && m->kind != MODEL_GENERATOR &&
+        if (!served_model_has_file(m) && m->kind != MODEL_EMBEDDER && m->kind != MODEL_GENERATOR &&
             is_for_english == a->out->passages.is_english) {
             char text[sizeof(m->name) + sizeof(m->fetch) + 96];
             (void)snprintf(text, sizeof(text),
                            "(This answer was made without the model %s, which would make it "
                            "better. Its download: %s.)",
-                           m->name, m->fetch);
+                           m->name, m->is_on_demand ? "it begins now" : m->fetch);
             return note(a, text);
         }
     }

@@ -71,7 +71,7 @@ static const struct served_model *find_local(const struct served_model *list, si
                                              enum model_kind kind, const char *name)
 {
     for (const struct served_model *m = list; m < list + len; m++) {
-        if (m->kind == kind && m->provider[0] == '\0' && m->fetch[0] == '\0' &&
+        if (m->kind == kind && m->provider[0] == '\0' && served_model_has_file(m) &&
             (name[0] == '\0' || model_names_match(name, m->name))) {
             return m;
         }

@@ -11,7 +11,7 @@ static void take_best(const struct answer_run *a, struct served_model *best)
     const struct served_model *list = answer__list_models(a, &len);
     for (size_t i = 0; i < len && best->provider[0] == '\0'; i++) {
         if (list[i].kind == MODEL_GENERATOR && list[i].provider[0] == '\0' &&
-            list[i].fetch[0] == '\0' && served_model_is_better(&list[i], best)) {
+            served_model_has_file(&list[i]) && served_model_is_better(&list[i], best)) {
             *best = list[i];
         }
     }

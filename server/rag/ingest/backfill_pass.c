@@ -202,7 +202,11 @@ static enum shoal_err fill(struct backfill_pass *p, const struct collection *c,
     }
     f->batch.dim = view->schema.spaces[f->batch.space].dim;
     f->batch.sources[0] = has_digests ? documents_reuse_source(p->gateway, c, ctx) : NULL;
+    struct query_context embedding = *ctx;
+    embedding.flow = p->only == NULL ? EMBED_FLOW_BACKGROUND : ctx->flow;
+    f->batch.ctx = &embedding;
     rc = embed(p, f, why);
+    f->batch.ctx = ctx;
     return rc == SHOAL_OK ? write_batch(p, f, why) : rc;
 }
 

@@ -1,0 +1,102 @@
+"""A machine without models: what works at once, and in which order the models come."""
+
+import contextlib
+import json
+import os
+from pathlib import Path
+
+from hub import Hub, tiny_bert, tiny_encoder, tiny_llama, tiny_roberta
+from shoald import ALL_ROLES, Shoald, link_models, until
+
+PACKAGED = json.loads((Path(__file__).parents[2] / "python/models.json").read_text())
+SMALL, DOCUMENTS, READER, RERANKER, _, MULTILINGUAL = (model["name"] for model in PACKAGED)
+NOTES = "/v1/collections/notes"
+HEAD = {"pooler.dense": [64, 64], "classifier": [1, 64]}
+
+
+def tiny_models():
+    reranker = tiny_encoder("bert", "BertForSequenceClassification", HEAD)
+    return {
+        "a/chat": tiny_llama(),
+        f"a/{SMALL}": tiny_bert(),
+        f"a/{DOCUMENTS}": tiny_bert(),
+        f"a/{READER}": tiny_roberta(),
+        f"a/{RERANKER}": reranker,
+        f"a/{MULTILINGUAL}": reranker,
+    }
+
+
+@contextlib.contextmanager
+def new_machine(folder, hub):
+    """It has the wheel's list, whose downloads stop before the first weights."""
+    listed = [m | {"source": f"a/{m['name']}"} for m in PACKAGED if m["kind"] != "entailment"]
+    (folder / "models.json").write_text(json.dumps(listed))
+    env = {"HF_ENDPOINT": hub.url, "no_proxy": "*", "XDG_DATA_HOME": str(folder / "home")}
+    args = ["--models", folder, "--model", "a/chat"]
+    hub.weights_given.clear()
+    with Shoald(folder / "data", roles=ALL_ROLES, args=args, env=env) as server:
+        try:
+            until(lambda: models(server), [server])
+            yield server
+        finally:
+            hub.weights_given.set()
+
+
+def models(server):
+    return {model["name"]: model for model in server.ok("GET", "/v1/status")["models"]}
+
+
+def fetched_in_the_end(server, hub):
+    hub.weights_given.set()
+    until(lambda: not any("fetch" in model for model in models(server).values()), [server])
+    return list(dict.fromkeys(path.split("/")[2] for _, path, _ in hub.asked if "resolve" in path))
+
+
+def store(server, *texts):
+    server.ok("PUT", NOTES, {})
+    documents = [{"id": str(i), "text": text} for i, text in enumerate(texts)]
+    server.ok("PUT", NOTES + "/documents", {"documents": documents, "defer": True})
+
+
+def search(server, text):
+    return server.ok("POST", NOTES + "/search", {"text": text, "rerank": True})
+
+
+def test_words_are_found_on_a_machine_that_can_fetch_nothing(tmp_path):
+    with Hub({}) as hub, new_machine(tmp_path, hub) as server:
+        store(server, "The harbour opens at six.", "Bread needs flour.")
+        assert [p["document"] for p in search(server, "harbour")["passages"]] == ["0"]
+        assert server.ok("GET", NOTES + "/embedder")["embedder"] == DOCUMENTS
+
+
+def test_models_come_as_a_question_needs_them_and_not_for_other_languages(tmp_path):
+    with Hub(tiny_models()) as hub, new_machine(tmp_path, hub) as server:
+        assert fetched_in_the_end(server, hub) == [DOCUMENTS, SMALL, RERANKER, READER, "chat"]
+        assert models(server)[MULTILINGUAL]["on_demand"]
+        request = {"model": MULTILINGUAL, "query": "a", "documents": ["b"]}
+        until(lambda: server.call("POST", "/v1/rerank", request)[0] == 200, [server])
+
+
+def test_another_language_has_its_model_fetched_next(tmp_path):
+    with Hub(tiny_models()) as hub, new_machine(tmp_path, hub) as server:
+        store(server, "Le port est ouvert à six heures.", "Le port est fermé pour les fêtes.")
+        assert search(server, "Quand est-ce que le port est ouvert ?")["passages"]
+        assert fetched_in_the_end(server, hub)[:2] == [DOCUMENTS, MULTILINGUAL]
+
+
+def niceness_of_embedding(server):
+    for children in Path(f"/proc/{server.process.pid}/task").glob("*/children"):
+        with contextlib.suppress(OSError):  # Threads come and go.
+            for child in children.read_text().split():
+                for thread in Path(f"/proc/{child}/task").iterdir():
+                    if (thread / "comm").read_text().startswith("embed"):
+                        yield os.getpriority(os.PRIO_PROCESS, int(thread.name))
+
+
+def test_a_backlog_is_embedded_at_a_low_priority(tmp_path):
+    args = ["--models", link_models(tmp_path / "models", ["embedder"])]
+    lower = min(19, os.nice(0) + 1)
+    with Shoald(tmp_path / "data", roles=ALL_ROLES, args=args) as server:
+        store(server, *(f"Crate {i} went to the shed with sacks of barley. " * 15 for i in range(300)))
+        until(lambda: any(nice >= lower for nice in niceness_of_embedding(server)), [server])
+        assert os.nice(0) in niceness_of_embedding(server)
