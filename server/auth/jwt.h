@@ -12,7 +12,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define JWT_BYTES_MAX 4096
+/* A token has room for 1,000 groups that are named by UUIDs. */
+#define JWT_BYTES_MAX 65536
 /* Clocks may differ by so much when a token begins or ends. */
 #define JWT_LEEWAY_S 30u
 

@@ -207,7 +207,7 @@ def test_a_jwt_that_nobody_signed_opens_nothing(cluster: list[Shoald]) -> None:
              token({"exp": time.time() - 60}), token({"nbf": time.time() + 60}),
              token({"exp": "soon"}), token({"access": "all"}), token({"access": [{}]}),
              token({"access": [{"collection": "notes", "access": "r", "payload": {"a.b": 1}}]}),
-             token({"x": "y" * 5000})]
+             token({"x": "y" * 50000})]
     assert ask(cluster[0], good, "GET", "/collections")[0] == 200
     statuses = {ask(cluster[0], jwt, "GET", "/collections")[0] for jwt in wrong}
     assert statuses <= {401, 431}, statuses
