@@ -15,7 +15,7 @@ HEAD = {"pooler.dense": [64, 64], "classifier": [1, 64]}
 
 
 def tiny_models():
-    reranker = tiny_encoder("bert", "BertForSequenceClassification", HEAD)
+    reranker = tiny_encoder("bert", "BertForSequenceClassification", HEAD, id2label={"0": "score"})
     return {
         "a/chat": tiny_llama(),
         f"a/{SMALL}": tiny_bert(),

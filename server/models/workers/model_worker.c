@@ -93,11 +93,11 @@ static enum shoal_err embed(struct model_worker *r, const struct frame *f, struc
     float *vectors = arena_array(arena, (size_t)msg.texts_len * dim, sizeof(*vectors));
     struct model_input *each = arena_array(arena, msg.texts_len, sizeof(*each));
     uint8_t *truncated = arena_alloc(arena, msg.texts_len + 1);
-    embedder_embed_fn *embed = msg.flow == EMBED_FLOW_BACKGROUND ? embedder_embed_in_background
-                                                                 : embedder_embed;
+    embedder_embed_fn *run = msg.flow == EMBED_FLOW_BACKGROUND ? embedder_embed_in_background
+                                                               : embedder_embed;
     rc = vectors == NULL || each == NULL || truncated == NULL
              ? SHOAL_ENOMEM
-             : embed(handle.embedder, msg.texts, msg.texts_len, deadline_ns, vectors, each, why);
+             : run(handle.embedder, msg.texts, msg.texts_len, deadline_ns, vectors, each, why);
     model_cache_release(r->cache, &handle);
     if (rc != SHOAL_OK) {
         return rc;
