@@ -65,12 +65,22 @@ static bool is_asked(const struct fanout *f, size_t shard, bool remote)
     return f->requests[shard] != NULL && f->calls[shard].is_remote == remote;
 }
 
+/* A replica that is behind would show points to readers that they no longer have. A shard's only
+ * replica in this process is never behind a change of readers. */
+static bool needs_latest(const struct fanout *f, size_t shard)
+{
+    const struct channel_ops *ops = channel_of(f, shard)->ops;
+    const bool is_local = !ops->is_remote && ops->prepare == NULL;
+    return f->ctx->latest ||
+           (f->collection->has_readers && f->collection->own != NULL && !is_local);
+}
+
 static void prepare(struct fanout *f, size_t shard)
 {
     struct shard_request q = *f->requests[shard];
     q.flow = f->ctx->flow;
     if (shard_request_reads(q.kind)) {
-        q.fresh.latest = f->ctx->latest;
+        q.fresh.latest = needs_latest(f, shard);
         q.fresh.since = f->ctx->session == NULL ? 0
                                                 : session_seen(f->ctx->session, id_of(f, shard));
     }

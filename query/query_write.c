@@ -5,6 +5,7 @@
 #include "query/own.h"
 #include "query/query.h"
 #include "query/query_read.h"
+#include "query/readers.h"
 #include "shard/filter/filter.h"
 #include "wire/frame.h"
 
@@ -427,7 +428,9 @@ static enum shoal_err check_owner(const struct query_context *ctx, const struct 
     /* A repeated document gets the outcome of its first write, which may have had fewer old points
      * to blank. So only the other points are known to be in that count. */
     for (size_t i = 0; is_repeated_document && op->payloads != NULL && i < op->points_len; i++) {
-        changed += op->payloads[i].len == 0;
+        const struct slice p = op->payloads[i];
+        changed += p.len == 0 || (p.len > strlen(READERS_BLANK) &&
+                                  memcmp(p.data, READERS_BLANK, strlen(READERS_BLANK)) == 0);
     }
     if (changed >= len) {
         return SHOAL_OK;
@@ -484,7 +487,6 @@ static enum shoal_err write_owned(const struct collection *c, const struct query
                                   struct query_written *out, struct errbuf *why)
 {
     struct op held;
-    *out = (struct query_written){ 0 };
     terms.is_by_filter = op->points_len == 0;
     if (c->own == NULL) {
         return write_in_schema(c, ctx, op, &terms, out, why);
@@ -509,6 +511,22 @@ static enum shoal_err write_owned(const struct collection *c, const struct query
                : rc;
 }
 
+/* A change of readers holds from the next request, so it is applied before it is acknowledged. */
+static enum shoal_err write_with_readers(const struct collection *c,
+                                         const struct query_context *ctx, struct op op,
+                                         struct write_terms terms, struct query_written *out,
+                                         struct errbuf *why)
+{
+    bool names_some = false;
+    *out = (struct query_written){ 0 };
+    enum shoal_err rc = readers_prepare_op(&op, ctx->arena, &names_some, why);
+    if (rc == SHOAL_OK && names_some && !c->takes_readers && c->source.enable_readers != NULL) {
+        rc = c->source.enable_readers(c->source.arg, c->name, why);
+    }
+    terms.until = names_some ? SHARD_VISIBLE : terms.until;
+    return rc == SHOAL_OK ? write_owned(c, ctx, &op, terms, out, why) : rc;
+}
+
 enum shoal_err query_write(const struct collection *c, const struct query_context *ctx,
                            const struct op *op, enum shard_until until, struct query_written *out,
                            struct errbuf *why)
@@ -520,7 +538,7 @@ enum shoal_err query_write(const struct collection *c, const struct query_contex
     if (op->kind == OP_DELETE_VECTORS && schema_find_standby(&c->schema, &active, &standby)) {
         both.spaces |= (op->spaces >> active & 1) << standby;
     }
-    return write_owned(c, ctx, &both, (struct write_terms){ .until = until }, out, why);
+    return write_with_readers(c, ctx, both, (struct write_terms){ .until = until }, out, why);
 }
 
 enum shoal_err query_write_guarded(const struct collection *c, const struct query_context *ctx,
@@ -532,7 +550,7 @@ enum shoal_err query_write_guarded(const struct collection *c, const struct quer
                                        .guards_len = len,
                                        .schema_tag = op->vectors != NULL ? c->schema.version + 1
                                                                          : 0 };
-    return write_owned(c, ctx, op, terms, out, why);
+    return write_with_readers(c, ctx, *op, terms, out, why);
 }
 
 enum shoal_err query_write_schema(const struct collection *c, const struct query_context *ctx,

@@ -17,6 +17,8 @@
 #define READERS_USER "user:"
 #define READERS_GROUP "group:"
 #define READERS_NOBODY "[\"nobody\"]"
+/* A point of a document that has lost all but its readers begins so (documents_write.h). */
+#define READERS_BLANK "{\"" READERS_MEMBER "\":"
 #define READERS_MAX 1000     /* in one list */
 #define READERS_NAME_MAX 512 /* bytes, with the prefix */
 /* A list has at most so many bytes of JSON, since each passage of a document has a copy. */

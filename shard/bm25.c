@@ -226,6 +226,18 @@ static float length_max_for(const struct shard_text *q, float weight, float time
     return (float)(((most - times) / q->k - 1 + q->b) / q->b * q->mean * (1 + LENGTH_SLACK));
 }
 
+static uint32_t keep_allowed(const struct rows_block *allowed, const uint16_t *rows, uint32_t len,
+                             uint16_t *out)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < len; i++) {
+        out[kept] = rows[i];
+        kept += allowed->dense ? rows_bit(allowed->data, rows[i])
+                               : rows_block_has(allowed, rows[i]);
+    }
+    return kept;
+}
+
 /* The lengths are read in a loop of their own, so that their waits for memory overlap. Returns
  * false when out of memory. */
 static bool admit_rows(struct bm25_ranking *r, struct bm25_admission *a, const uint16_t *rows,
@@ -245,6 +257,10 @@ static bool admit_rows(struct bm25_ranking *r, struct bm25_admission *a, const u
     if (!make_room(r, len)) {
         return false;
     }
+    if (!allows_all) {
+        len = keep_allowed(&r->match.rows, rows, len, kept);
+        rows = kept;
+    }
     for (uint32_t i = 0; i < len; i++) {
         norms[i] = (float)word_segment_length(segment, rows[i]);
     }
@@ -259,19 +275,18 @@ static bool admit_rows(struct bm25_ranking *r, struct bm25_admission *a, const u
         scores[i] = score_of(&a->q, a->weight, a->times, norms[i]);
     }
     for (uint32_t i = 0; i < kept_len; i++) {
-        if (allows_all || rows_block_has(&r->match.rows, kept[i])) {
-            add_candidate(r, kept[i], scores[i], norms[i]);
-        }
+        add_candidate(r, kept[i], scores[i], norms[i]);
     }
     return true;
 }
 
 static bool admit_bitmap(struct bm25_ranking *r, struct bm25_admission *a, const uint64_t *words)
 {
+    const uint64_t *allowed = r->match.rows.dense ? r->match.rows.data : words;
     uint16_t rows[ADMITTED_ROWS];
     uint32_t len = 0;
     for (uint32_t i = 0; i < ROWS_WORDS; i++) {
-        for (uint64_t w = words[i] & ~r->is_candidate[i]; w != 0; w &= w - 1) {
+        for (uint64_t w = words[i] & allowed[i] & ~r->is_candidate[i]; w != 0; w &= w - 1) {
             rows[len++] = (uint16_t)(i * 64 + (uint32_t)__builtin_ctzll(w));
         }
         if (len > ADMITTED_ROWS - 64 || i + 1 == ROWS_WORDS) {

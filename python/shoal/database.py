@@ -132,9 +132,15 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         ids: Sequence[str] | None = None,
         metadatas: Sequence[Mapping[str, Any] | None] | None = None,
         shard_key: ShardKey | None = None,
+        readers: list[str] | str | None = None,
     ) -> list[str]:
-        """Stores texts as documents and gives their ids. One that is there already is replaced."""
+        """Stores texts as documents and gives their ids. One that is there already is replaced.
+
+        :param readers: as for ``set_readers``. By default a document keeps those that it has.
+        """
         documents = _texts.documents_of(texts, ids, metadatas)
+        if readers is not None:
+            documents = [{**document, "readers": readers} for document in documents]
         self._store(documents, shard_key)
         return [document["id"] for document in documents]
 
@@ -275,6 +281,15 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
             self._call("POST", "/documents/delete", {"documents": part})["deleted"]
             for part in _parts(ids, DOCUMENTS_MAX)
         )
+
+    def set_readers(self, *documents: str, readers: list[str] | str) -> int:
+        """Says who may read the documents, and gives how many there are.
+
+        :param readers: names such as "user:ada" and "group:sales", or the word "everybody".
+        """
+        ids = list(dict.fromkeys(map(to_document_id, documents)))
+        bodies = ({"documents": part, "readers": readers} for part in _parts(ids, DOCUMENTS_MAX))
+        return sum(self._call("POST", "/documents/readers", body)["changed"] for body in bodies)
 
     # --- points ---
 

@@ -310,6 +310,8 @@ class Document:
     metadata: Mapping[str, Any] | None = None
     #: What was not read of its file.
     warnings: Sequence[str] = ()
+    #: None: everybody may read it.
+    readers: Sequence[str] | None = None
 
     def __str__(self) -> str:
         return "\n    warning: ".join([f"{self.id}  {self.title}", *self.warnings])

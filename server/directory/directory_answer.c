@@ -184,6 +184,9 @@ void directory_answer(struct directory *d, struct transport_exchange *x, const s
     struct parked_watch asked = { .epoch = 0 };
     const uint64_t deadline_ns = directory__after_ms(d, f->timeout_ms);
     struct directory_answer answer = { .value = 0 };
+    mutex_lock(&d->mutex);
+    d->was_asked = true;
+    mutex_unlock(&d->mutex);
     if (slice_is(call->op, "catalog.append")) {
         const enum shoal_err rc = directory__append(d, call->json, deadline_ns, &answer, &why);
         answer_change(x, f, rc, &answer, &why);

@@ -262,6 +262,14 @@ bool directory_has_earlier_nodes(struct directory *d)
     return has_some;
 }
 
+bool directory_is_alone(struct directory *d)
+{
+    mutex_lock(&d->mutex);
+    const bool is_alone = d->catalog != NULL && d->map->nodes_len < 2 && !d->was_asked;
+    mutex_unlock(&d->mutex);
+    return is_alone;
+}
+
 static uint64_t ask_level(struct directory *d, const struct catalog_node *n)
 {
     const uint64_t deadline_ns = clock_mono_ns(d->config.clock) + GOSSIP_MS * UINT64_C(1000000);

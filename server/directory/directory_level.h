@@ -12,5 +12,7 @@
 /* Asks every node that is not lost, and returns whether all answer with at least this level. Blocks
  * for up to half a second a node. */
 bool directory_nodes_have_level(struct directory *d, uint64_t level);
+/* Returns whether this process is the only node, and no other has asked it for the map. */
+bool directory_is_alone(struct directory *d);
 
 #endif

@@ -64,6 +64,7 @@ struct directory {
     struct address_book book;
     bool announces;
     bool seeds_are_blank;
+    bool was_asked;     /* by another process */
     bool has_asked_all; /* it has gossiped with all nodes of a map */
     /* The data directories whose processes have refused the last gossip that reached them. */
     uint64_t earlier[CATALOG_NODES_MAX + 1];

@@ -6,6 +6,7 @@
 #include "server/catalog/refusals.h"
 #include "server/catalog/settings.h"
 #include "server/collection/strict_mode.h"
+#include "server/gateway/collection_readers.h"
 #include "server/gateway/gateway_sleep.h"
 
 #include <assert.h>
@@ -124,6 +125,18 @@ static struct collection *renew(void *arg, const char *name, uint64_t deadline_n
                : NULL;
 }
 
+static enum shoal_err enable_readers(void *arg, const char *name, struct errbuf *why)
+{
+    struct collection_cache *cache = arg;
+    struct collection *c = NULL;
+    enum shoal_err rc = collection_cache_get(cache, slice_from_str(name), &c, NULL, why);
+    if (rc == SHOAL_OK) {
+        rc = collection_enable_readers(cache->config, c, why);
+    }
+    collection_unref(c);
+    return rc;
+}
+
 static void set_embedders(const struct collection_settings *s, struct collection_config *config)
 {
     config->embedder = s->embedder;
@@ -174,6 +187,8 @@ static enum shoal_err make_collection(struct collection_cache *cache, const stru
     struct collection_config config = {
         .name = slice_from_str(c->name),
         .local_only = settings.local_only,
+        .has_readers = settings.has_readers,
+        .takes_readers = settings.takes_readers,
         .zones = c->zones,
         .drops_originals = !settings.keep_originals &&
                            json_record_has(&settings,
@@ -184,7 +199,7 @@ static enum shoal_err make_collection(struct collection_cache *cache, const stru
         .shards = shards,
         .helpers = cache->config->helpers,
         .keyed = c->keyed,
-        .source = { .renew = renew, .arg = cache },
+        .source = { .renew = renew, .enable_readers = enable_readers, .arg = cache },
         .rules = rules,
         .free_rules = free_rules,
     };

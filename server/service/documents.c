@@ -3,6 +3,7 @@
 #include "server/service/documents.h"
 
 #include "server/rag/backlog.h"
+#include "server/rag/ingest/documents_readers.h"
 #include "server/service/service.h"
 
 /* --- writing ---------------------------------------------------------------------------------- */
@@ -77,6 +78,20 @@ const struct handler delete_documents_handler = {
     .in_collection = true,
     .run = delete_documents,
     .example = "{\"documents\": [\"old.md\"]}",
+};
+
+static enum shoal_err set_readers(struct call *call, const void *request, void *reply)
+{
+    return documents_set_readers(call->gateway, call_strict(call), request, call->drawn_id, reply);
+}
+
+const struct handler set_readers_handler = {
+    .summary = "Changes who may read documents, without embedding them again.",
+    .request = &documents_readers_type,
+    .reply = &documents_changed_type,
+    .in_collection = true,
+    .run = set_readers,
+    .example = "{\"documents\": [\"harbour.md\"], \"readers\": \"everybody\"}",
 };
 
 /* --- reading ---------------------------------------------------------------------------------- */

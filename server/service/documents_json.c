@@ -1,6 +1,7 @@
 /* The JSON of the operations on documents. */
 #include "base/base64.h"
 #include "extract/extract.h"
+#include "query/readers.h"
 #include "server/rag/retrieve/passages.h"
 #include "server/service/documents.h"
 #include "server/service/request.h"
@@ -91,6 +92,54 @@ static enum shoal_err take_warnings(struct json_reader *r, struct json_value v, 
     return buf_keep(&text, r->arena, slice_out);
 }
 
+static const struct json_type readers_type = {
+    .size = sizeof(struct slice),
+    .schema = "{\"anyOf\":[{\"type\":\"array\",\"items\":{\"type\":\"string\"}},"
+              "{\"type\":\"string\",\"enum\":[" DOCUMENT_EVERYBODY "]}]}",
+    .write = write_kept,
+};
+
+/* A document is written in steps, each of which must see what the last has written. */
+static bool locks_out(const struct call *call, struct json_value readers)
+{
+    struct json_value v;
+    struct slice name;
+    if (call == NULL || !caller_obeys_readers(call->caller, call->names[0])) {
+        return false;
+    }
+    for (struct json_iter it = json_iter(readers);
+         json_next(&it, NULL, &v) && json_string(v, &name);) {
+        for (size_t i = 0; i < call->caller->readers_len; i++) {
+            if (slice_equal(name, call->caller->readers[i])) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static enum shoal_err take_readers(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    struct slice *out = slice_out;
+    if (json_string(v, out) && slice_is(*out, "everybody")) {
+        return json_keep(r, v, out);
+    }
+    if (readers_check(v, r->why) != SHOAL_OK) {
+        return SHOAL_EVALIDATION;
+    }
+    if (locks_out(r->context, v)) {
+        return err_set(
+            r->why, SHOAL_EDENIED,
+            "the readers must include the caller, unless its key manages the collection");
+    }
+    *out = SLICE_LIT(READERS_NOBODY);
+    return json_len(v) == 0 ? SHOAL_OK : json_keep(r, v, out);
+}
+
+#define READERS_OF(s) \
+    JSON_TO(struct slice, "readers", s, readers, take_readers), .type = &readers_type
+#define READERS_ARE "Up to 1,000 names, each `user:NAME` or `group:NAME`, or the word `everybody`."
+
 static enum shoal_err take_data(struct json_reader *r, struct json_value v, void *slice_out)
 {
     struct slice text;
@@ -157,6 +206,8 @@ static const struct json_key document_keys[] = {
     { JSON_TO(struct slice, "metadata", struct document_in, metadata, take_metadata),
       .type = &kept_object,
       .description = "Up to 1 MiB, stored with each chunk. Filters find it as `metadata.NAME`." },
+    { READERS_OF(struct document_in),
+      .description = READERS_ARE " By default the stored ones stay." },
     { JSON_TO(struct slice, "original", struct document_in, original, take_original),
       .type = &kept_object,
       .description =
@@ -199,7 +250,9 @@ static enum shoal_err take_document(struct json_reader *r, struct json_value v, 
 {
     struct document_in *d = out;
     struct errbuf why = { 0 };
-    struct json_reader own = { .arena = r->arena, .why = &why, .manner = r->manner };
+    struct json_reader own = {
+        .arena = r->arena, .why = &why, .manner = r->manner, .context = r->context
+    };
     why.code = JSON_READ_CLOSED(&own, v, document_keys, d);
     if (why.code == SHOAL_OK) {
         return SHOAL_OK;
@@ -342,6 +395,22 @@ const struct json_type documents_delete_type = { JSON_OBJECT_TYPE(struct documen
                                                                   delete_keys),
                                                  .manner = JSON_OF_SETTINGS, .take = take_delete };
 
+static const struct json_key readers_keys[] = {
+    { DOCUMENTS_OF(json_slice_type), .description = "The ids of up to 1,000 documents." },
+    { READERS_OF(struct documents_request), .required = true, .description = READERS_ARE },
+    { REQUEST_SHARD_KEY }
+};
+
+static enum shoal_err take_change(struct json_reader *r, struct json_value body, void *out)
+{
+    const enum shoal_err rc = JSON_READ_CLOSED(r, body, readers_keys, out);
+    return rc == SHOAL_OK ? take_list(r, body, take_id, out) : rc;
+}
+
+const struct json_type documents_readers_type = { JSON_OBJECT_TYPE(struct documents_request,
+                                                                   readers_keys),
+                                                  .manner = JSON_OF_SETTINGS, .take = take_change };
+
 static enum shoal_err take_offset(struct json_reader *r, struct json_value v, void *out)
 {
     struct documents_query *q = out;
@@ -428,6 +497,11 @@ static const struct json_key deleted_keys[] = {
 };
 const struct json_type documents_deleted_type = { JSON_OBJECT_TYPE(uint64_t, deleted_keys) };
 
+static const struct json_key changed_keys[] = {
+    { JSON_OUT_BY("changed", json_u64_type), .description = "How many of the documents exist." }
+};
+const struct json_type documents_changed_type = { JSON_OBJECT_TYPE(uint64_t, changed_keys) };
+
 #define KEPT(s, member, of) JSON_OUT_AS(#member, s, member, of), .if_empty = JSON_LEFT_OUT
 
 static const struct json_key info_keys[] = {
@@ -443,6 +517,8 @@ static const struct json_key info_keys[] = {
     { KEPT(struct document_info, source, kept_text), .description = "The file's address." },
     { KEPT(struct document_info, metadata, kept_object),
       .description = "The object that was given." },
+    { KEPT(struct document_info, readers, kept_texts),
+      .description = "Who may read it. It is left out if everybody may." },
     { KEPT(struct document_info, chunks, kept_number), .description = "The number of its chunks." },
     { KEPT(struct document_info, reader, kept_text), .description = "How the file was read." },
     { KEPT(struct document_info, warnings, kept_texts),

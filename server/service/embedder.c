@@ -1,5 +1,6 @@
 /* The operations that show and change the embedder of a collection. */
 #include "base/json/json_record.h"
+#include "query/own.h"
 #include "server/rag/ingest/standby.h"
 #include "server/service/call.h"
 
@@ -36,7 +37,15 @@ static const struct json_type status_type = {
 
 static enum shoal_err get_embedder(struct call *call, const void *request, void *reply)
 {
+    struct collection *c = NULL;
     (void)request;
+    const enum shoal_err rc = call_collection(call, &c);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (collection_is_confined(c)) {
+        return err_set(&call->why, SHOAL_EDENIED, "this counts points that the key may not read");
+    }
     return standby_status(call->gateway, call->names[0], &call->ctx, reply, &call->why);
 }
 

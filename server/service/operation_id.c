@@ -23,6 +23,9 @@ void operation_id_bind(const struct caller *caller, const struct collection *c,
     if ((is_tenant || collection_owner(c).len > 0) && memcmp(id, none, OP_ID_LEN) != 0) {
         mix(caller->tenant, id);
         mix(collection_owner(c), id);
+        if (caller->subject.len > 0) {
+            mix(caller->subject, id);
+        }
     }
 }
 

@@ -22,6 +22,7 @@
 #define REPEATABLE OPERATION_REPEATABLE
 #define GENERATES OPERATION_GENERATES
 
+extern const struct handler set_readers_handler;
 extern const struct handler list_tenants_handler, get_tenant_handler, create_tenant_handler,
     change_tenant_handler, delete_tenant_handler, create_key_handler, rotate_key_handler,
     revoke_key_handler, erase_tenant_handler;
@@ -313,6 +314,8 @@ const struct operation operation_table[] = {
       READS, &check_documents_handler },
     { "delete_documents", "POST", "/v1/collections/{c}/documents/delete", NEEDS_WRITE,
       OPTION_TIMEOUT | OPTION_TENANT, REPEATABLE, &delete_documents_handler },
+    { "set_readers", "POST", "/v1/collections/{c}/documents/readers", NEEDS_WRITE,
+      OPTION_TIMEOUT | OPTION_TENANT, SLOW | REPEATABLE, &set_readers_handler },
     { "erase_documents", "POST", "/v1/collections/{c}/documents/erase", NEEDS_OPERATOR,
       OPTION_TIMEOUT | OPTION_TENANT, SLOW | REPEATABLE, &erase_documents_handler },
     { "get_documents", "GET", "/v1/collections/{c}/documents", NEEDS_READ,

@@ -1,12 +1,16 @@
 /* Tests for one of a list of values: match.value, match.any, match.except. */
+#include "base/digest.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/filter/filter_parser.h"
 #include "shard/filter/filter_verdict.h"
+#include "shard/filter/range_cache.h"
 
 #include <stdlib.h>
 
 /* Integers looked up by their codes, when only ranges are indexed. */
 #define CODES_MAX 64u
+/* The union of several values is cached if it has so many rows. */
+#define CACHED_ROWS_MIN 1024u
 
 /* --- JSON ------------------------------------------------------------------------------------- */
 
@@ -202,8 +206,8 @@ static bool is_another(const void *test, const void *bound, struct json_value v)
 
 /* --- indexes ---------------------------------------------------------------------------------- */
 
-static enum shoal_err look_up_texts(const struct test_lookup *l, const struct filter_list *list,
-                                    struct verdict *out, struct errbuf *why)
+static enum shoal_err unite_texts(const struct test_lookup *l, const struct filter_list *list,
+                                  struct verdict *out, struct errbuf *why)
 {
     struct value_lookup rows = value_lookup_begin(l->postings, l->field, list->texts_len);
     struct field_value value;
@@ -215,6 +219,52 @@ static enum shoal_err look_up_texts(const struct test_lookup *l, const struct fi
         }
     }
     return value_lookup_finish(&rows, out, why);
+}
+
+/* Readers are such lists, so nobody must be able to make up a list with the key of another. */
+static struct range_key key_of_texts(const struct field *field, const struct state_meta *meta,
+                                     const struct filter_list *list)
+{
+    const uint64_t state[] = { field->number, meta->next_row, meta->points };
+    struct range_key key = { .field = RANGE_KEY_OF_LIST, .changed = meta->applied };
+    struct digest d;
+    char hex[DIGEST_HEX_LEN + 1];
+    digest_init(&d);
+    digest_update(&d, state, sizeof(state));
+    for (const struct slice *text = list->texts; text < list->texts + list->texts_len; text++) {
+        digest_update(&d, &text->len, sizeof(text->len));
+        digest_update(&d, text->data, text->len);
+    }
+    digest_end(&d, hex);
+    key.high = strtoull(hex + DIGEST_HEX_LEN - 16, NULL, 16);
+    hex[16] = '\0';
+    key.low = strtoull(hex, NULL, 16);
+    return key;
+}
+
+static enum shoal_err look_up_texts(const struct test_lookup *l, const struct filter_list *list,
+                                    struct verdict *out, struct errbuf *why)
+{
+    const struct postings *p = l->postings;
+    struct state_meta meta;
+    struct rows rows;
+    if (p->ranges == NULL || list->texts_len == 1) {
+        return unite_texts(l, list, out, why);
+    }
+    enum shoal_err rc = state_meta_get(p->state, p->txn, &meta, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct range_key key = key_of_texts(l->field, &meta, list);
+    if (range_cache_get(p->ranges, &key, p->arena, &rows)) {
+        *out = verdict_exact(rows);
+        return SHOAL_OK;
+    }
+    rc = unite_texts(l, list, out, why);
+    if (rc == SHOAL_OK && out->exact && rows_count(&out->sure) >= CACHED_ROWS_MIN) {
+        range_cache_put(p->ranges, &key, &out->sure);
+    }
+    return rc;
 }
 
 static enum shoal_err look_up_ints(const struct test_lookup *l, const struct filter_list *list,

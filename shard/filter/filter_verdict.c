@@ -83,7 +83,7 @@ struct value_lookup value_lookup_begin(struct postings *p, const struct field *f
                                   .field = field,
                                   .values = values,
                                   .one = rows_none(),
-                                  .all = { .arena = p->arena },
+                                  .open = { .arena = p->arena },
                                   .sure = { .arena = p->arena },
                                   .exact = true };
 }
@@ -105,8 +105,7 @@ enum shoal_err value_lookup_add(struct value_lookup *l, const struct field_value
         return SHOAL_OK;
     }
     for (size_t i = 0; i < rows.len; i++) {
-        if (rows_union_add(&l->all, &rows.blocks[i]) != SHOAL_OK ||
-            (value->exact && rows_union_add(&l->sure, &rows.blocks[i]) != SHOAL_OK)) {
+        if (rows_union_add(value->exact ? &l->sure : &l->open, &rows.blocks[i]) != SHOAL_OK) {
             return verdict__no_memory(why);
         }
     }
@@ -121,9 +120,10 @@ enum shoal_err value_lookup_finish(struct value_lookup *l, struct verdict *out, 
         out->sure = l->exact ? l->one : rows_none();
         return SHOAL_OK;
     }
-    if (rows_union_finish(&l->all, &out->maybe) != SHOAL_OK) {
+    struct rows open;
+    if (rows_union_finish(&l->sure, &out->sure) != SHOAL_OK ||
+        rows_union_finish(&l->open, &open) != SHOAL_OK) {
         return verdict__no_memory(why);
     }
-    out->sure = out->maybe;
-    return l->exact ? SHOAL_OK : verdict__checked(rows_union_finish(&l->sure, &out->sure), why);
+    return verdict__checked(rows_or(l->postings->arena, &out->sure, &open, &out->maybe), why);
 }

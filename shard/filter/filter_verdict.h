@@ -77,8 +77,8 @@ struct value_lookup {
     const struct field *field;
     size_t values;          /* to come */
     struct rows one;        /* of a single value: as it lies in the store */
-    struct rows_union all;  /* of several */
-    struct rows_union sure; /* those whose value is no other's */
+    struct rows_union sure; /* of several: those whose value is no other's */
+    struct rows_union open; /* the others */
     bool exact;
 };
 

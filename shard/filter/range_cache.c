@@ -122,7 +122,7 @@ static struct range_entry *oldest_used(struct range_cache *c)
 
 void range_cache_put(struct range_cache *c, const struct range_key *key, const struct rows *rows)
 {
-    assert(key->low <= key->high);
+    assert(key->low <= key->high || key->field == RANGE_KEY_OF_LIST);
     const size_t bytes = set_bytes(rows->blocks, rows->len);
     if (rows->others || rows->len == 0 || bytes > RANGE_CACHE_BYTES_MAX / 4) {
         return;

@@ -19,6 +19,10 @@
 /* A set of fewer rows is soon found again: until it is used, it is the first to go. */
 #define RANGE_CACHE_SMALL_ROWS 64u
 
+/* With this for its field, a key stands for a list of values. `low` and `high` are then a digest,
+ * and `changed` is the last write to the shard. */
+#define RANGE_KEY_OF_LIST UINT64_MAX
+
 struct range_key {
     uint64_t field;   /* number */
     uint64_t changed; /* log index */

@@ -269,8 +269,8 @@ bool word_segment_find(struct word_segment *s, uint64_t code, struct word_entry 
     return true;
 }
 
-void word_segment_count(const struct word_segment *s, const struct rows_block *rows,
-                        uint64_t *texts, uint64_t *tokens)
+static void count_rows(const struct word_segment *s, const struct rows_block *rows, uint64_t *texts,
+                       uint64_t *tokens)
 {
     const uint16_t *list = rows->data;
     const uint64_t *words = rows->data;
@@ -280,4 +280,27 @@ void word_segment_count(const struct word_segment *s, const struct rows_block *r
         *texts += length > 0;
         *tokens += length;
     }
+}
+
+/* A tenant or a reader asks for the same rows with each of its searches. */
+void word_segment_count(struct word_segment *s, const struct rows_block *rows, uint64_t *texts,
+                        uint64_t *tokens)
+{
+    if (!rows->dense) {
+        count_rows(s, rows, texts, tokens);
+        return;
+    }
+    const uint64_t hash = hash64(rows->data, ROWS_WORDS * sizeof(uint64_t));
+    struct word_totals *kept = &s->totals[hash % WORD_TOTALS_MAX];
+    uint64_t sums = atomic_load(&kept->sums);
+    if ((atomic_load(&kept->check) ^ sums) != hash) {
+        uint64_t own_texts = 0;
+        uint64_t own_tokens = 0;
+        count_rows(s, rows, &own_texts, &own_tokens);
+        sums = own_tokens * (ROWS_BLOCK + 1) + own_texts;
+        atomic_store(&kept->sums, sums);
+        atomic_store(&kept->check, hash ^ sums);
+    }
+    *texts += sums % (ROWS_BLOCK + 1);
+    *tokens += sums / (ROWS_BLOCK + 1);
 }

@@ -62,15 +62,24 @@ struct word_files {
     void *arg;
 };
 
+#define WORD_TOTALS_MAX 256
+
+/* What word_segment_count has found for a bitmap. `check` is the bitmap's hash xor `sums`, so that
+ * the halves of two racing writes do not pass for an entry. */
+struct word_totals {
+    _Atomic uint64_t check, sums;
+};
+
 struct word_segment {
     struct word_head head; /* a copy, which later damage to the file cannot change */
     const char *bytes;
     const uint32_t *lengths;
     const uint16_t *rows;
     const struct word_bucket *directory;
-    bool is_dense;                  /* Its slots are consecutive rows. */
-    uint64_t file;                  /* the checksum that names it; 0: it is in memory */
-    const struct word_files *files; /* NULL if it is in memory */
+    bool is_dense;                              /* Its slots are consecutive rows. */
+    uint64_t file;                              /* the checksum that names it; 0: it is in memory */
+    const struct word_files *files;             /* NULL if it is in memory */
+    struct word_totals totals[WORD_TOTALS_MAX]; /* by hash */
     atomic_size_t refs;
     atomic_bool is_damaged;
     atomic_bool is_checked[]; /* by bucket, for a file */
@@ -115,8 +124,8 @@ bool word_segment_find(struct word_segment *s, uint64_t code, struct word_entry 
  * `begin`. */
 struct word_entry word_segment_entry(const struct word_segment *s, size_t at);
 /* Counts the texts with any word among some of its rows, and their words. */
-void word_segment_count(const struct word_segment *s, const struct rows_block *rows,
-                        uint64_t *texts, uint64_t *tokens);
+void word_segment_count(struct word_segment *s, const struct rows_block *rows, uint64_t *texts,
+                        uint64_t *tokens);
 
 static inline uint32_t word_bucket_of(uint64_t code, uint32_t buckets)
 {

@@ -341,6 +341,9 @@ enum shoal_err word_index_rows(const struct postings *p, uint32_t field, struct 
 
 /* --- ranking ---------------------------------------------------------------------------------- */
 
+/* More allowed rows of a block become a bitmap, since each posting is looked up in them. */
+#define LISTED_ROWS_MAX 64U
+
 static bool find_all(struct word_segment *s, const struct word_query *q, struct word_entry *entries)
 {
     size_t found = 0;
@@ -360,7 +363,13 @@ enum shoal_err word_index_each(const struct word_index *x, const struct word_que
     enum shoal_err rc = entries == NULL ? no_memory(why) : SHOAL_OK;
     for (size_t i = word_parts_find(parts, field, 0); i < end && rc == SHOAL_OK; i++) {
         const struct word_part *part = &parts->items[i];
-        const struct rows_block allowed = rows_block_of(q->allowed, part->block);
+        struct rows_block allowed = rows_block_of(q->allowed, part->block);
+        uint64_t words[ROWS_WORDS];
+        if (!allowed.dense && allowed.len > LISTED_ROWS_MAX) {
+            memset(words, 0, sizeof(words));
+            rows_bits(q->allowed, part->block << ROWS_BLOCK_BITS, ROWS_BLOCK, words);
+            allowed = (struct rows_block){ part->block, allowed.len, true, words };
+        }
         const struct rows_block own = word_part_rows(part);
         struct rows both = { &own, allowed.len > 0, false };
         struct word_segment *made = NULL;

@@ -54,7 +54,7 @@ SHOAL_MUST_CHECK enum shoal_err word_index_rows(const struct postings *p, uint32
 
 /* Some words in the allowed rows of a part. */
 struct word_match {
-    const struct word_segment *segment;
+    struct word_segment *segment;
     const struct word_part *whole;    /* NULL unless `rows` are all rows of a part with counts */
     struct rows_block rows;           /* not empty; the segment has all of them */
     const struct word_entry *entries; /* one for each code */

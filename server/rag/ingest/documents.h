@@ -4,7 +4,8 @@
  *     payload: {"document", "path_words", "title", "section", "text", "chunk", "chunks", "begin",
  *               "end", "page"?, "line"?, "gap"?, "lines"?, "boxes"?, "spans"?, "ocr"?, "source"?,
  *               "metadata"?, "blocks" (text/fragment.h), "text_digest" (documents_reuse.h),
- *               "pending_vector"? (server/rag/backlog.h), and in heads what documents_head.h lists}
+ *               "pending_vector"? (server/rag/backlog.h), "_readers"? (query/readers.h),
+ *               and in heads what documents_head.h lists}
  *
  * "begin" and "end" are offsets in the document's plain text. "chunks" counts those of the
  * document; in one that came in parts, it counts up to the end of the chunk's part.
@@ -92,6 +93,7 @@ SHOAL_MUST_CHECK enum shoal_err documents_check(struct strict_request r,
 struct document_info {
     struct slice id; /* the text itself, not JSON */
     struct slice title, pages, size, stored, hash, source, metadata, chunks, reader, warnings, file;
+    struct slice readers;
     struct slice tenant;   /* that has stored it; set only for a caller who sees all points */
     bool is_whole;         /* All its parts have come. */
     struct slice original; /* only documents_show() sets it */

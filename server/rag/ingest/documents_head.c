@@ -5,6 +5,7 @@
 #include "base/json/json_read.h"
 #include "query/own.h"
 #include "query/own_id.h"
+#include "query/readers.h"
 #include "server/auth/caller.h"
 #include "server/rag/retrieve/passages.h"
 
@@ -198,6 +199,9 @@ enum shoal_err documents_head_read(struct slice payload, struct arena *arena,
     }
     if (rc == SHOAL_OK && json_get(root, "metadata", &v)) {
         rc = json_keep(&(struct json_reader){ .arena = arena }, v, &out->metadata);
+    }
+    if (rc == SHOAL_OK && json_get(root, READERS_MEMBER, &v)) {
+        rc = json_keep(&(struct json_reader){ .arena = arena }, v, &out->readers);
     }
     json_free(doc);
     return rc;

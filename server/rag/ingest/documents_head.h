@@ -75,6 +75,7 @@ struct documents_head {
     struct slice embedder; /* empty: not known */
     struct slice title;
     struct slice metadata; /* JSON object; empty: none */
+    struct slice readers;  /* JSON list; empty: everybody */
     bool has_file;
     bool awaits_file; /* Its sender has announced one, which has not come yet. */
     uint32_t parts;   /* 1.. */

@@ -1,6 +1,7 @@
 /* Reading stored documents: the list reads only heads, and one document is read with its chunks. */
 #include "base/json/json_read.h"
 #include "query/own.h"
+#include "query/readers.h"
 #include "server/auth/caller.h"
 #include "server/rag/ingest/documents.h"
 #include "server/rag/ingest/documents_head.h"
@@ -43,13 +44,21 @@ static enum shoal_err read_info(const struct collection *c, const struct shard_r
 {
     struct slice blocks = { NULL, 0 };
     const struct kept_member members[] = {
-        { "title", &out->title },       { "pages", &out->pages },
-        { "size", &out->size },         { "stored", &out->stored },
-        { "hash", &out->hash },         { "source", &out->source },
-        { "metadata", &out->metadata }, { "chunks", &out->chunks },
-        { "reader", &out->reader },     { "warnings", &out->warnings },
-        { "file", &out->file },         { TENANT_MEMBER, &out->tenant },
-        { "blocks", &blocks },          { "original", &out->original },
+        { "title", &out->title },
+        { "pages", &out->pages },
+        { "size", &out->size },
+        { "stored", &out->stored },
+        { "hash", &out->hash },
+        { "source", &out->source },
+        { "metadata", &out->metadata },
+        { "chunks", &out->chunks },
+        { "reader", &out->reader },
+        { "warnings", &out->warnings },
+        { "file", &out->file },
+        { TENANT_MEMBER, &out->tenant },
+        { READERS_MEMBER, &out->readers },
+        { "blocks", &blocks },
+        { "original", &out->original },
     };
     const size_t len = sizeof(members) / sizeof(members[0]) - !with_original;
     const enum shoal_err rc = read_payload(head->payload, members, len, arena, &out->id);
@@ -64,6 +73,9 @@ static enum shoal_err read_info(const struct collection *c, const struct shard_r
     if (slice_is(out->reader, "\"\"") ||
         (blocks.len == 0 && out->reader.len > 1 && out->reader.data[1] >= '3')) {
         out->reader = slice_make(NULL, 0);
+    }
+    if (slice_is(out->readers, READERS_NOBODY)) {
+        out->readers = SLICE_LIT("[]");
     }
     if (slice_is(out->warnings, "[]")) {
         out->warnings = slice_make(NULL, 0);

@@ -30,6 +30,7 @@ static void hash_part(const struct documents_batch *b, struct document_in *d)
 /* The heads that a part depends on. For part 0 both are the same. */
 struct part_heads {
     struct documents_head document, own;
+    struct slice readers; /* that the part gets */
 };
 
 static enum shoal_err check_order(const struct document_in *d,
@@ -39,6 +40,10 @@ static enum shoal_err check_order(const struct document_in *d,
         return err_set(why, SHOAL_ECONFLICT,
                        "documents[%zu]: another version of the document was begun after this one",
                        d->place);
+    }
+    if (document->is_there &&
+        !slice_equal(documents_next_readers(d, document), document->readers)) {
+        return err_set(why, SHOAL_ECONFLICT, "documents[%zu]: part 0 has other readers", d->place);
     }
     return document->part_hash.len > 0
                ? SHOAL_OK
@@ -62,6 +67,12 @@ static enum shoal_err follow(struct document_in *d, const struct documents_head 
     d->first_begin = before->next_begin;
     d->title = d->title.len == 0 ? before->title : d->title;
     return documents_merge(before->metadata, d->metadata, arena, &d->metadata);
+}
+
+static bool has_part(const struct part_heads *heads, const struct document_in *d)
+{
+    return slice_is(heads->own.part_hash, d->part_hash) &&
+           slice_equal(heads->own.readers, heads->readers);
 }
 
 /* Finds where the part begins, and whether it is stored as it is. */
@@ -89,8 +100,10 @@ static enum shoal_err look_at_part(const struct documents_batch *b, const struct
         return rc;
     }
     hash_part(b, d);
-    *out = (struct part_heads){ .document = heads[0], .own = heads[len - 1] };
-    d->is_stored = d->chunks_len > 0 && slice_is(out->own.part_hash, d->part_hash);
+    *out = (struct part_heads){ .document = heads[0],
+                                .own = heads[len - 1],
+                                .readers = documents_next_readers(d, &heads[0]) };
+    d->is_stored = d->chunks_len > 0 && has_part(out, d);
     return SHOAL_OK;
 }
 
@@ -138,7 +151,7 @@ static enum shoal_err claim_part(struct documents_writer *w, struct document_in 
     if (d->is_stored) {
         rc = documents_set_members(w, own, SLICE_LIT("{}"), why);
     } else if (!own->is_there || point_id_compare(&own->id, &d->points[0]) != 0) {
-        rc = documents_reserve(w, d->points[0], why);
+        rc = documents_reserve(w, d->points[0], heads->readers, why);
     } else {
         return SHOAL_OK; /* it is written anew, under a guard */
     }
@@ -146,7 +159,7 @@ static enum shoal_err claim_part(struct documents_writer *w, struct document_in 
         return rc;
     }
     rc = documents_read_heads(w, &d->key, 1, &heads->own, why);
-    const bool is_kept = own->is_there && slice_is(own->part_hash, d->part_hash) == d->is_stored;
+    const bool is_kept = own->is_there && has_part(heads, d) == d->is_stored;
     return rc == SHOAL_OK && !is_kept ? SHOAL_EEXISTS : rc;
 }
 
@@ -220,6 +233,7 @@ static enum shoal_err begin_part(struct documents_writer *w, void *arg, struct e
         return rc;
     }
     rc = documents_plan(w, d, &heads.own, &unit);
+    unit.readers = heads.readers;
     return rc == SHOAL_OK ? documents_begin(w, &unit, 1, &p->is_done, why) : rc;
 }
 

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/json/json_body.h"
 #include "base/json/json_type.h"
+#include "query/readers.h"
 #include "server/rag/backlog.h"
 #include "server/rag/ingest/documents_reuse.h"
 #include "server/rag/ingest/documents_scan.h"
@@ -182,8 +183,8 @@ bool documents_is_pending(const struct document_in *d, size_t chunk)
 }
 
 enum shoal_err documents_payload(const struct documents_batch *b, const struct document_in *d,
-                                 size_t chunk, const struct head_state *head, struct arena *arena,
-                                 struct slice *out)
+                                 size_t chunk, const struct head_state *head, struct slice readers,
+                                 struct arena *arena, struct slice *out)
 {
     const struct text_chunk *c = &d->chunks[chunk];
     struct buf text;
@@ -237,6 +238,9 @@ enum shoal_err documents_payload(const struct documents_batch *b, const struct d
     }
     if (d->metadata.len > 0) {
         json_member_raw(&w, "metadata", d->metadata);
+    }
+    if (readers.len > 0) {
+        json_member_raw(&w, READERS_MEMBER, readers);
     }
     if (chunk == 0) {
         put_head(&w, b, d, head);

@@ -14,6 +14,8 @@
 #define DOCUMENT_HASH_MAX 128
 #define DOCUMENT_SOURCE_MAX 16384 /* a path of 4,096 bytes, each escaped */
 #define DOCUMENT_PARTS_MAX 100000
+/* In the place of a list of readers, this JSON removes the list. */
+#define DOCUMENT_EVERYBODY "\"everybody\""
 
 /* The members "boxes" and "spans" of a stored chunk, as JSON; empty: it has none. */
 struct chunk_places {
@@ -33,6 +35,7 @@ struct document_in {
     struct slice name;     /* of that file */
     struct slice file;     /* the bytes to keep, beside a text that was read from them */
     struct slice metadata; /* a JSON object; empty: none */
+    struct slice readers;  /* a JSON list, or DOCUMENT_EVERYBODY; empty: the stored ones stay */
     struct slice original; /* a JSON object that the head keeps for the client; empty: none */
     struct slice source;   /* the file's address; empty: none */
     struct slice ocr;      /* the setting of OCR for `data`; empty: the server's */
@@ -68,6 +71,7 @@ struct document_in {
     const struct point_id *former_points; /* as earlier versions made them */
     const float **vectors;                /* of the chunks */
     const float **standby_vectors;        /* by the standby embedder; NULL: there is none */
+    size_t readers_bytes, blanks_bytes; /* what readers add to each chunk, and to the old points */
     char part_hash[17];
     bool is_stored;       /* This part is stored already, just as it is. */
     bool lacks_vectors;   /* It was stored when the others were embedded. */
@@ -86,6 +90,7 @@ struct documents_request {
     uint64_t files_done, files_total; /* the sender's progress; a total of 0 tells none */
     bool defers;                      /* Chunks without a vector go to the backlog. */
     struct slice reuse_from;          /* names a second collection to reuse from; may be empty */
+    struct slice readers;             /* for documents_set_readers, as in struct document_in */
     /* The service sets these. */
     const struct caller *caller;
     const struct collection *other; /* of `reuse_from`; NULL: none */

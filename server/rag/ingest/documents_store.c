@@ -148,6 +148,30 @@ static enum shoal_err write_part(const struct documents_batch *b, const struct c
     return rc;
 }
 
+/* Readers may be longer than a chunk, so the stored ones count when the ops are planned. */
+static enum shoal_err measure_readers(const struct documents_batch *b, const struct collection *c,
+                                      struct errbuf *why)
+{
+    const size_t len = b->in.len;
+    struct slice *keys = arena_array(b->ctx->arena, len, sizeof(*keys));
+    struct documents_head *heads = arena_array(b->ctx->arena, len, sizeof(*heads));
+    if (keys == NULL || heads == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < len; i++) {
+        keys[i] = b->in.list[i].id;
+    }
+    const enum shoal_err rc = c->has_readers
+                                  ? documents_head_fetch(c, b->ctx, keys, len, heads, why)
+                                  : SHOAL_OK;
+    for (size_t i = 0; i < len; i++) {
+        struct document_in *d = &b->in.list[i];
+        d->readers_bytes = documents_next_readers(d, &heads[i]).len;
+        d->blanks_bytes = heads[i].readers.len * heads[i].points_len;
+    }
+    return rc;
+}
+
 /* `c` has one group of shards. */
 static enum shoal_err write_group(const struct documents_batch *b, const struct collection *c,
                                   struct errbuf *why)
@@ -161,7 +185,7 @@ static enum shoal_err write_group(const struct documents_batch *b, const struct 
         const struct point_id head = documents_head_id_at(c, b->place, b->in.list[i].id);
         shard_of[i] = collection_shard_of(c, c->groups, &head);
     }
-    enum shoal_err rc = SHOAL_OK;
+    enum shoal_err rc = measure_readers(b, c, why);
     for (size_t n = 0; n < 2 * c->shards_len && rc == SHOAL_OK; n++) {
         struct document_set set = { .list = list, .stores = n % 2 == 0 };
         rc = write_shard(b, c, n / 2, shard_of, &set, why);

@@ -1,6 +1,7 @@
 #include "server/rag/ingest/documents_write.h"
 
 #include "base/hash.h"
+#include "query/readers.h"
 #include "server/rag/ingest/documents_payload.h"
 #include "shard/filter/filter_lookup.h"
 
@@ -102,6 +103,43 @@ enum shoal_err documents_set_members(struct documents_writer *w, const struct do
     return write_op(w, op, NULL, (struct guard_list){ .list = &guard, .len = 1 }, why);
 }
 
+/* A filter chooses the points, since an unfinished head also names some that are gone. */
+enum shoal_err documents_set_in_units(struct documents_writer *w,
+                                      const struct documents_head *heads, size_t len,
+                                      struct slice json, struct errbuf *why)
+{
+    struct op op = { .kind = OP_SET_PAYLOAD, .payloads = &json };
+    struct shard_guard *guards = arena_array(&w->scratch, len, sizeof(*guards));
+    struct buf ids;
+    buf_init(&ids, w->scratch.max);
+    for (size_t i = 0; guards != NULL && i < len; i++) {
+        const struct documents_head *h = &heads[i];
+        guards[i] = (struct shard_guard){ .id = h->id, .version = h->version };
+        (void)buf_append(&ids, &h->id, sizeof(h->id));
+        (void)buf_append(&ids, h->points, h->points_len * sizeof(h->id));
+        (void)buf_append(&ids, h->hidden, h->hidden_len * sizeof(h->id));
+    }
+    const enum shoal_err rc = guards == NULL || ids.failed != SHOAL_OK
+                                  ? SHOAL_ENOMEM
+                                  : filter_has_id((const void *)ids.data,
+                                                  ids.len / sizeof(heads->id), &w->scratch,
+                                                  &op.filter);
+    buf_release(&ids);
+    return rc == SHOAL_OK ? write_op(w, op, NULL, (struct guard_list){ guards, len }, why) : rc;
+}
+
+enum shoal_err documents_blank(struct slice readers, struct arena *arena, struct slice *out)
+{
+    struct buf text;
+    *out = slice_make(NULL, 0);
+    if (readers.len == 0) {
+        return SHOAL_OK;
+    }
+    buf_init(&text, arena->max);
+    (void)buf_printf(&text, READERS_BLANK "%.*s}", (int)readers.len, readers.data);
+    return buf_keep(&text, arena, out);
+}
+
 enum shoal_err documents_attach(struct documents_writer *w, const struct documents_head *head,
                                 struct slice bytes, struct errbuf *why)
 {
@@ -112,16 +150,20 @@ enum shoal_err documents_attach(struct documents_writer *w, const struct documen
     return write_op(w, op, NULL, (struct guard_list){ .list = &guard, .len = 1 }, why);
 }
 
-enum shoal_err documents_reserve(struct documents_writer *w, struct point_id id, struct errbuf *why)
+enum shoal_err documents_reserve(struct documents_writer *w, struct point_id id,
+                                 struct slice readers, struct errbuf *why)
 {
     static const struct vectors no_vectors;
-    static const struct slice no_payload;
+    struct slice blank;
+    if (documents_blank(readers, &w->scratch, &blank) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
     const struct shard_guard absent = { .id = id };
     const struct op op = { .kind = OP_UPSERT,
                            .points_len = 1,
                            .points = &id,
                            .vectors = &no_vectors,
-                           .payloads = &no_payload };
+                           .payloads = &blank };
     return write_op(w, op, NULL, (struct guard_list){ .list = &absent, .len = 1 }, why);
 }
 
@@ -146,16 +188,18 @@ static enum shoal_err upsert_init(struct documents_writer *w, size_t room,
 
 /* `head` counts for chunk 0 only. */
 static enum shoal_err upsert_add(struct documents_writer *w, struct upsert_points *u,
-                                 const struct document_in *d, size_t chunk,
+                                 const struct document_unit *unit, size_t chunk,
                                  const struct head_state *head)
 {
+    const struct document_in *d = unit->next;
     const uint32_t at = u->len++;
     u->ids[at] = d->points[chunk];
     u->vectors[at].of[w->batch->space] = d->vectors[chunk];
     if (d->standby_vectors != NULL) {
         u->vectors[at].of[w->batch->standby_space] = d->standby_vectors[chunk];
     }
-    return documents_payload(w->batch, d, chunk, head, &w->scratch, &u->payloads[at]);
+    return documents_payload(w->batch, d, chunk, head, unit->readers, &w->scratch,
+                             &u->payloads[at]);
 }
 
 static enum shoal_err upsert_write(struct documents_writer *w, const struct upsert_points *u,
@@ -191,6 +235,14 @@ enum shoal_err documents_read_heads(struct documents_writer *w, const struct sli
     return documents_head_fetch_at(w->collection, w->batch->place, &w->ctx, keys, len, out, why);
 }
 
+struct slice documents_next_readers(const struct document_in *d, const struct documents_head *head)
+{
+    if (d->readers.len == 0) {
+        return head->readers;
+    }
+    return slice_is(d->readers, DOCUMENT_EVERYBODY) ? SLICE_LIT("") : d->readers;
+}
+
 enum shoal_err documents_plan(struct documents_writer *w, const struct document_in *next,
                               const struct documents_head *head, struct document_unit *out)
 {
@@ -203,6 +255,10 @@ enum shoal_err documents_plan(struct documents_writer *w, const struct document_
     *out = (struct document_unit){
         .next = next,
         .head = *head,
+        /* A head that this writer has begun has the new readers, or even newer ones. */
+        .readers = next == NULL || documents_is_unfinished(w, head)
+                       ? head->readers
+                       : documents_next_readers(next, head),
         .guard = { .id = anchor, .version = is_at_anchor ? head->version : 0 },
         .near = arena_array(&w->scratch, old_len, sizeof(*out->near)),
         .far = arena_array(&w->scratch, old_len, sizeof(*out->far)),
@@ -237,13 +293,13 @@ static size_t chunk_bytes(const struct documents_batch *b, const struct document
 {
     const size_t texts = d->id.len + d->title.len + d->source.len + d->chunks[k].heading.len +
                          d->chunks[k].text.len;
-    return CHUNK_BYTES + 2 * (texts + b->ticket.len) + d->metadata.len +
+    return CHUNK_BYTES + 2 * (texts + b->ticket.len) + d->metadata.len + d->readers_bytes +
            (b->dim + b->standby_dim) * sizeof(float);
 }
 
 size_t documents_bytes(const struct documents_batch *b, const struct document_in *d)
 {
-    size_t bytes = d->original.len;
+    size_t bytes = d->original.len + d->blanks_bytes;
     for (size_t k = 0; k < d->chunks_len; k++) {
         bytes += chunk_bytes(b, d, k);
     }
@@ -293,11 +349,13 @@ static enum shoal_err add_unit(struct documents_writer *w, struct upsert_points 
                                      .revision = *is_done ? NULL : w->revision,
                                      .old = { unit->near, unit->far },
                                      .old_len = { unit->near_len, unit->far_len } };
-    enum shoal_err rc = SHOAL_OK;
+    struct slice blank;
+    enum shoal_err rc = documents_blank(unit->head.readers, &w->scratch, &blank);
     for (size_t k = 0; k < (fits ? d->chunks_len : 1) && rc == SHOAL_OK; k++) {
-        rc = upsert_add(w, u, d, k, &head);
+        rc = upsert_add(w, u, unit, k, &head);
     }
     for (size_t k = 0; blanks && k < unit->near_len; k++) {
+        u->payloads[u->len] = blank;
         u->ids[u->len++] = unit->near[k];
         --*blanks_left;
     }
@@ -374,7 +432,7 @@ static enum shoal_err write_bodies(struct documents_writer *w, const struct docu
     size_t bytes = 0;
     enum shoal_err rc = upsert_init(w, d->chunks_len, &u);
     for (size_t k = 1; k < d->chunks_len && rc == SHOAL_OK; k++) {
-        rc = upsert_add(w, &u, d, k, NULL);
+        rc = upsert_add(w, &u, unit, k, NULL);
         bytes += chunk_bytes(w->batch, d, k);
         if (rc == SHOAL_OK && (bytes > DOCUMENTS_OP_BYTES_MAX || k + 1 == d->chunks_len)) {
             rc = upsert_write(w, &u, NULL, (struct guard_list){ .list = &unit->guard, .len = 1 },
@@ -393,7 +451,7 @@ static enum shoal_err complete_heads(struct documents_writer *w, const struct do
     enum shoal_err rc = upsert_init(w, len, &u);
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
         const struct head_state head = { .former = &units[i].head, .is_whole = true };
-        rc = upsert_add(w, &u, units[i].next, 0, &head);
+        rc = upsert_add(w, &u, &units[i], 0, &head);
     }
     return rc == SHOAL_OK ? upsert_write(w, &u, NULL, guards, why) : rc;
 }

@@ -6,7 +6,7 @@
  * first, the write returns SHOAL_EEXISTS, and documents_retry plans it again.
  *
  * An op cannot both add and delete points. So the op that adds the new points also *blanks* the old
- * ones: it leaves them without a vector and a payload. A second op deletes them. Versions up to
+ * ones: it leaves them with nothing but their readers. A second op deletes them. Versions up to
  * commit 60f6744 spread a unit over all shards; such *far* points can only be deleted afterwards.
  *
  * Private to documents*.c. Threads: as the request. */
@@ -36,6 +36,7 @@ struct document_unit {
     struct slice id;                /* of the document; the caller sets it if it needs it */
     const struct document_in *next; /* the version to store; NULL: the unit is deleted */
     struct documents_head head;
+    struct slice readers; /* of the next version, as in struct documents_head */
     struct shard_guard guard;
     struct point_id *near, *far; /* old points, in the shard of the guard and in others */
     size_t near_len, far_len;
@@ -63,6 +64,11 @@ SHOAL_MUST_CHECK enum shoal_err documents_plan(struct documents_writer *w,
                                                const struct document_in *next,
                                                const struct documents_head *head,
                                                struct document_unit *out);
+/* Returns the readers that the version `d` gets in the place of that with this head. */
+struct slice documents_next_readers(const struct document_in *d, const struct documents_head *head);
+/* Makes the payload that has only these readers; it is empty without any. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err documents_blank(struct slice readers, struct arena *arena,
+                                                struct slice *out);
 /* Whether this writer has begun to change the head, and no later version has replaced it. */
 bool documents_is_unfinished(const struct documents_writer *w, const struct documents_head *head);
 /* The estimated bytes of a version in an op. */
@@ -93,12 +99,17 @@ SHOAL_MUST_CHECK enum shoal_err documents_delete_parts(struct documents_writer *
 SHOAL_MUST_CHECK enum shoal_err documents_set_members(struct documents_writer *w,
                                                       const struct documents_head *head,
                                                       struct slice json, struct errbuf *why);
+/* Changes members of all points of these heads, which are there. */
+SHOAL_MUST_CHECK enum shoal_err documents_set_in_units(struct documents_writer *w,
+                                                       const struct documents_head *heads,
+                                                       size_t len, struct slice json,
+                                                       struct errbuf *why);
 /* Gives a head that is there these bytes as its attachment. Its version stays. */
 SHOAL_MUST_CHECK enum shoal_err documents_attach(struct documents_writer *w,
                                                  const struct documents_head *head,
                                                  struct slice bytes, struct errbuf *why);
 /* Writes a blank point with an id that no point has yet. */
 SHOAL_MUST_CHECK enum shoal_err documents_reserve(struct documents_writer *w, struct point_id id,
-                                                  struct errbuf *why);
+                                                  struct slice readers, struct errbuf *why);
 
 #endif

@@ -1,0 +1,63 @@
+#include "server/gateway/collection_readers.h"
+
+#include "query/readers.h"
+#include "server/directory/directory_level.h"
+
+#define READERS_LEVEL 2
+#define NS_PER_MS UINT64_C(1000000)
+#define ENABLE_MS 120000
+#define SCRATCH_BYTES_MAX (16U << 20)
+
+static enum shoal_err create_index(const struct collection *c, const struct clock *clock,
+                                   uint64_t deadline_ns, struct errbuf *why)
+{
+    const struct slice definition = SLICE_LIT("{\"field_name\":\"" READERS_MEMBER
+                                              "\",\"field_schema\":\"keyword\"}");
+    const struct op op = { .kind = OP_CREATE_INDEX, .payloads = &definition };
+    struct arena arena;
+    struct query_written written;
+    const struct query_context ctx = { .clock = clock,
+                                       .deadline_ns = deadline_ns,
+                                       .arena = &arena };
+    arena_init(&arena, SCRATCH_BYTES_MAX);
+    const enum shoal_err rc = query_write(c, &ctx, &op, SHARD_VISIBLE, &written, why);
+    arena_release(&arena);
+    return rc;
+}
+
+static enum shoal_err set_flags(void *is_known_to_all, struct collection_settings *s,
+                                struct arena *arena, struct errbuf *why)
+{
+    (void)arena;
+    (void)why;
+    s->takes_readers = s->takes_readers || (s->has_readers && *(const bool *)is_known_to_all);
+    s->has_readers = true;
+    return SHOAL_OK;
+}
+
+enum shoal_err collection_enable_readers(const struct gateway_config *g, const struct collection *c,
+                                         struct errbuf *why)
+{
+    const struct slice name = slice_from_str(c->name);
+    const uint64_t deadline_ns = clock_mono_ns(g->clock) + ENABLE_MS * NS_PER_MS;
+    if (c->takes_readers) {
+        return SHOAL_OK;
+    }
+    if (!directory_nodes_have_level(g->directory, READERS_LEVEL)) {
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "a collection gets its first readers only while all nodes answer and none "
+                       "runs an earlier version; nothing is written");
+    }
+    enum shoal_err rc = create_index(c, g->clock, deadline_ns, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = collection_change(g->directory, name, set_flags, &(bool){ false }, deadline_ns, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (!directory_is_alone(g->directory)) {
+        clock_pause_until(g->clock, clock_mono_ns(g->clock) + DIRECTORY_AGE_MAX_MS * NS_PER_MS);
+    }
+    return collection_change(g->directory, name, set_flags, &(bool){ true }, deadline_ns, why);
+}

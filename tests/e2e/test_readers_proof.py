@@ -1,0 +1,217 @@
+"""A caller's replies, scores included, do not change when what it may not read is added, changed or
+deleted. Documents, groups and requests are drawn by SHOAL_TEST_SEED; SHOAL_TEST_LONG=1 draws more.
+"""
+
+import base64
+import contextlib
+import json
+import random
+import re
+
+import every_route
+import grpc_calls
+import pytest
+from conftest import SEED
+from mcp_messages import call_tool
+from provider import Provider
+from shoald import Shoald, rounds
+from test_access import OPERATOR, shoal, token
+
+WORDS = ("anchor barrel candle compass engine harbour island kettle ladder lantern market "
+         "needle orchard pilot rudder saddle tunnel velvet window").split()
+# Only hidden documents have these, so they are misspelt for the caller.
+HIDDEN_WORDS = [word[:2] + word[3] + word[2] + word[4:] for word in WORDS] + ["zeppelin"]
+GROUPS = [f"group:g{i}" for i in range(8)]
+DOCS = "/v1/collections/docs"
+CLOCKS = re.compile(r"time|timings|created|created_at|completed_at|trace_id|.*_(ms|duration|second)")
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory):
+    with Provider() as provider, Shoald(tmp_path_factory.mktemp("proof") / "a", args=[
+            "--api-key", OPERATOR["api-key"], "--provider", provider.url]) as server:
+        yield server, provider
+
+
+def timeless(reply):
+    if isinstance(reply, dict):
+        return {key: timeless(value) for key, value in reply.items() if not CLOCKS.fullmatch(key)
+                and not (key == "id" and str(value).startswith("chatcmpl"))}
+    return [timeless(item) for item in reply] if isinstance(reply, (list, tuple)) else reply
+
+
+class World:
+    """One caller, and the operator who writes."""
+
+    def __init__(self, server, number):
+        self.server = server
+        self.draw = random.Random(f"{SEED}/{number}")
+        self.names = ["user:ada", *self.draw.sample(GROUPS, self.draw.randint(1, 4))]
+        self.others = ["user:bob", "group:ada", *(g for g in GROUPS if g not in self.names)]
+        self.key = token({"access": "r", "readers": self.names})
+        self.headers = {"api-key": self.key}
+
+    def write(self, method, path, body=None):
+        return self.server.ok(method, path, body, headers=OPERATOR)
+
+    def ask(self, method, path, body=None):
+        return timeless(self.server.call(method, path, body, headers=self.headers))
+
+    def readers(self, is_hidden):
+        """None stands for everybody."""
+        others = self.draw.sample(self.others, self.draw.randint(0, 3))
+        if is_hidden:
+            return others
+        return [*others, self.draw.choice(self.names)] if self.draw.random() < 0.8 else None
+
+    def some(self, items):
+        return self.draw.sample(items, self.draw.randint(2, len(items) - 1))
+
+    def check(self, replies, changes):
+        """Makes each change, and then more in a drawn order. Returns the replies."""
+        before = replies()
+        for change in [*changes, *self.draw.choices(changes, k=rounds(0, 6))]:
+            change()
+            for request, reply in replies().items():
+                assert reply == before[request], request
+        return before
+
+
+def document(world, name, is_hidden):
+    draw = world.draw
+    words = WORDS + HIDDEN_WORDS * is_hidden
+    if name.endswith(".csv"):
+        text = "item,amount\n" + "".join(f"{word},{draw.randint(1, 999)}\n"
+                                         for word in draw.sample(words, 5))
+    else:
+        text = "".join(f"# {draw.choice(words)}\n\nThe {draw.choice(words)} is kept in the "
+                       f"{' '.join(draw.choices(words, k=draw.randint(3, 90)))}.\n\n"
+                       for _ in range(draw.randint(1, 3)))
+    readers = world.readers(is_hidden)
+    content = {"text": text, "type": "text/markdown", "file": base64.b64encode(text.encode()).decode()}
+    if name.endswith(".csv"):
+        content = {"data": content["file"], "name": name}
+    return {"id": name, "hash": "h", **content,
+            "readers": "everybody" if readers is None else readers}
+
+
+def document_requests(draw, names, question):
+    texts = [" ".join(draw.sample(WORDS, draw.randint(1, 4))) for _ in range(3)]
+    texts += [" ".join(draw.sample(HIDDEN_WORDS, 2)), "zeppelni"]
+    chat = {"model": "docs", "messages": [{"role": "user", "content": question}], "stream": False}
+    return [
+        *(("POST", f"{DOCS}/search", {"text": t, "rerank": draw.random() < 0.5}) for t in texts),
+        *(("POST", "/collections/docs/points/query", {"query": {"text": t}, "using": "text"})
+          for t in texts),
+        *(("POST", f"{DOCS}/ask", {"question": q}) for q in (
+            question, "What is the total amount?", "How many documents are there?")),
+        ("POST", "/v1/chat/completions", chat), ("POST", "/api/chat", chat),
+        ("POST", f"{DOCS}/grep", {"pattern": draw.choice(WORDS)}),
+        ("POST", f"{DOCS}/tables", {}),
+        ("POST", f"{DOCS}/sql", {"query": "SELECT count(*), sum(amount) FROM sales"}),
+        ("POST", f"{DOCS}/documents/list", {"limit": draw.randint(1, 5)}),
+        ("POST", f"{DOCS}/documents/check", {"documents": [{"id": n, "hash": "h"} for n in names]}),
+        *(("GET", path, None) for path in (f"{DOCS}/documents", f"{DOCS}/backlog",
+                                           "/collections/docs")),
+        *(("GET", f"{DOCS}/{route}/{n}", None) for n in names for route in ("documents", "files")),
+        *(("POST", f"{DOCS}/{route}", {"document": n}) for n in names
+          for route in ("outline", "read")),
+    ]
+
+
+@pytest.mark.parametrize("number", range(rounds(1, 12)))
+def test_hidden_documents_change_no_reply(running, number):
+    server, provider = running
+    world = World(server, number)
+    shown = ["sales-2021.csv", "sales-2023.csv", *(f"note{i}.md" for i in range(10))]
+    hidden = ["sales-2022.csv", *(f"secret{i}.md" for i in range(10))]
+
+    def put(names):
+        documents = [document(world, name, name in hidden) for name in names]
+        world.write("PUT", f"{DOCS}/documents", {"documents": documents})
+        return documents
+
+    def show_and_hide():
+        names = world.some(hidden)
+        for readers in (world.names, world.readers(True)):
+            world.write("POST", f"{DOCS}/documents/readers",
+                        {"documents": names, "readers": readers})
+            world.ask("POST", f"{DOCS}/sql", {"query": "SELECT * FROM sales"})  # fills the cache
+
+    def replies():
+        provider.requests.clear()
+        found = {json.dumps(request): world.ask(*request) for request in requests}
+        found["prompts"] = [body["messages"] for body in provider.sent("chat/completions")]
+        for tool, arguments in (("search", {"query": question}), ("list_documents", {})):
+            found[tool] = call_tool(server, tool, {"collection": "docs", **arguments},
+                                    headers=world.headers)
+        found["nng"] = shoal(server.nng.replace("tcp:", "shoal:"), world.key, "search", "docs",
+                             question)
+        return timeless(found)
+
+    server.call("DELETE", "/collections/docs", headers=OPERATOR)
+    world.write("PUT", DOCS, {"embedder": "word-embed", "shard_number": world.draw.randint(1, 3)})
+    question = "Where is the {} kept?".format(re.search(r"The (\w+)", put(shown)[-1]["text"])[1])
+    requests = document_requests(world.draw, [shown[-1], hidden[-1]], question)
+    world.ask("POST", f"{DOCS}/ask", {"question": question})  # The first one examines the model.
+    before = world.check(replies, [
+        lambda: put(hidden), lambda: put(world.some(hidden)), show_and_hide,
+        lambda: world.write("POST", "/v1/collections/docs/optimize"),
+        lambda: world.write("POST", f"{DOCS}/documents/delete", {"documents": world.some(hidden)})])
+    for request in map(json.dumps, requests):
+        is_refused = hidden[-1] in request and "check" not in request
+        assert before[request][0] == (404 if is_refused else 200), (request, before[request])
+    assert before["prompts"]
+    assert all("note" in str(before[front]) for front in ("search", "list_documents", "nng")), before
+
+
+def point(world, number, is_hidden):
+    draw = world.draw
+    vectors = every_route.vectors(draw.randint(1, 20))
+    vectors.update({"": [draw.random() for _ in range(3)], "m": [[draw.random(), draw.random()]]})
+    text = " ".join(draw.choices(["quick", "fox", "dogs", *WORDS[:3]], k=draw.randint(2, 30)))
+    payload = {**every_route.payload(draw.randint(1, 20)), "t": text}
+    return {"id": number, "vector": vectors,
+            "payload": {**payload, "_readers": world.readers(is_hidden)}}
+
+
+@pytest.mark.parametrize("number", range(rounds(1, 12)))
+def test_hidden_points_change_no_reply(running, number):
+    server = running[0]
+    world = World(server, number)
+    base = "/collections/victim"
+    hidden = list(range(90, 130))
+    queries = [q for q in every_route.QUERIES if q["query"] != {"sample": "random"}]
+    requests = [("POST", f"{base}/points/query?trace=true", q) for q in queries]
+    requests += [("POST", f"{base}/{path}", body) for _, path, body in grpc_calls.READS.values()]
+    requests += [("GET", base, None), ("POST", f"{base}/points", {"ids": hidden}),
+                 ("POST", f"{base}/facet", {"key": "_readers", "limit": 50}),
+                 ("POST", f"{base}/points/count", {"exact": False})]
+    refused = [("GET", f"{base}/points/99", None), ("GET", f"{base}/optimizations", None),
+               ("POST", f"{base}/points/query", {"query": 99}),
+               ("POST", f"{base}/points/query", {"query": 99,
+                                                 "lookup_from": {"collection": "victim"}})]
+
+    def put(ids):
+        points = [point(world, i, i in hidden) for i in ids]
+        world.write("PUT", f"{base}/points?wait=true", {"points": points})
+
+    def replies():
+        found = {json.dumps(request): world.ask(*request) for request in requests + refused}
+        for call, (text, _, _) in grpc_calls.READS.items():
+            found[call] = str(client.ok(call, f"{grpc_calls.C} {text}")).split("\ntime:")[0]
+        return {call: "" if str(reply).startswith("time:") else reply
+                for call, reply in found.items()}
+
+    server.call("DELETE", base, headers=OPERATOR)
+    world.write("PUT", base, every_route.COLLECTION)
+    for name, schema in every_route.FIELDS.items():
+        world.write("PUT", f"{base}/index?wait=true", {"field_name": name, "field_schema": schema})
+    put(range(1, 30))
+    with contextlib.closing(grpc_calls.Grpc(server, world.key)) as client:
+        before = world.check(replies, [
+            lambda: put(hidden), lambda: put(world.some(hidden)),
+            lambda: world.write("POST", f"{base}/points/delete?wait=true",
+                                {"points": world.some(hidden)})])
+    for request in requests + refused:
+        assert (before[json.dumps(request)][0] == 200) == (request in requests), request
