@@ -238,6 +238,8 @@ static const struct json_key document_keys[] = {
       .description = "Whether this is its last part." },
     { JSON_TO(uint64_t, "size", struct document_in, size, take_size), .type = &json_u64_type,
       .description = "The file's size in bytes; by default that of the content." },
+    { JSON_TO_U64("modified", struct document_in, modified, 0, UINT64_MAX),
+      .description = "When the file was last changed, in seconds since 1970." },
     { JSON_TO(uint32_t, "line", struct document_in, line, take_line), .type = &json_u32_type,
       .description = "The line of the file with which `text` begins." },
 };

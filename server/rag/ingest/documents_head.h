@@ -7,6 +7,7 @@
  *     "hash"       of the file; there only while the document is whole
  *     "stored"     when it became whole
  *     "size"       bytes of the file
+ *     "modified"   when the file was last changed, in seconds since 1970; 0: not known
  *     "pages"      of the file, where it has pages
  *     "reader"     how the file was read (extract/reader.h)
  *     "warnings"   what was not read of it

@@ -84,6 +84,9 @@ void documents_put_whole(struct json_writer *w, const struct documents_batch *b,
     if (d->reader.len > 0 || d->is_part) {
         json_member_string(w, "reader", d->reader);
     }
+    if (d->modified > 0 || d->is_part) {
+        json_member_u64(w, "modified", d->modified);
+    }
     if (d->file_follows || d->is_part) {
         json_member_bool(w, "file_follows", d->file_follows);
     }

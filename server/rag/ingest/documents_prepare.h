@@ -45,6 +45,7 @@ struct document_in {
     uint32_t pages;        /* of the file, if `has_pages` */
     bool has_pages;        /* Otherwise the page of the last chunk is taken. */
     uint64_t size;         /* the file's bytes; 0: those of the text are taken */
+    uint64_t modified;     /* seconds since 1970; 0: not known */
     uint32_t line;         /* the line of the file with which the text begins; 0: not known */
     bool file_follows;     /* Its sender will add the original later. */
     bool reuses_ocr;       /* It gets the text of a stored scan with the same hash. */
