@@ -5,13 +5,13 @@ deleted. Documents, groups and requests are drawn by SHOAL_TEST_SEED; SHOAL_TEST
 import base64
 import contextlib
 import json
+import os
 import random
 import re
 
 import every_route
 import grpc_calls
 import pytest
-from conftest import SEED
 from mcp_messages import call_tool
 from provider import Provider
 from shoald import Shoald, rounds
@@ -45,7 +45,7 @@ class World:
 
     def __init__(self, server, number):
         self.server = server
-        self.draw = random.Random(f"{SEED}/{number}")
+        self.draw = random.Random(f"{os.environ['SHOAL_TEST_SEED']}/{number}")
         self.names = ["user:ada", *self.draw.sample(GROUPS, self.draw.randint(1, 4))]
         self.others = ["user:bob", "group:ada", *(g for g in GROUPS if g not in self.names)]
         self.key = token({"access": "r", "readers": self.names})
@@ -142,7 +142,7 @@ def test_hidden_documents_change_no_reply(running, number):
         provider.requests.clear()
         found = {json.dumps(request): world.ask(*request) for request in requests}
         found["prompts"] = [body["messages"] for body in provider.sent("chat/completions")]
-        for tool, arguments in (("search", {"query": question}), ("list_documents", {})):
+        for tool, arguments in (("search", {"text": question}), ("list_documents", {})):
             found[tool] = call_tool(server, tool, {"collection": "docs", **arguments},
                                     headers=world.headers)
         found["nng"] = shoal(server.nng.replace("tcp:", "shoal:"), world.key, "search", "docs",
@@ -162,7 +162,8 @@ def test_hidden_documents_change_no_reply(running, number):
         is_refused = hidden[-1] in request and "check" not in request
         assert before[request][0] == (404 if is_refused else 200), (request, before[request])
     assert before["prompts"]
-    assert all("note" in str(before[front]) for front in ("search", "list_documents", "nng")), before
+    for front in ("search", "list_documents", "nng"):
+        assert "note" in str(before[front]), before[front]
 
 
 def point(world, number, is_hidden):

@@ -1,6 +1,7 @@
 #include "server/rag/ingest/documents_store.h"
 
 #include "base/digest.h"
+#include "query/own.h"
 #include "server/rag/ingest/documents_original.h"
 #include "server/rag/ingest/documents_parts.h"
 #include "server/rag/ingest/documents_write.h"
@@ -40,6 +41,25 @@ static enum shoal_err read_units(struct documents_writer *w, const struct docume
     return rc;
 }
 
+/* A head that seems absent may have other readers, and a guard on it would tell so. */
+static enum shoal_err begin_delete(struct documents_writer *w, const struct document_unit *units,
+                                   size_t len, bool *is_done, struct errbuf *why)
+{
+    const bool may_hide = w->collection->has_readers && collection_is_confined(w->collection);
+    struct document_unit *seen = arena_array(&w->scratch, len, sizeof(*seen));
+    size_t seen_len = 0;
+    if (seen == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < len; i++) {
+        if (units[i].head.is_there || !may_hide) {
+            seen[seen_len++] = units[i];
+        }
+    }
+    *is_done = true;
+    return seen_len == 0 ? SHOAL_OK : documents_begin_delete(w, seen, seen_len, is_done, why);
+}
+
 static enum shoal_err begin_set(struct documents_writer *w, void *arg, struct errbuf *why)
 {
     struct document_set *set = arg;
@@ -50,7 +70,7 @@ static enum shoal_err begin_set(struct documents_writer *w, void *arg, struct er
         return rc;
     }
     rc = set->stores ? documents_begin(w, units, len, &set->is_done, why)
-                     : documents_begin_delete(w, units, len, &set->is_done, why);
+                     : begin_delete(w, units, len, &set->is_done, why);
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
         set->list[i]->was_there = set->list[i]->was_there || units[i].head.is_there;
     }
