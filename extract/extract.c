@@ -12,6 +12,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -123,12 +124,27 @@ static enum shoal_err take_end(struct extraction *e, const struct pipe_head *hea
     return e->is_complete ? SHOAL_OK : err_set(why, SHOAL_EPROTO, "the last part is missing");
 }
 
+/* Waits for the child's next message or the deadline. False: the caller has canceled. */
+static bool await_message(const struct extraction *e, const struct extract_child *child)
+{
+    struct pollfd wanted = { .fd = child->pipe, .events = POLLIN };
+    while (!e->source->is_canceled(e->arg)) {
+        if (poll(&wanted, 1, 100) != 0 || clock_mono_ns(e->clock) >= e->deadline_ns) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum shoal_err take_messages(struct extraction *e, struct extract_child *child,
                                     struct errbuf *why)
 {
     enum shoal_err rc = SHOAL_OK;
     while (rc == SHOAL_OK) {
         struct pipe_head head;
+        if (e->source->is_canceled != NULL && !await_message(e, child)) {
+            return SHOAL_ECANCELED;
+        }
         rc = pipe__read(child->pipe, e->clock, e->deadline_ns, &head, &e->bytes, why);
         if (rc != SHOAL_OK) {
             child->is_gone = rc == SHOAL_EUNAVAILABLE;

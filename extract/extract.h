@@ -54,6 +54,8 @@ struct extract_source {
      * extract_file(). It may be NULL. False cancels. With it the time up to the deadline begins
      * anew at each such page. */
     bool (*on_scan)(void *arg, uint32_t page, uint32_t pages);
+    /* Is asked ten times a second, with the same `arg`. It may be NULL. */
+    bool (*is_canceled)(void *arg);
 };
 
 struct extract_part {

@@ -5,10 +5,13 @@
 #include "sync/address.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define DEPTH_MAX 64
+/* A file is read before it is stored, and the clocks of two machines differ. */
+#define STORED_SLACK_S 60
 /* Read from a pipe at once. */
 #define BLOCK_BYTES (256u << 10)
 
@@ -29,6 +32,7 @@ static void free_file(struct ingest_file *file)
     mem_free(file->path);
     mem_free(file->address);
     mem_free(file->id);
+    mem_free(file->readers);
     if (file->copy != NULL) {
         (void)fclose(file->copy);
     }
@@ -123,6 +127,28 @@ static bool open_pipe(struct ingest_files *f, const char *path)
 
 /* --- folders -------------------------------------------------------------------------------- */
 
+static bool on_any_name(void *is_empty, const char *name)
+{
+    (void)name;
+    *(bool *)is_empty = false;
+    return false;
+}
+
+bool files_is_unmounted(const char *folder, int64_t stored_s)
+{
+    const struct disk *disk = disk_real();
+    struct statx st;
+    bool is_empty = true;
+    if (statx(AT_FDCWD, folder, 0, STATX_BASIC_STATS | STATX_BTIME, &st) != 0) {
+        return false;
+    }
+    const bool is_unused = (st.stx_mask & STATX_BTIME) != 0 &&
+                           st.stx_mtime.tv_sec == st.stx_btime.tv_sec &&
+                           st.stx_mtime.tv_nsec == st.stx_btime.tv_nsec;
+    return (is_unused || st.stx_ctime.tv_sec + STORED_SLACK_S < stored_s) &&
+           disk->list_dir(disk->arg, folder, on_any_name, &is_empty, NULL) == SHOAL_OK && is_empty;
+}
+
 struct file_listing {
     struct ingest_files *files;
     const char *dir;
@@ -152,9 +178,7 @@ static bool on_name(void *arg, const char *name)
             return true;
         }
         if (S_ISDIR(st.st_mode)) {
-            report_note(f->report, path,
-                        "a link to another folder is not followed; name it to "
-                        "have it read");
+            report_note(f->report, path, FILES_LINK_TO_FOLDER);
             return true;
         }
     }

@@ -11,16 +11,24 @@
 #include "sync/report.h"
 #include "sync/selection.h"
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
+#define FILES_LINK_TO_FOLDER "a link to another folder is not followed; name it to have it read"
+#define FILES_UNMOUNTED                                                                           \
+    "it is empty, as if its disk were not mounted, so nothing is removed; if its files are gone " \
+    "for good, put any file into it"
+
 struct ingest_file {
     char *path;    /* as it was given, without "./" before it */
     char *address; /* file://, by which it is the same whatever way leads to it */
     FILE *copy;    /* of what came through a pipe and has no address; else NULL */
+    const int *fd; /* is read in the place of `path`; may be NULL */
+    char *readers; /* as JSON; NULL: those that are stored stay */
     uint64_t bytes;
     int64_t changed_ns;  /* when anything about it changed */
     bool is_named;       /* it was given, not just found in a folder */
@@ -35,6 +43,10 @@ struct ingest_file {
     uint64_t bytes_sent; /* as far as they count for the progress */
     size_t chunks;       /* so far */
     bool is_refused;
+    /* Another thread may withdraw it. Once `requests` is 0 after that, nothing more is stored. */
+    atomic_bool is_withdrawn;
+    atomic_uint requests; /* under way that may carry it */
+    atomic_bool was_sent;
 };
 
 struct ingest_folder {
@@ -70,6 +82,9 @@ static inline bool files_awaits_ocr(const struct ingest_file *f)
 
 /* When anything about the file changed, as in changed_ns. */
 int64_t files_changed_ns(const struct stat *st);
+/* Tells whether a folder is empty, but not because the files that were stored from it at this time
+ * were deleted: it has never held anything, or has not changed since before then. */
+bool files_is_unmounted(const char *folder, int64_t stored_s);
 /* Adds what a path names: a file, a folder, or a pipe, which is read to its end. False: out of
  * memory. */
 bool files_add(struct ingest_files *f, const char *path);

@@ -47,9 +47,9 @@ struct follower_config {
      * `source` lie below a root. */
     bool owns_collection;
     bool follows_links; /* to files. Otherwise no link is followed, wherever it leads. */
-    /* Appends the readers of a path below its root as a JSON array, or nothing if it names none.
-     * Stored documents get theirs before the first listing. Any thread calls it. NULL: readers are
-     * left as they are. */
+    /* Appends the readers of a path below its root as a compact JSON array, or nothing if it names
+     * none. Stored documents get theirs before the first listing. Any thread calls it. NULL:
+     * readers are left as they are. */
     void (*readers)(void *arg, const char *path, struct buf *out);
     void *readers_arg;
 };
@@ -96,13 +96,16 @@ void follower_free(struct follower *f);
 
 /* Waits until all local changes from before the call, and all that a look has found or was asked to
  * find, have reached the stage. While events tell of all folders, its cost does not grow with the
- * files. What cannot be listed or read is no error here; the state tells of it.
+ * files. What cannot be listed or read is no error here; the state tells of it. With a deadline
+ * of 0 it neither waits nor starts a look.
  *     SHOAL_ETIMEOUT      only FOLLOWER_REMOVALS is certain: the deadline (of the machine's
  *                         monotonic clock) has passed, or the store refuses documents
  *     SHOAL_EUNAVAILABLE  not even that is certain, for the same reasons
  *     SHOAL_ECANCELED     the follower is stopped */
 SHOAL_MUST_CHECK enum shoal_err follower_catch_up(struct follower *f, enum follower_stage stage,
                                                   uint64_t deadline_ns, struct errbuf *why);
+/* Tells whether FOLLOWER_CURRENT holds already. It looks at the roots, and waits for no thread. */
+bool follower_is_current(struct follower *f);
 /* Asks for a look at everything, stored documents and failed files included. Never blocks. */
 void follower_look(struct follower *f);
 

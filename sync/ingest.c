@@ -7,16 +7,13 @@
 #include "sync/read.h"
 #include "sync/shard_key.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
-/* Documents of one request. */
-#define REMOVE_AT_ONCE 500
 #define BODY_MAX (8u << 20)
 #define LANGUAGES_BYTES_MAX (64u << 10)
-/* So many bytes are stored in a moment, and so are the originals of so many files. */
-#define BRIEF_BYTES (1u << 20)
-#define BRIEF_FILES 128
 
 /* --- finding -------------------------------------------------------------------------------- */
 
@@ -85,19 +82,19 @@ static bool choose_id(const struct ingest *in, struct ingest_file *file)
     return file->id != NULL;
 }
 
-static bool is_read_better(struct ingest *in, const struct stored_document *d)
+bool ingest_is_read_better(struct ingest *in, const char *reader)
 {
     const char *ocr = extract_ocr(in->ocr);
-    if (reader_is_outdated(d->reader, ocr)) {
+    if (reader_is_outdated(reader, ocr)) {
         return true;
     }
-    if (!reader_lacks_language(d->reader) || strcmp(ocr, EXTRACT_OCR_OFF) == 0) {
+    if (!reader_lacks_language(reader) || strcmp(ocr, EXTRACT_OCR_OFF) == 0) {
         return false;
     }
     /* If nobody can tell the languages, reading the file tells what is wrong. */
     in->knows_languages = in->knows_languages ||
                           extract_languages(in->store->clock, &in->languages, NULL) == SHOAL_OK;
-    return !in->knows_languages || reader_gains(d->reader, buf_slice(&in->languages));
+    return !in->knows_languages || reader_gains(reader, buf_slice(&in->languages));
 }
 
 /* Whether nothing is left to do for the file: the collection has it as it is, or it cannot even be
@@ -123,7 +120,7 @@ static bool is_done(struct ingest *in, struct ingest_file *file)
     if (file->is_edited || (lacks_original && !in->postpones)) {
         return false;
     }
-    if (is_read_better(in, d)) {
+    if (ingest_is_read_better(in, d->reader)) {
         report_outdated(&in->report);
         return false;
     }
@@ -175,18 +172,11 @@ static enum shoal_err compare(struct ingest *in, struct errbuf *why)
 
 /* --- storing -------------------------------------------------------------------------------- */
 
-/* Each step of it returns false if nothing more is to be stored. */
-struct storing {
-    struct ingest *in;
-    struct sender sender;
-    struct extract_session session;
-};
-
 static bool send_as(struct storing *s, struct ingest_file *file, enum send_kind kind, bool with_ocr)
 {
     const struct ingest *in = s->in;
     const bool is_in_bulk = kind == SEND_TEXT && !with_ocr && in->postpones &&
-                            in->due > BRIEF_FILES;
+                            in->due > INGEST_BRIEF_FILES && file->bytes <= STORE_ORIGINAL_BYTES_MAX;
     const bool keeps = in->what->keep_originals && kind != SEND_DRAFT;
     const struct read_options options = { .ocr = kind == SEND_DRAFT ? EXTRACT_OCR_OFF : in->ocr,
                                           .keep_originals = keeps && !is_in_bulk,
@@ -208,7 +198,7 @@ static bool copy_scan(struct storing *s, struct ingest_file *file)
            send_as(s, file, SEND_COPY, false);
 }
 
-static bool store_words(struct storing *s, struct ingest_file *file)
+bool ingest_store_words(struct storing *s, struct ingest_file *file)
 {
     if (!send_as(s, file, SEND_TEXT, false)) {
         return false;
@@ -219,6 +209,14 @@ static bool store_words(struct storing *s, struct ingest_file *file)
     return copy_scan(s, file) &&
            (!files_awaits_ocr(file) || (file->was_stored && !file->is_edited) ||
             send_as(s, file, SEND_DRAFT, false));
+}
+
+bool ingest_store_rest(struct storing *s, struct ingest_file *file)
+{
+    if (!files_awaits_ocr(file)) {
+        return !file->needs_original || send_as(s, file, SEND_ORIGINAL, false);
+    }
+    return copy_scan(s, file) && (!files_awaits_ocr(file) || send_as(s, file, SEND_TEXT, true));
 }
 
 static bool yields(struct ingest *in)
@@ -252,27 +250,29 @@ static bool store_due(struct storing *s)
     struct ingest_file *const end = in->files.list + in->files.len;
     bool goes_on = true;
     for (struct ingest_file *file = in->files.list; goes_on && file < end; file++) {
-        goes_on = !file->was_stored || !files_is_due(file) || store_words(s, file);
+        goes_on = !file->was_stored || !files_is_due(file) || ingest_store_words(s, file);
     }
-    if (goes_on && in->on_current != NULL && in->due_bytes > BRIEF_BYTES &&
+    if (goes_on && in->on_current != NULL && in->due_bytes > INGEST_BRIEF_BYTES &&
         sender_flush(&s->sender)) {
         in->on_current(in->report.arg);
     }
     for (struct ingest_file *file = in->files.list; goes_on && file < end; file++) {
         if (!file->was_stored && files_is_due(file)) {
-            goes_on = store_words(s, file) && !yields(in);
+            goes_on = ingest_store_words(s, file) && !yields(in);
         }
     }
     return goes_on && (in->postpones || store_postponed(s));
 }
 
-static enum shoal_err store(struct ingest *in, bool (*work)(struct storing *s), struct errbuf *why)
+enum shoal_err ingest_run(struct ingest *in, bool (*work)(struct storing *s), void *arg,
+                          struct errbuf *why)
 {
     struct storing *s = mem_calloc(1, sizeof(*s));
     if (s == NULL) {
         return SHOAL_ENOMEM;
     }
     s->in = in;
+    s->arg = arg;
     enum shoal_err rc = sender_start(&s->sender, in->store, &in->files, why);
     if (rc == SHOAL_OK) {
         (void)work(s); /* The sender or the report knows why it has ended. */
@@ -296,8 +296,8 @@ static bool is_unwanted(const struct ingest *in, const struct stored_document *d
                             : d->is_in_folder && is_gone(d);
 }
 
-static enum shoal_err remove_some(struct ingest *in, const char *const *ids, size_t len,
-                                  struct errbuf *why)
+enum shoal_err ingest_change(struct ingest *in, const char *const *ids, size_t len,
+                             const char *readers, struct errbuf *why)
 {
     struct buf body;
     struct json_writer w;
@@ -312,9 +312,13 @@ static enum shoal_err remove_some(struct ingest *in, const char *const *ids, siz
         json_put_str(&w, ids[i]);
     }
     json_end_array(&w);
+    if (readers != NULL) {
+        json_member_raw(&w, "readers", slice_from_str(readers));
+    }
     shard_key_put(&w, in->store->shard_key);
     json_end_object(&w);
-    const enum shoal_err rc = in->store->call(in->store, STORE_DELETE, &body, &doc, &result, why);
+    const enum shoal_err rc = in->store->call(
+        in->store, readers == NULL ? STORE_DELETE : STORE_SET_READERS, &body, &doc, &result, why);
     if (rc == SHOAL_OK) {
         report_removed(&in->report, json_u64_or(result, "deleted", 0));
     }
@@ -323,69 +327,62 @@ static enum shoal_err remove_some(struct ingest *in, const char *const *ids, siz
     return rc;
 }
 
-/* Returns how many documents the folder has if it has no file and all of theirs are gone; else 0.
- */
-static size_t count_if_emptied(const struct ingest *in, const struct ingest_folder *folder)
+/* Tells whether a document's file only seems to be gone, since its disk or its named folder is
+ * away. That is reported, unless `told` is that folder already. */
+static bool is_away(struct ingest *in, const struct stored_document *d, char told[PATH_MAX])
 {
-    size_t len = 0;
-    for (size_t i = 0; i < in->files.len; i++) {
-        if (address_is_below(slice_from_str(in->files.list[i].address),
-                             slice_from_str(folder->address))) {
-            return 0;
+    char path[PATH_MAX];
+    const char *reason = NULL;
+    char *real = address_path(slice_from_str(d->address));
+    (void)slice_put(path, sizeof(path), 0, slice_from_str(real == NULL ? d->id : real));
+    mem_free(real);
+    for (char *slash; access(path, F_OK) != 0 && (slash = strrchr(path, '/')) != NULL;) {
+        *slash = '\0';
+    }
+    for (size_t i = 0; i < in->files.folders_len; i++) {
+        const struct ingest_folder *folder = &in->files.folders[i];
+        if (stored_is_below(d, folder) && access(folder->path, F_OK) != 0) {
+            (void)slice_put(path, sizeof(path), 0, slice_from_str(folder->path));
+            reason = "it is away, so nothing is removed";
         }
     }
-    for (size_t i = 0; i < in->stored.len; i++) {
-        const bool is_below = stored_is_below(&in->stored.list[i], folder);
-        if (is_below && !is_gone(&in->stored.list[i])) {
-            return 0;
-        }
-        len += is_below;
+    if (strcmp(path, told) == 0) {
+        return true;
     }
-    return len;
-}
-
-/* A disk that is not mounted looks like a folder whose files were all deleted. */
-static void tell_if_emptied(struct ingest *in, const struct ingest_folder *folder)
-{
-    char text[ERRBUF_TEXT_MAX];
-    const size_t len = count_if_emptied(in, folder);
-    if (len == 0) {
-        return;
+    if (reason == NULL && !files_is_unmounted(path, d->stored_s)) {
+        return false;
     }
-    (void)snprintf(text, sizeof(text),
-                   "it is empty, so its %zu document%s removed; if its disk is only not mounted, "
-                   "ingest it again when it is",
-                   len, len == 1 ? " is" : "s are");
-    report_note(&in->report, folder->path, text);
+    memcpy(told, path, strlen(path) + 1);
+    report_failed(&in->report, path, reason == NULL ? FILES_UNMOUNTED : reason);
+    return true;
 }
 
 /* Whether a file that is still to be stored may be this document under another name. One that was
  * edited on its way has another hash, but that is waited for only a moment. */
 static bool may_be_reused(const struct ingest *in, const struct stored_document *d)
 {
-    return in->due > 0 && (d->is_copied || (in->due_bytes <= BRIEF_BYTES && is_gone(d)));
+    return in->due > 0 && (d->is_copied || (in->due_bytes <= INGEST_BRIEF_BYTES && is_gone(d)));
 }
 
 static enum shoal_err remove_gone(struct ingest *in, bool spares_reused, struct errbuf *why)
 {
-    const char *ids[REMOVE_AT_ONCE];
+    const char *ids[STORED_IDS_MAX];
     size_t len = 0;
     enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; !spares_reused && i < in->files.folders_len; i++) {
-        tell_if_emptied(in, &in->files.folders[i]);
-    }
+    char told[PATH_MAX] = "/";
     for (size_t i = 0; i < in->stored.len && rc == SHOAL_OK; i++) {
         struct stored_document *d = &in->stored.list[i];
-        if (!d->is_removed && is_unwanted(in, d) && !(spares_reused && may_be_reused(in, d))) {
+        if (!d->is_removed && is_unwanted(in, d) && !(spares_reused && may_be_reused(in, d)) &&
+            !is_away(in, d, told)) {
             d->is_removed = true;
             ids[len++] = d->id;
         }
-        if (len == REMOVE_AT_ONCE) {
-            rc = remove_some(in, ids, len, why);
+        if (len == STORED_IDS_MAX) {
+            rc = ingest_change(in, ids, len, NULL, why);
             len = 0;
         }
     }
-    return rc == SHOAL_OK ? remove_some(in, ids, len, why) : rc;
+    return rc == SHOAL_OK ? ingest_change(in, ids, len, NULL, why) : rc;
 }
 
 /* Of the folders, unless they are removed; and what a new file is a copy of, wherever it was: files
@@ -399,6 +396,30 @@ static void name_gone(struct ingest *in)
             report_gone(&in->report, d->id);
         }
     }
+}
+
+/* Stored documents get the readers at once, and the others when they are sent. */
+static enum shoal_err set_readers(struct ingest *in, struct errbuf *why)
+{
+    const char *ids[STORED_IDS_MAX];
+    size_t len = 0;
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; in->what->readers != NULL && i < in->files.len && rc == SHOAL_OK; i++) {
+        struct ingest_file *file = &in->files.list[i];
+        file->readers = mem_strdup(in->what->readers);
+        if (file->readers == NULL) {
+            return SHOAL_ENOMEM;
+        }
+        if (!in->has_set_readers && stored_by_id(&in->stored, file->id) != NULL) {
+            ids[len++] = file->id;
+        }
+        if (len == STORED_IDS_MAX || i + 1 == in->files.len) {
+            rc = ingest_change(in, ids, len, in->what->readers, why);
+            len = 0;
+        }
+    }
+    in->has_set_readers = rc == SHOAL_OK && in->files.len > 0;
+    return rc;
 }
 
 /* --- all ------------------------------------------------------------------------------------ */
@@ -442,12 +463,16 @@ enum shoal_err ingest_compare(struct ingest *in, struct errbuf *why)
         return rc;
     }
     rc = compare(in, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = set_readers(in, why);
     return rc == SHOAL_OK && in->what->mirror ? remove_gone(in, true, why) : rc;
 }
 
 enum shoal_err ingest_store(struct ingest *in, struct errbuf *why)
 {
-    const enum shoal_err rc = in->due > 0 ? store(in, store_due, why) : SHOAL_OK;
+    const enum shoal_err rc = in->due > 0 ? ingest_run(in, store_due, NULL, why) : SHOAL_OK;
     if (rc != SHOAL_OK || in->has_yielded) {
         return rc;
     }
@@ -465,7 +490,24 @@ enum shoal_err ingest_pass(struct ingest *in, struct errbuf *why)
 
 enum shoal_err ingest_finish(struct ingest *in, struct errbuf *why)
 {
-    return store(in, store_postponed, why);
+    return ingest_run(in, store_postponed, NULL, why);
+}
+
+bool ingest_has_changes(const struct ingest *in)
+{
+    struct ingest now;
+    ingest_init(&now, in->store, in->what, NULL, NULL);
+    now.files.on_folder = in->files.on_folder;
+    now.files.on_folder_arg = in->files.on_folder_arg;
+    bool differs = find_files(&now) != SHOAL_OK || now.files.len != in->before.len;
+    for (size_t i = 0; !differs && i < now.files.len; i++) {
+        const struct ingest_file *a = &now.files.list[i];
+        const struct ingest_file *b = &in->before.list[i];
+        differs = a->changed_ns != b->changed_ns || a->bytes != b->bytes ||
+                  strcmp(a->address, b->address) != 0;
+    }
+    ingest_release(&now);
+    return differs;
 }
 
 void ingest_turn(struct ingest *in)

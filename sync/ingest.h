@@ -17,9 +17,13 @@
 #ifndef SHOAL_SYNC_INGEST_H
 #define SHOAL_SYNC_INGEST_H
 
-#include "sync/files.h"
-#include "sync/store.h"
+#include "extract/session.h"
+#include "sync/send.h"
 #include "sync/stored.h"
+
+/* So many bytes are stored in a moment, and so are the originals of so many files. */
+#define INGEST_BRIEF_BYTES (1u << 20)
+#define INGEST_BRIEF_FILES 128
 
 struct ingest_paths {
     const char *const *paths; /* files and folders; also FIFOs */
@@ -33,6 +37,7 @@ struct ingest_paths {
     /* Patterns for what lies in the folders, one a line (selection.h); NULL: none. */
     const char *include;
     const char *exclude;
+    const char *readers; /* of all the files, as JSON; NULL: those that are stored stay */
 };
 
 struct ingest {
@@ -54,7 +59,7 @@ struct ingest {
     size_t due; /* files that have to be read for their words, and their bytes */
     uint64_t due_bytes;
     bool has_yielded;
-    bool has_collection;
+    bool has_collection, has_set_readers;
     bool knows_languages; /* This pass has asked which OCR has. */
     struct buf languages;
 };
@@ -75,5 +80,29 @@ SHOAL_MUST_CHECK enum shoal_err ingest_finish(struct ingest *in, struct errbuf *
 /* Makes ready for another pass, which skips what this one has settled and nobody has touched. Its
  * sums begin anew. */
 void ingest_turn(struct ingest *in);
+/* Tells after ingest_turn() whether the files differ from those of the pass. It reports nothing,
+ * and does not call the store. */
+bool ingest_has_changes(const struct ingest *in);
+
+/* --- steps that a follower takes too ---------------------------------------------------------- */
+
+struct storing {
+    struct ingest *in;
+    struct sender sender;
+    struct extract_session session;
+    void *arg;
+};
+
+/* Runs `work`, which stores some of in->files, and waits until all of that has arrived. */
+SHOAL_MUST_CHECK enum shoal_err ingest_run(struct ingest *in, bool (*work)(struct storing *s),
+                                           void *arg, struct errbuf *why);
+/* These two return false if nothing more is to be stored. The rest is an original, or OCR. */
+bool ingest_store_words(struct storing *s, struct ingest_file *file);
+bool ingest_store_rest(struct storing *s, struct ingest_file *file);
+/* Tells whether a document of this reader (extract/reader.h) would be read better now. */
+bool ingest_is_read_better(struct ingest *in, const char *reader);
+/* Gives up to STORED_IDS_MAX documents these readers (JSON), or with NULL removes them. */
+SHOAL_MUST_CHECK enum shoal_err ingest_change(struct ingest *in, const char *const *ids, size_t len,
+                                              const char *readers, struct errbuf *why);
 
 #endif

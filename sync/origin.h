@@ -31,6 +31,9 @@ struct origin {
      * `bytes_max`. After any other error the next look tries again. */
     enum shoal_err (*fetch)(struct origin *o, const char *name, uint64_t bytes_max, int fd,
                             struct errbuf *why);
+    /* Names the files that the calling thread fetches next, unless they go meanwhile. A call
+     * without names follows when it is done with them. It may be NULL. */
+    void (*prefetch)(struct origin *o, const char *const *names, size_t len);
 };
 
 #endif

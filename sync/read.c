@@ -14,18 +14,20 @@
 #define BLOCK_BYTES (256u << 10)
 /* For reading one file, and anew for each page that OCR reads. */
 #define EXTRACT_NS (600 * UINT64_C(1000000000))
-/* The hash of what changed until the end: the next run takes the file anew. */
-#define HASH_CHANGING "changing"
 
 static int open_file(const struct ingest_file *file)
 {
+    if (file->fd != NULL) {
+        return fcntl(*file->fd, F_DUPFD_CLOEXEC, 0);
+    }
     return file->copy != NULL ? dup(fileno(file->copy))
                               : open(file->path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
 }
 
 /* --- hashing -------------------------------------------------------------------------------- */
 
-static enum shoal_err hash_file(int fd, char hash[17], struct errbuf *why)
+static enum shoal_err hash_file(int fd, char hash[17], struct ingest_report *report,
+                                struct errbuf *why)
 {
     struct hash64_stream h;
     char *block = mem_alloc(BLOCK_BYTES);
@@ -35,6 +37,10 @@ static enum shoal_err hash_file(int fd, char hash[17], struct errbuf *why)
     while (block != NULL && (n = pread(fd, block, BLOCK_BYTES, at)) > 0) {
         hash64_update(&h, block, (size_t)n);
         at += n;
+        if (report_is_canceled(report)) {
+            mem_free(block);
+            return SHOAL_ECANCELED;
+        }
     }
     const int problem = errno;
     mem_free(block);
@@ -52,9 +58,9 @@ bool read_hash(struct ingest_file *file, struct ingest_report *report)
         report_errno(report, file->path, errno);
         return false;
     }
-    enum shoal_err rc = hash_file(fd, file->hash, &why);
+    enum shoal_err rc = hash_file(fd, file->hash, report, &why);
     (void)close(fd);
-    if (rc != SHOAL_OK) {
+    if (rc != SHOAL_OK && rc != SHOAL_ECANCELED) {
         report_failed(report, file->path, err_why(&why, rc));
     }
     return rc == SHOAL_OK;
@@ -140,7 +146,7 @@ static enum shoal_err on_part(void *arg, const struct extract_part *part, struct
         return rc;
     }
     if (part->is_last && has_changed(r)) {
-        (void)snprintf(r->file->hash, sizeof(r->file->hash), HASH_CHANGING);
+        (void)snprintf(r->file->hash, sizeof(r->file->hash), READ_HASH_CHANGING);
         buf_reset(&text.original);
         report_note(r->sender->report, r->file->path,
                     "it changed while it was read; the next run reads it again");
@@ -157,6 +163,12 @@ static bool on_scan(void *arg, uint32_t page, uint32_t pages)
     return !r->is_stopped;
 }
 
+static bool is_canceled(void *arg)
+{
+    const struct file_reading *r = arg;
+    return r->file->is_withdrawn || report_is_canceled(r->sender->report);
+}
+
 static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
 {
     const struct clock *clock = r->sender->to->clock;
@@ -164,12 +176,13 @@ static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
     const struct extract_source source = { .fd = r->fd,
                                            .name = slash == NULL ? r->file->path : slash + 1,
                                            .ocr = r->options.ocr,
-                                           .on_scan = on_scan };
+                                           .on_scan = on_scan,
+                                           .is_canceled = is_canceled };
     enum shoal_err rc = SHOAL_OK;
     const bool is_older = r->file->copy == NULL &&
                           r->file->changed_ns != files_changed_ns(r->before);
     if (r->file->hash[0] == '\0' || is_older) {
-        rc = hash_file(r->fd, r->file->hash, why);
+        rc = hash_file(r->fd, r->file->hash, r->sender->report, why);
     }
     if (rc != SHOAL_OK) {
         return rc;
@@ -220,7 +233,7 @@ bool read_and_send(struct sender *s, struct ingest_file *file, struct read_optio
     if (r.fd >= 0) {
         (void)close(r.fd);
     }
-    if (rc != SHOAL_OK && !r.is_stopped) {
+    if (rc != SHOAL_OK && !r.is_stopped && !is_canceled(&r)) {
         r.is_stopped = r.has_sent && !sender_flush(s); /* nobody else speaks of the file then */
         if (!file->is_refused) {
             tell(&r, rc, &why);

@@ -10,6 +10,9 @@
 #include "extract/session.h"
 #include "sync/send.h"
 
+/* The hash of what changed until the end: the next run takes the file anew. */
+#define READ_HASH_CHANGING "changing"
+
 /* Fills in file->hash. False: it cannot be read, which was told. */
 bool read_hash(struct ingest_file *file, struct ingest_report *report);
 

@@ -36,6 +36,13 @@ void report_restart(struct ingest_report *r)
     mutex_unlock(&r->mutex);
 }
 
+void report_cancel(struct ingest_report *r)
+{
+    mutex_lock(&r->mutex);
+    r->is_canceled = true;
+    mutex_unlock(&r->mutex);
+}
+
 bool report_is_canceled(struct ingest_report *r)
 {
     mutex_lock(&r->mutex);
@@ -56,9 +63,7 @@ static void tell(struct ingest_report *r, struct ingest_event *event)
     const bool goes_on = r->event(r->arg, event);
     mutex_unlock(&r->telling);
     if (!goes_on) {
-        mutex_lock(&r->mutex);
-        r->is_canceled = true;
-        mutex_unlock(&r->mutex);
+        report_cancel(r);
     }
 }
 

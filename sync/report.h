@@ -74,7 +74,8 @@ void report_progress(struct ingest_report *r, struct ingest_event *event);
 /* The sums begin anew. */
 void report_restart(struct ingest_report *r);
 struct ingest_sums report_sums(struct ingest_report *r);
-/* Whether the listener wants it to end. */
+void report_cancel(struct ingest_report *r);
+/* Whether the listener, or a call of report_cancel(), wants it to end. */
 bool report_is_canceled(struct ingest_report *r);
 
 #endif

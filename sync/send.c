@@ -107,6 +107,9 @@ static void put_document(const struct sender *s, struct json_writer *w, const st
     json_member_str(w, "type", is_html ? "text/html" : t->type);
     json_member_str(w, "hash", t->file->hash);
     json_member_u64(w, "size", t->file->bytes);
+    if (t->file->readers != NULL && t->kind != SEND_ORIGINAL) {
+        json_member_raw(w, "readers", slice_from_str(t->file->readers));
+    }
     if (t->line > 0) {
         json_member_u64(w, "line", t->line);
     }
@@ -139,7 +142,8 @@ static void put_document(const struct sender *s, struct json_writer *w, const st
     json_end_object(w);
 }
 
-static void print_body(struct sender *s, const struct send_text *texts, size_t len, struct buf *out)
+static void print_body(struct sender *s, const struct send_text *const *texts, size_t len,
+                       struct buf *out)
 {
     struct json_writer w;
     uint64_t files = 0;
@@ -147,8 +151,8 @@ static void print_body(struct sender *s, const struct send_text *texts, size_t l
     json_begin_object(&w);
     json_open_array(&w, "documents");
     for (size_t i = 0; i < len; i++) {
-        put_document(s, &w, &texts[i]);
-        files += texts[i].is_last && texts[i].kind == SEND_TEXT;
+        put_document(s, &w, texts[i]);
+        files += texts[i]->is_last && texts[i]->kind == SEND_TEXT;
     }
     json_end_array(&w);
     json_member_bool(&w, "skip_errors", true);
@@ -161,8 +165,10 @@ static void print_body(struct sender *s, const struct send_text *texts, size_t l
     mutex_lock(&s->mutex);
     files += s->files_done;
     mutex_unlock(&s->mutex);
-    json_member_u64(&w, "files_done", files);
-    json_member_u64(&w, "files_total", s->files_total);
+    if (s->files_total > 0) {
+        json_member_u64(&w, "files_done", files);
+        json_member_u64(&w, "files_total", s->files_total);
+    }
     shard_key_put(&w, s->to->shard_key);
     json_end_object(&w);
 }
@@ -239,8 +245,8 @@ static bool has_error(struct json_value reply, const char *words)
 }
 
 /* The answer has the documents in the order in which they were sent. */
-static enum shoal_err take_answer(struct sender *s, const struct send_text *texts, size_t len,
-                                  struct json_value reply, struct errbuf *why)
+static enum shoal_err take_answer(struct sender *s, const struct send_text *const *texts,
+                                  size_t len, struct json_value reply, struct errbuf *why)
 {
     struct json_value list;
     struct json_value v;
@@ -248,7 +254,7 @@ static enum shoal_err take_answer(struct sender *s, const struct send_text *text
         return err_set(why, SHOAL_EPROTO, "the server's answer does not fit the request");
     }
     for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
-        take_result(s, texts++, v);
+        take_result(s, *texts++, v);
     }
     return SHOAL_OK;
 }
@@ -275,7 +281,7 @@ static bool is_lasting(const char *why)
     return strstr(why, PULL_FAILED) != NULL || strstr(why, " cannot be loaded: ") != NULL;
 }
 
-static enum shoal_err call(struct sender *s, const struct send_text *texts, size_t len,
+static enum shoal_err call(struct sender *s, const struct send_text *const *texts, size_t len,
                            struct errbuf *why)
 {
     struct buf body;
@@ -303,6 +309,27 @@ static enum shoal_err call(struct sender *s, const struct send_text *texts, size
     return rc;
 }
 
+/* A request is counted first, so whoever withdraws a file is either obeyed or sees the request. */
+static enum shoal_err call_unless_withdrawn(struct sender *s, const struct send_text *texts,
+                                            size_t len, struct errbuf *why)
+{
+    const struct send_text *wanted[SEND_TEXTS_MAX] = { NULL };
+    size_t wanted_len = 0;
+    for (size_t i = 0; i < len; i++) {
+        texts[i].file->requests++;
+        if (!texts[i].file->is_withdrawn) {
+            texts[i].file->was_sent = true;
+            wanted[wanted_len++] = &texts[i];
+        }
+    }
+    const bool has_news = wanted_len > 0 || s->files_total > 0;
+    const enum shoal_err rc = has_news ? call(s, wanted, wanted_len, why) : SHOAL_OK;
+    for (size_t i = 0; i < len; i++) {
+        texts[i].file->requests--;
+    }
+    return rc;
+}
+
 static enum shoal_err put(struct sender *s, const struct send_text *texts, size_t len,
                           struct errbuf *why)
 {
@@ -310,7 +337,7 @@ static enum shoal_err put(struct sender *s, const struct send_text *texts, size_
     char told[ERRBUF_TEXT_MAX] = "";
     enum shoal_err rc = SHOAL_OK;
     for (bool again = true; again;) {
-        rc = call(s, texts, len, why);
+        rc = call_unless_withdrawn(s, texts, len, why);
         again = rc != SHOAL_ETIMEOUT && patience_helps((int)rc) && !is_lasting(err_why(why, rc)) &&
                 !report_is_canceled(s->report);
         if (again) {

@@ -67,7 +67,7 @@ struct sender {
     /* immutable */
     const struct document_store *to;
     struct ingest_report *report;
-    uint64_t files_total;
+    uint64_t files_total; /* 0: the store hears of no progress. It may change after a flush. */
 
     struct send_batch batches[SEND_THREADS + 1];
     struct send_batch *filling; /* the caller's */

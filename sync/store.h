@@ -17,8 +17,9 @@
 #define STORE_ORIGINAL_BYTES_MAX (16u << 20)
 #define STORE_ORIGINAL_TOO_LARGE "its original is not kept: the limit is 16 MiB"
 
-/* Requests and replies have the schemas of list_documents, put_documents and delete_documents. */
-enum store_operation { STORE_LIST, STORE_PUT, STORE_DELETE };
+/* Requests and replies have the schemas of list_documents, put_documents, delete_documents and
+ * set_readers. */
+enum store_operation { STORE_LIST, STORE_PUT, STORE_DELETE, STORE_SET_READERS };
 
 /* An implementation has this as its first member. */
 struct document_store {

@@ -8,11 +8,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <time.h>
 
 #define BODY_MAX (32u << 20)
 #define DOCUMENTS_PER_PAGE 1000
-/* Files that one request asks for. */
+/* Files that one request asks for. Each request reads all documents, so for more than a few of them
+ * it is cheaper to list all once. */
 #define FILES_PER_REQUEST 500
+#define HASHES_PER_REQUEST 50000
+#define FILES_ASKED_MAX (10 * FILES_PER_REQUEST)
 
 /* --- asking --------------------------------------------------------------------------------- */
 
@@ -86,6 +90,7 @@ struct stored_request {
     const struct document_store *from;
     const struct ingest_files *files;
     struct buf filter;
+    struct stored *into;
 };
 
 static char *copy(struct slice s)
@@ -93,13 +98,24 @@ static char *copy(struct slice s)
     return mem_strndup(s.data, s.len);
 }
 
-static bool keep(struct stored *s, const struct ingest_files *files, struct json_value v)
+int64_t stored_time(struct json_value document)
 {
+    char text[32];
+    struct tm parts = { 0 };
+    (void)slice_put(text, sizeof(text), 0, json_string_or(document, "stored", ""));
+    return strptime(text, "%Y-%m-%dT%H:%M:%S", &parts) == NULL ? 0 : timegm(&parts);
+}
+
+static enum shoal_err keep(void *arg, struct json_value v)
+{
+    const struct stored_request *r = arg;
+    const struct ingest_files *files = r->files;
+    struct stored *s = r->into;
     if (s->len == s->cap) {
         const size_t cap = s->cap == 0 ? 256 : 2 * s->cap;
         struct stored_document *list = mem_realloc(s->list, cap * sizeof(*list));
         if (list == NULL) {
-            return false;
+            return SHOAL_ENOMEM;
         }
         s->list = list;
         s->cap = cap;
@@ -112,72 +128,58 @@ static bool keep(struct stored *s, const struct ingest_files *files, struct json
                                    .hash = copy(json_string_or(v, "hash", "")),
                                    .reader = copy(json_string_or(v, "reader", "")) };
     if (d->id == NULL || d->address == NULL || d->hash == NULL || d->reader == NULL) {
-        return false;
+        return SHOAL_ENOMEM;
     }
+    d->stored_s = stored_time(v);
     d->has_original = json_get(v, "file", &file);
     for (size_t i = 0; i < files->folders_len; i++) {
         d->is_in_folder |= stored_is_below(d, &files->folders[i]);
     }
-    return true;
-}
-
-static void print_body(const struct stored_request *r, const char *offset, struct buf *out)
-{
-    struct json_writer w;
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    json_member_u64(&w, "limit", DOCUMENTS_PER_PAGE);
-    if (offset[0] != '\0') {
-        json_member_str(&w, "offset", offset);
-    }
-    json_member_raw(&w, "filter", buf_slice(&r->filter));
-    shard_key_put(&w, r->from->shard_key);
-    json_end_object(&w);
-}
-
-/* *doc is freed by the caller, whatever comes back. */
-static enum shoal_err fetch_page(struct stored *s, struct stored_request *r, const char *offset,
-                                 struct json_doc **doc, struct json_value *result,
-                                 struct errbuf *why)
-{
-    struct buf body;
-    struct json_value list;
-    struct json_value v;
-    buf_init(&body, BODY_MAX);
-    print_body(r, offset, &body);
-    const enum shoal_err rc = r->from->call(r->from, STORE_LIST, &body, doc, result, why);
-    buf_release(&body);
-    if (rc != SHOAL_OK || !json_get(*result, "documents", &list)) {
-        return rc;
-    }
-    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
-        if (!keep(s, r->files, v)) {
-            return SHOAL_ENOMEM;
-        }
-    }
     return SHOAL_OK;
+}
+
+enum shoal_err stored_list(const struct document_store *from, const char *key, struct slice json,
+                           stored_take_fn *take, void *arg, struct errbuf *why)
+{
+    char offset[64] = "";
+    enum shoal_err rc = SHOAL_OK;
+    do {
+        struct buf body;
+        struct json_writer w;
+        struct json_doc *doc = NULL;
+        struct json_value page;
+        struct json_value v;
+        json_begin_body(&w, &body, BODY_MAX);
+        json_member_u64(&w, "limit", DOCUMENTS_PER_PAGE);
+        if (offset[0] != '\0') {
+            json_member_str(&w, "offset", offset);
+        }
+        json_member_raw(&w, key, json);
+        shard_key_put(&w, from->shard_key);
+        json_end_object(&w);
+        rc = from->call(from, STORE_LIST, &body, &doc, &page, why);
+        buf_release(&body);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        (void)slice_put(offset, sizeof(offset), 0, json_string_or(page, "next_offset", ""));
+        if (json_get(page, "documents", &v)) {
+            for (struct json_iter it = json_iter(v); rc == SHOAL_OK && json_next(&it, NULL, &v);) {
+                rc = take(arg, v);
+            }
+        }
+        json_free(doc);
+    } while (rc == SHOAL_OK && offset[0] != '\0');
+    return rc;
 }
 
 /* All that the filter lets through. */
 static enum shoal_err fetch(struct stored *s, struct stored_request *r, struct errbuf *why)
 {
-    char offset[64] = "";
-    if (r->filter.failed != SHOAL_OK) {
-        return r->filter.failed;
-    }
-    do {
-        struct json_doc *doc = NULL;
-        struct json_value result;
-        const enum shoal_err rc = fetch_page(s, r, offset, &doc, &result, why);
-        const struct slice next = rc == SHOAL_OK ? json_string_or(result, "next_offset", "")
-                                                 : (struct slice){ "", 0 };
-        (void)snprintf(offset, sizeof(offset), "%.*s", (int)next.len, next.data);
-        json_free(doc);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    } while (offset[0] != '\0');
-    return SHOAL_OK;
+    r->into = s;
+    return r->filter.failed != SHOAL_OK
+               ? r->filter.failed
+               : stored_list(r->from, "filter", buf_slice(&r->filter), keep, r, why);
 }
 
 /* --- finding -------------------------------------------------------------------------------- */
@@ -293,12 +295,25 @@ static enum shoal_err load_folders(struct stored *s, struct stored_request *r, s
     return fetch(s, r, why);
 }
 
+static enum shoal_err load_all(struct stored *s, struct stored_request *r, struct errbuf *why)
+{
+    r->into = s;
+    return stored_list(r->from, "filter", SLICE_LIT("{}"), keep, r, why);
+}
+
 /* What else has the address of a file, or the id that it would get. */
 static enum shoal_err load_files(struct stored *s, struct stored_request *r, struct errbuf *why)
 {
     const struct ingest_file *some[FILES_PER_REQUEST];
     struct json_writer w;
     enum shoal_err rc = SHOAL_OK;
+    size_t unknown = 0;
+    for (size_t i = 0; i < r->files->len; i++) {
+        unknown += stored_by_address(s, r->files->list[i].address) == NULL;
+    }
+    if (unknown > FILES_ASKED_MAX) {
+        return load_all(s, r, why);
+    }
     for (size_t i = 0; i < r->files->len && rc == SHOAL_OK;) {
         size_t len = 0;
         for (; i < r->files->len && len < FILES_PER_REQUEST; i++) {
@@ -324,7 +339,7 @@ static enum shoal_err load_copied(struct stored *s, struct stored_request *r, st
         size_t len = 0;
         begin_filter(&w, &r->filter);
         begin_any(&w, "hash");
-        for (; i < r->files->len && len < FILES_PER_REQUEST; i++) {
+        for (; i < r->files->len && len < HASHES_PER_REQUEST; i++) {
             if (!r->files->list[i].is_settled) {
                 json_put_str(&w, r->files->list[i].hash);
                 len++;

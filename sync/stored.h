@@ -14,11 +14,14 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#define STORED_IDS_MAX 500 /* of one request */
+
 struct stored_document {
     char *id;
-    char *address;     /* empty: none */
-    char *hash;        /* empty: it is not whole */
-    char *reader;      /* extract/reader.h; empty: not known */
+    char *address; /* empty: none */
+    char *hash;    /* empty: it is not whole */
+    char *reader;  /* extract/reader.h; empty: not known */
+    int64_t stored_s;
     bool has_original; /* The collection keeps its file's bytes. */
     bool has_file;     /* one of the files at hand */
     bool is_in_folder; /* of those that were given */
@@ -32,6 +35,16 @@ struct stored {
     size_t sorted;      /* so many are in the order of their ids, and can be found */
     size_t *by_address; /* their places in the list */
 };
+
+/* It gets an item of the reply of list_documents. An error ends the list. */
+typedef enum shoal_err stored_take_fn(void *arg, struct json_value document);
+
+/* Lists the documents that a member of the request selects: "filter" or "documents". */
+SHOAL_MUST_CHECK enum shoal_err stored_list(const struct document_store *from, const char *key,
+                                            struct slice json, stored_take_fn *take, void *arg,
+                                            struct errbuf *why);
+/* Returns when such an item was stored, in seconds since 1970; 0: that is not known. */
+int64_t stored_time(struct json_value document);
 
 /* Asks the collection for them. */
 SHOAL_MUST_CHECK enum shoal_err stored_load(struct stored *s, const struct document_store *from,

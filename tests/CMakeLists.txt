@@ -75,7 +75,7 @@ function(shoal_test_program target rooms)
         # As a shared library, ASan's runtime takes long to find its own thread-local variables.
         target_link_options(${target} PRIVATE $<$<C_COMPILER_ID:GNU>:-static-libasan -static-libubsan>)
     endif()
-    if("extract" IN_LIST rooms OR "server" IN_LIST rooms OR "client" IN_LIST rooms)
+    if(rooms MATCHES "extract|sync|server|client")
         add_dependencies(${target} shoal-extract)
     endif()
     add_dependencies(programs_unit ${target})

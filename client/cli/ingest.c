@@ -1,15 +1,15 @@
 /* shoal ingest: files and folders into a collection of documents (sync/ingest.h), with the progress
  * and what went wrong on standard error, and the sums on standard output. --watch makes another
- * pass whenever something in the folders has changed (ingest_watch.h). */
+ * pass whenever something in the folders has changed (sync/watch.h). */
 #include "sync/ingest.h"
 #include "base/mem.h"
 #include "client/cli/cli.h"
-#include "client/cli/ingest_watch.h"
 #include "client/cli/progress.h"
 #include "client/cli/terminal.h"
 #include "client/ingest/collection_store.h"
 #include "extract/extract.h"
 #include "sync/address.h"
+#include "sync/watch.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,6 +18,7 @@
 
 /* Names of a list: a folder may have thousands of photos. */
 #define LIST_NAMED 20
+#define READERS_BYTES_MAX (1U << 20)
 
 /* What was said in a pass. */
 struct said {
@@ -150,17 +151,37 @@ static bool has_news(const struct ingest_sums *sums)
     return sums->stored + sums->empty + sums->removed + sums->failed + sums->left_out > 0;
 }
 
+static void on_folder(void *watch, const char *path)
+{
+    file_watch_add(watch, path, path);
+}
+
+/* Returns after an event, or when a periodic look finds a change that has raised none. */
+static void await_change(const struct ingest *in, struct file_watch *watch, bool has_failed)
+{
+    bool is_due = false;
+    for (uint64_t cost_ms = 0; !is_due;) {
+        file_watch_await(watch, file_watch_interval_ms(watch, cost_ms));
+        const uint64_t begin_ms = clock_mono_ms(in->store->clock);
+        struct buf changes = file_watch_changes(watch);
+        is_due = has_failed || changes.len > 0 || ingest_has_changes(in);
+        buf_release(&changes);
+        cost_ms = clock_mono_ms(in->store->clock) - begin_ms;
+    }
+}
+
 /* Goes on until it is ended from outside. A pass that failed, since the server is away, is tried
  * again. */
 static int follow(struct ingest *in, struct said *said)
 {
-    struct watch watch;
+    struct file_watch watch;
+    bool has_told_gap = false;
     struct errbuf why = { 0 };
-    enum shoal_err rc = watch_open(&watch, said->clock, &why);
+    enum shoal_err rc = file_watch_init(&watch, &why);
     if (rc != SHOAL_OK) {
         return cli_fail(err_why(&why, rc));
     }
-    in->files.on_folder = watch_folder;
+    in->files.on_folder = on_folder;
     in->files.on_folder_arg = &watch;
     for (bool is_first = true;; is_first = false) {
         const int code = pass(in, said);
@@ -171,7 +192,11 @@ static int follow(struct ingest *in, struct said *said)
         fflush(stdout);
         ingest_turn(in);
         *said = (struct said){ .clock = said->clock };
-        watch_wait(&watch, code != CLI_OK);
+        if (watch.gap.code != SHOAL_OK && !has_told_gap) {
+            (void)cli_fail(watch.gap.text);
+            has_told_gap = true;
+        }
+        await_change(in, &watch, code != CLI_OK);
     }
 }
 
@@ -214,6 +239,24 @@ static int check_name(const struct cli *cli)
     return CLI_OK;
 }
 
+/* Turns "user:ada,group:sales" into JSON. The server checks the names. */
+static void print_readers(const char *names, struct buf *out)
+{
+    struct json_writer w;
+    json_writer_init(&w, out);
+    if (strcmp(names, "everybody") == 0) {
+        json_put_str(&w, names);
+        return;
+    }
+    json_begin_array(&w);
+    while (*names != '\0') {
+        const size_t len = strcspn(names, ",");
+        json_put_string(&w, slice_make(names, len));
+        names += len + (names[len] == ',');
+    }
+    json_end_array(&w);
+}
+
 static int run_ingest(struct cli *cli)
 {
     if (cli->words_len < 2) {
@@ -229,7 +272,17 @@ static int run_ingest(struct cli *cli)
     if (checked != CLI_OK) {
         return checked;
     }
+    struct buf readers;
+    buf_init(&readers, READERS_BYTES_MAX);
+    if (config_is_set(cli->options, "readers")) {
+        print_readers(config_string(cli->options, "readers"), &readers);
+    }
+    if (buf_cstr(&readers) == NULL) {
+        buf_release(&readers);
+        return cli_fail("--readers: the names do not fit into memory");
+    }
     const struct ingest_paths what = {
+        .readers = readers.len > 0 ? readers.data : NULL,
         .paths = cli->words + 1,
         .paths_len = cli->words_len - 1,
         .sync = watches || config_bool(cli->options, "sync"),
@@ -249,6 +302,7 @@ static int run_ingest(struct cli *cli)
     in.ocr = config_string(cli->options, "ocr");
     const int code = watches ? follow(&in, &said) : run(&in, &said);
     ingest_release(&in);
+    buf_release(&readers);
     return code;
 }
 

@@ -121,6 +121,8 @@ static const struct config_option table[] = {
     { FLAG("keep-originals"),
       .help = "ingest: the collection also keeps each file of up to 16 MiB, so that the console "
               "can show the pages of a PDF file." },
+    { OPTION("readers", CONFIG_STRING, "NAMES", NULL),
+      .help = "ingest: who may read the files, as in user:ada,group:sales; or everybody." },
     { FLAG("defer"),
       .help = "ingest: ends when all is found by its words; the server makes the vectors later." },
     { FLAG("wait"),

@@ -28,6 +28,7 @@ static enum shoal_err call(const struct document_store *s, enum store_operation 
 {
     static const char *const paths[] = { [STORE_LIST] = "/documents/list",
                                          [STORE_PUT] = "/documents",
+                                         [STORE_SET_READERS] = "/documents/readers",
                                          [STORE_DELETE] = "/documents/delete" };
     return call_v1(s, operation == STORE_PUT ? "PUT" : "POST", paths[operation], request, doc,
                    reply, why);

@@ -420,6 +420,23 @@ static enum shoal_err take_offset(struct json_reader *r, struct json_value v, vo
     return request_take_id(r, v, &q->offset);
 }
 
+static enum shoal_err take_query_ids(struct json_reader *r, struct json_value v, void *out)
+{
+    struct document_ids *ids = &((struct documents_query *)out)->ids;
+    if (json_kind(v) != JSON_ARRAY) {
+        return json_wrong(r, v, "an array of ids");
+    }
+    ids->list = arena_array(r->arena, json_len(v), sizeof(*ids->list));
+    ids->len = 0;
+    enum shoal_err rc = ids->list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    for (struct json_iter it = json_iter(v); rc == SHOAL_OK && json_next(&it, NULL, &v);) {
+        struct document_in d = { 0 };
+        rc = take_id(r, v, &d);
+        ids->list[ids->len++] = d.id;
+    }
+    return rc;
+}
+
 static const struct json_key query_keys[] = {
     { JSON_TO_U32("limit", struct documents_query, limit, 1, DOCUMENTS_MAX),
       .description = "The length of a page; 100 by default." },
@@ -427,6 +444,8 @@ static const struct json_key query_keys[] = {
       .description = "The `next_offset` of the page before." },
     { REQUEST_FILTER("filter", struct documents_query, filter),
       .description = "Only the documents whose first chunk matches." },
+    { JSON_BY("documents", take_query_ids), .type = &json_slice_type, .form = JSON_LIST,
+      .description = "Only the documents with these ids, in place of `filter` and `offset`." },
     { REQUEST_SHARD_KEY },
 };
 const struct json_type documents_query_type = {

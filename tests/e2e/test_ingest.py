@@ -221,17 +221,22 @@ def test_what_is_gone_is_named_and_removed_on_demand(here):
     assert set(here.stored()) == {"notes/boiler.txt", "other/x.txt", "notes"}
 
 
-def test_a_folder_that_has_come_back_empty_loses_its_documents_with_a_word(here):
+def test_a_folder_that_has_come_back_empty_keeps_its_documents_but_an_emptied_one_does_not(here):
     here.write(disk__a_txt="Apples.", disk__b__c_txt="Cherries.", notes__x_txt="X.",
                notes__y_txt="Y.")
     here.ingest("disk", "notes")
     (here.path / "disk").rename(here.path / "unmounted")
     (here.path / "disk").mkdir()
     (here.path / "notes/x.txt").unlink()
-    out, err = here.ingest("--sync", "disk", "notes")
-    assert "disk: it is empty" in err and "2 documents" in err and "notes: it is" not in err
-    assert "3 removed" in out and set(here.stored()) == {"notes/y.txt"}
-    assert here.ingest("--sync", "disk")[1] == ""
+    (here.path / "notes/y.txt").unlink()
+    out, err = here.ingest("--sync", "disk", "notes", code=1)
+    assert err.count("disk: it is empty") == 1 and "notes: it is" not in err
+    assert "2 removed" in out and set(here.stored()) == {"disk/a.txt", "disk/b/c.txt"}
+    (here.path / "disk/b").mkdir()  # A mount point may lie within the folder.
+    assert "disk/b: it is empty" in here.ingest("--sync", "disk", code=1)[1]
+    assert set(here.stored()) == {"disk/b/c.txt"}
+    (here.path / "disk/b/.keep").touch()
+    assert here.ingest("--sync", "disk")[1] == "" and not here.stored()
 
 
 def test_what_was_moved_is_named(here):

@@ -109,6 +109,7 @@ struct documents_query {
     bool has_offset;
     struct point_id offset;      /* `next` of the page before */
     const struct filter *filter; /* over the payloads of first chunks; NULL: none */
+    struct document_ids ids;     /* only these, all on one page; `list` NULL: any */
 };
 
 struct documents_page {

@@ -105,6 +105,31 @@ static enum shoal_err read_chunks(const struct query_records *found, struct aren
 
 /* --- the list --------------------------------------------------------------------------------- */
 
+static enum shoal_err list_by_ids(struct strict_request r, const struct documents_query *query,
+                                  struct documents_page *out)
+{
+    const size_t len = query->ids.len;
+    if (query->filter != NULL || query->has_offset || len > query->limit) {
+        return err_set(r.why, SHOAL_EINVAL,
+                       "documents: give at most `limit`, and no filter or offset");
+    }
+    struct documents_head *heads = arena_array(r.ctx->arena, len, sizeof(*heads));
+    *out = (struct documents_page){ .list = arena_array(r.ctx->arena, len, sizeof(*out->list)) };
+    if (heads == NULL || out->list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    enum shoal_err rc = documents_head_fetch(r.collection, r.ctx, query->ids.list, len, heads,
+                                             r.why);
+    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
+        if (heads[i].is_there) {
+            const struct shard_record head = { .id = heads[i].id, .payload = heads[i].payload };
+            rc = read_info(r.collection, &head, false, r.ctx->arena, &out->list[out->len]);
+            out->len += out->list[out->len].id.data != NULL;
+        }
+    }
+    return rc;
+}
+
 enum shoal_err documents_list(struct strict_request r, const struct documents_query *query,
                               struct documents_page *out)
 {
@@ -122,6 +147,9 @@ enum shoal_err documents_list(struct strict_request r, const struct documents_qu
     enum shoal_err rc = strict_hold_read(r, &read);
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    if (query->ids.list != NULL) {
+        return list_by_ids(r, query, out);
     }
     rc = documents_beginnings(query->filter, r.ctx->arena, &q.filter);
     if (rc != SHOAL_OK) {

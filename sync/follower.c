@@ -1,0 +1,446 @@
+#include "sync/follower_private.h"
+
+#include "base/disk.h"
+#include "base/hash.h"
+#include "base/mem.h"
+
+#include <inttypes.h>
+
+#define ROOT_BYTES_MAX 2048 /* With any id it fits into PATH_MAX. */
+
+/* --- notes ------------------------------------------------------------------------------------ */
+
+void follower__note(struct follower *f, enum ingest_event_kind kind, const char *id,
+                    const char *text)
+{
+    const size_t size = strlen(id) + strlen(text) + 2;
+    struct follower_note *note = &f->notes[f->notes_len++ % FOLLOWER_NOTES_MAX];
+    char *both = mem_alloc(size);
+    mem_free((char *)note->path);
+    *note = (struct follower_note){ kind, both, NULL };
+    if (both != NULL) {
+        (void)snprintf(both, size, "%s%c%s", id, '\0', text);
+        note->text = both + strlen(id) + 1;
+    }
+}
+
+void follower__fail(struct follower *f, struct tree_entry *e, const char *text)
+{
+    if (tree_set_failure(&f->tree, e, text)) {
+        follower__note(f, INGEST_FAILED, e->id, text);
+    }
+}
+
+static bool on_worker_event(void *arg, const struct ingest_event *event)
+{
+    struct follower *f = arg;
+    const char *id = event->path == NULL ? "" : event->path;
+    mutex_lock(&f->mutex);
+    struct tree_entry *e = tree_find(&f->tree, slice_from_str(id));
+    const bool is_wanted = e != NULL && e->job != NULL && e->job->file->path == id;
+    if (is_wanted && event->kind == INGEST_LEFT_OUT) {
+        e->job->is_left_out = true;
+    }
+    if (is_wanted && event->kind == INGEST_FAILED) {
+        e->job->has_failed = true;
+        follower__fail(f, e, event->text);
+    } else if (event->kind != INGEST_PROGRESS && (is_wanted || event->path == NULL)) {
+        follower__note(f, event->kind, id, event->text);
+    }
+    mutex_unlock(&f->mutex);
+    return true;
+}
+
+static bool on_selection_event(void *arg, const struct ingest_event *event)
+{
+    struct follower *f = arg;
+    if (event->kind == INGEST_FAILED) {
+        (void)err_set(&f->unusable, SHOAL_EIO, "%s: %s", event->path, event->text);
+        return true;
+    }
+    return on_worker_event(f, event);
+}
+
+uint64_t follower_notes(struct follower *f, uint64_t cursor, follower_note_fn *take, void *arg)
+{
+    static const struct follower_note lost = { INGEST_NOTE, "", "out of memory for a note" };
+    mutex_lock(&f->mutex);
+    cursor = cursor > f->notes_len ? 0 : cursor; /* It is that of an earlier follower. */
+    if (f->notes_len - cursor > FOLLOWER_NOTES_MAX) {
+        char text[64];
+        const uint64_t dropped = f->notes_len - cursor - FOLLOWER_NOTES_MAX;
+        (void)snprintf(text, sizeof(text), "earlier notes that were not kept: %" PRIu64, dropped);
+        take(arg, &(struct follower_note){ INGEST_NOTE, "", text });
+        cursor += dropped;
+    }
+    for (; cursor < f->notes_len; cursor++) {
+        const struct follower_note *note = &f->notes[cursor % FOLLOWER_NOTES_MAX];
+        take(arg, note->path == NULL ? &lost : note);
+    }
+    mutex_unlock(&f->mutex);
+    return cursor;
+}
+
+void follower_failures(struct follower *f, size_t limit, follower_note_fn *take, void *arg)
+{
+    mutex_lock(&f->mutex);
+    const struct tree_entry *e = LIST_FIRST(&f->tree.failing);
+    for (; e != NULL && limit > 0; e = LIST_NEXT(e, failing), limit--) {
+        take(arg, &(struct follower_note){ INGEST_FAILED, e->id, e->failure });
+    }
+    mutex_unlock(&f->mutex);
+}
+
+/* --- the state -------------------------------------------------------------------------------- */
+
+uint64_t follower__waiting(const struct follower *f, enum tree_queue queue)
+{
+    uint64_t len = f->tree.queues[queue].len;
+    for (size_t i = 0; i < f->workers_len; i++) {
+        len += f->workers[i].queue == queue ? f->workers[i].len : 0;
+    }
+    return len;
+}
+
+static bool has_queued(const struct follower *f, enum tree_queue queue, uint64_t turn)
+{
+    const struct tree_entry *first = tree_first(&f->tree, queue);
+    return first != NULL && first->turn <= turn;
+}
+
+bool follower__is_behind(const struct follower *f, uint64_t turn)
+{
+    const struct follower_worker *urgent = &f->workers[0];
+    return has_queued(f, QUEUE_URGENT, turn) || (urgent->len > 0 && urgent->turn <= turn);
+}
+
+/* Returns the problem of a worker of the queues up to `last`, or NULL. */
+static const struct errbuf *work_problem(const struct follower *f, enum tree_queue last)
+{
+    for (size_t i = 0; i < f->workers_len; i++) {
+        if (f->workers[i].queue <= last && f->workers[i].problem.code != SHOAL_OK) {
+            return &f->workers[i].problem;
+        }
+    }
+    return NULL;
+}
+
+static const struct errbuf *any_problem(const struct follower *f)
+{
+    if (f->turn_problem.code != SHOAL_OK) {
+        return &f->turn_problem;
+    }
+    return f->listing_problem.code != SHOAL_OK ? &f->listing_problem : work_problem(f, QUEUES);
+}
+
+void follower__publish(struct follower *f)
+{
+    if (follower__waiting(f, QUEUE_URGENT) + follower__waiting(f, QUEUE_BULK) == 0) {
+        f->files_done = f->bytes_done = 0;
+        if (f->turn_done == f->turn && any_problem(f) == NULL) {
+            f->success_ns = f->listed_ns;
+        }
+    }
+    cond_broadcast(&f->changed);
+}
+
+static void add_sums(struct ingest_sums *to, struct ingest_sums more)
+{
+    to->stored += more.stored;
+    to->chunks += more.chunks;
+    to->unchanged += more.unchanged;
+    to->empty += more.empty;
+    to->left_out += more.left_out;
+    to->failed += more.failed;
+    to->warned += more.warned;
+}
+
+void follower_get_state(struct follower *f, struct follower_state *out)
+{
+    mutex_lock(&f->mutex);
+    *out = (struct follower_state){
+        .has_looked = f->turn_done > 0,
+        .is_watching = f->is_watching,
+        .documents = f->tree.documents,
+        .files_done = f->files_done,
+        .files_total = f->files_done + follower__waiting(f, QUEUE_URGENT) +
+                       follower__waiting(f, QUEUE_BULK),
+        .bytes_done = f->bytes_done,
+        .bytes_total = f->bytes_done + f->tree.queues[QUEUE_URGENT].bytes +
+                       f->tree.queues[QUEUE_BULK].bytes,
+        .scans = follower__waiting(f, QUEUE_SCANS),
+        .originals = follower__waiting(f, QUEUE_ORIGINALS),
+        .failures = f->tree.failures,
+        .sums.removed = report_sums(&f->in.report).removed,
+        .success_ns = f->success_ns,
+        .notes_cursor = f->notes_len,
+    };
+    for (size_t i = 0; i < f->workers_len; i++) {
+        add_sums(&out->sums, report_sums(&f->workers[i].in.report));
+        out->bytes_total += f->workers[i].queue <= QUEUE_BULK ? f->workers[i].bytes : 0;
+    }
+    const struct errbuf *problem = any_problem(f);
+    if (problem != NULL) {
+        memcpy(out->problem, problem->text, sizeof(out->problem));
+    }
+    mutex_unlock(&f->mutex);
+}
+
+/* --- catching up ------------------------------------------------------------------------------ */
+
+static bool is_current(const struct follower *f, uint64_t turn)
+{
+    return f->turn_done >= turn && !follower__is_behind(f, turn) &&
+           !has_queued(f, QUEUE_RENAMED, turn) && !has_queued(f, QUEUE_GONE, turn);
+}
+
+/* A turn begins before it takes the events and the states of the roots, so those are read first. */
+bool follower_is_current(struct follower *f)
+{
+    const bool is_local = f->config.origin == NULL;
+    if (is_local && (!f->is_watching || file_watch_has_news(&f->watch))) {
+        return false;
+    }
+    for (size_t i = 0; is_local && i < f->config.roots_len; i++) {
+        if (follower__root_state(&f->config.roots[i]) != f->root_states[i]) {
+            return false;
+        }
+    }
+    mutex_lock(&f->mutex);
+    const bool is_so = !f->is_stopped && !f->wants_load && is_current(f, f->turn) &&
+                       any_problem(f) == NULL;
+    mutex_unlock(&f->mutex);
+    return is_so;
+}
+
+/* Locked. Waits for the workers, after the turn has ended. */
+static enum shoal_err await_work(struct follower *f, enum tree_queue last, uint64_t turn,
+                                 uint64_t deadline_ns, struct errbuf *why)
+{
+    for (bool was_busy = false;;) {
+        bool is_busy = false;
+        for (enum tree_queue queue = QUEUE_BULK; queue <= last; queue++) {
+            is_busy = is_busy || follower__waiting(f, queue) > 0;
+        }
+        turn = was_busy ? f->turn : turn; /* A file that has changed meanwhile is urgent now. */
+        was_busy = is_busy;
+        if (!is_busy && is_current(f, turn)) {
+            return SHOAL_OK;
+        }
+        const struct errbuf *problem = work_problem(f, last);
+        if (problem != NULL || f->is_stopped ||
+            !cond_wait_until(&f->changed, &f->mutex, deadline_ns)) {
+            return err_set(why, SHOAL_ETIMEOUT, "%s",
+                           problem != NULL ? problem->text : "files are still being read");
+        }
+    }
+}
+
+enum shoal_err follower_catch_up(struct follower *f, enum follower_stage stage,
+                                 uint64_t deadline_ns, struct errbuf *why)
+{
+    static const enum tree_queue last[] = { QUEUE_URGENT, QUEUE_URGENT, QUEUE_BULK, QUEUE_SCANS };
+    const bool needs_turn = f->config.origin == NULL && !follower_is_current(f);
+    enum shoal_err rc = SHOAL_OK;
+    mutex_lock(&f->mutex);
+    const uint64_t turn = f->turn + (needs_turn || f->wants_load);
+    if (turn > f->turn && deadline_ns != 0) {
+        f->is_awaited = true;
+        file_watch_wake(&f->watch);
+    }
+    while (f->turn_done < turn && !f->is_stopped &&
+           cond_wait_until(&f->changed, &f->mutex, deadline_ns)) {
+    }
+    /* A file may have been moved to where fewer may read it. */
+    const bool awaits_moves = f->config.readers != NULL && has_queued(f, QUEUE_RENAMED, turn);
+    if (f->turn_done < turn) {
+        rc = err_set(why, SHOAL_EUNAVAILABLE, "the files are still being compared with the index");
+    } else if (f->turn_problem.code != SHOAL_OK) {
+        rc = err_set(why, SHOAL_EUNAVAILABLE, "%s", f->turn_problem.text);
+    } else if (stage > FOLLOWER_REMOVALS || awaits_moves) {
+        rc = await_work(f, last[stage], turn, deadline_ns, why);
+    }
+    if (rc == SHOAL_ETIMEOUT && awaits_moves && !is_current(f, turn)) {
+        rc = err_prefix(why, SHOAL_EUNAVAILABLE, "files were moved");
+    }
+    mutex_unlock(&f->mutex);
+    return f->is_stopped ? err_set(why, SHOAL_ECANCELED, "the files are no longer followed") : rc;
+}
+
+void follower_look(struct follower *f)
+{
+    mutex_lock(&f->mutex);
+    f->wants_load = f->wants_retry = true;
+    mutex_unlock(&f->mutex);
+    file_watch_wake(&f->watch);
+}
+
+/* --- stamps ----------------------------------------------------------------------------------- */
+
+/* Another program or other settings may read what these could not. */
+static uint64_t stamps_key(const struct follower_config *c)
+{
+    struct stat program;
+    const char *ocr = extract_ocr(c->ocr);
+    const uint64_t built = stat("/proc/self/exe", &program) == 0 ? follower__version(&program) : 0;
+    return hash64_seeded(ocr, strlen(ocr), built + c->file_bytes_max);
+}
+
+void follower__load_stamps(struct follower *f)
+{
+    const struct disk *disk = disk_real();
+    struct buf bytes;
+    buf_init(&bytes, FOLLOWER_BYTES_MAX);
+    if (f->config.stamps_path != NULL &&
+        disk->read_whole(disk->arg, f->config.stamps_path, &bytes, NULL) == SHOAL_OK) {
+        mutex_lock(&f->mutex);
+        tree_parse_stamps(&f->tree, f->stamps_key, buf_slice(&bytes));
+        mutex_unlock(&f->mutex);
+    }
+    buf_release(&bytes);
+}
+
+void follower__save_stamps(struct follower *f)
+{
+    const struct disk *disk = disk_real();
+    struct errbuf why = { 0 };
+    struct buf bytes;
+    buf_init(&bytes, FOLLOWER_BYTES_MAX);
+    mutex_lock(&f->mutex);
+    if (f->has_new_stamps && f->config.stamps_path != NULL) {
+        tree_print_stamps(&f->tree, f->stamps_key, &bytes);
+    }
+    f->has_new_stamps = false;
+    mutex_unlock(&f->mutex);
+    enum shoal_err rc = bytes.failed;
+    if (rc == SHOAL_OK && bytes.len > 0) {
+        rc = disk->write_whole(disk->arg, f->config.stamps_path, bytes.data, bytes.len, &why);
+    }
+    if (rc != SHOAL_OK) {
+        (void)err_prefix(&why, rc, "the next start will compare all files again");
+        report_note(&f->in.report, NULL, why.text);
+    }
+    buf_release(&bytes);
+}
+
+/* --- start and end ---------------------------------------------------------------------------- */
+
+static enum shoal_err add_roots(struct follower *f, struct errbuf *why)
+{
+    f->root_states = mem_calloc(f->config.roots_len, sizeof(*f->root_states));
+    for (size_t i = 0; i < f->config.roots_len; i++) {
+        const struct follower_root *root = &f->config.roots[i];
+        if (strlen(root->path) > ROOT_BYTES_MAX || strlen(root->name) > TREE_ID_MAX) {
+            return err_set(why, SHOAL_ETOOBIG, "the path is too long: %s", root->path);
+        }
+        struct tree_entry *e = tree_add(&f->tree, slice_from_str(root->name));
+        if (e == NULL || f->root_states == NULL) {
+            return SHOAL_ENOMEM;
+        }
+        if (e->root != NULL || !LIST_EMPTY(&e->children)) {
+            return err_set(why, SHOAL_EINVAL, "%s would share ids with another path", root->path);
+        }
+        e->root = root;
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err start(struct follower *f, struct errbuf *why)
+{
+    enum shoal_err rc = file_watch_init(&f->watch, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = add_roots(f, why);
+    for (size_t i = 0; i < f->workers_len && rc == SHOAL_OK; i++) {
+        rc = thread_start(&f->workers[i].thread, "follow-work", follower__work, &f->workers[i],
+                          why);
+    }
+    return rc == SHOAL_OK ? thread_start(&f->scheduler, "follow", follower__schedule, f, why) : rc;
+}
+
+enum shoal_err follower_start(const struct follower_config *config, struct follower **out,
+                              struct errbuf *why)
+{
+    /* Fetching mostly waits, so an origin has more workers. */
+    static const enum tree_queue queues[FOLLOWER_WORKERS_MAX] = { QUEUE_URGENT, QUEUE_BULK,
+                                                                  QUEUE_SCANS,  QUEUE_BULK,
+                                                                  QUEUE_BULK,   QUEUE_BULK };
+    assert(config->roots_len == 1 || (config->roots_len > 1 && config->origin == NULL));
+    *out = NULL;
+    enum shoal_err rc = extract_check_ocr(extract_ocr(config->ocr), why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    struct follower *f = mem_calloc(1, sizeof(*f));
+    if (f == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    f->config = *config;
+    f->what.keep_originals = config->keep_originals;
+    f->stamps_key = stamps_key(config);
+    f->workers_len = config->origin == NULL ? 3 : FOLLOWER_WORKERS_MAX;
+    f->wants_load = true;
+    mutex_init(&f->mutex);
+    cond_init(&f->changed);
+    cond_init(&f->queued);
+    tree_init(&f->tree);
+    buf_init(&f->unlisted, FOLLOWER_BYTES_MAX);
+    ingest_init(&f->in, config->store, &f->what, on_selection_event, f);
+    f->in.ocr = config->ocr;
+    for (size_t i = 0; i < f->workers_len; i++) {
+        struct follower_worker *w = &f->workers[i];
+        w->follower = f;
+        w->queue = queues[i];
+        ingest_init(&w->in, config->store, &f->what, on_worker_event, f);
+        w->in.ocr = config->ocr;
+        w->in.postpones = w->in.has_collection = true;
+    }
+    rc = start(f, why);
+    if (rc != SHOAL_OK) {
+        follower_free(f);
+        return rc;
+    }
+    *out = f;
+    return SHOAL_OK;
+}
+
+void follower_stop(struct follower *f)
+{
+    mutex_lock(&f->mutex);
+    f->is_stopped = true;
+    report_cancel(&f->in.report);
+    for (size_t i = 0; i < f->workers_len; i++) {
+        report_cancel(&f->workers[i].in.report);
+    }
+    cond_broadcast(&f->changed);
+    cond_broadcast(&f->queued);
+    mutex_unlock(&f->mutex);
+    file_watch_wake(&f->watch);
+}
+
+void follower_free(struct follower *f)
+{
+    if (f == NULL) {
+        return;
+    }
+    follower_stop(f);
+    thread_join(&f->scheduler);
+    for (size_t i = 0; i < f->workers_len; i++) {
+        thread_join(&f->workers[i].thread);
+        ingest_release(&f->workers[i].in);
+    }
+    follower__save_stamps(f);
+    for (size_t i = 0; i < FOLLOWER_NOTES_MAX; i++) {
+        mem_free((char *)f->notes[i].path);
+    }
+    ingest_release(&f->in);
+    buf_release(&f->unlisted);
+    file_watch_release(&f->watch);
+    tree_release(&f->tree);
+    cond_release(&f->queued);
+    cond_release(&f->changed);
+    mutex_release(&f->mutex);
+    mem_free((void *)f->root_states);
+    mem_free(f);
+}

@@ -1,0 +1,170 @@
+/* The parts of a follower.
+ *
+ * The scheduler thread works in numbered turns (follower_turn.c). A turn looks at what has changed
+ * (follower_look.c), removes documents (follower_stored.c), and queues files. It extracts no text,
+ * so it is short. Workers take files from the queues in rounds (follower_work.c). A caller catches
+ * up by waiting for the next turn, and for the work that was queued up to that one.
+ *
+ * If a file changes or goes while a worker has it, the scheduler withdraws the job: no further
+ * request carries the file, and the scheduler waits for the one under way. So a late write never
+ * brings back a document that was removed.
+ *
+ * Only the scheduler frees entries, and it alone uses the first three queues. Functions here that
+ * are marked "Locked" need the mutex, and the others take it. */
+#ifndef SHOAL_SYNC_FOLLOWER_PRIVATE_H
+#define SHOAL_SYNC_FOLLOWER_PRIVATE_H
+
+#include "sync/follower.h"
+#include "sync/ingest.h"
+#include "sync/tree.h"
+#include "sync/watch.h"
+
+#include <limits.h>
+
+#define FOLLOWER_WORKERS_MAX 6
+#define FOLLOWER_RETRY_MS 5000
+#define FOLLOWER_BYTES_MAX (1U << 30) /* of any list */
+
+struct follower_job {
+    /* guarded by the mutex */
+    struct tree_entry *entry; /* NULL: the job was withdrawn */
+    bool has_failed, is_left_out, is_urgent;
+    /* the worker's */
+    struct ingest_file *file;
+    const struct follower_root *root;
+    uint64_t version, stored_hash;
+    bool is_outdated, is_foreign;
+    enum { JOB_WAITING, JOB_VANISHED, JOB_UNCHANGED, JOB_TRIED } state;
+};
+
+struct follower_worker {
+    struct follower *follower;
+    struct thread thread;
+    struct ingest in; /* has the files of the round */
+    /* guarded by the mutex */
+    enum tree_queue queue;
+    struct follower_job *jobs;
+    size_t len; /* of the round; 0: there is none */
+    uint64_t bytes;
+    uint64_t turn; /* of its first file */
+    struct errbuf problem;
+};
+
+struct follower {
+    /* immutable */
+    struct follower_config config;
+    struct ingest_paths what;
+    uint64_t stamps_key;
+    size_t workers_len;
+
+    struct thread scheduler;
+    struct follower_worker workers[FOLLOWER_WORKERS_MAX];
+    struct file_watch watch;
+    atomic_bool is_stopped, is_watching;
+    atomic_bool is_awaited;        /* A caller waits for the next turn. */
+    _Atomic uint64_t *root_states; /* as follower__root_state() last gave them */
+
+    /* the scheduler's */
+    struct ingest in;
+    uint64_t looks;        /* that have begun */
+    uint64_t rule_changes; /* Each ends a periodic look, whose patterns are old then. */
+    uint64_t next_look_ms; /* at everything */
+    uint64_t look_cost_ms;
+    uint64_t listed_ns; /* wall time of the last look; others read it between turns */
+    bool has_told_gap;
+    struct buf unlisted;    /* ids for the next turn to try again, with their NULs */
+    struct errbuf listing;  /* why the first of them, or the origin, cannot be listed */
+    struct errbuf unusable; /* why the selection has last refused a folder */
+
+    struct mutex mutex;
+    struct cond changed; /* for callers and the scheduler */
+    struct cond queued;  /* for workers */
+    /* guarded by the mutex */
+    struct file_tree tree;
+    uint64_t turn, turn_done;
+    struct errbuf turn_problem, listing_problem;
+    bool wants_load;  /* The next turn reads what is stored, and looks at everything. */
+    bool wants_retry; /* It also reads the files that have failed. */
+    bool has_new_stamps;
+    uint64_t files_done, bytes_done, success_ns;
+    struct follower_note notes[FOLLOWER_NOTES_MAX]; /* a ring; `path` owns both texts */
+    uint64_t notes_len;
+};
+
+/* One or more looks that share their patterns. */
+struct follower_look {
+    struct follower *follower;
+    struct file_selection *selection;
+    bool is_periodic;  /* It lets turns run in between. */
+    int64_t retries_s; /* Failed files that are due by this time get another try. */
+    uint64_t looks_before, rule_changes; /* the follower's counts at the beginning */
+    enum shoal_err rc; /* not SHOAL_OK: it has ended early, and nothing counts as gone */
+    /* private to follower_look.c */
+    const struct follower_root *root;
+    char id[TREE_ID_MAX + NAME_MAX + 2];
+    unsigned depth;
+    uint64_t names;   /* that were listed */
+    size_t scope_len; /* of the id below which everything is looked at */
+};
+
+/* --- follower.c ------------------------------------------------------------------------------- */
+
+/* Locked. */
+void follower__note(struct follower *f, enum ingest_event_kind kind, const char *id,
+                    const char *text);
+/* Locked. Notes the failure if it is new. */
+void follower__fail(struct follower *f, struct tree_entry *e, const char *text);
+/* Locked. Counts the files of a queue, with those that workers have. */
+uint64_t follower__waiting(const struct follower *f, enum tree_queue queue);
+/* Locked. Tells whether urgent work of this turn or an earlier one is left. */
+bool follower__is_behind(const struct follower *f, uint64_t turn);
+/* Locked. Wakes those who wait, after a turn or a round. */
+void follower__publish(struct follower *f);
+void follower__load_stamps(struct follower *f);
+void follower__save_stamps(struct follower *f);
+
+/* --- follower_turn.c -------------------------------------------------------------------------- */
+
+void follower__schedule(void *follower);
+void follower__turn(struct follower *f);
+
+/* --- follower_look.c -------------------------------------------------------------------------- */
+
+/* Returns the part of an id that lies below its root. */
+const char *follower__below(const struct follower_root *root, const char *id);
+void follower__path(const struct follower_root *root, const char *id, char out[PATH_MAX]);
+uint64_t follower__version(const struct stat *st);
+/* Hashes what no event tells of: which file or folder the root is, and the ignore files above. */
+uint64_t follower__root_state(const struct follower_root *root);
+/* Looks at a local path with all below it, and fills QUEUE_FOUND and QUEUE_GONE. */
+void follower__look_at(struct follower_look *l, struct slice id);
+void follower__look_at_all(struct follower_look *l);
+/* Locked. The entry's file is gone or ignored. */
+void follower__lose(struct follower *f, struct tree_entry *e);
+
+/* --- follower_stored.c ------------------------------------------------------------------------ */
+
+/* These return a file's `source`, the id of its document, and its readers as JSON; mem_free. NULL:
+ * out of memory. */
+char *follower__address(const struct follower *f, const struct follower_root *root, const char *id);
+char *follower__document(const struct follower *f, const struct tree_entry *e);
+char *follower__readers(const struct follower *f, const struct follower_root *root, const char *id);
+/* Reads which documents are stored, and corrects their readers. */
+SHOAL_MUST_CHECK enum shoal_err follower__load(struct follower *f, struct errbuf *why);
+/* Finds those of the documents that somebody else has stored, and tells their entries and jobs. */
+SHOAL_MUST_CHECK enum shoal_err follower__find_foreign(struct follower *f, const char *const *ids,
+                                                       size_t len, struct errbuf *why);
+/* Removes the documents of QUEUE_GONE. */
+SHOAL_MUST_CHECK enum shoal_err follower__remove(struct follower *f, struct errbuf *why);
+
+/* --- follower_work.c -------------------------------------------------------------------------- */
+
+/* Locked. Returns the queue for what is left to do for a file; QUEUE_BULK stands for its words. */
+enum tree_queue follower__need(const struct follower *f, const struct tree_entry *e);
+/* Locked. Parts the entry from its job, of which anything or nothing may have been stored. */
+void follower__detach(struct follower *f, struct tree_entry *e);
+/* Opens a local file. -1: errno says why, and ENOENT also stands for what must not be read. */
+int follower__open(const struct follower *f, const struct follower_root *root, const char *id);
+void follower__work(void *worker);
+
+#endif

@@ -1,0 +1,275 @@
+/* What a follower asks of its store beside storing files: lists, removals and changes of readers.
+ */
+#include "sync/follower_private.h"
+
+#include "base/mem.h"
+#include "sync/address.h"
+
+#include <stdlib.h>
+
+#define EVERYBODY "\"everybody\""
+
+char *follower__address(const struct follower *f, const struct follower_root *root, const char *id)
+{
+    char path[PATH_MAX];
+    follower__path(root, id, path);
+    return f->config.origin != NULL ? mem_strdup(path) : address_of_absolute(path);
+}
+
+/* A file whose name is not UTF-8 has its address as the id of its document. */
+char *follower__document(const struct follower *f, const struct tree_entry *e)
+{
+    return json_is_utf8(slice_from_str(e->id)) ? mem_strdup(e->id)
+                                               : follower__address(f, e->root, e->id);
+}
+
+/* The reverse of follower__document(). */
+static void entry_id(const struct follower *f, struct slice document, char out[PATH_MAX])
+{
+    char *path = address_path(document);
+    const bool is_escaped = path != NULL && !json_is_utf8(slice_from_str(path));
+    (void)slice_put(out, PATH_MAX, 0, document);
+    for (size_t i = 0; is_escaped && i < f->config.roots_len; i++) {
+        const struct follower_root *root = &f->config.roots[i];
+        const size_t len = strlen(root->path);
+        if (strncmp(path, root->path, len) == 0 && (path[len] == '/' || path[len] == '\0')) {
+            (void)snprintf(out, PATH_MAX, "%s%s", root->name,
+                           path + len + (root->name[0] == '\0' && path[len] == '/'));
+        }
+    }
+    mem_free(path);
+}
+
+char *follower__readers(const struct follower *f, const struct follower_root *root, const char *id)
+{
+    struct buf text;
+    buf_init(&text, FOLLOWER_BYTES_MAX);
+    f->config.readers(f->config.readers_arg, follower__below(root, id), &text);
+    char *json = buf_cstr(&text) == NULL ? NULL : mem_strdup(text.len == 0 ? EVERYBODY : text.data);
+    buf_release(&text);
+    return json;
+}
+
+/* Sets *is_so if the document was made of the entry's file. */
+static enum shoal_err has_source(const struct follower *f, const struct tree_entry *e,
+                                 struct json_value document, bool *is_so)
+{
+    char *address = e->root == NULL ? NULL : follower__address(f, e->root, e->id);
+    const bool has_failed = e->root != NULL && address == NULL;
+    *is_so = address != NULL && slice_is(json_string_or(document, "source", ""), address);
+    mem_free(address);
+    return has_failed ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+/* --- loading ---------------------------------------------------------------------------------- */
+
+struct follower_load {
+    struct follower *follower;
+    struct readers_change {
+        char *id, *readers;
+    } changes[STORED_IDS_MAX];
+    size_t len;
+    struct errbuf *why;
+};
+
+static int compare_readers(const void *a, const void *b)
+{
+    return strcmp(((const struct readers_change *)a)->readers,
+                  ((const struct readers_change *)b)->readers);
+}
+
+/* Frees the changes. Unless `rc` is an error, it first makes a request for each set of readers. */
+static enum shoal_err flush_readers(struct follower_load *l, enum shoal_err rc)
+{
+    const char *ids[STORED_IDS_MAX];
+    size_t len = 0;
+    qsort(l->changes, l->len, sizeof(l->changes[0]), compare_readers);
+    for (size_t i = 0; i < l->len && rc == SHOAL_OK; i++) {
+        ids[len++] = l->changes[i].id;
+        if (i + 1 == l->len || compare_readers(&l->changes[i], &l->changes[i + 1]) != 0) {
+            rc = ingest_change(&l->follower->in, ids, len, l->changes[i].readers, l->why);
+            len = 0;
+        }
+    }
+    for (; l->len > 0; l->len--) {
+        mem_free(l->changes[l->len - 1].id);
+        mem_free(l->changes[l->len - 1].readers);
+    }
+    return rc;
+}
+
+static enum shoal_err check_readers(struct follower_load *l, const struct tree_entry *e,
+                                    struct json_value document)
+{
+    const struct readers_change change = { follower__document(l->follower, e),
+                                           follower__readers(l->follower, e->root, e->id) };
+    struct json_value v;
+    struct buf stored;
+    buf_init(&stored, FOLLOWER_BYTES_MAX);
+    enum shoal_err rc = json_get(document, "readers", &v) ? json_print(v, &stored)
+                                                          : buf_append_str(&stored, EVERYBODY);
+    rc = change.id == NULL || change.readers == NULL ? SHOAL_ENOMEM : rc;
+    if (rc == SHOAL_OK && !slice_is(buf_slice(&stored), change.readers)) {
+        l->changes[l->len++] = change;
+    } else {
+        mem_free(change.id);
+        mem_free(change.readers);
+    }
+    buf_release(&stored);
+    return l->len == STORED_IDS_MAX ? flush_readers(l, rc) : rc;
+}
+
+static enum shoal_err take_document(void *arg, struct json_value v)
+{
+    struct follower_load *l = arg;
+    struct follower *f = l->follower;
+    char text[PATH_MAX];
+    struct json_value original;
+    bool is_of_file = false;
+    (void)slice_put(text, sizeof(text), 0, json_string_or(v, "reader", ""));
+    const bool is_read_better = ingest_is_read_better(&f->in, text);
+    entry_id(f, json_string_or(v, "id", ""), text);
+    mutex_lock(&f->mutex);
+    struct tree_entry *e = tree_add(&f->tree, slice_from_str(text));
+    const enum shoal_err rc = e == NULL ? SHOAL_ENOMEM : has_source(f, e, v, &is_of_file);
+    const bool is_own = rc == SHOAL_OK && (is_of_file || f->config.owns_collection);
+    if (is_own && e->job == NULL && e->loaded < f->turn) {
+        (void)slice_put(text, sizeof(text), 0, json_string_or(v, "hash", ""));
+        e->loaded = f->turn;
+        e->stored_hash = strtoull(text, NULL, 16);
+        e->stored_s = stored_time(v);
+        e->has_original = json_get(v, "file", &original);
+        e->is_outdated = is_read_better || !is_of_file;
+        tree_set_bytes(&f->tree, e, json_u64_or(v, "size", 0));
+        tree_set_document(&f->tree, e, true);
+    } else if (rc == SHOAL_OK && !is_own) {
+        (void)tree_prune(&f->tree, e);
+    }
+    mutex_unlock(&f->mutex);
+    if (f->is_stopped) {
+        return SHOAL_ECANCELED;
+    }
+    return is_own && e->root != NULL && f->config.readers != NULL ? check_readers(l, e, v) : rc;
+}
+
+enum shoal_err follower__load(struct follower *f, struct errbuf *why)
+{
+    const struct document_store *store = f->config.store;
+    struct follower_load l = { .follower = f, .why = why };
+    bool is_there = false;
+    enum shoal_err rc = store->find(store, &is_there, why);
+    if (rc == SHOAL_OK && !is_there) {
+        rc = store->create(store, why);
+    }
+    if (rc != SHOAL_OK && rc != SHOAL_EEXISTS) {
+        return rc;
+    }
+    f->in.knows_languages = false;
+    rc = flush_readers(&l, stored_list(store, "filter", SLICE_LIT("{}"), take_document, &l, why));
+    mutex_lock(&f->mutex);
+    struct tree_entry *top = tree_find(&f->tree, SLICE_LIT(""));
+    for (struct tree_entry *e = top; rc == SHOAL_OK && e != NULL; e = tree_next(top, e)) {
+        if (e->job == NULL && e->loaded < f->turn) {
+            tree_set_document(&f->tree, e, false);
+        }
+    }
+    mutex_unlock(&f->mutex);
+    return rc;
+}
+
+/* --- the documents of others ------------------------------------------------------------------ */
+
+static enum shoal_err take_owner(void *arg, struct json_value document)
+{
+    struct follower *f = arg;
+    char id[PATH_MAX];
+    bool is_own = true;
+    entry_id(f, json_string_or(document, "id", ""), id);
+    mutex_lock(&f->mutex);
+    struct tree_entry *e = tree_find(&f->tree, slice_from_str(id));
+    const enum shoal_err rc = e == NULL ? SHOAL_OK : has_source(f, e, document, &is_own);
+    if (rc == SHOAL_OK && !is_own) {
+        tree_set_document(&f->tree, e, false);
+        if (e->job != NULL) {
+            e->job->is_foreign = true;
+        }
+    }
+    mutex_unlock(&f->mutex);
+    return rc;
+}
+
+enum shoal_err follower__find_foreign(struct follower *f, const char *const *ids, size_t len,
+                                      struct errbuf *why)
+{
+    struct json_writer w;
+    struct buf list;
+    if (f->config.owns_collection) {
+        return SHOAL_OK;
+    }
+    buf_init(&list, FOLLOWER_BYTES_MAX);
+    json_writer_init(&w, &list);
+    json_begin_array(&w);
+    for (size_t i = 0; i < len; i++) {
+        json_put_str(&w, ids[i]);
+    }
+    json_end_array(&w);
+    const enum shoal_err rc = list.failed != SHOAL_OK
+                                  ? list.failed
+                                  : stored_list(f->config.store, "documents", buf_slice(&list),
+                                                take_owner, f, why);
+    buf_release(&list);
+    return rc;
+}
+
+/* --- removing --------------------------------------------------------------------------------- */
+
+/* The ids are those of the first entries of QUEUE_GONE. */
+static enum shoal_err remove_first(struct follower *f, const char *const *ids, size_t len,
+                                   struct errbuf *why)
+{
+    const char *own[STORED_IDS_MAX];
+    size_t own_len = 0;
+    enum shoal_err rc = follower__find_foreign(f, ids, len, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    mutex_lock(&f->mutex);
+    struct tree_entry *e = tree_first(&f->tree, QUEUE_GONE);
+    for (size_t i = 0; i < len; i++, e = TAILQ_NEXT(e, queued)) {
+        if (e->has_document) {
+            own[own_len++] = ids[i];
+        }
+    }
+    mutex_unlock(&f->mutex);
+    rc = ingest_change(&f->in, own, own_len, NULL, why);
+    mutex_lock(&f->mutex);
+    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
+        e = tree_first(&f->tree, QUEUE_GONE);
+        tree_enqueue(&f->tree, e, QUEUE_NONE);
+        tree_set_document(&f->tree, e, false);
+        (void)tree_prune(&f->tree, e);
+    }
+    mutex_unlock(&f->mutex);
+    return rc;
+}
+
+enum shoal_err follower__remove(struct follower *f, struct errbuf *why)
+{
+    enum shoal_err rc = SHOAL_OK;
+    const struct tree_entry *e;
+    while (rc == SHOAL_OK && (e = tree_first(&f->tree, QUEUE_GONE)) != NULL) {
+        const char *ids[STORED_IDS_MAX];
+        size_t len = 0;
+        for (; e != NULL && len < STORED_IDS_MAX; e = TAILQ_NEXT(e, queued), len++) {
+            ids[len] = follower__document(f, e);
+            rc = ids[len] == NULL ? SHOAL_ENOMEM : rc;
+        }
+        if (rc == SHOAL_OK) {
+            rc = f->is_stopped ? SHOAL_ECANCELED : remove_first(f, ids, len, why);
+        }
+        while (len > 0) {
+            mem_free((char *)ids[--len]);
+        }
+    }
+    return rc;
+}

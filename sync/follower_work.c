@@ -1,0 +1,414 @@
+/* The workers of a follower. In a round, one takes files from its queue, stores them as an ingest
+ * does, and writes into the tree what has become of each. */
+#include "sync/follower_private.h"
+
+#include "base/mem.h"
+#include "sync/read.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define NS_PER_MS UINT64_C(1000000)
+#define ROUND_FILES 4096       /* The sender's pipeline runs empty at the end of each round. */
+#define ROUND_FILES_SHARED 256 /* One request asks who has their ids. */
+#define ROUND_BYTES (32U << 20)
+#define ROUND_MS 3000 /* Progress is counted when a round ends. */
+#define DAY_S 86400
+
+enum tree_queue follower__need(const struct follower *f, const struct tree_entry *e)
+{
+    if (e->stamp.version == 0 || e->stamp.outcome != STAMP_TEXT) {
+        return e->stamp.outcome == STAMP_SCAN ? QUEUE_SCANS : QUEUE_NONE;
+    }
+    if (!e->has_document || e->is_outdated || e->stamp.hash == 0 ||
+        e->stamp.hash != e->stored_hash) {
+        return QUEUE_BULK;
+    }
+    return f->config.keep_originals && !e->has_original && e->bytes <= STORE_ORIGINAL_BYTES_MAX
+               ? QUEUE_ORIGINALS
+               : QUEUE_NONE;
+}
+
+/* --- one file --------------------------------------------------------------------------------- */
+
+/* A folder on the way may have become a link since it was listed, so each step is checked. */
+static int open_without_links(char *path, int flags)
+{
+    int fd = open("/", O_PATH | O_CLOEXEC);
+    for (char *rest = path + 1; rest != NULL && fd >= 0;) {
+        const char *name = strsep(&rest, "/");
+        const int dir = fd;
+        fd = openat(dir, name, O_NOFOLLOW | (rest == NULL ? flags : O_PATH | O_CLOEXEC));
+        const int error = errno;
+        (void)close(dir);
+        errno = error;
+    }
+    return fd;
+}
+
+int follower__open(const struct follower *f, const struct follower_root *root, const char *id)
+{
+    const int flags = O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK;
+    char path[PATH_MAX];
+    struct stat st;
+    follower__path(root, id, path);
+    const int fd = f->config.follows_links ? open(path, flags) : open_without_links(path, flags);
+    if (fd >= 0 && fstat(fd, &st) == 0 && !S_ISREG(st.st_mode)) {
+        (void)close(fd);
+        errno = ENOENT;
+        return -1;
+    }
+    errno = errno == ELOOP || errno == ENOTDIR ? ENOENT : errno;
+    return fd;
+}
+
+static uint64_t bytes_max(const struct follower *f)
+{
+    return f->config.file_bytes_max == 0 ? UINT64_MAX : f->config.file_bytes_max;
+}
+
+/* The caller closes *fd, also after an error. */
+static enum shoal_err open_job(const struct follower *f, struct follower_job *job, int *fd,
+                               struct errbuf *why)
+{
+    const struct follower_config *c = &f->config;
+    char path[PATH_MAX];
+    if (job->is_foreign) {
+        return err_set(why, SHOAL_EEXISTS, "a document from elsewhere has this id");
+    }
+    if (job->file->bytes > bytes_max(f)) {
+        return err_set(why, SHOAL_ETOOBIG, "it has more than the limit of %" PRIu64 " bytes",
+                       bytes_max(f));
+    }
+    if (c->origin == NULL) {
+        *fd = follower__open(f, job->root, job->file->path);
+        return *fd < 0 ? err_errno(why, errno, "cannot read it") : SHOAL_OK;
+    }
+    (void)snprintf(path, sizeof(path), "%s/fetch-XXXXXX",
+                   c->scratch_dir == NULL ? "/tmp" : c->scratch_dir);
+    *fd = mkostemp(path, O_CLOEXEC);
+    if (*fd < 0 || unlink(path) != 0) {
+        return err_errno(why, errno, "cannot make a file to fetch it into");
+    }
+    return c->origin->fetch(c->origin, follower__below(job->root, job->file->path), bytes_max(f),
+                            *fd, why);
+}
+
+/* This and the next return false if nothing can be stored any more. */
+static bool store_file(struct follower_worker *w, struct storing *s, struct follower_job *job,
+                       const struct stat *st)
+{
+    struct ingest_file *file = job->file;
+    const bool is_local = w->follower->config.origin == NULL;
+    file->changed_ns = files_changed_ns(st);
+    file->bytes = (uint64_t)st->st_size;
+    if (is_local && (file->hash[0] == '\0' || follower__version(st) != job->version) &&
+        !read_hash(file, &w->in.report)) {
+        return true;
+    }
+    if (w->queue > QUEUE_BULK) {
+        return ingest_store_rest(s, file);
+    }
+    file->is_edited = strtoull(file->hash, NULL, 16) != job->stored_hash;
+    if (file->was_stored && !file->is_edited && !job->is_outdated) {
+        job->state = JOB_UNCHANGED;
+        report_unchanged(&w->in.report);
+        return true;
+    }
+    return ingest_store_words(s, file);
+}
+
+static bool run_job(struct follower_worker *w, struct storing *s, struct follower_job *job)
+{
+    struct errbuf why = { 0 };
+    struct stat st = { 0 };
+    int fd = -1;
+    bool goes_on = true;
+    enum shoal_err rc = open_job(w->follower, job, &fd, &why);
+    if (rc == SHOAL_OK && fstat(fd, &st) != 0) {
+        rc = err_errno(&why, errno, "cannot read it");
+    }
+    job->state = JOB_TRIED;
+    if (rc == SHOAL_OK) {
+        job->file->fd = &fd;
+        goes_on = store_file(w, s, job, &st);
+        job->file->fd = NULL;
+    } else if (rc == SHOAL_ENOTFOUND && w->follower->config.origin == NULL) {
+        job->state = JOB_VANISHED;
+    } else {
+        job->file->is_settled = rc == SHOAL_ETOOBIG;
+        report_failed(&w->in.report, job->file->path, err_why(&why, rc));
+    }
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return goes_on;
+}
+
+/* --- taking and settling; all of it is locked ------------------------------------------------- */
+
+static bool take_job(struct follower_worker *w, struct tree_entry *e)
+{
+    struct follower *f = w->follower;
+    struct ingest_file *file = &w->in.files.list[w->in.files.len++];
+    file->path = mem_strdup(e->id);
+    file->id = follower__document(f, e);
+    file->address = follower__address(f, e->root, e->id);
+    if (file->path == NULL || file->id == NULL || file->address == NULL) {
+        return false;
+    }
+    file->bytes = e->bytes;
+    file->is_named = strcmp(e->id, e->root->name) == 0;
+    file->was_stored = e->has_document;
+    file->needs_ocr = w->queue == QUEUE_SCANS;
+    file->is_settled = file->needs_original = w->queue == QUEUE_ORIGINALS;
+    if (e->stamp.hash != 0) {
+        (void)snprintf(file->hash, sizeof(file->hash), "%016" PRIx64, e->stamp.hash);
+    }
+    assert(e->job == NULL);
+    e->job = &w->jobs[w->len++];
+    *e->job = (struct follower_job){ .entry = e,
+                                     .file = file,
+                                     .root = e->root,
+                                     .version = e->stamp.version,
+                                     .stored_hash = e->stored_hash,
+                                     .is_urgent = w->queue == QUEUE_URGENT,
+                                     .is_outdated = e->is_outdated };
+    w->bytes += e->bytes;
+    tree_enqueue(&f->tree, e, QUEUE_NONE);
+    return true;
+}
+
+static enum shoal_err take_round(struct follower_worker *w)
+{
+    const struct follower *f = w->follower;
+    const bool is_local = f->config.origin == NULL;
+    const size_t most = is_local && f->config.owns_collection ? ROUND_FILES : ROUND_FILES_SHARED;
+    const size_t queued = w->queue == QUEUE_SCANS ? 1 : f->tree.queues[w->queue].len;
+    const size_t len = queued < most ? queued : most;
+    /* Originals of many files are postponed, unless that means to fetch them twice. */
+    w->in.due = is_local ? queued : 0;
+    w->turn = tree_first(&f->tree, w->queue)->turn;
+    w->jobs = mem_calloc(len, sizeof(*w->jobs));
+    w->in.files.list = mem_calloc(len, sizeof(*w->in.files.list));
+    bool ok = w->jobs != NULL && w->in.files.list != NULL;
+    while (ok && w->len < len && w->bytes < ROUND_BYTES) {
+        ok = take_job(w, tree_first(&f->tree, w->queue));
+    }
+    return ok ? SHOAL_OK : SHOAL_ENOMEM;
+}
+
+void follower__detach(struct follower *f, struct tree_entry *e)
+{
+    if (e->job->file->was_sent) {
+        tree_set_document(&f->tree, e, true);
+        e->is_outdated = true;
+        e->stored_s = time(NULL);
+    }
+    e->loaded = f->turn;
+    e->job->entry = NULL;
+    e->job = NULL;
+}
+
+static void take_outcome(struct follower_worker *w, struct tree_entry *e,
+                         const struct follower_job *job)
+{
+    struct file_tree *t = &w->follower->tree;
+    const struct ingest_file *file = job->file;
+    if (!job->has_failed) {
+        (void)tree_set_failure(t, e, NULL);
+    }
+    if (job->state == JOB_VANISHED || strcmp(file->hash, READ_HASH_CHANGING) == 0) {
+        e->stamp = (struct file_stamp){ 0 }; /* The next look at it decides. */
+        return;
+    }
+    e->stamp.hash = strtoull(file->hash, NULL, 16);
+    if (job->state == JOB_UNCHANGED) {
+        return;
+    }
+    if (job->has_failed || job->is_left_out) {
+        /* What cannot be read as it is gets another try tomorrow: OCR may be installed by then. */
+        const bool is_final = !job->has_failed && w->follower->config.origin != NULL;
+        e->stamp.outcome = is_final ? STAMP_NO_TEXT : STAMP_FAILED;
+        e->stamp.retry_s = time(NULL) + (file->is_settled ? DAY_S : 0);
+    } else if (w->queue == QUEUE_ORIGINALS) {
+        e->has_original = true;
+        e->is_outdated = false;
+    } else if (!file->is_settled) {
+        e->stamp.outcome = STAMP_SCAN;
+    } else {
+        e->stamp.outcome = file->chunks > 0 ? STAMP_TEXT : STAMP_NO_TEXT;
+        e->stored_hash = e->stamp.hash;
+        e->has_original = !file->needs_original;
+        e->is_outdated = false;
+        tree_set_document(t, e, file->chunks > 0);
+    }
+}
+
+/* After an error, only the files whose texts the store has confirmed are done. */
+static void settle_round(struct follower_worker *w, bool is_whole)
+{
+    struct follower *f = w->follower;
+    while (w->len > 0) {
+        const struct follower_job *job = &w->jobs[--w->len];
+        struct tree_entry *e = job->entry;
+        const bool is_done = job->state != JOB_WAITING &&
+                             (is_whole || (job->file->is_settled && job->file->chunks > 0));
+        if (e == NULL) {
+            continue;
+        }
+        follower__detach(f, e);
+        if (e->queue != QUEUE_NONE) {
+            continue; /* It has changed meanwhile. */
+        }
+        if (is_done) {
+            take_outcome(w, e, job);
+            f->files_done += w->queue <= QUEUE_BULK;
+            f->bytes_done += w->queue <= QUEUE_BULK ? e->bytes : 0;
+        }
+        tree_enqueue(&f->tree, e, is_done ? follower__need(f, e) : w->queue);
+    }
+    w->bytes = 0;
+    f->has_new_stamps = true;
+}
+
+/* --- rounds ----------------------------------------------------------------------------------- */
+
+/* The store tells its readers how many files are still to come. Nobody reads before an urgent round
+ * has ended, so that tells nothing. */
+static void set_progress(const struct follower_worker *w, struct sender *s, size_t done)
+{
+    struct follower *f = w->follower;
+    mutex_lock(&f->mutex);
+    const uint64_t left = f->tree.queues[QUEUE_BULK].len + f->tree.queues[QUEUE_SCANS].len;
+    const bool tells = w->queue == QUEUE_BULK || w->queue == QUEUE_SCANS;
+    s->files_done = f->files_done + done;
+    s->files_total = tells ? f->files_done + w->len + left : 0;
+    mutex_unlock(&f->mutex);
+}
+
+static enum shoal_err prepare_round(struct follower_worker *w, struct errbuf *why)
+{
+    struct follower *f = w->follower;
+    struct origin *origin = f->config.origin;
+    const char *names[ROUND_FILES];
+    size_t len = 0;
+    for (size_t i = 0; i < w->len; i++) {
+        struct ingest_file *file = w->jobs[i].file;
+        names[i] = file->id;
+        if (f->config.readers != NULL) {
+            file->readers = follower__readers(f, w->jobs[i].root, file->path);
+            if (file->readers == NULL) {
+                return SHOAL_ENOMEM;
+            }
+        }
+    }
+    const enum shoal_err rc = follower__find_foreign(f, names, w->len, why);
+    if (rc != SHOAL_OK || origin == NULL || origin->prefetch == NULL) {
+        return rc;
+    }
+    for (const struct follower_job *job = w->jobs; job < w->jobs + w->len; job++) {
+        if (!job->is_foreign && job->file->bytes <= bytes_max(f)) {
+            names[len++] = follower__below(job->root, job->file->path);
+        }
+    }
+    origin->prefetch(origin, names, len);
+    return SHOAL_OK;
+}
+
+static bool run_round(struct storing *s)
+{
+    struct follower_worker *w = s->arg;
+    struct follower *f = w->follower;
+    const bool is_timed = w->queue != QUEUE_URGENT && f->config.origin == NULL;
+    const uint64_t until_ms = is_timed ? clock_mono_ms(clock_real()) + ROUND_MS : UINT64_MAX;
+    bool goes_on = true;
+    size_t i = 0;
+    s->sender.has_collection = true;
+    set_progress(w, &s->sender, 0);
+    for (; goes_on && i < w->len && !f->is_stopped && clock_mono_ms(clock_real()) < until_ms; i++) {
+        goes_on = w->jobs[i].file->is_withdrawn || run_job(w, s, &w->jobs[i]);
+    }
+    goes_on = sender_flush(&s->sender);
+    set_progress(w, &s->sender, i);
+    return goes_on;
+}
+
+/* Locked, but not while it works. */
+static enum shoal_err work(struct follower_worker *w, struct errbuf *why)
+{
+    struct follower *f = w->follower;
+    struct origin *origin = f->config.origin;
+    enum shoal_err rc = take_round(w);
+    mutex_unlock(&f->mutex);
+    if (rc == SHOAL_OK) {
+        rc = prepare_round(w, why);
+    }
+    if (rc == SHOAL_OK) {
+        rc = ingest_run(&w->in, run_round, w, why);
+    }
+    if (origin != NULL && origin->prefetch != NULL) {
+        origin->prefetch(origin, NULL, 0);
+    }
+    mutex_lock(&f->mutex);
+    settle_round(w, rc == SHOAL_OK);
+    files_release(&w->in.files);
+    mem_free(w->jobs);
+    return rc;
+}
+
+/* Originals and scans wait for the words of new files. */
+static bool has_work(struct follower_worker *w)
+{
+    const struct follower *f = w->follower;
+    if (w->queue > QUEUE_BULK) {
+        w->queue = f->tree.queues[QUEUE_ORIGINALS].len > 0 ? QUEUE_ORIGINALS : QUEUE_SCANS;
+    }
+    return f->tree.queues[w->queue].len > 0 &&
+           (w->queue <= QUEUE_BULK || follower__waiting(f, QUEUE_BULK) == 0);
+}
+
+void follower__work(void *worker)
+{
+    struct follower_worker *w = worker;
+    struct follower *f = w->follower;
+    uint64_t retry_ms = 0;
+    uint64_t save_ms = w == &f->workers[1] ? 0 : UINT64_MAX; /* One of them saves the stamps. */
+    if (w->queue > QUEUE_BULK) {
+        thread_lower_priority();
+    }
+    mutex_lock(&f->mutex);
+    while (!f->is_stopped) {
+        struct errbuf why = { 0 };
+        const uint64_t now_ms = clock_mono_ms(clock_real());
+        if (f->has_new_stamps && now_ms >= save_ms) {
+            save_ms = now_ms + FOLLOWER_RETRY_MS + f->tree.len; /* A millisecond for each entry. */
+            mutex_unlock(&f->mutex);
+            follower__save_stamps(f);
+            mutex_lock(&f->mutex);
+        } else if (now_ms < retry_ms) {
+            (void)cond_wait_until(&f->queued, &f->mutex, retry_ms * NS_PER_MS);
+        } else if (!has_work(w)) {
+            err_clear(&w->problem);
+            (void)cond_wait_until(&f->queued, &f->mutex, (now_ms + FOLLOWER_RETRY_MS) * NS_PER_MS);
+        } else {
+            const enum shoal_err rc = work(w, &why);
+            err_clear(&w->problem);
+            if (rc != SHOAL_OK) {
+                (void)err_set(&w->problem, rc, "%s", err_why(&why, rc));
+                retry_ms = clock_mono_ms(clock_real()) + FOLLOWER_RETRY_MS;
+                f->wants_load = f->wants_load || rc == SHOAL_ENOTFOUND;
+            }
+            if (f->tree.queues[QUEUE_RENAMED].len > 0) {
+                f->is_awaited = true;
+                file_watch_wake(&f->watch);
+            }
+            follower__publish(f);
+            cond_broadcast(&f->queued);
+        }
+    }
+    mutex_unlock(&f->mutex);
+}
