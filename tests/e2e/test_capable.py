@@ -92,6 +92,13 @@ def test_the_context_follows_the_model_the_limit_and_the_budget(rig):
     assert 3 < read < 15 and f"no room for {30 - read} of the passages" in notes
 
 
+def test_brackets_in_code_cite_nothing(rig):
+    reply = "Parcels lay about in `depots[3]` [1].\n\n```\nprint(depots[5])\n```"
+    answer = rig.ask(says(reply), question="Where lay parcels?")
+    assert "depots[3]" in answer["answer"] and "depots[5]" in answer["answer"]
+    assert len(answer["citations"]) == 1
+
+
 def test_a_hit_brings_its_table_and_no_calculation_keeps_the_model_out(rig):
     for effort in ("auto", "thorough"):
         question = "What is the amount of Ferry F30?"

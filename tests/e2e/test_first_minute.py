@@ -85,12 +85,11 @@ def test_another_language_has_its_model_fetched_next(tmp_path):
 
 
 def niceness_of_embedding(server):
-    for children in Path(f"/proc/{server.process.pid}/task").glob("*/children"):
-        with contextlib.suppress(OSError):  # Threads come and go.
-            for child in children.read_text().split():
-                for thread in Path(f"/proc/{child}/task").iterdir():
-                    if (thread / "comm").read_text().startswith("embed"):
-                        yield os.getpriority(os.PRIO_PROCESS, int(thread.name))
+    for child in server.children():
+        for thread in Path(f"/proc/{child}/task").iterdir():
+            with contextlib.suppress(OSError):  # Threads come and go.
+                if (thread / "comm").read_text().startswith("embed"):
+                    yield os.getpriority(os.PRIO_PROCESS, int(thread.name))
 
 
 def test_a_backlog_is_embedded_at_a_low_priority(tmp_path):

@@ -93,20 +93,39 @@ static size_t read_mark(struct slice text, size_t passages_len, uint64_t *cited)
     return 0;
 }
 
-/* Takes citations and marks of bold type out of the sentence. */
+/* Returns the length of the code that the text begins with, or of backticks that nothing closes. */
+static size_t code_len(struct slice text)
+{
+    size_t ticks = 0;
+    while (ticks < text.len && text.data[ticks] == '`') {
+        ticks++;
+    }
+    const char *end = memmem(text.data + ticks, text.len - ticks, text.data, ticks);
+    return end == NULL ? ticks : (size_t)(end - text.data) + ticks;
+}
+
+uint64_t verify_read_marks(struct slice text, size_t passages_len, struct buf *plain)
+{
+    uint64_t cited = 0;
+    for (size_t len = 0; text.len > 0; text = line_from(text, len)) {
+        const size_t mark = read_mark(text, passages_len, &cited);
+        const size_t left_out = line_begins(text, "**") ? 2 : mark;
+        const size_t kept = text.data[0] == '`' ? code_len(text) : left_out == 0;
+        if (plain != NULL) {
+            plain->len -= mark > 0 && line_ends_with_any(buf_slice(plain), " ");
+            (void)buf_append(plain, text.data, kept);
+        }
+        len = kept + left_out;
+    }
+    return cited;
+}
+
 static enum shoal_err take_marks(const struct verify_request *r, struct slice *claim,
                                  uint64_t *cited)
 {
     struct buf text;
     buf_init(&text, r->sentence.len + 1);
-    *cited = 0;
-    for (struct slice rest = r->sentence; rest.len > 0;) {
-        size_t len = read_mark(rest, r->passages_len, cited);
-        text.len -= len > 0 && line_ends_with_any(buf_slice(&text), " ");
-        len = line_begins(rest, "**") ? 2 : len;
-        (void)buf_append(&text, rest.data, len == 0);
-        rest = line_from(rest, len + (len == 0));
-    }
+    *cited = verify_read_marks(r->sentence, r->passages_len, &text);
     return buf_keep(&text, r->ctx->arena, claim);
 }
 

@@ -1,6 +1,7 @@
 #include "server/rag/ask/sources.h"
 
 #include "server/rag/answer/prompt.h"
+#include "server/rag/answer/verify.h"
 #include "server/rag/compute/grep.h"
 #include "server/rag/ingest/documents_excerpt.h"
 #include "server/rag/ingest/documents_read.h"
@@ -10,7 +11,6 @@
 #include "text/render_markdown.h"
 #include "text/selection.h"
 
-#include <ctype.h>
 
 #define REACH_CHUNKS 24 /* A hit grows by at most so many on each side. */
 #define LABEL_TOKENS 40
@@ -421,18 +421,9 @@ size_t sources_mark_cited(struct sources *s)
     const struct slice text = buf_slice(&s->run->text);
     struct passage *list = s->passages.list;
     size_t len = s->passages.len;
-    bool is_in_mark = false;
+    const uint64_t cited = verify_read_marks(text, len, NULL);
     for (size_t i = 0; i < len; i++) {
-        list[i].is_uncited = true;
-    }
-    for (size_t at = 0, number = 0; at < text.len; at++) {
-        const char c = text.data[at];
-        const bool is_digit = isdigit((unsigned char)c);
-        if ((c == ']' || c == ',') && number > 0 && number <= len) {
-            list[number - 1].is_uncited = false;
-        }
-        is_in_mark = c == '[' || (is_in_mark && (is_digit || c == ',' || c == ' '));
-        number = is_in_mark && is_digit ? (10 * number) + (size_t)(c - '0') : 0;
+        list[i].is_uncited = (cited >> i & 1) == 0;
     }
     for (const struct answer_sentence *said = out->sentences;
          said < out->sentences + out->sentences_len; said++) {
