@@ -36,10 +36,11 @@ ALLOWED = {
 DIRECTORIES = {
     "shard": ("store", "log", "field", "segment", "state", "filter", "upkeep", ""),
     "server": ("catalog", "directory", "collection", "node", "gateway", "cluster", "auth", "limits",
-               "models", "models/scheduling", "models/workers", "models/providers",
+               "source", "models", "models/scheduling", "models/workers", "models/providers",
                "models/routing", "rag", "rag/retrieve", "rag/ingest", "rag/tables", "rag/compute",
                "rag/question", "rag/answer", "rag/ask",
-               "snapshot", "backup", "", "service", "front/nng", "front/http", "front/qdrant",
+               "snapshot", "backup", "source/origin",
+               "", "service", "front/nng", "front/http", "front/qdrant",
                "front/grpc",
                "front/v1", "front/openai", "front/ollama", "front/cohere", "front/console",
                "front/mcp", "front", "process"),

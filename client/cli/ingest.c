@@ -272,6 +272,10 @@ static int run_ingest(struct cli *cli)
     if (checked != CLI_OK) {
         return checked;
     }
+    if (config_is_set(cli->options, "readers") &&
+        strchr(config_string(cli->options, "readers"), '\n') != NULL) {
+        return cli_fail("give --readers once, with commas between the names");
+    }
     struct buf readers;
     buf_init(&readers, READERS_BYTES_MAX);
     if (config_is_set(cli->options, "readers")) {

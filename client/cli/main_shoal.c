@@ -121,8 +121,9 @@ static const struct config_option table[] = {
     { FLAG("keep-originals"),
       .help = "ingest: the collection also keeps each file of up to 16 MiB, so that the console "
               "can show the pages of a PDF file." },
-    { OPTION("readers", CONFIG_STRING, "NAMES", NULL),
-      .help = "ingest: who may read the files, as in user:ada,group:sales; or everybody." },
+    { OPTION("readers", CONFIG_STRING, "NAMES", NULL), .repeats = true, .in_lines = true,
+      .help = "ingest: who may read the files, as in user:ada,group:sales; or everybody. source "
+              "add: also a rule such as hr/=group:hr, which may be repeated." },
     { FLAG("defer"),
       .help = "ingest: ends when all is found by its words; the server makes the vectors later." },
     { FLAG("wait"),
@@ -140,7 +141,10 @@ static const struct config_option table[] = {
       .help = "ingest: leaves out what matches, as a line of .gitignore does: 'drafts/'. May be "
               "given several times." },
     { OPTION("name", CONFIG_STRING, "NAME", "stdin"),
-      .help = "ingest: the id of a document that comes from standard input (\"-\")." },
+      .help = "ingest: the id of a document that comes from standard input (\"-\"). source add: "
+              "the source's name." },
+    { OPTION("every", CONFIG_DURATION_MS, "TIME", NULL), .min = 1000,
+      .help = "source add: the time between two listings; for a remote 5m unless given." },
     { OPTION("datatype", CONFIG_STRING, "NAME", "float32"),
       .help = "collection create: as what vectors are kept: float32, float16 (half the room) or "
               "uint8 (a quarter, for whole numbers from 0 to 255)." },
@@ -158,8 +162,8 @@ static const struct config_option table[] = {
       .help = "tenant: another tenant, whose limits it shares with others." },
     { OPTION("weight", CONFIG_U64, "N", "1"), .min = 1, .max = FLOW_WEIGHT_MAX,
       .help = "tenant: how many of its requests begin in one turn, where requests wait." },
-    { FLAG("with-data"),
-      .help = "tenant delete: also deletes its points and documents in all collections." },
+    { FLAG("with-data"), .help = "tenant delete: also deletes its points and documents in all "
+                                 "collections. source remove: also deletes its documents." },
     { FLAG("inherit"),
       .help = "tenant create: it gets the points, quotas and costs of a deleted one of its name." },
     { OPTION("tenant", CONFIG_STRING, "NAME", NULL),
@@ -216,7 +220,7 @@ extern const struct cli_command cli_collection_command, cli_ingest_command, cli_
     cli_limits_command, cli_tenant_command, cli_key_command, cli_chat_command, cli_ui_command,
     cli_mcp_command;
 extern const struct cli_command cli_examples_command, cli_embedder_command, cli_provider_command;
-extern const struct cli_command cli_erase_command, cli_grep_command;
+extern const struct cli_command cli_erase_command, cli_grep_command, cli_source_command;
 extern const struct cli_command cli_tables_command, cli_sql_command;
 extern const struct cli_command cli_outline_command, cli_read_command;
 
@@ -227,7 +231,7 @@ const struct cli_command *const cli_commands[] = {
     &cli_eval_command,     &cli_examples_command, &cli_collection_command, &cli_export_command,
     &cli_import_command,   &cli_snapshot_command, &cli_model_command,      &cli_status_command,
     &cli_cluster_command,  &cli_limits_command,   &cli_tenant_command,     &cli_key_command,
-    &cli_embedder_command, &cli_provider_command, &cli_erase_command,
+    &cli_embedder_command, &cli_provider_command, &cli_erase_command,      &cli_source_command,
 };
 const size_t cli_commands_len = sizeof(cli_commands) / sizeof(cli_commands[0]);
 
@@ -281,7 +285,7 @@ int cli_call(struct cli *cli, const char *method, const char *path, const char *
         *doc = NULL;
         return cli_fail(err_why(&err, rc));
     }
-    char warning[ERRBUF_TEXT_MAX];
+    char warning[4 * ERRBUF_TEXT_MAX];
     if (json_copy_string(json_root(*doc), "warning", warning, sizeof(warning))) {
         tell(STYLE_WARNING, warning);
     }
@@ -532,7 +536,7 @@ static bool takes_tenant(const struct cli_command *command)
            command == &cli_eval_command || command == &cli_erase_command ||
            command == &cli_grep_command || command == &cli_outline_command ||
            command == &cli_read_command || command == &cli_tables_command ||
-           command == &cli_sql_command;
+           command == &cli_sql_command || command == &cli_source_command;
 }
 
 static int run_command(const struct config *options)

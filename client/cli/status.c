@@ -138,6 +138,20 @@ static void put_backups(struct cli_table *t, struct json_value v)
     buf_release(&text);
 }
 
+static void put_source(struct cli_table *t, struct json_value v)
+{
+    struct buf text;
+    begin_row(t, "source", v);
+    table_put(t, cli_text(v, "state", "?"));
+    buf_init(&text, STATUS_BYTES_MAX);
+    append_part(&text, "of ", cli_text(v, "collection", ""));
+    (void)buf_printf(&text, ", %.0f failed", cli_number(v, "failed"));
+    append_part(&text, ", last success ", cli_text(v, "last_success", ""));
+    append_part(&text, "; ", cli_text(v, "problem", ""));
+    table_put(t, buf_slice(&text));
+    buf_release(&text);
+}
+
 static int print_status(struct json_value result)
 {
     static const struct table_column columns[] = { { NULL, TABLE_WHOLE },
@@ -149,6 +163,7 @@ static int print_status(struct json_value result)
     table_init(&t, columns, 4);
     (void)table_put_each(&t, result, "nodes", put_node);
     (void)table_put_each(&t, result, "collections", put_collection);
+    (void)table_put_each(&t, result, "sources", put_source);
     (void)table_put_each(&t, result, "backups", put_backups);
     (void)table_put_each(&t, result, "providers", put_provider);
     const size_t models = table_put_each(&t, result, "models", put_model);

@@ -60,11 +60,15 @@ struct backup_store_config {
 SHOAL_MUST_CHECK enum shoal_err backup_store_open(const char *url,
                                                   const struct backup_store_config *config,
                                                   struct backup_store **out, struct errbuf *why);
-/* Private to it. `place` is what follows the scheme. */
+/* `place` is what follows the scheme. */
 SHOAL_MUST_CHECK enum shoal_err backup_store_dir(const char *place, const struct disk *disk,
                                                  struct backup_store **out, struct errbuf *why);
 SHOAL_MUST_CHECK enum shoal_err backup_store_s3(const char *place,
                                                 const struct backup_store_config *config,
                                                 struct backup_store **out, struct errbuf *why);
+/* Appends what such a store answers to a GET, and writes nothing. `target` is an escaped name or a
+ * query, of up to S3_TARGET_MAX bytes. */
+SHOAL_MUST_CHECK enum shoal_err backup_store_s3_read(struct backup_store *s, const char *target,
+                                                     struct buf *out, struct errbuf *why);
 
 #endif

@@ -6,6 +6,7 @@
 #include "server/catalog/catalog_records.h"
 #include "server/directory/record_change.h"
 #include "server/directory/tenant_change.h"
+#include "server/source/source_settings.h"
 
 #include <string.h>
 
@@ -120,6 +121,9 @@ enum shoal_err catalog_restore_records(const struct catalog_restore *r, struct e
         const struct catalog_record *saved = r->saved->records[i];
         const struct slice name = slice_from_str(saved->name);
         const struct catalog_record *now = catalog_records_find(m, saved->kind, name);
+        if (strcmp(saved->kind, SOURCE_STATUS_KIND) == 0) {
+            continue;
+        }
         if (now == NULL) {
             rc = record_put(r->directory, saved->kind, name, saved->value, 0, r->deadline_ns, why);
         } else if (!slice_equal(now->value, saved->value)) {

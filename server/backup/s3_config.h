@@ -11,6 +11,7 @@
 #include "base/err.h"
 
 #define S3_URL_MAX 2048
+#define S3_TARGET_MAX 8192
 #define S3_REGION_MAX 64
 #define S3_PROFILE_MAX 128
 

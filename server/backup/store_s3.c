@@ -66,6 +66,7 @@ struct s3_request {
     struct slice body;
     const char *field;  /* a further line of the head; may be NULL */
     struct buf *answer; /* NULL: dropped */
+    bool is_for_source;
     /* Of the last try: */
     const struct s3_store *store;
     struct s3_keys keys;
@@ -130,6 +131,11 @@ static bool is_transient(const struct s3_request *r)
     return r->status == 408 || r->status == 429 || (r->status >= 500 && r->status != 501);
 }
 
+static const char *subject_of(const struct s3_request *r)
+{
+    return r->is_for_source ? "the S3 server" : "the store of the backups";
+}
+
 /* SHOAL_EUNAVAILABLE: another try may succeed. */
 static enum shoal_err translate(const struct s3_request *r, struct errbuf *why)
 {
@@ -139,7 +145,7 @@ static enum shoal_err translate(const struct s3_request *r, struct errbuf *why)
     const struct slice code = error_code(r);
     if (r->status == 404) {
         return strcmp(r->method, "PUT") == 0 || slice_is(code, "NoSuchBucket")
-                   ? err_set(why, SHOAL_EINVAL, "the store of the backups has no such bucket")
+                   ? err_set(why, SHOAL_EINVAL, "%s has no such bucket", subject_of(r))
                    : SHOAL_ENOTFOUND;
     }
     const bool is_elsewhere = r->region[0] != '\0' &&
@@ -147,14 +153,15 @@ static enum shoal_err translate(const struct s3_request *r, struct errbuf *why)
     const char *advice = "";
     if (is_elsewhere) {
         advice = "; set AWS_REGION to ";
+    } else if (slice_is(code, "AccessDenied") && r->is_for_source) {
+        advice = "; the key needs s3:ListBucket and s3:GetObject";
     } else if (slice_is(code, "AccessDenied") || r->status == 412) {
         advice = "; the key needs s3:GetObject, s3:PutObject and s3:DeleteObject below the "
                  "prefix, and should have s3:ListBucket";
     }
     return err_set(why, is_transient(r) ? SHOAL_EUNAVAILABLE : SHOAL_EIO,
-                   "the store of the backups answered %ld %.*s to %s %s%s%s", r->status,
-                   (int)code.len, code.data, r->method, r->name, advice,
-                   is_elsewhere ? r->region : "");
+                   "%s answered %ld %.*s to %s %.256s%s%s", subject_of(r), r->status, (int)code.len,
+                   code.data, r->method, r->name, advice, is_elsewhere ? r->region : "");
 }
 
 /* The payload's sum goes along, so that the store refuses what was changed on the way. Returns
@@ -241,7 +248,7 @@ static void give_handle_back(struct s3_store *s, CURL *c)
 
 static enum shoal_err ask_with_keys(struct s3_store *s, struct s3_request *r, struct errbuf *why)
 {
-    char url[S3_URL_MAX + OBJECT_NAME_MAX];
+    char url[S3_URL_MAX + S3_TARGET_MAX + 1];
     char failure[CURL_ERROR_SIZE] = "";
     struct buf token;
     buf_init(&token, TOKEN_FIELD_MAX);
@@ -271,7 +278,7 @@ static enum shoal_err ask_with_keys(struct s3_store *s, struct s3_request *r, st
     if (code == CURLE_ABORTED_BY_CALLBACK) {
         return atomic_load(s->cancel)
                    ? SHOAL_ECANCELED
-                   : err_set(why, SHOAL_EUNAVAILABLE, "the store of the backups does not answer");
+                   : err_set(why, SHOAL_EUNAVAILABLE, "%s does not answer", subject_of(r));
     }
     if (code == CURLE_SSL_CACERT_BADFILE) {
         return certificates_refuse(s->ca_bundle, SHOAL_EIO, why);
@@ -279,7 +286,7 @@ static enum shoal_err ask_with_keys(struct s3_store *s, struct s3_request *r, st
     if (code != CURLE_OK) {
         const bool lasts = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_WRITE_ERROR ||
                            code == CURLE_URL_MALFORMAT;
-        return err_set(why, lasts ? SHOAL_EIO : SHOAL_EUNAVAILABLE, "the store of the backups: %s",
+        return err_set(why, lasts ? SHOAL_EIO : SHOAL_EUNAVAILABLE, "%s: %s", subject_of(r),
                        failure[0] == '\0' ? curl_easy_strerror(code) : failure);
     }
     return translate(r, why);
@@ -431,6 +438,13 @@ static enum shoal_err s3_look(struct backup_store *base, const char *name, struc
     struct s3_request r = { .method = "HEAD", .name = name };
     const enum shoal_err rc = ask((struct s3_store *)base, &r, why);
     return rc == SHOAL_EIO && r.status == 403 ? SHOAL_ENOTFOUND : rc;
+}
+
+enum shoal_err backup_store_s3_read(struct backup_store *s, const char *target, struct buf *out,
+                                    struct errbuf *why)
+{
+    struct s3_request r = { .method = "GET", .name = target, .answer = out, .is_for_source = true };
+    return ask((struct s3_store *)s, &r, why);
 }
 
 /* --- life ------------------------------------------------------------------------------------- */

@@ -18,7 +18,7 @@
 /* Longer than the catalog takes to choose another leader. */
 #define TURN_MS UINT64_C(10000)
 #define TURN_SURE_MS UINT64_C(8000)
-#define TURNS_MAX 64
+#define TURNS_MAX 192 /* Sources take up to 128. */
 
 /* Starts zeroed. */
 struct turns {

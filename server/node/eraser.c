@@ -192,6 +192,17 @@ enum shoal_err node_erase_answer(struct node *n, struct slice argument, uint64_t
     return rc;
 }
 
+enum shoal_err node_erase_text(struct node *n, struct slice collection, uint64_t deadline_ns,
+                               struct errbuf *why)
+{
+    const struct wipe_wait wait = { n->config.clock, deadline_ns, NULL };
+    const struct erase_choice choice = { .collection = collection,
+                                         .takes_text = true,
+                                         .deadline_ns = deadline_ns };
+    const enum shoal_err rc = erase_shards(n, &choice, why);
+    return rc == SHOAL_OK ? log_wipe(n->config.log, &wait, why) : rc;
+}
+
 /* --- in the background ------------------------------------------------------------------------ */
 
 static enum shoal_err erase_owed(struct eraser *e, struct errbuf *why)

@@ -48,5 +48,8 @@ SHOAL_MUST_CHECK enum shoal_err node_erase(struct node *n, struct slice collecti
 SHOAL_MUST_CHECK enum shoal_err node_erase_answer(struct node *n, struct slice argument,
                                                   uint64_t deadline_ns, struct buf *json,
                                                   struct errbuf *why);
+/* Erases the text, but not the vectors, that this process has removed from a collection. */
+SHOAL_MUST_CHECK enum shoal_err node_erase_text(struct node *n, struct slice collection,
+                                                uint64_t deadline_ns, struct errbuf *why);
 
 #endif

@@ -282,6 +282,7 @@ static void take(struct options *o)
     o->backup_to = config_string(c, "backup-to");
     o->backup_every_ms = config_u64(c, "backup-every");
     o->sleep_after_ms = config_u64(c, "sleep-after");
+    o->source_roots = config_string(c, "source-roots");
     o->backup_keep = config_u64(c, "backup-keep");
     o->log_level = config_string(c, "log-level");
     o->log_format = config_string(c, "log-format");

@@ -77,7 +77,8 @@ struct options {
     const char *backup_to;    /* NULL: <data>/backups */
     uint64_t backup_every_ms; /* 0: when asked */
     uint64_t backup_keep;
-    uint64_t sleep_after_ms; /* 0: when asked */
+    uint64_t sleep_after_ms;  /* 0: when asked */
+    const char *source_roots; /* one a line; NULL: none */
     const char *log_level;
     const char *log_format;
 };

@@ -189,6 +189,14 @@ const struct config_option options_table[] = {
       .section = "Limits",
       .help = "redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]: a Redis server that keeps the "
               "limits for all that name it. By default the processes of a cluster do." },
+    { .key = "source-roots",
+      .kind = CONFIG_STRING,
+      .value = "ADDRESS",
+      .section = "Sources",
+      .repeats = true,
+      .in_lines = true,
+      .help = "Allows sources within /FOLDER, s3://BUCKET/PREFIX or rclone:REMOTE:PATH. May be "
+              "given several times. Without it no source can be added." },
     { .key = "backup-to",
       .kind = CONFIG_STRING,
       .value = "URL",

@@ -42,6 +42,7 @@
 #include "server/process/own_zone.h"
 #include "server/process/process_private.h"
 #include "server/rag/calibration_file.h"
+#include "server/service/sources.h"
 #include "wire/activation.h"
 #include "wire/streams.h"
 
@@ -191,6 +192,7 @@ static void end_waits_and_requests(struct process *p)
     if (p->http != NULL) {
         http_server_drain(p->http);
     }
+    sources_stop(p->sources);
     if (p->model_router != NULL) {
         model_router_stop(p->model_router);
     }
@@ -239,6 +241,7 @@ void process_close(struct process *p)
     grpc_server_free(p->grpc);
     http_server_free(p->http);
     rest_free(p->rest);
+    sources_free(p->sources);
     service_free(p->service);
     request_log_free(p->request_log);
     model_discovery_free(p->finder);

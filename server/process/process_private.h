@@ -26,6 +26,7 @@ struct process {
     struct quota_client *quota_client;
     struct cost_tally *costs;
     struct backups *backups;
+    struct sources *sources;
     struct service *service;
     struct rest *rest;
     struct request_log *request_log;

@@ -21,6 +21,8 @@
 #include "server/process/descriptors.h"
 #include "server/process/exposure.h"
 #include "server/process/process_private.h"
+#include "server/service/sources.h"
+#include "server/source/source_roots.h"
 #include "wire/activation.h"
 #include "wire/breaker.h"
 #include "wire/port_sharing.h"
@@ -199,10 +201,19 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
+    rc = source_roots_check(p->options->source_roots, why);
+    if (rc == SHOAL_OK) {
+        rc = sources_new(p->options->data, &p->sources);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     const struct service_config config = {
         .gateway = engine_gateway(p->engine),
         .snapshots = engine_snapshots(p->engine),
         .backups = p->backups,
+        .sources = p->sources,
+        .source_roots = p->options->source_roots,
         .usage = lease_client_usage(p->lease_client),
         .costs = p->costs,
         .version = SHOAL_VERSION,
@@ -215,6 +226,9 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
         .arg = p,
     };
     rc = service_new(&config, &p->service);
+    if (rc == SHOAL_OK) {
+        rc = sources_start(p->sources, p->service, why);
+    }
     return rc == SHOAL_OK ? rest_new(p->service, rest_route_of, &p->rest, why) : rc;
 }
 

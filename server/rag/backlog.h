@@ -41,6 +41,9 @@ struct backlog {
     uint64_t foreground_ns; /* when the last one ended */
     struct backlog_question questions[BACKLOG_QUESTIONS_MAX]; /* a ring, by the next two */
     uint64_t asked, served;
+    /* The backlog of a source on demand rests until this says yes of its record. NULL says no. */
+    bool (*is_source_open)(void *sources, const char *key);
+    void *sources;
     struct backlog_report {
         uint64_t owner; /* a hash of the collection's name and the owner */
         uint64_t ns_per_point;

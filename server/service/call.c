@@ -115,13 +115,17 @@ enum shoal_err call_warn(struct call *call, const char *fmt, ...)
 {
     char text[ERRBUF_TEXT_MAX];
     va_list args;
-    if (call->warning != NULL) {
-        return SHOAL_OK;
-    }
     va_start(args, fmt);
     (void)vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
-    call->warning = arena_strndup(call->arena, text, strlen(text));
+    const char *first = call->warning == NULL ? "" : call->warning;
+    if (first[0] != '\0' &&
+        ((call->operation->flags & OPERATION_READS) == 0 || strstr(first, text) != NULL)) {
+        return SHOAL_OK;
+    }
+    char all[4 * ERRBUF_TEXT_MAX];
+    (void)snprintf(all, sizeof(all), "%s%s%s", first, first[0] == '\0' ? "" : "; ", text);
+    call->warning = arena_strndup(call->arena, all, strlen(all));
     return call->warning == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 

@@ -6,6 +6,7 @@
 #include "server/service/chat_relay.h"
 #include "server/service/models.h"
 #include "server/service/questions.h"
+#include "server/service/source_reads.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -569,7 +570,7 @@ static enum shoal_err choose(struct chat_run *run, struct slice name, const char
     call->names[0] = slice_from_str(c->name);
     call->names[0] = caller_covers(call->caller, call->names[0]) ? call->names[0] : name;
     *out = c->name;
-    return SHOAL_OK;
+    return source_reads_prepare(call, call->names[0]);
 }
 
 static void end_chat(struct chat_run *run)

@@ -39,15 +39,35 @@ const struct handler create_documents_handler = {
     .run = create,
 };
 
+static enum shoal_err find_others(struct call *call, struct documents_request *r)
+{
+    size_t found = 0;
+    for (struct slice rest = r->reuse_from; rest.len > 0;) {
+        const char *slash = memchr(rest.data, '/', rest.len);
+        const size_t len = slash == NULL ? rest.len : (size_t)(slash - rest.data);
+        if (found == DOCUMENTS_OTHERS_MAX) {
+            return err_refuse(&call->why, "reuse_from: at most %d collections",
+                              DOCUMENTS_OTHERS_MAX);
+        }
+        const enum shoal_err rc = call_other_collection(call, slice_make(rest.data, len),
+                                                        &r->others[found], &call->why);
+        if (slash == NULL || (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND)) {
+            return rc;
+        }
+        err_clear(&call->why);
+        found += rc == SHOAL_OK;
+        rest = slice_make(slash + 1, rest.len - len - 1);
+    }
+    return SHOAL_OK;
+}
+
 /* All runs of a call have one id, so a document that one has written is not written again. */
 static enum shoal_err put(struct call *call, const void *request, void *reply)
 {
     uint8_t op_id[OP_ID_LEN];
     struct documents_request r = *(const struct documents_request *)request;
     r.caller = call->caller;
-    const enum shoal_err rc = r.reuse_from.len == 0
-                                  ? SHOAL_OK
-                                  : call_other_collection(call, r.reuse_from, &r.other, &call->why);
+    const enum shoal_err rc = find_others(call, &r);
     call_write_id(call, op_id);
     return rc == SHOAL_OK ? documents_put(call->gateway, &call->service->ingests, call_strict(call),
                                           &r, op_id, reply)

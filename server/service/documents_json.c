@@ -341,7 +341,8 @@ static const struct json_key put_keys[] = {
       .description = "With `true`, the reply comes when the documents are found by their words. "
                      "Their vectors are made in the background." },
     { JSON_TO_TEXT("reuse_from", struct documents_request, reuse_from),
-      .description = "Another collection, whose vectors and scans are used where they fit." },
+      .description = "Another collection, whose vectors and scans are used where they fit. Or up "
+                     "to four, each followed by a slash, of which missing ones are passed over." },
     { JSON_TO_BOOL("skip_errors", struct documents_request, skip_errors),
       .description = "With `true`, a bad document gets an `error` and the others are stored." },
     { REQUEST_SHARD_KEY },

@@ -37,6 +37,8 @@ extern const struct handler list_costs_handler, list_costs_of_tenant_handler,
 extern const struct handler list_backups_handler, create_backup_handler, restore_backup_handler,
     delete_backup_handler;
 extern const struct handler get_status_handler, get_cluster_state_handler, change_cluster_handler;
+extern const struct handler list_sources_handler, put_source_handler, sync_source_handler,
+    delete_source_handler, get_sync_handler;
 extern const struct handler get_fleet_handler;
 extern const struct handler list_collections_handler;
 extern const struct handler optimize_collection_handler, verify_collection_handler;
@@ -288,6 +290,18 @@ const struct operation operation_table[] = {
       WAITS, &rotate_key_handler },
     { "revoke_key", "DELETE", "/v1/tenants/{t}/keys/{k}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
       &revoke_key_handler },
+
+    /* sources */
+    { "list_sources", "GET", "/v1/sources", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE | LISTS,
+      &list_sources_handler },
+    { "put_source", "PUT", "/v1/collections/{c}/sources/{name}", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      SLOW, &put_source_handler },
+    { "sync_source", "POST", "/v1/collections/{c}/sources/{name}/sync", NEEDS_OPERATOR,
+      OPTION_TIMEOUT, SLOW, &sync_source_handler },
+    { "delete_source", "DELETE", "/v1/collections/{c}/sources/{name}", NEEDS_OPERATOR,
+      OPTION_TIMEOUT | OPTION_WITH, SLOW | LETS_SLEEP, &delete_source_handler },
+    { "get_sync", "GET", "/v1/collections/{c}/sync", NEEDS_READ, OPTION_TIMEOUT, READS,
+      &get_sync_handler },
 
     /* maintenance */
     { "get_optimizations", "GET", "/collections/{c}/optimizations", NEEDS_WHOLE, OPTION_WITH, READS,

@@ -10,6 +10,7 @@
 #include "server/service/call_zones.h"
 #include "server/service/collection_counters.h"
 #include "server/service/operation_counters.h"
+#include "server/service/source_reads.h"
 #include "server/service/tenant_deletion.h"
 
 #include <assert.h>
@@ -274,6 +275,16 @@ static enum shoal_err warn_of_backlog(struct call *call)
     return rc == SHOAL_OK && backlog_note(&status, note) ? call_warn(call, "%s", note) : rc;
 }
 
+/* The operations that take a consistency are those that read points or documents. */
+static enum shoal_err catch_up(struct call *call)
+{
+    if ((call->operation->options & OPTION_CONSISTENCY) == 0) {
+        return SHOAL_OK;
+    }
+    call->warning = NULL; /* of an earlier run */
+    return source_reads_prepare(call, call_collection_name(call));
+}
+
 static enum shoal_err run_work(struct call *call, service_work_fn *work)
 {
     enum shoal_err rc = enter(call);
@@ -283,6 +294,7 @@ static enum shoal_err run_work(struct call *call, service_work_fn *work)
     call->lap_ns = clock_mono_ns(call->ctx.clock);
     do {
         rc = wake(call);
+        rc = rc != SHOAL_OK ? rc : catch_up(call);
         rc = rc != SHOAL_OK ? rc : warn_of_backlog(call);
         rc = rc != SHOAL_OK ? rc : work(call);
     } while (retries(call, rc));

@@ -1,9 +1,12 @@
 #include "server/service/service_store.h"
 
+#include "server/auth/auth_method.h"
 #include "server/service/request.h"
 
 #define ARENA_BYTES_MAX (512U << 20)
 #define REPLY_BYTES_MAX (256U << 20)
+
+const char service_store_peer[] = "sync";
 
 struct store_call {
     struct call base;
@@ -33,13 +36,34 @@ static enum shoal_err run_handler(struct call *base)
     return call->reply.failed;
 }
 
+static enum shoal_err admit_for_tenant(struct call *call, const char *tenant, struct caller *caller)
+{
+    const struct auth_request request = { .map = call_map(call), .arena = call->arena };
+    bool ok = true;
+    if (request.map == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    call->options.tenant = slice_from_str(tenant);
+    if (catalog_tenants_find(request.map, call->options.tenant) == NULL) {
+        return err_set(&call->why, SHOAL_EINVAL, "there is no tenant \"%s\"", tenant);
+    }
+    *caller = (struct caller){ .kind = CALLER_OPERATOR, .name = "operator" };
+    auth__set_tenant(caller, &request, call->options.tenant, &ok);
+    return ok ? service_admit_as(call, caller) : SHOAL_ENOMEM;
+}
+
 /* Without `reply` only the outcome matters. */
 static enum shoal_err run(const struct document_store *s, const char *operation,
                           struct slice request, struct json_doc **reply, struct errbuf *why)
 {
     const struct service_store *self = (const struct service_store *)s;
     struct json_doc *body = NULL;
-    enum shoal_err rc = json_parse(request, &body, why);
+    struct caller caller;
+    enum shoal_err rc = self->guard != NULL ? self->guard(self, why) : SHOAL_OK;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = json_parse(request, &body, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -50,11 +74,16 @@ static enum shoal_err run(const struct document_store *s, const char *operation,
     service_begin(self->service, &call.base, operation_named(operation), &arena,
                   clock_mono_ns(s->clock) + STORE_TIMEOUT_MS * UINT64_C(1000000));
     call.base.names[0] = slice_from_str(s->collection);
-    call.base.peer = "sync";
+    call.base.peer = service_store_peer;
     call.base.deadline_is_given = true;
     call.base.options.latest = true;
     call.base.request_bytes = request.len;
-    rc = service_call(&call.base, slice_from_str(self->credential), true, run_handler);
+    rc = self->tenant != NULL ? admit_for_tenant(&call.base, self->tenant, &caller)
+                              : service_admit(&call.base, slice_from_str(self->credential), true);
+    if (rc == SHOAL_OK) {
+        rc = service_run(&call.base, run_handler);
+    }
+    service_finish(&call.base, service_status(rc));
     if (rc != SHOAL_OK) {
         (void)err_set(why, rc, "%s", err_why(&call.base.why, rc));
     } else if (reply != NULL) {
@@ -87,7 +116,8 @@ static enum shoal_err call(const struct document_store *s, enum store_operation 
 {
     static const char *const names[] = { [STORE_LIST] = "list_documents",
                                          [STORE_PUT] = "put_documents",
-                                         [STORE_DELETE] = "delete_documents" };
+                                         [STORE_DELETE] = "delete_documents",
+                                         [STORE_SET_READERS] = "set_readers" };
     *doc = NULL;
     const enum shoal_err rc = request->failed != SHOAL_OK
                                   ? request->failed
@@ -102,7 +132,8 @@ struct service_store service_store_of(struct service *service, const char *colle
                                       const char *credential)
 {
     const struct clock *clock = gateway_clock(service->config.gateway);
-    return (struct service_store){ { collection, NULL, clock, find, create, call, false, NULL },
-                                   service,
-                                   credential };
+    return (struct service_store){ .store = { collection, NULL, clock, find, create, call, false,
+                                              NULL },
+                                   .service = service,
+                                   .credential = credential };
 }

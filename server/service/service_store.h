@@ -13,7 +13,14 @@ struct service_store {
     struct document_store store;
     struct service *service;
     const char *credential; /* NULL: the operator */
+    /* If set, the operator acts on this tenant's documents, within its limits and zones. */
+    const char *tenant;
+    /* If set, it is asked before each request, and may refuse it. */
+    enum shoal_err (*guard)(const struct service_store *s, struct errbuf *why);
 };
+
+/* The calls of a store have this very pointer as their peer. */
+extern const char service_store_peer[];
 
 /* The arguments outlive the store, which holds nothing. It makes no collection, since only a front
  * reads the settings of one. */

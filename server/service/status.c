@@ -3,7 +3,7 @@
 #include "server/cluster/cluster_view.h"
 #include "server/models/providers/provider_registry.h"
 #include "server/models/routing/model_router.h"
-#include "server/service/service.h"
+#include "server/service/sources.h"
 
 /* The status waits so long for the shards of one collection. */
 #define SHARDS_WAIT_MS 500
@@ -143,6 +143,8 @@ struct process_status {
     size_t collections_len;
     struct backup_status *backups;
     size_t backups_len;
+    struct source_status *sources;
+    size_t sources_len;
 };
 
 static const struct json_key status_keys[] = {
@@ -163,6 +165,8 @@ static const struct json_key status_keys[] = {
       .description = "All collections." },
     { JSON_OUT_LIST("backups", struct process_status, backups, backups_len, backup_type),
       .description = "The stores of backups that are in use." },
+    { JSON_OUT_LIST("sources", struct process_status, sources, sources_len, source_status_type),
+      .if_empty = JSON_LEFT_OUT, .description = "The sources, each with up to 16 failures." },
 };
 static const struct json_type status_type = { JSON_OBJECT_TYPE(struct process_status,
                                                                status_keys) };
@@ -222,7 +226,9 @@ static enum shoal_err get_status(struct call *call, const void *request, void *r
     out->models_len = model_router_list(router, out->models, models_max);
     out->providers_len = provider_registry_statuses(model_router_providers(router), out->providers);
     out->collections = arena_array(call->arena, m->collections_len, sizeof(*out->collections));
-    enum shoal_err rc = out->collections == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    enum shoal_err rc = out->collections == NULL ? SHOAL_ENOMEM
+                                                 : sources_list(call, SOURCE_FAILURES_SHARED,
+                                                                &out->sources, &out->sources_len);
     for (size_t i = 0; rc == SHOAL_OK && i < m->collections_len; i++) {
         if (!catalog_is_pending(m->collections[i])) {
             rc = ask_collection(call, &v, m->collections[i],

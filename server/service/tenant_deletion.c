@@ -7,7 +7,7 @@
 #include "server/gateway/gateway_config.h"
 #include "server/limits/cost_tally.h"
 #include "server/service/erasure.h"
-#include "server/service/service.h"
+#include "server/service/sources.h"
 #include "server/service/tenant_sweep.h"
 
 #include <inttypes.h>
@@ -57,7 +57,10 @@ static enum shoal_err drop(struct call *call, const struct catalog_tenant *t, bo
     const struct tenant_tombstone tombstone = { .revision = RECORD_ANY,
                                                 .erases = erases,
                                                 .limits = slice_from_str(t->limits) };
-    const enum shoal_err rc = tenant_tombstone_write(call, name, &tombstone);
+    enum shoal_err rc = tenant_tombstone_write(call, name, &tombstone);
+    if (rc == SHOAL_OK) {
+        rc = sources_delete_all(call, SLICE_LIT(""), name);
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -291,6 +291,12 @@ REQUESTS = {
 
     "POST /v1/collections/{c}/sql": ("/v1" + C + "/sql", {"query": "SELECT 1", "limit": 2}),
     "POST /v1/collections/{c}/embedder": ("/v1" + C + "/embedder", {"action": "cancel"}),
+    "PUT /v1/collections/{c}/sources/{name}": ("/v1" + C + "/sources/s", {
+        "address": "$FOLDER", "exclude": ["*"], "mirror": False, "interval_seconds": 60,
+        "readers": [{"path": "a/", "readers": ["user:a"]}]}),
+    "POST /v1/collections/{c}/sources/{name}/sync": (
+        "/v1" + C + "/sources/s/sync?timeout=9", {"until": "words", "wait_ms": 5, "rescan": True}),
+    "DELETE /v1/collections/{c}/sources/{name}": ("/v1" + C + "/sources/s", None),
     "GET /v1/tenants": ("/v1/tenants?limit=2&offset=a", None),
     "PUT /v1/tenants/{t}": ("/v1/tenants/made", {"limits": "search=requests:5/s", "parent": "ada"}),
     "PATCH /v1/tenants/{t}": ("/v1/tenants/made", {"limits": "", "parent": "", "weight": 3}),

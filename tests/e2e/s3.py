@@ -6,6 +6,7 @@ import hmac
 import http.server
 import threading
 import time
+from urllib.parse import parse_qsl, quote, quote_plus, unquote
 
 KEY, SECRET, REGION = "key", "secret/with+signs", "eu-test-1"
 
@@ -16,7 +17,9 @@ def signed(key, text):
 
 def signature(method, path, fields, names, scope, when, payload, secret):
     heads = "".join(f"{n}:{' '.join(fields[n].split())}\n" for n in names.split(";"))
-    request = f"{method}\n{path}\n\n{heads}\n{names}\n{payload}"
+    path, _, query = path.partition("?")
+    query = "&".join(f"{k}={quote(v, safe='')}" for k, v in sorted(parse_qsl(query)))
+    request = f"{method}\n{quote(unquote(path))}\n{query}\n{heads}\n{names}\n{payload}"
     text = "\n".join(["AWS4-HMAC-SHA256", when, scope,
                       hashlib.sha256(request.encode()).hexdigest()])
     key = f"AWS4{secret}".encode()
@@ -37,6 +40,7 @@ class Bucket:
         self.writes = []
         self.keys = {KEY: (SECRET, token)}
         self.callers = []
+        self.page_len = 1000
         self.fail = lambda method, path: None
         bucket = self
 
@@ -104,6 +108,8 @@ class Bucket:
                 elif self.command == "DELETE":
                     bucket.objects.pop(self.path, None)
                     self.answer(204)
+                elif "list-type=2" in self.path and may_list:
+                    self.answer(200, bucket.listing(self.path))
                 elif self.path in bucket.objects:
                     self.answer(200, bucket.objects[self.path])
                 elif may_list:
@@ -116,6 +122,23 @@ class Bucket:
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.server.socket.listen(64)  # The parts of a backup come over many connections.
         self.thread = threading.Thread(target=self.server.serve_forever, args=[0.02], daemon=True)
+
+    def listing(self, target):
+        """Returns a page of ListObjectsV2. The paths in `objects` are escaped."""
+        top, _, query = target.partition("?")
+        asked = dict(parse_qsl(query))
+        prefix, after = top + quote(asked.get("prefix", "")), asked.get("continuation-token", "")
+        rest = sorted(item for item in self.objects.copy().items()
+                      if item[0] > after and item[0].startswith(prefix))
+        page = rest[:self.page_len]
+        entries = "".join(
+            f"<Contents><Key>{quote_plus(unquote(path[len(top):]))}</Key><Size>{len(data)}</Size>"
+            f"<ETag>&quot;{hashlib.sha256(data).hexdigest()[:32]}&quot;</ETag></Contents>"
+            for path, data in page)
+        token = f"<NextContinuationToken>{page[-1][0]}</NextContinuationToken>" * (
+            len(rest) > len(page)) if page else ""
+        return (f"<ListBucketResult><IsTruncated>{str(bool(token)).lower()}</IsTruncated>{token}"
+                f"{entries}<EncodingType>url</EncodingType></ListBucketResult>").encode()
 
     def __enter__(self):
         self.thread.start()

@@ -28,7 +28,8 @@ PLACES = ["", ".", "..", "%00", "%ff", "%2f", "a%2Fb", "-1", "0", "1.5", "184467
 @pytest.fixture(scope="module")
 def victims(tmp_path_factory):
     data = tmp_path_factory.mktemp("mutated") / "data"
-    with Shoald(data, roles=ALL_ROLES, args=["--log-level", "error", *QUICK_VECTORS]) as server:
+    args = ["--log-level", "error", "--source-roots", data / "snapshots", *QUICK_VECTORS]
+    with Shoald(data, roles=ALL_ROLES, args=args) as server:
         yield Victims(server)
 
 

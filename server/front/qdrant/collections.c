@@ -9,6 +9,7 @@
 #include "server/front/qdrant/status.h"
 #include "server/rag/retrieve/word_index.h"
 #include "server/service/call_zones.h"
+#include "server/service/sources.h"
 
 #include <math.h>
 
@@ -111,8 +112,12 @@ enum shoal_err rest_update_collection(struct rest_call *call)
 /* One that is not there is no error: the answer is false. */
 enum shoal_err rest_delete_collection(struct rest_call *call)
 {
-    enum shoal_err rc = gateway_delete_collection(call->base.gateway, call->base.names[0],
-                                                  call->base.ctx.deadline_ns, &call->base.why);
+    enum shoal_err rc = sources_delete_all(&call->base, call->base.names[0], SLICE_LIT(""));
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = gateway_delete_collection(call->base.gateway, call->base.names[0],
+                                   call->base.ctx.deadline_ns, &call->base.why);
     if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
         return rc;
     }

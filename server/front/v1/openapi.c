@@ -31,6 +31,7 @@ static const struct openapi_tag {
     const char *description;
 } tags[] = {
     { "create_documents", "Documents", "Store documents, search them and ask them questions." },
+    { "list_sources", "Sources", "Keep collections in step with folders, buckets and drives." },
     { "list_collections", "Collections", "Collections, their indexes and their aliases." },
     { "upsert_points", "Points", "Write and read vectors and payloads." },
     { "query_points", "Search", "Search points." },

@@ -4,6 +4,7 @@
 #include "server/gateway/gateway_config.h"
 #include "server/rag/ingest/backfill_pass.h"
 #include "server/rag/payload_index.h"
+#include "server/source/source_settings.h"
 #include "shard/filter/filter.h"
 
 #define NS_PER_S UINT64_C(1000000000)
@@ -196,6 +197,21 @@ static uint64_t run_passes(struct backfill_round *r)
     return written;
 }
 
+static bool rests(struct backlog *b, const struct catalog_map *m, const char *collection)
+{
+    size_t len = 0;
+    struct catalog_record *const *sources = source_records(m, collection, &len);
+    if (len != 1 || !source_is_on_demand(sources[0])) {
+        return false;
+    }
+    atomic_store(&b->is_used, true);
+    mutex_lock(&b->mutex);
+    const bool is_open = b->is_source_open != NULL &&
+                         b->is_source_open(b->sources, sources[0]->name);
+    mutex_unlock(&b->mutex);
+    return !is_open;
+}
+
 /* Returns how long the pause until the next round may be. */
 static uint64_t run_round(struct backfill *f)
 {
@@ -207,7 +223,8 @@ static uint64_t run_round(struct backfill *f)
     for (size_t i = 0; i < m->collections_len && !is_stopping(f); i++) {
         const struct catalog_collection *c = m->collections[i];
         struct errbuf why = { 0 };
-        const enum shoal_err rc = catalog_is_pending(c) || catalog_is_asleep(c)
+        const enum shoal_err rc = catalog_is_pending(c) || catalog_is_asleep(c) ||
+                                          rests(&f->backlog, m, c->name)
                                       ? SHOAL_OK
                                       : add_collection(&r, c, &why);
         if (rc != SHOAL_OK) {

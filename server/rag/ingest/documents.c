@@ -148,7 +148,9 @@ static enum shoal_err put(struct gateway *g, struct document_progress *progress,
     b.dim = b.collection->schema.spaces[b.space].dim;
     b.skips_errors = request->skip_errors;
     b.sources[0] = documents_reuse_source(g, b.collection, b.ctx);
-    b.sources[1] = request->other == NULL ? NULL : documents_reuse_source(g, request->other, b.ctx);
+    for (size_t i = 0; i < DOCUMENTS_OTHERS_MAX && request->others[i] != NULL; i++) {
+        b.sources[i + 1] = documents_reuse_source(g, request->others[i], b.ctx);
+    }
     rc = documents_prepare(request, gateway_parsers(g), b.collection, b.sources, b.ctx, &b.in,
                            r.why);
     if (rc != SHOAL_OK) {

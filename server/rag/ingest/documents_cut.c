@@ -254,7 +254,7 @@ static enum shoal_err copy_or_cut(const struct documents_cutter *c, struct docum
     if (d->data.data == NULL && !d->reuses_ocr) {
         return cut_text(c, d, why);
     }
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i <= DOCUMENTS_OTHERS_MAX; i++) {
         const enum shoal_err rc = c->sources[i] == NULL
                                       ? SHOAL_ENOTFOUND
                                       : documents_scan_copy(c->sources[i], c->ctx, d, why);

@@ -153,7 +153,7 @@ static enum shoal_err keep_refusal(size_t place, enum shoal_err code, const stru
 
 enum shoal_err documents_prepare(const struct documents_request *request,
                                  struct parser_pool *parsers, const struct collection *c,
-                                 const struct collection *const sources[2],
+                                 const struct collection *const *sources,
                                  const struct query_context *ctx, struct documents_in *out,
                                  struct errbuf *why)
 {

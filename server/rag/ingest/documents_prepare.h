@@ -17,6 +17,9 @@
 /* In the place of a list of readers, this JSON removes the list. */
 #define DOCUMENT_EVERYBODY "\"everybody\""
 
+/* A request reuses from at most so many other collections. */
+#define DOCUMENTS_OTHERS_MAX 4
+
 /* The members "boxes" and "spans" of a stored chunk, as JSON; empty: it has none. */
 struct chunk_places {
     struct slice boxes, spans;
@@ -94,7 +97,7 @@ struct documents_request {
     struct slice readers;             /* for documents_set_readers, as in struct document_in */
     /* The service sets these. */
     const struct caller *caller;
-    const struct collection *other; /* of `reuse_from`; NULL: none */
+    const struct collection *others[DOCUMENTS_OTHERS_MAX]; /* of `reuse_from`; NULL: none */
 };
 
 /* A document that was skipped. */
@@ -119,11 +122,11 @@ SHOAL_MUST_CHECK enum shoal_err document_check_lengths(const struct document_in 
 /* Prepares documents to be stored. SHOAL_EINVAL (members that do not fit together, an id twice),
  * SHOAL_EVALIDATION (a length), and the errors of documents_cut(). With skip_errors, those of
  * single documents go to out->refused instead. It blocks while files are read, up to the deadline.
- * Stored scans are looked for in the two sources, which may be NULL. */
+ * Stored scans are looked for in the 1 + DOCUMENTS_OTHERS_MAX sources, which may be NULL. */
 SHOAL_MUST_CHECK enum shoal_err documents_prepare(const struct documents_request *request,
                                                   struct parser_pool *parsers,
                                                   const struct collection *c,
-                                                  const struct collection *const sources[2],
+                                                  const struct collection *const *sources,
                                                   const struct query_context *ctx,
                                                   struct documents_in *out, struct errbuf *why);
 /* Prepares documents to be deleted: each id is there once, without chunks. SHOAL_ENOMEM. */

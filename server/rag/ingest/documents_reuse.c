@@ -253,11 +253,11 @@ enum shoal_err documents_reuse_vectors(struct documents_batch *b, struct wanted_
         }
     }
     qsort(list, *len, sizeof(*list), compare_wanted);
-    const struct collection *other = b->sources[1];
-    enum shoal_err rc = b->sources[0] == NULL ? SHOAL_OK
-                                              : take_vectors(b, b->sources[0], list, len, why);
-    if (rc == SHOAL_OK && other != NULL && has_same_embedder(b->collection, other)) {
-        rc = take_vectors(b, other, list, len, why);
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i <= DOCUMENTS_OTHERS_MAX && rc == SHOAL_OK; i++) {
+        if (b->sources[i] != NULL && (i == 0 || has_same_embedder(b->collection, b->sources[i]))) {
+            rc = take_vectors(b, b->sources[i], list, len, why);
+        }
     }
     for (size_t i = 1; i < *len; i++) {
         list[i].twin = are_twins(&list[i - 1], &list[i]) ? &list[i - 1] : NULL;

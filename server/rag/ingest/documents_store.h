@@ -30,7 +30,8 @@ struct documents_batch {
     uint32_t standby_space, standby_dim; /* of a standby embedder; the dimension 0: none */
     enum documents_head_place place;
     struct documents_in in;
-    const struct collection *sources[2]; /* to reuse from: the batch's own, another; may be NULL */
+    /* To reuse from: the batch's own, and others. Each may be NULL. */
+    const struct collection *sources[1 + DOCUMENTS_OTHERS_MAX];
     struct slice ticket;   /* of chunks that are left without a vector; empty: all are embedded */
     struct slice embedder; /* name of the model */
     uint64_t tokens;

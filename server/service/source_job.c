@@ -1,0 +1,180 @@
+#include "server/service/source_job.h"
+
+#include "base/mem.h"
+#include "extract/extract.h"
+
+#define ARENA_BYTES_MAX (32U << 20)
+#define REMOTE_INTERVAL_MS 300000
+#define TURN_POLL_NS UINT64_C(50000000)
+#define TURN_POLLS_MAX 200
+
+/* The runner stops a job only some time after its record has changed or its turn has ended. */
+static enum shoal_err guard(const struct service_store *store, struct errbuf *why)
+{
+    const struct source_job *job = (const struct source_job *)store;
+    const struct clock *clock = store->store.clock;
+    for (int polls = 0; clock_mono_ns(clock) >= job->turn_until_ns; polls++) {
+        if (job->is_canceled || polls == TURN_POLLS_MAX) {
+            return err_set(why, SHOAL_EUNAVAILABLE, "the catalog does not renew the source's turn");
+        }
+        clock_pause_until(clock, clock_mono_ns(clock) + TURN_POLL_NS);
+    }
+    struct catalog_map *m = gateway_map(store->service->config.gateway);
+    const struct catalog_record *r = catalog_records_find(m, SOURCE_KIND, slice_from_str(job->key));
+    const bool is_wanted = r != NULL && slice_equal(r->value, job->settings.json);
+    catalog_map_unref(m);
+    return is_wanted ? SHOAL_OK : err_set(why, SHOAL_ECANCELED, "the source has changed");
+}
+
+static void put_readers(void *settings, const char *path, struct buf *out)
+{
+    (void)buf_append_slice(out, source_settings_readers(settings, slice_from_str(path)));
+}
+
+static enum shoal_err resolve_roots(struct source_job *job, const char *name, struct errbuf *why)
+{
+    const struct source_settings *s = &job->settings;
+    const char *allowed = job->to.service->config.source_roots;
+    struct source_place *place = &job->remote.place;
+    const size_t len = s->paths_len > 0 ? s->paths_len : 1;
+    struct follower_root *roots = arena_array(&job->arena, len, sizeof(*roots));
+    if (roots == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    job->config.roots = roots;
+    job->config.roots_len = len;
+    /* A link may lead anywhere, and past the rules for readers. */
+    job->config.follows_links = s->mirror && !s->has_rules &&
+                                source_roots_resolve(allowed, "/", NULL, place, NULL) == SHOAL_OK;
+    for (size_t i = 0; i < len; i++) {
+        const struct source_path p = s->paths_len > 0 ? s->paths[i]
+                                                      : (struct source_path){ NULL, name };
+        const enum shoal_err rc = source_roots_resolve(allowed, s->address, p.path, place, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        roots[i].name = p.name;
+        roots[i].path = arena_strndup(&job->arena, place->address, strlen(place->address));
+        if (roots[i].path == NULL) {
+            return SHOAL_ENOMEM;
+        }
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err open_remote(struct source_job *job, struct errbuf *why)
+{
+    struct follower_config *c = &job->config;
+    job->remote.clock = job->to.store.clock;
+    job->remote.cancel = &job->is_canceled;
+    job->remote.scratch_dir = job->scratch_dir;
+    c->origin = &job->remote.origin;
+    c->file_bytes_max = REMOTE_FILE_BYTES_MAX;
+    c->interval_ms = c->interval_ms > 0 ? c->interval_ms : REMOTE_INTERVAL_MS;
+    return job->remote.place.kind == PLACE_S3 ? remote_open_s3(&job->remote, why)
+                                              : remote_open_rclone(&job->remote, why);
+}
+
+static enum shoal_err configure(struct source_job *job, struct service *service, struct errbuf *why)
+{
+    struct source_settings *s = &job->settings;
+    const size_t len = strcspn(job->key, "/");
+    job->to = service_store_of(service, arena_strndup(&job->arena, job->key, len), NULL);
+    if (job->to.store.collection == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    job->to.store.defers = true;
+    job->to.store.reuse_from = s->reuse_from;
+    job->to.tenant = s->tenant;
+    job->to.guard = guard;
+    job->config = (struct follower_config){ .store = &job->to.store,
+                                            .include = s->include,
+                                            .exclude = s->exclude,
+                                            .ocr = s->ocr,
+                                            .stamps_path = job->stamps_path,
+                                            .scratch_dir = job->scratch_dir,
+                                            .interval_ms = s->interval_s * UINT64_C(1000),
+                                            .keep_originals = s->originals,
+                                            .owns_collection = s->mirror,
+                                            .readers = s->has_rules ? put_readers : NULL,
+                                            .readers_arg = s };
+    enum shoal_err rc = extract_check_ocr(extract_ocr(s->ocr), why);
+    if (rc == SHOAL_OK) {
+        rc = resolve_roots(job, job->key + len + 1, why);
+    }
+    return rc != SHOAL_OK || job->remote.place.kind == PLACE_FOLDER ? rc : open_remote(job, why);
+}
+
+enum shoal_err source_job_new(struct service *service, const char *key, struct slice settings,
+                              struct source_job **out, struct errbuf *why)
+{
+    struct source_job *job = mem_calloc(1, sizeof(*job));
+    *out = NULL;
+    if (job == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    job->key = key;
+    arena_init(&job->arena, ARENA_BYTES_MAX);
+    enum shoal_err rc = source_settings_parse(settings, &job->arena, &job->settings, why);
+    if (rc == SHOAL_OK) {
+        rc = configure(job, service, why);
+    }
+    if (rc != SHOAL_OK) {
+        source_job_free(job);
+        return rc;
+    }
+    *out = job;
+    return SHOAL_OK;
+}
+
+enum shoal_err source_job_start(struct source_job *job, const char *dir, struct errbuf *why)
+{
+    const struct disk *disk = disk_real();
+    if (disk_join(job->stamps_path, DISK_PATH_MAX, dir, "stamps") != SHOAL_OK ||
+        disk_join(job->scratch_dir, DISK_PATH_MAX, dir, "scratch") != SHOAL_OK) {
+        return err_set(why, SHOAL_ETOOBIG, "the path of the data directory is too long");
+    }
+    enum shoal_err rc = disk->remove_tree(disk->arg, job->scratch_dir, why);
+    if (rc == SHOAL_OK) {
+        rc = disk->make_dir(disk->arg, job->scratch_dir, why);
+    }
+    return rc == SHOAL_OK ? follower_start(&job->config, &job->follower, why) : rc;
+}
+
+bool source_job_is_valid(const struct source_job *job, struct slice settings)
+{
+    const struct follower_config *c = &job->config;
+    struct source_place now;
+    for (size_t i = 0; i < c->roots_len && !c->follows_links; i++) {
+        if (source_roots_resolve(job->to.service->config.source_roots, c->roots[i].path, NULL, &now,
+                                 NULL) != SHOAL_OK ||
+            strcmp(now.address, c->roots[i].path) != 0) {
+            return false;
+        }
+    }
+    return slice_equal(job->settings.json, settings);
+}
+
+void source_job_stop(struct source_job *job)
+{
+    if (job->follower != NULL) {
+        follower_stop(job->follower);
+    }
+    job->is_canceled = true;
+}
+
+void source_job_free(struct source_job *job)
+{
+    if (job == NULL) {
+        return;
+    }
+    if (job->follower != NULL) {
+        source_job_stop(job);
+        follower_free(job->follower);
+        /* If this fails, the next start tells why. */
+        (void)disk_real()->remove_tree(disk_real()->arg, job->scratch_dir, NULL);
+    }
+    remote_close(&job->remote);
+    arena_release(&job->arena);
+    mem_free(job);
+}
