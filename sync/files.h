@@ -30,6 +30,7 @@ struct ingest_file {
     const int *fd; /* is read in the place of `path`; may be NULL */
     char *readers; /* as JSON; NULL: those that are stored stay */
     uint64_t bytes;
+    int64_t modified_s;  /* for its document; 0: it is not sent, since earlier servers refuse it */
     int64_t changed_ns;  /* when anything about it changed */
     bool is_named;       /* it was given, not just found in a folder */
     bool is_settled;     /* nothing is left to do for it as it is */

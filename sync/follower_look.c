@@ -104,7 +104,7 @@ static void take_version(struct follower *f, struct tree_entry *e, uint64_t vers
     }
 }
 
-static void mark_file(struct follower_look *l, uint64_t version, uint64_t bytes)
+static void mark_file(struct follower_look *l, uint64_t version, uint64_t bytes, int64_t modified_s)
 {
     struct follower *f = l->follower;
     mutex_lock(&f->mutex);
@@ -113,6 +113,7 @@ static void mark_file(struct follower_look *l, uint64_t version, uint64_t bytes)
         if (l->retries_s >= e->stamp.retry_s && e->stamp.outcome == STAMP_FAILED) {
             e->stamp.outcome = STAMP_TEXT;
         }
+        e->modified_s = modified_s;
         take_version(f, e, version, bytes);
     }
     mutex_unlock(&f->mutex);
@@ -344,7 +345,7 @@ static void visit_link(struct follower_look *l, const char *path)
         mark_refused(l, INGEST_NOTE, FILES_LINK_TO_FOLDER);
     } else if (S_ISREG(st.st_mode) && !has_own_name) {
         file_watch_add(&l->follower->watch, path, l->id);
-        mark_file(l, follower__version(&st), (uint64_t)st.st_size);
+        mark_file(l, follower__version(&st), (uint64_t)st.st_size, st.st_mtime);
     }
 }
 
@@ -395,7 +396,7 @@ static void visit(struct follower_look *l, struct slice rest)
     } else if (S_ISLNK(st.st_mode)) {
         visit_link(l, path);
     } else if (S_ISREG(st.st_mode)) {
-        mark_file(l, follower__version(&st), (uint64_t)st.st_size);
+        mark_file(l, follower__version(&st), (uint64_t)st.st_size, st.st_mtime);
     } else if (is_root) {
         mark_refused(l, INGEST_FAILED, "neither a file nor a folder");
     }
@@ -475,7 +476,7 @@ static enum shoal_err on_object(void *arg, const struct origin_entry *o)
         /* Scans are reused by this hash, and two files may have the same size and time. */
         follower__path(l->root, l->id, path);
         const uint64_t seed = hash64_seeded(path, strlen(path), o->bytes);
-        mark_file(l, hash64_seeded(o->version.data, o->version.len, seed), o->bytes);
+        mark_file(l, hash64_seeded(o->version.data, o->version.len, seed), o->bytes, o->modified_s);
     }
     return l->follower->is_stopped ? SHOAL_ECANCELED : l->rc;
 }

@@ -161,6 +161,7 @@ static bool take_job(struct follower_worker *w, struct tree_entry *e)
         return false;
     }
     file->bytes = e->bytes;
+    file->modified_s = e->modified_s;
     file->is_named = strcmp(e->id, e->root->name) == 0;
     file->was_stored = e->has_document;
     file->needs_ocr = w->queue == QUEUE_SCANS;

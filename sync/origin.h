@@ -18,6 +18,7 @@ struct origin_entry {
     struct slice name;
     struct slice version; /* any text that changes with the content: an ETag, or a time */
     uint64_t bytes;       /* 0 if the size is not known */
+    int64_t modified_s;   /* since 1970; 0: not known */
 };
 
 /* An error ends the listing, which returns it. */

@@ -110,6 +110,9 @@ static void put_document(const struct sender *s, struct json_writer *w, const st
     if (t->file->readers != NULL && t->kind != SEND_ORIGINAL) {
         json_member_raw(w, "readers", slice_from_str(t->file->readers));
     }
+    if (t->file->modified_s > 0) {
+        json_member_u64(w, "modified", (uint64_t)t->file->modified_s);
+    }
     if (t->line > 0) {
         json_member_u64(w, "line", t->line);
     }

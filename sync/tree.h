@@ -43,6 +43,7 @@ struct tree_entry {
     uint64_t seen;                    /* the last look that has found it; 0: it is not there */
     uint64_t turn;                    /* that has queued it */
     uint64_t bytes;
+    int64_t modified_s;
     struct file_stamp stamp;
     uint64_t identity; /* of the folder that was last listed here; 0: none */
     uint64_t loaded;   /* the turn in which the document was last listed or written */

@@ -239,6 +239,18 @@ def test_a_folder_that_has_come_back_empty_keeps_its_documents_but_an_emptied_on
     assert here.ingest("--sync", "disk")[1] == "" and not here.stored()
 
 
+def test_readers_change_without_storing_again(here):
+    def readers():
+        body = {"documents": ["d/a.txt", "missing"]}
+        page = here.server.call("POST", "/v1/collections/c/documents/list", body)[1]
+        return [d.get("readers") for d in page.get("result", page)["documents"]]
+
+    here.write(d__a_txt="Apples.", d__b_txt="Bread.")
+    here.ingest("--readers", "user:ada,group:hr", "d")
+    assert readers() == [["user:ada", "group:hr"]]
+    assert "2 unchanged" in here.ingest("--readers", "everybody", "d")[0] and readers() == [None]
+
+
 def test_what_was_moved_is_named(here):
     here.write(old__a_txt="Apples are red.", old__b_txt="Bread is brown.")
     here.ingest("old")

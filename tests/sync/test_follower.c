@@ -6,9 +6,12 @@
 #include "tests/support/dir.h"
 #include "tests/support/until.h"
 
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <sys/inotify.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -29,7 +32,7 @@ static struct follower_rig {
     } kept[KEPT_MAX];
     atomic_int calls, puts, embedded, originals, fetches, held;
     const char *_Atomic holds; /* A request that stores this text waits. */
-    atomic_bool is_down, is_partial;
+    atomic_bool is_down, is_partial, lacks_watches;
     const char *_Atomic objects[8]; /* "name=text" */
     size_t live;
 } rig;
@@ -169,8 +172,8 @@ static enum shoal_err list(struct origin *o, origin_take_fn *take, void *arg, st
         const char *object = rig.objects[i];
         if (object != NULL) {
             const struct slice text = slice_from_str(strchr(object, '=') + 1);
-            rc = take(arg,
-                      &(struct origin_entry){ { object, strcspn(object, "=") }, text, text.len });
+            rc = take(
+                arg, &(struct origin_entry){ { object, strcspn(object, "=") }, text, text.len, 0 });
         }
     }
     return rig.is_partial ? err_set(why, SHOAL_EIO, "the line broke") : rc;
@@ -196,6 +199,12 @@ static void hr_readers(void *readers, const char *path, struct buf *out)
 }
 
 /* --- the rig ---------------------------------------------------------------------------------- */
+
+int inotify_add_watch(int fd, const char *name, uint32_t mask)
+{
+    errno = ENOSPC;
+    return rig.lacks_watches ? -1 : (int)syscall(SYS_inotify_add_watch, fd, name, mask);
+}
 
 static void sh(const char *command)
 {
@@ -424,6 +433,12 @@ static void test_lost_events_are_told_and_made_up_for(void **state)
     sh("rm n/a.txt");
     mutex_unlock(&rig.follower->mutex);
     assert_true(!has("n/a.txt", "") && has_told("too much has changed"));
+    rig.lacks_watches = true;
+    restart();
+    sh("rm n/sub/b.txt");
+    assert_true(!has("n/sub/b.txt", "") && has_told("max_user_watches") && !now()->is_watching);
+    rig.lacks_watches = false;
+    assert_true(catch_up(FOLLOWER_ALL) == SHOAL_OK && now()->is_watching);
 }
 
 static void test_a_source_leaves_links_and_the_documents_of_others(void **state)
