@@ -20,6 +20,7 @@
 
 #define ANSWER_BYTES_MAX (512u << 20)
 #define URL_MAX 4096
+#define KEY_FIELD_MAX (1u << 20) /* The server refuses a token that is too long. */
 
 struct http {
     struct backend base;
@@ -511,7 +512,7 @@ enum shoal_err backend_http_open(const char *url, const char *key, struct backen
         len--;
     }
     h->url = mem_strndup(h->files.address, len);
-    buf_init(&field, URL_MAX);
+    buf_init(&field, KEY_FIELD_MAX);
     if (key != NULL) {
         (void)buf_printf(&field, "api-key: %s", key);
         h->key = buf_cstr(&field) == NULL ? NULL : buf_detach(&field, &len);

@@ -268,7 +268,11 @@ execute_process(
     COMMAND "${CMAKE_SOURCE_DIR}/deps/npm.sh" path "${CMAKE_CURRENT_SOURCE_DIR}/e2e/clients/mcp_js"
     OUTPUT_VARIABLE npm_mcp OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 shoal_client_test(mcp mcp_clients e2e/clients/model_clients.txt CONFIGURATIONS clients)
-set_property(TEST clients_mcp APPEND PROPERTY ENVIRONMENT SHOAL_NPM_MCP=${npm_mcp})
+shoal_client_test(sign_on sign_on e2e/clients/browser.txt CONFIGURATIONS clients)
+set_property(TEST clients_mcp clients_sign_on APPEND PROPERTY ENVIRONMENT SHOAL_NPM_MCP=${npm_mcp})
+shoal_client_test(console_sign_on sign_on e2e/clients/browser.txt)
+set_tests_properties(clients_console_sign_on PROPERTIES RUN_SERIAL FALSE)
+set_property(TEST clients_console_sign_on APPEND PROPERTY ENVIRONMENT "PYTEST_ADDOPTS=-k small_issuer")
 
 file(GLOB targets CONFIGURE_DEPENDS fuzz/fuzz_*.c)
 if(NOT SHOAL_FUZZ)

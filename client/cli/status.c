@@ -121,6 +121,14 @@ static void put_provider(struct cli_table *t, struct json_value v)
     buf_release(&text);
 }
 
+static void put_issuer(struct cli_table *t, struct json_value v)
+{
+    table_put(t, SLICE_LIT("issuer"));
+    table_put(t, cli_text(v, "url", "?"));
+    table_put(t, cli_text(v, "state", "?"));
+    table_put(t, cli_text(v, "trouble", ""));
+}
+
 static void put_backups(struct cli_table *t, struct json_value v)
 {
     const struct slice trouble = cli_text(v, "trouble", "");
@@ -166,6 +174,7 @@ static int print_status(struct json_value result)
     (void)table_put_each(&t, result, "sources", put_source);
     (void)table_put_each(&t, result, "backups", put_backups);
     (void)table_put_each(&t, result, "providers", put_provider);
+    (void)table_put_each(&t, result, "issuers", put_issuer);
     const size_t models = table_put_each(&t, result, "models", put_model);
     const int code = table_print(&t);
     if (models == 0) {

@@ -29,7 +29,26 @@ export function storeKey(key) {
   else sessionStorage.removeItem(KEY);
 }
 
-/** It emits "refused" when the server does not take the stored key. */
+let renewKey = async () => storedKey();
+/** @type {Promise<void> | undefined} */
+let renewal;
+
+/** @param {() => Promise<string>} renew returns the page's key, or a newer one of the same person */
+export function keepKeyFresh(renew) {
+  renewKey = renew;
+}
+
+/** Requests share one renewal, since a refresh token may be good only once. */
+export async function freshKeyHeader() {
+  renewal ??= renewKey().then((key) => {
+    keyOfPage = key;
+    renewal = undefined;
+  });
+  await renewal;
+  return keyHeader();
+}
+
+/** It emits "refused", with the server's reason, when the server does not take the stored key. */
 export const keyEvents = new EventTarget();
 
 /**
@@ -73,13 +92,15 @@ export function parseJson(text) {
  * @param {string} body
  */
 function refusal(status, body) {
-  if (status === 401) keyEvents.dispatchEvent(new Event("refused"));
+  let detail = body || `The server answered with the status ${status}.`;
   try {
     const reply = JSON.parse(body);
-    return new ApiError(status, reply.status?.error ?? reply.error?.message ?? body);
+    detail = reply.status?.error ?? reply.error?.message ?? body;
   } catch {
-    return new ApiError(status, body || `The server answered with the status ${status}.`);
+    // The reason has come as plain text.
   }
+  if (status === 401) keyEvents.dispatchEvent(new CustomEvent("refused", { detail }));
+  return new ApiError(status, detail);
 }
 
 function noAnswer() {
@@ -96,7 +117,7 @@ export async function send(method, target, { body, signal } = {}) {
   const response = await fetch(target, {
     method,
     signal,
-    headers: { "Content-Type": "application/json", ...keyHeader() },
+    headers: { "Content-Type": "application/json", ...(await freshKeyHeader()) },
     body: JSON.stringify(body),
     cache: "no-store",
   }).catch((error) => {
@@ -161,11 +182,12 @@ export async function* events(response) {
  * @param {(share: number) => void} onProgress
  * @returns {Promise<T>}
  */
-export function putFile(target, file, onProgress) {
+export async function putFile(target, file, onProgress) {
+  const header = await freshKeyHeader();
   return new Promise((resolve, reject) => {
     const request = new XMLHttpRequest();
     request.open("PUT", target);
-    for (const [name, value] of Object.entries(keyHeader())) request.setRequestHeader(name, value);
+    for (const [name, value] of Object.entries(header)) request.setRequestHeader(name, value);
     request.upload.onprogress = (event) => onProgress(event.loaded / event.total);
     request.upload.onload = () => onProgress(1);
     request.onerror = () =>

@@ -10,6 +10,7 @@ import {
 } from "./collections.js";
 import { documentsScreen } from "./documents.js";
 import { fill, h, icon } from "./dom.js";
+import { currentSession, endSession, finishSignIn, forgetSession } from "./oidc.js";
 import { operateScreen } from "./operate.js";
 import { requestsScreen } from "./requests.js";
 import { followLink, go, link, params, refresh, remember } from "./route.js";
@@ -42,10 +43,12 @@ function switchTheme() {
 // --- who is signed in ---
 
 /** The page is loaded again, so that nothing of one key's data is left for the next. */
-function signOut() {
+async function signOut() {
   storeKey("");
+  const atIssuer = await endSession();
   history.replaceState(null, "", "/dashboard");
-  location.reload();
+  if (atIssuer) location.replace(atIssuer);
+  else location.reload();
 }
 
 /** @param {string} [reason] */
@@ -58,12 +61,12 @@ function showSignIn(reason) {
 }
 
 /** @param {Caller} caller */
-function account({ name, role }) {
+function account({ name, role, subject }) {
   const roles = { operator: "Operator", reader: "Read-only key", tenant: name.split("/")[0] };
   return h(
     "div.account",
     {},
-    h("span.who", { title: name }, storedKey() ? roles[role] : "No key needed"),
+    h("span.who", { title: name }, storedKey() ? (subject ?? roles[role]) : "No key needed"),
     iconButton("theme", "Switch between light and dark", switchTheme),
     storedKey()
       ? iconButton("leave", "Sign out", signOut)
@@ -131,7 +134,10 @@ async function loadScreen(screen, view) {
 
 /** @param {unknown} error */
 function failedScreen(error) {
-  const reason = empty("warning", "This cannot be shown", messageOf(error), button("Try again", refresh));
+  // A person without rights gets no sidebar, and must be able to choose another account.
+  const leave = !sidebar.hasChildNodes() && currentSession() && button("Sign out", signOut);
+  const actions = [button("Try again", refresh), leave];
+  const reason = empty("warning", "This cannot be shown", messageOf(error), actions);
   return [h("h1.unseen", {}, "Error"), reason];
 }
 
@@ -174,9 +180,13 @@ takeKeyFromAddress();
 addEventListener("hashchange", takeKeyFromAddress);
 addEventListener("popstate", onAddress);
 addEventListener("click", followLink);
-keyEvents.addEventListener("refused", () => {
+// A page that the browser restores from its cache may be that of a person who has signed out since.
+addEventListener("pageshow", (event) => event.persisted && location.reload());
+keyEvents.addEventListener("refused", (event) => {
   if (!main.isConnected) return;
-  showSignIn(storedKey() && "The server does not take your key. It may have expired or been revoked.");
+  if (currentSession() && event instanceof CustomEvent) showSignIn(`You are signed out: ${event.detail}.`);
+  else showSignIn(storedKey() && "The server does not take your key. It may have expired or been revoked.");
+  forgetSession();
   storeKey("");
 });
 coverageEvents.addEventListener("partial", () =>
@@ -186,4 +196,4 @@ coverageEvents.addEventListener("pending", (event) => {
   if (event instanceof CustomEvent) toast("warn", event.detail);
 });
 fill(document.body, h("div.shell", {}, sidebar, main), toastArea());
-onAddress();
+finishSignIn().then(onAddress, (error) => showSignIn(messageOf(error)));

@@ -1,5 +1,5 @@
 // The screen API: tries any request of /openapi.json with the user's key.
-import { call, keyHeader, parseJson, pieces, storedKey } from "./api.js";
+import { call, freshKeyHeader, parseJson, pieces, storedKey } from "./api.js";
 import { fill, h } from "./dom.js";
 import { bytes, duration, json } from "./format.js";
 import { endpoints, example, resolve, typeOf } from "./openapi.js";
@@ -175,7 +175,7 @@ function requestForm(api, endpoint, { signal }) {
     const began = performance.now();
     const content = body.value();
     const headers = {
-      ...keyHeader(),
+      ...(await freshKeyHeader()),
       ...(typeof content === "string" && { "Content-Type": "application/json" }),
     };
     return responseView(await fetch(target(), { method, headers, body: content, signal }), began);

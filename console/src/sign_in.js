@@ -1,7 +1,8 @@
-// Asks for a key.
+// Asks for a key, and offers single sign-on if the server has it.
 import { keyHeader, storeKey } from "./api.js";
 import { fill, h } from "./dom.js";
-import { failure, field, notice } from "./widgets.js";
+import { beginSignIn, findClient } from "./oidc.js";
+import { button, failure, field, notice } from "./widgets.js";
 
 /** @param {string} [reason] why the former key has ended */
 export function signInScreen(reason) {
@@ -23,6 +24,18 @@ export function signInScreen(reason) {
     }
   }
 
+  const heading = h("h1", {}, "Sign in to Shoal");
+  const submit = h("button.button.primary", {}, "Sign in");
+  const report = (/** @type {unknown} */ error) => fill(problem, failure(error));
+  findClient().then((client) => {
+    if (!client) return;
+    const offer = button("Continue with single sign-on", () => beginSignIn().catch(report));
+    offer.classList.add("primary");
+    submit.classList.remove("primary");
+    heading.after(offer);
+    if (!key.value) offer.focus();
+  }, report);
+
   return h(
     "main.sign-in",
     {},
@@ -30,10 +43,10 @@ export function signInScreen(reason) {
       "form.card.stack",
       { onsubmit },
       h("img", { src: "/dashboard/logo.svg", alt: "" }),
-      h("h1", {}, "Sign in to Shoal"),
+      heading,
       field("Key", key),
       problem,
-      h("button.button.primary", {}, "Sign in"),
+      submit,
       h(
         "small",
         {},

@@ -58,8 +58,28 @@ interface JSON {
 
 type Access = "read" | "write" | "manage";
 
+interface OidcClient {
+  issuer: string;
+  client_id: string;
+  scope: string;
+  resource?: string;
+  authorization_endpoint?: string;
+  token_endpoint?: string;
+  revocation_endpoint?: string;
+  end_session_endpoint?: string;
+}
+
+interface OidcSession {
+  client: OidcClient;
+  accessToken: string;
+  refreshToken?: string;
+  idToken?: string;
+  renewAt: number;
+}
+
 interface Caller {
   name: string;
+  subject?: string;
   role: "operator" | "reader" | "tenant";
   grants: { collections: string; access: Access; all_points: boolean }[];
 }

@@ -24,13 +24,15 @@ struct auth_method {
      * check it. Other credentials skip the method. NULL: it gets all and needs no map. */
     bool (*wants_map)(struct slice credential);
     /* SHOAL_ENOTFOUND, with nothing in `why`, leaves the credential to the next method.
-     * SHOAL_ENOKEY refuses it. SHOAL_ENOMEM. */
+     * SHOAL_ENOKEY refuses it. SHOAL_EDENIED refuses a person who is known, and leaves the name.
+     * SHOAL_EUNAVAILABLE: it cannot be checked now. SHOAL_ENOMEM. */
     enum shoal_err (*identify)(const struct auth_request *request, struct caller *out,
                                struct errbuf *why);
 };
 
 extern const struct auth_method auth_tenant_key;
 extern const struct auth_method auth_operator_key;
+extern const struct auth_method auth_oidc;
 extern const struct auth_method auth_jwt;
 
 /* These serve the methods that name a tenant. They set *ok to false when memory runs out. */

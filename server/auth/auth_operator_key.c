@@ -1,5 +1,5 @@
-/* Authentication by the keys of --api-key and --read-only-api-key. Where neither is set, everybody
- * is the operator. */
+/* Authentication by the keys of --api-key and --read-only-api-key. Where neither is set and there
+ * is no issuer, everybody is the operator. */
 #include "base/secret.h"
 #include "server/auth/auth_method.h"
 #include "server/gateway/gateway.h"
@@ -22,7 +22,7 @@ static enum shoal_err identify(const struct auth_request *request, struct caller
                                struct errbuf *why)
 {
     const struct operator_keys *keys = request->keys;
-    if (keys->full == NULL && keys->read_only == NULL) {
+    if (keys->full == NULL && keys->read_only == NULL && keys->oidc == NULL) {
         return SHOAL_OK; /* caller_identify begins with a trusted caller. */
     }
     if (request->credential.len == 0) {

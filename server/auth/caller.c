@@ -12,7 +12,7 @@
 /* The methods are tried in this order. A tenant's key comes first, because it confines its caller
  * even on a server that is open to everybody. */
 static const struct auth_method *const methods[] = { &auth_tenant_key, &auth_operator_key,
-                                                     &auth_jwt };
+                                                     &auth_oidc, &auth_jwt };
 #define METHODS_LEN (sizeof(methods) / sizeof(methods[0]))
 
 bool caller_wants_map(struct slice credential)

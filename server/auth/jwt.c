@@ -60,26 +60,34 @@ static struct json_doc *parse(struct slice part, struct arena *arena)
     return doc;
 }
 
-/* "crit" names extensions that must be understood, and none is. */
-static bool is_our_kind(struct slice header, struct arena *arena)
+bool jwt_open(struct slice text, struct arena *arena, struct jwt *out)
 {
+    static const char *const names[] = {
+        [JWT_HS256] = "HS256", [JWT_RS256] = "RS256", [JWT_ES256] = "ES256"
+    };
+    struct jwt_parts p;
     struct json_value v;
-    struct json_doc *doc = parse(header, arena);
-    const bool is = doc != NULL && json_has_string(json_root(doc), "alg", "HS256") &&
-                    !json_get(json_root(doc), "crit", &v);
-    json_free(doc);
-    return is;
-}
-
-static bool is_signature(const struct jwt_parts *p, struct slice secret, struct arena *arena)
-{
-    uint8_t sum[DIGEST_LEN];
-    struct slice given;
-    if (base64url_decode(p->signature, arena, &given) != SHOAL_OK) {
+    if (text.len > JWT_BYTES_MAX || !split(text, &p)) {
         return false;
     }
-    digest_keyed(secret, p->is_signed, sum);
-    return secret_matches(slice_make(sum, sizeof(sum)), given);
+    struct json_doc *doc = parse(p.header, arena);
+    if (doc == NULL) {
+        return false;
+    }
+    const struct json_value header = json_root(doc);
+    const struct slice id = json_string_or(header, "kid", "");
+    *out = (struct jwt){ .text = text,
+                         .signing_input = p.is_signed,
+                         .encoded_claims = p.claims,
+                         .key_id = slice_make(arena_strndup(arena, id.data, id.len), id.len) };
+    for (enum jwt_algorithm a = JWT_HS256; a <= JWT_ES256; a++) {
+        out->algorithm = json_has_string(header, "alg", names[a]) ? a : out->algorithm;
+    }
+    /* "crit" names extensions that must be understood, and none is. */
+    const bool is_understood = !json_get(header, "crit", &v);
+    json_free(doc);
+    return is_understood && out->key_id.data != NULL &&
+           base64url_decode(p.signature, arena, &out->signature) == SHOAL_OK;
 }
 
 static bool is_text(struct json_value v)
@@ -99,8 +107,9 @@ static bool is_audience(struct json_value v)
 }
 
 /* The registered claims have the types of RFC 7519, section 4.1. No claim is null: that is what a
- * service signs when it has failed to look something up, and a missing claim restricts nothing. */
-static bool has_its_type(struct slice name, struct json_value v)
+ * service signs when it has failed to look something up, and a missing claim restricts nothing.
+ * An issuer's other claims may be null, since there a missing claim grants nothing. */
+static bool has_its_type(struct slice name, struct json_value v, bool takes_null)
 {
     double seconds;
     if (slice_is(name, "exp") || slice_is(name, "nbf") || slice_is(name, "iat")) {
@@ -112,7 +121,7 @@ static bool has_its_type(struct slice name, struct json_value v)
     if (slice_is(name, "sub")) {
         return is_text(v);
     }
-    return slice_is(name, "aud") ? is_audience(v) : json_kind(v) != JSON_NULL;
+    return slice_is(name, "aud") ? is_audience(v) : takes_null || json_kind(v) != JSON_NULL;
 }
 
 static bool is_twice(struct json_value object, struct slice name)
@@ -139,12 +148,12 @@ static bool has_doubles(struct json_value v)
     return false;
 }
 
-static enum shoal_err check_claims(struct json_value claims, struct errbuf *why)
+static enum shoal_err check_claims(struct json_value claims, bool takes_null, struct errbuf *why)
 {
     struct slice name;
     struct json_value v;
     for (struct json_iter it = json_iter(claims); json_next(&it, &name, &v);) {
-        if (!has_its_type(name, v)) {
+        if (!has_its_type(name, v, takes_null)) {
             return err_set(why, SHOAL_ENOKEY, "the JWT's claim \"%.*s\" cannot be this %s",
                            (int)name.len, name.data, json_kind_name(json_kind(v)));
         }
@@ -164,20 +173,15 @@ static enum shoal_err check_times(struct json_value claims, double now, struct e
     return SHOAL_OK;
 }
 
-enum shoal_err jwt_read(struct slice token, struct slice secret, uint64_t now_s,
-                        struct arena *arena, struct json_doc **claims, struct errbuf *why)
+enum shoal_err jwt_claims(const struct jwt *token, uint64_t now_s, struct arena *arena,
+                          struct json_doc **claims, struct errbuf *why)
 {
-    struct jwt_parts p;
     *claims = NULL;
-    if (secret.len == 0 || token.len > JWT_BYTES_MAX || !split(token, &p) ||
-        !is_our_kind(p.header, arena) || !is_signature(&p, secret, arena)) {
-        return refuse(why);
-    }
-    struct json_doc *doc = parse(p.claims, arena);
+    struct json_doc *doc = parse(token->encoded_claims, arena);
     if (doc == NULL) {
         return refuse(why);
     }
-    enum shoal_err rc = check_claims(json_root(doc), why);
+    enum shoal_err rc = check_claims(json_root(doc), token->algorithm != JWT_HS256, why);
     if (rc == SHOAL_OK) {
         rc = check_times(json_root(doc), (double)now_s, why);
     }
@@ -187,4 +191,19 @@ enum shoal_err jwt_read(struct slice token, struct slice secret, uint64_t now_s,
     }
     *claims = doc;
     return SHOAL_OK;
+}
+
+enum shoal_err jwt_read(struct slice token, struct slice secret, uint64_t now_s,
+                        struct arena *arena, struct json_doc **claims, struct errbuf *why)
+{
+    uint8_t sum[DIGEST_LEN];
+    struct jwt t;
+    *claims = NULL;
+    if (secret.len == 0 || !jwt_open(token, arena, &t) || t.algorithm != JWT_HS256) {
+        return refuse(why);
+    }
+    digest_keyed(secret, t.signing_input, sum);
+    return secret_matches(slice_make(sum, sizeof(sum)), t.signature)
+               ? jwt_claims(&t, now_s, arena, claims, why)
+               : refuse(why);
 }

@@ -1,5 +1,5 @@
-/* JWT (RFC 7519): claims that whoever has the secret has signed by HMAC with SHA-256. The algorithm
- * is pinned: a token that names another one is refused, whatever its signature.
+/* JWT (RFC 7519): signed claims. This file checks signatures by a shared secret, and jwks.h those
+ * by public keys. Each kind of key has one algorithm, whatever a token's header says.
  *
  * Threads: pure functions. */
 #ifndef SHOAL_SERVER_AUTH_JWT_H
@@ -17,10 +17,26 @@
 /* Clocks may differ by so much when a token begins or ends. */
 #define JWT_LEEWAY_S 30u
 
+enum jwt_algorithm { JWT_OTHER, JWT_HS256, JWT_RS256, JWT_ES256 };
+
+/* A token that is taken apart, but not yet verified. It points into its text and into an arena. */
+struct jwt {
+    enum jwt_algorithm algorithm;
+    struct slice text, signing_input, encoded_claims;
+    struct slice signature;
+    struct slice key_id; /* It is empty if the header names none. */
+};
+
 /* Whether the text could be one: three parts, of which the first begins like a JSON object. */
 bool jwt_is(struct slice text);
-/* The claims of a token that was signed with the secret and is good now; the caller frees them.
- * SHOAL_ENOKEY, SHOAL_ENOMEM. */
+/* Returns false if the text is no token, or memory runs out. */
+bool jwt_open(struct slice text, struct arena *arena, struct jwt *out);
+/* Gives the claims of a token whose signature was verified, if it is good now. The caller frees
+ * them. SHOAL_ENOKEY, SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err jwt_claims(const struct jwt *token, uint64_t now_s,
+                                           struct arena *arena, struct json_doc **claims,
+                                           struct errbuf *why);
+/* As jwt_claims, for a token that must be signed with the secret by HS256. */
 SHOAL_MUST_CHECK enum shoal_err jwt_read(struct slice token, struct slice secret, uint64_t now_s,
                                          struct arena *arena, struct json_doc **claims,
                                          struct errbuf *why);

@@ -44,7 +44,8 @@ static void tell_nng(const struct options *o, const char *nng)
         log_warn("OPEN PORT: whoever reaches it can use the models; set --tls-ca or "
                  "--cluster-secret, or let only machines that you trust reach it",
                  LOG_STR("nng", nng));
-    } else if (o->roles != MODEL_WORKER && (!has_secret || o->api_key == NULL)) {
+    } else if (o->roles != MODEL_WORKER &&
+               (!has_secret || (o->api_key == NULL && o->oidc_issuer == NULL))) {
         log_warn("OPEN PORT: whoever reaches it can read, change and delete all; set --tls-ca, or "
                  "--cluster-secret and --api-key, or let only machines that you trust reach it",
                  LOG_STR("nng", nng));
@@ -58,7 +59,7 @@ void exposure_tell(const struct options *o, const char *http, const char *nng)
         return;
     }
     if (exposure_is_local(http)) {
-        if (o->api_key == NULL && o->read_only_api_key == NULL &&
+        if (o->api_key == NULL && o->read_only_api_key == NULL && o->oidc_issuer == NULL &&
             slice_is(slice_from_str(o->allow_hosts), "*")) {
             log_warn("every web page that a browser on this machine shows can read, change and "
                      "delete all; set --api-key, or name your pages by --allow-hosts alone",
@@ -66,7 +67,7 @@ void exposure_tell(const struct options *o, const char *http, const char *nng)
         }
         return;
     }
-    if (o->api_key == NULL) {
+    if (o->api_key == NULL && o->oidc_issuer == NULL) {
         log_warn("OPEN PORT: whoever reaches it can read, change and delete all; set --api-key",
                  LOG_STR("http", http));
     } else if (o->tls_cert == NULL) { /* else the address asks for it to be so */

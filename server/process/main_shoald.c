@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "server/crash_mark.h"
+#include "server/process/oidc_setup.h"
 #include "server/process/options.h"
 #include "server/process/process.h"
 #include "server/process/signals.h"
@@ -275,6 +276,10 @@ int main(int argc, char **argv)
     mem_return_large();
     sql_sandbox_count_memory();
     enum shoal_err rc = options_read(argc, argv, environ, &o, &why);
+    if (rc == SHOAL_OK && oidc_setup_draw_secret(&o)) {
+        options_release(&o);
+        rc = options_read(argc, argv, environ, &o, &why);
+    }
     if (rc != SHOAL_OK) {
         return fail(EXIT_OPTIONS, rc, &why);
     }

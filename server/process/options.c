@@ -268,6 +268,10 @@ static void take(struct options *o)
     o->drain_ms = config_u64(c, "drain");
     o->api_key = config_string(c, "api-key");
     o->read_only_api_key = config_string(c, "read-only-api-key");
+    o->oidc_issuer = config_string(c, "oidc-issuer");
+    o->head_bytes_max = o->oidc_issuer != NULL && !config_is_set(c, "header-max")
+                            ? 80u << 10 /* A token has up to 64 KiB. */
+                            : config_u64(c, "header-max");
     o->tls_cert = config_string(c, "tls-cert");
     o->tls_key = config_string(c, "tls-key");
     o->tls_ca = config_string(c, "tls-ca");

@@ -53,6 +53,7 @@ struct options {
     uint64_t replace_after_ms;
     uint64_t scrub_bytes_per_s; /* 0: off */
     uint64_t scrub_every_ms;
+    uint64_t head_bytes_max;
     uint64_t body_bytes_max;
     uint64_t connections_max;
     uint64_t connections_per_address_max;
@@ -63,6 +64,7 @@ struct options {
     uint64_t exit_after_ms;        /* 0: never */
     const char *api_key;           /* NULL: everything is open */
     const char *read_only_api_key; /* NULL: none */
+    const char *oidc_issuer;       /* NULL: none; oidc_setup.c reads the other options for it */
     const char *tls_cert;          /* NULL: no TLS, as is tls_key */
     const char *tls_key;
     const char *backup_zone;    /* NULL: none */

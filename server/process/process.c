@@ -24,6 +24,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "limit/limit.h"
+#include "server/auth/oidc.h"
 #include "server/backup/backups.h"
 #include "server/engine.h"
 #include "server/front/grpc/grpc.h"
@@ -244,6 +245,7 @@ void process_close(struct process *p)
     sources_free(p->sources);
     service_free(p->service);
     request_log_free(p->request_log);
+    oidc_free(p->oidc);
     model_discovery_free(p->finder);
     if (p->model_router != NULL) { /* The engine's threads still call models. */
         model_router_set_costs(p->model_router, NULL);

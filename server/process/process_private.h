@@ -30,6 +30,7 @@ struct process {
     struct service *service;
     struct rest *rest;
     struct request_log *request_log;
+    struct oidc *oidc;
     struct http_server *_Atomic http; /* asked for by its own threads before it is returned */
     struct grpc_server *_Atomic grpc; /* the NNG port listens before it is there */
     struct child *child;

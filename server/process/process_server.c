@@ -20,6 +20,7 @@
 #include "server/process/backups_setup.h"
 #include "server/process/descriptors.h"
 #include "server/process/exposure.h"
+#include "server/process/oidc_setup.h"
 #include "server/process/process_private.h"
 #include "server/service/sources.h"
 #include "server/source/source_roots.h"
@@ -178,6 +179,7 @@ static void observe(void *arg)
     if (p->http != NULL) {
         http_server_observe(p->http);
     }
+    oidc_observe(p->oidc);
     cluster_view_observe(engine_gateway(p->engine));
     backups_observe(p->backups);
 }
@@ -219,7 +221,9 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
         .version = SHOAL_VERSION,
         .name = p->name,
         .roles = p->roles,
-        .keys = { .full = p->options->api_key, .read_only = p->options->read_only_api_key },
+        .keys = { .full = p->options->api_key,
+                  .read_only = p->options->read_only_api_key,
+                  .oidc = p->oidc },
         .log = p->request_log,
         .ready = is_ready,
         .observe = observe,
@@ -245,6 +249,7 @@ static enum shoal_err open_http(struct process *p, struct errbuf *why)
         .app = rest_http_app(p->rest),
         .metrics = p->metrics,
         .fast_threads = (unsigned)o->threads,
+        .head_bytes_max = (size_t)o->head_bytes_max,
         .body_bytes_max = (size_t)o->body_bytes_max,
         .connections_max = descriptors_for_connections((unsigned)o->connections_max),
         .connections_per_address_max = (unsigned)o->connections_per_address_max,
@@ -295,7 +300,11 @@ static enum shoal_err open_lease_client(struct process *p, struct errbuf *why)
 
 enum shoal_err process__open_server(struct process *p, const char *program, struct errbuf *why)
 {
-    enum shoal_err rc = open_foundations(p, why);
+    enum shoal_err rc = oidc_setup(p->options, p->clock, p->metrics, &p->oidc, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = open_foundations(p, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -37,6 +37,11 @@ static const struct json_key caller_keys[] = {
     { JSON_OUT("name", struct caller, name), .description = "The caller's name." },
     { JSON_OUT_AS("role", struct caller, kind, role_type),
       .description = "The operator, the holder of the read-only key, or a tenant." },
+    { JSON_OUT("subject", struct caller, subject), .if_empty = JSON_LEFT_OUT,
+      .description = "The person whom a token names." },
+    { JSON_OUT_LIST("readers", struct caller, readers, readers_len, json_slice_type),
+      .if_empty = JSON_LEFT_OUT,
+      .description = "The user and the groups as which it reads documents." },
     { JSON_OUT_LIST("grants", struct caller, grants, grants_len, grant_type),
       .description = "What it may do, by collection." },
 };

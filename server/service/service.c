@@ -66,7 +66,7 @@ enum shoal_err service_identify(struct service *s, struct slice credential, stru
         rc = SHOAL_EUNAVAILABLE;
     }
     catalog_map_unref(m);
-    if (rc != SHOAL_OK) {
+    if (rc != SHOAL_OK && rc != SHOAL_EDENIED) {
         out->name[0] = '\0';
     }
     return rc;
@@ -492,7 +492,8 @@ enum shoal_err service_new(const struct service_config *config, struct service *
 void service_set_keys(struct service *s, struct operator_keys keys)
 {
     (void)pthread_rwlock_wrlock(&s->keys_lock);
-    s->config.keys = keys;
+    s->config.keys.full = keys.full;
+    s->config.keys.read_only = keys.read_only;
     (void)pthread_rwlock_unlock(&s->keys_lock);
 }
 
@@ -501,7 +502,7 @@ bool service_is_open(struct service *s)
     (void)pthread_rwlock_rdlock(&s->keys_lock);
     const bool is_open = s->config.keys.full == NULL && s->config.keys.read_only == NULL;
     (void)pthread_rwlock_unlock(&s->keys_lock);
-    return is_open;
+    return is_open && s->config.keys.oidc == NULL;
 }
 
 bool service_is_ready(const struct service *s)

@@ -51,7 +51,7 @@ struct service_config {
 /* Handlers and fronts read the members; only service.c changes them. */
 struct service {
     struct service_config config;
-    pthread_rwlock_t keys_lock; /* over config.keys */
+    pthread_rwlock_t keys_lock; /* over the strings of config.keys */
     struct loans *loans;        /* what other programs have to settle; NULL: there is no limiter */
     struct operation_counters *by_operation;
     struct collection_counters *by_collection;
@@ -64,7 +64,7 @@ struct service {
 
 SHOAL_MUST_CHECK enum shoal_err service_new(const struct service_config *config,
                                             struct service **out);
-/* From its return on nobody reads the strings of the earlier keys. */
+/* From its return on nobody reads the strings of the earlier keys. The issuer stays. */
 void service_set_keys(struct service *s, struct operator_keys keys);
 /* Streamed replies end at their next event. It never blocks, and may be called twice. */
 void service_stop(struct service *s);
@@ -72,9 +72,9 @@ void service_stop(struct service *s);
 void service_free(struct service *s);
 
 bool service_is_ready(const struct service *s);
-/* Returns whether the operator has set no key. */
+/* Returns whether the operator has set neither a key nor an issuer. */
 bool service_is_open(struct service *s);
-/* As caller_identify. On failure the caller has no name. */
+/* As caller_identify. On failure the caller has no name, but for a person without rights. */
 SHOAL_MUST_CHECK enum shoal_err service_identify(struct service *s, struct slice credential,
                                                  struct arena *arena, struct caller *out,
                                                  struct errbuf *why);

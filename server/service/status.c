@@ -1,4 +1,5 @@
 /* The operation that shows this process, with its cluster's nodes, models and collections. */
+#include "server/auth/oidc.h"
 #include "server/backup/backups_status.h"
 #include "server/cluster/cluster_view.h"
 #include "server/models/providers/provider_registry.h"
@@ -139,6 +140,8 @@ struct process_status {
     size_t models_len;
     struct provider_status providers[PROVIDERS_MAX];
     size_t providers_len;
+    struct oidc_status issuers[1];
+    size_t issuers_len;
     struct collection_status *collections;
     size_t collections_len;
     struct backup_status *backups;
@@ -160,6 +163,8 @@ static const struct json_key status_keys[] = {
       .description = "The models that are served." },
     { JSON_OUT_ARRAY("providers", struct process_status, providers, providers_len, provider_type),
       .description = "The providers of models." },
+    { JSON_OUT_ARRAY("issuers", struct process_status, issuers, issuers_len, oidc_status_type),
+      .if_empty = JSON_LEFT_OUT, .description = "The issuer whose tokens this process takes." },
     { JSON_OUT_LIST("collections", struct process_status, collections, collections_len,
                     collection_type),
       .description = "All collections." },
@@ -223,6 +228,9 @@ static enum shoal_err get_status(struct call *call, const void *request, void *r
     out->name = call->service->config.name;
     out->roles = call->service->config.roles;
     out->is_ready = service_is_ready(call->service);
+    if (call->service->config.keys.oidc != NULL) {
+        oidc_get_status(call->service->config.keys.oidc, &out->issuers[out->issuers_len++]);
+    }
     out->models_len = model_router_list(router, out->models, models_max);
     out->providers_len = provider_registry_statuses(model_router_providers(router), out->providers);
     out->collections = arena_array(call->arena, m->collections_len, sizeof(*out->collections));

@@ -144,6 +144,9 @@ def check_valid(victims, table):
             # This server has no second language model; test_rollouts.py has them.
             if name.startswith("POST /v1/rollouts") and status == 404:
                 continue
+            # It has no issuer; test_oidc.py has one.
+            if " /.well-known/" in name and status == 404:
+                continue
             # It has no model of the example's name; test_model_check.py has some.
             if " /v1/model-checks/" in name and status in (404, 503):
                 continue

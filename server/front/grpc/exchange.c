@@ -100,7 +100,7 @@ void grpc_exchange_field(struct grpc_exchange *x, struct slice name, struct slic
 {
     x->head_bytes += name.len + value.len;
     if (x->head_bytes > GRPC_HEAD_BYTES_MAX || x->req.fields_len == HTTP_FIELDS_MAX) {
-        refuse(x, SHOAL_ETOOBIG, "the metadata is too large; up to 64 fields and 16 KiB are read");
+        refuse(x, SHOAL_ETOOBIG, "the metadata is too large; up to 64 fields and 80 KiB are read");
         return;
     }
     name.data = arena_strndup(&x->arena, name.data, name.len);

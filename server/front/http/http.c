@@ -129,6 +129,7 @@ static void fill_defaults(struct http_config *c)
     DEFAULT(slow_threads, 16);
     DEFAULT(fast_queue_len_max, 2048);
     DEFAULT(slow_queue_len_max, 256);
+    DEFAULT(head_bytes_max, CONNECTION_BYTES);
     DEFAULT(body_bytes_max, (size_t)32 << 20);
     DEFAULT(body_bytes_total_max, (size_t)1 << 30);
     DEFAULT(answer_bytes_max, (size_t)512 << 20);
@@ -167,7 +168,7 @@ struct MHD_Daemon *http__daemon_start(struct http_server *s)
                             MHD_OPTION_NOTIFY_COMPLETED, on_completed, s,
                             MHD_OPTION_CONNECTION_LIMIT, UINT_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
                             quiet_ms / 1000u + 1u, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-                            (size_t)CONNECTION_BYTES, MHD_OPTION_ARRAY, more, MHD_OPTION_END);
+                            s->config.head_bytes_max, MHD_OPTION_ARRAY, more, MHD_OPTION_END);
 }
 
 static enum shoal_err start_listening(struct http_server *s, const char *address,

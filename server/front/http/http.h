@@ -131,6 +131,7 @@ struct http_config {
     unsigned slow_threads;                /* 16 */
     size_t fast_queue_len_max;            /* 2048: some tenths of a second's searches */
     size_t slow_queue_len_max;            /* 256 */
+    size_t head_bytes_max;                /* 16 KiB, which each connection keeps; 431 beyond it */
     size_t body_bytes_max;                /* 32 MiB; a larger body is refused with 413 */
     size_t body_bytes_total_max;          /* 1 GiB; bodies being read or handled; 503 beyond it */
     size_t answer_bytes_max;              /* 512 MiB */

@@ -1,6 +1,7 @@
 /* Over HTTP a request is admitted on its socket's thread, by what its head says, and is run on a
  * pool's thread. Between the two its call lies in the request's arena. */
 #include "base/mem.h"
+#include "server/front/http/protected_resource.h"
 #include "server/front/http/rest_private.h"
 #include "server/front/http/upload.h"
 
@@ -117,7 +118,7 @@ static void fail(struct rest_call *call, unsigned status, enum shoal_err code)
         http_response_field(res, "Retry-After", "1");
     }
     if (status == 401) {
-        http_response_field(res, "WWW-Authenticate", "Bearer");
+        protected_resource_challenge(call);
     }
     if (status == 501) { /* OpenAI's clients repeat whatever fails with 500 or more. */
         http_response_field(res, "X-Should-Retry", "false");

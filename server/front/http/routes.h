@@ -98,6 +98,8 @@
 #define REST_DIALECTS(X)                                                           \
     X("list_operations", rest_by_types, ROUTE_RESULT, list_operations_handler)     \
     X("get_openapi", rest_get_openapi, ROUTE_BARE, openapi_handler)                \
+    X("get_resource", rest_get_resource, ROUTE_BARE, resource_handler)             \
+    X("get_mcp_resource", rest_get_resource, ROUTE_BARE, resource_handler)         \
     X("get_console", rest_get_console, ROUTE_BARE, console_handler)                \
     X("get_console_file", rest_get_console, ROUTE_BARE, console_file_handler)      \
     X("put_file", rest_put_file, ROUTE_RESULT, put_file_handler)                   \

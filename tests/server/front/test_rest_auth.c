@@ -111,7 +111,7 @@ static bool is_open(const struct operation *r)
 {
     return strcmp(r->path, "/") == 0 || strcmp(r->path, "/healthz") == 0 ||
            strcmp(r->path, "/livez") == 0 || strcmp(r->path, "/readyz") == 0 ||
-           starts_with(r->path, "/dashboard");
+           starts_with(r->path, "/dashboard") || starts_with(r->path, "/.well-known/");
 }
 
 static void test_every_route_wants_the_right_key(void **state)
