@@ -1,5 +1,6 @@
 /* The operations that give a document's outline, and read a part of it. */
 #include "base/json/json_record.h"
+#include "server/rag/ingest/documents_named.h"
 #include "server/rag/ingest/documents_read.h"
 #include "server/service/blocks_json.h"
 #include "server/service/request.h"
@@ -9,15 +10,18 @@
 #define ENTRIES_DEFAULT 200
 #define ENTRIES_MAX 10000
 
-#define DOCUMENT_KEY                                                            \
-    JSON_TO_TEXT("document", struct reading_query, document), .required = true, \
-                                                              .description = "The document's id."
+#define DOCUMENT_KEY                                          \
+    JSON_TO_TEXT("document", struct reading_query, document), \
+        .required = true,                                     \
+        .description = "The document's id, its source, or an end of its path that no other has."
 #define OFFSET_KEY                                        \
     JSON_TO_TEXT("offset", struct reading_query, offset), \
         .description = "The `next_offset` of the reply before."
 #define FILTER_KEY                                          \
     REQUEST_FILTER("filter", struct reading_query, filter), \
         .description = "Only the chunks that match. The first one must."
+#define ID_KEY \
+    JSON_OUT("document", struct document_reading, document), .description = "The document's id."
 #define TITLE_KEY \
     JSON_OUT("title", struct document_reading, title), .description = "The document's title."
 #define NEXT_KEY                                            \
@@ -25,8 +29,18 @@
         .if_empty = JSON_AS_NULL,                           \
         .description = "The `offset` that gives the rest; null if there is none."
 
-static enum shoal_err warn(struct call *call, const struct document_reading *r)
+typedef enum shoal_err reading_fn(struct strict_request r, const struct reading_query *q,
+                                  struct document_reading *out);
+
+static enum shoal_err run(struct call *call, const struct reading_query *request,
+                          reading_fn *reader, struct document_reading *r)
 {
+    struct reading_query q = *request;
+    enum shoal_err rc = documents_resolve(call->part, &call->ctx, q.filter, &q.document,
+                                          &call->why);
+    if (rc != SHOAL_OK || (rc = reader(call_strict(call), &q, r)) != SHOAL_OK) {
+        return rc;
+    }
     if (r->is_partial) {
         return call_warn(call, "parts of the document are filtered out, or are not stored yet");
     }
@@ -66,6 +80,7 @@ static const struct json_key entry_keys[] = {
 static const struct json_type entry_type = { JSON_OBJECT_TYPE(struct contents_entry, entry_keys) };
 
 static const struct json_key outline_keys[] = {
+    { ID_KEY },
     { TITLE_KEY },
     { JSON_OUT("bytes", struct document_reading, range.end),
       .description = "The size of its plain text." },
@@ -78,8 +93,7 @@ static const struct json_type outline_type = { JSON_OBJECT_TYPE(struct document_
 
 static enum shoal_err outline(struct call *call, const void *request, void *reply)
 {
-    const enum shoal_err rc = documents_outline(call_strict(call), request, reply);
-    return rc == SHOAL_OK ? warn(call, reply) : rc;
+    return run(call, request, documents_outline, reply);
 }
 
 const struct handler outline_handler = {
@@ -120,6 +134,9 @@ static const struct json_key read_query_keys[] = {
                      "`section`: to whole sections or definitions." },
     { JSON_TO(enum reading_format, "format", struct reading_query, format, json_take_word),
       .of = &format_words, .type = &format_type, .description = "`markdown` by default." },
+    { JSON_TO_BOOL("verbatim", struct reading_query, is_verbatim),
+      .description = "Lines alone come as the file has them, if its original is a text and is "
+                     "kept. `begin` and `end` are 0 then." },
     { JSON_TO_U32("max_bytes", struct reading_query, limit, READING_BYTES_MIN, READING_BYTES_MAX),
       .description = "The most bytes of plain text that a reply covers; 16,384 by default." },
     { OFFSET_KEY },
@@ -151,6 +168,7 @@ static const struct json_type version_type = { .schema = "{" JSON_IS("integer") 
                                                .write = write_version };
 
 static const struct json_key page_keys[] = {
+    { ID_KEY },
     { TITLE_KEY },
     { JSON_OUT_AS(NULL, struct document_reading, range, offset_range_type) },
     { JSON_OUT_AS(NULL, struct document_reading, places, place_range_type) },
@@ -160,14 +178,15 @@ static const struct json_key page_keys[] = {
       .description = "With `blocks`, the version of the document model." },
     { JSON_OUT_BY("blocks", blocks_type), .if_empty = JSON_LEFT_OUT, .is_there = has_blocks,
       .description = "In reading order. A block comes before those that lie in it." },
+    { JSON_OUT("next_line", struct document_reading, next_line), .if_empty = JSON_LEFT_OUT,
+      .description = "With `verbatim`, the first line that did not fit." },
     { NEXT_KEY },
 };
 static const struct json_type page_type = { JSON_OBJECT_TYPE(struct document_reading, page_keys) };
 
 static enum shoal_err read_document(struct call *call, const void *request, void *reply)
 {
-    const enum shoal_err rc = documents_read(call_strict(call), request, reply);
-    return rc == SHOAL_OK ? warn(call, reply) : rc;
+    return run(call, request, documents_read, reply);
 }
 
 const struct handler read_handler = {

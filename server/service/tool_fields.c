@@ -9,6 +9,8 @@
 /* From here on, a double stands for more than one integer. */
 #define EXACT_INTEGERS_END 0x1p53
 
+static const char *const own_types[] = { NULL, "string", "integer", "boolean" };
+
 /* --- schemas ---------------------------------------------------------------------------------- */
 
 static struct json_value member_of(struct json_value schema, const char *key)
@@ -56,7 +58,8 @@ static void copy_schema(struct json_writer *w, struct json_value schema)
                 json_end_object(w);
             }
             json_end_object(w);
-        } else if (!slice_is(key, "description") && !slice_is(key, "default")) {
+        } else if (!slice_is(key, "description") && !slice_is(key, "default") &&
+                   !(slice_is(key, "maximum") && json_u64_or(schema, "maximum", 0) >= UINT32_MAX)) {
             json_key_slice(w, key);
             json_put_value(w, v);
         }
@@ -68,7 +71,9 @@ static void describe_field(struct json_writer *w, const struct tool_field *f,
 {
     struct json_value items;
     json_open_object(w, f->name);
-    if (f->members == NULL) {
+    if (f->own != TOOL_OWN_NONE) {
+        json_member_str(w, "type", own_types[f->own]);
+    } else if (f->members == NULL) {
         copy_schema(w, schema);
     } else if (json_get(schema, "items", &items)) {
         json_member_str(w, "type", "array");
@@ -99,7 +104,12 @@ void tool_fields_describe(struct json_writer *w, const struct tool_field *fields
         json_end_object(w);
     }
     for (const struct tool_field *f = fields; f->name != NULL; f++) {
-        describe_field(w, f, member_of(member_of(schema, "properties"), f->name));
+        if (f->preset == NULL) {
+            describe_field(w, f,
+                           f->own != TOOL_OWN_NONE
+                               ? schema
+                               : member_of(member_of(schema, "properties"), f->name));
+        }
     }
     json_end_object(w);
     json_open_array(w, "required");
@@ -142,6 +152,17 @@ void tool_fields_write(struct json_writer *w, const struct tool_field *fields, s
 
 /* --- arguments -------------------------------------------------------------------------------- */
 
+static bool has_own_type(const struct tool_field *f, struct json_value v)
+{
+    double n = 0;
+    switch (json_kind(v) == JSON_NULL ? TOOL_OWN_NONE : f->own) {
+    case TOOL_OWN_STRING: return json_kind(v) == JSON_STRING;
+    case TOOL_OWN_INTEGER: return json_f64(v, &n) && n >= 1 && n <= UINT32_MAX && n == trunc(n);
+    case TOOL_OWN_BOOLEAN: return json_kind(v) == JSON_BOOL;
+    default: return true;
+    }
+}
+
 static enum shoal_err check_names(const struct tool_field *fields, struct json_value arguments,
                                   const struct tool_field *also, struct errbuf *why)
 {
@@ -149,12 +170,16 @@ static enum shoal_err check_names(const struct tool_field *fields, struct json_v
     struct json_value v;
     for (struct json_iter it = json_iter(arguments); json_next(&it, &key, &v);) {
         const struct tool_field *f = fields;
-        while (f->name != NULL && !slice_is(key, f->name)) {
+        while (f->name != NULL && (f->preset != NULL || !slice_is(key, f->name))) {
             f++;
         }
         if (f->name == NULL && (also == NULL || !slice_is(key, also->name))) {
             return err_set(why, SHOAL_EINVAL, "unknown argument \"%.*s\"",
                            (int)(key.len < JSON_QUOTE_MAX ? key.len : JSON_QUOTE_MAX), key.data);
+        }
+        if (!has_own_type(f, v)) {
+            return err_set(why, SHOAL_EINVAL, "%s: must be a %s%s", f->name,
+                           f->own == TOOL_OWN_INTEGER ? "positive " : "", own_types[f->own]);
         }
     }
     return SHOAL_OK;
@@ -199,7 +224,7 @@ static enum shoal_err take_value(struct json_writer *w, const struct tool_field 
 {
     struct json_value item;
     if (fields != NULL && json_kind(v) == JSON_OBJECT) {
-        return tool_fields_take(w, fields, v, NULL, why);
+        return tool_fields_take(w, fields, v, NULL, true, why);
     }
     if (fields == NULL || json_kind(v) != JSON_ARRAY) {
         put_with_integers(w, v);
@@ -218,7 +243,7 @@ static enum shoal_err take_value(struct json_writer *w, const struct tool_field 
 
 enum shoal_err tool_fields_take(struct json_writer *w, const struct tool_field *fields,
                                 struct json_value arguments, const struct tool_field *also,
-                                struct errbuf *why)
+                                bool fills, struct errbuf *why)
 {
     struct json_value v;
     enum shoal_err rc = check_names(fields, arguments, also, why);
@@ -227,7 +252,7 @@ enum shoal_err tool_fields_take(struct json_writer *w, const struct tool_field *
     }
     json_begin_object(w);
     for (const struct tool_field *f = fields; f->name != NULL; f++) {
-        if (json_given(arguments, f->name, &v)) {
+        if (f->own == TOOL_OWN_NONE && json_given(arguments, f->name, &v)) {
             json_key(w, f->name);
             rc = take_value(w, f->members, v, why);
             if (rc != SHOAL_OK) {
@@ -235,7 +260,9 @@ enum shoal_err tool_fields_take(struct json_writer *w, const struct tool_field *
             }
         } else if (f->is_required) {
             return err_set(why, SHOAL_EINVAL, "the argument \"%s\" is missing", f->name);
-        } else if (f->fallback > 0) {
+        } else if (fills && f->preset != NULL) {
+            json_member_raw(w, f->name, slice_from_str(f->preset));
+        } else if (fills && f->fallback > 0) {
             json_member_u64(w, f->name, f->fallback);
         }
     }

@@ -10,13 +10,18 @@
 
 #include "base/json/json.h"
 
+/* These are the types of arguments that the tool uses itself, and that its operation lacks. */
+enum tool_own { TOOL_OWN_NONE, TOOL_OWN_STRING, TOOL_OWN_INTEGER, TOOL_OWN_BOOLEAN };
+
 /* A list of these ends with one that has no name. */
 struct tool_field {
-    const char *name;                 /* The operation's schema must have it. */
+    const char *name;                 /* The operation's schema has it, unless it is `own`. */
     const char *description;          /* for the assistant; may be NULL */
     const struct tool_field *members; /* NULL: the whole value is shown */
     bool is_required;                 /* even if the operation's schema does not say so */
     uint32_t fallback;                /* stands in for an argument that is not given; 0: nothing */
+    const char *preset; /* If set, the argument is not offered, and always has this JSON. */
+    enum tool_own own;
 };
 
 /* Writes the members of the schema of an object with these fields, into the object that is open.
@@ -33,10 +38,12 @@ bool tool_is_whole_float(struct json_value v);
 
 /* Writes arguments as the body of a request, without `also`. A member that is null counts as not
  * given, and 5.0 becomes 5, since the operations take no other form of an integer.
- * SHOAL_EINVAL: a member is unknown, or a required one is missing. */
+ * With `fills` it adds fallbacks and presets.
+ * SHOAL_EINVAL: a member is unknown, an own one has a wrong type, or a required one is missing. */
 SHOAL_MUST_CHECK enum shoal_err tool_fields_take(struct json_writer *w,
                                                  const struct tool_field *fields,
                                                  struct json_value arguments,
-                                                 const struct tool_field *also, struct errbuf *why);
+                                                 const struct tool_field *also, bool fills,
+                                                 struct errbuf *why);
 
 #endif

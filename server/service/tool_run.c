@@ -3,6 +3,7 @@
 #include "base/json/json_body.h"
 #include "server/rag/ingest/documents.h"
 #include "server/rag/ingest/documents_named.h"
+#include "server/service/documents.h"
 #include "server/service/request.h"
 #include "server/service/service.h"
 
@@ -29,38 +30,60 @@ static enum shoal_err parse(struct call *call, struct slice text, struct json_va
 }
 
 /* `text` is scratch, here and below. */
-static enum shoal_err read_request(struct tool_run *c, struct buf *text, void **out)
+static enum shoal_err read_request(struct tool_run *c, struct json_value arguments,
+                                   struct buf *text, void **out)
 {
     struct json_writer w;
     struct json_value v;
-    enum shoal_err rc = c->arguments == NULL ? parse(&c->base, SLICE_LIT("{}"), &v) : SHOAL_OK;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
     json_writer_init(&w, text);
-    rc = tool_fields_take(&w, c->tool->arguments, c->arguments == NULL ? v : *c->arguments, c->also,
-                          &c->base.why);
+    enum shoal_err rc = tool_fields_take(&w, c->tool->arguments, arguments, c->also,
+                                         c->question == NULL, &c->base.why);
     rc = rc == SHOAL_OK ? text->failed : rc;
     rc = rc == SHOAL_OK ? parse(&c->base, buf_slice(text), &v) : rc;
     return rc == SHOAL_OK ? request_read(&c->base, c->base.operation->handler, &v, out) : rc;
 }
 
-static enum shoal_err write_result(struct tool_run *c, struct buf *text, const void *reply)
+static enum shoal_err write_result(struct tool_run *c, struct json_value arguments,
+                                   struct buf *text)
 {
     struct json_writer w;
     struct json_value v;
     buf_reset(text);
     json_writer_init(&w, text);
-    json_type_write(&w, c->base.operation->handler->reply, reply);
+    json_type_write(&w, c->base.operation->handler->reply, c->reply);
     const enum shoal_err rc = text->failed == SHOAL_OK ? parse(&c->base, buf_slice(text), &v)
                                                        : text->failed;
     if (rc != SHOAL_OK) {
         return rc;
     }
-    json_writer_init(&w, &c->result);
-    tool_fields_write(&w, c->tool->results, v);
+    const char *asks = c->tool->text_argument;
+    c->is_text = c->tool->text != NULL && c->question == NULL &&
+                 (asks == NULL || json_is_true(arguments, asks) ||
+                  json_f64_or(arguments, asks, 0) > 0);
+    if (c->is_text) {
+        c->tool->text(&(struct tool_text){ arguments, c->reply, v, c->base.arena, &c->result });
+    } else {
+        json_writer_init(&w, &c->result);
+        tool_fields_write(&w, c->tool->results, v);
+    }
     c->base.reply_bytes = c->result.len;
     return c->result.failed;
+}
+
+/* Adds the glob of this argument to the request's filter. */
+static enum shoal_err add_glob(struct tool_run *c, struct json_value arguments, const char *name,
+                               char *request)
+{
+    const struct json_type *type = c->base.operation->handler->request;
+    const struct slice glob = json_string_or(arguments, name, "");
+    for (size_t i = 0; glob.len > 0 && i < type->keys_len; i++) {
+        if (type->keys[i].type == &request_filter_type) {
+            const struct filter **filter = (const struct filter **)(void *)(request +
+                                                                            type->keys[i].at);
+            return documents_glob(glob, *filter, c->base.arena, filter, &c->base.why);
+        }
+    }
+    return SHOAL_OK;
 }
 
 /* Holds the operation's request to the question that it is for. */
@@ -69,11 +92,11 @@ static enum shoal_err confine(struct tool_run *c, char *request)
     const struct json_type *type = c->base.operation->handler->request;
     const struct tool *tool = c->tool;
     const struct filter *filter = c->question->filter;
-    struct slice document;
     c->base.part = call_strict(c->request).collection;
-    if (c->also != NULL && json_get_string(*c->arguments, c->also->name, &document) &&
-        document.len > 0 && documents_only(document, filter, c->base.arena, &filter) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
+    const enum shoal_err rc = c->also == NULL ? SHOAL_OK
+                                              : add_glob(c, *c->arguments, c->also->name, request);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     bool is_filtered = false;
     for (const struct json_key *k = type->keys; k < type->keys + type->keys_len; k++) {
@@ -103,16 +126,27 @@ static enum shoal_err operate(struct tool_run *c, struct buf *text)
     const struct handler *h = c->base.operation->handler;
     void *request = NULL;
     void *reply = arena_array(c->base.arena, 1, h->reply->size);
-    enum shoal_err rc = reply == NULL ? SHOAL_ENOMEM : read_request(c, text, &request);
-    if (rc == SHOAL_OK && c->question != NULL) {
+    struct json_value arguments;
+    enum shoal_err rc = reply == NULL ? SHOAL_ENOMEM : parse(&c->base, SLICE_LIT("{}"), &arguments);
+    if (c->arguments != NULL) {
+        arguments = *c->arguments;
+    }
+    if (rc != SHOAL_OK || (rc = read_request(c, arguments, text, &request)) != SHOAL_OK ||
+        (rc = add_glob(c, arguments, "glob", request)) != SHOAL_OK) {
+        return rc;
+    }
+    if (c->question != NULL) {
         rc = confine(c, request);
+    } else if (h->request == &show_request_type) { /* Its route takes nothing but an id. */
+        rc = documents_resolve(c->base.part, &c->base.ctx, NULL,
+                               &((struct show_request *)request)->document, &c->base.why);
     }
     if (rc != SHOAL_OK) {
         return rc;
     }
     c->reply = reply;
     rc = h->run(&c->base, request, reply);
-    return rc == SHOAL_OK ? write_result(c, text, reply) : rc;
+    return rc == SHOAL_OK ? write_result(c, arguments, text) : rc;
 }
 
 static enum shoal_err work(struct call *call)
@@ -169,9 +203,11 @@ enum shoal_err tool_run(struct tool_run *c, const struct tool_scope *scope)
         c->also = tool_document(c->tool);
         call->request_bytes = 0;
         call->options.latest = request->options.latest;
+        call->is_streaming = true; /* A second run would have the same part, and fail again. */
+    }
+    if (c->bounds.deadline_ns > 0) {
         call->ctx.deadline_ns = c->bounds.deadline_ns;
         call->deadline_is_given = true;
-        call->is_streaming = true; /* A second run would have the same part, and fail again. */
     }
     enum shoal_err rc = service_admit_as(call, request->caller);
     if (call->ctx.budget != NULL) {

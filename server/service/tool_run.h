@@ -18,11 +18,12 @@ struct tool_run {
     const struct json_value *arguments; /* an object; NULL: none were given */
     /* A call for this question is held to its part of the collection, its filter and `bounds`. */
     const struct ask_request *question;
-    struct tool_bounds bounds;
+    struct tool_bounds bounds; /* Its deadline also holds without a question, unless it is 0. */
 
     const struct tool_field *also; /* the argument that the operation does not have, or NULL */
     const void *reply;
-    struct buf result;                /* JSON, with the tool's fields alone */
+    struct buf result; /* the tool's text, or JSON with its fields alone */
+    bool is_text;
     uint64_t files_done, files_total; /* of an ingest into the collection that is under way */
 };
 

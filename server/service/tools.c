@@ -6,23 +6,27 @@
 /* So many passages are about 10,000 tokens, and clients cut results of 25,000. */
 #define PASSAGES_AT_ONCE 40
 
-#define FILTER                                                                                 \
-    .name = "filter",                                                                          \
-    .description = "Keeps to some documents, in Qdrant's filter language: {\"must\": "         \
-                   "[{\"key\": \"document\", \"match\": {\"value\": \"notes/plan.md\"}}]}. A " \
-                   "member of a document's metadata has the key \"metadata.NAME\"."
+/* The tool `search` explains these two for all. */
+#define GLOB .name = "glob", .own = TOOL_OWN_STRING
+#define FILTER .name = "filter"
 
-static const struct tool_field collection_field = {
-    .name = "collection", .description = "The collection of documents; see list_collections."
-};
+static const struct tool_field collection_field = { .name = "collection",
+                                                    .description = "See list_collections." };
 static const struct tool_field no_fields[] = { { 0 } };
 
 /* --- search ----------------------------------------------------------------------------------- */
 
 static const struct tool_field search_arguments[] = {
     { .name = "text", .description = "A question or some words.", .is_required = true },
-    { .name = "limit", .description = "How many passages to return." },
-    { FILTER },
+    { .name = "max_tokens",
+      .own = TOOL_OWN_INTEGER,
+      .description = "Always give it, such as 200: you get the best lines of each hit. Without it, "
+                     "whole passages come as JSON." },
+    { .name = "limit" },
+    { GLOB, .description = "Only these paths, in any folder: *.{c,h}, docs/api, !tests" },
+    { FILTER,
+      .description = "Qdrant's: {\"must\":[{\"key\":\"metadata.NAME\",\"match\":{\"value\":1}}]}; "
+                     "also any, prefix, substring" },
     { 0 },
 };
 static const struct tool_field passage_fields[] = {
@@ -33,14 +37,14 @@ static const struct tool_field passage_fields[] = {
     { .name = "line" },
     { .name = "begin" },
     { .name = "end" },
-    { .name = "source", .description = "The address of the document's file." },
-    { .name = "relevance", .description = "How likely it is that the passage answers, 0 to 1." },
+    { .name = "source" },
+    { .name = "relevance" },
     { .name = "text" },
     { 0 },
 };
 static const struct tool_field search_results[] = {
     { .name = "passages", .members = passage_fields },
-    { .name = "truncated", .description = "The text was too long to be embedded whole." },
+    { .name = "truncated" },
     { 0 },
 };
 
@@ -49,20 +53,17 @@ static const struct tool_field grep_arguments[] = {
     { .name = "regex" },
     { .name = "ignore_case" },
     { .name = "first_only" },
-    { .name = "limit" },
+    { .name = "context", .description = "Lines around each match." },
+    { .name = "width", .description = "Longer lines are cut with …", .fallback = 200 },
+    { .name = "limit", .fallback = 30 },
     { .name = "offset" },
+    { GLOB },
     { FILTER },
     { 0 },
-};
-static const struct tool_field grep_results[] = {
-    { .name = "lines" }, { .name = "stopped" }, { .name = "next_offset" }, { 0 }
 };
 
 static const struct tool_field tables_arguments[] = {
-    { .name = "limit" },
-    { .name = "offset" },
-    { FILTER },
-    { 0 },
+    { .name = "limit", .fallback = 8 }, { .name = "offset" }, { GLOB }, { FILTER }, { 0 },
 };
 static const struct tool_field tables_results[] = {
     { .name = "tables" },
@@ -72,7 +73,8 @@ static const struct tool_field tables_results[] = {
 };
 static const struct tool_field sql_arguments[] = {
     { .name = "query", .is_required = true },
-    { .name = "limit" },
+    { .name = "limit", .fallback = 30 },
+    { GLOB },
     { FILTER },
     { 0 },
 };
@@ -90,42 +92,32 @@ static const struct tool_field ask_arguments[] = {
     { .name = "question",
       .description = "One question that is clear without the conversation.",
       .is_required = true },
-    { .name = "effort", .description = "How much work the answer may take." },
+    { .name = "brief",
+      .own = TOOL_OWN_BOOLEAN,
+      .description = "Always give true; else you get longer JSON." },
+    { .name = "effort" },
+    { GLOB },
     { FILTER },
     { 0 },
 };
 static const struct tool_field citation_fields[] = {
-    { .name = "number", .description = "The number by which the answer refers to it." },
-    { .name = "uncited",
-      .description = "It only fills the numbers; the answer does not rest on it." },
-    { .name = "document" },
-    { .name = "title" },
-    { .name = "section" },
-    { .name = "page" },
-    { .name = "line" },
-    { .name = "begin" },
-    { .name = "end" },
-    { .name = "source", .description = "The address of the document's file." },
-    { .name = "quote", .description = "The document's own words." },
-    { 0 },
+    { .name = "number" },  { .name = "uncited" }, { .name = "document" }, { .name = "title" },
+    { .name = "section" }, { .name = "page" },    { .name = "line" },     { .name = "begin" },
+    { .name = "end" },     { .name = "source" },  { .name = "quote" },    { 0 },
 };
 static const struct tool_field sentence_fields[] = {
     { .name = "text" },
-    { .name = "passage", .description = "The number of its citation." },
-    { .name = "supported", .description = "The citation bears the sentence out." },
+    { .name = "passage" },
+    { .name = "supported" },
     { 0 },
 };
 static const struct tool_field ask_results[] = {
     { .name = "answer" },
-    { .name = "verdict",
-      .description = "verified: the citations bear the answer out. unverified: check it against "
-                     "them. conflicting: the documents disagree. no_answer: none was found." },
-    { .name = "confidence", .description = "How likely it is that the answer is right, 0 to 1." },
+    { .name = "verdict" },
+    { .name = "confidence" },
     { .name = "citations", .members = citation_fields },
     { .name = "sentences", .members = sentence_fields },
-    { .name = "nearest",
-      .description = "The nearest passage, if there is no answer.",
-      .members = citation_fields },
+    { .name = "nearest", .members = citation_fields },
     { 0 },
 };
 
@@ -133,6 +125,7 @@ static const struct tool_field ask_results[] = {
 
 static const struct tool_field outline_arguments[] = {
     { .name = "document", .is_required = true },
+    { .name = "depth", .own = TOOL_OWN_INTEGER },
     { .name = "offset" },
     { 0 },
 };
@@ -155,29 +148,29 @@ static const struct tool_field read_arguments[] = {
     { .name = "last_line" },
     { .name = "expand",
       .description = "block: the whole list or table. section: the whole section or function." },
-    { .name = "max_bytes" },
+    { .name = "max_bytes", .fallback = 6000 },
+    { .name = "verbatim", .preset = "true" },
     { .name = "offset" },
     { 0 },
 };
-static const struct tool_field read_results[] = {
-    { .name = "page" },
-    { .name = "last_page" },
-    { .name = "line" },
-    { .name = "last_line" },
-    { .name = "text" },
-    { .name = "next_offset" },
-    { 0 },
+
+static const struct tool_field browse_arguments[] = {
+    { .name = "order" },  { .name = "limit", .fallback = 30 },
+    { .name = "offset" }, { GLOB },
+    { FILTER },           { 0 },
 };
+static const struct tool_field browse_results[] = {
+    { .name = "total" }, { .name = "documents" }, { .name = "next_offset" }, { 0 }
+};
+static const struct tool_field status_arguments[] = { { .name = "limit", .preset = "1" },
+                                                      { .name = "sample", .preset = "5000" },
+                                                      { 0 } };
 
 static const struct tool_field get_arguments[] = {
-    { .name = "document",
-      .description = "The id, as search, ask and list_documents give it.",
-      .is_required = true },
-    { .name = "offset", .description = "Which part of a long document to read, from 0." },
-    { .name = "skip", .description = "How many passages of that part to pass over." },
-    { .name = "limit",
-      .description = "How many passages to return.",
-      .fallback = PASSAGES_AT_ONCE },
+    { .name = "document", .is_required = true },
+    { .name = "offset" },
+    { .name = "skip" },
+    { .name = "limit", .fallback = PASSAGES_AT_ONCE },
     { 0 },
 };
 static const struct tool_field chunk_fields[] = {
@@ -197,10 +190,7 @@ static const struct tool_field get_results[] = {
 };
 
 static const struct tool_field list_arguments[] = {
-    { .name = "limit", .description = "How many documents to return." },
-    { .name = "offset", .description = "The next_offset of the page before." },
-    { FILTER },
-    { 0 },
+    { .name = "limit" }, { .name = "offset" }, { GLOB }, { FILTER }, { 0 },
 };
 static const struct tool_field listed_fields[] = {
     { .name = "id" }, { .name = "title" }, { .name = "pages" }, { .name = "metadata" }, { 0 },
@@ -237,47 +227,48 @@ static const struct tool_field delete_results[] = { { .name = "deleted" }, { 0 }
 static const struct tool tools[] = {
     { "search", "Search the documents",
       "Finds the passages of the user's documents that fit a text, by meaning and by words, best "
-      "first. Use it to gather sources, and whenever you want to reason over them yourself.",
-      "search_passages", search_arguments, search_results, .evidence = EVIDENCE_PASSAGES,
-      .size = { "limit", 0 } },
+      "first.",
+      "search_passages", search_arguments, search_results, tool_text_hits, "max_tokens",
+      EVIDENCE_PASSAGES, .size = { "limit", 0 } },
     { "grep", "Find lines",
-      "Finds every line of the user's documents that has a text or matches a regular expression. "
-      "Use it for names, paths and error codes, and with first_only to list the files that have "
-      "one. While next_offset is not null, call again with that offset.",
-      "grep", grep_arguments, grep_results, .evidence = EVIDENCE_GREP_PAGE,
+      "Finds every line that has a text, or with regex a regular expression. Use it for names and "
+      "codes. With first_only it lists the files that have one.",
+      "grep", grep_arguments, no_fields, tool_text_lines, .evidence = EVIDENCE_GREP_PAGE,
       .size = { "limit", 3 } },
     { "ask", "Ask the documents",
-      "Answers a factual question from the user's documents. The answer cites and quotes them, and "
-      "its verdict says whether the citations bear it out. It also counts and adds the rows of "
-      "tables. If the verdict is not \"verified\", use search and read the passages.",
-      "ask", ask_arguments, ask_results, .evidence = EVIDENCE_NONE },
+      "Answers a factual question with citations. If the verdict is not \"verified\", check them "
+      "or search.",
+      "ask", ask_arguments, ask_results, tool_text_answer, "brief", .evidence = EVIDENCE_NONE },
     { "outline", "Outline a document",
       "Lists a document's headings, functions, classes and tables, with their places for read.",
-      "outline", outline_arguments, outline_results, .evidence = EVIDENCE_JSON,
+      "outline", outline_arguments, outline_results, tool_text_outline, .evidence = EVIDENCE_JSON,
       .size = { "limit", 15 } },
     { "read", "Read a document",
-      "Returns a document as Markdown, or its section, pages or lines. For what surrounds a hit, "
-      "give its begin and end, or its line, with expand. If next_offset is not null, that offset "
-      "gives more.",
-      "read", read_arguments, read_results, .evidence = EVIDENCE_READING,
+      "Returns a document, or its section, function, pages or lines. The end of its path is "
+      "enough. For what surrounds a hit, give its line, or begin and end, with expand.",
+      "read", read_arguments, no_fields, tool_text_reading, .evidence = EVIDENCE_READING,
       .size = { "max_bytes", 2000 } },
+    { "list", "List the files",
+      "Lists files with size and date: by name, the newest or the largest first.", "browse",
+      browse_arguments, browse_results, tool_text_list, .evidence = EVIDENCE_JSON,
+      .size = { "limit", 15 } },
     { "tables", "List the tables",
       "Lists the tables of the documents, with the names, types and examples of their columns.",
-      "list_tables", tables_arguments, tables_results, .evidence = EVIDENCE_JSON,
+      "list_tables", tables_arguments, tables_results, tool_text_tables, .evidence = EVIDENCE_JSON,
       .size = { "limit", 2 } },
     { "sql", "Query the tables",
-      "Runs one SELECT of SQLite over those tables. Dates are ISO text. The hidden columns "
-      "_document, _sheet, _page and _line tell a row's source. Rows of totals are left out unless "
-      "the query uses _total.",
-      "sql", sql_arguments, sql_results, .evidence = EVIDENCE_SQL_RESULT, .size = { "limit", 30 } },
-    { "get_document", "Get a document's passages",
-      "Returns the text of one document as passages in their order; neighbours may overlap. While "
-      "the result has passages_left, call again with a higher skip. After that, if next_offset is "
-      "not null, call again with that offset and without skip.",
+      "Runs one SELECT of SQLite over those tables; select the same files. Dates are ISO text. The "
+      "hidden columns _document, _sheet, _page and _line tell a row's source. Rows of totals are "
+      "left out unless the query uses _total.",
+      "sql", sql_arguments, sql_results, tool_text_rows, .evidence = EVIDENCE_SQL_RESULT,
+      .size = { "limit", 30 } },
+    { "status", "Show the status", "Tells what the index holds, and whether it is up to date.",
+      "browse", status_arguments, no_fields, tool_text_status, .evidence = EVIDENCE_NONE },
+    { "get_document", "Get a document's passages", "For programs: passages as JSON. Prefer read.",
       "show_document", get_arguments, get_results, .evidence = EVIDENCE_NONE },
     { "list_documents", "List the documents",
-      "Lists the ids and titles of the documents, a page at a time.", "list_documents",
-      list_arguments, list_results, .evidence = EVIDENCE_NONE },
+      "For programs: titles and metadata as JSON. Prefer list.", "list_documents", list_arguments,
+      list_results, .evidence = EVIDENCE_NONE },
     { "list_collections", "List the collections",
       "Lists the names of the collections, which the other tools need.", "list_collections",
       no_fields, collections_results, .evidence = EVIDENCE_NONE },
@@ -375,11 +366,15 @@ static enum shoal_err write_tool(struct json_writer *w, const struct tool *tool,
     json_member_str(w, "description", tool->description);
     enum shoal_err rc = write_schema(w, "inputSchema", h->request, tool->arguments,
                                      tool_collection(tool, scope));
-    rc = rc == SHOAL_OK ? write_schema(w, "outputSchema", h->reply, tool->results, NULL) : rc;
+    if (rc == SHOAL_OK && tool->text == NULL) {
+        rc = write_schema(w, "outputSchema", h->reply, tool->results, NULL);
+    }
     json_open_object(w, "annotations");
     json_member_bool(w, "readOnlyHint", only_reads(tool));
-    json_member_bool(w, "destructiveHint", !only_reads(tool));
-    json_member_bool(w, "idempotentHint", true);
+    if (!only_reads(tool)) {
+        json_member_bool(w, "destructiveHint", true);
+        json_member_bool(w, "idempotentHint", true);
+    }
     json_member_bool(w, "openWorldHint", false);
     json_end_object(w);
     json_end_object(w);
@@ -402,7 +397,8 @@ enum shoal_err tools_write(struct json_writer *w, const struct tool_scope *scope
 const struct tool_field *tool_document(const struct tool *tool)
 {
     static const struct tool_field document = {
-        .name = "document", .description = "Leave it out to look in all documents."
+        .name = "document",
+        .description = "A path or a glob. Leave it out to look in all documents."
     };
     for (const struct tool_field *f = tool->arguments; f->name != NULL; f++) {
         if (strcmp(f->name, "filter") == 0) {
@@ -422,7 +418,8 @@ static void write_parameters(struct json_writer *w, const struct tool *tool,
     for (const struct tool_field *f = tool->arguments; f->name != NULL; f++) {
         const struct tool_field *shown = strcmp(f->name, "filter") == 0 ? tool_document(tool) : f;
         struct json_value v;
-        if (strcmp(f->name, tool->size.name) == 0 || !json_get(schema, f->name, &v)) {
+        if (strcmp(f->name, tool->size.name) == 0 || f->fallback > 0 || f->preset != NULL ||
+            !json_get(schema, f->name, &v)) {
             continue;
         }
         json_open_object(w, shown->name);

@@ -8,6 +8,7 @@
 #include "server/rag/ask/toolbox.h"
 #include "server/service/operation.h"
 #include "server/service/tool_fields.h"
+#include "server/service/tool_text.h"
 
 /* What the address that a client was given lets its assistant reach. */
 struct tool_scope {
@@ -22,6 +23,9 @@ struct tool {
     const char *operation; /* It has a handler, and no name in its path but the collection's. */
     const struct tool_field *arguments;
     const struct tool_field *results;
+    tool_text_fn *text; /* NULL: MCP gets the results as JSON */
+    /* If set, only this argument asks for the text. Programs parse the JSON of such a tool. */
+    const char *text_argument;
     /* The rest is for answers, which bound a result by this uint32_t of the request. */
     enum tool_evidence evidence;
     struct {
@@ -38,7 +42,7 @@ const struct tool_field *tool_collection(const struct tool *tool, const struct t
 /* Writes the array of the tools that the scope offers. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err tools_write(struct json_writer *w, const struct tool_scope *scope);
 
-/* Returns the argument that an answer's model gets in the place of a filter, or NULL. */
+/* Returns the argument that an answer's model gets in the place of filter and glob, or NULL. */
 const struct tool_field *tool_document(const struct tool *tool);
 /* Lists the tools of answers, in the arena. They are always the same. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err tools_for_answers(struct arena *arena, struct chat_tools *out);

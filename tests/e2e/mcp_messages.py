@@ -15,7 +15,7 @@ def fields_of(body):
     """The header fields that repeat the body."""
     params = body["params"]
     fields = {"MCP-Protocol-Version": params.get("_meta", {}).get(VERSION),
-              "Mcp-Method": body["method"], "Mcp-Name": params.get("name")}
+              "Mcp-Method": body["method"], "Mcp-Name": params.get("name") or params.get("uri")}
     return {name: value for name, value in fields.items() if value}
 
 

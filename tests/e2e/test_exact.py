@@ -206,8 +206,9 @@ def test_every_front_has_it(server, folder):
 
     only = {"must": [{"key": "document", "match": {"value": wanted[0].split(":")[0]}}]}
     found = call_tool(server, "grep", {"collection": "originals", "pattern": "rope tide",
-                                       "filter": only})["structuredContent"]["lines"]
-    assert sorted("{document}:{line}:{text}".format(**line) for line in found) == [
+                                       "filter": only, "limit": 100, "width": 1000})
+    name, *lines = found["content"][0]["text"].split("\n")[:-1]
+    assert sorted(f"{name}:{line}" for line in lines) == [
         line for line in wanted if line.split(":")[0] == wanted[0].split(":")[0]]
 
 

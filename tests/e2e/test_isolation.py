@@ -302,6 +302,7 @@ def test_no_tool_of_mcp_shows_or_changes_what_is_anothers(tmp_path: pathlib.Path
                  ("search", {"text": "gate", "filter": bobs}),
                  ("grep", {"pattern": "gate"}), ("grep", {"pattern": "gate", "filter": bobs}),
                  ("outline", {"document": "code"}), ("read", {"document": "code"}),
+                 ("list", {"filter": bobs}), ("list", {"glob": "*"}), ("status", {}),
                  ("tables", {"filter": bobs}), ("sql", {"query": "SELECT 1"}),
                  ("ask", {"question": "What is the code of the gate?"}),
                  ("delete_documents", {"documents": ["code"]}),

@@ -11,8 +11,8 @@ from mcp_messages import NEWEST, call_tool, fields_of, message, post
 from schemas import faults
 from shoald import ALL_ROLES, BIN, Shoald, scaled
 
-READING = ["search", "grep", "ask", "outline", "read", "tables", "sql", "get_document",
-           "list_documents", "list_collections"]
+READING = ["search", "grep", "ask", "outline", "read", "list", "tables", "sql", "status",
+           "get_document", "list_documents", "list_collections"]
 HARBOUR = {"id": "harbour", "title": "Harbour", "metadata": {"year": 2024, "hash": "mine"},
            "text": "The harbour opens at six. Boats longer than forty metres need a pilot."}
 BREAD = {"id": "bread", "text": "Bake the rye bread for fifty minutes at 210 degrees."}
@@ -39,7 +39,8 @@ def use(server, name, target="/mcp?write=true&collection=notes", **arguments):
     result = call_tool(server, name, arguments, target)
     assert not result["isError"], result
     assert not faults(tool["inputSchema"], arguments)
-    assert not faults(tool["outputSchema"], result["structuredContent"])
+    if name not in ("search", "ask"):  # They may give text, and so have no such schema.
+        assert not faults(tool["outputSchema"], result["structuredContent"])
     assert json.loads(result["content"][0]["text"]) == result["structuredContent"]
     return result["structuredContent"]
 

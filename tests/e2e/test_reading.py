@@ -260,7 +260,8 @@ def test_strict_mode_counts_each_request(server):
 
 def test_the_command_line_and_an_assistant_read(server):
     def use(tool, **arguments):
-        return call_tool(server, tool, {"collection": "notes", **arguments})["structuredContent"]
+        result = call_tool(server, tool, {"collection": "notes", **arguments})
+        return result.get("structuredContent") or result["content"][0]["text"].splitlines()
 
     assert cli(server, "read", "notes", "till.py", "--format", "text") == CODE
     last = cli(server, "outline", "notes", "guide.md").split()[-1]
@@ -268,12 +269,14 @@ def test_the_command_line_and_an_assistant_read(server):
     assert "--lines 10-20" in cli(server, "read", "notes", "guide.md", "--lines", "3..4", code=2)
     hit = use("search", text="Tie rope 60 to the bollard")["passages"][0]
     place = {key: hit[key] for key in ("document", "begin", "end")}
-    assert use("read", **place, expand="block")["text"] == STEPS
-    assert use("outline", document="till.py")["entries"] == outline(server, "till.py")
+    assert use("read", **place, expand="block")[1:] == STEPS.splitlines()
+    assert [line.strip() for line in use("outline", document="till.py", depth=9)[1:]] == [
+        "{name} L{line}-{last_line}".format(**entry) for entry in outline(server, "till.py")
+    ]
     stored = "\n".join(p["text"] for p in use("get_document", document="till.py")["passages"])
     assert set(stored.splitlines()) == set(CODE.splitlines())
-    [table] = use("tables")["tables"]
-    assert use("sql", query=f'SELECT count(*) FROM "{table["name"]}"')["rows"] == [[3000]]
+    table, _ = use("tables")
+    assert use("sql", query=f'SELECT count(*) FROM "{table.split(":")[0]}"')[1:] == ["[3000]"]
 
 
 @pytest.mark.skipif(SLOWDOWN > 1, reason="Python would need the sanitizer, too")

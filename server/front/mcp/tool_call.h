@@ -13,4 +13,10 @@
 void mcp_tool_call(struct call *request, const struct tool *tool, const struct tool_scope *scope,
                    const struct json_value *arguments, struct json_writer *w);
 
+/* Writes the member "instructions". If the scope has a collection, they tell what the tool `status`
+ * shows this caller of it. It blocks for some seconds at most. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err mcp_write_instructions(struct call *request,
+                                                       const struct tool_scope *scope,
+                                                       struct json_writer *w);
+
 #endif

@@ -11,7 +11,6 @@
 #include <stdio.h>
 
 #define PATTERN_BYTES_MAX 1024
-#define SHOWN_BYTES_MAX 1000
 #define PAGE_DOCUMENTS 128
 #define SCRATCH_BYTES_MAX (1u << 30)
 #define TIME_MAX_NS UINT64_C(10000000000)
@@ -34,7 +33,10 @@ struct grep {
     struct regex_face *regex;
     size_t regex_size;
     struct grep_cursor at;
-    uint32_t lines_read; /* of the part */
+    uint32_t lines_read;                           /* of the part */
+    struct document_line passed[GREP_CONTEXT_MAX]; /* a ring of the lines since the last kept one */
+    uint32_t passed_len;
+    uint32_t context_left; /* lines that are still to be kept behind a match */
     uint64_t bytes, stop_ns;
     bool is_paused;  /* The page ends before `at`. */
     bool is_skipped; /* The rest of the document is not wanted. */
@@ -85,11 +87,14 @@ static enum shoal_err keep_line(struct grep *g, const struct document_line *line
     struct arena *arena = g->ctx->arena;
     struct grep_line *out = &g->out->lines[g->out->len++];
     const struct query_hit hit = { .id = line->chunk->id, .payload = line->chunk->payload };
-    const size_t lead = line->text.len > SHOWN_BYTES_MAX ? SHOWN_BYTES_MAX / 4 : match;
+    const size_t width = g->query->width > 0 ? g->query->width : GREP_WIDTH_MAX;
+    const size_t lead = line->text.len > width ? width / 4 : match;
     struct slice shown = line_from(line->text,
                                    match > lead ? utf8_cut(line->text, match - lead) : 0);
     bool is_passage;
-    shown.len = utf8_cut(shown, SHOWN_BYTES_MAX);
+    out->is_cut_before = shown.len < line->text.len;
+    out->is_cut_after = shown.len > width;
+    shown.len = utf8_cut(shown, width);
     out->text = slice_make(arena_strndup(arena, shown.data, shown.len), shown.len);
     out->is_truncated = shown.len < line->text.len;
     out->is_approximate = line->is_approximate && line->number > 0;
@@ -100,11 +105,31 @@ static enum shoal_err keep_line(struct grep *g, const struct document_line *line
     return rc == SHOAL_OK ? spans_narrow(&out->in, &out->text, 1, arena) : rc;
 }
 
+static enum shoal_err keep_context(struct grep *g, const struct document_line *line)
+{
+    g->out->lines[g->out->len].is_context = true;
+    return keep_line(g, line, 0);
+}
+
+static enum shoal_err keep_match(struct grep *g, const struct document_line *line, size_t match)
+{
+    g->context_left = g->query->is_first_only ? 0 : g->query->context;
+    for (uint32_t n = g->passed_len < g->context_left ? g->passed_len : g->context_left; n > 0;
+         n--) {
+        if (keep_context(g, &g->passed[(g->passed_len - n) % GREP_CONTEXT_MAX]) != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
+    }
+    g->passed_len = 0;
+    return keep_line(g, line, match);
+}
+
 static bool search_line(void *arg, const struct document_line *line)
 {
     struct grep *g = arg;
     size_t match = 0;
     if (g->lines_read++ < g->at.lines) {
+        g->passed[g->passed_len++ % GREP_CONTEXT_MAX] = *line;
         return true;
     }
     if (!may_go_on(g)) {
@@ -123,9 +148,14 @@ static bool search_line(void *arg, const struct document_line *line)
     }
     g->bytes += line->text.len + 1;
     if (regex_face_find(g->regex, line->text, &match)) {
-        g->is_paused = g->out->len == g->query->limit;
+        g->is_paused = g->out->len >= g->query->limit;
         g->is_skipped = g->query->is_first_only;
-        g->rc = g->is_paused ? SHOAL_OK : keep_line(g, line, match);
+        g->rc = g->is_paused ? SHOAL_OK : keep_match(g, line, match);
+    } else if (g->context_left > 0) {
+        g->context_left--;
+        g->rc = keep_context(g, line);
+    } else {
+        g->passed[g->passed_len++ % GREP_CONTEXT_MAX] = *line;
     }
     g->at.lines += !g->is_paused;
     return g->rc == SHOAL_OK && !g->is_paused && !g->is_skipped;
@@ -140,10 +170,11 @@ static enum shoal_err search_document(struct grep *g, const struct shard_record 
         g->at = (struct grep_cursor){ .document = first->id };
     }
     g->is_skipped = false;
+    g->context_left = 0;
     g->out->documents++;
     for (struct document_extent extent; may_go_on(g); g->at.lines = 0) {
         arena_reset(scratch);
-        g->lines_read = 0;
+        g->lines_read = g->passed_len = 0;
         const enum shoal_err rc = documents_read_lines(g->collection, &ctx, first, g->at.part,
                                                        search_line, g, &extent, g->why);
         g->bytes++; /* A part without lines is progress, too. */
@@ -204,8 +235,8 @@ enum shoal_err grep_documents(const struct collection *c, const struct query_con
     if (q->offset.len > 0 && !read_cursor(q->offset, &g.at)) {
         return err_set(why, SHOAL_EINVAL, "offset: must be the \"next_offset\" of a page");
     }
-    /* One more than the limit has room for the line that an error names. */
-    *out = (struct grep_page){ .lines = arena_array(ctx->arena, q->limit + 1,
+    /* Beyond the limit there is room for the last context, and for the line that an error names. */
+    *out = (struct grep_page){ .lines = arena_array(ctx->arena, q->limit + (2 * q->context) + 1,
                                                     sizeof(*out->lines)) };
     if (out->lines == NULL ||
         documents_beginnings(q->filter, ctx->arena, &first_chunks) != SHOAL_OK) {

@@ -11,6 +11,8 @@
 #include "server/rag/retrieve/passages.h"
 
 #define GREP_LINES_MAX 1000
+#define GREP_CONTEXT_MAX 20
+#define GREP_WIDTH_MAX 1000
 #define GREP_BYTES_MAX (256u << 20)
 
 struct grep_query {
@@ -18,6 +20,8 @@ struct grep_query {
     bool is_regex, ignores_case;
     bool is_first_only;          /* Each document gives its first line that matches. */
     uint32_t limit;              /* lines: 1..GREP_LINES_MAX */
+    uint32_t context;            /* lines before and behind a match: 0..GREP_CONTEXT_MAX */
+    uint32_t width;              /* the most bytes that are kept of a line; 0: GREP_WIDTH_MAX */
     uint32_t bytes_max;          /* of the lines that are searched: 1..GREP_BYTES_MAX */
     struct slice offset;         /* `next` of the page before; empty: none */
     const struct filter *filter; /* over the payloads of first chunks; NULL: none */
@@ -25,7 +29,9 @@ struct grep_query {
 
 struct grep_line {
     struct slice text;
-    bool is_truncated;   /* The text is only what stands around the first match. */
+    bool is_truncated; /* The text is only what stands around the first match. */
+    bool is_cut_before, is_cut_after;
+    bool is_context;     /* It only stands near a match. */
     bool is_approximate; /* as in struct document_line */
     struct passage in;   /* the chunk, with the line's own number and page */
 };

@@ -185,9 +185,9 @@ static void give_original(const struct joined_chunks *j, struct slice file, docu
 
 /* --- fetching --------------------------------------------------------------------------------- */
 
-/* Leaves *out as it is unless the original is a text in UTF-8. */
-static enum shoal_err fetch_text(const struct collection *c, const struct query_context *ctx,
-                                 const struct point_id *head, struct slice *out, struct errbuf *why)
+enum shoal_err documents_fetch_text(const struct collection *c, const struct query_context *ctx,
+                                    const struct point_id *head, struct slice *out,
+                                    struct errbuf *why)
 {
     struct query_records found;
     const struct shard_fetch what = { .attachment = true };
@@ -223,7 +223,7 @@ enum shoal_err documents_read_lines(const struct collection *c, const struct que
     rc = rc == SHOAL_OK ? join(&j, &found) : rc;
     out->awaits_original = out->awaits_original && j.has_lines;
     if (rc == SHOAL_OK && head.has_file && j.has_lines) {
-        rc = fetch_text(c, ctx, &first->id, &file, why);
+        rc = documents_fetch_text(c, ctx, &first->id, &file, why);
     }
     if (rc == SHOAL_OK && file.len > 0) {
         out->parts = 1;

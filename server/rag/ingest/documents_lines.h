@@ -16,7 +16,7 @@ struct document_line {
     const struct shard_record *chunk; /* in which it begins, or the nearest one */
 };
 
-/* The line is borrowed during the call. False ends the reading. */
+/* The line's text and chunk live until the part is read. False ends the reading. */
 typedef bool document_line_fn(void *arg, const struct document_line *line);
 
 struct document_extent {
@@ -31,6 +31,12 @@ SHOAL_MUST_CHECK enum shoal_err documents_read_lines(const struct collection *c,
                                                      const struct shard_record *first,
                                                      uint32_t part, document_line_fn *each,
                                                      void *arg, struct document_extent *out,
+                                                     struct errbuf *why);
+
+/* Fetches a document's original. Leaves *out as it is unless that is a text in UTF-8. */
+SHOAL_MUST_CHECK enum shoal_err documents_fetch_text(const struct collection *c,
+                                                     const struct query_context *ctx,
+                                                     const struct point_id *head, struct slice *out,
                                                      struct errbuf *why);
 
 #endif

@@ -42,6 +42,20 @@ SHOAL_MUST_CHECK enum shoal_err documents_beginnings(const struct filter *filter
 SHOAL_MUST_CHECK enum shoal_err documents_only(struct slice document, const struct filter *filter,
                                                struct arena *arena, const struct filter **out);
 
+/* Passages that match `filter`, and whose document has this id or fits it as a glob. Unlike those
+ * of base/glob.h, the glob may begin in any folder, has "{a,b}", and is inverted by a leading "!".
+ * SHOAL_EINVAL, SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err documents_glob(struct slice glob, const struct filter *filter,
+                                               struct arena *arena, const struct filter **out,
+                                               struct errbuf *why);
+
+/* Unless *name is an id, replaces it by that of the document which has it as its source, or as the
+ * end of its path. It stays if there is none. SHOAL_EINVAL: there are several. */
+SHOAL_MUST_CHECK enum shoal_err documents_resolve(const struct collection *c,
+                                                  const struct query_context *ctx,
+                                                  const struct filter *filter, struct slice *name,
+                                                  struct errbuf *why);
+
 /* The points of a document, at most `max`, spread evenly over it from the first on. Of a document
  * in many parts some parts are looked at, so that no document takes longer than another. */
 SHOAL_MUST_CHECK enum shoal_err documents_sample(const struct collection *c,

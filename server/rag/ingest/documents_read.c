@@ -4,6 +4,7 @@
 #include "base/scan.h"
 #include "server/rag/ingest/documents_excerpt.h"
 #include "server/rag/ingest/documents_head.h"
+#include "server/rag/ingest/documents_lines.h"
 #include "server/rag/ingest/documents_prepare.h"
 #include "server/rag/retrieve/spans.h"
 #include "text/render_markdown.h"
@@ -25,6 +26,7 @@ struct stored_window {
     struct offset_range rest; /* that is left to read */
     const struct shard_record *records;
     bool has_holes;
+    bool has_file_lines; /* Its original is kept, and its reader has counted the lines of that. */
 };
 
 /* Blocks of earlier releases have the page on which their chunk begins. Its spans know better. */
@@ -120,6 +122,7 @@ static enum shoal_err open_window(struct stored_window *s, struct strict_request
         (rc = documents_head_read(first.records[0].payload, r.ctx->arena, &head)) != SHOAL_OK) {
         return rc;
     }
+    s->has_file_lines = head.has_file && first.len > 0 && first.fragments[0].line > 0;
     s->stamp = (uint32_t)hash64(head.hash.data, head.hash.len);
     /* An empty document has one point, which is a record of the excerpt but no chunk. */
     s->window.chunks_len = d->chunks_len == 1 ? first.len : d->chunks_len;
@@ -173,6 +176,37 @@ static enum shoal_err resolve(struct stored_window *s, const struct reading_quer
     return rc == SHOAL_OK ? contents_expand(&s->window, q->expand, &s->rest) : rc;
 }
 
+/* Leaves out->text empty if the blocks must answer, as for a line that is longer than a page. A
+ * filter could hide chunks, which the original would show. */
+static enum shoal_err read_verbatim(struct stored_window *s, const struct reading_query *q,
+                                    struct document_reading *out)
+{
+    const struct open_document *d = &s->document;
+    const struct place_range p = q->places;
+    struct slice file = { NULL, 0 };
+    if (!q->is_verbatim || !s->has_file_lines || p.line == 0 || p.page > 0 || p.last_page > 0 ||
+        q->filter != NULL || q->section.len > 0 || q->offset.len > 0 || q->range.begin > 0 ||
+        q->range.end > 0 || q->expand != CONTENTS_NONE || q->format == READING_BLOCKS) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = documents_fetch_text(d->collection, d->ctx, d->chunks, &file, s->why);
+    const uint32_t last = p.last_line > 0 ? p.last_line : p.line;
+    for (struct text_lines l = lines_of(file); l.number < last && lines_next(&l);) {
+        const char *begin = l.number > p.line ? out->text.data : l.line.data;
+        if (l.number < p.line) {
+            continue;
+        }
+        if ((size_t)(l.rest.data - begin) > q->limit) {
+            out->next_line = l.number > p.line ? l.number : 0;
+            break;
+        }
+        out->text = slice_make(begin, (size_t)(l.rest.data - begin));
+        out->places = (struct place_range){ .line = p.line, .last_line = l.number };
+        s->rest.end = 0;
+    }
+    return rc;
+}
+
 static enum shoal_err read_page(struct stored_window *s, const struct reading_query *q,
                                 struct document_reading *out)
 {
@@ -180,7 +214,11 @@ static enum shoal_err read_page(struct stored_window *s, const struct reading_qu
     struct arena *arena = s->document.ctx->arena;
     size_t from = 0;
     size_t to = 0;
-    enum shoal_err rc = q->offset.len > 0 ? SHOAL_OK : resolve(s, q, &out->namesakes);
+    enum shoal_err rc = read_verbatim(s, q, out);
+    if (rc != SHOAL_OK || out->text.len > 0) {
+        return rc;
+    }
+    rc = q->offset.len > 0 ? SHOAL_OK : resolve(s, q, &out->namesakes);
     if (rc != SHOAL_OK ||
         (rc = window_take(w, &s->rest, q->limit, arena, &from, &to)) != SHOAL_OK ||
         (rc = selection_blocks(&w->document, from, to, arena, &out->selection)) != SHOAL_OK) {
@@ -218,7 +256,7 @@ static enum shoal_err run(struct strict_request r, const struct reading_query *q
     if (rc != SHOAL_OK) {
         return rc;
     }
-    *out = (struct document_reading){ .title = s.document.title };
+    *out = (struct document_reading){ .document = q->document, .title = s.document.title };
     arena_init(&s.window.scratch, SCRATCH_BYTES_MAX);
     rc = is_outline ? list(&s, q, out) : read_page(&s, q, out);
     arena_release(&s.window.scratch);

@@ -27,12 +27,14 @@ struct reading_query {
     struct place_range places;
     enum contents_unit expand;
     enum reading_format format;
+    bool is_verbatim; /* Lines, if nothing else is asked for, come from the original. */
 };
 
 struct document_reading {
-    struct slice title;
-    struct slice next; /* empty: this is the last page */
-    bool is_partial;   /* The document is being written, or some chunks are gone or hidden. */
+    struct slice document, title;
+    uint32_t next_line; /* It stands for `next` behind lines of the original; 0: none is left. */
+    struct slice next;  /* empty: this is the last page */
+    bool is_partial;    /* The document is being written, or some chunks are gone or hidden. */
     struct contents outline;
     struct slice text;         /* in the format that was asked for; data NULL for blocks */
     struct document selection; /* Its offsets count in the window. */

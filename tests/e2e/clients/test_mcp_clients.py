@@ -18,20 +18,21 @@ SHOAL = str((BIN / "shoal").resolve())
 HARBOUR = "The harbour opens at six. Boats longer than forty metres need a pilot."
 QUESTION = "When does the harbour open?"
 
-# The other scenarios need the suite's own tools, sessions, or features other than tools.
+# The other scenarios need the suite's own tools or resources, sessions, or other features.
 SCENARIOS = {
     "2026-07-28": ["server-stateless", "tools-list", "caching", "http-header-validation",
-                   "dns-rebinding-protection", "server-sse-multiple-streams"],
-    "2025-11-25": ["server-initialize", "ping", "tools-list", "dns-rebinding-protection"],
+                   "dns-rebinding-protection", "server-sse-multiple-streams", "resources-list",
+                   "sep-2164-resource-not-found"],
+    "2025-11-25": ["server-initialize", "ping", "tools-list", "dns-rebinding-protection",
+                   "resources-list"],
 }
-# These checks call such a tool, or list prompts and resources, which Shoal does not declare.
+# These checks call such a tool, or list prompts, which Shoal does not declare.
 OUT_OF_REACH = {
     "server-stateless": {"sep-2575-server-rejects-undeclared-capability",
                          "sep-2575-missing-capability-http-400",
                          "sep-2575-http-server-no-independent-requests-on-stream",
                          "sep-2575-server-no-log-without-loglevel"},
-    "caching": {"sep-2549-prompts-list-caching-hints", "sep-2549-resources-list-caching-hints",
-                "sep-2549-resources-templates-list-caching-hints"},
+    "caching": {"sep-2549-prompts-list-caching-hints"},
 }
 
 
@@ -49,7 +50,7 @@ async def use_every_tool(server, mode, revision):
             return result.structured_content
 
         assert client.protocol_version == revision
-        assert len((await client.list_tools()).tools) == 11
+        assert len((await client.list_tools()).tools) == 14
         assert await use("list_collections") == {"collections": [{"name": "notes"}]}
         await use("put_documents", collection="notes", documents=[{"id": "a", "text": HARBOUR}])
         assert (await use("list_documents", collection="notes"))["documents"][0]["id"] == "a"
@@ -59,6 +60,17 @@ async def use_every_tool(server, mode, revision):
             use("get_document", collection="notes", document="a"))
         assert found["passages"][0]["text"] == shown["passages"][0]["text"] == HARBOUR
         assert (answer["verdict"], answer["citations"][0]["document"]) == ("verified", "a")
+        for tool, arguments, told in [
+                ("search", {"text": "pilot", "max_tokens": 99}, "pilot"),
+                ("ask", {"question": QUESTION, "brief": True}, "[verified"),
+                ("grep", {"pattern": "six"}, HARBOUR), ("read", {"document": "a"}, HARBOUR),
+                ("outline", {"document": "a"}, "no headings"), ("list", {}, "a\t"),
+                ("tables", {}, "no tables"), ("sql", {"query": "SELECT 7"}, "[7]"),
+                ("status", {}, "1 documents")]:
+            result = await client.call_tool(tool, {"collection": "notes", **arguments})
+            assert told in result.content[0].text
+        assert len((await client.list_resource_templates()).resource_templates) == 1
+        assert HARBOUR in (await client.read_resource("shoal:///notes/a")).contents[0].text
         assert (await client.call_tool("search", {"collection": "x", "text": "a"})).is_error
         assert await use("delete_documents", collection="notes", documents=["a"]) == {"deleted": 1}
 

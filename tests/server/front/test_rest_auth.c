@@ -79,7 +79,7 @@ static bool changes_something(const struct operation *r)
         "/v1/limits/settle",
     };
     static const char *const v1[] = {
-        "/search", "/grep", "/outline",         "/read",           "/tables",
+        "/search", "/grep", "/outline",         "/read",           "/tables",        "/browse",
         "/sql",    "/ask",  "/documents/check", "/documents/list", "/documents/show"
     };
     if (strcmp(r->method, "POST") != 0) {

@@ -37,7 +37,7 @@ for (const [version, [sdk, options]] of Object.entries(clients)) {
             await client.connect(open(sdk));
             t.after(() => client.close());
             // Once it has listed the tools, the client holds results to their schemas.
-            assert.equal((await client.listTools()).tools.length, 10);
+            assert.equal((await client.listTools()).tools.length, 13);
             const use = async (name, args) => {
                 const result = await client.callTool({ name, arguments: args });
                 assert.equal(result.isError, false, JSON.stringify(result));
