@@ -243,7 +243,7 @@ static enum shoal_err drop_hidden(const struct table_scope *scope, struct table_
                                   struct errbuf *why)
 {
     struct stored_table *end = s->tables + s->len;
-    if (scope->filter == NULL && collection_owner(scope->collection).len == 0) {
+    if (scope->filter == NULL && !collection_is_confined(scope->collection)) {
         return SHOAL_OK;
     }
     s->len = 0;
