@@ -118,7 +118,7 @@ class Issuer(http.server.ThreadingHTTPServer):
             proof = b64(hashlib.sha256(form["code_verifier"].encode()).digest())
             name = next(iter(self.people)) if proof == form["code"] else ""
         else:
-            name = form.get("username") or self.refresh_tokens.pop(form["refresh_token"], "")
+            name = self.refresh_tokens.pop(form["refresh_token"], "")
         if name not in self.people:
             return 400, {"error": "invalid_grant"}
         refresh_token = secrets.token_hex()

@@ -18,7 +18,7 @@ import pytest
 from grpc_calls import Grpc
 from issuer import DISCOVERY, Issuer, Key, b64, openssl
 from openapi import OpenApi
-from shoald import BIN, Shoald, scaled, until
+from shoald import BIN, Shoald, processes, scaled, until
 
 METADATA = "/.well-known/oauth-protected-resource"
 KEY = "operators-key"
@@ -74,6 +74,7 @@ def server(issuer: Issuer, tmp_path_factory: pytest.TempPathFactory) -> Iterator
             "--oidc-groups-claim=groups", "--oidc-groups-claim=realm_access.roles",
             "--audit-log", data.with_suffix(".audit"), *(f"--oidc-grant={rule}" for rule in RULES)]
     with Shoald(data, args=args) as running:
+        until(lambda: ask(running, issuer.token())[0] == 200)
         ok(running, issuer.token(**ADMIN), "PUT", "/collections/wiki", VECTORS)
         yield running
 
@@ -196,6 +197,7 @@ def test_a_person_has_a_tenant_and_a_budget(issuer: Issuer, tmp_path: pathlib.Pa
         def count(token: str) -> tuple[int, Any]:
             return ask(server, token, "POST", "/collections/a/points/count", {})
 
+        until(lambda: state_of(server)["keys"])
         ok(server, KEY, "PUT", "/collections/a", VECTORS)
         for tenant in ("north", "south"):
             ok(server, KEY, "PUT", f"/v1/tenants/{tenant}")
@@ -208,6 +210,18 @@ def test_a_person_has_a_tenant_and_a_budget(issuer: Issuer, tmp_path: pathlib.Pa
         ok(server, KEY, "DELETE", "/v1/tenants/south")
         assert [count(token)[0] for token in (cy, issuer.token(email="dan@x"))] == [403, 403]
         assert server.ok("GET", f"{METADATA}/mcp")["resource"] == "https://shoal.example.com/mcp"
+
+
+def test_a_cluster_takes_tokens_beside_its_own_jwts(issuer: Issuer, tmp_path: pathlib.Path) -> None:
+    text = issuer.keys[0].sign({}, alg="HS256").rpartition(".")[0]
+    own = f"{text}.{b64(hmac.digest(KEY.encode(), text.encode(), 'sha256'))}"
+    ada, bob = issuer.token(), issuer.token(sub="bob")
+    with processes(tmp_path, 2, *issuer.args, *QUICK, "--cluster-secret", "s" * 16,
+                   "--limits=calls=requests:2/24h") as (a, b):
+        until(lambda: ask(a, ada)[0] == ask(b, ada)[0] == 200)
+        assert ok(b, own)["role"] == "operator"
+        until(lambda: ask(b, ada, "GET", "/collections")[0] == 429)
+        until(lambda: ask(b, bob, "GET", "/collections")[0] == 200)  # Each has a budget.
 
 
 # --- the way to the issuer ---
