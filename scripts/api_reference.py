@@ -127,6 +127,7 @@ def reply_of(operation: Json) -> str:
 def operation_row(method: str, path: str, operation: Json) -> list[str]:
     does = " ".join(operation[key] for key in ("summary", "description") if key in operation)
     arguments = [f"`{name_of(one)}`" for one in operation["parameters"] if "$ref" in one]
+    arguments += [f"`{one['name']}`" for one in operation["parameters"] if one.get("in") == "query"]
     return [f"`{method.upper()} {path}`<br>`{operation['operationId']}`", does,
             operation["x-right"], ", ".join(arguments), body_of(operation), reply_of(operation)]
 

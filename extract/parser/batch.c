@@ -28,6 +28,9 @@ enum shoal_err batch__put_texts(const struct parser_job *jobs, size_t len, struc
     (void)buf_append(out, &head, sizeof(head));
     for (size_t i = 0; i < len; i++) {
         put_number(out, jobs[i].format);
+        put_number(out, jobs[i].chunking.words_max);
+        put_number(out, jobs[i].chunking.has_overlap);
+        put_number(out, jobs[i].chunking.overlap_words);
         put_string(out, jobs[i].source);
     }
     if (out->failed == SHOAL_OK) {
@@ -100,6 +103,9 @@ bool batch__take_text(struct slice *rest, struct parser_job *out)
 {
     struct batch_reader r = { .rest = *rest };
     *out = (struct parser_job){ .format = (enum document_format)take_number(&r, DOCUMENT_BLOCKS) };
+    out->chunking.words_max = take_number(&r, CHUNK_WORDS_MAX);
+    out->chunking.has_overlap = take_number(&r, 1) != 0;
+    out->chunking.overlap_words = take_number(&r, CHUNK_WORDS_MAX);
     out->source = take_bytes(&r, take_number(&r, UINT32_MAX));
     *rest = r.rest;
     return !r.is_bad;
@@ -197,7 +203,9 @@ enum shoal_err batch__take_results(struct slice bytes, struct arena *arena, stru
         rc = SHOAL_EPROTO;
     }
     for (size_t i = 0; i < len && rc != SHOAL_OK; i++) {
-        jobs[i] = (struct parser_job){ .source = jobs[i].source, .format = jobs[i].format };
+        jobs[i] = (struct parser_job){ .source = jobs[i].source,
+                                       .format = jobs[i].format,
+                                       .chunking = jobs[i].chunking };
     }
     return rc;
 }

@@ -3,7 +3,7 @@
  * Each is the body of one message of pipe.h. Numbers have 32 bits, and a string is its length and
  * its bytes.
  *
- *     text      format, source
+ *     text      format, words of a chunk, whether its overlap is given, its words, source
  *     result    code; then the reason of an error, or:
  *               title, metadata, length of the plain text, number of chunks, the chunks
  *     chunk     heading, text, gap, lines, blocks, begin, end, words, page, line
@@ -22,6 +22,7 @@
 struct parser_job {
     struct slice source;
     enum document_format format;
+    struct chunk_config chunking; /* without a key */
     /* The result. The caller sets it to zeros, which is the result of an empty source. */
     enum shoal_err rc;
     struct slice why;             /* of an error; may be empty */

@@ -14,14 +14,14 @@
 
 void parser_worker__answer(struct parser_job job, struct buf *out)
 {
-    static const struct chunk_config config;
     struct arena arena;
     struct document document;
     struct errbuf why = { 0 };
     arena_init(&arena, ARENA_BYTES_MAX);
     job.rc = document_parse(job.source, job.format, &arena, &document, &why);
     if (job.rc == SHOAL_OK) {
-        job.rc = chunk_document(&document, &config, &arena, &job.chunks, &job.chunks_len, &why);
+        job.rc = chunk_document(&document, &job.chunking, &arena, &job.chunks, &job.chunks_len,
+                                &why);
     }
     job.why = slice_from_str(why.text);
     job.title = document.title;

@@ -3,6 +3,7 @@
 #include "query/own.h"
 #include "query/readers.h"
 #include "server/auth/auth_method.h"
+#include "server/auth/internal_collection.h"
 #include "server/gateway/gateway.h"
 
 #include <assert.h>
@@ -83,7 +84,7 @@ static const struct caller_grant *find_grant(const struct caller *c, struct slic
     for (size_t i = 0; i < c->grants_len; i++) {
         const struct caller_grant *g = &c->grants[i];
         if (g->is_name ? slice_is(collection, g->pattern) : access_fits(g->pattern, collection)) {
-            return g;
+            return collection_is_internal(collection) ? NULL : g;
         }
     }
     return NULL;
@@ -233,7 +234,14 @@ enum shoal_err caller_check(const struct caller *c, enum caller_need need, struc
         return err_set(why, SHOAL_EDENIED, "this is for the operator, not for keys of tenants");
     }
     if (collection.data == NULL) {
-        return SHOAL_OK; /* what the request does to collections is checked when it names them */
+        /* What the request does to a collection is checked when it names one. */
+        bool has_right = right_for(need) == ACCESS_READ;
+        for (size_t i = 0; i < c->grants_len; i++) {
+            has_right = has_right || c->grants[i].right >= right_for(need);
+        }
+        return has_right ? SHOAL_OK
+                         : err_set(why, SHOAL_EDENIED, "this request needs a key for %s",
+                                   rights[right_for(need)]);
     }
     const struct caller_grant *g = find_grant(c, collection);
     if (g == NULL) {

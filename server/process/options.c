@@ -219,6 +219,17 @@ static void read_memory(const struct config *c, struct options *o)
     }
 }
 
+static void read_disk(const struct config *c, struct options *o)
+{
+    o->disk_bytes_max = config_u64(c, "disk-max");
+    o->disk_free_bytes_min = config_u64(c, "disk-free");
+    o->log_bytes_keep = config_u64(c, "log-keep");
+    o->erase_within_ms = config_u64(c, "erase-within");
+    o->keep_responses_ms = config_u64(c, "keep-responses");
+    o->keep_uploads_ms = config_u64(c, "keep-uploads");
+    o->keep_bytes_max = config_u64(c, "keep-bytes");
+}
+
 static void take(struct options *o)
 {
     const struct config *c = o->config;
@@ -250,10 +261,7 @@ static void take(struct options *o)
     o->threads = config_u64(c, "threads");
     o->builders = config_u64(c, "builders");
     read_memory(c, o);
-    o->disk_bytes_max = config_u64(c, "disk-max");
-    o->disk_free_bytes_min = config_u64(c, "disk-free");
-    o->log_bytes_keep = config_u64(c, "log-keep");
-    o->erase_within_ms = config_u64(c, "erase-within");
+    read_disk(c, o);
     o->copy_bytes_per_s = config_u64(c, "copy-rate");
     o->replace_after_ms = config_u64(c, "replace-after");
     o->scrub_bytes_per_s = config_u64(c, "scrub");

@@ -243,6 +243,7 @@ void process_close(struct process *p)
     http_server_free(p->http);
     rest_free(p->rest);
     sources_free(p->sources);
+    retention_stop(&p->retention);
     service_free(p->service);
     request_log_free(p->request_log);
     oidc_free(p->oidc);

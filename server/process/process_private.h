@@ -6,6 +6,7 @@
 #include "server/models/workers/model_fit.h"
 #include "server/models/workers/models.h"
 #include "server/process/process.h"
+#include "server/service/retention.h"
 #include "slm/hub/signature.h"
 
 struct process {
@@ -28,6 +29,7 @@ struct process {
     struct backups *backups;
     struct sources *sources;
     struct service *service;
+    struct retention retention;
     struct rest *rest;
     struct request_log *request_log;
     struct oidc *oidc;

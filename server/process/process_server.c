@@ -210,6 +210,14 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
+    p->retention.gateway = engine_gateway(p->engine);
+    p->retention.keep_s[RETAINED_FILE] = p->options->keep_uploads_ms / 1000;
+    p->retention.keep_s[RETAINED_RESPONSE] = p->options->keep_responses_ms / 1000;
+    p->retention.bytes_max = p->options->keep_bytes_max;
+    rc = retention_start(&p->retention, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     const struct service_config config = {
         .gateway = engine_gateway(p->engine),
         .snapshots = engine_snapshots(p->engine),
@@ -218,6 +226,7 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
         .source_roots = p->options->source_roots,
         .usage = lease_client_usage(p->lease_client),
         .costs = p->costs,
+        .retention = &p->retention,
         .version = SHOAL_VERSION,
         .name = p->name,
         .roles = p->roles,

@@ -19,6 +19,7 @@
 struct chat_run {
     struct call *call;
     struct model_router *models; /* the view in which the model was found */
+    struct served_model *model;
     const struct chat_request *request;
     chat_event_fn *on_event;
     void *arg;
@@ -432,6 +433,7 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
         out->generator = a->generation.model;
         out->place = a->generation.place;
         out->citations = a->citations;
+        out->found = &a->passages;
         out->citations_len = a->citations_len;
         (void)end_choice(run, strcmp(a->finish, "length") == 0 ? CHAT_CUT : CHAT_STOPPED);
     }
@@ -534,6 +536,7 @@ static enum shoal_err choose(struct chat_run *run, struct slice name, const char
     if (model == NULL) {
         return SHOAL_ENOMEM;
     }
+    run->model = model;
     const enum shoal_err allowed = check_zones(call, name);
     if (allowed != SHOAL_OK) {
         return allowed;
@@ -549,15 +552,18 @@ static enum shoal_err choose(struct chat_run *run, struct slice name, const char
     }
     struct collection *c = collection_named(call, name);
     const bool is_default = slice_is(name, "default");
-    const bool stays_local = c != NULL && (c->local_only || c->zones.is_limited || !is_default);
+    const bool stays_local = run->request->is_local_only ||
+                             (c != NULL && (c->local_only || c->zones.is_limited || !is_default));
     run->models = models_router(call);
     if (stays_local) {
-        const struct collection local = { .local_only = true, .zones = c->zones };
+        const struct collection local = {
+            .local_only = true, .zones = zone_set_intersect(c == NULL ? NULL : &c->zones, NULL)
+        };
         run->models = model_router_for(gateway_model_router(call->gateway), &call->ctx, &local);
     }
     const enum shoal_err rc = stays_local
                                   ? alias_plan_find(run->models, is_default ? SLICE_LIT("") : name,
-                                                    model, NULL)
+                                                    model, &call->why)
                                   : models_choose(call, MODEL_GENERATOR, name, model);
     *out = model->name;
     if (rc == SHOAL_OK || c == NULL) {
@@ -570,7 +576,22 @@ static enum shoal_err choose(struct chat_run *run, struct slice name, const char
     call->names[0] = slice_from_str(c->name);
     call->names[0] = caller_covers(call->caller, call->names[0]) ? call->names[0] : name;
     *out = c->name;
-    return source_reads_prepare(call, call->names[0]);
+    return run->request->is_local_only && !c->local_only
+               ? err_set(&call->why, SHOAL_EDENIED,
+                         "the conversation is local_only, and the collection `%s` is not", c->name)
+               : source_reads_prepare(call, call->names[0]);
+}
+
+enum shoal_err chat_find_model(struct call *call, const struct chat_request *request,
+                               struct served_model *out)
+{
+    struct chat_run run = { .call = call, .request = request };
+    const char *name = NULL;
+    const enum shoal_err rc = choose(&run, request->model, &name);
+    if (rc == SHOAL_OK) {
+        *out = *run.model;
+    }
+    return rc;
 }
 
 static void end_chat(struct chat_run *run)

@@ -48,6 +48,7 @@ struct chat_request {
     /* The body as it was sent, or NULL. It is passed on if `is_verbatim`. */
     const struct json_value *sent;
     bool is_verbatim;
+    bool is_local_only; /* The messages have text that must not go to a provider. */
     /* A front sets the worker's refusal, `is_completion` and the members for a translated request.
      */
     struct provider_terms terms;
@@ -95,7 +96,8 @@ struct chat_completion {
     uint64_t generation_ns; /* after it */
     const struct passage *citations;
     size_t citations_len;
-    struct slice ignored; /* the request's, or else one that a collection has no use for */
+    const struct passages *found; /* all that a collection has found; NULL: a model was asked */
+    struct slice ignored;         /* the request's, or else one that a collection has no use for */
     struct slice relayed; /* A provider's whole reply stands for the rest; empty: there is none. */
 };
 
@@ -138,5 +140,11 @@ typedef enum shoal_err chat_event_fn(struct call *call, const struct chat_event 
 SHOAL_MUST_CHECK enum shoal_err chat_complete(struct call *call, const struct chat_request *request,
                                               chat_event_fn *on_event, void *arg,
                                               struct chat_completion *out);
+/* Finds the model that chat_complete would ask. If the request names a collection instead, that
+ * becomes call->collection. */
+struct served_model;
+SHOAL_MUST_CHECK enum shoal_err chat_find_model(struct call *call,
+                                                const struct chat_request *request,
+                                                struct served_model *out);
 
 #endif

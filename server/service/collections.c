@@ -1,4 +1,5 @@
 /* The operation that lists the collections. */
+#include "server/auth/internal_collection.h"
 #include "server/service/call.h"
 
 struct collection_names {
@@ -32,6 +33,7 @@ static enum shoal_err list(struct call *call, const void *request, void *reply)
     for (size_t i = 0; i < map->collections_len; i++) {
         const char *name = map->collections[i]->name;
         if (!catalog_is_pending(map->collections[i]) &&
+            !collection_is_internal(slice_from_str(name)) &&
             caller_covers(call->caller, slice_from_str(name))) {
             names->list[names->len++] = name;
         }

@@ -1,6 +1,7 @@
 #include "server/service/erasure.h"
 
 #include "base/json/json_body.h"
+#include "server/auth/internal_collection.h"
 #include "server/backup/backups.h"
 #include "server/backup/sleep_sync.h"
 #include "server/directory/record_change.h"
@@ -8,6 +9,7 @@
 #include "server/node/eraser.h"
 #include "server/rag/tables/table_cache.h"
 #include "server/service/documents.h"
+#include "server/service/retention.h"
 #include "server/service/service.h"
 
 #include <inttypes.h>
@@ -303,6 +305,40 @@ static const struct json_key erased_keys[] = {
 static const struct json_type erased_type = { JSON_OBJECT_TYPE(struct documents_erased,
                                                                erased_keys) };
 
+/* Uploads and stored responses may repeat the documents. The receipt takes over each node that has
+ * not erased those. */
+static enum shoal_err erase_retained(struct call *call, const struct documents_request *request,
+                                     const struct erasure_receipt **receipt)
+{
+    const struct catalog_map *m = call_map(call);
+    struct erasure_receipt *all = arena_alloc(call->arena, sizeof(*all));
+    if (m == NULL || all == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *all = **receipt;
+    *receipt = all;
+    for (size_t i = 0; i < m->collections_len; i++) {
+        const struct slice name = slice_from_str(m->collections[i]->name);
+        const struct erasure_receipt *own = NULL;
+        if (!collection_is_internal(name)) {
+            continue;
+        }
+        enum shoal_err rc = retention_forget(call, name, request);
+        if (rc == SHOAL_OK) {
+            rc = erasure_run(call, name, &own);
+        }
+        all->is_complete = all->is_complete && own != NULL && own->is_complete;
+        for (size_t n = 0; own != NULL && n < own->nodes_len && n < all->nodes_len; n++) {
+            all->nodes[n] = own->nodes[n].outcome == NODE_CLEAN ? all->nodes[n] : own->nodes[n];
+        }
+        if (rc != SHOAL_OK && call_warn(call, "uploads and responses in `%s` were not erased: %s",
+                                        name.data, err_why(&call->why, rc)) != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err erase_documents(struct call *call, const void *request, void *reply)
 {
     struct documents_erased *out = reply;
@@ -314,7 +350,11 @@ static enum shoal_err erase_documents(struct call *call, const void *request, vo
         rc = call_warn(call, "some documents were not found: they are gone already, or have "
                              "another owner or shard key, and then stay");
     }
-    return rc == SHOAL_OK ? erasure_run(call, slice_from_str(call->part->name), &out->receipt) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = erasure_run(call, slice_from_str(call->part->name), &out->receipt);
+    return rc == SHOAL_OK ? erase_retained(call, request, &out->receipt) : rc;
 }
 
 const struct handler erase_documents_handler = {

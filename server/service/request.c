@@ -154,6 +154,22 @@ enum shoal_err request_read_part(struct json_reader *r, struct json_value body,
     return rc == SHOAL_OK ? rc : json_at(r, rc, SLICE_LIT("shard_key"));
 }
 
+static void free_doc(void *doc)
+{
+    json_free(doc);
+}
+
+enum shoal_err request_parse(struct call *call, struct slice text, struct json_value *out)
+{
+    struct json_doc *doc = NULL;
+    const enum shoal_err rc = json_parse(text, &doc, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    *out = json_root(doc);
+    return call_defer(call, free_doc, doc);
+}
+
 enum shoal_err request_read(struct call *call, const struct handler *h,
                             const struct json_value *body, void **out)
 {

@@ -12,6 +12,17 @@
 SHOAL_MUST_CHECK enum shoal_err request_read(struct call *call, const struct handler *h,
                                              const struct json_value *body, void **out);
 
+/* Gives a value that lives as long as the call. Errors as json_parse. */
+SHOAL_MUST_CHECK enum shoal_err request_parse(struct call *call, struct slice text,
+                                              struct json_value *out);
+/* Says that there is no object of this kind with the id, and returns SHOAL_ENOTFOUND. */
+static inline enum shoal_err request_not_found(struct call *call, const char *kind, struct slice id)
+{
+    (void)err_set_about(&call->why, ERR_ABOUT_REQUEST, SHOAL_ENOTFOUND, "no %s `%.*s` was found",
+                        kind, (int)(id.len < JSON_QUOTE_MAX ? id.len : JSON_QUOTE_MAX), id.data);
+    return SHOAL_ENOTFOUND;
+}
+
 /* Gives the part of `all` that the body's "shard_key" chooses; without one, that is `all`. If `all`
  * is NULL, the keys are only checked. */
 SHOAL_MUST_CHECK enum shoal_err request_read_part(struct json_reader *r, struct json_value body,

@@ -36,6 +36,7 @@ struct service_config {
     const char *source_roots;          /* as in server/source/source_roots.h */
     const struct usage_sources *usage; /* NULL: this process keeps no limits */
     struct cost_tally *costs;          /* NULL: this process counts no costs by month */
+    struct retention *retention;       /* NULL: this process keeps no uploads or responses */
     const char *version;               /* "0.1.0" */
     const char *name;                  /* of this process's node */
     const char *roles;                 /* "gateway,node", as the status tells them */

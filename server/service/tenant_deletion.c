@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "limit/money.h"
+#include "server/auth/internal_collection.h"
 #include "server/catalog/catalog_command.h"
 #include "server/directory/record_change.h"
 #include "server/gateway/gateway_config.h"
@@ -152,7 +153,8 @@ static enum shoal_err warn_of_unmarked_points(struct call *call, const struct ca
         while (k < t->keys_len && !writes_all_points(&t->keys[k], c->name)) {
             k++;
         }
-        if (k < t->keys_len && !catalog_is_pending(c)) {
+        if (k < t->keys_len && !catalog_is_pending(c) &&
+            !collection_is_internal(slice_from_str(c->name))) {
             name_list_add(&names, c->name);
         }
     }

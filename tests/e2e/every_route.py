@@ -310,7 +310,14 @@ REQUESTS = {
     "GET /issues": ("/issues", None), "DELETE /issues": ("/issues", None),
     "GET /quotas": ("/quotas", None), "PUT /quotas": ("/quotas", {"a": 1}),
 }
-# These want models; $MODEL is one.
+STORE = "/v1/vector_stores/$STORE"
+UPLOAD = ('--line\r\nContent-Disposition: form-data; name="purpose"\r\n\r\nassistants\r\n'
+          '--line\r\nContent-Disposition: form-data; name="file"; filename="a.txt"\r\n\r\n'
+          "One sentence.\r\n--line--\r\n")
+STORE_FILE = {"file_id": "$UPLOAD", "attributes": {"a": 1}, "chunking_strategy": {
+    "type": "static", "static": {"max_chunk_size_tokens": 100, "chunk_overlap_tokens": 9}}}
+# These want models; $MODEL is one. The vector store $STORE has the file $UPLOAD in its batch
+# $BATCH, and $RESPONSE is stored.
 MODEL_REQUESTS = {
     "PUT /v1/collections/{c}": ("/v1/collections/made?timeout=9", {"shard_number": 1}),
     "PUT /v1/collections/{c}/documents": ("/v1/collections/docs/documents", MANY),
@@ -365,6 +372,33 @@ MODEL_REQUESTS = {
     "POST /api/embeddings": ("/api/embeddings", {"prompt": "a b"}),
     "POST /api/show": ("/api/show", {"model": "$MODEL:latest"}),
     "GET /v1/models": ("/v1/models", None), "GET /v1/models/{m}": ("/v1/models/$MODEL", None),
+    "GET /v1/responses/{id}": ("/v1/responses/$RESPONSE?include[]=file_search_call.results", None),
+    "DELETE /v1/responses/{id}": ("/v1/responses/$RESPONSE", None),
+    "POST /v1/files": ("/v1/files", UPLOAD), "GET /v1/files": ("/v1/files?limit=2", None),
+    "GET /v1/files/{id}": ("/v1/files/$UPLOAD", None),
+    "GET /v1/files/{id}/content": ("/v1/files/$UPLOAD/content", None),
+    "POST /v1/vector_stores": ("/v1/vector_stores", {"name": "a", "file_ids": ["$UPLOAD"]}),
+    "GET /v1/vector_stores": ("/v1/vector_stores?order=asc&after=$STORE", None),
+    "GET /v1/vector_stores/{v}": (STORE, None),
+    "POST /v1/vector_stores/{v}": (STORE, {
+        "metadata": {"a": "b"}, "expires_after": {"anchor": "last_active_at", "days": 1}}),
+    "POST /v1/vector_stores/{v}/search": (f"{STORE}/search", {
+        "query": ["one"], "max_num_results": 2, "ranking_options": {"ranker": "none"},
+        "filters": {"type": "or", "filters": [{"type": "nin", "key": "a", "value": [2, "b"]}]}}),
+    "GET /v1/vector_stores/{v}/file_batches/{b}": (f"{STORE}/file_batches/$BATCH", None),
+    "GET /v1/vector_stores/{v}/file_batches/{b}/files": (
+        f"{STORE}/file_batches/$BATCH/files", None),
+    "POST /v1/vector_stores/{v}/file_batches/{b}/cancel": (
+        f"{STORE}/file_batches/$BATCH/cancel", None),
+    "POST /v1/vector_stores/{v}/file_batches": (f"{STORE}/file_batches", {"files": [STORE_FILE]}),
+    "POST /v1/vector_stores/{v}/files": (f"{STORE}/files", STORE_FILE),
+    "GET /v1/vector_stores/{v}/files": (f"{STORE}/files?filter=completed", None),
+    "GET /v1/vector_stores/{v}/files/{id}": (f"{STORE}/files/$UPLOAD", None),
+    "GET /v1/vector_stores/{v}/files/{id}/content": (f"{STORE}/files/$UPLOAD/content", None),
+    "POST /v1/vector_stores/{v}/files/{id}": (f"{STORE}/files/$UPLOAD", {"attributes": {"b": "c"}}),
+    "DELETE /v1/vector_stores/{v}/files/{id}": (f"{STORE}/files/$UPLOAD", None),
+    "DELETE /v1/vector_stores/{v}": (STORE, None),
+    "DELETE /v1/files/{id}": ("/v1/files/$UPLOAD", None),
 }
 
 # What stands for the parts in braces, and for the options, in a request that is made from a schema.

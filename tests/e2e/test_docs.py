@@ -149,7 +149,8 @@ def test_examples_of_pages_with_few(reader):
     """These pages share a server, since starting one takes longer than their examples."""
     for page, examples in {"operation": 1, "access": 1, "answers": 1, "reference/points": 1,
                            "cluster": 1, "sizing-and-tuning": 3, "troubleshooting": 1,
-                           "reference/http-api": 1, "openai-and-ollama": 3, "reading": 4}.items():
+                           "reference/http-api": 1, "openai-and-ollama": 3, "reading": 4,
+                           "vector-stores": 1}.items():
         for is_first in (True, False):
             assert reader.read(f"docs/{page}.md", is_first) >= examples, page
 

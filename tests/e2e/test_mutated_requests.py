@@ -55,7 +55,7 @@ def test_every_operation_of_v1_has_a_schema(victims):
     own = [o for name, o in victims.operations.items() if " /v1/" in name]
     assert len(own) > 30
     assert [o["name"] for o in own if "reply" not in o and "not_supported" not in o] == [
-        "get_file", "get_page"]  # Their replies are bytes.
+        "get_file", "get_page", "read_upload"]  # Their replies are bytes.
 
 
 def elsewhere(r, target):

@@ -6,7 +6,7 @@ import json
 import shutil
 from urllib.parse import quote
 
-from every_route import COLLECTION, FIELDS, POINTS, requests_of
+from every_route import COLLECTION, FIELDS, POINTS, UPLOAD, requests_of
 
 SEALED = 40  # times the points: enough for graphs
 
@@ -73,6 +73,20 @@ class Victims:
                             b"$FILE": (folder / name).read_bytes(), b"$WHOLE": whole.encode(),
                             b"$SINGLE": single.encode(), b"$BACKUP": backup.encode(),
                             b"$ITS_FILE": (folder.parent / "single" / single).read_bytes()})
+        if b"$MODEL" in self.places:
+            self.make_store()
+
+    def make_store(self):
+        def make(place, path, body, **more):
+            made = self.server.call("POST", "/v1/" + path, body, **more)[1]["id"]
+            self.places[place] = made.encode()
+            return made
+
+        form = {"Content-Type": "multipart/form-data; boundary=line"}
+        upload = make(b"$UPLOAD", "files", UPLOAD.encode(), headers=form)
+        store = make(b"$STORE", "vector_stores", {})
+        make(b"$BATCH", f"vector_stores/{store}/file_batches", {"file_ids": [upload]})
+        make(b"$RESPONSE", "responses", {"input": "Hi", "max_output_tokens": 1})
 
     def fill(self, text):
         for place, value in self.places.items():

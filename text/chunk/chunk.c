@@ -30,6 +30,8 @@ struct cutter {
     struct slice text;
     struct slice key;
     uint32_t words_max;
+    uint32_t overlap_words;
+    size_t overlap_units;
     struct section_list sections;
     struct unit_cutter units;
     struct buf chunks; /* array of struct text_chunk, ids to come */
@@ -189,14 +191,22 @@ static size_t take_units(const struct unit *units, size_t len, size_t first, uin
     return (end > first ? end : next) - first;
 }
 
-/* Is the last unit of a chunk to be the first of the next one? Not when that leaves too little room
- * for what is new, nor where each line stands for itself. */
-static bool is_repeated(const struct cutter *c, const struct unit *last)
+/* Returns how many of the `taken` units before `next` begin the next chunk too. A unit does not if
+ * that leaves too little room for what is new, or where each line stands for itself. */
+static size_t count_repeated(const struct cutter *c, const struct unit *next, size_t taken)
 {
-    uint32_t both = unit__words(add_unit(last[0].size, &last[1]));
-    bool stands_alone = last->group != BLOCK_NONE && !last[1].on_line;
-    return !last->is_piece && !stands_alone && both <= c->words_max &&
-           unit__words(last->size) <= OVERLAP(c->words_max);
+    struct measure sum = next[-1].size;
+    size_t len = 0;
+    for (; len + 1 < taken && len < c->overlap_units; len++) {
+        const struct unit *u = next - len - 1;
+        const bool stands_alone = u->group != BLOCK_NONE && !u[1].on_line;
+        sum = len == 0 ? sum : unit__sum(unit__sum(u->size, u[1].gap), sum);
+        if (u->is_piece || stands_alone || unit__words(add_unit(sum, next)) > c->words_max ||
+            unit__words(sum) > c->overlap_words) {
+            break;
+        }
+    }
+    return len;
 }
 
 static void pack_section(struct cutter *c, const struct section *section)
@@ -204,7 +214,7 @@ static void pack_section(struct cutter *c, const struct section *section)
     unit__cut(&c->units, section);
     const struct unit *units = (const void *)c->units.units.data;
     size_t len = c->units.units.len / sizeof(*units);
-    for (size_t first = 0; first < len && c->units.units.failed == SHOAL_OK;) {
+    for (size_t first = 0, reached = 0; first < len && c->units.units.failed == SHOAL_OK;) {
         struct context context = unit__context(&c->units, section, &units[first]);
         const size_t begin = units[first].begin - units[first].indent;
         const uint32_t words_max = c->words_max - measure_part(c, begin, units[first].begin);
@@ -214,9 +224,13 @@ static void pack_section(struct cutter *c, const struct section *section)
         size_t taken = take_units(units, len, first, words_max - context.words);
         size_t next = first + taken;
         assert(taken > 0);
-        put_chunk(c, section->heading, begin, units[next - 1].end, &context);
-        bool repeat = next < len && taken > 1 && is_repeated(c, &units[next - 1]);
-        first = repeat ? next - 1 : next;
+        /* A long overlap may leave no room for anything new, and is then dropped. */
+        const bool is_new = c->overlap_units == 1 || next > reached;
+        if (is_new) {
+            put_chunk(c, section->heading, begin, units[next - 1].end, &context);
+            reached = next;
+        }
+        first = is_new && next < len ? next - count_repeated(c, &units[next], taken) : reached;
     }
 }
 
@@ -416,7 +430,10 @@ enum shoal_err chunk_document(const struct document *document, const struct chun
                         .arena = arena,
                         .text = document->text,
                         .key = config->key,
-                        .words_max = words_max };
+                        .words_max = words_max,
+                        .overlap_words = config->has_overlap ? config->overlap_words
+                                                             : OVERLAP(words_max),
+                        .overlap_units = config->has_overlap ? SIZE_MAX : 1 };
     enum shoal_err failed = section__find_all(document, (size_t)words_max * CHUNK_WORD_BYTES, arena,
                                               &c.sections, why);
     if (failed != SHOAL_OK) {

@@ -37,6 +37,9 @@
 struct chunk_config {
     uint32_t words_max; /* 16..CHUNK_WORDS_MAX; 0: the default */
     struct slice key;   /* of the document: part of every id */
+    /* A chunk then repeats as many sentences as fit into these words, and not only the last. */
+    bool has_overlap;
+    uint32_t overlap_words;
 };
 
 struct text_chunk {

@@ -254,6 +254,9 @@ enum shoal_err rest_run(struct rest_call *call)
     base->request_bytes = call->req->packed.len > 0 ? call->req->packed.len : call->req->body.len;
     base->wants_events = call->stream != NULL;
     rest_take_write_id(call);
+    if (route_reads_query(base->operation, call->route->handler)) {
+        return service_run(base, work);
+    }
     const enum shoal_err rc = rest_args_parse(call->req, base->operation->options, &base->options,
                                               &base->why);
     return rc == SHOAL_OK ? service_run(base, work) : rc;

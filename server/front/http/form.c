@@ -79,12 +79,13 @@ static const char *openai_type(unsigned status)
 }
 
 /* Clients that shorten a chat when it has become too long for its model look for the second. */
-static const char *openai_code(enum shoal_err code)
+static const char *openai_code(enum shoal_err code, const struct errbuf *why)
 {
     switch (code) {
     case SHOAL_ENOKEY: return "invalid_api_key";
     case SHOAL_ETOOBIG: return "context_length_exceeded";
-    case SHOAL_ENOTFOUND: return "model_not_found";
+    case SHOAL_ENOTFOUND:
+        return why->about == ERR_ABOUT_REQUEST ? err_word(code) : "model_not_found";
     case SHOAL_ELIMITED: return "rate_limit_exceeded";
     default: return err_word(code);
     }
@@ -117,9 +118,9 @@ static enum shoal_err openai_error(struct buf *out, enum shoal_err code, const s
     } else {
         json_put_null(&w);
     }
-    json_member_string(&w, "code",
-                       told.len > 0 && code != SHOAL_ETOOBIG ? told
-                                                             : slice_from_str(openai_code(code)));
+    json_member_string(
+        &w, "code",
+        told.len > 0 && code != SHOAL_ETOOBIG ? told : slice_from_str(openai_code(code, why)));
     json_end_object(&w);
     json_end_object(&w);
     return out->failed;

@@ -171,3 +171,35 @@ enum shoal_err multipart_end(const struct multipart *m, struct errbuf *why)
     return m->found ? SHOAL_OK
                     : err_set(why, SHOAL_EINVAL, "the form has no field \"%s\"", m->field);
 }
+
+enum shoal_err multipart_split(struct slice content_type, struct slice body,
+                               multipart_part_fn *take, void *arg, struct errbuf *why)
+{
+    struct multipart m;
+    enum shoal_err rc = multipart_init(&m, content_type, "", NULL, NULL, why);
+    multipart_release(&m);
+    if (rc != SHOAL_OK || body.len == 0) {
+        return rc;
+    }
+    const size_t dashed_len = m.delimiter_len - 2; /* The first one needs no line break. */
+    const char *end = body.data + body.len;
+    const char *at = memmem(body.data, body.len, m.delimiter + 2, dashed_len);
+    while (rc == SHOAL_OK && at != NULL) {
+        at += dashed_len;
+        if (end - at >= 2 && memcmp(at, "--", 2) == 0) {
+            return SHOAL_OK;
+        }
+        const char *next = memmem(at, (size_t)(end - at), m.delimiter, m.delimiter_len);
+        const char *gap = next == NULL ? NULL : memmem(at, (size_t)(next - at), "\r\n\r\n", 4);
+        if (gap == NULL) {
+            break;
+        }
+        const struct slice head = slice_make(at, (size_t)(gap - at));
+        struct multipart_part part = { .bytes = slice_make(gap + 4, (size_t)(next - gap - 4)) };
+        (void)parameter(head, "filename", &part.filename);
+        rc = parameter(head, "name", &part.name) ? take(arg, &part, why)
+                                                 : bad(why, "a part has no name");
+        at = next + 2;
+    }
+    return rc == SHOAL_OK ? bad(why, "it ended too early") : rc;
+}

@@ -41,4 +41,17 @@ SHOAL_MUST_CHECK enum shoal_err multipart_feed(struct multipart *m, struct slice
 /* After the last byte. SHOAL_EINVAL: it ended too early, or had no such field. */
 SHOAL_MUST_CHECK enum shoal_err multipart_end(const struct multipart *m, struct errbuf *why);
 
+struct multipart_part {
+    struct slice name, filename, bytes; /* The filename may be empty. */
+};
+
+typedef enum shoal_err multipart_part_fn(void *arg, const struct multipart_part *part,
+                                         struct errbuf *why);
+
+/* Hands each part of a form that is all in memory to `take`. The parts point into `body`. Errors
+ * as multipart_feed. */
+SHOAL_MUST_CHECK enum shoal_err multipart_split(struct slice content_type, struct slice body,
+                                                multipart_part_fn *take, void *arg,
+                                                struct errbuf *why);
+
 #endif

@@ -27,6 +27,12 @@ struct route {
     const struct handler *handler; /* the dialect's, or else the operation's own; may be NULL */
 };
 
+/* A GET has no body. If its handler has a request, the arguments of the query are its members. */
+static inline bool route_reads_query(const struct operation *op, const struct handler *h)
+{
+    return h != NULL && h->request != NULL && strcmp(op->method, "GET") == 0;
+}
+
 struct route_match {
     const struct operation *operation;  /* NULL: none */
     struct slice names[CALL_NAMES_MAX]; /* the segments in the place of its braces */

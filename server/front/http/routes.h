@@ -110,6 +110,29 @@
     X("chat", rest_openai_chunks, ROUTE_OPENAI, openai_chat_handler)               \
     X("complete", rest_openai_chunks, ROUTE_OPENAI, openai_completions_handler)    \
     X("respond", rest_in_dialect, ROUTE_OPENAI, openai_responses_handler)          \
+    X("get_response", rest_by_query, ROUTE_OPENAI, get_response_handler)           \
+    X("delete_response", rest_by_types, ROUTE_OPENAI, delete_response_handler)     \
+    X("create_upload", rest_upload_file, ROUTE_OPENAI, create_upload_handler)      \
+    X("list_uploads", rest_by_query, ROUTE_OPENAI, list_uploads_handler)           \
+    X("get_upload", rest_by_types, ROUTE_OPENAI, get_upload_handler)               \
+    X("read_upload", rest_read_upload, ROUTE_OPENAI, read_upload_handler)          \
+    X("delete_upload", rest_by_types, ROUTE_OPENAI, delete_upload_handler)         \
+    X("create_store", rest_by_types, ROUTE_OPENAI, create_store_handler)           \
+    X("list_stores", rest_by_query, ROUTE_OPENAI, list_stores_handler)             \
+    X("get_store", rest_by_types, ROUTE_OPENAI, get_store_handler)                 \
+    X("update_store", rest_by_types, ROUTE_OPENAI, update_store_handler)           \
+    X("delete_store", rest_by_types, ROUTE_OPENAI, delete_store_handler)           \
+    X("search_store", rest_by_types, ROUTE_OPENAI, search_store_handler)           \
+    X("add_store_file", rest_by_types, ROUTE_OPENAI, add_store_file_handler)       \
+    X("list_store_files", rest_by_query, ROUTE_OPENAI, list_store_files_handler)   \
+    X("get_store_file", rest_by_types, ROUTE_OPENAI, get_store_file_handler)       \
+    X("update_store_file", rest_by_types, ROUTE_OPENAI, update_store_file_handler) \
+    X("remove_store_file", rest_by_types, ROUTE_OPENAI, remove_store_file_handler) \
+    X("read_store_file", rest_by_types, ROUTE_OPENAI, read_store_file_handler)     \
+    X("create_file_batch", rest_by_types, ROUTE_OPENAI, create_batch_handler)      \
+    X("get_file_batch", rest_by_types, ROUTE_OPENAI, get_batch_handler)            \
+    X("cancel_file_batch", rest_by_types, ROUTE_OPENAI, cancel_batch_handler)      \
+    X("list_batch_files", rest_by_query, ROUTE_OPENAI, list_store_files_handler)   \
     X("embeddings", rest_by_types, ROUTE_OPENAI, openai_embeddings_handler)        \
     X("get_models", rest_by_types, ROUTE_OPENAI, openai_get_models_handler)        \
     X("get_model", rest_by_types, ROUTE_OPENAI, openai_get_model_handler)          \

@@ -294,7 +294,7 @@ static enum shoal_err take_schema(struct json_reader *r, struct json_value v, vo
     return json_kind(v) == JSON_OBJECT ? json_keep(r, v, slice_out) : json_wrong(r, v, "an object");
 }
 
-static enum shoal_err take_tool(struct json_reader *r, struct json_value v, void *out)
+enum shoal_err openai_take_tool(struct json_reader *r, struct json_value v, void *out)
 {
     static const struct json_key keys[] = {
         { JSON_BY("type", json_take_seen) },
@@ -312,7 +312,7 @@ enum shoal_err openai_read_tools(struct json_reader *r, struct json_value body,
                                  struct chat_tools *out)
 {
     static const struct json_list tools = { "tools", CHAT_TOOLS_MAX, sizeof(struct chat_tool),
-                                            take_tool };
+                                            openai_take_tool };
     struct json_value v;
     void *list = NULL;
     if (out->choice == TOOL_CHOICE_NONE || !json_given(body, "tools", &v) || openai_is_empty(v)) {

@@ -10,6 +10,8 @@
 json_take_fn openai_take_content;
 /* Reads a struct chat_message. Its role stays empty if the message says nothing. */
 json_take_fn openai_take_message;
+/* Reads a function into a struct chat_tool. */
+json_take_fn openai_take_tool;
 /* These are given a struct chat_request. */
 json_take_fn openai_take_messages;
 json_take_fn openai_take_tool_choice;

@@ -1,21 +1,24 @@
 /* POST /v1/responses. The output of a response is a list of items: each run of text is a message,
  * and each call of a tool is an item of its own. One item is open at a time. The events of the chat
- * open and close them, whether the response is streamed or not. */
+ * open and close them, whether the response is streamed or not. With file_search there may be
+ * several chats, and each search is an item between theirs. */
+#include "base/json/json_body.h"
 #include "limit/money.h"
 #include "server/front/http/routes.h"
-#include "server/front/openai/reply.h"
-#include "server/front/openai/responses_request.h"
+#include "server/front/openai/file_search.h"
 
 /* There may be text before, between and after the calls. */
 #define ITEMS_MAX (2 * CHAT_TOOL_CALLS_MAX + 1)
 
 enum response_status { RESPONSE_RUNS, RESPONSE_COMPLETED, RESPONSE_INCOMPLETE, RESPONSE_FAILED };
-enum response_item_kind { ITEM_MESSAGE, ITEM_CALL };
+enum response_item_kind { ITEM_MESSAGE, ITEM_CALL, ITEM_SEARCH };
 
 struct response_text {
     struct slice text;
     const struct token_logprobs *logprobs;
     size_t logprobs_len;
+    struct file_citation *citations;
+    size_t citations_len;
 };
 
 /* An item gets its text or its arguments when it is closed. */
@@ -26,9 +29,16 @@ struct response_item {
     struct response_text part;
     size_t parts_len;
     struct tool_call call;
+    struct store_hits search;
+    const bool *shows_results;
 };
 
 struct response {
+    struct slice id;
+    uint64_t created_s;
+    struct chat_usage usage; /* of all its chats */
+    bool is_stored, shows_results;
+    const char *warning;
     struct chat_completion completion;
     const struct responses_request *request;
     enum response_status status;
@@ -47,6 +57,10 @@ enum response_event_kind {
     EVENT_PART_DONE,
     EVENT_ARGUMENTS_DELTA,
     EVENT_ARGUMENTS_DONE,
+    EVENT_SEARCH_BEGUN,
+    EVENT_SEARCHING,
+    EVENT_SEARCHED,
+    EVENT_CITATION,
     EVENT_ITEM_DONE,
     EVENT_COMPLETED,
     EVENT_INCOMPLETE,
@@ -58,6 +72,7 @@ struct response_event {
     uint64_t sequence;
     const struct response *response;
     uint64_t index; /* of the item */
+    uint64_t citation;
     struct response_item item;
     struct response_text delta;
 };
@@ -65,15 +80,12 @@ struct response_event {
 /* --- items ------------------------------------------------------------------------------------ */
 
 CONSTANT_TYPE(const_zero, "0");
-NULL_TYPE(const_null);
-CONSTANT_TYPE(const_false, "false");
-EMPTY_LIST_TYPE(const_empty);
 CONSTANT_TYPE(const_assistant, "\"assistant\"");
 CONSTANT_TYPE(const_output_text, "\"output_text\"");
 CONSTANT_TYPE(const_response, "\"response\"");
 CONSTANT_TYPE(const_disabled, "\"disabled\"");
 CONSTANT_TYPE(const_server_error, "\"server_error\"");
-ID_TYPE(response_id_type, "resp_");
+ID_TYPE(search_id_type, "fs_");
 ID_TYPE(message_id_type, "msg_");
 ID_TYPE(call_id_type, "fc_");
 
@@ -87,7 +99,9 @@ static const struct json_type status_type = {
 static const struct json_key part_keys[] = {
     { JSON_OUT_BY("type", const_output_text) },
     { JSON_OUT("text", struct response_text, text), .description = "The text." },
-    { JSON_OUT_BY("annotations", const_empty) },
+    { JSON_OUT_LIST("annotations", struct response_text, citations, citations_len,
+                    file_citation_type),
+      .description = "The files that bear its sentences out." },
     { JSON_OUT_LIST("logprobs", struct response_text, logprobs, logprobs_len, openai_logprobs_type),
       .description = "The probabilities of its tokens, if they were asked for." },
 };
@@ -114,9 +128,29 @@ static const struct json_key call_keys[] = {
 };
 static const struct json_type call_type = { JSON_OBJECT_TYPE(struct response_item, call_keys) };
 
+static bool has_results(const void *value)
+{
+    const struct response_item *item = value;
+    return *item->shows_results && item->status == RESPONSE_COMPLETED;
+}
+
+static const struct json_key search_keys[] = {
+    { JSON_OUT_AS("id", struct response_item, id, search_id_type) },
+    { JSON_OUT_AS("status", struct response_item, status, status_type) },
+    { JSON_OUT_LIST("queries", struct response_item, search.texts.list, search.texts.len,
+                    json_slice_type),
+      .description = "What was looked for." },
+    { JSON_OUT_LIST("results", struct response_item, search.list, search.len,
+                    file_search_result_type),
+      .if_empty = JSON_AS_NULL, .is_there = has_results,
+      .description = "The passages that the model has read, if `include` names them." },
+};
+static const struct json_type search_type = { JSON_OBJECT_TYPE(struct response_item, search_keys) };
+
 static const struct json_key item_variants[] = {
     [ITEM_MESSAGE] = { JSON_OUT_BY("message", message_type), .description = "A run of text." },
     [ITEM_CALL] = { JSON_OUT_BY("function_call", call_type), .description = "A call of a tool." },
+    [ITEM_SEARCH] = { JSON_OUT_BY("file_search_call", search_type), .description = "A search." },
 };
 static const struct json_type item_type = {
     .name = "ResponseItem", JSON_VARIANT_TYPE(struct response_item, item_variants)
@@ -180,8 +214,8 @@ static const struct json_key argument_keys[] = {
     { ARGUMENT_AS_GIVEN(text), .description = "As in the request." },
     { ARGUMENT_AS_GIVEN(metadata), .description = "As in the request." },
     { JSON_OUT_BY("truncation", const_disabled) },
-    { JSON_OUT_BY("store", const_false) },
-    { JSON_OUT_BY("previous_response_id", const_null) },
+    { ARGUMENT("previous_response_id", previous_id), .if_empty = JSON_AS_NULL,
+      .description = "As in the request." },
 };
 static const struct json_type arguments_type = { JSON_OBJECT_TYPE(struct responses_request,
                                                                   argument_keys) };
@@ -213,9 +247,9 @@ static const struct json_type cut_type = {
 };
 
 static const struct json_key response_keys[] = {
-    { JSON_OUT_AS("id", struct response, completion.id, response_id_type) },
+    { JSON_OUT("id", struct response, id), .description = "An id that begins with `resp_`." },
     { JSON_OUT_BY("object", const_response) },
-    { JSON_OUT("created_at", struct response, completion.created_s),
+    { JSON_OUT("created_at", struct response, created_s),
       .description = "When the request began, in seconds since 1970." },
     { JSON_OUT_AS(NULL, struct response, completion, openai_origin_type) },
     { JSON_OUT_AS("status", struct response, status, status_type) },
@@ -226,12 +260,15 @@ static const struct json_key response_keys[] = {
     { JSON_OUT_LIST("output", struct response, items, items_len, item_type),
       .description = "Each run of text and each call, in their order." },
     { JSON_OUT_POINTER(NULL, struct response, request, arguments_type) },
-    { JSON_OUT_AS("usage", struct response, completion.usage, usage_type), .if_empty = JSON_AS_NULL,
+    { JSON_OUT("store", struct response, is_stored), .description = "Whether it is stored." },
+    { JSON_OUT("warning", struct response, warning), .if_empty = JSON_LEFT_OUT,
+      .description = "Why it is not stored, or why its sources may be incomplete." },
+    { JSON_OUT_AS("usage", struct response, usage, usage_type), .if_empty = JSON_AS_NULL,
       .is_there = has_ended, .description = "The tokens that were charged; null until the end." },
     { JSON_OUT_AS(NULL, struct response, completion, openai_citations_type) },
     { JSON_OUT_AS(NULL, struct response, completion, openai_ignored_type) },
 };
-static const struct json_type response_type = { .name = "ModelResponse",
+const struct json_type responses_reply_type = { .name = "ModelResponse",
                                                 JSON_OBJECT_TYPE(struct response, response_keys) };
 
 /* --- events ----------------------------------------------------------------------------------- */
@@ -253,7 +290,7 @@ static const struct json_type response_type = { .name = "ModelResponse",
 #define OF_PART OF_ITEM(message_id_type), { JSON_OUT_BY("content_index", const_zero) }
 
 EVENT_TYPE(of_response,
-           { JSON_OUT_POINTER("response", struct response_event, response, response_type),
+           { JSON_OUT_POINTER("response", struct response_event, response, responses_reply_type),
              .description = "The response, as far as it has come." });
 EVENT_TYPE(of_item, INDEX, MEMBER_AS("item", item, item_type, "The item, as far as it has come."));
 EVENT_TYPE(of_part, OF_PART, MEMBER_AS("part", item.part, part_type, "The message's only part."));
@@ -266,6 +303,10 @@ EVENT_TYPE(of_arguments_delta, OF_ITEM(call_id_type),
 EVENT_TYPE(of_arguments, OF_ITEM(call_id_type),
            MEMBER("name", item.call.name, "The function's name."),
            MEMBER("arguments", item.call.arguments, "Its arguments, as JSON text."));
+EVENT_TYPE(of_search, OF_ITEM(search_id_type));
+EVENT_TYPE(of_citation, OF_PART, MEMBER("annotation_index", citation, "Its place, from 0."),
+           { JSON_OUT_POINTER("annotation", struct response_event, delta.citations,
+                              file_citation_type), .description = "The citation." });
 /* clang-format on */
 
 static const struct json_key event_variants[] = {
@@ -288,6 +329,14 @@ static const struct json_key event_variants[] = {
                                 .description = "The arguments of a call go on." },
     [EVENT_ARGUMENTS_DONE] = { JSON_OUT_BY("response.function_call_arguments.done", of_arguments),
                                .description = "The arguments are complete." },
+    [EVENT_SEARCH_BEGUN] = { JSON_OUT_BY("response.file_search_call.in_progress", of_search),
+                             .description = "A search begins." },
+    [EVENT_SEARCHING] = { JSON_OUT_BY("response.file_search_call.searching", of_search),
+                          .description = "It follows at once." },
+    [EVENT_SEARCHED] = { JSON_OUT_BY("response.file_search_call.completed", of_search),
+                         .description = "The search has ended." },
+    [EVENT_CITATION] = { JSON_OUT_BY("response.output_text.annotation.added", of_citation),
+                         .description = "A sentence of the text cites a file." },
     [EVENT_ITEM_DONE] = { JSON_OUT_BY("response.output_item.done", of_item),
                           .description = "The item is complete." },
     [EVENT_COMPLETED] = { JSON_OUT_BY("response.completed", of_response),
@@ -312,6 +361,9 @@ struct response_run {
     struct response_item *open; /* the last item, or NULL */
     /* So much of the choice belongs to the items that were closed. */
     size_t text_len, logprobs_len, calls_len;
+    struct chat_request chat;   /* of this round */
+    struct file_search *search; /* NULL: the response has none */
+    size_t searches_len;        /* that have their items */
 };
 
 static void send_event(struct response_run *run, enum response_event_kind kind,
@@ -326,6 +378,9 @@ static void send_event(struct response_run *run, enum response_event_kind kind,
     if (run->open != NULL) {
         event.index = run->response->items_len - 1;
         event.item = *run->open;
+        event.citation = delta.citations == NULL
+                             ? 0
+                             : (uint64_t)(delta.citations - event.item.part.citations);
     }
     run->rc = call_emit(run->call, &event);
 }
@@ -357,6 +412,13 @@ static void close_message(struct response_run *run, const struct chat_event *eve
     };
     run->open->parts_len = 1;
     run->text_len = choice->text.len;
+    struct response_text *part = &run->open->part;
+    if (run->search != NULL && run->rc == SHOAL_OK) {
+        run->rc = file_search_cite(run->search, part->text, &part->citations, &part->citations_len);
+    }
+    for (size_t i = 0; i < part->citations_len; i++) {
+        send_event(run, EVENT_CITATION, (struct response_text){ .citations = &part->citations[i] });
+    }
     announce(run, EVENT_TEXT_DONE);
     announce(run, EVENT_PART_DONE);
 }
@@ -388,7 +450,6 @@ static void open_item(struct response_run *run, const struct chat_event *event)
 {
     struct response *response = run->response;
     close_item(run, event);
-    assert(response->items_len < ITEMS_MAX);
     run->open = &response->items[response->items_len++];
     run->open->id = response->completion.id + response->items_len;
     if (event->kind == CHAT_CALL) {
@@ -403,9 +464,36 @@ static void open_item(struct response_run *run, const struct chat_event *event)
     announce(run, EVENT_PART_ADDED);
 }
 
+static void add_searches(struct response_run *run)
+{
+    struct response *response = run->response;
+    while (run->search != NULL && run->searches_len < run->search->searches_len) {
+        run->open = &response->items[response->items_len++];
+        *run->open = (struct response_item){ .kind = ITEM_SEARCH,
+                                             .id = response->completion.id + response->items_len,
+                                             .search = run->search->searches[run->searches_len++],
+                                             .shows_results = &response->shows_results };
+        announce(run, EVENT_ITEM_ADDED);
+        announce(run, EVENT_SEARCH_BEGUN);
+        announce(run, EVENT_SEARCHING);
+        announce(run, EVENT_SEARCHED);
+        run->open->status = RESPONSE_COMPLETED;
+        announce(run, EVENT_ITEM_DONE);
+        run->open = NULL;
+    }
+}
+
 static void add_call(struct response_run *run, const struct chat_event *event)
 {
     const bool is_open = run->open != NULL && run->open->kind == ITEM_CALL;
+    const struct slice name = event->choice->calls[event->call->index].name;
+    if (run->search != NULL && slice_is(name, RESPONSES_FILE_SEARCH)) {
+        if (event->call->index >= run->calls_len) { /* It gets its item when it has run. */
+            close_item(run, event);
+            run->calls_len = event->call->index + 1;
+        }
+        return;
+    }
     if (event->call->index < run->calls_len) {
         run->rc = err_set(&run->call->why, SHOAL_EPROTO, "the model wrote text within a tool call");
         return;
@@ -425,58 +513,168 @@ static enum shoal_err on_event(struct call *call, const struct chat_event *event
     (void)call;
     switch (event->kind) {
     case CHAT_CHOICE_BEGINS:
-        announce(run, EVENT_CREATED);
-        announce(run, EVENT_IN_PROGRESS);
+        if (run->sequence == 0) {
+            announce(run, EVENT_CREATED);
+            announce(run, EVENT_IN_PROGRESS);
+        }
+        run->text_len = run->logprobs_len = run->calls_len = 0;
+        add_searches(run);
         break;
     case CHAT_TEXT:
         if (run->open == NULL || run->open->kind != ITEM_MESSAGE) {
             open_item(run, event);
         }
         send_event(run, EVENT_TEXT_DELTA,
-                   (struct response_text){ event->text, event->logprobs, event->logprobs_len });
+                   (struct response_text){ .text = event->text,
+                                           .logprobs = event->logprobs,
+                                           .logprobs_len = event->logprobs_len });
         break;
     case CHAT_CALL: add_call(run, event); break;
     case CHAT_CHOICE_ENDS:
-        if (run->open == NULL) { /* An answer without a word is an empty message. */
+        if (run->open == NULL && run->calls_len == 0) { /* It is an empty message. */
             open_item(run, event);
         }
         close_item(run, event);
         break;
     case CHAT_ENDS:
-        run->response->status = is_cut(event->choice) ? RESPONSE_INCOMPLETE : RESPONSE_COMPLETED;
-        announce(run, is_cut(event->choice) ? EVENT_INCOMPLETE : EVENT_COMPLETED);
-        break;
     case CHAT_THOUGHT:
-    case CHAT_RELAYED: break; /* The terms of a response ask for neither. */
+    case CHAT_RELAYED: break;
     }
     return run->rc;
+}
+
+/* --- the operation ---------------------------------------------------------------------------- */
+
+/* All rounds share the bound on tokens. */
+static enum shoal_err run_chats(struct response_run *run)
+{
+    struct response *response = run->response;
+    const struct chat_completion *c = &response->completion;
+    for (bool goes_on = true; goes_on;) {
+        enum shoal_err rc = chat_complete(run->call, &run->chat, on_event, run,
+                                          &response->completion);
+        response->usage.prompt_tokens += c->usage.prompt_tokens;
+        response->usage.cached_tokens += c->usage.cached_tokens;
+        response->usage.completion_tokens += c->usage.completion_tokens;
+        response->usage.total_tokens += c->usage.total_tokens;
+        response->usage.cost = c->usage.cost;
+        if (rc != SHOAL_OK || run->rc != SHOAL_OK) {
+            return rc;
+        }
+        response->status = is_cut(c->choices) ? RESPONSE_INCOMPLETE : RESPONSE_COMPLETED;
+        if (run->search == NULL || is_cut(c->choices)) {
+            return SHOAL_OK;
+        }
+        rc = file_search_advance(run->search, c->choices, &goes_on);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        add_searches(run);
+        if (goes_on && run->chat.max_tokens > 0) {
+            goes_on = c->usage.completion_tokens < run->chat.max_tokens;
+            run->chat.max_tokens -= goes_on ? (uint32_t)c->usage.completion_tokens : 0;
+            response->status = RESPONSE_INCOMPLETE; /* A further round sets it anew. */
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* An answer of a collection may show any passage that it has found. */
+static enum shoal_err add_sources(struct call *call, const struct chat_completion *c,
+                                  struct response_sources *sources)
+{
+    enum shoal_err rc = response_sources_add(call, sources, call->names[0], NULL);
+    for (size_t i = 0; rc == SHOAL_OK && i < c->citations_len + c->found->len; i++) {
+        const struct passage *p = i < c->citations_len ? &c->citations[i]
+                                                       : &c->found->list[i - c->citations_len];
+        rc = response_sources_add(call, sources, call->names[0], p);
+    }
+    return rc;
+}
+
+static enum shoal_err store(struct call *call, struct response *response)
+{
+    const struct responses_request *r = response->request;
+    struct json_writer w;
+    struct buf text;
+    const enum shoal_err rc = response->completion.found == NULL
+                                  ? SHOAL_OK
+                                  : add_sources(call, &response->completion, r->sources);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    json_begin_body(&w, &text, call->arena->max);
+    responses_request_put_input(&w, r);
+    for (int i = 0; i <= (r->search.stores.len > 0); i++) {
+        response->shows_results = i > 0;
+        json_key(&w, i > 0 ? "with_results" : "response");
+        json_type_write(&w, &responses_reply_type, response);
+    }
+    response->shows_results = r->shows_results;
+    return stored_responses_put(call, response->id, r->sources, &w);
+}
+
+/* A response is stored before its last event, after which the client may continue it. */
+static enum shoal_err finish(struct response_run *run)
+{
+    struct response *response = run->response;
+    struct call *call = run->call;
+    response->warning = call->warning;
+    enum shoal_err rc = response->is_stored ? store(call, response) : SHOAL_OK;
+    if (rc != SHOAL_OK && response->request->must_store) {
+        return err_prefix(&call->why, rc, "the response could not be stored");
+    }
+    if (rc != SHOAL_OK) {
+        rc = call_warn(call, "the response is not stored: %s", err_why(&call->why, rc));
+        response->is_stored = false;
+        response->warning = call->warning;
+    }
+    announce(run, response->status == RESPONSE_COMPLETED ? EVENT_COMPLETED : EVENT_INCOMPLETE);
+    return rc;
 }
 
 static enum shoal_err run_response(struct call *call, const void *request, void *reply)
 {
     const struct responses_request *r = request;
+    const bool searches = r->search.stores.len > 0;
     struct response *response = reply;
     struct response_run run = { .call = call,
                                 .response = response,
-                                .streams = r->stream || call->wants_events };
-    response->request = r;
-    response->items = arena_array(call->arena, ITEMS_MAX, sizeof(*response->items));
-    if (response->items == NULL) {
+                                .streams = r->stream || call->wants_events,
+                                .chat = r->chat };
+    struct file_search search = { .call = call, .request = r, .chat = &run.chat };
+    const size_t chats = searches ? FILE_SEARCHES_MAX + 1 : 1;
+    *response = (struct response){ .created_s = retention_now_s(call),
+                                   .is_stored = r->stores,
+                                   .shows_results = r->shows_results,
+                                   .request = r };
+    response->items = arena_array(call->arena, chats * ITEMS_MAX, sizeof(*response->items));
+    if (response->items == NULL || retention_new_id(call, "resp_", &response->id) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
-    const enum shoal_err rc = chat_complete(call, &r->chat, on_event, &run, &response->completion);
+    run.search = searches ? &search : NULL;
+    enum shoal_err rc = searches ? file_search_begin(&search) : SHOAL_OK;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = run_chats(&run);
+    if (rc == SHOAL_OK && run.rc == SHOAL_OK) {
+        rc = finish(&run);
+    }
     if (rc != SHOAL_OK && call->is_streaming) {
         response->status = RESPONSE_FAILED;
+        response->is_stored = false;
         response->error = &call->why;
         announce(&run, EVENT_FAILED);
     }
-    return rc;
+    return rc == SHOAL_OK && run.rc != SHOAL_ECANCELED ? run.rc : rc;
 }
 
 const struct handler openai_responses_handler = {
-    .summary = "Continues a chat in the form of OpenAI's Responses API. No response is stored.",
+    .summary =
+        "Continues a chat in the form of OpenAI's Responses API. It can search vector stores.",
     .request = &responses_request_type,
-    .reply = &response_type,
+    .reply = &responses_reply_type,
     .event = &event_type,
     .run = run_response,
     .example = "{\"input\": \"Name a colour.\", \"max_output_tokens\": 16}",

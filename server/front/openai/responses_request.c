@@ -1,11 +1,12 @@
 #include "server/front/openai/responses_request.h"
 
+#include "base/json/json_body.h"
 #include "server/front/openai/arguments.h"
 #include "server/front/openai/conversation.h"
 
 /* Several calls are one message, so there may be more items than a model is given messages. */
 #define INPUT_ITEMS_MAX 1024
-#define NOT_STORED "; no response is stored here, so send the whole conversation as input"
+#define USE_PREVIOUS "; use previous_response_id, or send the whole conversation as input"
 
 /* --- the input -------------------------------------------------------------------------------- */
 
@@ -14,6 +15,7 @@ struct input_items {
     struct chat_message *messages;
     size_t messages_len;
     struct tool_call *next_call;
+    struct responses_request *request;
 };
 
 /* A call belongs to the assistant's message before it, if there is one. */
@@ -55,6 +57,24 @@ static enum shoal_err take_result(struct json_reader *r, struct json_value v,
     return JSON_READ(r, v, keys, m);
 }
 
+/* Earlier results are not shown to the model again. Their queries are, if need be, made anew. */
+static void take_search(struct json_value v, struct responses_request *out)
+{
+    struct slice query;
+    if (!json_get(v, "queries", &v)) {
+        return;
+    }
+    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v) && json_string(v, &query);) {
+        size_t i = 0;
+        while (i < out->queries_len && !slice_equal(out->queries[i], query)) {
+            i++;
+        }
+        if (i == out->queries_len && i < STORE_QUERIES_MAX - 1 && query.len > 0) {
+            out->queries[out->queries_len++] = query;
+        }
+    }
+}
+
 static enum shoal_err take_item(struct json_reader *r, struct json_value v, struct input_items *in)
 {
     struct slice type = SLICE_LIT("message");
@@ -63,7 +83,12 @@ static enum shoal_err take_item(struct json_reader *r, struct json_value v, stru
         struct chat_message *m = &in->messages[in->messages_len];
         const enum shoal_err rc = openai_take_message(r, v, m);
         in->messages_len += m->role.len > 0;
+        in->request->queries_len = slice_is(m->role, "user") ? 0 : in->request->queries_len;
         return rc;
+    }
+    if (slice_is(type, "file_search_call")) {
+        take_search(v, in->request);
+        return SHOAL_OK;
     }
     if (slice_is(type, "function_call")) {
         return take_call(r, v, in);
@@ -77,7 +102,7 @@ static enum shoal_err take_item(struct json_reader *r, struct json_value v, stru
     }
     return err_set(r->why, SHOAL_EUNSUPPORTED, "items of type %.*s%s",
                    (int)(type.len < JSON_QUOTE_MAX ? type.len : JSON_QUOTE_MAX), type.data,
-                   slice_is(type, "item_reference") ? NOT_STORED : "");
+                   slice_is(type, "item_reference") ? USE_PREVIOUS : "");
 }
 
 /* The instructions are the first message. */
@@ -86,17 +111,20 @@ static enum shoal_err read_input(struct json_reader *r, struct json_value v,
 {
     struct json_value item;
     struct slice text;
-    size_t i = 0;
+    size_t len = 0;
     if (json_kind(v) != JSON_STRING && json_kind(v) != JSON_ARRAY) {
         return json_wrong(r, v, "a string or a list of items");
     }
-    if (json_len(v) > (openai_is_for_provider(r) ? PROVIDER_MESSAGES_MAX - 2 : INPUT_ITEMS_MAX)) {
-        return err_set(r->why, SHOAL_ETOOBIG, "input: %zu items; at most %d", json_len(v),
-                       INPUT_ITEMS_MAX);
+    for (size_t k = 0; k < out->inputs_len; k++) {
+        len += json_len(out->inputs[k]);
+    }
+    if (len > (openai_is_for_provider(r) ? PROVIDER_MESSAGES_MAX - 2 : INPUT_ITEMS_MAX)) {
+        return err_set(r->why, SHOAL_ETOOBIG, "input: %zu items; at most %d", len, INPUT_ITEMS_MAX);
     }
     struct input_items in = {
-        .messages = arena_array(r->arena, json_len(v) + 2, sizeof(*in.messages)),
-        .next_call = arena_array(r->arena, json_len(v), sizeof(*in.next_call)),
+        .messages = arena_array(r->arena, len + 2, sizeof(*in.messages)),
+        .next_call = arena_array(r->arena, len, sizeof(*in.next_call)),
+        .request = out,
     };
     if (in.messages == NULL || in.next_call == NULL) {
         return SHOAL_ENOMEM;
@@ -105,35 +133,105 @@ static enum shoal_err read_input(struct json_reader *r, struct json_value v,
         in.messages[in.messages_len++] = (struct chat_message){ .role = SLICE_LIT("system"),
                                                                 .content = out->instructions };
     }
+    for (size_t k = 0; k < out->inputs_len; k++) {
+        size_t i = 0;
+        for (struct json_iter it = json_iter(out->inputs[k]); json_next(&it, NULL, &item); i++) {
+            const enum shoal_err rc = take_item(r, item, &in);
+            if (rc != SHOAL_OK) {
+                return json_at_index(r, rc, i);
+            }
+        }
+    }
     if (json_string(v, &text)) {
         in.messages[in.messages_len++] = (struct chat_message){ .role = SLICE_LIT("user"),
                                                                 .content = text };
-    }
-    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item); i++) {
-        const enum shoal_err rc = take_item(r, item, &in);
-        if (rc != SHOAL_OK) {
-            return json_at_index(r, rc, i);
-        }
+        out->queries_len = 0;
     }
     out->chat.messages = in.messages;
     out->chat.messages_len = in.messages_len;
     return in.messages_len > 0 ? SHOAL_OK : err_set(r->why, SHOAL_EINVAL, "says nothing");
 }
 
+void responses_request_put_input(struct json_writer *w, const struct responses_request *r)
+{
+    struct json_value item;
+    json_open_array(w, "input");
+    for (const struct json_value *v = r->inputs; v < r->inputs + r->inputs_len; v++) {
+        if (json_kind(*v) == JSON_STRING) {
+            json_begin_object(w);
+            json_member_str(w, "role", "user");
+            json_member_value(w, "content", *v);
+            json_end_object(w);
+        }
+        for (struct json_iter it = json_iter(*v); json_next(&it, NULL, &item);) {
+            json_put_value(w, item);
+        }
+    }
+    json_end_array(w);
+}
+
+/* --- tools ------------------------------------------------------------------------------------ */
+
+static const struct json_type search_choice_type = { JSON_MEMBERS(
+    { JSON_HAS("type", JSON_ENUM(RESPONSES_FILE_SEARCH)), .description = "It must search." }) };
+
+static enum shoal_err take_tool_choice(struct json_reader *r, struct json_value v, void *out)
+{
+    struct chat_request *c = out;
+    if (!json_has_string(v, "type", RESPONSES_FILE_SEARCH)) {
+        return openai_take_tool_choice(r, v, c);
+    }
+    c->tools.choice = TOOL_CHOICE_NAMED;
+    c->tools.chosen = SLICE_LIT(RESPONSES_FILE_SEARCH);
+    return SHOAL_OK;
+}
+
+static enum shoal_err read_tools(struct json_reader *r, struct json_value body,
+                                 struct responses_request *out)
+{
+    struct chat_tools *tools = &out->chat.tools;
+    struct json_value v;
+    void *room = NULL;
+    size_t namesakes = 0;
+    size_t i = 0;
+    if (tools->choice == TOOL_CHOICE_NONE || !json_given(body, "tools", &v) || openai_is_empty(v)) {
+        return SHOAL_OK;
+    }
+    enum shoal_err rc = json_room(r, v, "tools", CHAT_TOOLS_MAX, sizeof(*tools->list), &room,
+                                  &tools->len);
+    struct chat_tool *list = room;
+    tools->list = list;
+    tools->len = 0;
+    for (struct json_iter it = json_iter(v); rc == SHOAL_OK && json_next(&it, NULL, &v); i++) {
+        const bool is_search = json_has_string(v, "type", RESPONSES_FILE_SEARCH);
+        rc = is_search ? json_read_closed(r, v, store_tool_type.keys, store_tool_type.keys_len,
+                                          &out->search)
+                       : openai_take_tool(r, v, &list[tools->len++]);
+        rc = json_at_index(r, rc, i);
+        namesakes += is_search || slice_is(list[tools->len - 1].name, RESPONSES_FILE_SEARCH);
+    }
+    if (rc == SHOAL_OK && namesakes > 1 && out->search.stores.len > 0) {
+        return err_set(r->why, SHOAL_EINVAL, "only one of them may be file_search");
+    }
+    if (tools->choice == TOOL_CHOICE_NAMED && !slice_is(tools->chosen, RESPONSES_FILE_SEARCH)) {
+        out->search.stores.len = 0;
+    }
+    return rc;
+}
+
 /* --- the other arguments ---------------------------------------------------------------------- */
 
-static enum shoal_err take_stored(struct json_reader *r, struct json_value v, void *unused)
+static enum shoal_err take_unwanted(struct json_reader *r, struct json_value v, void *unused)
 {
     bool is_wanted = true;
     (void)unused;
     (void)json_bool(v, &is_wanted);
-    return is_wanted && !openai_is_empty(v) ? openai_refuse(r, NOT_STORED) : SHOAL_OK;
+    return is_wanted && !openai_is_empty(v) ? openai_refuse(r, "") : SHOAL_OK;
 }
 
-static const struct json_type stored_type = {
+static const struct json_type unwanted_type = {
     .schema = "{\"anyOf\":[{\"type\":\"boolean\",\"enum\":[false]}," OPENAI_EMPTY_SCHEMAS "]}",
-    .description =
-        "Not supported, since no response is stored: only `false` or an empty value is accepted."
+    .description = "Not supported: only `false` or an empty value is accepted."
 };
 
 static const struct json_key text_keys[] = {
@@ -149,12 +247,14 @@ static enum shoal_err take_text(struct json_reader *r, struct json_value v, void
 /* All else that can be included belongs to kinds of items that no response has here. */
 static enum shoal_err take_include(struct json_reader *r, struct json_value v, void *out)
 {
-    struct chat_request *c = out;
+    struct responses_request *request = out;
     struct json_value item;
     struct slice word;
     for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item);) {
-        c->wants_logprobs = c->wants_logprobs || (json_string(item, &word) &&
-                                                  slice_is(word, "message.output_text.logprobs"));
+        if (json_string(item, &word)) {
+            request->chat.wants_logprobs |= slice_is(word, "message.output_text.logprobs");
+            request->shows_results |= slice_is(word, RESPONSES_INCLUDE_RESULTS);
+        }
     }
     return json_kind(v) == JSON_ARRAY ? SHOAL_OK : json_wrong(r, v, "a list");
 }
@@ -185,7 +285,8 @@ static const struct json_type input_type = {
     .schema = "{\"type\":[\"string\",\"array\"],\"items\":{\"type\":\"object\","
         "\"additionalProperties\":true,\"properties\":{"
         JSON_PROPERTY("type",
-            "\"enum\":[\"message\",\"function_call\",\"function_call_output\",\"reasoning\"]",
+            "\"enum\":[\"message\",\"function_call\",\"function_call_output\","
+            "\"file_search_call\",\"reasoning\"]",
             "A `message`, the default, has `role` and `content`. A call has `call_id`, `name` and "
             "`arguments`, and its result `call_id` and `output`. Reasoning is skipped.") "}}}"
     /* clang-format on */
@@ -207,23 +308,30 @@ static const struct json_key request_keys[] = {
     OPENAI_SAMPLING_KEYS,
     { OPENAI_INTEGER("seed", openai_take_seed),
       .description = "The seed of the sampling; random by default." },
-    { OPENAI_TOOLS },
-    { OPENAI_TOOL_CHOICE },
+    { JSON_BY("tools", json_take_seen), .type = JSON_ANY_OF(&openai_tool_type, &store_tool_type),
+      .form = JSON_LIST, .description = "Up to 128 tools: functions, and one `file_search`." },
+    { JSON_BY("tool_choice", take_tool_choice),
+      .type = JSON_ANY_OF(&openai_tool_choice_type, &search_choice_type),
+      .description = "Whether the model must call a tool, or which one; `auto` by default." },
+    { JSON_TO_U32("max_tool_calls", struct responses_request, searches_max, 1, UINT32_MAX),
+      .description = "The most searches of `file_search`. It never makes more than four." },
     { OPENAI_PARALLEL_CALLS },
     { JSON_BY("text", take_text), .type = &text_type, .description = "Options of the text." },
     { JSON_BY("include", take_include), .type = &json_slice_type, .form = JSON_LIST,
-      .description =
-          "Only `message.output_text.logprobs` has an effect: it adds the probabilities." },
+      .description = "`message.output_text.logprobs` adds the probabilities, and "
+                     "`file_search_call.results` the passages." },
     { OPENAI_TOP_LOGPROBS },
     { JSON_TO_BOOL("stream", struct responses_request, stream),
       .description = "Sends the response as server-sent events." },
     { JSON_BY("metadata", json_take_object_hint), .type = &object_type,
       .description = "The response repeats it." },
     { JSON_BY("truncation", take_truncation), .type = &openai_unused_type },
-    { JSON_BY("store", take_stored), .type = &stored_type },
-    { JSON_BY("background", take_stored), .type = &stored_type },
-    { JSON_BY("previous_response_id", take_stored), .type = &stored_type },
-    { JSON_BY("conversation", take_stored), .type = &stored_type },
+    { JSON_TO_BOOL("store", struct responses_request, stores),
+      .description = "Whether the response is stored. By default it is, where that is possible." },
+    { JSON_BY("background", take_unwanted), .type = &unwanted_type },
+    { JSON_TO_TEXT("previous_response_id", struct responses_request, previous_id),
+      .description = "The stored response whose conversation this one continues." },
+    { JSON_BY("conversation", take_unwanted), .type = &unwanted_type },
     { OPENAI_ONLY_EMPTY("prompt") },
     { OPENAI_UNUSED("stream_options") },
     OPENAI_BILLING_KEYS,
@@ -269,12 +377,49 @@ static enum shoal_err take_arguments(struct json_reader *r, struct json_value bo
     if (rc != SHOAL_OK) {
         return json_at(r, rc, SLICE_LIT("input"));
     }
-    rc = openai_read_tools(r, body, &chat->tools);
+    rc = json_at(r, read_tools(r, body, request), SLICE_LIT("tools"));
     return rc == SHOAL_OK ? keep_repeated(r, body, request) : rc;
+}
+
+/* This comes before the arguments, which may be read twice. */
+static enum shoal_err read_stored(struct call *call, struct json_value body,
+                                  struct responses_request *out)
+{
+    const struct slice previous = json_string_or(body, "previous_response_id", "");
+    struct errbuf why = { 0 };
+    struct json_value v;
+    enum shoal_err rc = stored_responses_check(call, &why);
+    out->stores = rc == SHOAL_OK;
+    out->must_store = json_is_true(body, "store");
+    if (rc != SHOAL_OK && (out->must_store || previous.len > 0)) {
+        return err_set(&call->why, rc, "%s; %s, so send the whole conversation as input",
+                       out->must_store ? "store" : "previous_response_id", why.text);
+    }
+    out->sources = arena_array(call->arena, 1, sizeof(*out->sources));
+    call->ctx.zones = call->caller->zones; /* An earlier run of the call may have narrowed them. */
+    if (out->sources == NULL || previous.len == 0) {
+        return out->sources == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    }
+    rc = stored_responses_get(call, previous, out->sources, &v);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    out->chat.is_local_only = out->sources->is_local_only;
+    out->inputs_len = 2;
+    const bool is_whole = json_get(v, "input", &out->inputs[0]) && json_get(v, "response", &v) &&
+                          json_get(v, "output", &out->inputs[1]);
+    return is_whole ? SHOAL_OK : SHOAL_ECORRUPT;
 }
 
 static enum shoal_err take_request(struct json_reader *r, struct json_value body, void *out)
 {
+    struct responses_request *request = out;
+    struct call *call = (struct call *)r->context;
+    const enum shoal_err rc = call == NULL ? SHOAL_OK : read_stored(call, body, request);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    request->inputs_len += json_given(body, "input", &request->inputs[request->inputs_len]);
     return openai_read_translated(r, body, take_arguments, out);
 }
 

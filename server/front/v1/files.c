@@ -2,6 +2,7 @@
 #include "server/service/files.h"
 #include "server/front/http/call.h"
 #include "server/front/http/routes.h"
+#include "server/front/v1/typed.h"
 #include "server/service/documents.h"
 
 #include <ctype.h>
@@ -36,8 +37,8 @@ enum shoal_err rest_put_file(struct rest_call *call)
 
 /* The bytes come from whoever may write. A browser must not guess their type, run them as a page of
  * this origin, or keep them for its next user. */
-static enum shoal_err send_bytes(struct rest_call *call, const char *type,
-                                 enum shoal_err (*get)(struct call *call, struct slice *out))
+enum shoal_err rest_send_bytes(struct rest_call *call, const char *type,
+                               enum shoal_err (*get)(struct call *call, struct slice *out))
 {
     struct slice bytes;
     if (call->res == NULL) {
@@ -76,11 +77,11 @@ static enum shoal_err add_disposition(struct rest_call *call, struct slice id)
 
 enum shoal_err rest_get_file(struct rest_call *call)
 {
-    const enum shoal_err rc = send_bytes(call, "application/octet-stream", files_get);
+    const enum shoal_err rc = rest_send_bytes(call, "application/octet-stream", files_get);
     return rc == SHOAL_OK ? add_disposition(call, call->base.names[1]) : rc;
 }
 
 enum shoal_err rest_get_page(struct rest_call *call)
 {
-    return send_bytes(call, "image/png", files_get_page);
+    return rest_send_bytes(call, "image/png", files_get_page);
 }

@@ -36,6 +36,7 @@ static const struct openapi_tag {
     { "upsert_points", "Points", "Write and read vectors and payloads." },
     { "query_points", "Search", "Search points." },
     { "chat", "OpenAI", "Chats, completions and embeddings in the form of OpenAI's API." },
+    { "create_upload", "Vector stores", "Files and vector stores in the form of OpenAI's API." },
     { "rerank", "Cohere", "Reranking in the form of Cohere's and Jina's APIs." },
     { "ollama_chat", "Ollama", "Chats and embeddings in the form of Ollama's API." },
     { "mcp", "MCP", "Tools for assistants, by the Model Context Protocol." },
@@ -287,8 +288,11 @@ static void put_operation(struct json_writer *w, const struct entry *e, struct j
         json_member_raw(w, "security", SLICE_LIT("[]"));
     }
     json_key(w, "parameters");
-    openapi_put_parameters(w, e->op, c);
-    put_request(w, e->types, c);
+    const bool reads_query = route_reads_query(e->op, e->types);
+    openapi_put_parameters(w, e->op, reads_query ? e->types->request : NULL, c);
+    if (!reads_query) {
+        put_request(w, e->types, c);
+    }
     put_responses(w, e, c);
     json_end_object(w);
 }
@@ -376,7 +380,9 @@ enum shoal_err rest_get_openapi(struct rest_call *call)
     }
     fill_entries(call->routes, entries);
     for (const struct entry *e = entries; e < entries + operation_table_len; e++) {
-        name_type(c, e->op, e->types->request, "Request");
+        if (!route_reads_query(e->op, e->types)) {
+            name_type(c, e->op, e->types->request, "Request");
+        }
         name_type(c, e->op, e->types->reply, "Result");
         name_type(c, e->op, e->types->event, "Event");
     }

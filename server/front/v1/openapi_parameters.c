@@ -63,7 +63,11 @@ static const struct {
     { "documents",
       { "id", &name_type, "The document's id, with its slashes as `%2F`.", "\"harbour.md\"" } },
     { "files",
-      { "id", &name_type, "The document's id, with its slashes as `%2F`.", "\"harbour.md\"" } },
+      { "id", &name_type, "The file's id, with its slashes as `%2F`.", "\"harbour.md\"" } },
+    { "vector_stores", { "store", &name_type, "A vector store's id, or a collection.", NULL } },
+    { "file_batches", { "batch", &name_type, "The batch's id.", NULL } },
+    { "responses", { "response", &name_type, "The response's id.", NULL } },
+    { "sources", { "name", &name_type, "The source's name.", NULL } },
     { "pages", { "page", &from_1_type, "The page's number.", "1" } },
     { "models", { "model", &name_type, "The name of a model or a collection.", NULL } },
     { "dashboard", { "name", &name_type, "The file's name.", NULL } },
@@ -179,7 +183,7 @@ static void put_reference(struct json_writer *w, const char *name)
 }
 
 void openapi_put_parameters(struct json_writer *w, const struct operation *operation,
-                            struct json_components *components)
+                            const struct json_type *query, struct json_components *components)
 {
     json_begin_array(w);
     for (struct path_reader r = { .rest = operation->path }; next_segment(&r);) {
@@ -187,15 +191,21 @@ void openapi_put_parameters(struct json_writer *w, const struct operation *opera
             put_parameter(w, "path", r.parameter.name, &r.parameter, components);
         }
     }
+    for (size_t i = 0; query != NULL && i < query->keys_len; i++) {
+        const struct json_key *key = &query->keys[i];
+        const struct parameter p = { .type = key->type, .description = key->description };
+        put_parameter(w, "query", key->name, &p, components);
+    }
     for (unsigned i = 0; i < OPTIONS_LEN; i++) {
         if ((operation->options >> i & 1) != 0) {
             put_reference(w, option_names[i]);
         }
     }
-    if (operation->right == NEEDS_WRITE || (operation->options & OPTION_CONSISTENCY) != 0) {
+    const bool writes = operation->right == NEEDS_WRITE && strstr(operation->path, "{c}") != NULL;
+    if (writes || (operation->options & OPTION_CONSISTENCY) != 0) {
         put_reference(w, session.name);
     }
-    if (operation->right == NEEDS_WRITE) {
+    if (writes) {
         put_reference(w, write_id.name);
     }
     json_end_array(w);

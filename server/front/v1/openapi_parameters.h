@@ -13,7 +13,7 @@
 void openapi_print_path(const struct operation *operation, char out[OPENAPI_PATH_MAX]);
 /* Writes the array of the operation's parameters. Those outside its path are references. */
 void openapi_put_parameters(struct json_writer *w, const struct operation *operation,
-                            struct json_components *components);
+                            const struct json_type *query, struct json_components *components);
 /* Writes what they refer to, as members of the components' "parameters". */
 void openapi_put_parameter_components(struct json_writer *w, struct json_components *components);
 

@@ -10,5 +10,9 @@ SHOAL_MUST_CHECK enum shoal_err rest_reply(struct rest_call *call, const void *r
 
 /* An enum caller_need. */
 extern const struct json_type rest_right_type;
+/* Replies with the bytes that `get` gives, which a browser will neither run nor keep. */
+SHOAL_MUST_CHECK enum shoal_err rest_send_bytes(struct rest_call *call, const char *type,
+                                                enum shoal_err (*get)(struct call *call,
+                                                                      struct slice *out));
 
 #endif

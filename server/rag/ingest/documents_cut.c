@@ -162,7 +162,7 @@ enum shoal_err documents_keep_reading(struct document_in *d, const struct extrac
 static enum shoal_err on_part(void *arg, const struct extract_part *part, struct errbuf *why)
 {
     const struct file_cutting *f = arg;
-    struct parser_job job = { .source = part->text };
+    struct parser_job job = { .source = part->text, .chunking = f->document->chunking };
     enum shoal_err rc = document_format_parse(slice_from_str(part->type), &job.format, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -254,7 +254,7 @@ static enum shoal_err copy_or_cut(const struct documents_cutter *c, struct docum
     if (d->data.data == NULL && !d->reuses_ocr) {
         return cut_text(c, d, why);
     }
-    for (size_t i = 0; i <= DOCUMENTS_OTHERS_MAX; i++) {
+    for (size_t i = 0; i <= DOCUMENTS_OTHERS_MAX && d->chunking.words_max == 0; i++) {
         const enum shoal_err rc = c->sources[i] == NULL
                                       ? SHOAL_ENOTFOUND
                                       : documents_scan_copy(c->sources[i], c->ctx, d, why);
@@ -281,7 +281,9 @@ enum shoal_err documents_cut(const struct documents_cutter *c, struct document_i
     if (d->title.len == 0 && d->part == 0 && is_from_file(d)) {
         d->title = document_file(d->name.len > 0 ? d->name : d->id);
     }
-    rc = rc == SHOAL_OK ? documents_merge(d->file_metadata, d->metadata, arena, &d->metadata) : rc;
+    if (rc == SHOAL_OK && !d->drops_file_metadata) {
+        rc = documents_merge(d->file_metadata, d->metadata, arena, &d->metadata);
+    }
     if (rc == SHOAL_OK && d->chunks_len == 0 && d->original.len > 0 && !d->is_original_only) {
         /* The original needs a head. A chunk without text gets no vector, and is no passage. */
         const struct text_chunk empty = { .heading = SLICE_LIT(""), .text = SLICE_LIT("") };

@@ -42,6 +42,8 @@ struct document_in {
     struct slice original; /* a JSON object that the head keeps for the client; empty: none */
     struct slice source;   /* the file's address; empty: none */
     struct slice ocr;      /* the setting of OCR for `data`; empty: the server's */
+    struct chunk_config chunking; /* for `data`; zeros: the default */
+    bool drops_file_metadata;     /* What the file says of itself is not added to `metadata`. */
     /* These three count in the last part. With `data` the server sets them. */
     struct slice reader;   /* how the file was read (extract/reader.h); empty: not known */
     struct slice warnings; /* a JSON array of what was not read; empty: none */

@@ -142,9 +142,43 @@ def test_a_response_fits_its_format(ai, model):
         assert isinstance(stream.get_final_response().output_parsed, Place)
 
 
-def test_a_stored_response_is_refused_once(ai, model):
-    with pytest.raises(openai.InternalServerError, match="no response is stored"):
-        ai.responses.create(model=model, input=ASK, previous_response_id="resp_1")
+def test_a_stored_response_is_continued(ai, model):
+    first = ai.responses.create(model=model, input="My name is Ada.", max_output_tokens=16)
+    second = ai.responses.create(model=model, input="What is my name?", temperature=0,
+                                 max_output_tokens=16, previous_response_id=first.id)
+    assert "Ada" in second.output_text
+
+
+@pytest.fixture(scope="module")
+def store(ai):
+    made = ai.vector_stores.create(name="harbour").id
+    for file in [("ferry.txt", b"The ferry leaves the north pier at seven."),
+                 ("bread.txt", DOCUMENTS[0].encode())]:
+        added = ai.vector_stores.files.upload_and_poll(vector_store_id=made, file=file)
+        assert added.status == "completed"
+    return made
+
+
+@pytest.mark.parametrize("streams", [False, True])
+def test_an_agent_searches_files_and_cites_them(url, model, store, streams):
+    client = openai_at(url, openai.AsyncOpenAI)
+    agent = agents.Agent(
+        name="guide", instructions="Be brief.", model=agents.OpenAIResponsesModel(model, client),
+        tools=[agents.FileSearchTool(vector_store_ids=[store], include_search_results=True)],
+        model_settings=agents.ModelSettings(temperature=0))
+
+    async def run():
+        async with client:
+            if not streams:
+                return await agents.Runner.run(agent, "When does the ferry leave?")
+            result = agents.Runner.run_streamed(agent, "When does the ferry leave?")
+            assert [event async for event in result.stream_events()]
+            return result
+
+    result = asyncio.run(run())
+    search, message = (item.raw_item for item in result.new_items)
+    assert "seven" in result.final_output
+    assert search.results[0].filename == message.content[0].annotations[0].filename == "ferry.txt"
 
 
 @pytest.mark.parametrize("streams", [False, True])

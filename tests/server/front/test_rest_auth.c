@@ -214,8 +214,9 @@ static void test_every_route_says_what_it_needs(void **state)
         if (r->right == NEEDS_UNSAID) {
             fail_msg("%s %s does not say what a key must be good for", r->method, r->path);
         }
-        /* What changes something is not for keys that only read. */
-        if (is_built(r) && changes_something(r) &&
+        /* What changes something is not for keys that only read. But they may delete what
+         * was stored of their own conversations. */
+        if (is_built(r) && changes_something(r) && strcmp(r->name, "delete_response") != 0 &&
             (r->right == NEEDS_READ || r->right == NEEDS_WHOLE)) {
             fail_msg("%s %s needs more than reading", r->method, r->path);
         }

@@ -1,0 +1,332 @@
+#include "server/front/openai/vector_stores.h"
+
+#include "base/json/json_body.h"
+#include "server/front/http/routes.h"
+#include "server/front/openai/store_files.h"
+#include "server/front/openai/subcall.h"
+#include "server/service/request.h"
+#include "server/service/retention.h"
+#include "server/service/service.h"
+
+#include <stdio.h>
+
+#define STORE_PREFIX "vs_"
+#define STORE_TEXT_BYTES_MAX 2048
+/* Noting a store's use changes the catalog, so it is done only so often. */
+#define ACTIVITY_STEP_S 3600
+
+struct vector_store {
+    struct slice id;
+    struct slice name, description, metadata; /* In a request, no data leaves them as they are. */
+    unsigned anchor;
+    uint32_t days; /* 0: it does not expire */
+
+    /* Only a request has these. */
+    bool changes_expiry;
+    struct resource_names file_ids;
+    struct store_file pattern;
+
+    /* Only a reply has these. */
+    uint64_t created_s; /* 0: the collection was made in another way */
+    uint64_t active_s, expires_s;
+    bool has_expired;
+    const char *status;
+    struct store_files files;
+};
+
+/* --- JSON ------------------------------------------------------------------------------------- */
+
+static const struct json_type expiry_type = {
+    .name = "StoreExpiry",
+    .description = "The store expires when it has not been used for so long.",
+    JSON_MEMBERS({ WORD_KEY("anchor", struct vector_store, anchor, "last_active_at"),
+                   .required = true, .description = "There is no other." },
+                 { JSON_TO_U32("days", struct vector_store, days, 1, 365), .type = &json_u32_type,
+                   .required = true, .description = "The number of days." }),
+};
+
+/* A change takes only the first UPDATE_KEYS_LEN of these. */
+#define UPDATE_KEYS_LEN 4
+static const struct json_key request_keys[] = {
+    { JSON_TO_TEXT("name", struct vector_store, name), .description = "Any text." },
+    { JSON_TO_TEXT("description", struct vector_store, description), .description = "Any text." },
+    { MAP_KEY("metadata", struct vector_store, metadata) },
+    { NESTED_KEY("expires_after", &expiry_type) },
+    { NAMES_KEY("file_ids", struct vector_store, file_ids, 0, STORE_BATCH_MAX),
+      .description = "The uploads that it begins with." },
+    { CHUNKING_KEY(struct vector_store, pattern.chunking) },
+};
+
+/* A null clears what was set. */
+static enum shoal_err take_update(struct json_reader *r, struct json_value body, void *out)
+{
+    struct vector_store *s = out;
+    struct json_value v;
+    s->changes_expiry = json_get(body, "expires_after", &v);
+    s->name = json_get(body, "name", &v) ? SLICE_LIT("") : s->name;
+    s->metadata = json_get(body, "metadata", &v) ? SLICE_LIT("{}") : s->metadata;
+    return json_read_closed(r, body, request_keys, UPDATE_KEYS_LEN, s);
+}
+
+static bool expires(const void *store)
+{
+    return ((const struct vector_store *)store)->days > 0;
+}
+
+CONSTANT_TYPE(const_store, "\"vector_store\"");
+
+#define OF_STORE(key, member) JSON_OUT(key, struct vector_store, member)
+#define IF_IT_EXPIRES .if_empty = JSON_AS_NULL, .is_there = expires
+static const struct json_key store_keys[] = {
+    { OF_STORE("id", id), .description = "The name of its collection." },
+    { JSON_OUT_BY("object", const_store) },
+    { OF_STORE("name", name), .description = "As it was given." },
+    { OF_STORE("description", description), .if_empty = JSON_AS_NULL,
+      .description = "As it was given." },
+    { JSON_OUT_AS("metadata", struct vector_store, metadata, resource_map_type) },
+    { OF_STORE("created_at", created_s), .description = "Seconds since 1970; 0: not known." },
+    { OF_STORE("status", status), .description = "`completed`, `in_progress` or `expired`." },
+    { JSON_OUT_AS("file_counts", struct vector_store, files, store_counts_type) },
+    { OF_STORE("usage_bytes", files.bytes), .description = "The size of those files." },
+    { JSON_OUT_BY("expires_after", expiry_type), IF_IT_EXPIRES },
+    { OF_STORE("expires_at", expires_s), IF_IT_EXPIRES, .description = "Seconds since 1970." },
+    { OF_STORE("last_active_at", active_s), IF_IT_EXPIRES,
+      .description = "Its last use, to an hour, if it expires." },
+};
+static const struct json_type store_type = { .name = "VectorStore",
+                                             JSON_OBJECT_TYPE(struct vector_store, store_keys) };
+
+/* --- settings --------------------------------------------------------------------------------- */
+
+static bool is_made_as_store(const struct catalog_collection *c)
+{
+    return strncmp(c->name, STORE_PREFIX, strlen(STORE_PREFIX)) == 0 &&
+           strstr(c->settings, STORE_ACTIVE_MEMBER) != NULL &&
+           retention_id_time_s(slice_from_str(c->name)) > 0;
+}
+
+static enum shoal_err find(struct call *call, struct slice id, struct vector_store *out)
+{
+    struct json_reader keeper = { .arena = call->arena };
+    struct json_value v;
+    const struct catalog_map *m = call_map(call);
+    *out = (struct vector_store){ .id = id, .name = id };
+    enum shoal_err rc = m == NULL ? SHOAL_ENOMEM
+                                  : caller_check(call->caller, NEEDS_READ, id, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct catalog_collection *c = catalog_map_resolve(m, id);
+    if (c == NULL || !is_made_as_store(c)) {
+        return c == NULL ? request_not_found(call, "vector store", id) : SHOAL_OK;
+    }
+    rc = request_parse(call, slice_from_str(c->settings), &v);
+    if (rc != SHOAL_OK || !json_get(v, "given", &v) || !json_get(v, "metadata", &v)) {
+        return rc;
+    }
+    out->name = json_string_or(v, "openai_name", "");
+    out->description = json_string_or(v, "openai_description", "");
+    out->days = json_u32_or(v, STORE_DAYS_MEMBER, 0);
+    out->created_s = retention_id_time_s(id);
+    out->active_s = json_u64_or(v, STORE_ACTIVE_MEMBER, 0);
+    out->expires_s = out->active_s + ACTIVITY_STEP_S + (out->days * RETENTION_DAY_S);
+    out->has_expired = out->days > 0 && out->expires_s <= retention_now_s(call);
+    return json_get(v, "openai_metadata", &v) ? json_keep(&keeper, v, &out->metadata) : SHOAL_OK;
+}
+
+/* Creates or changes the collection with those settings that are given. */
+static enum shoal_err write_settings(struct call *call, const char *operation, struct slice id,
+                                     const struct vector_store *s)
+{
+    struct json_writer w;
+    struct buf body;
+    if (s->name.len > STORE_TEXT_BYTES_MAX || s->description.len > STORE_TEXT_BYTES_MAX) {
+        return err_set(&call->why, SHOAL_EINVAL, "name and description have at most %d bytes",
+                       STORE_TEXT_BYTES_MAX);
+    }
+    json_begin_body(&w, &body, call->arena->max);
+    json_open_object(&w, "metadata");
+    json_member_u64(&w, STORE_ACTIVE_MEMBER, retention_now_s(call));
+    if (s->name.data != NULL) {
+        json_member_string(&w, "openai_name", s->name);
+    }
+    if (s->description.data != NULL) {
+        json_member_string(&w, "openai_description", s->description);
+    }
+    if (s->metadata.data != NULL) {
+        json_member_raw(&w, "openai_metadata", s->metadata);
+    }
+    if (s->changes_expiry || s->days > 0) {
+        json_member_u64(&w, STORE_DAYS_MEMBER, s->days);
+    }
+    return subcall_json(call, operation, id, &w);
+}
+
+enum shoal_err vector_store_use(struct call *call, struct slice id)
+{
+    struct vector_store s;
+    enum shoal_err rc = find(call, id, &s);
+    if (rc != SHOAL_OK || s.days == 0 || s.active_s + ACTIVITY_STEP_S > retention_now_s(call)) {
+        return rc;
+    }
+    if (s.has_expired) {
+        return err_set(&call->why, SHOAL_EINVAL, "the vector store `%.*s` has expired", (int)id.len,
+                       id.data);
+    }
+    /* A reader's use counts too, so the note is made with the operator's right. */
+    const struct caller *caller = call->caller;
+    struct caller trusted = *caller;
+    trusted.kind = CALLER_OPERATOR;
+    call->caller = &trusted;
+    rc = write_settings(call, "update_collection", id, &(struct vector_store){ .days = 0 });
+    call->caller = caller;
+    return rc == SHOAL_OK
+               ? rc
+               : call_warn(call, "the store's expiry was not put off: %s", err_why(&call->why, rc));
+}
+
+/* --- operations ------------------------------------------------------------------------------- */
+
+static enum shoal_err describe(struct call *call, struct slice id, struct vector_store *out)
+{
+    enum shoal_err rc = find(call, id, out);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = store_files_read(call, id, STORE_ALL_FILES, SLICE_LIT(""), &out->files);
+    out->status = out->files.counts[STORE_RUNS] > 0 ? "in_progress" : "completed";
+    out->status = out->has_expired ? "expired" : out->status;
+    return rc;
+}
+
+/* A tenant's stores begin with its name, so that the pattern of a key can keep it to them. */
+static enum shoal_err create(struct call *call, const void *request, void *reply)
+{
+    const struct vector_store *s = request;
+    const struct slice tenant = service_payer(call);
+    char prefix[CATALOG_NAME_MAX];
+    struct store_files files;
+    struct slice id;
+    (void)snprintf(prefix, sizeof(prefix), STORE_PREFIX "%.*s%s", (int)tenant.len, tenant.data,
+                   tenant.len > 0 ? "~" : "");
+    if (retention_new_id(call, prefix, &id) != SHOAL_OK ||
+        store_files_of(call, s->file_ids, &s->pattern, &files) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    enum shoal_err rc = store_files_check(call, &files);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = write_settings(call, "create_documents", id, s);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = store_files_add(call, id, &files);
+    if (rc == SHOAL_OK) {
+        return describe(call, id, reply);
+    }
+    /* The client never learns the id, and would make a further store with each try. */
+    return gateway_delete_collection(call->gateway, id, call->ctx.deadline_ns, NULL) == SHOAL_OK
+               ? rc
+               : err_prefix(&call->why, rc, "the store %s was left unfinished", id.data);
+}
+
+const struct handler create_store_handler = {
+    .summary = "Creates a vector store, which is a collection of documents.",
+    .request = JSON_TYPE(JSON_OBJECT_TYPE(struct vector_store, request_keys)),
+    .reply = &store_type,
+    .body_is_optional = true,
+    .run = create,
+};
+
+static enum shoal_err list(struct call *call, const void *request, void *reply)
+{
+    struct resource_page *page = reply;
+    const struct catalog_map *m = call_map(call);
+    struct vector_store *stores =
+        m == NULL ? NULL : arena_array(call->arena, m->collections_len, sizeof(*stores));
+    if (stores == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < m->collections_len; i++) {
+        const struct catalog_collection *c = m->collections[i];
+        if (is_made_as_store(c) && caller_covers(call->caller, slice_from_str(c->name)) &&
+            zone_set_is_within(&c->zones, call->caller->zones) &&
+            gateway_check_zones(call->gateway, &c->zones, NULL) == SHOAL_OK) {
+            stores[page->len++].id = slice_from_str(c->name);
+        }
+    }
+    page->items = stores;
+    enum shoal_err rc = resource_page_cut(request, sizeof(*stores), page, &call->why);
+    const size_t len = page->len;
+    stores = page->items;
+    page->len = 0;
+    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
+        rc = describe(call, stores[i].id, &stores[page->len]);
+        page->len += rc == SHOAL_OK;
+        rc = rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc; /* It was deleted meanwhile. */
+    }
+    return rc;
+}
+
+const struct handler list_stores_handler = {
+    .summary = "Lists the vector stores that the key may use.",
+    .request = JSON_TYPE(.size = sizeof(struct resource_query), JSON_MEMBERS(PAGE_KEYS(100))),
+    .reply = JSON_TYPE(PAGE_OF(store_type)),
+    .run = list,
+};
+
+static enum shoal_err get(struct call *call, const void *request, void *reply)
+{
+    (void)request;
+    return describe(call, call->names[0], reply);
+}
+
+const struct handler get_store_handler = { .summary = "Describes a vector store.",
+                                           .reply = &store_type,
+                                           .run = get };
+
+/* A program that cleans up its stores must not drop a collection that it was only lent. */
+static enum shoal_err check_made_as_store(struct call *call)
+{
+    struct vector_store s;
+    const enum shoal_err rc = find(call, call->names[0], &s);
+    return rc != SHOAL_OK || s.created_s > 0
+               ? rc
+               : err_set(&call->why, SHOAL_EINVAL,
+                         "this collection was not made as a vector store; change or delete it "
+                         "at /collections");
+}
+
+static enum shoal_err update(struct call *call, const void *request, void *reply)
+{
+    enum shoal_err rc = check_made_as_store(call);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = write_settings(call, "update_collection", call->names[0], request);
+    return rc == SHOAL_OK ? describe(call, call->names[0], reply) : rc;
+}
+
+const struct handler update_store_handler = {
+    .summary = "Changes the name, the metadata or the expiry of a vector store.",
+    .request = JSON_TYPE(.size = sizeof(struct vector_store), .keys = request_keys,
+                         .keys_len = UPDATE_KEYS_LEN, .take = take_update),
+    .reply = &store_type,
+    .run = update,
+};
+
+static enum shoal_err delete_store(struct call *call, const void *request, void *reply)
+{
+    struct resource_deleted *out = reply;
+    const enum shoal_err rc = check_made_as_store(call);
+    (void)request;
+    *out = (struct resource_deleted){ call->names[0], "vector_store.deleted" };
+    return rc == SHOAL_OK ? subcall_json(call, "delete_collection", out->id, NULL) : rc;
+}
+
+const struct handler delete_store_handler = {
+    .summary = "Deletes a vector store. Its uploads stay.",
+    .reply = &resource_deleted_type,
+    .run = delete_store,
+};

@@ -1,0 +1,478 @@
+"""OpenAI's files, vector stores, file_search and stored responses, through OpenAI's own client.
+
+A scripted provider stands for the models. clients/test_model_clients.py has the real ones."""
+
+import base64
+import hmac
+import json
+import time
+
+import openai
+import pytest
+from provider import Provider, chunk, stream, whole
+from shoald import Shoald, until
+
+KEY = "the-operator"
+CHAT = "chat/completions"
+LADDER = "The ladder is kept behind the green shed."
+RAKE = "The rake is kept under the old stairs."
+ASK = "Where is the ladder kept?"
+RESULTS = ["file_search_call.results"]
+TIDE = {"type": "function", "name": "tide", "parameters": {"type": "object"}, "strict": False}
+
+
+class Picky(Provider):
+    def embeddings(self, body):
+        if any("plague" in text for text in body["input"]):
+            return whole(400, {"error": {"message": "The filter objects."}})
+        return super().embeddings(body)
+
+
+@pytest.fixture(scope="module")
+def provider():
+    with Picky(["big-chat", "word-embed"]) as p:
+        yield p
+
+
+def arguments(provider, *more):
+    spec = f"{provider.url},name=mock,generator=big-chat,context=100000,zone=home"
+    return ["--provider", spec, "--api-key", KEY, "--read-only-api-key", "reader", *more]
+
+
+def client(server, key=KEY):
+    return openai.OpenAI(
+        base_url=f"http://{server.http}/v1",
+        api_key=key,
+        max_retries=0,
+        _strict_response_validation=True,
+    )
+
+
+def operate(server, method, path, body=None):
+    return server.ok(method, path, body, headers={"api-key": KEY})
+
+
+def with_models(server):
+    until(lambda: len(operate(server, "GET", "/v1/status")["models"]) >= 2, [server])
+    return server
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory, provider):
+    data = tmp_path_factory.mktemp("stores") / "data"
+    with Shoald(data, args=arguments(provider, "--zone", "home")) as s:
+        yield with_models(s)
+
+
+@pytest.fixture(scope="module")
+def ai(server):
+    return client(server)
+
+
+def upload(ai, name, text, **more):
+    return ai.files.create(file=(name, text.encode()), purpose="assistants", **more).id
+
+
+def add(ai, store, name, text, **more):
+    content = text if isinstance(text, bytes) else text.encode()
+    return ai.vector_stores.files.upload_and_poll(
+        vector_store_id=store, file=(name, content), poll_interval_ms=20, **more
+    )
+
+
+def found(ai, store, query=ASK, **more):
+    return [hit.filename for hit in ai.vector_stores.search(store, query=query, **more)]
+
+
+def search_tool(*stores, **more):
+    return {"type": "file_search", "vector_store_ids": list(stores), **more}
+
+
+def respond(ai, text=ASK, **more):
+    return ai.responses.create(**{"model": "default", "input": text, **more})
+
+
+def calls(name, **given):
+    function = {"name": name, "arguments": json.dumps(given)}
+    call = {"index": 0, "id": "c1", "type": "function", "function": function}
+    return stream(chunk(tool_calls=[call]), chunk("tool_calls"), b"data: [DONE]\n\n")
+
+
+def collection(server, name, settings=None, **document):
+    operate(server, "PUT", f"/v1/collections/{name}", settings)
+    documents = [{"id": "yard/ladder.md", "text": LADDER, **document}]
+    operate(server, "PUT", f"/v1/collections/{name}/documents", {"documents": documents})
+
+
+def tenant(server, name, settings=None, **key):
+    operate(server, "PUT", f"/v1/tenants/{name}", settings)
+    return client(server, operate(server, "POST", f"/v1/tenants/{name}/keys", key)["key"])
+
+
+def person(server, *readers):
+    def encode(data):
+        return base64.urlsafe_b64encode(data).rstrip(b"=")
+
+    claims = {"readers": readers, "access": [{"collection": "team", "access": "r"}]}
+    text = b".".join(encode(json.dumps(part).encode()) for part in ({"alg": "HS256"}, claims))
+    return client(
+        server, (text + b"." + encode(hmac.digest(KEY.encode(), text, "sha256"))).decode()
+    )
+
+
+def on_disk(server, word):
+    def has(path):
+        try:
+            return word.encode() in path.read_bytes()
+        except OSError:  # It is a folder, or was deleted meanwhile.
+            return False
+
+    return any(has(path) for path in server.data.rglob("*"))
+
+
+@pytest.fixture(scope="module")
+def shed(ai):
+    store = ai.vector_stores.create(name="shed").id
+    add(ai, store, "ladder.txt", LADDER, attributes={"year": 2020, "a.b": "x", "new": False})
+    add(ai, store, "rake.txt", RAKE, attributes={"year": 2024.0, "a.b": "y", "new": True})
+    return store
+
+
+# --- files and stores
+
+
+def test_uploads_are_kept_listed_and_deleted(server):
+    ai = tenant(server, "lister")
+    ids = [upload(ai, f"Größe {i}.txt", f"\r\n--{i}\0") for i in range(5)]
+    file = ai.files.retrieve(ids[1])
+    assert (file.filename, file.bytes) == ("Größe 1.txt", 6)
+    assert file.expires_at - file.created_at == 30 * 86400
+    assert ai.files.content(ids[1]).content == b"\r\n--1\0"
+    assert [f.id for f in ai.files.list(limit=2, order="asc")] == ids
+    assert not ai.files.list(purpose="user_data").data
+    assert [ai.files.delete(f.id).id for f in ai.files.list(limit=2)] == ids[::-1]
+    with pytest.raises(openai.NotFoundError) as refused:
+        ai.files.retrieve(ids[0])
+    assert refused.value.code == "not_found"
+
+
+def test_a_store_is_made_changed_listed_and_deleted(ai, shed):
+    file = upload(ai, "rake.md", f"# Tools\n\n{RAKE}")
+    made = ai.vector_stores.create(name="a", metadata={"k": "v"}, file_ids=[file])
+    assert (made.name, made.metadata, made.file_counts.total) == ("a", {"k": "v"}, 1)
+    changed = ai.vector_stores.update(made.id, metadata={"l": "w"})
+    assert (changed.name, changed.metadata) == ("a", {"l": "w"})
+    assert [s.id for s in ai.vector_stores.list(limit=1)][:2] == [made.id, shed]
+    assert [s.id for s in ai.vector_stores.list(before=shed).data] == [made.id]
+    [text] = ai.vector_stores.files.content(file, vector_store_id=made.id)
+    assert text.text.strip() == f"# Tools\n\n{RAKE}"
+    ai.vector_stores.files.update(file, vector_store_id=made.id, attributes={"n": 1})
+    [hit] = ai.vector_stores.search(made.id, query="rake")
+    assert (hit.file_id, hit.attributes, hit.content[0].text) == (file, {"n": 1}, RAKE)
+    assert ai.vector_stores.files.delete(file, vector_store_id=made.id).deleted
+    assert found(ai, made.id) == []
+    ai.vector_stores.files.create(made.id, file_id=file)
+    assert found(ai, made.id, "rake") == ["rake.md"]
+    ai.files.delete(file)
+    assert found(ai, made.id, "rake") == []
+    assert ai.vector_stores.delete(made.id).deleted
+    with pytest.raises(openai.NotFoundError, match="no vector store"):
+        ai.vector_stores.retrieve(made.id)
+
+
+def test_filters_and_options_of_a_search(ai, shed):
+    def by(kind, key, value):
+        return {"type": kind, "key": key, "value": value}
+
+    old, new = ["ladder.txt"], ["rake.txt"]
+    both = [by("eq", "a.b", "x"), by("eq", "new", True)]
+    for filters, names in [
+        (by("eq", "year", 2024), new),
+        (by("ne", "year", 2024), old),
+        (by("gt", "year", 2020), new),
+        (by("lte", "year", 2020), old),
+        (by("in", "a.b", ["x", "z"]), old),
+        (by("in", "a.b", []), []),
+        (by("nin", "year", [2020.0]), new),
+        ({"type": "and", "filters": both}, []),
+        ({"type": "or", "filters": both}, old + new),
+    ]:
+        assert found(ai, shed, filters=filters) == names, filters
+    assert found(ai, shed, max_num_results=1, ranking_options={"ranker": "none"}) == old
+    assert sorted(found(ai, shed, [ASK, "rake stairs"])) == old + new
+    scores = [hit.score for hit in ai.vector_stores.search(shed, query=ASK)]
+    assert found(ai, shed, ranking_options={"score_threshold": sum(scores) / 2}) == old
+
+
+def test_a_batch_tells_of_each_file_and_can_be_cancelled(ai):
+    store = ai.vector_stores.create().id
+    batches = ai.vector_stores.file_batches
+    files = [("a.txt", RAKE.encode()), ("b.pdf", b"%PDF-1.4 torn"), ("c.txt", b" \n")]
+    batch = batches.upload_and_poll(store, files=files)
+    assert (batch.status, batch.file_counts.completed, batch.file_counts.failed) == (
+        "completed",
+        1,
+        2,
+    )
+    failed = batches.list_files(batch.id, vector_store_id=store, filter="failed", limit=1)
+    causes = {ai.files.retrieve(f.id).filename: f.last_error for f in failed}
+    assert "PDF" in causes["b.pdf"].message and "no text" in causes["c.txt"].message
+    assert add(ai, store, "d.bin", bytes(range(256))).last_error.code == "unsupported_file"
+
+    stuck = upload(ai, "e.txt", "The plague has come.")
+    batch = batches.create(store, files=[{"file_id": stuck, "attributes": {"n": 1}}])
+    assert batch.status == ai.vector_stores.retrieve(store).status == "in_progress"
+    until(lambda: ai.vector_stores.files.retrieve(stuck, vector_store_id=store).last_error)
+    assert batches.cancel(batch.id, vector_store_id=store).status == "cancelled"
+    assert found(ai, store, "It has come") == ["a.txt"]
+
+
+@pytest.mark.parametrize("overlap, repeated", [(0, 0), (50, 5)])
+def test_chunks_have_the_size_and_the_overlap_that_is_asked_for(ai, server, overlap, repeated):
+    store = ai.vector_stores.create().id
+    text = " ".join(f"Boat {i} lies at the old pier." for i in range(40))
+    sizes = {"max_chunk_size_tokens": 100, "chunk_overlap_tokens": overlap}
+    file = add(ai, store, "a.txt", text, chunking_strategy={"type": "static", "static": sizes})
+    assert file.chunking_strategy.static.to_dict() == sizes
+    shown = operate(server, "GET", f"/v1/collections/{store}/documents/{file.id}%2Fa.txt")
+    first, second = (p["text"] for p in shown["passages"][:2])
+    assert first.count("Boat") == 10 and second.startswith(f"Boat {10 - repeated} ")
+    [read] = ai.vector_stores.files.content(file.id, vector_store_id=store)
+    assert read.text.strip() == text
+
+
+def test_what_is_not_obeyed_is_refused_by_name(ai, shed):
+    late = {"anchor": "created_at", "seconds": 10**8}
+    for name, request in {
+        "purpose": lambda: ai.files.create(file=("a", b"a"), purpose="fine-tune"),
+        "expires_after": lambda: upload(ai, "a", "a", expires_after=late),
+        "colour": lambda: ai.files.list(extra_query={"colour": "red"}),
+        "after": lambda: ai.files.list(after="x"),
+        "file-none": lambda: ai.vector_stores.create(file_ids=["file-none"]),
+        "attributes": lambda: add(ai, shed, "a", "a", attributes={"a": [1]}),
+        "rewrite_query": lambda: found(ai, shed, rewrite_query=True),
+        "filters": lambda: found(ai, shed, filters={"type": "like", "key": "a", "value": 1}),
+        "depth": lambda: respond(ai, tools=[search_tool(shed, depth=1)]),
+        "vs_none": lambda: respond(ai, tools=[search_tool("vs_none")]),
+        "file_search": lambda: respond(ai, model=shed, tools=[search_tool(shed)]),
+        "stream": lambda: ai.responses.retrieve("resp_1", stream=True),
+    }.items():
+        with pytest.raises(openai.APIStatusError, match=name):
+            request()
+
+
+def test_a_collection_is_searched_by_its_name_but_not_deleted(ai, server):
+    collection(server, "yard", metadata={"year": 1, "tags": ["a"]})
+    [hit] = ai.vector_stores.search("yard", query=ASK)
+    assert (hit.file_id, hit.attributes) == ("yard/ladder.md", {"year": 1})
+    assert "yard" not in [s.id for s in ai.vector_stores.list()]
+    with pytest.raises(openai.BadRequestError, match="not made as a vector store"):
+        ai.vector_stores.delete("yard")
+
+
+# --- responses
+
+
+def test_file_search_cites_and_streams(ai, shed):
+    tool = search_tool(shed, max_num_results=1)
+    with ai.responses.stream(model="default", input=ASK, tools=[tool], include=RESULTS) as events:
+        kinds = [event.type.removeprefix("response.") for event in events]
+        response = events.get_final_response()
+    steps = [f"file_search_call.{step}" for step in ("in_progress", "searching", "completed")]
+    assert kinds[:7] == ["created", "in_progress", "output_item.added", *steps, "output_item.done"]
+    assert "output_text.annotation.added" in kinds
+    search, message = response.output
+    assert search.queries == [ASK] and [r.text for r in search.results] == [LADDER]
+    [citation] = message.content[0].annotations
+    assert (citation.filename, citation.index) == ("ladder.txt", len(response.output_text))
+    assert ai.responses.retrieve(response.id).output[0].results is None
+    assert ai.responses.retrieve(response.id, include=RESULTS).output[0] == search
+    assert [i.type for i in respond(ai, tools=[tool], tool_choice="none").output] == ["message"]
+
+
+def test_a_capable_model_searches_further_beside_functions(ai, provider, shed):
+    tools = [TIDE, search_tool(shed, max_num_results=1)]
+    provider.plan(CHAT, calls("file_search", query="rake stairs"), calls("tide"))
+    first = respond(ai, tools=tools)
+    assert [i.type for i in first.output] == ["file_search_call"] * 2 + ["function_call"]
+    assert RAKE in provider.sent(CHAT)[-1]["messages"][-1]["content"]
+    result = {"type": "function_call_output", "call_id": first.output[2].call_id, "output": "Low"}
+    second = respond(ai, [result], tools=tools, previous_response_id=first.id, max_tool_calls=1)
+    sent = provider.sent(CHAT)[-1]
+    assert second.output[0].queries == [ASK, "rake stairs"] and len(sent["tools"]) == 1
+    assert [m["role"] for m in sent["messages"]] == ["user", "assistant", "tool"]
+    assert second.output_text == "Hello there" and second.output[1].content[0].annotations == []
+
+    provider.plan(CHAT, *[calls("file_search", query="rake")] * 4)
+    with pytest.raises(openai.InternalServerError, match="without end"):
+        respond(ai, tools=tools)
+
+
+def test_a_conversation_goes_on_at_another_gateway(ai, server, provider, tmp_path):
+    first = respond(ai, "One", instructions="Be brief.")
+    assert ai.responses.retrieve(first.id) == first
+    with Shoald(tmp_path / "b", roles="gateway", join=server.nng, args=arguments(provider)) as b:
+        second = respond(client(with_models(b)), "Two", previous_response_id=first.id)
+        ai.responses.delete(first.id)
+        third = respond(ai, "Three", previous_response_id=second.id, store=False)
+        said = [m["content"] for m in provider.sent(CHAT)[-1]["messages"]]
+        assert said == ["One", "Hello there", "Two", "Hello there", "Three"]
+
+        collection(server, "homely", {"zones": ["home"]})
+        zoned = respond(ai, tools=[search_tool("homely")])
+        assert ai.responses.retrieve(zoned.id)
+        for missing in (first, third, zoned):
+            with pytest.raises(openai.NotFoundError):
+                client(b).responses.retrieve(missing.id)
+    assert ".openai" not in str(operate(server, "GET", "/collections")) + str(ai.models.list())
+
+
+def test_a_local_collection_reaches_no_provider_through_a_conversation(ai, server, provider):
+    collection(server, "private")
+    first = respond(ai, tools=[search_tool("private")])
+    operate(server, "PATCH", "/collections/private", {"local_only": True})
+    before = len(provider.sent(CHAT))
+    for more in ({"previous_response_id": first.id}, {"tools": [search_tool("private")]}):
+        with pytest.raises(openai.APIStatusError, match="local_only"):
+            respond(ai, **more)
+    assert len(provider.sent(CHAT)) == before
+
+
+# --- rights
+
+
+def test_tenants_and_the_read_only_key_keep_to_their_own(server, shed):
+    ada = tenant(server, "ada", access="manage", all_points=True, collections=["vs_ada~*"])
+    bob = tenant(server, "bob")
+    store = ada.vector_stores.create().id
+    file = add(ada, store, "ladder.txt", LADDER).id
+    response = respond(ada).id
+    assert [s.id for s in ada.vector_stores.list()] == [store]
+    assert add(bob, store, "rake.txt", RAKE).status == "completed"
+    assert found(bob, store) == ["rake.txt"]
+    assert bob.vector_stores.retrieve(store).file_counts.total == 1
+    reader = client(server, "reader")
+    for status, request in [
+        (404, lambda: bob.files.content(file)),
+        (404, lambda: bob.vector_stores.files.create(store, file_id=file)),
+        (404, lambda: bob.vector_stores.files.content(file, vector_store_id=store)),
+        (404, lambda: bob.responses.delete(response)),
+        (404, lambda: respond(bob, previous_response_id=response)),
+        (403, bob.vector_stores.create),
+        (403, lambda: bob.vector_stores.delete(store)),
+        (403, lambda: found(ada, shed)),
+        (403, lambda: upload(tenant(server, "cyd", access="read"), "a", "a")),
+        (403, lambda: respond(reader, store=True)),
+    ]:
+        with pytest.raises(openai.APIStatusError) as refused:
+            request()
+        assert refused.value.status_code == status
+    everywhere = tenant(server, "dan", all_points=True).api_key
+    assert server.call("GET", "/collections/.openai", headers={"api-key": everywhere})[0] == 403
+    assert respond(reader, tools=[search_tool(shed)]).store is False
+
+
+def test_a_request_counts_once_against_the_limits(server, shed):
+    eve = tenant(server, "eve", {"limits": "r=requests:1/h"}, all_points=True)
+    assert found(eve, shed, [ASK, "rake"])
+    with pytest.raises(openai.RateLimitError):
+        found(eve, shed)
+
+
+def test_a_response_is_withheld_once_its_document_is_closed(server):
+    collection(server, "team", readers=["group:yard"])
+    ada = person(server, "user:ada", "group:yard")
+    first = respond(ada, tools=[search_tool("team")])
+    later = respond(ada, "Say it again.", previous_response_id=first.id)
+    asked = respond(ada, model="team")
+    assert "green shed" in first.output_text and "green shed" in asked.output_text
+    assert person(server, "user:ada", "group:yard", "group:new").responses.retrieve(first.id)
+    with pytest.raises(openai.NotFoundError, match="no stored response"):
+        person(server, "user:bob", "group:yard").responses.retrieve(first.id)
+    closed = {"documents": ["yard/ladder.md"], "readers": ["group:office"]}
+    operate(server, "POST", "/v1/collections/team/documents/readers", closed)
+    for response in (first, later, asked):
+        with pytest.raises(openai.NotFoundError, match="no longer read"):
+            ada.responses.retrieve(response.id)
+        with pytest.raises(openai.NotFoundError, match="no longer read"):
+            respond(ada, previous_response_id=response.id)
+        ada.responses.delete(response.id)
+
+
+def test_erasure_and_backups_take_uploads_and_responses_along(tmp_path, provider):
+    with Shoald(tmp_path / "data", args=arguments(provider)) as server:
+        ai = client(with_models(server))
+        store = ai.vector_stores.create().id
+        secret = add(ai, store, "a.txt", "The ladder is kept in Zanzibar.").id
+        other = add(ai, store, "b.txt", RAKE).id
+        assert "Zanzibar" in respond(ai, tools=[search_tool(store)]).output_text
+        ada = tenant(server, "ada")
+        upload(ada, "a.txt", "Timbuktu")
+        respond(ada, "Timbuktu")
+        assert on_disk(server, "Zanzibar") and on_disk(server, "Timbuktu")
+        path = f"/v1/collections/{store}/documents/erase"
+        operate(server, "POST", path, {"documents": [f"{secret}/a.txt"]})
+        assert not on_disk(server, "Zanzibar")
+        operate(server, "POST", "/v1/tenants/ada/erase", {"from_disks": True})
+        assert not on_disk(server, "Timbuktu")
+
+        backup = operate(server, "POST", "/v1/snapshots", {})["name"]
+        for name in (store, ".openai"):
+            operate(server, "DELETE", f"/collections/{name}")
+        operate(server, "POST", f"/v1/snapshots/{backup}/restore", {})
+        assert ai.files.content(other).text == RAKE
+        assert [f.id for f in ai.vector_stores.files.list(store)] == [other]
+
+
+# --- bounds and expiry
+
+
+def test_what_is_kept_is_bounded(tmp_path, provider):
+    with Shoald(tmp_path / "data", args=arguments(provider, "--keep-bytes", "256KiB")) as server:
+        ai = client(with_models(server))
+        upload(ai, "a", "a" * 200_000)
+        with pytest.raises(openai.BadRequestError, match="--keep-bytes"):
+            upload(ai, "b", "b")
+        oldest, *others = [respond(ai).id for _ in range(3)]
+        assert all(ai.responses.retrieve(one) for one in others)
+        with pytest.raises(openai.NotFoundError):
+            ai.responses.retrieve(oldest)
+
+
+def test_uploads_responses_and_stores_expire(tmp_path, provider):
+    with Shoald(tmp_path / "data", args=arguments(provider, "--keep-responses", "1s")) as server:
+        ai = client(with_models(server))
+        lasting = upload(ai, "a", "a")
+        upload(ai, "b", "b", expires_after={"anchor": "created_at", "seconds": 1})
+        respond(ai)
+        store = ai.vector_stores.create(expires_after={"anchor": "last_active_at", "days": 2})
+
+        def leave_idle(days):
+            metadata = {"openai_last_active_at": int(time.time()) - days * 86400}
+            operate(server, "PATCH", f"/collections/{store.id}", {"metadata": metadata})
+
+        leave_idle(1)
+        found(client(server, "reader"), store.id)
+        assert ai.vector_stores.retrieve(store.id).expires_at >= store.expires_at
+        leave_idle(3)
+        assert ai.vector_stores.retrieve(store.id).status == "expired"
+        with pytest.raises(openai.BadRequestError, match="has expired"):
+            found(ai, store.id)
+        leave_idle(10)
+        until(lambda: not operate(server, "GET", "/collections")["collections"], [server])
+        count = "/collections/.openai/points/count"
+        until(lambda: operate(server, "POST", count, {})["count"] == 1, [server])
+        assert [f.id for f in ai.files.list()] == [lasting]
+
+
+@pytest.mark.parametrize(
+    "roles, more", [("gateway,catalog", []), ("gateway,node,catalog", ["--keep-responses", "0s"])]
+)
+def test_responses_work_where_none_is_stored(tmp_path, provider, roles, more):
+    with Shoald(tmp_path / "data", roles=roles, args=arguments(provider, *more)) as server:
+        ai = client(with_models(server))
+        response = respond(ai)
+        assert (response.output_text, response.store) == ("Hello there", False)
+        with pytest.raises(openai.InternalServerError, match="stored"):
+            respond(ai, store=True)
+        assert operate(server, "GET", "/v1/status")["collections"] == []
