@@ -1,6 +1,7 @@
 #include "server/service/source_runner.h"
 
 #include "base/hash.h"
+#include "base/json/json_members.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "server/directory/record_change.h"
@@ -8,6 +9,7 @@
 #include "server/gateway/gateway_config.h"
 #include "server/node/eraser.h"
 #include "server/service/source_job.h"
+#include "sync/files.h"
 
 #define NS_PER_S UINT64_C(1000000000)
 #define STEP_NS NS_PER_S
@@ -98,13 +100,43 @@ static void end_job(struct source_runner *r)
     r->logged = r->published = r->erased_changes = 0;
 }
 
-static enum shoal_err begin_job(struct source_runner *r, const struct catalog_record *record,
-                                struct errbuf *why)
+static bool note_name(void *is_empty, const char *name)
+{
+    *(bool *)is_empty = strcmp(name, "lost+found") == 0;
+    return *(bool *)is_empty;
+}
+
+/* An empty folder says nothing of the files that another gateway has stored. */
+static bool lacks_files(const struct source_runner *r, const struct catalog_map *m,
+                        const struct source_place *place)
+{
+    const struct catalog_record *status = catalog_records_find(m, SOURCE_STATUS_KIND,
+                                                               slice_from_str(r->key));
+    const struct disk *disk = disk_real();
+    struct json_doc *doc = NULL;
+    bool is_empty = true;
+    if (status == NULL || place->kind != PLACE_FOLDER ||
+        disk->list_dir(disk->arg, place->address, note_name, &is_empty, NULL) != SHOAL_OK ||
+        !is_empty) {
+        return false;
+    }
+    const bool is_own = json_parse(status->value, &doc, NULL) == SHOAL_OK &&
+                        json_has_string(json_root(doc), "gateway", r->service->config.name);
+    json_free(doc);
+    return !is_own;
+}
+
+static enum shoal_err begin_job(struct source_runner *r, const struct catalog_map *m,
+                                const struct catalog_record *record, struct errbuf *why)
 {
     struct source_job *job = NULL;
     enum shoal_err rc = source_job_new(r->service, r->key, record->value, &job, why);
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    if (lacks_files(r, m, &job->remote.place)) {
+        source_job_free(job);
+        return err_set(why, SHOAL_EUNAVAILABLE, FILES_UNMOUNTED);
     }
     if (r->ask_ns == 0 && job->remote.place.is_missing) {
         r->ask_ns = now_ns(r) + OFFER_NS;
@@ -125,7 +157,8 @@ static enum shoal_err begin_job(struct source_runner *r, const struct catalog_re
     return SHOAL_OK;
 }
 
-static enum shoal_err keep_job(struct source_runner *r, const struct catalog_record *record,
+static enum shoal_err keep_job(struct source_runner *r, const struct catalog_map *m,
+                               const struct catalog_record *record,
                                const struct catalog_collection *c, struct errbuf *why)
 {
     const enum shoal_err rc = gateway_check_zones(r->service->config.gateway, &c->zones, why);
@@ -140,7 +173,7 @@ static enum shoal_err keep_job(struct source_runner *r, const struct catalog_rec
     }
     r->revision = record->revision;
     r->shard = shard;
-    return rc == SHOAL_OK && r->job == NULL ? begin_job(r, record, why) : rc;
+    return rc == SHOAL_OK && r->job == NULL ? begin_job(r, m, record, why) : rc;
 }
 
 static void offer_turn_if_failing(struct source_runner *r, const struct source_status *s)
@@ -282,7 +315,7 @@ static void step(struct source_runner *r, const struct catalog_map *m)
                                                           slice_make(r->key, strcspn(r->key, "/")));
     const bool is_gone = record == NULL || c == NULL;
     struct errbuf why = { 0 };
-    const enum shoal_err rc = is_gone ? SHOAL_OK : keep_job(r, record, c, &why);
+    const enum shoal_err rc = is_gone ? SHOAL_OK : keep_job(r, m, record, c, &why);
     if (is_gone) {
         clear_away(r, m);
     }

@@ -7,6 +7,7 @@ import contextlib
 import json
 import os
 import pathlib
+import signal
 import socket
 import subprocess
 import types
@@ -91,18 +92,19 @@ def in_seaweedfs(folder, files):
 
 @contextlib.contextmanager
 def over_webdav(folder, files):
+    """SIGHUP makes the server forget its listings."""
     port = free_ports()["s3.port"]
     hidden = subprocess.check_output(["rclone", "obscure", SECRET], text=True,
                                      env=rclone_environment(folder)).strip()
     env = rclone_environment(folder, type="webdav", url=f"http://127.0.0.1:{port}", user=KEY,
                              pacer_min_sleep="0.01ms", **{"pass": hidden})
     with subprocess.Popen(["rclone", "serve", "webdav", "-q", files, f"--addr=127.0.0.1:{port}",
-                           "--user", KEY, "--pass", SECRET, "--dir-cache-time=0s"],
+                           "--user", KEY, "--pass", SECRET],
                           env=env) as process:
         try:
             until(lambda: listens(port))
             yield types.SimpleNamespace(address="rclone:far:", env=env, process=process,
-                                        publish=lambda: None)
+                                        publish=lambda: process.send_signal(signal.SIGHUP))
         finally:
             process.kill()
 

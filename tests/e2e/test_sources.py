@@ -9,7 +9,7 @@ from urllib.parse import quote
 
 import pytest
 from followed import Followed, fill, options
-from provider import Provider
+from provider import Provider, whole
 from s3 import SECRET, Bucket
 from shoald import Shoald, scaled, until
 from stores import shoal
@@ -91,6 +91,17 @@ def test_failures_are_shown_and_delete_nothing(c, drive):
     assert c.sync()["state"] == "failing" and c.ids() == set(TEXTS)
 
 
+def test_a_read_is_refused_while_a_removal_cannot_be_stored(c, drive):
+    c.put(drive)
+    c.sync("all")
+    c.ok("PATCH", "/collections/c",
+         {"strict_mode_config": {"enabled": True, "write_rate_limit": 1}})
+    until(lambda: c.call("POST", "documents/delete", {"documents": ["none"]})[0] == 429)
+    (drive / "top.txt").unlink()
+    status, reply = c.call("POST", "documents/list?timeout=1", {})
+    assert status == 503 and "stale" in str(reply)
+
+
 def test_rules_give_the_readers(rig, c, drive):
     fill(drive, {"hr/open/plan.txt": "A plan.", "HR/other.txt": "Another."})
     (drive / "open/link.txt").symlink_to(drive / "hr/pay.txt")
@@ -152,11 +163,11 @@ def test_a_bucket_is_fetched_where_it_has_changed(rig, c, monkeypatch):
     del bucket.objects["/bucket/docs/b.txt"]
     bucket.fail = lambda _, path: (403, "AccessDenied") if "token" in path else None
     assert "s3:ListBucket" in c.sync()["problem"] and c.ids() == names
-    bucket.fail, whole = note, bucket.listing
+    bucket.fail, intact = note, bucket.listing
     for damage in lambda page: page[:-30], lambda page: page.replace(b"NextCont", b"Other"):
-        monkeypatch.setattr(bucket, "listing", lambda target, d=damage: d(whole(target)))
+        monkeypatch.setattr(bucket, "listing", lambda target, d=damage: d(intact(target)))
         assert "incomplete" in c.sync()["problem"] and c.ids() == names
-    bucket.listing = whole
+    bucket.listing = intact
     assert c.sync()["state"] == "current" and c.ids() == names - {"b.txt"}
     assert not holds(rig.server.data, SECRET) and not rig.server.times_logged(SECRET)
 
@@ -259,13 +270,21 @@ def test_a_mirror_on_demand_rests_moves_and_erases(rig, tmp_path):
         assert other.sync("all")["documents"] == 2
         assert "Pay rises" not in str(rig.provider.sent("embeddings"))
 
+        rig.provider.planned["/v1/embeddings"] = [whole(401, {})] * 1000
+        fill(tmp_path / "new", {"hr/late.txt": "It waits for its vector."})
+        assert c.sync() and other.sync()
+        server.kill()
+        rig.provider.planned.clear()
+        server.start()
+        assert other.sync("all") and c.ok("GET", "backlog")["pending"] == 1
+
 
 def test_another_gateway_takes_over_and_fetches_nothing_again(rig, tmp_path):
     """The first process has no roots, and the second is outside the collection's zone."""
     def gateway(name, zone):
         return Shoald(tmp_path / name, roles="gateway", join=home.nng, name=name,
                       env=bucket.environment(),
-                      args=[*options(rig.provider, "s3://bucket"), "--zone", zone])
+                      args=[*options(rig.provider, "s3://bucket", tmp_path), "--zone", zone])
 
     with Bucket() as bucket, \
             Shoald(tmp_path / "home", args=[*options(rig.provider), "--zone", "eu"]) as home, \
@@ -275,12 +294,18 @@ def test_another_gateway_takes_over_and_fetches_nothing_again(rig, tmp_path):
         assert c.call("PUT", "sources/s", {"address": "s3://bucket"})[0] == 403
         until(lambda: a.call("GET", "/collections/c")[0] == 200)
         Followed(a, "c").put("s3://bucket")
-        until(c.status)
-        with gateway("b", "eu"):
+        folder = Followed(a, "folder").create(zones=["eu"])
+        folder.put(fill(tmp_path / "drive", {"a.txt": "Barley."}))
+        folder.server = home
+        until(folder.status)
+        with gateway("b", "eu") as b:
             assert c.sync()["gateway"] == "a" and len(c.ids()) == 3
+            folder.sync()
             a.kill()
+            (tmp_path / "drive/a.txt").unlink()
             asked = []
             bucket.fail = lambda _, path: asked.append(path)
             bucket.objects["/bucket/new.txt"] = bucket.objects.pop("/bucket/0.txt")
             assert c.sync()["gateway"] == "b" and c.ids() == {"1.txt", "2.txt", "new.txt"}
             assert [path for path in asked if "?" not in path] == ["/bucket/new.txt"]
+            assert Followed(b, "folder").ids() == {"a.txt"}

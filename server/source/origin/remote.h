@@ -31,5 +31,7 @@ SHOAL_MUST_CHECK enum shoal_err remote_open_s3(struct remote *r, struct errbuf *
 SHOAL_MUST_CHECK enum shoal_err remote_open_rclone(struct remote *r, struct errbuf *why);
 /* A remote that was not opened is fine. */
 void remote_close(struct remote *r);
+/* Returns the seconds since 1970 of a time in RFC 3339, or 0. */
+int64_t remote_seconds(struct slice time);
 
 #endif

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/scan.h"
 #include "server/source/origin/remote.h"
+#include "sync/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -38,6 +39,7 @@ struct rclone_run {
     int input;            /* -1: none */
     origin_take_fn *take; /* NULL: the output is dropped */
     void *arg;
+    size_t files;
     bool has_exited;  /* It has ended by itself. */
     bool is_complete; /* The listing has had its last line. */
 };
@@ -88,7 +90,6 @@ static enum shoal_err take_line(struct rclone_run *run, struct slice line, struc
 {
     struct json_doc *doc = NULL;
     struct origin_entry entry = { .bytes = 0 };
-    char version[128];
     run->is_complete = slice_is(line, "]");
     if (run->take == NULL || run->is_complete || line.len == 0 || slice_is(line, "[")) {
         return SHOAL_OK;
@@ -100,9 +101,9 @@ static enum shoal_err take_line(struct rclone_run *run, struct slice line, struc
     }
     const struct slice time = json_string_or(json_root(doc), "ModTime", "");
     entry.bytes = json_u64_or(json_root(doc), "Size", 0);
-    (void)snprintf(version, sizeof(version), "%zu %.*s", (size_t)entry.bytes, (int)time.len,
-                   time.data);
-    entry.version = slice_from_str(version);
+    entry.version = time;
+    entry.modified_s = remote_seconds(time);
+    run->files++;
     const enum shoal_err rc = run->take(run->arg, &entry);
     json_free(doc);
     return rc;
@@ -184,7 +185,8 @@ static enum shoal_err list(struct origin *o, origin_take_fn *take, void *arg, st
                                  "--files-only", "--no-mimetype", COMMON_FLAGS,
                                  "--",           path_of(r),      NULL };
     struct rclone_run run = { .remote = r, .argv = argv, .input = -1, .take = take, .arg = arg };
-    return run_rclone(&run, why);
+    const enum shoal_err rc = run_rclone(&run, why);
+    return rc != SHOAL_OK || run.files > 0 ? rc : err_set(why, SHOAL_EIO, FILES_UNMOUNTED);
 }
 
 /* Each thread has a directory for its own batch. */

@@ -2,6 +2,7 @@
 #include "base/scan.h"
 #include "server/backup/s3_credentials.h"
 #include "server/source/origin/remote.h"
+#include "shard/field/datetime.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -96,6 +97,7 @@ static enum shoal_err take_page(char *page, struct slice prefix, origin_take_fn 
             .name = line_from(key, skipped),
             .version = tag.len > 0 ? tag : s3_element(at, "<LastModified>"),
             .bytes = strtoull(s3_element(at, "<Size>").data, NULL, 10),
+            .modified_s = remote_seconds(s3_element(at, "<LastModified>")),
         };
         const enum shoal_err rc = entry.name.len == 0 ? SHOAL_OK : take(arg, &entry);
         if (rc != SHOAL_OK) {
@@ -202,6 +204,12 @@ enum shoal_err remote_open_s3(struct remote *r, struct errbuf *why)
     r->deadline_ns = UINT64_MAX;
     r->origin = (struct origin){ .list = list, .fetch = fetch };
     return backup_store_s3(place, &config, &r->bucket, why);
+}
+
+int64_t remote_seconds(struct slice time)
+{
+    int64_t us = 0;
+    return datetime_parse(time, &us) && us > 0 ? us / 1000000 : 0;
 }
 
 void remote_close(struct remote *r)

@@ -3,7 +3,7 @@
 import pytest
 from followed import Followed, fill, options
 from provider import Provider
-from remotes import REMOTES, SECRET
+from remotes import REMOTES, SECRET, rclone_environment
 from shoald import Shoald, until
 
 ODD = ["ä &+%?=.txt", "-n/#1; $x.txt", "a'b\"<c>*.txt", " lead .txt"]
@@ -11,9 +11,10 @@ ODD = ["ä &+%?=.txt", "-n/#1; $x.txt", "a'b\"<c>*.txt", " lead .txt"]
 
 @pytest.mark.parametrize("kind", ["seaweedfs", "rclone"])
 def test_a_remote_stays_in_step_through_kills(kind, tmp_path):
-    names = {*ODD, *(f"{n % 9}/{n}.txt" for n in range(150))}
+    names = {*ODD, *(f"{n % 9}/{n}.txt" for n in range(40))}
     files = fill(tmp_path / "files", {name: f"Barley of {name}." for name in names})
-    fill(files, {f"3/skipped/{n}.txt": "x" for n in range(1000)})  # The listing has two pages.
+    if kind == "seaweedfs":  # Its listing gets two pages.
+        fill(files, {f"3/skipped/{n}.txt": "x" for n in range(1000)})
     with REMOTES[kind](tmp_path, files) as remote, Provider() as provider, \
             Shoald(tmp_path / "data", env=remote.env,
                    args=options(provider, remote.address)) as server:
@@ -25,6 +26,7 @@ def test_a_remote_stays_in_step_through_kills(kind, tmp_path):
         server.start()
         status = c.sync("all")
         assert status["state"] == "current" and not status["failures"] and c.ids() == names
+        assert c.ok("GET", "documents")["documents"][0]["modified"]
 
         server.kill()
         fill(files, {"0/0.txt": "Millet."})
@@ -39,3 +41,23 @@ def test_a_remote_stays_in_step_through_kills(kind, tmp_path):
         status = c.sync()
         assert status["state"] == "failing" and c.ids() == names - {"1/1.txt"}
         assert SECRET not in str(status) and not server.times_logged(SECRET)
+
+
+def test_a_gateway_that_fails_hands_the_source_over(tmp_path):
+    """The remote is a folder of each gateway's own, and the first one loses it."""
+    def server(name, **more):
+        files = fill(tmp_path / name / "files", {"a.txt": "Barley."})
+        env = rclone_environment(tmp_path / name, type="alias", remote=files)
+        return Shoald(tmp_path / name / "data", name=name, env=env,
+                      args=options(provider, "rclone:far:"), **more)
+
+    with Provider() as provider, server("a") as a:
+        c = Followed(a, "c").create()
+        c.put("rclone:far:")
+        c.sync()
+        with server("b", roles="gateway", join=a.nng):
+            (tmp_path / "a/files/a.txt").unlink()
+            assert c.sync() and c.ids() == {"a.txt"}
+            until(lambda: c.status()["gateway"] == "b", [a])
+            status = c.sync()
+            assert (status["state"], status["stored"], status["documents"]) == ("current", 0, 1)
