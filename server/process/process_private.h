@@ -27,7 +27,7 @@ struct process {
     struct quota_client *quota_client;
     struct cost_tally *costs;
     struct backups *backups;
-    struct sources *sources;
+    struct source_registry *sources;
     struct service *service;
     struct retention retention;
     struct rest *rest;

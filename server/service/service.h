@@ -32,7 +32,7 @@ struct service_config {
     struct gateway *gateway;           /* brings limiter, models, metrics, clock and randomness */
     struct snapshots *snapshots;       /* NULL: this process keeps none */
     struct backups *backups;           /* NULL: this process keeps none */
-    struct sources *sources;           /* NULL: this process runs none */
+    struct source_registry *sources;   /* NULL: this process runs none */
     const char *source_roots;          /* as in server/source/source_roots.h */
     const struct usage_sources *usage; /* NULL: this process keeps no limits */
     struct cost_tally *costs;          /* NULL: this process counts no costs by month */

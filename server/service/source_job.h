@@ -15,7 +15,7 @@ struct source_job {
     struct service_store to; /* It comes first, so that its guard finds the job. */
     struct arena arena;
     struct source_settings settings;
-    struct remote remote; /* Of a folder it has only the place. */
+    struct remote_origin remote; /* Of a folder it has only the place. */
     struct follower_config config;
     struct follower *follower; /* NULL before the start */
     const char *key;           /* the record's name */

@@ -12,8 +12,8 @@
 #include "server/source/source_status.h"
 
 struct source_summary {
-    enum source_state state; /* the worst of the sources */
-    const char *note;        /* in the call's arena; NULL: there is nothing to say */
+    enum source_health state; /* the worst of the sources */
+    const char *note;         /* in the call's arena; NULL: there is nothing to say */
     uint64_t files, unread, scans, failed;
 };
 extern const struct json_type source_summary_type;

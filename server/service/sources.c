@@ -21,7 +21,7 @@ struct source_entry {
     struct source_entry *next;
 };
 
-struct sources {
+struct source_registry {
     struct background background; /* It comes first, so that a round finds the sources. */
     struct service *service;
     char dir[DISK_PATH_MAX - 32];
@@ -32,7 +32,7 @@ struct sources {
 
 /* --- entries; the mutex is held --------------------------------------------------------------- */
 
-static struct source_entry *find(const struct sources *s, const char *key)
+static struct source_entry *find(const struct source_registry *s, const char *key)
 {
     struct source_entry *e = s->entries;
     while (e != NULL && strcmp(e->key, key) != 0) {
@@ -41,7 +41,8 @@ static struct source_entry *find(const struct sources *s, const char *key)
     return e;
 }
 
-static enum shoal_err find_or_add(struct sources *s, const char *key, struct source_entry **out)
+static enum shoal_err find_or_add(struct source_registry *s, const char *key,
+                                  struct source_entry **out)
 {
     char dir[DISK_PATH_MAX];
     *out = find(s, key);
@@ -74,7 +75,7 @@ static void remove_entry(struct source_entry **at)
 
 static uint64_t run_round(struct background *b)
 {
-    struct sources *s = (struct sources *)b;
+    struct source_registry *s = (struct source_registry *)b;
     struct source_entry *e = NULL;
     size_t len = 0;
     bool is_done = true;
@@ -105,14 +106,14 @@ static uint64_t run_round(struct background *b)
 
 static bool is_open(void *arg, const char *key)
 {
-    struct sources *s = arg;
+    struct source_registry *s = arg;
     mutex_lock(&s->mutex);
     const bool has_runner = find(s, key) != NULL;
     mutex_unlock(&s->mutex);
     return has_runner;
 }
 
-static void tell_backlog(struct gateway *g, struct sources *s)
+static void tell_backlog(struct gateway *g, struct source_registry *s)
 {
     struct backlog *b = gateway_parts(g)->backlog;
     mutex_lock(&b->mutex);
@@ -121,9 +122,9 @@ static void tell_backlog(struct gateway *g, struct sources *s)
     mutex_unlock(&b->mutex);
 }
 
-enum shoal_err sources_new(const char *data_dir, struct sources **out)
+enum shoal_err sources_new(const char *data_dir, struct source_registry **out)
 {
-    struct sources *s = mem_calloc(1, sizeof(*s));
+    struct source_registry *s = mem_calloc(1, sizeof(*s));
     *out = NULL;
     const enum shoal_err rc = s == NULL ? SHOAL_ENOMEM
                                         : disk_join(s->dir, sizeof(s->dir), data_dir, "sources");
@@ -136,7 +137,7 @@ enum shoal_err sources_new(const char *data_dir, struct sources **out)
     return SHOAL_OK;
 }
 
-enum shoal_err sources_start(struct sources *s, struct service *service, struct errbuf *why)
+enum shoal_err sources_start(struct source_registry *s, struct service *service, struct errbuf *why)
 {
     struct gateway *g = service->config.gateway;
     s->service = service;
@@ -145,7 +146,7 @@ enum shoal_err sources_start(struct sources *s, struct service *service, struct 
     return background_start(&s->background, why);
 }
 
-void sources_stop(struct sources *s)
+void sources_stop(struct source_registry *s)
 {
     if (s == NULL) {
         return;
@@ -158,7 +159,7 @@ void sources_stop(struct sources *s)
     mutex_unlock(&s->mutex);
 }
 
-void sources_free(struct sources *s)
+void sources_free(struct source_registry *s)
 {
     if (s == NULL) {
         return;
@@ -175,7 +176,7 @@ void sources_free(struct sources *s)
 }
 
 /* Returns whether the source has a runner. */
-static bool add_own_status(struct sources *s, const char *key, size_t failures_max,
+static bool add_own_status(struct source_registry *s, const char *key, size_t failures_max,
                            struct source_status *status)
 {
     mutex_lock(&s->mutex);
@@ -203,7 +204,7 @@ static bool is_embedding(struct gateway *g, struct slice name)
     return is_known && backlog.pending > 0 && backlog.problem.len == 0;
 }
 
-bool sources_are_busy(struct sources *s)
+bool sources_are_busy(struct source_registry *s)
 {
     if (s == NULL) {
         return false;
@@ -233,7 +234,7 @@ static void release_entry(void *entry)
 
 enum shoal_err sources_open(struct call *call, const char *key, struct source_runner **out)
 {
-    struct sources *s = call->service->config.sources;
+    struct source_registry *s = call->service->config.sources;
     struct source_entry *e = NULL;
     *out = NULL;
     mutex_lock(&s->mutex);

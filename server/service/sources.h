@@ -8,15 +8,15 @@
 #include "server/service/source_runner.h"
 
 /* SHOAL_ENOMEM, SHOAL_ETOOBIG. */
-SHOAL_MUST_CHECK enum shoal_err sources_new(const char *data_dir, struct sources **out);
+SHOAL_MUST_CHECK enum shoal_err sources_new(const char *data_dir, struct source_registry **out);
 /* The service has `s` in its configuration. Errors are those of thread_start. */
-SHOAL_MUST_CHECK enum shoal_err sources_start(struct sources *s, struct service *service,
+SHOAL_MUST_CHECK enum shoal_err sources_start(struct source_registry *s, struct service *service,
                                               struct errbuf *why);
 /* NULL is fine in these three. The first never blocks. The second needs a stopped directory. */
-void sources_stop(struct sources *s);
-void sources_free(struct sources *s);
+void sources_stop(struct source_registry *s);
+void sources_free(struct source_registry *s);
 /* Returns whether files are being read, or their passages are being embedded. */
-bool sources_are_busy(struct sources *s);
+bool sources_are_busy(struct source_registry *s);
 
 /* Gives the runner of the record with this name, which the call then holds. It is made if need be.
  * SHOAL_ENOMEM, SHOAL_EBUSY, SHOAL_ECANCELED. */

@@ -99,7 +99,7 @@ static void read_members(struct json_value v, struct source_status *out)
             memcpy((char *)out + status_keys[i].at, &n, sizeof(n));
         }
     }
-    for (enum source_state state = SOURCE_CURRENT; state <= SOURCE_FAILING; state++) {
+    for (enum source_health state = SOURCE_CURRENT; state <= SOURCE_FAILING; state++) {
         out->state = json_has_string(v, "state", state_words[state]) ? state : out->state;
     }
     (void)json_copy_string(v, "gateway", out->gateway, sizeof(out->gateway));

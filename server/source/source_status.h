@@ -15,7 +15,7 @@
 #define SOURCE_HEARTBEAT_S 60U
 
 /* A later state is a worse one. */
-enum source_state { SOURCE_NONE, SOURCE_CURRENT, SOURCE_SYNCING, SOURCE_WAITING, SOURCE_FAILING };
+enum source_health { SOURCE_NONE, SOURCE_CURRENT, SOURCE_SYNCING, SOURCE_WAITING, SOURCE_FAILING };
 extern const struct json_type source_state_type;
 
 struct source_notes {
@@ -31,7 +31,7 @@ follower_note_fn source_notes_add;
 struct source_status {
     struct slice collection, name, settings; /* They lie in the source's record. */
     char gateway[CATALOG_NAME_MAX + 1];
-    enum source_state state;
+    enum source_health state;
     bool is_on_demand;
     struct follower_state of;
     uint64_t success_s, unread, bytes_left;

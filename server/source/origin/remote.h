@@ -14,7 +14,7 @@
 #define REMOTE_FILE_BYTES_MAX (256U << 20)
 
 /* Its owner sets the members up to `scratch_dir`, and zeroes the others. */
-struct remote {
+struct remote_origin {
     struct origin origin;
     struct source_place place;
     const struct clock *clock;
@@ -27,10 +27,10 @@ struct remote {
 };
 
 /* Both set `origin`, and ask nobody yet. SHOAL_EINVAL: credentials or the program are missing. */
-SHOAL_MUST_CHECK enum shoal_err remote_open_s3(struct remote *r, struct errbuf *why);
-SHOAL_MUST_CHECK enum shoal_err remote_open_rclone(struct remote *r, struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err remote_open_s3(struct remote_origin *r, struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err remote_open_rclone(struct remote_origin *r, struct errbuf *why);
 /* A remote that was not opened is fine. */
-void remote_close(struct remote *r);
+void remote_close(struct remote_origin *r);
 /* Returns the seconds since 1970 of a time in RFC 3339, or 0. */
 int64_t remote_seconds(struct slice time);
 

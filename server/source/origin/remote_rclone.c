@@ -34,7 +34,7 @@
         "--use-server-modtime"
 
 struct rclone_run {
-    const struct remote *remote;
+    const struct remote_origin *remote;
     const char *const *argv;
     int input;            /* -1: none */
     origin_take_fn *take; /* NULL: the output is dropped */
@@ -142,7 +142,7 @@ static enum shoal_err read_output(struct rclone_run *run, int fd, struct errbuf 
     return err_set(why, SHOAL_ETIMEOUT, "rclone was silent for %d minutes", SILENCE_MINUTES);
 }
 
-static const char *path_of(const struct remote *r)
+static const char *path_of(const struct remote_origin *r)
 {
     return r->place.address + strlen(SOURCE_RCLONE);
 }
@@ -180,7 +180,7 @@ static enum shoal_err run_rclone(struct rclone_run *run, struct errbuf *why)
 
 static enum shoal_err list(struct origin *o, origin_take_fn *take, void *arg, struct errbuf *why)
 {
-    const struct remote *r = (const struct remote *)o;
+    const struct remote_origin *r = (const struct remote_origin *)o;
     const char *const argv[] = { "rclone",       "lsjson",        "-R",
                                  "--files-only", "--no-mimetype", COMMON_FLAGS,
                                  "--",           path_of(r),      NULL };
@@ -190,13 +190,13 @@ static enum shoal_err list(struct origin *o, origin_take_fn *take, void *arg, st
 }
 
 /* Each thread has a directory for its own batch. */
-static void path_of_copy(const struct remote *r, const char *name, char out[2 * PATH_MAX])
+static void path_of_copy(const struct remote_origin *r, const char *name, char out[2 * PATH_MAX])
 {
     (void)snprintf(out, (size_t)2 * PATH_MAX, "%s/rclone-%ld/%s", r->scratch_dir,
                    syscall(SYS_gettid), name);
 }
 
-static void remove_copies(const struct remote *r)
+static void remove_copies(const struct remote_origin *r)
 {
     char dir[2 * PATH_MAX];
     struct errbuf why = { 0 };
@@ -208,7 +208,7 @@ static void remove_copies(const struct remote *r)
 }
 
 /* After a kill no copy is trusted, since older versions of rclone write them in place. */
-static enum shoal_err copy(const struct remote *r, const char *const *names, size_t len,
+static enum shoal_err copy(const struct remote_origin *r, const char *const *names, size_t len,
                            struct errbuf *why)
 {
     char dir[2 * PATH_MAX];
@@ -246,16 +246,16 @@ static enum shoal_err copy(const struct remote *r, const char *const *names, siz
 /* A file that the batch lacks is tried again by its fetch, which tells of the failure. */
 static void prefetch(struct origin *o, const char *const *names, size_t len)
 {
-    remove_copies((const struct remote *)o);
+    remove_copies((const struct remote_origin *)o);
     if (len > 0) {
-        (void)copy((const struct remote *)o, names, len, NULL);
+        (void)copy((const struct remote_origin *)o, names, len, NULL);
     }
 }
 
 static enum shoal_err fetch(struct origin *o, const char *name, uint64_t bytes_max, int fd,
                             struct errbuf *why)
 {
-    const struct remote *r = (const struct remote *)o;
+    const struct remote_origin *r = (const struct remote_origin *)o;
     char path[2 * PATH_MAX];
     struct stat st;
     path_of_copy(r, name, path);
@@ -277,7 +277,7 @@ static enum shoal_err fetch(struct origin *o, const char *name, uint64_t bytes_m
     return rc;
 }
 
-enum shoal_err remote_open_rclone(struct remote *r, struct errbuf *why)
+enum shoal_err remote_open_rclone(struct remote_origin *r, struct errbuf *why)
 {
     r->origin = (struct origin){ .list = list, .prefetch = prefetch, .fetch = fetch };
     for (const char *at = getenv("PATH"); at != NULL && *at != '\0'; at += *at == ':') {

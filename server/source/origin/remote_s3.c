@@ -12,7 +12,7 @@
 #define PAGE_BYTES_MAX (16U << 20)
 #define KEY_BYTES_MAX 4096
 
-static struct slice prefix_of(const struct remote *r)
+static struct slice prefix_of(const struct remote_origin *r)
 {
     const char *slash = strchr(r->place.address + strlen(SOURCE_S3), '/');
     return slice_from_str(slash == NULL ? "" : slash + 1);
@@ -109,7 +109,7 @@ static enum shoal_err take_page(char *page, struct slice prefix, origin_take_fn 
 }
 
 /* Releases the target. */
-static enum shoal_err get(const struct remote *r, struct buf *target, struct buf *out,
+static enum shoal_err get(const struct remote_origin *r, struct buf *target, struct buf *out,
                           struct errbuf *why)
 {
     const enum shoal_err rc = buf_cstr(target) == NULL
@@ -120,7 +120,7 @@ static enum shoal_err get(const struct remote *r, struct buf *target, struct buf
 }
 
 /* Replaces the token by that of the next page, which is empty after the last one. */
-static enum shoal_err get_page(const struct remote *r, char token[KEY_BYTES_MAX + 1],
+static enum shoal_err get_page(const struct remote_origin *r, char token[KEY_BYTES_MAX + 1],
                                struct buf *page, struct errbuf *why)
 {
     char room[KEY_BYTES_MAX];
@@ -154,7 +154,7 @@ static enum shoal_err get_page(const struct remote *r, char token[KEY_BYTES_MAX 
 
 static enum shoal_err list(struct origin *o, origin_take_fn *take, void *arg, struct errbuf *why)
 {
-    const struct remote *r = (const struct remote *)o;
+    const struct remote_origin *r = (const struct remote_origin *)o;
     char token[KEY_BYTES_MAX + 1] = "";
     struct buf page;
     enum shoal_err rc;
@@ -172,7 +172,7 @@ static enum shoal_err list(struct origin *o, origin_take_fn *take, void *arg, st
 static enum shoal_err fetch(struct origin *o, const char *name, uint64_t bytes_max, int fd,
                             struct errbuf *why)
 {
-    const struct remote *r = (const struct remote *)o;
+    const struct remote_origin *r = (const struct remote_origin *)o;
     struct buf target;
     struct buf bytes;
     buf_init(&target, S3_TARGET_MAX);
@@ -190,7 +190,7 @@ static enum shoal_err fetch(struct origin *o, const char *name, uint64_t bytes_m
     return rc;
 }
 
-enum shoal_err remote_open_s3(struct remote *r, struct errbuf *why)
+enum shoal_err remote_open_s3(struct remote_origin *r, struct errbuf *why)
 {
     char place[2 * S3_URL_MAX];
     const char *bucket = r->place.address + strlen(SOURCE_S3);
@@ -212,7 +212,7 @@ int64_t remote_seconds(struct slice time)
     return datetime_parse(time, &us) && us > 0 ? us / 1000000 : 0;
 }
 
-void remote_close(struct remote *r)
+void remote_close(struct remote_origin *r)
 {
     if (r->bucket != NULL) {
         r->bucket->ops->free(r->bucket);

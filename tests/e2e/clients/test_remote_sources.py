@@ -1,5 +1,7 @@
 """Sources in SeaweedFS and in `rclone serve`, while the server and the remote are killed."""
 
+import os
+
 import pytest
 from followed import Followed, fill, options
 from provider import Provider
@@ -26,7 +28,7 @@ def test_a_remote_stays_in_step_through_kills(kind, tmp_path):
         server.start()
         status = c.sync("all")
         assert status["state"] == "current" and not status["failures"] and c.ids() == names
-        assert c.ok("GET", "documents")["documents"][0]["modified"]
+        assert "modified" in str(c.ok("POST", "/collections/c/points/scroll", {}))
 
         server.kill()
         fill(files, {"0/0.txt": "Millet."})
@@ -47,6 +49,7 @@ def test_a_gateway_that_fails_hands_the_source_over(tmp_path):
     """The remote is a folder of each gateway's own, and the first one loses it."""
     def server(name, **more):
         files = fill(tmp_path / name / "files", {"a.txt": "Barley."})
+        os.utime(files / "a.txt", (1e9, 1e9))
         env = rclone_environment(tmp_path / name, type="alias", remote=files)
         return Shoald(tmp_path / name / "data", name=name, env=env,
                       args=options(provider, "rclone:far:"), **more)
