@@ -59,15 +59,13 @@ static enum shoal_err drop(struct call *call, const struct catalog_tenant *t, bo
                                                 .erases = erases,
                                                 .limits = slice_from_str(t->limits) };
     enum shoal_err rc = tenant_tombstone_write(call, name, &tombstone);
-    if (rc == SHOAL_OK) {
-        rc = sources_delete_all(call, SLICE_LIT(""), name);
-    }
     if (rc != SHOAL_OK) {
         return rc;
     }
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_command_drop_tenant(&command, name);
-    return gateway_change_cluster(call->gateway, &command, call->ctx.deadline_ns, &call->why);
+    rc = gateway_change_cluster(call->gateway, &command, call->ctx.deadline_ns, &call->why);
+    return rc == SHOAL_OK ? sources_delete_all(call, SLICE_LIT(""), name) : rc;
 }
 
 static enum shoal_err delete_tenant(struct call *call, const void *request, void *reply)

@@ -223,6 +223,9 @@ def test_a_source_of_a_tenant_is_its_own_and_ends_with_it(c, drive):
     c.put(drive, tenant="ada")
     assert c.sync("all") and ada.ids() == set(TEXTS) and bob.ids() == set()
     assert [t.ok("GET", "sync")["state"] for t in (ada, bob)] == ["current", "none"]
+    c.ok("PATCH", "/v1/tenants/bob", {"parent": "ada"})
+    assert c.call("DELETE", "/v1/tenants/ada")[0] != 200 and c.status()
+    c.ok("DELETE", "/v1/tenants/bob")
     c.ok("DELETE", "/v1/tenants/ada")
     assert c.status() is None
 
