@@ -5,6 +5,8 @@
 The embedder is a stand-in, and so is the bucket unless --remote names a real server. Only the
 stand-in counts fetches. SHOAL_BIN_DIR names the programs if they are not in build/bin."""
 
+from __future__ import annotations
+
 import argparse
 import contextlib
 import importlib
