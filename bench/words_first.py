@@ -83,7 +83,7 @@ def run_fts5(files: list[Path], scratch: Path) -> tuple[float, float]:
 def run_shoal(program: Path, folder: Path, scratch: Path, port: int) -> tuple[float, float]:
     """The same for all of Shoal's processes, until the last has ended."""
     env = {"HOME": str(scratch), "PATH": os.environ["PATH"], "SHOALD_MODELS": "off",
-           "SHOALD_PROVIDER": f"http://127.0.0.1:{port},embedder=embed"}
+           "SHOALD_PROVIDER": f"http://127.0.0.1:{port},embedder=embed", "SHOALD_EXIT_AFTER": "1ms"}
     begin, before = time.monotonic(), resource.getrusage(resource.RUSAGE_CHILDREN)
     done = subprocess.run([program, "search", folder, LAST_WORD], env=env, capture_output=True,
                           text=True, check=False)

@@ -29,7 +29,7 @@ enum shoal_err ask_send(const struct cli *cli, struct json_writer *request,
     }
     search_put_tuning(request, cli);
     cli_put_shard_key(request, cli);
-    cli_put_tenant_filter(request, cli);
+    cli_put_filter(request, cli);
     json_end_object(request);
     const char *body = buf_cstr(request->out);
     if (body == NULL) {
@@ -313,8 +313,7 @@ static int run_ask(struct cli *cli)
     struct ask_outcome outcome = { .answer = NULL };
     json_begin_body(&w, &body, BODY_MAX);
     json_member_str(&w, "question", cli->words[1]);
-    int code = cli_refresh(cli, NULL);
-    code = code == CLI_OK ? cli_await_models(cli, NULL) : code;
+    int code = cli_refresh_to_ask(cli, cli->words[1], NULL);
     code = code == CLI_OK ? ask_print(cli, &w, &outcome) : code;
     mem_free(outcome.answer);
     buf_release(&body);

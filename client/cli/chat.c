@@ -82,7 +82,7 @@ static void find_history(struct chat_session *s)
     struct errbuf why = { 0 };
     enum shoal_err rc = SHOAL_OK;
     if (s->cli->folder != NULL) {
-        (void)snprintf(dir, sizeof(dir), "%s", folder_index_dir(s->cli->folder));
+        (void)snprintf(dir, sizeof(dir), "%s", s->cli->session->dir);
     } else {
         rc = folder_data_path("chat", dir, &why);
         rc = rc == SHOAL_OK ? disk->make_dir(disk->arg, dir, &why) : rc;
@@ -177,7 +177,6 @@ static void put_message(struct json_writer *w, const char *role, const char *con
 /* Takes the question over. */
 static int take_turn(struct chat_session *s, char *question)
 {
-    const struct folder_listener listener = { .is_canceled = is_interrupted };
     struct ask_outcome outcome = { .is_canceled = is_interrupted };
     struct json_writer w;
     struct buf body;
@@ -189,8 +188,7 @@ static int take_turn(struct chat_session *s, char *question)
     }
     put_message(&w, "user", question);
     json_end_array(&w);
-    int code = cli_refresh(s->cli, &listener);
-    code = code == CLI_OK ? cli_await_models(s->cli, is_interrupted) : code;
+    int code = cli_refresh_to_ask(s->cli, question, is_interrupted);
     code = code == CLI_OK ? ask_print(s->cli, &w, &outcome) : code;
     buf_release(&body);
     if (outcome.answer == NULL) {

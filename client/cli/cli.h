@@ -12,11 +12,13 @@
 #include "client/shoal.h"
 
 struct folder;
-struct folder_listener;
+struct folder_session;
+struct folder_wait;
 
 struct cli {
-    struct shoal *db;      /* of a folder: NULL until cli_refresh */
-    struct folder *folder; /* NULL: the command was given none */
+    struct shoal *db;               /* of a folder: NULL until cli_refresh */
+    struct folder *folder;          /* NULL: the command was given none */
+    struct folder_session *session; /* of the folder; cli_refresh opens it */
     uint32_t timeout_ms;
     const struct clock *clock;
     const struct config *options;
@@ -62,17 +64,24 @@ bool cli_model_asks_server(const struct cli *cli);
 /* Waits for the models that the engine of a directory is fetching: that would end with the program.
  */
 void cli_finish_fetch(const struct cli *cli);
-/* If the command was given a folder, waits until the models that answer have come or have failed.
- * `is_canceled` may be NULL. Gives the exit code. */
-int cli_await_models(const struct cli *cli, bool (*is_canceled)(void *arg));
+/* Waits until the models that answer in a folder's session have come or have failed, and sets
+ * *has_waited if some were being fetched. `question` and `is_canceled` may be NULL. Gives the exit
+ * code. */
+int cli_await_models(const struct cli *cli, const char *question, bool (*is_canceled)(void *arg),
+                     bool *has_waited);
 
 /* "/v1/tenants/<tenant><rest>"; false: no tenant has such a name, as the next call tells. */
 bool cli_tenant_path(char out[CLI_PATH_MAX], const char *tenant, size_t len, const char *rest);
 int cli_refuse_tenant_name(void);
 
-/* If the command was given a folder, brings its index up to date and connects to it. `listener` may
- * be NULL. Gives the exit code. */
-int cli_refresh(struct cli *cli, const struct folder_listener *listener);
+/* Runs a command on the folder of these paths. Its first word gives way to the collection's name,
+ * which is empty until cli_refresh. These three give the exit code. */
+int cli_run_on_paths(const struct cli *cli, const char *const *paths, size_t len,
+                     int (*run)(struct cli *cli));
+/* If the command was given a folder, connects to its index and waits for it. `wait` may be NULL. */
+int cli_refresh(struct cli *cli, const struct folder_wait *wait);
+/* Does that for a question, which also waits for its models. The last two may be NULL. */
+int cli_refresh_to_ask(struct cli *cli, const char *question, bool (*is_canceled)(void *arg));
 /* Fails unless the collection of the first word exists, and says so if it is empty. */
 int cli_check_collection(struct cli *cli);
 /* Says so if that collection is empty. Call it when nothing was found. */
@@ -80,6 +89,7 @@ void cli_hint_if_empty(const struct cli *cli);
 
 /* Prints "shoal: <text>" to standard error. */
 void cli_note(const char *text);
+void cli_notef(const char *format, ...) SHOAL_PRINTF(1, 2);
 /* Prints "shoal: <why>" and gives CLI_FAILED. */
 int cli_fail(const char *why);
 /* Prints how the command is used and gives CLI_USAGE. */
@@ -117,8 +127,8 @@ void cli_put_error(struct slice text);
 /* "shard_key": that of --shard-key, where it is given; a whole number is one, all else a text. */
 void cli_put_shard_key(struct json_writer *w, const struct cli *cli);
 
-/* "filter": the points of --tenant, where it is given. */
-void cli_put_tenant_filter(struct json_writer *w, const struct cli *cli);
+/* "filter": the points of --tenant and --filter, where they are given. */
+void cli_put_filter(struct json_writer *w, const struct cli *cli);
 
 /* --distance, as the server spells it. */
 const char *cli_distance(const struct cli *cli);

@@ -6,7 +6,7 @@
 #include "client/cli/documents.h"
 
 #include "base/mem.h"
-#include "client/cli/cli.h"
+#include "client/cli/folder.h"
 #include "client/cli/table.h"
 #include "sync/address.h"
 
@@ -275,7 +275,8 @@ static int refuse_for_tenants(const char *word, struct json_value list)
 int documents_find_id(struct cli *cli, const char *word, char **id)
 {
     char text[SHOAL_WHY_MAX];
-    char *address = address_of(word);
+    char path[DISK_PATH_MAX];
+    char *address = address_of(cli->folder != NULL ? folder_file(cli->folder, word, path) : word);
     struct buf body;
     struct json_writer w;
     struct json_doc *doc = NULL;
@@ -310,7 +311,7 @@ int documents_find_id(struct cli *cli, const char *word, char **id)
     *id = found.len == 0 ? NULL : mem_strndup(found.data, found.len);
     json_free(doc);
     (void)snprintf(text, sizeof(text), "no document \"%s\" is stored; `documents %s` lists them",
-                   word, cli->words[0]);
+                   word, cli->folder != NULL ? "FOLDER" : cli->words[0]);
     return *id != NULL || code != CLI_OK ? code : cli_fail(text);
 }
 
@@ -455,12 +456,15 @@ static int run_documents(struct cli *cli)
         return code == CLI_OK ? list_documents(cli) : code;
     }
     if (cli->words_len > 2 && strcmp(cli->words[1], "show") == 0) {
-        return for_each(cli, show_document);
+        return cli_refresh(cli, NULL) == CLI_OK ? for_each(cli, show_document) : CLI_FAILED;
     }
     if (cli->words_len > 2 && strcmp(cli->words[1], "delete") == 0) {
-        return for_each(cli, delete_document);
+        return cli->folder == NULL ? for_each(cli, delete_document)
+                                   : cli_fail("a folder's index has what the folder has: delete "
+                                              "the file, or name it in a .shoalignore");
     }
-    return cli_usage("documents NAME [show ID... | delete ID...], or shoal documents FOLDER");
+    return cli_usage(
+        "documents NAME [show ID... | delete ID...], or shoal documents FOLDER [show ID...]");
 }
 
 static const struct command_usage usages[] = {

@@ -118,7 +118,7 @@ static int run_erase(struct cli *cli)
     const char *tenant = config_string(cli->options, "tenant");
     if (cli->words_len > 0 && folder_is_path(cli->words[0])) {
         return cli_fail("a folder's index has what the folder has: delete the file, and run any "
-                        "command on the folder");
+                        "command on the folder; `shoal forget` erases the whole index");
     }
     if (cli->words_len > (tenant == NULL ? 0U : 1U)) {
         return erase_documents(cli, tenant);

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "client/cli/ask.h"
+#include "client/cli/folder_wait.h"
 #include "client/cli/progress.h"
 #include "text/sentence.h"
 
@@ -273,10 +274,12 @@ static int run_eval(struct cli *cli)
     if (cli->words_len != 2) {
         return cli_usage("eval NAME FILE");
     }
+    const struct folder_wait whole = { .needs_all = true }; /* so that a run can be repeated */
     struct eval e = { .questions = NULL };
     arena_init(&e.arena, EVAL_BYTES_MAX);
     int code = eval_read_questions(&e, cli->words[1]);
-    if (code == CLI_OK) {
+    if (code == CLI_OK && (code = cli_refresh(cli, &whole)) == CLI_OK &&
+        (code = cli_refresh_to_ask(cli, NULL, NULL)) == CLI_OK) {
         code = evaluate(cli, &e);
     }
     mem_free(e.questions);
@@ -288,6 +291,7 @@ static const struct command_usage usages[] = {
     { "eval NAME FILE",
       "measures the answers to questions whose answers you know; each line of the file is like "
       "{\"question\": \"..\", \"answers\": [\"..\"]}" },
+    { "eval FOLDER FILE", "measures those from a folder" },
 };
 
 const struct cli_command cli_eval_command = {
@@ -296,4 +300,5 @@ const struct cli_command cli_eval_command = {
     COMMAND_USAGES(usages),
     .timeout_ms = TIMEOUT_MS,
     .name_at = 1,
+    .takes_folder = true,
 };

@@ -1,21 +1,35 @@
 #include "client/cli/folder.h"
 
 #include "base/mem.h"
-#include "client/cli/folder_private.h"
+#include "base/scan.h"
+#include "base/thread.h"
 #include "client/cli/model_check.h"
+#include "client/handle.h"
+#include "client/ingest/collection_store.h"
+#include "extract/extract.h"
 
-#include <ctype.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
+#include <sys/file.h>
 #include <unistd.h>
 
-/* An index's directory is named by so much of the folder's name, and of its path's digest. */
-#define NAME_SHOWN_MAX 32
-#define DIGEST_SHOWN 16
+/* The paths of a source must fit a record of the catalog. */
+#define PATHS_BYTES_MAX (48U << 10)
+
+struct folder {
+    const struct cli *cli;
+    struct folder_files named;
+
+    struct mutex mutex; /* guards all below */
+    struct arena arena;
+    struct folder_server server;
+    struct folder_index *index;
+    int index_fd;                 /* holds the lock of its directory; -1: none is chosen */
+    struct folder_session shared; /* The sessions are copies of it. */
+    size_t sessions;
+};
 
 /* --- paths ------------------------------------------------------------------------------------ */
 
@@ -41,85 +55,164 @@ enum shoal_err folder_data_path(const char *name, char out[DISK_PATH_MAX], struc
 }
 
 /* A client of MCP starts the command without a shell, which would have replaced "~". */
-static enum shoal_err resolve(const char *given, char out[PATH_MAX], struct errbuf *why)
+enum shoal_err folder_resolve(const char *given, char out[DISK_PATH_MAX], struct errbuf *why)
 {
     char path[PATH_MAX];
-    struct stat st;
+    char there[PATH_MAX];
+    char real[PATH_MAX];
     const char *home = getenv("HOME");
     const bool is_in_home = home != NULL && strncmp(given, "~/", 2) == 0;
-    if (snprintf(path, sizeof(path), "%s%s", is_in_home ? home : "", given + is_in_home) >=
-        PATH_MAX) {
+    const char *before = given[0] == '/' ? "/." : "./";
+    size_t len = (size_t)snprintf(path, sizeof(path), "%s%s", is_in_home ? home : before,
+                                  given + is_in_home);
+    if (len >= DISK_PATH_MAX) {
         return err_set(why, SHOAL_ETOOBIG, "the path is too long");
     }
-    if (realpath(path, out) == NULL || stat(out, &st) != 0 || access(out, R_OK) != 0) {
+    while (len > 1 && path[len - 1] == '/') {
+        path[--len] = '\0';
+    }
+    memcpy(there, path, len + 1);
+    while (realpath(there, real) == NULL) {
+        char *slash = strrchr(there, '/');
+        if (slash == NULL) {
+            return err_errno(why, errno, "%s", given);
+        }
+        *slash = '\0';
+    }
+    const char *rest = path + strlen(there);
+    return snprintf(out, DISK_PATH_MAX, "%s%s", real, rest + (real[1] == '\0' && rest[0] == '/')) <
+                   DISK_PATH_MAX
+               ? SHOAL_OK
+               : err_set(why, SHOAL_ETOOBIG, "the path is too long");
+}
+
+static enum shoal_err add_path(struct folder *f, const char *given, struct errbuf *why)
+{
+    char path[DISK_PATH_MAX];
+    struct stat st;
+    const enum shoal_err rc = folder_resolve(given, path, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (stat(path, &st) != 0 || access(path, R_OK) != 0) {
         return err_errno(why, errno, "%s", given);
     }
-    return S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)
-               ? SHOAL_OK
-               : err_set(why, SHOAL_EINVAL, "%s is neither a folder nor a file", given);
-}
-
-static void mix_in(char digest[DIGEST_HEX_LEN + 1], const char *patterns)
-{
-    char both[2 * DIGEST_HEX_LEN + 1];
-    const struct slice text = slice_from_str(patterns == NULL ? "" : patterns);
-    memcpy(both, digest, DIGEST_HEX_LEN);
-    digest_of(text.data, text.len, both + DIGEST_HEX_LEN);
-    digest_of(both, sizeof(both) - 1, digest);
-}
-
-/* Each choice of files has its own index, so that no command finds what it excludes, whatever other
- * commands read meanwhile. */
-static enum shoal_err choose_index_dir(struct folder *f, struct errbuf *why)
-{
-    char digest[DIGEST_HEX_LEN + 1];
-    char shown[NAME_SHOWN_MAX + 1];
-    char name[sizeof(shown) + DIGEST_SHOWN + 16];
-    digest_of(f->path, strlen(f->path), digest);
-    mix_in(digest, config_string(f->options, "include"));
-    mix_in(digest, config_string(f->options, "exclude"));
-    (void)snprintf(shown, sizeof(shown), "%s", f->name);
-    for (char *c = shown; *c != '\0'; c++) {
-        *c = isascii(*c) && isalnum((unsigned char)*c) ? *c : '_';
+    if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) {
+        return err_set(why, SHOAL_EINVAL, "%s is neither a folder nor a file", given);
     }
-    (void)snprintf(name, sizeof(name), "folders/%s-%.*s", shown, DIGEST_SHOWN, digest);
-    return folder_data_path(name, f->index_dir, why);
+    const char *copy = arena_strndup(&f->arena, path, strlen(path));
+    f->named.paths[f->named.len++] = copy;
+    return copy != NULL ? SHOAL_OK : SHOAL_ENOMEM;
 }
 
-static enum shoal_err enter_parent(struct folder *f, struct errbuf *why)
+static int compare_paths(const void *a, const void *b)
 {
-    char parent[PATH_MAX];
-    const char *last = strrchr(f->path, '/') + 1;
-    (void)snprintf(parent, sizeof(parent), "%.*s", (int)(last - f->path), f->path);
-    f->name = *last == '\0' ? "." : last;
-    f->cwd_fd = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    return chdir(parent) == 0 ? SHOAL_OK : err_errno(why, errno, "%s", parent);
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Sorts the paths, and drops those that another one has within it. */
+static enum shoal_err settle_paths(struct folder_files *files, struct errbuf *why)
+{
+    size_t kept = 0;
+    size_t bytes = 0;
+    qsort((void *)files->paths, files->len, sizeof(*files->paths), compare_paths);
+    const size_t base_len = folder_base_len(files);
+    for (size_t i = 0; i < files->len && bytes <= PATHS_BYTES_MAX; i++) {
+        const char *path = files->paths[i];
+        size_t outer = 0;
+        while (outer < kept && !folder_contains(files->paths[outer], path)) {
+            outer++;
+        }
+        if (outer == kept) {
+            files->paths[kept++] = path;
+            bytes += strlen(path + base_len) + sizeof("\"\",");
+        } else if (!folder_reaches(files->paths[outer], path)) {
+            return err_set(why, SHOAL_EINVAL,
+                           "%s ignores %s: ask them one by one, or name it behind \"!\" in a "
+                           ".shoalignore",
+                           files->paths[outer], path);
+        }
+    }
+    files->len = kept;
+    return bytes <= PATHS_BYTES_MAX
+               ? SHOAL_OK
+               : err_set(why, SHOAL_ETOOBIG, "too many paths: name their folder, with --include");
+}
+
+const struct folder_files *folder_named(const struct folder *f)
+{
+    return &f->named;
+}
+
+static bool is_file(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 && S_ISREG(st.st_mode);
+}
+
+const char *folder_file(const struct folder *f, const char *word, char room[DISK_PATH_MAX])
+{
+    if (word == NULL) {
+        return f->named.len == 1 && is_file(f->named.paths[0]) ? f->named.paths[0] : NULL;
+    }
+    for (size_t i = 0; i < f->named.len; i++) {
+        const char *path = f->named.paths[i];
+        const int parent_len = (int)(strrchr(path, '/') - path);
+        if ((snprintf(room, DISK_PATH_MAX, "%.*s/%s", parent_len, path, word) < DISK_PATH_MAX &&
+             folder_contains(path, room) && is_file(room)) ||
+            (disk_join(room, DISK_PATH_MAX, path, word) == SHOAL_OK && is_file(room))) {
+            return room;
+        }
+    }
+    return word;
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-enum shoal_err folder_new(const char *path, const struct config *options, const struct clock *clock,
+static const char *patterns_of(const struct cli *cli, const char *option)
+{
+    return config_is_set(cli->options, option) ? config_string(cli->options, option) : "";
+}
+
+enum shoal_err folder_new(const struct cli *cli, const char *const *paths, size_t len,
                           struct folder **out, struct errbuf *why)
 {
-    struct folder *f = mem_calloc(1, sizeof(*f));
-    *out = NULL;
+    char dir[DISK_PATH_MAX] = "";
+    struct folder *f = *out = mem_calloc(1, sizeof(*f));
     if (f == NULL) {
         return SHOAL_ENOMEM;
     }
-    f->options = options;
-    f->clock = clock;
-    f->cwd_fd = -1;
+    enum shoal_err rc = folder_data_path("folders", dir, why);
+    f->cli = cli;
+    f->index_fd = -1;
     mutex_init(&f->mutex);
-    cond_init(&f->changed);
-    enum shoal_err rc = resolve(path, f->path, why);
-    rc = rc == SHOAL_OK ? enter_parent(f, why) : rc;
-    rc = rc == SHOAL_OK ? choose_index_dir(f, why) : rc;
-    if (rc != SHOAL_OK) {
-        folder_free(f);
-        return rc;
+    arena_init(&f->arena, FOLDER_ARENA_MAX);
+    folder_server_init(&f->server, dir, cli->clock);
+    f->named = (struct folder_files){ .paths = arena_array(&f->arena, len + 1, sizeof(*paths)),
+                                      .include = patterns_of(cli, "include"),
+                                      .exclude = patterns_of(cli, "exclude") };
+    if (f->named.paths == NULL) {
+        return SHOAL_ENOMEM;
     }
-    *out = f;
-    return SHOAL_OK;
+    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
+        rc = add_path(f, paths[i], why);
+    }
+    return rc == SHOAL_OK && len > 0 ? settle_paths(&f->named, why) : rc;
+}
+
+static void close_handles(struct folder_session *s)
+{
+    shoal_close(s->db);
+    shoal_close(s->admin);
+    s->db = s->admin = NULL;
+}
+
+static void leave_index(struct folder *f)
+{
+    if (f->index_fd >= 0) {
+        (void)close(f->index_fd);
+        f->index_fd = -1;
+    }
 }
 
 void folder_free(struct folder *f)
@@ -127,79 +220,181 @@ void folder_free(struct folder *f)
     if (f == NULL) {
         return;
     }
-    mutex_lock(&f->mutex);
-    f->is_closing = true;
-    cond_broadcast(&f->changed);
-    mutex_unlock(&f->mutex);
-    thread_join(&f->finisher);
-    shoal_close(f->db);
-    if (f->is_open) {
-        folder_server_close(&f->server);
-    }
-    if (f->cwd_fd >= 0) {
-        (void)close(f->cwd_fd);
-    }
-    cond_release(&f->changed);
+    close_handles(&f->shared);
+    leave_index(f);
+    folder_server_release(&f->server);
+    arena_release(&f->arena);
     mutex_release(&f->mutex);
     mem_free(f);
 }
 
-const char *folder_index_dir(const struct folder *f)
-{
-    return f->index_dir;
-}
+/* --- the source ------------------------------------------------------------------------------- */
 
-const char *folder_file(const struct folder *f, const char *word, char room[DISK_PATH_MAX])
+/* A command keeps its index, and so its ids, unless the user has deleted that. */
+static enum shoal_err choose_index(struct folder *f, struct errbuf *why)
 {
-    struct stat st;
-    const size_t len = strlen(f->name);
-    if (word == NULL) {
-        return stat(f->path, &st) == 0 && S_ISREG(st.st_mode) ? f->name : NULL;
+    struct folder_indexes all = {
+        .arena = &f->arena, .server = &f->server, .db = f->shared.admin, .named = &f->named
+    };
+    if (f->index_fd >= 0 && folder_lock_is_at(f->index_fd, f->index->dir)) {
+        return SHOAL_OK;
     }
-    const bool is_id = strncmp(word, f->name, len) == 0 && word[len] == '/' && stat(word, &st) == 0;
-    const bool is_within = disk_join(room, DISK_PATH_MAX, f->name, word) == SHOAL_OK &&
-                           stat(room, &st) == 0;
-    return is_within && !is_id ? room : word;
-}
-
-/* --- the server ------------------------------------------------------------------------------- */
-
-static enum shoal_err join(struct folder *f, struct errbuf *why)
-{
-    struct folder_address now;
-    enum shoal_err rc = SHOAL_OK;
-    if (!f->is_open) {
-        rc = folder_server_open(&f->server, f->index_dir, f->cwd_fd, f->clock, why);
-        f->is_open = rc == SHOAL_OK;
-        if (!f->is_open) {
-            folder_server_close(&f->server);
-        }
-    }
-    rc = rc == SHOAL_OK ? folder_server_join(&f->server, &now, why) : rc;
-    if (rc != SHOAL_OK || (f->db != NULL && strcmp(now.key, f->address.key) == 0)) {
+    leave_index(f);
+    enum shoal_err rc = folder_indexes_read(&all, why);
+    if (rc != SHOAL_OK || (rc = folder_indexes_choose(&all, &f->index, why)) != SHOAL_OK) {
         return rc;
     }
-    shoal_close(f->db);
-    f->address = now;
-    if (f->server.child == 0 && config_is_set(f->options, "model")) {
-        cli_note("another command has started this folder's server, so its --model counts");
-    }
-    rc = folder_address_open(&now, &f->db, why);
-    return rc == SHOAL_OK ? model_check_give_to_folder(f->db, why) : rc;
+    f->index_fd = open(f->index->dir, O_RDONLY | O_CLOEXEC);
+    return f->index_fd >= 0 && flock(f->index_fd, LOCK_SH) == 0
+               ? SHOAL_OK
+               : err_errno(why, errno, "%s", f->index->dir);
 }
 
-enum shoal_err folder_connect(struct folder *f, uint32_t timeout_ms, struct shoal **out,
-                              struct folder_address *address, struct errbuf *why)
+static void put_lines(struct json_writer *w, const char *key, const char *lines)
 {
-    *out = NULL;
-    mutex_lock(&f->mutex);
-    enum shoal_err rc = join(f, why);
-    if (rc == SHOAL_OK && shoal_share(f->db, timeout_ms, out, NULL) != SHOAL_E_OK) {
-        rc = SHOAL_ENOMEM;
+    json_open_array(w, key);
+    for (struct text_lines l = lines_of(slice_from_str(lines)); lines_next(&l);) {
+        json_put_string(w, l.line);
     }
-    if (address != NULL) {
-        *address = f->address;
+    json_end_array(w);
+}
+
+static void print_source(const struct folder *f, struct buf *body)
+{
+    const struct folder_files *files = &f->index->files;
+    const size_t base_len = folder_base_len(files);
+    struct json_writer w;
+    json_begin_body(&w, body, HANDLE_BODY_MAX);
+    json_member_string(&w, "address", slice_make(files->paths[0], base_len - (base_len > 1)));
+    json_open_array(&w, "paths");
+    for (size_t i = 0; i < files->len; i++) {
+        json_put_str(&w, files->paths[i] + base_len);
+    }
+    json_end_array(&w);
+    put_lines(&w, "include", files->include);
+    put_lines(&w, "exclude", files->exclude);
+    json_open_array(&w, "reuse_from");
+    for (size_t i = 0; i < FOLDER_LENDERS_MAX && f->index->lenders[i][0] != '\0'; i++) {
+        json_put_str(&w, f->index->lenders[i]);
+    }
+    json_end_array(&w);
+    json_member_str(&w, "ocr", extract_ocr(config_string(f->cli->options, "ocr")));
+    json_member_bool(&w, "originals", true);
+    json_member_bool(&w, "mirror", true);
+    json_member_bool(&w, "on_demand", true);
+    json_end_object(&w);
+}
+
+/* The server does nothing if it has the same source already. */
+static enum shoal_err put_source(const struct folder *f, struct errbuf *why)
+{
+    struct shoal *db = f->shared.admin;
+    const struct collection_store to = collection_store_of(db, f->index->name, NULL, 1);
+    char path[CLI_PATH_MAX];
+    struct json_doc *doc = NULL;
+    struct json_value result;
+    struct buf body;
+    (void)cli_path(path, sizeof(path), "/v1", f->index->name, FOLDER_SOURCE);
+    print_source(f, &body);
+    enum shoal_err rc = handle__call_path(db, "PUT", path, &body, &doc, &result, why);
+    if (rc == SHOAL_ENOTFOUND &&
+        ((rc = to.store.create(&to.store, why)) == SHOAL_OK || rc == SHOAL_EEXISTS)) {
+        err_clear(why);
+        rc = handle__call_path(db, "PUT", path, &body, &doc, &result, why);
+    }
+    json_free(doc);
+    buf_release(&body);
+    return rc;
+}
+
+static enum shoal_err open_index(struct folder *f, struct errbuf *why)
+{
+    struct folder_session *s = &f->shared;
+    enum shoal_err rc = folder_server_lock(&f->server, LOCK_INDEXES, F_WRLCK, why);
+    if (rc == SHOAL_OK && (rc = choose_index(f, why)) == SHOAL_OK) {
+        rc = put_source(f, why);
+    }
+    folder_lock_drop(f->server.lock_fd, LOCK_INDEXES);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    memcpy(s->collection, f->index->name, sizeof(s->collection));
+    memcpy(s->dir, f->index->dir, sizeof(s->dir));
+    s->is_new = f->index->is_new;
+    rc = folder_token_sign(f->index, &f->named, s->address.key, s->token);
+    return rc != SHOAL_OK || folder_files_equal(&f->index->files, &f->named)
+               ? rc
+               : folder_server_connect(&f->server, s->token, &s->db, why);
+}
+
+/* --- sessions --------------------------------------------------------------------------------- */
+
+/* shared.db stays NULL if the whole index is named, which saves a connection. */
+static enum shoal_err join(struct folder *f, struct errbuf *why)
+{
+    struct folder_session *s = &f->shared;
+    enum shoal_err rc = folder_server_join(&f->server, why);
+    if (rc != SHOAL_OK ||
+        (s->admin != NULL && strcmp(s->address.key, f->server.address.key) == 0)) {
+        return rc;
+    }
+    close_handles(s);
+    s->address = f->server.address;
+    rc = folder_server_connect(&f->server, s->address.key, &s->admin, why);
+    if (rc == SHOAL_OK && (rc = model_check_give_to_folder(s->admin, why)) == SHOAL_OK &&
+        f->named.len > 0) {
+        rc = open_index(f, why);
+    }
+    if (rc != SHOAL_OK) {
+        close_handles(s);
+    }
+    return rc;
+}
+
+static void end_session(struct folder *f, struct folder_session *session)
+{
+    close_handles(session);
+    if (--f->sessions == 0) {
+        folder_lock_drop(f->server.lock_fd, LOCK_BUSY);
+    }
+}
+
+enum shoal_err folder_begin(struct folder *f, struct folder_session *session, struct errbuf *why)
+{
+    const struct folder_session *s = &f->shared;
+    mutex_lock(&f->mutex);
+    f->sessions += session->db == NULL;
+    close_handles(session);
+    enum shoal_err rc = join(f, why);
+    if (rc == SHOAL_OK) {
+        *session = *s;
+        session->admin = NULL;
+        if (shoal_share(s->db != NULL ? s->db : s->admin, f->cli->timeout_ms, &session->db, NULL) !=
+                SHOAL_E_OK ||
+            shoal_share(s->admin, 0, &session->admin, NULL) != SHOAL_E_OK) {
+            rc = SHOAL_ENOMEM;
+        }
+    }
+    if (rc != SHOAL_OK) {
+        end_session(f, session);
     }
     mutex_unlock(&f->mutex);
     return rc;
+}
+
+bool folder_recover(struct folder *f, struct folder_session *session)
+{
+    const struct folder_address before = session->address;
+    struct errbuf why = { 0 };
+    return folder_begin(f, session, &why) == SHOAL_OK &&
+           strcmp(before.key, session->address.key) != 0;
+}
+
+void folder_end(struct folder *f, struct folder_session *session)
+{
+    if (session->db != NULL) {
+        mutex_lock(&f->mutex);
+        end_session(f, session);
+        mutex_unlock(&f->mutex);
+    }
 }

@@ -1,71 +1,57 @@
-/* Folder: a folder or a file that a command is given in the place of a collection. Its index lies
- * in the user's data directory, and is served by a server of its own (folder_server.h).
+/* Folder: the folders and files that a command is given in the place of a collection. The server of
+ * all folders (folder_server.h) follows them as the source of an index (folder_index.h). That index
+ * may have more files, and then a token (folder_token.h) confines the command.
  *
- * A pass stores the words of the files, and the server embeds them in the background. What takes
- * long here, OCR and the originals of many files, is left to a thread of the folder.
- *
- * Threads: folder_connect and folder_await from any; all else from one at a time. */
+ * Threads: sessions begin and end on any, and each belongs to one; all else from one at a time. */
 #ifndef SHOAL_CLIENT_CLI_FOLDER_H
 #define SHOAL_CLIENT_CLI_FOLDER_H
 
-#include "base/config.h"
-#include "client/cli/folder_server.h"
-#include "client/shoal.h"
+#include "client/cli/cli.h"
+#include "client/cli/folder_token.h"
 
-/* The one collection of a folder's server. */
-#define FOLDER_COLLECTION "documents"
+/* The route of an index's one source, below its collection's. */
+#define FOLDER_SOURCE "/sources/folder"
 
-struct folder;
+/* While a command has a session, the server keeps that command's settings. */
+struct folder_session {
+    struct shoal *db;    /* sees the named files; NULL: the session is not open */
+    struct shoal *admin; /* may do everything */
+    struct folder_address address;
+    char collection[FOLDER_NAME_MAX];
+    char dir[DISK_PATH_MAX]; /* of the index */
+    char token[FOLDER_TOKEN_MAX];
+    bool is_new;         /* This command has made the index. */
+    bool has_scans_left; /* after folder_await */
+};
 
 /* Returns whether the word is a path. A collection's name never is one. */
 bool folder_is_path(const char *word);
 /* Gives the path of `name` in ~/.local/share/shoal, or where XDG_DATA_HOME says. */
 SHOAL_MUST_CHECK enum shoal_err folder_data_path(const char *name, char out[DISK_PATH_MAX],
                                                  struct errbuf *why);
-
-/* Starts nothing and stores nothing. It makes the folder's parent the working directory, so that
- * documents have the same ids from wherever they are asked. The arguments outlive the folder. */
-SHOAL_MUST_CHECK enum shoal_err folder_new(const char *path, const struct config *options,
-                                           const struct clock *clock, struct folder **out,
-                                           struct errbuf *why);
-/* Close its handles first. NULL is fine. */
-void folder_free(struct folder *f);
-/* Returns the directory of the index. */
-const char *folder_index_dir(const struct folder *f);
-/* Returns the path of the file that a word means: a document's id, or else a path within the
- * folder. Without a word that is the folder itself if it is a file, and else NULL. */
-const char *folder_file(const struct folder *f, const char *word, char room[DISK_PATH_MAX]);
-
-/* Gives a new handle of the folder's server, which is started if none runs. `address` may be NULL.
- */
-SHOAL_MUST_CHECK enum shoal_err folder_connect(struct folder *f, uint32_t timeout_ms,
-                                               struct shoal **out, struct folder_address *address,
+/* Makes a path absolute, and resolves "~/" and the links in as much of it as exists. */
+SHOAL_MUST_CHECK enum shoal_err folder_resolve(const char *given, char out[DISK_PATH_MAX],
                                                struct errbuf *why);
 
-/* Each member may be NULL. They are called from any thread, one call at a time. */
-struct folder_listener {
-    bool (*is_canceled)(void *arg);
-    void (*on_folder)(void *arg, const char *path); /* before each folder is read */
-    void (*on_stored)(void *arg);                   /* once, when a long pass has stored some */
-    /* Returns whether files may have changed since the pass began. A long pass then ends early. */
-    bool (*is_outdated)(void *arg);
-    void (*on_current)(void *arg); /* when a long pass has stored all removals and edits */
-    void *arg;
-    bool needs_originals; /* folder_await waits for them, however long that takes. */
-};
+/* Starts nothing and stores nothing. Without paths its sessions have no collection. `cli` outlives
+ * the folder. Free *out also after a failure. */
+SHOAL_MUST_CHECK enum shoal_err folder_new(const struct cli *cli, const char *const *paths,
+                                           size_t len, struct folder **out, struct errbuf *why);
+/* End its sessions first. NULL is fine. */
+void folder_free(struct folder *f);
+const struct folder_files *folder_named(const struct folder *f);
+/* Returns the path of the file that a word means within or beside a named folder, or else the word.
+ * Without a word that is the one named file, or NULL. */
+const char *folder_file(const struct folder *f, const char *word, char room[DISK_PATH_MAX]);
 
-/* Brings the index up to date: stores the files that are new or changed, and removes those that are
- * gone or ignored. What it does goes to standard error, and it is silent if nothing has changed. A
- * file that cannot be read is no failure. SHOAL_ENOTFOUND: no file has ever been stored.
- * SHOAL_ECANCELED. A pass that was outdated succeeds, and leaves files to the next one. */
-SHOAL_MUST_CHECK enum shoal_err folder_sync(struct folder *f,
-                                            const struct folder_listener *listener,
-                                            struct errbuf *why);
-
-/* Waits for the vectors and the scans that are left, if that takes only some seconds or --wait is
- * given. Unless it is `quiet` it shows the progress, and says what it does not wait for. */
-SHOAL_MUST_CHECK enum shoal_err folder_await(struct folder *f,
-                                             const struct folder_listener *listener, bool quiet,
+/* Opens a session that is zeroed or ended, or renews an open one. If need be it starts the server
+ * and has it follow the files; otherwise it sends no request. After a failure the session is ended.
+ */
+SHOAL_MUST_CHECK enum shoal_err folder_begin(struct folder *f, struct folder_session *session,
                                              struct errbuf *why);
+/* Renews a session after a request has failed. Returns whether it has another server now. */
+bool folder_recover(struct folder *f, struct folder_session *session);
+/* Accepts a session that is not open. */
+void folder_end(struct folder *f, struct folder_session *session);
 
 #endif

@@ -3,9 +3,10 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/sibling.h"
+#include "client/cli/cli.h"
+#include "client/cli/folder_settings.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,72 +14,23 @@
 #include <unistd.h>
 
 #define LOOK_NS UINT64_C(5000000)
+/* A server may take so long to start, or to end. */
+#define WAIT_NS UINT64_C(300000000000)
+#define REQUEST_TIMEOUT_MS 3600000
 #define LINE_BYTES_MAX 512
+#define ANY_PORT "127.0.0.1:0"
 /* The server finds its description of the lock file here (server/process/supervisor.h). */
 #define SERVER_LOCK_FD 3
-#define OWN_VARIABLES 4
-
-enum folder_lock {
-    LOCK_USERS,  /* Commands share it. The server waits to have it alone, and then ends. */
-    LOCK_SERVER, /* The server holds it while it lives. */
-    LOCK_DOOR,   /* A command holds it while it joins or leaves. */
-    LOCK_PASS,
-    LOCK_FINISH
-};
-
-/* --- locks ------------------------------------------------------------------------------------ */
-
-/* These locks belong to an open file description, so one can be handed to another process. Returns
- * an errno value, or 0. */
-static int set_lock(int fd, int command, enum folder_lock byte, short type)
-{
-    struct flock lock = { .l_type = type, .l_whence = SEEK_SET, .l_start = byte, .l_len = 1 };
-    while (fcntl(fd, command, &lock) != 0) {
-        if (errno != EINTR) {
-            return errno;
-        }
-    }
-    return 0;
-}
-
-static void unlock(const struct folder_server *s, enum folder_lock byte)
-{
-    (void)set_lock(s->lock_fd, F_OFD_SETLK, byte, F_UNLCK);
-}
-
-/* Returns how others hold the lock: F_RDLCK, F_WRLCK or F_UNLCK. */
-static short held_as(const struct folder_server *s, enum folder_lock byte)
-{
-    struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = byte, .l_len = 1 };
-    return fcntl(s->lock_fd, F_OFD_GETLK, &lock) == 0 ? lock.l_type : F_UNLCK;
-}
-
-static enum shoal_err lock_failed(const struct folder_server *s, int error, struct errbuf *why)
-{
-    return err_errno(why, error, "cannot lock %s/lock", s->dir);
-}
-
-enum shoal_err folder_server_take_turn(struct folder_server *s, enum folder_turn turn,
-                                       struct errbuf *why)
-{
-    const int error = set_lock(s->lock_fd, F_OFD_SETLK,
-                               turn == FOLDER_PASS ? LOCK_PASS : LOCK_FINISH, F_WRLCK);
-    if (error == EAGAIN || error == EACCES) {
-        return SHOAL_EBUSY;
-    }
-    return error == 0 ? SHOAL_OK : lock_failed(s, error, why);
-}
-
-void folder_server_end_turn(struct folder_server *s, enum folder_turn turn)
-{
-    unlock(s, turn == FOLDER_PASS ? LOCK_PASS : LOCK_FINISH);
-}
 
 /* --- files ------------------------------------------------------------------------------------ */
 
 static int open_file(const struct folder_server *s, const char *name, int flags)
 {
-    return openat(s->dir_fd, name, flags | O_CLOEXEC, DISK_FILE_MODE);
+    char path[DISK_PATH_MAX];
+    errno = ENAMETOOLONG;
+    return disk_join(path, sizeof(path), s->dir, name) == SHOAL_OK
+               ? open(path, flags | O_CLOEXEC, DISK_FILE_MODE)
+               : -1;
 }
 
 /* Reads as much of the file's end as fits. A file that cannot be read is empty. */
@@ -94,6 +46,14 @@ static void read_end(const struct folder_server *s, const char *name, char *out,
     }
 }
 
+/* Each start writes its files anew, so they need not be durable. After a failure errno says why. */
+static bool write_file(const struct folder_server *s, const char *name, const char *text)
+{
+    const int fd = open_file(s, name, O_WRONLY | O_CREAT | O_TRUNC);
+    const bool is_written = fd >= 0 && dprintf(fd, "%s", text) >= 0;
+    return fd >= 0 && close(fd) == 0 && is_written;
+}
+
 static bool take_word(const char *line, const char *before, char out[FOLDER_ADDRESS_MAX])
 {
     const char *at = strstr(line, before);
@@ -105,25 +65,116 @@ static bool take_word(const char *line, const char *before, char out[FOLDER_ADDR
            FOLDER_ADDRESS_MAX;
 }
 
-static bool read_address(const struct folder_server *s, struct folder_address *out)
+static bool read_address(struct folder_server *s)
 {
     char line[LINE_BYTES_MAX];
     read_end(s, "ready", line, sizeof(line));
-    read_end(s, "key", out->key, sizeof(out->key));
-    digest_of(out->key, strlen(out->key), out->read_key);
-    return strchr(line, '\n') != NULL && take_word(line, " http=", out->http) &&
-           take_word(line, " nng=tcp://", out->nng);
+    read_end(s, "key", s->address.key, sizeof(s->address.key));
+    return strchr(line, '\n') != NULL && take_word(line, " http=", s->address.http) &&
+           take_word(line, " nng=tcp://", s->address.nng) && digest_is_hex(s->address.key);
+}
+
+/* --- locks ------------------------------------------------------------------------------------ */
+
+enum shoal_err folder_server_lock(const struct folder_server *s, enum folder_lock byte, short type,
+                                  struct errbuf *why)
+{
+    while (!folder_lock_set(s->lock_fd, F_OFD_SETLKW, byte, type)) {
+        if (errno != EINTR) {
+            return err_errno(why, errno, "cannot lock %s/lock", s->dir);
+        }
+    }
+    return SHOAL_OK;
+}
+
+static bool is_running(const struct folder_server *s)
+{
+    return folder_lock_held(s->lock_fd, LOCK_SERVER) == F_WRLCK;
+}
+
+static enum shoal_err end_server(struct folder_server *s, struct errbuf *why)
+{
+    const uint64_t deadline_ns = clock_mono_ns(s->clock) + WAIT_NS;
+    enum shoal_err rc = folder_server_lock(s, LOCK_STOP, F_RDLCK, why);
+    while (rc == SHOAL_OK && is_running(s)) {
+        clock_pause_until(s->clock, clock_mono_ns(s->clock) + LOOK_NS);
+        if (clock_mono_ns(s->clock) > deadline_ns) {
+            rc = err_set(why, SHOAL_ETIMEOUT, "shoald does not end (see %s/log)", s->dir);
+        }
+    }
+    folder_lock_drop(s->lock_fd, LOCK_STOP);
+    if (rc == SHOAL_OK && s->child != 0) {
+        (void)waitpid(s->child, NULL, 0);
+        s->child = 0;
+    }
+    return rc;
+}
+
+/* Makes the directory, also anew after the user has deleted it. */
+static enum shoal_err open_lock(struct folder_server *s, struct errbuf *why)
+{
+    const struct disk *disk = disk_real();
+    char path[DISK_PATH_MAX + 8];
+    (void)snprintf(path, sizeof(path), "%s/lock", s->dir);
+    if (s->lock_fd >= 0) {
+        const bool is_there = folder_lock_is_at(s->lock_fd, path);
+        const enum shoal_err rc = is_there ? SHOAL_OK : end_server(s, why);
+        if (is_there || rc != SHOAL_OK) {
+            return rc;
+        }
+        (void)close(s->lock_fd);
+        s->lock_fd = -1;
+    }
+    const enum shoal_err rc = disk->make_dir(disk->arg, s->dir, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    s->lock_fd = open_file(s, "lock", O_RDWR | O_CREAT);
+    return s->lock_fd >= 0 ? SHOAL_OK : err_errno(why, errno, "%s", path);
+}
+
+/* Takes the door. A server that ends for idleness holds LOCK_USERS until it has gone, so one that
+ * is found afterwards stays. The file's time tells it of a command too short to be seen. */
+static enum shoal_err enter(struct folder_server *s, struct errbuf *why)
+{
+    enum shoal_err rc = open_lock(s, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    (void)futimens(s->lock_fd, NULL);
+    rc = folder_server_lock(s, LOCK_DOOR, F_WRLCK, why);
+    return rc == SHOAL_OK ? folder_server_lock(s, LOCK_USERS, F_RDLCK, why) : rc;
 }
 
 /* --- starting --------------------------------------------------------------------------------- */
 
+struct folder_launch {
+    char program[DISK_PATH_MAX];
+    char version[LINE_BYTES_MAX]; /* with the program's time; strverscmp() orders these */
+    char settings[FOLDER_SETTINGS_MAX];
+    char http[FOLDER_ADDRESS_MAX];
+};
+
+static enum shoal_err plan_launch(struct folder_launch *l, struct errbuf *why)
+{
+    static const struct sibling shoald = { .name = "shoald",
+                                           .does = "keeps a folder's index",
+                                           .variable = SIBLING_SHOALD_VARIABLE };
+    struct stat st;
+    *l = (struct folder_launch){ .settings = "bare", .http = ANY_PORT };
+    const enum shoal_err rc = sibling_find(&shoald, l->program, sizeof(l->program), why);
+    (void)snprintf(l->version, sizeof(l->version), "%s %lld", shoal_version(),
+                   rc == SHOAL_OK && stat(l->program, &st) == 0 ? (long long)st.st_mtime : 0);
+    return rc;
+}
+
 /* The server gets a session of its own and none of this process's descriptors, since it may outlive
  * this command. `fds` become its standard output, its standard error and its lock. It runs after
  * fork(), so it calls only what a signal handler may call. It returns if it has failed. */
-static void become_server(int cwd_fd, char *const *argv, char *const *envp, const int fds[3])
+static void become_server(bool keeps_cwd, char *const *argv, char *const *envp, const int fds[3])
 {
     sigset_t none;
-    if (setsid() < 0 || (cwd_fd >= 0 && fchdir(cwd_fd) != 0)) {
+    if (setsid() < 0 || (!keeps_cwd && chdir("/") != 0)) {
         return;
     }
     for (int i = 0; i < 3; i++) {
@@ -140,115 +191,51 @@ static void become_server(int cwd_fd, char *const *argv, char *const *envp, cons
     }
 }
 
-/* posix_spawn() can change the directory only since glibc 2.29, and the wheel runs with 2.28. */
-static int spawn(struct folder_server *s, char *const *argv, char *const *envp, const int fds[3])
+/* The key goes by the environment, which other users cannot read. The working directory would keep
+ * a drive from being unmounted, but settings may have relative paths. Returns an errno value, or 0.
+ */
+static int spawn(struct folder_server *s, struct folder_launch *l, const char *key,
+                 const int fds[3])
 {
     static const char failure[] = "the program shoald cannot be run\n";
-    const pid_t pid = fork();
-    if (pid < 0) {
-        return errno;
-    }
-    if (pid == 0) {
-        become_server(s->cwd_fd, argv, envp, fds);
-        (void)!write(STDERR_FILENO, failure, sizeof(failure) - 1); /* tell_end() shows it. */
-        _exit(127);
-    }
-    s->child = pid;
-    return 0;
-}
-
-static bool has_same_name(const char *variable, const char *other)
-{
-    return strncmp(variable, other, strcspn(other, "=") + 1) == 0;
-}
-
-/* The key goes by the environment, which other users cannot read. The user's other SHOALD_
- * variables stay, so that they choose models and providers. */
-static int run_shoald(struct folder_server *s, char *program, const char *key, const int fds[3])
-{
     char data[DISK_PATH_MAX + 16];
-    char read_key[DIGEST_HEX_LEN + 1];
-    char ours[OWN_VARIABLES][DIGEST_HEX_LEN + 32];
+    char http[FOLDER_ADDRESS_MAX + 16];
+    char read_key[DIGEST_HEX_LEN + 1]; /* It overrules one in a file of options. */
+    char own[4][DIGEST_HEX_LEN + 32];
     digest_of(key, strlen(key), read_key);
     (void)snprintf(data, sizeof(data), "--data=%s/data", s->dir);
-    (void)snprintf(ours[0], sizeof(ours[0]), "SHOALD_API_KEY=%s", key);
-    (void)snprintf(ours[1], sizeof(ours[1]), "SHOALD_CLUSTER_SECRET=%s", key);
-    (void)snprintf(ours[2], sizeof(ours[2]), "SHOAL_USERS_LOCK_FD=%d", SERVER_LOCK_FD);
-    (void)snprintf(ours[3], sizeof(ours[3]), "SHOALD_READ_ONLY_API_KEY=%s", read_key);
-    char *const argv[] = { program,
+    (void)snprintf(http, sizeof(http), "--http=http://%s", l->http);
+    (void)snprintf(own[0], sizeof(own[0]), "SHOALD_API_KEY=%s", key);
+    (void)snprintf(own[1], sizeof(own[1]), "SHOALD_CLUSTER_SECRET=%s", key);
+    (void)snprintf(own[2], sizeof(own[2]), "SHOAL_USERS_LOCK_FD=%d", SERVER_LOCK_FD);
+    (void)snprintf(own[3], sizeof(own[3]), "SHOALD_READ_ONLY_API_KEY=%s", read_key);
+    char *const argv[] = { l->program,
                            data,
-                           "--roles=gateway,node,catalog,generator",
+                           http,
+                           s->is_bare ? "--roles=gateway,node,catalog"
+                                      : "--roles=gateway,node,catalog,generator",
                            "--name=folder",
-                           "--http=http://127.0.0.1:0",
                            "--nng=tcp://127.0.0.1:0",
                            "--advertise=off",
+                           "--source-roots=/",
+                           s->is_bare ? "--exit-after=1ms" : NULL,
                            NULL };
-    size_t len = 0;
-    while (environ[len] != NULL) {
-        len++;
-    }
-    char **envp = mem_calloc(len + OWN_VARIABLES + 1, sizeof(*envp));
+    char **envp = folder_settings_environment((char *[]){ own[0], own[1], own[2], own[3], NULL },
+                                              s->is_bare);
     if (envp == NULL) {
         return ENOMEM;
     }
-    for (len = 0; len < OWN_VARIABLES; len++) {
-        envp[len] = ours[len];
+    const bool keeps_cwd = strchr(l->settings, ' ') != NULL || l->program[0] != '/';
+    const pid_t pid = fork(); /* posix_spawn() of glibc 2.28 cannot change the directory. */
+    const int error = pid < 0 ? errno : 0;
+    if (pid == 0) {
+        become_server(keeps_cwd, argv, envp, fds);
+        (void)!write(STDERR_FILENO, failure, sizeof(failure) - 1); /* tell_end() shows it. */
+        _exit(127);
     }
-    for (char **e = environ; *e != NULL; e++) {
-        bool is_ours = false;
-        for (size_t i = 0; i < OWN_VARIABLES; i++) {
-            is_ours = is_ours || has_same_name(*e, ours[i]);
-        }
-        if (!is_ours) {
-            envp[len++] = *e;
-        }
-    }
-    const int error = spawn(s, argv, envp, fds);
+    s->child = pid < 0 ? 0 : pid;
     mem_free(envp);
     return error;
-}
-
-static enum shoal_err draw_key(const struct folder_server *s, char key[DIGEST_HEX_LEN + 1],
-                               struct errbuf *why)
-{
-    const struct rand_source *source = rand_system();
-    const struct disk *disk = disk_real();
-    uint8_t bytes[DIGEST_LEN];
-    char path[DISK_PATH_MAX];
-    source->fill(source->arg, bytes, sizeof(bytes));
-    digest_of(bytes, sizeof(bytes), key);
-    const enum shoal_err rc = disk_join(path, sizeof(path), s->dir, "key");
-    return rc == SHOAL_OK ? disk->write_whole(disk->arg, path, key, DIGEST_HEX_LEN, why) : rc;
-}
-
-static enum shoal_err start(struct folder_server *s, struct errbuf *why)
-{
-    static const struct sibling shoald = { .name = "shoald",
-                                           .does = "keeps a folder's index",
-                                           .variable = SIBLING_SHOALD_VARIABLE };
-    static const char *const names[] = { "ready", "log", "lock" };
-    char program[DISK_PATH_MAX];
-    char key[DIGEST_HEX_LEN + 1];
-    int fds[3] = { -1, -1, -1 };
-    int error = 0;
-    enum shoal_err rc = sibling_find(&shoald, program, sizeof(program), why);
-    rc = rc == SHOAL_OK ? draw_key(s, key, why) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (s->child != 0) {
-        (void)waitpid(s->child, NULL, WNOHANG);
-    }
-    for (size_t i = 0; i < 3 && error == 0; i++) {
-        fds[i] = open_file(s, names[i], O_WRONLY | O_CREAT | O_TRUNC | O_APPEND);
-        error = fds[i] < 0 ? errno : 0;
-    }
-    error = error == 0 ? set_lock(fds[2], F_OFD_SETLK, LOCK_SERVER, F_WRLCK) : error;
-    error = error == 0 ? run_shoald(s, program, key, fds) : error;
-    for (size_t i = 0; i < 3 && fds[i] >= 0; i++) {
-        (void)close(fds[i]);
-    }
-    return error == 0 ? SHOAL_OK : err_errno(why, error, "cannot start shoald in %s", s->dir);
 }
 
 /* The last line of the log says why a server has ended. */
@@ -264,11 +251,11 @@ static enum shoal_err tell_end(const struct folder_server *s, struct errbuf *why
                    before == NULL ? text : before + 1, s->dir);
 }
 
-static enum shoal_err await_address(const struct folder_server *s, struct folder_address *out,
-                                    struct errbuf *why)
+static enum shoal_err await_address(struct folder_server *s, struct errbuf *why)
 {
-    while (!read_address(s, out)) {
-        if (held_as(s, LOCK_SERVER) == F_UNLCK) {
+    const uint64_t deadline_ns = clock_mono_ns(s->clock) + WAIT_NS;
+    while (!read_address(s)) {
+        if (!is_running(s) || clock_mono_ns(s->clock) > deadline_ns) {
             return tell_end(s, why);
         }
         clock_pause_until(s->clock, clock_mono_ns(s->clock) + LOOK_NS);
@@ -276,63 +263,144 @@ static enum shoal_err await_address(const struct folder_server *s, struct folder
     return SHOAL_OK;
 }
 
-/* --- life ------------------------------------------------------------------------------------- */
-
-enum shoal_err folder_server_open(struct folder_server *s, const char *dir, int cwd_fd,
-                                  const struct clock *clock, struct errbuf *why)
+/* Starts a server in the place of any that runs, and waits until it is ready. The directory may lie
+ * inside a folder, and must not become a part of its index. */
+static enum shoal_err start(struct folder_server *s, struct folder_launch *l, struct errbuf *why)
 {
-    const struct disk *disk = disk_real();
-    *s = (struct folder_server){ .clock = clock, .dir_fd = -1, .lock_fd = -1, .cwd_fd = cwd_fd };
-    (void)snprintf(s->dir, sizeof(s->dir), "%s", dir);
-    const enum shoal_err rc = disk->make_dir(disk->arg, dir, why);
+    static const char *const names[] = { "ready", "log", "lock" };
+    const struct rand_source *source = rand_system();
+    uint8_t bytes[DIGEST_LEN];
+    char key[DIGEST_HEX_LEN + 1];
+    int fds[3] = { -1, -1, -1 };
+    const enum shoal_err rc = end_server(s, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    s->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    s->lock_fd = s->dir_fd < 0 ? -1 : open_file(s, "lock", O_RDWR | O_CREAT);
-    return s->lock_fd >= 0 ? SHOAL_OK : lock_failed(s, errno, why);
+    source->fill(source->arg, bytes, sizeof(bytes));
+    digest_of(bytes, sizeof(bytes), key);
+    bool ok = write_file(s, ".shoalignore", "*\n") && write_file(s, "key", key) &&
+              write_file(s, "program", l->version) && write_file(s, "settings", l->settings);
+    for (size_t i = 0; i < 3 && ok; i++) {
+        fds[i] = open_file(s, names[i], O_WRONLY | O_CREAT | O_TRUNC | O_APPEND);
+        ok = fds[i] >= 0;
+    }
+    ok = ok && folder_lock_set(fds[2], F_OFD_SETLK, LOCK_SERVER, F_WRLCK);
+    const int error = ok ? spawn(s, l, key, fds) : errno;
+    for (size_t i = 0; i < 3 && fds[i] >= 0; i++) {
+        (void)close(fds[i]);
+    }
+    return error == 0 ? await_address(s, why)
+                      : err_errno(why, error, "cannot start shoald in %s", s->dir);
 }
 
-/* A server that is ending holds LOCK_USERS until it has gone, so the one that is found here stays.
- */
-enum shoal_err folder_server_join(struct folder_server *s, struct folder_address *out,
-                                  struct errbuf *why)
+/* A browser keeps the console's conversations by its address. */
+static enum shoal_err start_at_last_port(struct folder_server *s, struct folder_launch *l,
+                                         struct errbuf *why)
 {
-    int error = set_lock(s->lock_fd, F_OFD_SETLKW, LOCK_DOOR, F_WRLCK);
-    error = error == 0 ? set_lock(s->lock_fd, F_OFD_SETLKW, LOCK_USERS, F_RDLCK) : error;
-    enum shoal_err rc = error == 0 ? SHOAL_OK : lock_failed(s, error, why);
-    if (rc == SHOAL_OK && held_as(s, LOCK_SERVER) == F_UNLCK) {
-        rc = start(s, why);
+    read_end(s, "http", l->http, sizeof(l->http));
+    enum shoal_err rc = l->http[0] == '\0' ? SHOAL_EUNAVAILABLE : start(s, l, why);
+    if (rc != SHOAL_EUNAVAILABLE) {
+        return rc;
     }
-    rc = rc == SHOAL_OK ? await_address(s, out, why) : rc;
-    unlock(s, LOCK_DOOR);
+    err_clear(why);
+    memcpy(l->http, ANY_PORT, sizeof(ANY_PORT));
+    rc = start(s, l, why);
+    return rc != SHOAL_OK || write_file(s, "http", s->address.http)
+               ? rc
+               : err_errno(why, errno, "%s/http", s->dir);
+}
+
+static enum shoal_err find_or_start(struct folder_server *s, struct errbuf *why)
+{
+    struct folder_launch l;
+    char version[LINE_BYTES_MAX];
+    char settings[FOLDER_SETTINGS_MAX];
+    const enum shoal_err rc = plan_launch(&l, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    folder_settings_print(l.settings);
+    read_end(s, "program", version, sizeof(version));
+    read_end(s, "settings", settings, sizeof(settings));
+    const bool is_alike = strncmp(settings, l.settings, strcspn(l.settings, " ")) == 0;
+    if (is_running(s) && is_alike && strverscmp(l.version, version) <= 0) {
+        return await_address(s, why);
+    }
+    if (is_running(s) && !is_alike && folder_lock_held(s->lock_fd, LOCK_BUSY) != F_UNLCK) {
+        const char *theirs = strchr(settings, ' ');
+        const char *ours = strchr(l.settings, ' ');
+        return err_set(why, SHOAL_ECONFLICT,
+                       "another command uses your folders with other settings or another --model: "
+                       "end it, or give the same. It sets%s, and this one%s",
+                       theirs != NULL ? theirs : " none", ours != NULL ? ours : " none");
+    }
+    return start_at_last_port(s, &l, why);
+}
+
+/* --- life ------------------------------------------------------------------------------------- */
+
+void folder_server_init(struct folder_server *s, const char *dir, const struct clock *clock)
+{
+    *s = (struct folder_server){ .clock = clock, .lock_fd = -1 };
+    (void)snprintf(s->dir, sizeof(s->dir), "%s", dir);
+}
+
+enum shoal_err folder_server_join(struct folder_server *s, struct errbuf *why)
+{
+    enum shoal_err rc = enter(s, why);
+    if (rc == SHOAL_OK && (rc = find_or_start(s, why)) == SHOAL_OK) {
+        rc = folder_server_lock(s, LOCK_BUSY, F_RDLCK, why);
+    }
+    folder_lock_drop(s->lock_fd, LOCK_DOOR);
     return rc;
 }
 
-enum shoal_err folder_address_open(const struct folder_address *address, struct shoal **out,
-                                   struct errbuf *why)
+/* A visitor keeps the door, so that nobody replaces the server or joins a bare one. */
+enum shoal_err folder_server_visit(struct folder_server *s, struct shoal **out, struct errbuf *why)
 {
+    struct folder_launch l;
+    *out = NULL;
+    enum shoal_err rc = enter(s, why);
+    if (rc != SHOAL_OK || (rc = plan_launch(&l, why)) != SHOAL_OK) {
+        return rc;
+    }
+    s->is_bare = !is_running(s);
+    rc = s->is_bare ? start(s, &l, why) : await_address(s, why);
+    return rc == SHOAL_OK ? folder_server_connect(s, s->address.key, out, why) : rc;
+}
+
+enum shoal_err folder_server_stop(struct folder_server *s, struct errbuf *why)
+{
+    const enum shoal_err rc = enter(s, why);
+    return rc == SHOAL_OK ? end_server(s, why) : rc;
+}
+
+enum shoal_err folder_server_connect(const struct folder_server *s, const char *key,
+                                     struct shoal **out, struct errbuf *why)
+{
+    const struct shoal_options options = { .api_key = key, .timeout_ms = REQUEST_TIMEOUT_MS };
     char url[FOLDER_ADDRESS_MAX + 16];
     char text[SHOAL_WHY_MAX];
-    (void)snprintf(url, sizeof(url), "shoal://%s", address->nng);
-    const int status = shoal_open(url, &(struct shoal_options){ .api_key = address->key }, out,
-                                  text);
+    (void)snprintf(url, sizeof(url), "shoal://%s", s->address.nng);
+    const int status = shoal_open(url, &options, out, text);
     return status == SHOAL_E_OK ? SHOAL_OK : err_set(why, (enum shoal_err)status, "%s", text);
 }
 
-void folder_server_close(struct folder_server *s)
+void folder_server_release(struct folder_server *s)
 {
-    if (s->lock_fd >= 0 && set_lock(s->lock_fd, F_OFD_SETLKW, LOCK_DOOR, F_WRLCK) == 0) {
-        unlock(s, LOCK_USERS);
-        if (held_as(s, LOCK_USERS) != F_RDLCK &&
-            set_lock(s->lock_fd, F_OFD_SETLKW, LOCK_SERVER, F_RDLCK) == 0 && s->child != 0) {
-            (void)waitpid(s->child, NULL, 0);
-        }
+    struct errbuf why = { 0 };
+    if (s->lock_fd < 0) {
+        return;
     }
-    if (s->lock_fd >= 0) {
-        (void)close(s->lock_fd);
+    const bool is_last = folder_settings_end_with_command() &&
+                         folder_server_lock(s, LOCK_DOOR, F_WRLCK, NULL) == SHOAL_OK &&
+                         folder_lock_held(s->lock_fd, LOCK_USERS) == F_UNLCK;
+    if (is_last) { /* The server of an earlier version waits for this. */
+        folder_lock_drop(s->lock_fd, LOCK_USERS);
     }
-    if (s->dir_fd >= 0) {
-        (void)close(s->dir_fd);
+    if ((s->is_bare || is_last) && end_server(s, &why) != SHOAL_OK) {
+        cli_note(why.text);
     }
+    (void)close(s->lock_fd);
+    s->lock_fd = -1;
 }

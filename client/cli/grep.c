@@ -1,6 +1,6 @@
 /* shoal grep: the lines of documents that have a text or match a regular expression. */
 #include "client/cli/cli.h"
-#include "client/cli/folder.h"
+#include "client/cli/folder_wait.h"
 
 #include <stdio.h>
 
@@ -9,7 +9,6 @@
 
 static void put_query(const struct cli *cli, uint64_t limit, struct slice offset, struct buf *body)
 {
-    const char *filter = config_string(cli->options, "filter");
     struct json_writer w;
     buf_reset(body);
     json_writer_init(&w, body);
@@ -20,11 +19,8 @@ static void put_query(const struct cli *cli, uint64_t limit, struct slice offset
     json_member_bool(&w, "first_only", config_bool(cli->options, "files"));
     json_member_u64(&w, "limit", limit < PAGE_LINES ? limit : PAGE_LINES);
     json_member_string(&w, "offset", offset);
-    if (filter != NULL) {
-        json_member_raw(&w, "filter", slice_from_str(filter));
-    }
     cli_put_shard_key(&w, cli);
-    cli_put_tenant_filter(&w, cli);
+    cli_put_filter(&w, cli);
     json_end_object(&w);
 }
 
@@ -59,6 +55,9 @@ static int run_grep(struct cli *cli)
     if (cli->words_len != 2) {
         return cli_usage("grep NAME PATTERN, or shoal grep FOLDER PATTERN");
     }
+    if (cli_refresh(cli, &(struct folder_wait){ .needs_originals = true }) != CLI_OK) {
+        return CLI_FAILED;
+    }
     if (!cli_path(path, sizeof(path), "/v1", cli->words[0],
                   cli->latest ? "/grep?consistency=majority" : "/grep")) {
         return cli_fail("the collection's name is too long");
@@ -69,7 +68,7 @@ static int run_grep(struct cli *cli)
     struct buf body;
     buf_init(&body, BODY_MAX);
     put_query(cli, limit, SLICE_LIT(""), &body);
-    int code = cli_refresh(cli, &(struct folder_listener){ .needs_originals = true });
+    int code = CLI_OK;
     for (bool has_more = true; code == CLI_OK && has_more;) {
         struct json_doc *doc = NULL;
         struct json_value page, lines, line;

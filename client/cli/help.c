@@ -123,13 +123,26 @@ static bool is_about(const char *text, const char *end, const char *const *topic
     return true;
 }
 
-/* The help of an option begins with the commands that take it: "search, ask: how many ..". */
+static bool takes_folder(const char *const *topic, size_t topic_len)
+{
+    for (size_t i = 0; i < cli_commands_len; i++) {
+        if (cli_commands[i]->takes_folder && strcmp(cli_commands[i]->name, topic[0]) == 0) {
+            return true;
+        }
+    }
+    return topic_len > 1 && strcmp(topic[0], "folders") == 0 && strcmp(topic[1], "open") == 0;
+}
+
+/* The help of an option begins with the commands that take it: "search, ask: how many ..". FOLDER
+ * stands for all that take one. */
 static bool takes_option(const char *help, const char *const *topic, size_t topic_len)
 {
     const char *colon = strchr(help, ':');
     while (colon != NULL && help < colon) {
         const size_t len = strcspn(help, ",:");
-        if (is_about(help, help + len, topic, topic_len)) {
+        if (slice_is(slice_make(help, len), "FOLDER")
+                ? takes_folder(topic, topic_len)
+                : is_about(help, help + len, topic, topic_len)) {
             return true;
         }
         help += len + strspn(help + len, ", ");
@@ -242,6 +255,12 @@ static bool is_general(const char *help)
         }
     }
     return true;
+}
+
+bool help_allows(const struct config_option *option, const char *const *words, size_t words_len)
+{
+    return is_general(option->help) ||
+           takes_option(option->help, words, topic_length(words, words_len));
 }
 
 int help_complete(const struct config_option *options, size_t options_len, const char *env_prefix,

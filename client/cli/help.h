@@ -27,4 +27,7 @@ bool help_print_topic(FILE *to, const struct config *c, const struct config_opti
 int help_complete(const struct config_option *options, size_t options_len, const char *env_prefix,
                   int words_len, char *const *words);
 
+/* Returns whether the option is for the command that the words begin with. */
+bool help_allows(const struct config_option *option, const char *const *words, size_t words_len);
+
 #endif

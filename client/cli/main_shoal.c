@@ -3,7 +3,7 @@
 #include "base/json/json_members.h"
 #include "base/mem.h"
 #include "base/typo.h"
-#include "client/cli/cli.h"
+#include "client/cli/arguments.h"
 #include "client/cli/folder.h"
 #include "client/cli/help.h"
 #include "client/cli/progress.h"
@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <locale.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,7 +23,6 @@
 
 #define ENV_PREFIX "SHOALC_"
 #define SHOWN_BYTES_MAX (64u << 20)
-#define TEXT_BYTES_MAX (1u << 20)
 
 #define OPTION(name, type, value_name, default_text)                                  \
     .key = (name), .kind = (type), .value = (value_name), .fallback = (default_text), \
@@ -54,9 +54,9 @@ static const struct config_option table[] = {
       .help = "search, ask, chat, eval: factors for the ranking, as in "
               "vectors=2,words=0.5,name=1,reranker=1." },
     { OPTION("consistency", CONFIG_STRING, "NAME", "one"),
-      .help = "search, ask, eval: one takes the answer of any replica; majority and leader have it "
-              "show "
-              "all that anybody was told is written." },
+      .help =
+          "search, ask, chat, eval, grep, outline, read, tables, sql: one takes the answer of any "
+          "replica; majority and leader have it show all that anybody was told is written." },
     { FLAG("json"), .help = "Prints answers as JSON." },
     { FLAG("verbose"), .help = "ask, chat: shows timings and confidence on a terminal, too." },
     { FLAG("regex"), .help = "grep: the pattern is a regular expression." },
@@ -77,8 +77,8 @@ static const struct config_option table[] = {
       .help = "embedder switch, rollback: goes on although points lack their vector." },
     { FLAG("yes"), .help = "cluster recover: does not ask first." },
     { OPTION("limit", CONFIG_U64, "N", "5"), .min = 1, .max = 1000,
-      .help = "search, ask, chat, eval: how many results or passages. grep: how many lines; all "
-              "unless given. sql: how many rows." },
+      .help = "search, ask, chat, eval, grep, tables, sql: how many results, passages, lines, "
+              "tables or rows; grep prints all unless given." },
     { OPTION("effort", CONFIG_STRING, "NAME", "auto"),
       .help =
           "ask, chat, eval, examples: quick, auto or thorough; how much work an answer may take." },
@@ -96,11 +96,11 @@ static const struct config_option table[] = {
     { OPTION("distance", CONFIG_STRING, "NAME", "Cosine"),
       .help = "collection create, import: Cosine, Dot, Euclid or Manhattan." },
     { OPTION("format", CONFIG_STRING, "NAME", NULL),
-      .help = "export, import: jsonl, parquet, npy or fvecs, where the file's name does not say. "
-              "read: markdown, text or blocks." },
+      .help = "export, import, read: jsonl, parquet, npy or fvecs, where the file's name does not "
+              "say; for read, markdown, text or blocks." },
     { OPTION("filter", CONFIG_STRING, "JSON", NULL),
-      .help = "export, grep, outline, read, tables, sql: only the points or documents that it lets "
-              "through." },
+      .help = "export, search, ask, chat, eval, grep, outline, read, tables, sql: only the points "
+              "or documents that it lets through." },
     { OPTION("vector-name", CONFIG_STRING, "NAME", NULL),
       .help = "export, import: which one, of several vectors a point." },
     { OPTION("ids", CONFIG_STRING, "FILE", NULL),
@@ -126,20 +126,19 @@ static const struct config_option table[] = {
               "add: also a rule such as hr/=group:hr, which may be repeated." },
     { FLAG("defer"),
       .help = "ingest: ends when all is found by its words; the server makes the vectors later." },
-    { FLAG("wait"),
-      .help = "ask, search, chat on a folder: first waits until all is embedded and all scans are "
-              "read, however long that takes." },
+    { FLAG("wait"), .help = "FOLDER: first waits until all is embedded and all scans are "
+                            "read, however long that takes." },
     { FLAG("watch"),
       .help = "ingest: goes on, as with --sync, whenever something in the folders changes." },
     { OPTION("ocr", CONFIG_STRING, "LANGUAGES", NULL),
-      .help = "ingest: the languages of scans and pictures as Tesseract names them (deu+eng), auto "
-              "to find them, or off. Without it SHOAL_OCR counts, and then auto." },
+      .help = "ingest, FOLDER: the languages of scans and pictures as Tesseract names them "
+              "(deu+eng), auto to find them, or off. Without it SHOAL_OCR counts, and then auto." },
     { OPTION("include", CONFIG_STRING, "PATTERN", NULL), .repeats = true, .in_lines = true,
-      .help = "ingest: of a folder only what matches, even if .gitignore names it: '*.pdf'. May be "
-              "given several times." },
+      .help = "ingest, FOLDER: only the files that match: '*.pdf'; ingest takes them even if "
+              ".gitignore names them. May be given several times." },
     { OPTION("exclude", CONFIG_STRING, "PATTERN", NULL), .repeats = true, .in_lines = true,
-      .help = "ingest: leaves out what matches, as a line of .gitignore does: 'drafts/'. May be "
-              "given several times." },
+      .help = "ingest, FOLDER: leaves out what matches, as a line of .gitignore does: 'drafts/'. "
+              "May be given several times." },
     { OPTION("name", CONFIG_STRING, "NAME", "stdin"),
       .help = "ingest: the id of a document that comes from standard input (\"-\"). source add: "
               "the source's name." },
@@ -199,7 +198,7 @@ static const struct config_option table[] = {
     { FLAG("folders"), .help = "model check, model checks, model uncheck: for the commands on "
                                "folders; needs no server." },
     { OPTION("model", CONFIG_STRING, "MODEL", NULL),
-      .help = "ask, chat, ui, mcp, eval, model check: the language model of a folder, as `shoald "
+      .help = "model check, FOLDER: the language model of a folder, as `shoald "
               "--model` takes it; best chooses one for this machine." },
     { OPTION("share", CONFIG_U64, "PERCENT", "3"), .min = 1, .max = 50,
       .help = "model rollout: the share of the requests that the new model gets first." },
@@ -223,15 +222,17 @@ extern const struct cli_command cli_examples_command, cli_embedder_command, cli_
 extern const struct cli_command cli_erase_command, cli_grep_command, cli_source_command;
 extern const struct cli_command cli_tables_command, cli_sql_command;
 extern const struct cli_command cli_outline_command, cli_read_command;
+extern const struct cli_command cli_folders_command, cli_forget_command;
 
 const struct cli_command *const cli_commands[] = {
-    &cli_ask_command,      &cli_chat_command,     &cli_ui_command,         &cli_mcp_command,
-    &cli_search_command,   &cli_grep_command,     &cli_outline_command,    &cli_read_command,
-    &cli_tables_command,   &cli_sql_command,      &cli_ingest_command,     &cli_documents_command,
-    &cli_eval_command,     &cli_examples_command, &cli_collection_command, &cli_export_command,
-    &cli_import_command,   &cli_snapshot_command, &cli_model_command,      &cli_status_command,
-    &cli_cluster_command,  &cli_limits_command,   &cli_tenant_command,     &cli_key_command,
-    &cli_embedder_command, &cli_provider_command, &cli_erase_command,      &cli_source_command,
+    &cli_ask_command,        &cli_chat_command,      &cli_ui_command,       &cli_mcp_command,
+    &cli_search_command,     &cli_grep_command,      &cli_outline_command,  &cli_read_command,
+    &cli_tables_command,     &cli_sql_command,       &cli_folders_command,  &cli_forget_command,
+    &cli_ingest_command,     &cli_documents_command, &cli_eval_command,     &cli_examples_command,
+    &cli_collection_command, &cli_export_command,    &cli_import_command,   &cli_snapshot_command,
+    &cli_model_command,      &cli_status_command,    &cli_cluster_command,  &cli_limits_command,
+    &cli_tenant_command,     &cli_key_command,       &cli_embedder_command, &cli_provider_command,
+    &cli_erase_command,      &cli_source_command,
 };
 const size_t cli_commands_len = sizeof(cli_commands) / sizeof(cli_commands[0]);
 
@@ -250,6 +251,16 @@ static void tell(enum terminal_style style, const char *text)
 void cli_note(const char *text)
 {
     tell(STYLE_DIM, text);
+}
+
+void cli_notef(const char *format, ...)
+{
+    char text[4 * CLI_PATH_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    cli_note(text);
 }
 
 int cli_fail(const char *why)
@@ -343,18 +354,6 @@ void cli_put_shard_key(struct json_writer *w, const struct cli *cli)
     shard_key_put(w, config_string(cli->options, "shard-key"));
 }
 
-void cli_put_tenant_filter(struct json_writer *w, const struct cli *cli)
-{
-    const char *tenant = config_string(cli->options, "tenant");
-    if (tenant != NULL) {
-        json_open_object(w, "filter");
-        json_open_array(w, "must");
-        json_put_match(w, "tenant", "value", tenant);
-        json_end_array(w);
-        json_end_object(w);
-    }
-}
-
 const char *cli_distance(const struct cli *cli)
 {
     static const char *const names[] = { "Cosine", "Dot", "Euclid", "Manhattan" };
@@ -406,30 +405,6 @@ static int refuse_command(const char *name)
     return CLI_USAGE;
 }
 
-/* "ask notes When does it open" is the same as with quotation marks. A folder's path gives way to
- * the name of its collection. */
-static int run_with_words(struct cli *cli, const struct cli_command *command)
-{
-    struct cli own = *cli;
-    const char *words[2] = { cli->folder != NULL ? FOLDER_COLLECTION : NULL, NULL };
-    struct buf text;
-    buf_init(&text, TEXT_BYTES_MAX);
-    for (size_t i = 1; command->takes_text && i < cli->words_len; i++) {
-        (void)buf_append_str(&text, i > 1 ? " " : "");
-        (void)buf_append_str(&text, cli->words[i]);
-    }
-    if (cli->folder != NULL || (command->takes_text && cli->words_len > 2)) {
-        words[0] = words[0] != NULL ? words[0] : cli->words[0];
-        words[1] = buf_cstr(&text);
-        own.words = words;
-        own.words_len = cli->words_len < 2 ? cli->words_len : 2;
-    }
-    const int code = text.failed == SHOAL_OK ? command->run(&own) : cli_fail(err_text(text.failed));
-    cli->db = own.db;
-    buf_release(&text);
-    return code;
-}
-
 /* What reads would find an empty database in any directory whose name is mistyped. */
 static bool begins_database(const struct cli *cli, const struct cli_command *command)
 {
@@ -465,24 +440,6 @@ const char *cli_api_key(const struct config *options)
     return key != NULL || strncmp(url, "http", 4) != 0 ? key : config_string(options, "api-key");
 }
 
-static int run_on_folder(struct cli *cli, const struct cli_command *command)
-{
-    struct errbuf why = { 0 };
-    const enum shoal_err rc = folder_new(cli->words[0], cli->options, cli->clock, &cli->folder,
-                                         &why);
-    if (rc != SHOAL_OK) {
-        return cli_fail(err_why(&why, rc));
-    }
-    const int code = run_with_words(cli, command);
-    if (cli->db != NULL && !command->lasts) {
-        cli_finish_fetch(cli);
-    }
-    (void)fflush(stdout);
-    shoal_close(cli->db);
-    folder_free(cli->folder);
-    return code;
-}
-
 static int run_on_url(struct cli *cli, const struct cli_command *command)
 {
     const char *url = config_string(cli->options, "url");
@@ -502,7 +459,7 @@ static int run_on_url(struct cli *cli, const struct cli_command *command)
         return cli_fail(why);
     }
     shoal_read_latest(cli->db, cli->latest);
-    const int code = run_with_words(cli, command);
+    const int code = arguments_run(cli, command, false);
     if (strncmp(url, "file://", strlen("file://")) == 0 && !command->lasts) {
         cli_finish_fetch(cli);
     }
@@ -571,7 +528,8 @@ static int run_command(const struct config *options)
     if (command == &cli_model_command && !cli_model_asks_server(&cli)) { /* files, and no server */
         return command->run(&cli);
     }
-    if (command == &cli_provider_command) {
+    if (command == &cli_provider_command || command == &cli_folders_command ||
+        command == &cli_forget_command) {
         return command->run(&cli);
     }
     if (!take_consistency(&cli)) {
@@ -591,7 +549,7 @@ static int run_command(const struct config *options)
     }
     const bool may_be_folder = command->takes_folder && n > 1;
     if (may_be_folder && folder_is_path(words[1])) {
-        return run_on_folder(&cli, command);
+        return arguments_run(&cli, command, true);
     }
     const int code = run_on_url(&cli, command);
     if (code == CLI_FAILED && may_be_folder && (n == 2 || command->takes_text)) {
@@ -660,7 +618,8 @@ int main(int argc, char **argv)
     } else if (config_bool(options, "version")) {
         puts(shoal_version());
     } else {
-        code = run_command(options);
+        code = arguments_check(table, table_len, argc, argv);
+        code = code == CLI_OK ? run_command(options) : code;
     }
     config_free(options);
     return code;

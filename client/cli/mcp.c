@@ -2,15 +2,14 @@
  * each line goes to its route /mcp, and the reply becomes a line. Requests run side by side, so a
  * slow answer holds up no other.
  *
- * A folder is read on a thread of its own, because a client gives up a server that is silent for
- * long. A tool's call has the folder looked at again. It waits only so long for new files, but
- * longer for removals and edits, to which a pass that is under way yields. */
+ * The server reads a folder in the background. A client gives up if it hears nothing for long, so a
+ * tool's call waits only so long for new files. Between its calls an assistant has no session, and
+ * keeps no other command from choosing its models. */
 #include "base/mem.h"
 #include "base/pool.h"
 #include "base/scan.h"
 #include "base/thread.h"
-#include "client/cli/cli.h"
-#include "client/cli/folder.h"
+#include "client/cli/folder_wait.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -19,7 +18,9 @@
 #define THREADS_MAX 32
 #define QUEUE_MAX 256
 /* Clients commonly wait a minute for a result. */
-#define PASS_WAIT_NS UINT64_C(20000000000)
+#define FOLDER_WAIT_NS UINT64_C(12000000000)
+#define GREETING_WAIT_NS UINT64_C(3000000000)
+#define SHORT_WAIT_NS UINT64_C(200000000)
 
 #define PARSE_ERROR (-32700)
 #define INVALID_REQUEST (-32600)
@@ -36,20 +37,12 @@ struct relayed_request {
 
 struct mcp_relay {
     struct cli *cli;
-    char target[CLI_PATH_MAX + 64];
     struct pool *pool;
-    struct thread reader; /* of the folder */
-    struct mutex output;  /* held while a line is written */
+    struct mutex output; /* held while a line is written */
 
     struct mutex mutex; /* guards all below */
-    struct cond changed;
     struct relayed_request *open;
-    uint64_t passes_wanted, passes_begun, passes_done;
-    uint64_t passes_current; /* They have stored all removals and edits. */
-    uint64_t busy_since_ns;  /* of the reader */
-    struct errbuf outcome;   /* of the last pass */
-    bool has_yielded;        /* The pass has ended early. */
-    bool is_ending;
+    bool is_behind; /* The last call has waited for the folder in vain. */
 };
 
 /* --- replies ---------------------------------------------------------------------------------- */
@@ -105,112 +98,72 @@ static void send_failure(struct mcp_relay *r, const struct json_doc *request, in
     buf_release(&line);
 }
 
-/* --- the folder ------------------------------------------------------------------------------- */
+/* --- the server ------------------------------------------------------------------------------- */
 
-static bool is_ending(void *arg)
+/* Returns the reply, for shoal_text_free, or NULL. `collection` may be NULL. */
+static char *relay(const struct relayed_request *q, struct shoal *db, const char *collection,
+                   struct errbuf *why)
 {
-    struct mcp_relay *r = arg;
-    mutex_lock(&r->mutex);
-    const bool is_so = r->is_ending;
-    mutex_unlock(&r->mutex);
-    return is_so;
+    char name[CLI_PATH_MAX];
+    char target[CLI_PATH_MAX + 64];
+    char text[SHOAL_WHY_MAX];
+    char *reply = NULL;
+    const bool is_bound = collection != NULL && cli_escape(name, sizeof(name), collection);
+    (void)snprintf(target, sizeof(target), "/mcp?relay=true%s%s%s",
+                   config_bool(q->relay->cli->options, "write") ? "&write=true" : "",
+                   is_bound ? "&collection=" : "", is_bound ? name : "");
+    const int status = shoal_call(db, "POST", target, q->line, &reply, text);
+    if (status != SHOAL_E_OK) {
+        (void)err_set(why, (enum shoal_err)status, "%s", text);
+    }
+    return reply;
 }
 
-static bool is_outdated(void *arg)
-{
-    struct mcp_relay *r = arg;
-    mutex_lock(&r->mutex);
-    const bool is_so = r->passes_wanted > r->passes_begun;
-    r->has_yielded = is_so;
-    mutex_unlock(&r->mutex);
-    return is_so;
-}
-
-static void on_current(void *arg)
-{
-    struct mcp_relay *r = arg;
-    mutex_lock(&r->mutex);
-    r->passes_current = r->passes_begun;
-    cond_broadcast(&r->changed);
-    mutex_unlock(&r->mutex);
-}
-
-static void read_folder(void *arg)
-{
-    struct mcp_relay *r = arg;
-    const struct folder_listener listener = {
-        .is_canceled = is_ending, .is_outdated = is_outdated, .on_current = on_current, .arg = r
-    };
-    mutex_lock(&r->mutex);
-    while (!r->is_ending) {
-        const uint64_t wanted = r->passes_wanted;
-        struct errbuf why = { 0 };
-        if (wanted == r->passes_done) {
-            cond_wait(&r->changed, &r->mutex);
-            continue;
-        }
-        r->passes_begun = wanted;
-        r->has_yielded = false;
-        mutex_unlock(&r->mutex);
-        const enum shoal_err rc = folder_sync(r->cli->folder, &listener, &why);
-        mutex_lock(&r->mutex);
-        if (rc == SHOAL_OK && r->has_yielded) {
-            continue;
-        }
-        why.code = rc;
-        r->outcome = why;
-        r->passes_done = wanted;
-        r->busy_since_ns = clock_mono_ns(r->cli->clock);
-        cond_broadcast(&r->changed);
-    }
-    mutex_unlock(&r->mutex);
-}
-
-/* Gives the outcome of a pass that begins now or later. SHOAL_ETIMEOUT: the reader is still busy.
- */
-static enum shoal_err await_pass(struct mcp_relay *r, struct errbuf *why)
+/* A result says by itself that files are still coming. */
+static enum shoal_err await_folder(struct mcp_relay *r, struct folder_session *session,
+                                   struct errbuf *why)
 {
     mutex_lock(&r->mutex);
-    if (r->passes_wanted == r->passes_done) {
-        r->busy_since_ns = clock_mono_ns(r->cli->clock);
-    }
-    const uint64_t wanted = ++r->passes_wanted;
-    const uint64_t deadline_ns = r->busy_since_ns + PASS_WAIT_NS;
-    cond_broadcast(&r->changed);
-    const uint64_t latest_ns = clock_mono_ns(r->cli->clock) + PASS_WAIT_NS;
-    while (r->passes_done < wanted &&
-           cond_wait_until(&r->changed, &r->mutex,
-                           r->passes_current < wanted ? latest_ns : deadline_ns)) {
-    }
-    *why = r->passes_done < wanted ? (struct errbuf){ .code = SHOAL_ETIMEOUT } : r->outcome;
+    const struct folder_wait wait = { .wants_vectors = true,
+                                      .shows_no_progress = true,
+                                      .limit_ns = r->is_behind ? SHORT_WAIT_NS : FOLDER_WAIT_NS };
     mutex_unlock(&r->mutex);
-    return why->code;
-}
-
-/* A result says by itself that files are still coming, once there is a collection to have one. */
-static enum shoal_err connect_folder(struct relayed_request *q, struct shoal **db,
-                                     struct errbuf *why)
-{
-    const struct cli *cli = q->relay->cli;
-    char *info = NULL;
-    const enum shoal_err pass = is_tool_call(q->doc) ? await_pass(q->relay, why) : SHOAL_OK;
-    if (pass != SHOAL_OK && pass != SHOAL_ETIMEOUT) {
-        return pass;
-    }
-    err_clear(why);
-    const struct folder_listener listener = { .is_canceled = is_ending, .arg = q->relay };
-    enum shoal_err rc = is_tool_call(q->doc) && pass == SHOAL_OK
-                            ? folder_await(cli->folder, &listener, true, why)
-                            : SHOAL_OK;
-    rc = rc == SHOAL_OK ? folder_connect(cli->folder, cli->timeout_ms, db, NULL, why) : rc;
-    if (rc == SHOAL_OK && pass == SHOAL_ETIMEOUT &&
-        shoal_collection_info(*db, FOLDER_COLLECTION, &info, NULL) == SHOAL_E_NOT_FOUND) {
-        rc = err_set(why, SHOAL_EBUSY,
-                     "no file of the folder has been read yet, as while the models are first "
-                     "fetched; try again in a minute");
-    }
-    shoal_text_free(info);
+    const uint64_t until_ns = clock_mono_ns(r->cli->clock) + wait.limit_ns;
+    const enum shoal_err rc = folder_await(r->cli, session, &wait, why);
+    mutex_lock(&r->mutex);
+    r->is_behind = clock_mono_ns(r->cli->clock) >= until_ns;
+    mutex_unlock(&r->mutex);
     return rc;
+}
+
+/* Its reply has the instructions, which say what the folder holds. */
+static bool is_greeting(const struct json_doc *request)
+{
+    return json_has_string(json_root(request), "method", "initialize") ||
+           json_has_string(json_root(request), "method", "server/discover");
+}
+
+/* A request to a folder changes nothing, so it is repeated if the server was replaced meanwhile. */
+static char *relay_to_folder(const struct relayed_request *q, struct errbuf *why)
+{
+    struct folder *folder = q->relay->cli->folder;
+    struct folder_session session = { .db = NULL };
+    const struct folder_wait greeting = { .shows_no_progress = true,
+                                          .is_brief = true,
+                                          .limit_ns = GREETING_WAIT_NS };
+    if (is_tool_call(q->doc)) {
+        why->code = await_folder(q->relay, &session, why);
+    } else if (!is_greeting(q->doc) ||
+               folder_await(q->relay->cli, &session, &greeting, why) != SHOAL_OK) {
+        why->code = folder_begin(folder, &session, why);
+    }
+    char *reply = NULL;
+    if (why->code == SHOAL_OK && (reply = relay(q, session.db, session.collection, why)) == NULL &&
+        folder_recover(folder, &session)) {
+        reply = relay(q, session.db, session.collection, why);
+    }
+    folder_end(folder, &session);
+    return reply;
 }
 
 /* --- requests --------------------------------------------------------------------------------- */
@@ -241,23 +194,19 @@ static void run_request(void *arg)
 {
     struct relayed_request *q = arg;
     struct mcp_relay *r = q->relay;
-    struct shoal *own = NULL;
+    const struct cli *cli = r->cli;
     struct errbuf why = { 0 };
-    char text[SHOAL_WHY_MAX];
-    char *reply = NULL;
-    const enum shoal_err rc = r->cli->folder != NULL ? connect_folder(q, &own, &why) : SHOAL_OK;
-    if (rc == SHOAL_OK) {
-        (void)shoal_call(own != NULL ? own : r->cli->db, "POST", r->target, q->line, &reply, text);
-    }
+    char *reply = cli->folder != NULL
+                      ? relay_to_folder(q, &why)
+                      : relay(q, cli->db, cli->words_len == 1 ? cli->words[0] : NULL, &why);
     if (close_request(q)) {
         if (reply != NULL) {
             send_line(r, slice_from_str(reply));
         } else {
-            send_failure(r, q->doc, INTERNAL_ERROR, rc == SHOAL_OK ? text : err_why(&why, rc));
+            send_failure(r, q->doc, INTERNAL_ERROR, err_why(&why, why.code));
         }
     }
     shoal_text_free(reply);
-    shoal_close(own);
     free_request(q);
 }
 
@@ -341,9 +290,6 @@ static enum shoal_err serve(struct mcp_relay *r, struct errbuf *why)
     struct buf line;
     buf_init(&line, LINE_BYTES_MAX);
     enum shoal_err rc = pool_new(&config, &r->pool, why);
-    if (rc == SHOAL_OK && r->cli->folder != NULL) {
-        rc = thread_start(&r->reader, "folder", read_folder, r, why);
-    }
     while (rc == SHOAL_OK && cli_read_line(&line)) {
         if (line.failed != SHOAL_OK) {
             send_failure(r, NULL, INVALID_REQUEST, "a message may have 32 MiB at most");
@@ -353,19 +299,12 @@ static enum shoal_err serve(struct mcp_relay *r, struct errbuf *why)
     }
     buf_release(&line);
     pool_free(r->pool);
-    mutex_lock(&r->mutex);
-    r->is_ending = true;
-    cond_broadcast(&r->changed);
-    mutex_unlock(&r->mutex);
-    thread_join(&r->reader);
     return rc;
 }
 
 static int run_mcp(struct cli *cli)
 {
-    struct mcp_relay r = { .cli = cli,
-                           .passes_wanted = 1,
-                           .busy_since_ns = clock_mono_ns(cli->clock) };
+    struct mcp_relay r = { .cli = cli };
     struct errbuf why = { 0 };
     char name[CLI_PATH_MAX] = "";
     const bool may_write = config_bool(cli->options, "write");
@@ -375,16 +314,19 @@ static int run_mcp(struct cli *cli)
     if (may_write && cli->folder != NULL) {
         return cli_usage("mcp --write [NAME]: the index of a folder only follows its files");
     }
-    if (cli->words_len == 1 && !cli_escape(name, sizeof(name), cli->words[0])) {
+    if (cli->folder == NULL && cli->words_len == 1 &&
+        !cli_escape(name, sizeof(name), cli->words[0])) {
         return cli_fail("the collection's name is too long");
     }
-    (void)snprintf(r.target, sizeof(r.target), "/mcp?relay=true%s%s%s",
-                   may_write ? "&write=true" : "", name[0] == '\0' ? "" : "&collection=", name);
+    if (cli->folder != NULL) { /* It is read from now on. A request will tell of a failure too. */
+        if (folder_begin(cli->folder, cli->session, &why) != SHOAL_OK) {
+            cli_note(why.text);
+        }
+        folder_end(cli->folder, cli->session);
+    }
     mutex_init(&r.output);
     mutex_init(&r.mutex);
-    cond_init(&r.changed);
     const enum shoal_err rc = serve(&r, &why);
-    cond_release(&r.changed);
     mutex_release(&r.mutex);
     mutex_release(&r.output);
     return rc == SHOAL_OK ? CLI_OK : cli_fail(err_why(&why, rc));

@@ -1,6 +1,6 @@
 /* shoal model: the models on this machine. No server is asked: they are files. Also the waits
  * for their first download, for commands on a directory or a folder. */
-#include "client/cli/cli.h"
+#include "client/cli/folder.h"
 
 #include "base/mem.h"
 #include "client/cli/model_alias.h"
@@ -209,25 +209,37 @@ static int remove_model(const struct cli *cli)
 
 enum fetch_state {
     FETCH_OVER,     /* No model is being fetched, and none waits for its turn. */
-    FETCH_UNLISTED, /* The server lists no model. */
+    FETCH_UNLISTED, /* The server lists no model yet. */
     FETCH_UNDER_WAY
 };
 
-/* Shows the model that is being fetched. */
+/* Shows the model that is being fetched. The status would open the index of every folder, so their
+ * server is asked for its one worker. */
 static enum fetch_state show_fetch(const struct cli *cli, bool with_generators,
                                    struct progress *progress)
 {
+    const bool is_folder = cli->folder != NULL;
     char *json = NULL;
     struct json_doc *doc = NULL;
     struct json_value models;
     struct json_value v;
     enum fetch_state found = FETCH_OVER;
-    if (shoal_call(cli->db, "GET", "/v1/status", NULL, &json, NULL) != SHOAL_E_OK ||
+    if (shoal_call(is_folder ? cli->session->admin : cli->db, "GET",
+                   is_folder ? "/v1/fleet" : "/v1/status", NULL, &json, NULL) != SHOAL_E_OK ||
         json_parse(slice_from_str(json), &doc, NULL) != SHOAL_OK ||
-        !json_get(json_root(doc), "result", &v) || !json_get(v, "models", &models)) {
+        !json_get(json_root(doc), "result", &v)) {
         goto done;
     }
-    found = json_len(models) == 0 ? FETCH_UNLISTED : FETCH_OVER;
+    found = json_is_true(v, "starting") ? FETCH_UNLISTED : FETCH_OVER;
+    if (is_folder && json_get(v, "workers", &v)) {
+        struct json_iter workers = json_iter(v);
+        if (!json_next(&workers, NULL, &v)) {
+            goto done;
+        }
+    }
+    if (!json_get(v, "models", &models)) {
+        goto done;
+    }
     for (struct json_iter it = json_iter(models); json_next(&it, NULL, &v);) {
         const struct slice name = cli_text(v, "name", "");
         const struct slice state = cli_text(v, "fetch", "");
@@ -263,19 +275,36 @@ void cli_finish_fetch(const struct cli *cli)
     }
 }
 
-int cli_await_models(const struct cli *cli, bool (*is_canceled)(void *arg))
+/* A model for other languages is fetched only when a request has needed it. This one may well fail.
+ */
+static void request_models(const struct cli *cli, const char *question)
+{
+    char path[CLI_PATH_MAX];
+    char *json = NULL;
+    struct json_writer w;
+    struct buf body;
+    json_begin_body(&w, &body, LIST_BYTES_MAX);
+    json_member_str(&w, "text", question);
+    json_member_bool(&w, "rerank", true);
+    json_end_object(&w);
+    if (buf_cstr(&body) != NULL && cli_path(path, sizeof(path), "/v1", cli->words[0], "/search")) {
+        (void)shoal_call(cli->db, "POST", path, body.data, &json, NULL);
+    }
+    shoal_text_free(json);
+    buf_release(&body);
+}
+
+int cli_await_models(const struct cli *cli, const char *question, bool (*is_canceled)(void *arg),
+                     bool *has_waited)
 {
     struct progress progress;
     const bool with_generators = strcmp(config_string(cli->options, "effort"), "thorough") == 0 ||
                                  config_is_set(cli->options, "model") ||
                                  config_bool(cli->options, "folders");
-    if (cli->folder == NULL) {
-        return CLI_OK;
-    }
     progress_begin(&progress, cli->clock);
     /* A server that has just begun lists its models a moment after it is ready. */
     const uint64_t listed_by_ns = clock_mono_ns(cli->clock) + LISTED_WAIT_NS;
-    for (bool is_told = false;;) {
+    for (*has_waited = false;;) {
         const enum fetch_state state = show_fetch(cli, with_generators, &progress);
         const uint64_t now_ns = clock_mono_ns(cli->clock);
         if (state == FETCH_OVER || (state == FETCH_UNLISTED && now_ns >= listed_by_ns)) {
@@ -284,11 +313,14 @@ int cli_await_models(const struct cli *cli, bool (*is_canceled)(void *arg))
         if (is_canceled != NULL && is_canceled(NULL)) {
             return cli_fail(err_text(SHOAL_ECANCELED));
         }
-        if (state == FETCH_UNDER_WAY && !is_told) {
-            is_told = true;
+        if (state == FETCH_UNDER_WAY && !*has_waited) {
+            *has_waited = true;
             cli_note("the question waits for the models that answer it, which are fetched once");
+            if (question != NULL) {
+                request_models(cli, question);
+            }
         }
-        clock_pause_until(cli->clock, now_ns + (is_told ? FETCH_LOOK_NS : LISTED_LOOK_NS));
+        clock_pause_until(cli->clock, now_ns + (*has_waited ? FETCH_LOOK_NS : LISTED_LOOK_NS));
     }
     progress_erase();
     return CLI_OK;

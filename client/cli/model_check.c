@@ -198,25 +198,26 @@ static int save_for_folders(struct cli *cli)
     return rc == SHOAL_OK ? CLI_OK : cli_fail(err_why(&why, rc));
 }
 
-int model_check_run_for_folders(struct cli *cli)
+static int run_in_session(struct cli *cli)
 {
     const struct disk *disk = disk_real();
     char dir[DISK_PATH_MAX];
     struct errbuf why = { 0 };
-    int code = CLI_FAILED;
+    bool has_waited;
     if (folder_data_path(FOLDERS_DIR, dir, &why) != SHOAL_OK ||
         disk->make_dir(disk->arg, dir, &why) != SHOAL_OK ||
-        folder_new(dir, cli->options, cli->clock, &cli->folder, &why) != SHOAL_OK ||
-        folder_connect(cli->folder, cli->timeout_ms, &cli->db, NULL, &why) != SHOAL_OK) {
-        (void)cli_fail(why.text[0] != '\0' ? why.text : err_text(SHOAL_ENOMEM));
-    } else if (cli_await_models(cli, NULL) == CLI_OK) {
-        code = model_check_run(cli);
+        folder_begin(cli->folder, cli->session, &why) != SHOAL_OK) {
+        return cli_fail(why.text[0] != '\0' ? why.text : err_text(SHOAL_ENOMEM));
     }
-    code = code == CLI_OK ? save_for_folders(cli) : code;
-    (void)fflush(stdout);
-    shoal_close(cli->db);
-    folder_free(cli->folder);
-    return code;
+    cli->db = cli->session->db;
+    int code = cli_await_models(cli, NULL, NULL, &has_waited);
+    code = code == CLI_OK ? model_check_run(cli) : code;
+    return code == CLI_OK ? save_for_folders(cli) : code;
+}
+
+int model_check_run_for_folders(struct cli *cli)
+{
+    return cli_run_on_paths(cli, NULL, 0, run_in_session);
 }
 
 /* Puts the checks of `list` that `other` does not have alike, or deletes those that it lacks. */

@@ -152,7 +152,7 @@ static int run(struct reading_run *r, const char *usage)
     char path[DISK_PATH_MAX];
     char *id = NULL;
     const char *word = cli->words_len == 2 ? cli->words[1] : NULL;
-    word = cli->folder != NULL ? folder_file(cli->folder, word, path) : word;
+    word = word == NULL && cli->folder != NULL ? folder_file(cli->folder, NULL, path) : word;
     if (word == NULL) {
         return cli_usage(usage);
     }

@@ -2,6 +2,7 @@
 #include "client/cli/search.h"
 
 #include "client/cli/cite.h"
+#include "client/cli/folder_wait.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -55,7 +56,7 @@ static void print_text_query(struct cli *cli, struct json_writer *w)
     }
     search_put_tuning(w, cli);
     cli_put_shard_key(w, cli);
-    cli_put_tenant_filter(w, cli);
+    cli_put_filter(w, cli);
     json_end_object(w);
 }
 
@@ -95,7 +96,7 @@ static bool print_vector_query(struct cli *cli, struct json_writer *w)
     put_limit(w, cli);
     json_member_bool(w, "with_payload", true);
     cli_put_shard_key(w, cli);
-    cli_put_tenant_filter(w, cli);
+    cli_put_filter(w, cli);
     json_end_object(w);
     json_free(doc);
     return true;
@@ -201,6 +202,14 @@ static bool make_path(const struct cli *cli, bool by_vector, char path[CLI_PATH_
     return cli_path(path, CLI_PATH_MAX, by_vector ? "" : "/v1", cli->words[0], route);
 }
 
+/* Returns whether the words have found nothing, while some passages still lack their vectors. */
+static bool needs_vectors(struct json_value result)
+{
+    struct json_value v;
+    return json_get(result, "passages", &v) && json_len(v) == 0 &&
+           json_get(result, "backlog", &v) && json_u64_or(v, "pending", 0) > 0;
+}
+
 static int run_search(struct cli *cli)
 {
     char path[CLI_PATH_MAX];
@@ -208,11 +217,11 @@ static int run_search(struct cli *cli)
     if (cli->words_len != (by_vector ? 1 : 2)) {
         return cli_usage("search NAME TEXT, or shoal search NAME --vector JSON");
     }
-    if (!make_path(cli, by_vector, path)) {
-        return cli_fail("the collection's name is too long");
-    }
     if (cli_refresh(cli, NULL) != CLI_OK) {
         return CLI_FAILED;
+    }
+    if (!make_path(cli, by_vector, path)) {
+        return cli_fail("the collection's name is too long");
     }
     struct buf body;
     struct json_writer w;
@@ -230,6 +239,12 @@ static int run_search(struct cli *cli)
     const char *text = buf_cstr(&body);
     int code = text == NULL ? cli_fail(err_text(body.failed))
                             : cli_call(cli, "POST", path, text, &doc, &result);
+    if (code == CLI_OK && cli->folder != NULL && needs_vectors(result)) {
+        json_free(doc);
+        doc = NULL;
+        code = cli_refresh(cli, &(struct folder_wait){ .wants_vectors = true });
+        code = code == CLI_OK ? cli_call(cli, "POST", path, text, &doc, &result) : code;
+    }
     if (code == CLI_OK) {
         code = print_answer(cli, result);
         tell_missing(json_root(doc));

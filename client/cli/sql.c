@@ -13,7 +13,6 @@
 static int post(struct cli *cli, const char *route, const char *key, struct slice value,
                 struct json_doc **doc, struct json_value *result)
 {
-    const char *filter = config_string(cli->options, "filter");
     char rest[64];
     char path[CLI_PATH_MAX];
     struct buf body;
@@ -31,11 +30,8 @@ static int post(struct cli *cli, const char *route, const char *key, struct slic
     } else if (strcmp(route, "sql") == 0) {
         json_member_u64(&w, "limit", ROWS_DEFAULT);
     }
-    if (filter != NULL) {
-        json_member_raw(&w, "filter", slice_from_str(filter));
-    }
     cli_put_shard_key(&w, cli);
-    cli_put_tenant_filter(&w, cli);
+    cli_put_filter(&w, cli);
     json_end_object(&w);
     const int code = buf_cstr(&body) == NULL ? cli_fail(err_text(body.failed))
                                              : cli_call(cli, "POST", path, body.data, doc, result);

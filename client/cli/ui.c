@@ -1,8 +1,5 @@
-/* shoal ui: opens the console in a browser. For a folder it stays, to keep the folder's server
- * running and its index up to date. */
-#include "client/cli/cli.h"
-#include "client/cli/folder.h"
-#include "client/cli/ingest_watch.h"
+/* shoal ui: opens the console in a browser. For a folder it stays, to keep the server running. */
+#include "client/cli/folder_wait.h"
 #include "client/cli/progress.h"
 #include "client/cli/terminal.h"
 
@@ -14,6 +11,7 @@
 #include <unistd.h>
 
 #define URL_MAX 2048
+#define LOOK_NS UINT64_C(1000000000)
 #define DEFAULT_NNG_PORT ":6334"
 #define DEFAULT_HTTP_PORT ":6333"
 
@@ -67,27 +65,19 @@ static void print_url(const char *url)
 
 /* --- a folder --------------------------------------------------------------------------------- */
 
-struct ui_folder {
-    struct cli *cli;
-    struct watch watch;
-    bool has_folder;                    /* The last pass has found one to watch. */
-    bool has_news;                      /* It has ended early, since something has changed. */
-    char shown_key[DIGEST_HEX_LEN + 1]; /* of the server whose console was opened; empty: none */
-};
-
 /* Every user can read a browser's command line. So that names a private file, which leads on to the
  * address with the key. */
-static enum shoal_err open_by_file(const struct folder *folder, const char *url, struct errbuf *why)
+static enum shoal_err open_by_file(const char *dir, const char *url, struct errbuf *why)
 {
     const struct disk *disk = disk_real();
     char path[DISK_PATH_MAX];
-    char page[2 * URL_MAX + 256];
+    char page[2 * (URL_MAX + FOLDER_TOKEN_MAX) + 256];
     const int len = snprintf(page, sizeof(page),
                              "<!doctype html>\n<title>Shoal</title>\n"
                              "<meta http-equiv=\"refresh\" content=\"0;url=%s\">\n"
                              "<a href=\"%s\">Open the console</a>\n",
                              url, url);
-    enum shoal_err rc = disk_join(path, sizeof(path), folder_index_dir(folder), "console.html");
+    enum shoal_err rc = disk_join(path, sizeof(path), dir, "console.html");
     rc = rc == SHOAL_OK ? disk->write_whole(disk->arg, path, page, (size_t)len, why) : rc;
     if (rc == SHOAL_OK) {
         open_browser(path);
@@ -95,72 +85,41 @@ static enum shoal_err open_by_file(const struct folder *folder, const char *url,
     return rc;
 }
 
-/* Opens the console once for each server. Its key only reads, since the index follows the files. */
-static void show_console(void *arg)
+/* Its key only reads, since the index follows the files. */
+static enum shoal_err show_console(const struct folder_session *s, struct errbuf *why)
 {
-    struct ui_folder *u = arg;
-    struct shoal *db = NULL;
-    struct folder_address address;
-    struct errbuf why = { 0 };
-    char url[URL_MAX];
-    enum shoal_err rc = folder_connect(u->cli->folder, 0, &db, &address, &why);
-    shoal_close(db);
-    if (rc == SHOAL_OK && strcmp(address.key, u->shown_key) != 0) {
-        memcpy(u->shown_key, address.key, sizeof(u->shown_key));
-        (void)snprintf(url, sizeof(url), "http://%s/dashboard?collection=%s#key=%s", address.http,
-                       FOLDER_COLLECTION, address.read_key);
-        cli_note("the console is at this address, and follows the folder until Ctrl-C:");
-        print_url(url);
-        rc = open_by_file(u->cli->folder, url, &why);
-    }
-    if (rc != SHOAL_OK) {
-        (void)cli_fail(err_why(&why, rc));
-    }
+    char name[CLI_PATH_MAX] = "";
+    char url[URL_MAX + FOLDER_TOKEN_MAX];
+    (void)cli_escape(name, sizeof(name), s->collection);
+    (void)snprintf(url, sizeof(url), "http://%s/dashboard?collection=%s#key=%s", s->address.http,
+                   name, s->token);
+    cli_note("the console is at this address, and follows the folder until Ctrl-C:");
+    print_url(url);
+    return open_by_file(s->dir, url, why);
 }
 
-static void on_folder(void *arg, const char *path)
-{
-    struct ui_folder *u = arg;
-    u->has_folder = true;
-    watch_folder(&u->watch, path);
-}
-
-static bool has_news(void *arg)
-{
-    struct ui_folder *u = arg;
-    u->has_news = watch_take(&u->watch);
-    return u->has_news;
-}
-
-/* A single file has no folder to watch, and is looked at now and then. */
+/* Opens the console once for each server, and tells what that reads. It tells a failure once. */
 static int follow_folder(struct cli *cli)
 {
-    struct ui_folder u = { .cli = cli };
-    const struct folder_listener listener = {
-        .on_folder = on_folder, .on_stored = show_console, .is_outdated = has_news, .arg = &u
-    };
-    struct errbuf why = { 0 };
-    enum shoal_err rc = watch_open(&u.watch, cli->clock, &why);
-    if (rc != SHOAL_OK) {
-        return cli_fail(err_why(&why, rc));
-    }
+    struct folder_wait wait = { .limit_ns = LOOK_NS };
+    struct folder_address shown = { .key = "" };
+    struct errbuf told = { 0 };
     for (;;) {
-        err_clear(&why);
-        u.has_folder = false;
-        u.has_news = false;
-        rc = folder_sync(cli->folder, &listener, &why);
-        if (rc == SHOAL_OK && u.has_news) {
-            continue;
+        struct errbuf why = { 0 };
+        enum shoal_err rc = folder_await(cli, cli->session, &wait, &why);
+        if (rc == SHOAL_OK && strcmp(shown.key, cli->session->address.key) != 0) {
+            shown = cli->session->address;
+            wait.limit_ns = 0;
+            rc = show_console(cli->session, &why);
         }
-        const bool has_failed = rc != SHOAL_OK && rc != SHOAL_ENOTFOUND;
-        if (rc != SHOAL_OK) {
+        if (rc != SHOAL_OK && shown.key[0] == '\0') {
+            return cli_fail(err_why(&why, rc));
+        }
+        if (rc != SHOAL_OK && strcmp(why.text, told.text) != 0) {
             (void)cli_fail(err_why(&why, rc));
         }
-        if (has_failed && u.shown_key[0] == '\0') {
-            return CLI_FAILED;
-        }
-        show_console(&u);
-        watch_wait(&u.watch, has_failed || !u.has_folder);
+        told = why;
+        clock_pause_until(cli->clock, clock_mono_ns(cli->clock) + LOOK_NS);
     }
 }
 

@@ -4,6 +4,7 @@
 #include "server/backup/backups.h"
 #include "server/models/routing/model_router.h"
 #include "server/node/node_use.h"
+#include "server/service/sources.h"
 
 enum shoal_err idle_take_sockets(const struct options *o, const struct clock *clock,
                                  struct activation **out, struct errbuf *why)
@@ -45,7 +46,7 @@ bool idle_has_work(struct engine *engine, struct service *service, uint64_t idle
 {
     return service == NULL || !is_alone(engine) || atomic_load(&service->running) > 0 ||
            snapshots_are_busy(service->config.snapshots) ||
-           backups_are_busy(service->config.backups) ||
+           sources_are_busy(service->config.sources) || backups_are_busy(service->config.backups) ||
            fetches_model(gateway_model_router(engine_gateway(engine))) ||
            node_is_busy(engine_node(engine), idle_ms);
 }

@@ -15,8 +15,9 @@ SHOAL_MUST_CHECK enum shoal_err idle_take_sockets(const struct options *o,
                                                   const struct clock *clock,
                                                   struct activation **out, struct errbuf *why);
 
-/* Tells whether a call, a snapshot, a backup, a build or the download of a model is under way, or a
- * shard was used within `idle_ms`. A member of a cluster always has work, since others count on it.
+/* Tells whether a call, a snapshot, a backup, a build, the work of a source or a download is under
+ * way, or a shard was used within `idle_ms`. A member of a cluster always has work, since others
+ * count on it.
  */
 bool idle_has_work(struct engine *engine, struct service *service, uint64_t idle_ms);
 

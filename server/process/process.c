@@ -42,6 +42,7 @@
 #include "server/process/idle.h"
 #include "server/process/own_zone.h"
 #include "server/process/process_private.h"
+#include "server/process/supervisor.h"
 #include "server/rag/calibration_file.h"
 #include "server/service/sources.h"
 #include "wire/activation.h"
@@ -145,6 +146,10 @@ void process_accept(struct process *p)
 bool process_stop_if_idle(struct process *p)
 {
     const uint64_t ms = p->options->exit_after_ms;
+    if (supervisor_has_users_lock()) { /* With 1 ms it ends with its last command, work or not. */
+        return ms > 0 && supervisor_is_unused(ms) &&
+               (ms == 1 || !idle_has_work(p->engine, p->service, 0)) && supervisor_shut_out_users();
+    }
     return p->activation != NULL && ms > 0 && p->options->join == NULL &&
            !idle_has_work(p->engine, p->service, ms) && activation_stop_if_idle(p->activation, ms);
 }

@@ -1,11 +1,16 @@
 #include "server/process/supervisor.h"
 
+#include "base/clock.h"
+#include "base/folder_lock.h"
 #include "base/log.h"
 #include "base/thread.h"
+#include "server/process/signals.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +19,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#define LOOK_NS UINT64_C(100000000)
+
+static atomic_uint_least64_t used_ms; /* when a command was last seen */
 /* Both are immutable after supervisor_find. */
 static char path[256];
 static int users_fd = -1;
@@ -46,13 +54,42 @@ void supervisor_find(void)
     }
 }
 
-static void await_last_user(void *arg)
+/* A command sets the file's time when it comes. */
+static void follow_users(void *arg)
 {
-    struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = 1 };
+    const struct clock *clock = clock_real();
+    char link[32];
+    char file[PATH_MAX] = "";
+    struct stat st = { 0 };
     (void)arg;
-    while (fcntl(users_fd, F_OFD_SETLKW, &lock) != 0 && errno == EINTR) {
+    (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", users_fd);
+    const bool has_path = readlink(link, file, sizeof(file) - 1) > 0;
+    for (;;) {
+        const struct timespec before = st.st_mtim;
+        if (fstat(users_fd, &st) != 0 || st.st_nlink == 0 ||
+            (has_path && !folder_lock_is_at(users_fd, file))) {
+            _exit(0);
+        }
+        if (folder_lock_held(users_fd, LOCK_USERS) != F_UNLCK ||
+            before.tv_sec != st.st_mtim.tv_sec || before.tv_nsec != st.st_mtim.tv_nsec) {
+            atomic_store(&used_ms, clock_mono_ms(clock));
+        }
+        if (folder_lock_held(users_fd, LOCK_STOP) != F_UNLCK && !signals_want_end()) {
+            (void)kill(getpid(), SIGTERM);
+        }
+        clock_pause_until(clock, clock_mono_ns(clock) + LOOK_NS);
     }
-    (void)kill(getpid(), SIGTERM);
+}
+
+bool supervisor_is_unused(uint64_t ms)
+{
+    return folder_lock_held(users_fd, LOCK_USERS) == F_UNLCK &&
+           atomic_load(&used_ms) + ms <= clock_mono_ms(clock_real());
+}
+
+bool supervisor_shut_out_users(void)
+{
+    return folder_lock_set(users_fd, F_OFD_SETLK, LOCK_USERS, F_WRLCK);
 }
 
 enum shoal_err supervisor_follow_users(struct errbuf *why)
@@ -60,8 +97,8 @@ enum shoal_err supervisor_follow_users(struct errbuf *why)
     struct thread thread = { .started = false };
     const enum shoal_err rc = users_fd < 0
                                   ? SHOAL_OK
-                                  : thread_start(&thread, "users", await_last_user, NULL, why);
-    if (thread.started) { /* It may wait for longer than the process lives. */
+                                  : thread_start(&thread, "users", follow_users, NULL, why);
+    if (thread.started) { /* It runs as long as the process lives. */
         (void)pthread_detach(thread.t);
     }
     return rc;

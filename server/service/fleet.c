@@ -81,6 +81,8 @@ static const struct json_key fleet_keys[] = {
       .description = "The policy that places requests." },
     { JSON_OUT("held", struct model_fleet, held),
       .description = "The requests that wait at this gateway for a worker." },
+    { JSON_OUT("starting", struct model_fleet, is_starting), .if_empty = JSON_LEFT_OUT,
+      .description = "No worker is listed yet, and this process is starting its own." },
     { JSON_OUT_LIST("workers", struct model_fleet, workers, workers_len, worker_type),
       .description = "The workers of all gateways." },
     { JSON_OUT_LIST("pins", struct model_fleet, pins, pins_len, pin_type),

@@ -38,7 +38,8 @@ class Home:
     def __init__(self, folder, *install):
         self.path = folder
         self.python = folder / "venv/bin/python"
-        self.env = {"HOME": str(folder), "PATH": f"{self.python.parent}:/usr/bin:/bin"}
+        self.env = {"HOME": str(folder), "PATH": f"{self.python.parent}:/usr/bin:/bin",
+                    "SHOALD_EXIT_AFTER": "1ms"}
         if MODELS.is_dir():  # else they are fetched, as a new user's are
             self.env["SHOALD_MODELS"] = str(MODELS)
         run(sys.executable, "-m", "venv", "--without-pip", folder / "venv")

@@ -305,7 +305,7 @@ class Home:
     def __init__(self, folder, provider):
         self.folder, self.reader = folder, Reader(folder)
         kept = {name: value for name, value in os.environ.items() if "SAN_" in name}
-        self.env = {**kept, "HOME": str(folder), "SHOALD_MODELS": "off",
+        self.env = {**kept, "HOME": str(folder), "SHOALD_MODELS": "off", "SHOALD_EXIT_AFTER": "1ms",
                     "SHOALD_PROVIDER": f"{provider.url},embedder={MODEL}",
                     "SHOAL_EXTRACT": str(self.reader.program)}
 
@@ -336,7 +336,7 @@ def test_a_folder_keeps_its_vectors_and_scans_if_renamed_or_asked_in_part(tmp_pa
     assert listed.count('"application/octet-stream"') == 132  # The originals have followed.
     shutil.move(tmp_path / "notes/in", tmp_path / "notes/out")
     assert home.search("./notes", "thing7x")["document"] == "notes/out/7.txt"
-    assert home.search("./notes/out", "rent")["document"].startswith("out/a-")
+    assert home.search("./notes/out", "rent")["document"].startswith("notes/out/a-")
     assert embedded(provider) == {text_of(i): 1 for i in range(130)}
     assert len(home.reader.starts("--parts-by-ocr")) == 1
 

@@ -68,7 +68,7 @@ class Reader:
         self.folder.mkdir()
         nng = server.nng.removeprefix("tcp://")
         self.env = {**os.environ, "PATH": f"{BIN.resolve()}:{os.environ['PATH']}",
-                    "HOME": str(home), "SHOALC_URL": f"shoal://{nng}",
+                    "HOME": str(home), "SHOALC_URL": f"shoal://{nng}", "SHOALD_EXIT_AFTER": "1ms",
                     "PKG_CONFIG_PATH": str(installed / "pkgconfig"),
                     "LD_LIBRARY_PATH": str(installed)}
         self.here = {"localhost:6333": server.http, "127.0.0.1:6334": nng, "10.0.0.1:6334": nng,

@@ -11,6 +11,7 @@ import pytest
 from shoald import ALL_ROLES, BIN, Shoald, until
 from test_earlier import check_answers
 from test_folder import User
+from test_folders import earlier_place
 
 ARCHIVES = sorted((pathlib.Path(__file__).parent / "earlier" / "documents").glob("*.tar.xz"))
 KINDS = ["embedder", "reranker", "reader"]
@@ -111,11 +112,11 @@ def test_the_index_of_its_folder_has_all_and_goes_on(earlier):
 
     (earlier / "home").mkdir()
     user = User(earlier / "home")
-    user.run("search", "./notes", "bread")  # This names the index of a folder in that place.
-    place = user.index()
-    for old, new in (earlier / "index", place), (earlier / "notes", user.notes):
-        shutil.rmtree(new)
-        old.rename(new)
+    shutil.rmtree(user.notes)
+    (earlier / "notes").rename(user.notes)
+    place = earlier_place(user, user.notes)
+    (earlier / "index").rename(place)
     user.write("late.txt", "The ferry leaves at noon.")
     assert "notes/lease.pdf" in user.run("search", "./notes", "pets", "--limit", "1")[0]
     assert "notes/late.txt" in user.run("search", "./notes", "ferry", "--limit", "1")[0]
+    assert not place.exists()

@@ -38,7 +38,7 @@ class User:
         kept = {name: value for name, value in os.environ.items() if "SAN_" in name}
         self.env = {**kept, "HOME": str(home), "TERM": "xterm", "SHOALD_MODEL_THREADS": "1",
                     "SHOALD_MODELS": str(link_models(home / "models", ["embedder"])),
-                    "SHOALC_URL": f"file://{home}/database"}
+                    "SHOALC_URL": f"file://{home}/database", "SHOALD_EXIT_AFTER": "1ms"}
 
     def write(self, name, text):
         (self.notes / name).write_text(text)
@@ -63,8 +63,7 @@ class User:
                 process.kill()
 
     def index(self):
-        (found,) = self.home.glob(".local/share/shoal/folders/notes-*")
-        return found
+        return self.home / ".local/share/shoal/folders"
 
     def servers(self):
         """The ids of the processes that keep an index of this user."""
@@ -143,7 +142,8 @@ def test_two_commands_at_once_answer_and_leave_nothing_running(user):
     assert [p.returncode for p in both] == [0, 0], first + second
     assert "opens at six" in harbour and "notes/harbour.txt, line 1  file://" in harbour
     assert "fifty minutes" in bread and "notes/bread.txt, line 1" in bread
-    assert (first + second).count("2 files read, 1 of other kinds left out") == 1
+    assert sum(map(int, re.findall(r"(\d+) files? read", first + second))) == 2
+    assert re.findall(r"(\d+) (?:file )?of other kinds left out", first + second) == ["1"]
     assert "collection" not in first + second
     assert not user.servers()
     assert stat.S_IMODE(user.index().stat().st_mode) == 0o700
@@ -154,10 +154,8 @@ def test_two_commands_at_once_answer_and_leave_nothing_running(user):
     out, err = user.run("search", "~/notes", "rye bread")
     assert "at nine" in out and "at six" not in out and "bread.txt" not in out
     # The file of another kind was not opened again.
-    assert err.splitlines()[-1] == "shoal: 1 file read, 1 removed" and "noise" not in err
-    stamps = user.index() / "stamps"
-    stamps.write_text(re.sub(r"\n\d+\n", "\n1\n", stamps.read_text()))  # They are old now.
-    assert "noise.bin" in user.run("search", "./notes", "harbour")[1]
+    assert "shoal: 1 file read, 1 removed" in err.splitlines() and "noise" not in err
+    assert "noise.bin" in user.run("--wait", "search", "./notes", "harbour")[1]
 
 
 def test_a_file_is_read_by_its_id_or_its_path(user):
@@ -224,7 +222,7 @@ def test_a_chat_edits_lines_and_keeps_them(user):
             events = map(json.loads, out.splitlines())
             understood = [e.get("understood", "") for e in events if e["type"] == "done"]
             assert ["harbour" in text for text in understood[1:]] == [True, False]
-    history = (user.index() / "history").read_text()
+    history = (user.index() / "indexes/notes/history").read_text()
     assert "harbour" in history and "nonsense" not in history
 
 
@@ -234,7 +232,7 @@ def test_the_console_needs_its_key_and_follows_the_folder(user):
     browser.chmod(0o700)
     with user.running("ui", "./notes", env={"BROWSER": str(browser)}) as ui:
         url = ui.stdout.readline().strip()
-        server, key = re.fullmatch(r"(.*)/dashboard\?collection=documents#key=(\w+)", url).groups()
+        server, key = re.fullmatch(r"(.*)/dashboard\?collection=notes#key=(\S+)", url).groups()
         opened = until(lambda: (f := user.home / "opened").exists() and f.read_text().strip())
         assert key not in opened and url in pathlib.Path(opened).read_text()
 
@@ -244,8 +242,8 @@ def test_the_console_needs_its_key_and_follows_the_folder(user):
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as got:
                 return got.read().decode()
 
-        collection = "/v1/collections/documents"
-        assert "<html" in get("/dashboard?collection=documents", "")
+        collection = "/v1/collections/notes"
+        assert "<html" in get("/dashboard?collection=notes", "")
         with pytest.raises(urllib.error.HTTPError, match="401"):
             get(f"{collection}/documents", "guessed")
         assert "at six" in user.run("ask", "./notes", HARBOUR)[0]
@@ -261,15 +259,15 @@ def test_the_console_needs_its_key_and_follows_the_folder(user):
         with pytest.raises(urllib.error.HTTPError, match="403"):
             get(f"{collection}/documents/delete", key, bread)
 
-        # What is changed with the server's own key is undone by the next pass.
+        # What is changed with the server's own key is undone by the next look at every file.
         own_key = (user.index() / "key").read_text()
         get(f"{collection}/documents/delete", own_key, bread)
-        user.run("--url", server, "--key", own_key, "ingest", "documents", "-", text="A stranger.")
-        listed = user.run("documents", "./notes")[0]
+        user.run("--url", server, "--key", own_key, "ingest", "notes", "-", text="A stranger.")
+        listed = user.run("--wait", "documents", "./notes")[0]
         assert "notes/bread.txt" in listed and "stdin" not in listed
 
-        keyless = user.run("--url", server, "ui", "documents")
-        assert keyless[0] == f"{server}/dashboard?collection=documents\n" and "key" in keyless[1]
+        keyless = user.run("--url", server, "ui", "notes")
+        assert keyless[0] == f"{server}/dashboard?collection=notes\n" and "key" in keyless[1]
         assert not user.run("--url", server, "--key", "wrong", "ui", code=1)[0]
 
 
@@ -325,8 +323,7 @@ def test_mistakes_are_explained(user):
     assert not (user.home / ".local").exists()
     assert "--limits" in user.run("ask", "./notes", HARBOUR, code=1, env={"SHOALD_LIMITS": "x"})[1]
     (user.home / "empty").mkdir()
-    without_models = {"SHOALD_MODELS": "off"}
-    assert "no file with text" in user.run("ask", "./empty", HARBOUR, code=1, env=without_models)[1]
+    assert "no file with text" in user.run("ask", "./empty", HARBOUR, code=1)[1]
     user.write("blank.txt", "")
     told = user.run("ask", "notes/blank.txt", HARBOUR, code=1)[1]
     assert "blank.txt has no text" in told

@@ -217,7 +217,8 @@ def home(tmp_path):
     (tmp_path / "notes").mkdir()
     (tmp_path / "notes/a.txt").write_text(LADDER)
     kept = {name: value for name, value in os.environ.items() if "SAN_" in name}
-    return {**kept, "HOME": str(tmp_path), "HF_HUB_OFFLINE": "1", "SHOALD_MODEL_THREADS": "1"}
+    return {**kept, "HOME": str(tmp_path), "HF_HUB_OFFLINE": "1", "SHOALD_MODEL_THREADS": "1",
+            "SHOALD_EXIT_AFTER": "1ms"}
 
 
 def ask_folder(env, *options):

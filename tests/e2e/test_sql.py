@@ -398,7 +398,7 @@ def test_the_command_line_prints_tables_and_warnings(c):
 def test_a_folder_is_queried_as_it_is_now(provider, tmp_path):
     (tmp_path / "books").mkdir()
     env = {"HOME": str(tmp_path), "PATH": os.environ["PATH"], "SHOALD_MODELS": "off",
-           "SHOALD_PROVIDER": f"{provider.url},embedder=word-embed"}
+           "SHOALD_PROVIDER": f"{provider.url},embedder=word-embed", "SHOALD_EXIT_AFTER": "1ms"}
     for month, total in (1, "33"), (2, "96"):
         (tmp_path / f"books/export-{month}.csv").write_text(export(month))
         printed = subprocess.check_output(

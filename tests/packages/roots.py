@@ -105,6 +105,7 @@ class System:
         env = {name: value for name, value in os.environ.items()
                if name.startswith(("HF_ENDPOINT", "HF_HUB_")) or name.lower().endswith("_proxy")}
         env |= {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/srv", "LD_BIND_NOW": "1"}
+        env["SHOALD_EXIT_AFTER"] = "1ms"
         return run("unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-euc", ENTER,
                    self.folder, self.root, self.given, *command, env=env | variables,
                    preexec_fn=refuse_calls_after_linux_4_18)

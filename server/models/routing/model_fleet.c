@@ -143,6 +143,7 @@ static enum shoal_err list_entries(struct model_router *router, struct arena *ar
     const uint64_t usable = model_router__usable(router, clock_mono_ns(r->clock));
     *out = (struct model_fleet){ .policy = scheduler_policy(r->scheduler)->name,
                                  .held = r->held,
+                                 .is_starting = r->len == 0 && r->expected[0] != '\0',
                                  .workers = arena_array(arena, r->len + 1, sizeof(*out->workers)) };
     enum shoal_err rc = out->workers == NULL ? SHOAL_ENOMEM : SHOAL_OK;
     for (size_t i = 0; rc == SHOAL_OK && i < r->len; i++) {

@@ -34,7 +34,8 @@ struct fleet_pin {
 
 struct model_fleet {
     const char *policy;
-    uint32_t held; /* requests that wait at this gateway for a worker */
+    uint32_t held;    /* requests that wait at this gateway for a worker */
+    bool is_starting; /* No worker is listed, and that of this process is expected. */
     struct fleet_worker *workers;
     size_t workers_len;
     struct fleet_pin *pins; /* of this gateway */

@@ -89,7 +89,7 @@ def test_the_configuration_of_the_readme_serves_a_folder(tmp_path):
     (configured,) = json.loads(readme.split("```json\n")[1].split("```")[0])["mcpServers"].values()
     (tmp_path / "notes").mkdir()
     (tmp_path / "notes/harbour.txt").write_text(HARBOUR)
-    env = {"HOME": str(tmp_path), "PATH": str(BIN.resolve())}
+    env = {"HOME": str(tmp_path), "PATH": str(BIN.resolve()), "SHOALD_EXIT_AFTER": "1ms"}
 
     async def ask():
         async with Client(StdioServerParameters(**configured, env=env)) as client:

@@ -1,0 +1,127 @@
+#include "client/cli/arguments.h"
+
+#include "client/cli/folder.h"
+#include "client/cli/help.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define TEXT_BYTES_MAX (1U << 20)
+
+static bool is_one_of(const char *word, const char *const *list)
+{
+    while (*list != NULL && strcmp(word, *list) != 0) {
+        list++;
+    }
+    return *list != NULL;
+}
+#define IS_ONE_OF(word, ...) is_one_of(word, (const char *const[]){ __VA_ARGS__, NULL })
+
+static int check_flag(const struct config_option *option, const char *const *words, size_t len)
+{
+    bool takes_folder = false;
+    for (size_t i = 0; i < cli_commands_len; i++) {
+        takes_folder |= cli_commands[i]->takes_folder &&
+                        strcmp(cli_commands[i]->name, words[0]) == 0;
+    }
+    const bool is_on_folder = IS_ONE_OF(words[0], "folders", "forget") ||
+                              (takes_folder && len > 1 && folder_is_path(words[1]));
+    const bool is_allowed = help_allows(option, words, len);
+    const bool is_refused =
+        is_on_folder
+            ? !is_allowed || IS_ONE_OF(option->key, "url", "key", "api-key", "tenant", "shard-key")
+            : takes_folder && (IS_ONE_OF(option->key, "include", "exclude") ||
+                               (!is_allowed && IS_ONE_OF(option->key, "filter")));
+    if (is_refused) {
+        cli_notef("--%s does not apply to `shoal %s` on a %s; see `shoal help %s`", option->key,
+                  words[0], is_on_folder ? "folder" : "collection", words[0]);
+    }
+    return is_refused ? CLI_USAGE : CLI_OK;
+}
+
+int arguments_check(const struct config_option *table, size_t table_len, int argc, char **argv)
+{
+    struct config *flags = NULL;
+    const char *const *words = NULL;
+    if (config_new(table, table_len, "", &flags) != SHOAL_OK ||
+        config_load_args(flags, argc, argv, NULL) != SHOAL_OK) {
+        config_free(flags);
+        return cli_fail(err_text(SHOAL_ENOMEM)); /* They were parsed before. */
+    }
+    const size_t len = config_args(flags, &words);
+    int code = CLI_OK;
+    for (size_t i = 0; code == CLI_OK && len > 0 && i < table_len; i++) {
+        code = config_is_set(flags, table[i].key) ? check_flag(&table[i], words, len) : CLI_OK;
+    }
+    config_free(flags);
+    return code;
+}
+
+/* A word of a text may have a slash too, as "TCP/IP" has. */
+static bool is_further_path(const char *word)
+{
+    return folder_is_path(word) && (strchr("./~", word[0]) != NULL || access(word, F_OK) == 0);
+}
+
+/* The last word is the text, the document or the file of questions, whatever it looks like. */
+static size_t count_paths(const struct cli *cli, const struct cli_command *command)
+{
+    const bool needs_last = (command->takes_text && !config_is_set(cli->options, "vector")) ||
+                            strcmp(command->name, "eval") == 0;
+    size_t len = 1;
+    while (len + needs_last < cli->words_len && is_further_path(cli->words[len])) {
+        len++;
+    }
+    return len;
+}
+
+/* Returns a path that would become a part of a question, or NULL. */
+static const char *find_stray_path(const struct cli *cli, const struct cli_command *command,
+                                   size_t paths_len)
+{
+    const bool is_question = IS_ONE_OF(command->name, "ask", "search");
+    const bool is_quoted = cli->words_len == paths_len + 1;
+    for (size_t i = paths_len; command->takes_text && i < cli->words_len; i++) {
+        const char *word = cli->words[i];
+        const bool is_like_paths = strncmp(word, cli->words[0], 2) == 0;
+        if ((!is_quoted || (is_question && is_like_paths)) && strchr(word, '/') != NULL &&
+            word[1] != '\0' && access(word, F_OK) == 0) {
+            return word;
+        }
+    }
+    return NULL;
+}
+
+/* "ask notes When does it open" is the same as with quotation marks. */
+int arguments_run(struct cli *cli, const struct cli_command *command, bool has_paths)
+{
+    const size_t paths_len = has_paths ? count_paths(cli, command) : 1;
+    const char *stray = has_paths ? find_stray_path(cli, command, paths_len) : NULL;
+    if (stray != NULL) {
+        cli_notef("%s is a path: give all paths first, and then the text in quotation marks",
+                  stray);
+        return CLI_USAGE;
+    }
+    struct cli own = *cli;
+    const char *words[2];
+    struct buf text;
+    own.words += paths_len - 1;
+    own.words_len -= paths_len - 1;
+    buf_init(&text, TEXT_BYTES_MAX);
+    if (command->takes_text && own.words_len > 2) {
+        for (size_t i = 1; i < own.words_len; i++) {
+            (void)buf_printf(&text, "%s%s", i > 1 ? " " : "", own.words[i]);
+        }
+        words[0] = own.words[0];
+        words[1] = buf_cstr(&text);
+        own.words = words;
+        own.words_len = 2;
+    }
+    int code = text.failed == SHOAL_OK ? CLI_OK : cli_fail(err_text(text.failed));
+    if (code == CLI_OK) {
+        code = has_paths ? cli_run_on_paths(&own, cli->words, paths_len, command->run)
+                         : command->run(&own);
+    }
+    buf_release(&text);
+    return code;
+}

@@ -1,0 +1,237 @@
+"""The one process of a user's folders, and which index a command gets. A mock provider embeds."""
+
+import hashlib
+import json
+import os
+import shutil
+import socket
+import urllib.error
+import urllib.request
+
+import pytest
+from shoald import Shoald, until
+from test_backlog import DOWN, MODEL, embedded
+from test_embedder_change import Embedders, text_of
+from test_folder import User, call
+
+
+class Owner(User):
+    """A user whose process stays between commands."""
+
+    def __init__(self, home, provider):
+        super().__init__(home)
+        self.provider = provider
+        del self.env["SHOALD_EXIT_AFTER"]
+        self.env |= {"SHOALD_MODELS": "off", "SHOALD_PROVIDER": f"{provider.url},embedder={MODEL}"}
+        self.written = 0
+
+    def fill(self, *paths):
+        for path in paths:
+            (self.home / path).parent.mkdir(parents=True, exist_ok=True)
+            (self.home / path).write_text(text_of(self.written))
+            self.written += 1
+
+    def ids(self, *words, **more):
+        out = self.run("--json", "--wait", "documents", *words, **more)[0]
+        return [d["id"] for d in json.loads(out)["documents"]]
+
+    def open(self, *words, **more):
+        return json.loads(self.run("folders", "open", *words, **more)[0])
+
+    def folders(self, within=""):
+        listed = json.loads(self.run("--json", "folders")[0])["folders"]
+        return [f for f in listed if f["paths"][0].startswith(str(self.home / within))]
+
+    def holds(self, text):
+        return any(f.is_file() and text.encode() in f.read_bytes() for f in self.index().rglob("*"))
+
+
+def make_owner(home):
+    with Embedders() as provider:
+        made = Owner(home.resolve(), provider)
+        yield made
+        made.run("folders", "stop")
+        until(lambda: not made.servers())
+
+
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory):
+    yield from make_owner(tmp_path_factory.mktemp("home"))
+
+
+@pytest.fixture
+def owner(tmp_path):
+    yield from make_owner(tmp_path)
+
+
+def post(opened, route, body):
+    url = f"{opened['http']}/v1/collections/{opened['collection']}/{route}"
+    request = urllib.request.Request(url, json.dumps(body).encode(), {"api-key": opened["key"]})
+    try:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as got:
+            return got.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code
+
+
+def earlier_place(user, folder):
+    """Where the versions with a server for each folder kept its index."""
+    def digest(text):
+        return hashlib.sha256(text.encode()).hexdigest()
+
+    user.index().mkdir(parents=True, exist_ok=True)
+    name = digest(digest(digest(str(folder)) + digest("")) + digest(""))[:16]
+    return user.index() / f"{folder.name}-{name}"
+
+
+def test_a_part_of_a_folder_is_a_filter_that_binds_everybody(shared):
+    shared.fill("a[1]/a.md", "a[1]/b.txt", "a[1]/in/c.MD", "a[1]/in/d.txt", "a[1]/inn/e.md",
+                "a[1]/out/f.md")
+    (shared.home / "a[1]/.gitignore").write_text("out/\n")
+    assert len(shared.ids("./a[1]")) == 5
+    for words, names in [("./a[1]/in", "in/c.MD in/d.txt"),
+                         ("./a[1]/b.txt ./a[1]/inn", "b.txt inn/e.md"),
+                         ("./a[1] --include *.md --exclude inn/", "a.md in/c.MD"),
+                         ("./a[1] --include a*", "a.md"),
+                         ("./a[1]/in --exclude /d.txt", "in/c.MD"),
+                         ("./a[1]/in --include in/*.txt", "in/d.txt")]:
+        assert shared.ids(*words.split()) == [f"a[1]/{name}" for name in names.split()], words
+    assert len(shared.folders("a[1]")) == 1
+    assert shared.ids("./a[1]/out") == ["out/f.md"]
+    assert "ignores" in shared.run("documents", "./a[1]", "./a[1]/out", code=1)[1]
+
+    for name in "d.txt", "in/d.txt", "a[1]/in/d.txt":
+        assert "lies near" in shared.run("read", "./a[1]/in", name)[0]
+    shared.run("read", "./a[1]/in", "a[1]/b.txt", code=1)
+    with shared.running("mcp", "./a[1]/in") as assistant:
+        found = json.dumps(call(assistant, "search", text="lies near"))
+        assert "d.txt" in found and "b.txt" not in found
+    with shared.running("mcp", "./a[1]") as assistant:
+        assert "f.md" not in json.dumps(call(assistant, "search", text="near", collection="out"))
+    opened = shared.open("./a[1]/in")
+    found = post(opened, "documents/list", {})
+    assert "d.txt" in found and "b.txt" not in found
+    assert post(opened, "documents/delete", {"documents": ["a[1]/in/d.txt"]}) == 403
+    assert post({**opened, "collection": "out"}, "documents/list", {}) == 403
+    assert len(shared.servers()) == 1
+
+
+def test_nothing_unnamed_is_read_and_nothing_is_embedded_twice(shared):
+    shared.fill("b/one/a.txt", "b/two/b.txt", "b/two/secret.txt", "b/beside.txt")
+    unnamed = {text_of(shared.written - i) for i in (1, 2)}
+    assert shared.ids("./b/one") == ["one/a.txt"]
+    assert shared.ids("./b/two", "--exclude", "secret*") == ["two/b.txt"]
+    assert not unnamed & set(embedded(shared.provider))
+    assert shared.ids("./b/two") == ["two/b.txt", "two/secret.txt"]
+    (shared.home / "b/one").rename(shared.home / "b/moved")
+    assert shared.ids("./b/moved") == ["moved/a.txt"]
+    assert [f["state"] for f in shared.folders("b/")] == ["current"] * 2
+    assert shared.ids("./b/moved", "./b/two") == ["moved/a.txt", "two/b.txt", "two/secret.txt"]
+    assert text_of(shared.written - 1) not in embedded(shared.provider)
+    assert len(shared.ids("./b")) == 4
+    shutil.copytree(shared.home / "b", shared.home / "copy/b")
+    assert shared.open("--wait", "./copy/b")["collection"] == "b-2"
+    assert set(embedded(shared.provider).values()) == {1}
+
+
+def test_arguments_are_obeyed_or_refused(shared):
+    only = json.dumps({"must": [{"key": "document", "match": {"value": "notes/bread.txt"}}]})
+    found = shared.run("search", "./notes", "harbour", "and/or", "bread", "--filter", only)[0]
+    assert "bread.txt" in found and "harbour.txt" not in found
+    assert "at six" in shared.run("documents", "./notes", "show", "harbour.txt")[0]
+    (shared.home / "q.jsonl").write_text('{"question": "When does it open?", "answers": ["six"]}')
+    shared.run("eval", "./notes", "./q.jsonl")
+    for words in ("search ./notes/bread.txt ./notes/harbour.txt", "ask ./notes why ./notes",
+                  "mcp ./notes --filter {}", "ask ./notes why --key k", "forget ./notes --dry-run",
+                  "search notes boats --exclude a", "documents ./notes --limit 1"):
+        shared.run(*words.split(), code=2)
+    assert "No such file" in shared.run("search", "./notes", "./ntoes", "bread", code=1)[1]
+    shared.run("documents", "./notes", "delete", "harbour.txt", code=1)
+
+
+def test_forget_erases_an_index_whose_folder_is_gone(shared):
+    shared.fill("diary/in/a.txt")
+    word = f"thing{shared.written - 1}x"
+    with shared.running("folders", "open", "--wait", "./diary") as script:
+        assert json.loads(script.stdout.readline())["collection"] == "diary"
+        assert "running command" in shared.run("forget", "./diary", code=1)[1]
+    assert "a part of" in shared.run("forget", "./diary/in", code=1)[1]
+    (shared.home / "diary").rename(shared.home / "bin")
+    (listed,) = shared.folders("diary")
+    assert (listed["state"], listed["passages"], listed["pending"]) == ("away", 1, 0)
+    assert listed["bytes"] > 0 and "1 of 1" in shared.run("folders")[0] and shared.holds(word)
+    shared.run("forget", "diary/")
+    assert not shared.holds(word) and not shared.folders("diary")
+    assert "no index" in shared.run("forget", "./diary", code=1)[1]
+
+
+def test_an_earlier_index_is_taken_over_after_a_failure_too(shared):
+    shared.fill("old/in/a.txt", "old/b.txt")
+    place = earlier_place(shared, shared.home / "old")
+    args = ["--provider", shared.env["SHOALD_PROVIDER"]]
+    with Shoald(shared.home / "data", args=args) as server:
+        shared.run("--url", f"http://{server.http}", "ingest", "documents", "old")
+    place.mkdir()
+    (shared.home / "data").rename(place / "data")
+    (place / "history").write_text("asked")
+    (place / "stamps").write_text(f"program\n1\n1 1 1 file://{shared.home}/old/b.txt\n")
+    with_patterns = shutil.copytree(place, place.with_name("old-" + "0" * 16))
+    assert [f["state"] for f in shared.folders("old")] == ["earlier"] * 2
+    (place / "ready").mkdir()
+    assert "not taken over" in shared.run("documents", "./old", code=1)[1]
+    (place / "ready").rmdir()
+    assert shared.ids("./old/in") == ["old/in/a.txt"]
+    assert embedded(shared.provider)[text_of(shared.written - 2)] == 1
+    assert not place.exists() and (shared.index() / "indexes/old/history").exists()
+    shared.run("forget", "./old")
+    assert not with_patterns.exists()
+
+
+def test_no_text_goes_to_the_provider_of_another_command(owner):
+    owner.fill("mine/a.txt", "theirs/b.txt")
+    owner.provider.before = lambda body: "lies near" in str(body) and DOWN
+    with Embedders() as other, owner.running("mcp", "./mine") as assistant:
+        env = {"SHOALD_PROVIDER": f"{other.url},embedder={MODEL}"}
+        assert "a.txt" in json.dumps(call(assistant, "search", text="thing0x"))
+        with owner.running("folders", "open", "--wait", "./theirs", env=env) as script:
+            assert script.stdout.readline()
+            assert "SHOALD_PROVIDER" in owner.run("documents", "./mine", code=1)[1]
+            assert "--model" in owner.run("ask", "./mine", "why", "--model=m", code=1, env=env)[1]
+            assert call(assistant, "search", text="thing0x")["isError"]
+            assert [(f["state"], f["pending"]) for f in owner.folders("mine")] == [("closed", 1)]
+        assert "a.txt" in json.dumps(call(assistant, "search", text="thing0x"))
+        assert list(embedded(other)) == [text_of(1)]
+
+
+def test_a_newer_command_replaces_the_process_at_the_same_port(owner):
+    def pretend_version(text):
+        (owner.home / "program").write_text(text)
+        (owner.home / "program").replace(owner.index() / "program")
+
+    with owner.running("ui", "./notes") as ui:
+        address, key = ui.stdout.readline().strip().split("#key=")
+        first = owner.open("./notes")
+        pretend_version("libshoal 99.0.0 1")
+        assert owner.open("./notes") == first
+        pretend_version("libshoal 0.0.1 1")
+        second = owner.open("./notes")
+        assert ui.stdout.readline().strip() == f"{address}#key={second['key']}"
+        assert post({**second, "key": key}, "documents/list", {}) == 401
+    owner.run("folders", "stop")
+    with socket.create_server(("127.0.0.1", int(first["http"].rpartition(":")[2]))):
+        assert owner.open("./notes")["http"] != first["http"]
+    os.rename(owner.index(), owner.home / "trash")
+    until(lambda: not owner.servers())
+
+
+def test_the_process_ends_when_its_work_is_done_or_cannot_go_on(owner):
+    owner.env["SHOALD_EXIT_AFTER"] = "50ms"
+    owner.fill(*(f"many/{i}.txt" for i in range(20)))
+    owner.open("./many")
+    until(lambda: not owner.servers())
+    assert len(embedded(owner.provider)) == 20
+    owner.provider.before = lambda body: "lies near" in str(body) and DOWN
+    owner.fill("many/late.txt")
+    assert "late.txt" in owner.run("search", "./many", "thing20x")[0]
+    until(lambda: not owner.servers())
+    assert owner.folders()[0]["pending"] == 1 and not owner.servers()
