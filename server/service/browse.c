@@ -169,7 +169,8 @@ static enum shoal_err browse(struct call *call, const void *request, void *reply
     p->list += p->scanned - left;
     p->len = left < r.limit ? left : r.limit;
     p->next = p->len < left ? r.offset + p->len : 0;
-    return backlog_status(call->gateway, call->part, &call->ctx, &p->backlog);
+    rc = backlog_status(call->gateway, call->part, &call->ctx, &p->backlog);
+    return rc == SHOAL_OK ? source_reads_summary(call, &p->sources) : rc;
 }
 
 static const char *const orders[] = { "name", "date", "size", NULL };

@@ -5,6 +5,7 @@
 #define SHOAL_SERVER_SERVICE_BROWSE_H
 
 #include "server/rag/backlog.h"
+#include "server/service/source_reads.h"
 
 struct browsed_document {
     struct slice id, date;
@@ -31,6 +32,7 @@ struct browsed_page {
     struct slice root; /* It is empty, or ends with a slash. */
     struct browsed_groups kinds, folders;
     struct backlog_status backlog;
+    struct source_summary sources;
 };
 
 #endif

@@ -395,6 +395,10 @@ void tool_text_status(const struct tool_text *t)
     tool_text_holdings(p, t->arena, t->out);
     buf_printf(t->out, "%s\n",
                backlog_note(&p->backlog, note) ? note : "No passage waits for its vector.");
+    buf_printf(t->out, "sources: %s", source_state_type.words[p->sources.state]);
+    put_range("; files to read: ", p->sources.unread, 0, t->out);
+    put_range("; waiting for OCR: ", p->sources.scans, 0, t->out);
+    put_range("; unreadable: ", p->sources.failed, 0, t->out);
 }
 
 /* --- tables and SQL --------------------------------------------------------------------------- */

@@ -1,6 +1,7 @@
 """What an assistant reads: the tools' short texts, the instructions, and documents as resources."""
 
 import json
+import os
 import re
 from urllib.parse import quote
 
@@ -33,6 +34,7 @@ OPERATOR = {"api-key": "the-long-key-of-the-operator"}
 def server(tmp_path_factory):
     with Provider(["word-embed"]) as model:
         args = ["--provider", model.url, "--api-key", OPERATOR["api-key"]]
+        args += ["--source-roots", str(tmp_path_factory.getbasetemp())]
         with Shoald(tmp_path_factory.mktemp("tools") / "data", args=args) as started:
             until(lambda: operate(started, "GET", "/v1/status")["models"], [started])
             operate(started, "PUT", API + "c", {})
@@ -167,6 +169,18 @@ def test_the_instructions_tell_what_is_there_and_no_name_gives_an_order(server):
     assert use(server, "status").splitlines()[0] in held
     assert "status" in send(server, "server/discover", "missing")["instructions"]
     assert len(json.dumps(send(server, "tools/list"), separators=(",", ":"))) < 8000
+
+
+def test_a_followed_folder_has_a_state_and_the_dates_of_its_files(server, tmp_path):
+    for name, text, day in (("a.txt", PILOT, 1), ("b.txt", PILOT, 2), ("c.pdf", "%PDF-1.4", 3)):
+        (tmp_path / name).write_text(text)
+        os.utime(tmp_path / name, (0, day * 86400))
+    operate(server, "PUT", API + "followed", {})
+    source = API + "followed/sources/s"
+    operate(server, "PUT", source, {"address": str(tmp_path)})
+    until(lambda: operate(server, "POST", source + "/sync", {"wait_ms": 1000})["reached"], [server])
+    assert re.search("sources: (current|syncing); unreadable: 1", use(server, "status", "followed"))
+    assert "b.txt\t44B 1970-01-03" in use(server, "list", "followed", order="date").splitlines()[0]
 
 
 def test_documents_are_resources(server):

@@ -87,7 +87,7 @@ enum shoal_err mcp_write_instructions(struct call *request, const struct tool_sc
         }
         /* A warning may have the names of files, so it is not repeated here. */
         if (!is_known || c.base.warning != NULL || c.files_done < c.files_total) {
-            buf_append_str(&text, "Not all is counted; status tells more.");
+            buf_append_str(&text, "There may be more; see status.");
         }
     }
     const enum shoal_err rc = text.failed;
