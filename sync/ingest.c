@@ -26,9 +26,6 @@ static enum shoal_err find_files(struct ingest *in)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (in->what->mirror) {
-        selection_obey_ignore_files(in->selection);
-    }
     in->files.selection = in->selection;
     for (size_t i = 0; i < in->what->paths_len; i++) {
         const char *path = in->what->paths[i];
@@ -49,8 +46,7 @@ static enum shoal_err find_stored(struct ingest *in, struct errbuf *why)
     if (rc != SHOAL_OK || !in->has_collection) {
         return rc;
     }
-    return in->what->mirror ? stored_load_all(&in->stored, in->store, &in->files, why)
-                            : stored_load(&in->stored, in->store, &in->files, why);
+    return stored_load(&in->stored, in->store, &in->files, why);
 }
 
 /* --- comparing ------------------------------------------------------------------------------ */
@@ -117,34 +113,27 @@ static bool is_done(struct ingest *in, struct ingest_file *file)
     }
     const bool lacks_original = in->what->keep_originals && !d->has_original &&
                                 file->bytes <= STORE_ORIGINAL_BYTES_MAX;
-    if (file->is_edited || (lacks_original && !in->postpones)) {
+    if (file->is_edited || lacks_original) {
         return false;
     }
     if (ingest_is_read_better(in, d->reader)) {
         report_outdated(&in->report);
         return false;
     }
-    file->needs_original = lacks_original;
     report_unchanged(&in->report);
     return true;
 }
 
 /* Takes over what the pass before knew of a file that nobody has touched since, and returns whether
- * its words need no reading. A mirror must also still have its document. */
+ * its words need no reading. */
 static bool recall(const struct ingest *in, struct ingest_file *file)
 {
     const struct ingest_file *before = files_find(&in->before, file->address);
-    if (in->what->mirror) {
-        file->was_stored = stored_by_address(&in->stored, file->address) != NULL;
-    }
-    if (before == NULL || before->changed_ns != file->changed_ns || before->bytes != file->bytes ||
-        (in->what->mirror && before->was_stored && !file->was_stored)) {
+    if (before == NULL || before->changed_ns != file->changed_ns || before->bytes != file->bytes) {
         return false;
     }
     memcpy(file->hash, before->hash, sizeof(file->hash));
     file->is_settled = before->is_settled;
-    file->needs_ocr = in->postpones && files_awaits_ocr(before);
-    file->needs_original = before->needs_original;
     return !files_is_due(file);
 }
 
@@ -163,7 +152,6 @@ static enum shoal_err compare(struct ingest *in, struct errbuf *why)
             file->is_settled = is_done(in, file);
         }
         in->due += files_is_due(file);
-        in->due_bytes += files_is_due(file) ? file->bytes : 0;
     }
     return in->due > 0 && in->has_collection
                ? stored_load_copied(&in->stored, in->store, &in->files, why)
@@ -219,31 +207,6 @@ bool ingest_store_rest(struct storing *s, struct ingest_file *file)
     return copy_scan(s, file) && (!files_awaits_ocr(file) || send_as(s, file, SEND_TEXT, true));
 }
 
-static bool yields(struct ingest *in)
-{
-    in->has_yielded = in->yields != NULL && in->yields(in->report.arg);
-    return in->has_yielded;
-}
-
-static bool store_postponed(struct storing *s)
-{
-    struct ingest *in = s->in;
-    struct ingest_file *const end = in->files.list + in->files.len;
-    bool goes_on = sender_flush(&s->sender);
-    for (struct ingest_file *file = in->files.list; goes_on && file < end; file++) {
-        if (file->needs_original) {
-            goes_on = send_as(s, file, SEND_ORIGINAL, false) && !yields(in);
-        }
-    }
-    for (struct ingest_file *file = in->files.list; goes_on && file < end; file++) {
-        if (files_awaits_ocr(file)) {
-            goes_on = copy_scan(s, file) &&
-                      (!files_awaits_ocr(file) || send_as(s, file, SEND_TEXT, true)) && !yields(in);
-        }
-    }
-    return goes_on;
-}
-
 static bool store_due(struct storing *s)
 {
     struct ingest *in = s->in;
@@ -252,16 +215,14 @@ static bool store_due(struct storing *s)
     for (struct ingest_file *file = in->files.list; goes_on && file < end; file++) {
         goes_on = !file->was_stored || !files_is_due(file) || ingest_store_words(s, file);
     }
-    if (goes_on && in->on_current != NULL && in->due_bytes > INGEST_BRIEF_BYTES &&
-        sender_flush(&s->sender)) {
-        in->on_current(in->report.arg);
-    }
     for (struct ingest_file *file = in->files.list; goes_on && file < end; file++) {
-        if (!file->was_stored && files_is_due(file)) {
-            goes_on = ingest_store_words(s, file) && !yields(in);
-        }
+        goes_on = file->was_stored || !files_is_due(file) || ingest_store_words(s, file);
     }
-    return goes_on && (in->postpones || store_postponed(s));
+    goes_on = goes_on && sender_flush(&s->sender);
+    for (struct ingest_file *file = in->files.list; goes_on && file < end; file++) {
+        goes_on = ingest_store_rest(s, file);
+    }
+    return goes_on;
 }
 
 enum shoal_err ingest_run(struct ingest *in, bool (*work)(struct storing *s), void *arg,
@@ -288,12 +249,6 @@ enum shoal_err ingest_run(struct ingest *in, bool (*work)(struct storing *s), vo
 static bool is_gone(const struct stored_document *d)
 {
     return !d->has_file && stored_is_gone(d);
-}
-
-static bool is_unwanted(const struct ingest *in, const struct stored_document *d)
-{
-    return in->what->mirror ? !d->has_file && files_find(&in->files, d->address) == NULL
-                            : d->is_in_folder && is_gone(d);
 }
 
 enum shoal_err ingest_change(struct ingest *in, const char *const *ids, size_t len,
@@ -357,24 +312,15 @@ static bool is_away(struct ingest *in, const struct stored_document *d, char tol
     return true;
 }
 
-/* Whether a file that is still to be stored may be this document under another name. One that was
- * edited on its way has another hash, but that is waited for only a moment. */
-static bool may_be_reused(const struct ingest *in, const struct stored_document *d)
-{
-    return in->due > 0 && (d->is_copied || (in->due_bytes <= INGEST_BRIEF_BYTES && is_gone(d)));
-}
-
-static enum shoal_err remove_gone(struct ingest *in, bool spares_reused, struct errbuf *why)
+static enum shoal_err remove_gone(struct ingest *in, struct errbuf *why)
 {
     const char *ids[STORED_IDS_MAX];
     size_t len = 0;
     enum shoal_err rc = SHOAL_OK;
     char told[PATH_MAX] = "/";
     for (size_t i = 0; i < in->stored.len && rc == SHOAL_OK; i++) {
-        struct stored_document *d = &in->stored.list[i];
-        if (!d->is_removed && is_unwanted(in, d) && !(spares_reused && may_be_reused(in, d)) &&
-            !is_away(in, d, told)) {
-            d->is_removed = true;
+        const struct stored_document *d = &in->stored.list[i];
+        if (d->is_in_folder && is_gone(d) && !is_away(in, d, told)) {
             ids[len++] = d->id;
         }
         if (len == STORED_IDS_MAX) {
@@ -444,12 +390,10 @@ void ingest_release(struct ingest *in)
     buf_release(&in->languages);
 }
 
-enum shoal_err ingest_compare(struct ingest *in, struct errbuf *why)
+enum shoal_err ingest_pass(struct ingest *in, struct errbuf *why)
 {
     in->knows_languages = false;
-    in->has_yielded = false;
     in->due = 0;
-    in->due_bytes = 0;
     enum shoal_err rc = extract_check_ocr(extract_ocr(in->ocr), why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -467,30 +411,14 @@ enum shoal_err ingest_compare(struct ingest *in, struct errbuf *why)
         return rc;
     }
     rc = set_readers(in, why);
-    return rc == SHOAL_OK && in->what->mirror ? remove_gone(in, true, why) : rc;
-}
-
-enum shoal_err ingest_store(struct ingest *in, struct errbuf *why)
-{
-    const enum shoal_err rc = in->due > 0 ? ingest_run(in, store_due, NULL, why) : SHOAL_OK;
-    if (rc != SHOAL_OK || in->has_yielded) {
+    if (rc == SHOAL_OK && in->due > 0) {
+        rc = ingest_run(in, store_due, NULL, why);
+    }
+    if (rc != SHOAL_OK) {
         return rc;
     }
-    if (!in->what->mirror) {
-        name_gone(in);
-    }
-    return in->what->sync ? remove_gone(in, false, why) : SHOAL_OK;
-}
-
-enum shoal_err ingest_pass(struct ingest *in, struct errbuf *why)
-{
-    const enum shoal_err rc = ingest_compare(in, why);
-    return rc == SHOAL_OK ? ingest_store(in, why) : rc;
-}
-
-enum shoal_err ingest_finish(struct ingest *in, struct errbuf *why)
-{
-    return ingest_run(in, store_postponed, NULL, why);
+    name_gone(in);
+    return in->what->sync ? remove_gone(in, why) : SHOAL_OK;
 }
 
 bool ingest_has_changes(const struct ingest *in)

@@ -390,17 +390,6 @@ enum shoal_err stored_load(struct stored *s, const struct document_store *from,
     return rc;
 }
 
-enum shoal_err stored_load_all(struct stored *s, const struct document_store *from,
-                               const struct ingest_files *files, struct errbuf *why)
-{
-    struct stored_request r = { .from = from, .files = files };
-    buf_init(&r.filter, BODY_MAX);
-    (void)buf_append_str(&r.filter, "{}");
-    const enum shoal_err rc = fetch(s, &r, why);
-    buf_release(&r.filter);
-    return rc == SHOAL_OK ? sort(s) : rc;
-}
-
 void stored_release(struct stored *s)
 {
     for (size_t i = 0; i < s->len; i++) {

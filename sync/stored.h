@@ -26,7 +26,6 @@ struct stored_document {
     bool has_file;     /* one of the files at hand */
     bool is_in_folder; /* of those that were given */
     bool is_copied;    /* a new file has the same bytes: it may have been moved */
-    bool is_removed;   /* by this pass */
 };
 
 struct stored {
@@ -49,10 +48,6 @@ int64_t stored_time(struct json_value document);
 /* Asks the collection for them. */
 SHOAL_MUST_CHECK enum shoal_err stored_load(struct stored *s, const struct document_store *from,
                                             const struct ingest_files *files, struct errbuf *why);
-/* Asks for every document of the collection instead. */
-SHOAL_MUST_CHECK enum shoal_err stored_load_all(struct stored *s, const struct document_store *from,
-                                                const struct ingest_files *files,
-                                                struct errbuf *why);
 /* Adds those with the bytes of a file that is not settled, whose hashes are known. They are marked,
  * and the documents that were there before may have moved in the list. */
 SHOAL_MUST_CHECK enum shoal_err stored_load_copied(struct stored *s,
