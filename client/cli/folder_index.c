@@ -2,6 +2,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/folder_earlier.h"
+#include "client/cli/folder_settings.h"
 #include "client/cli/folder_token.h"
 #include "sync/selection.h"
 
@@ -133,6 +134,7 @@ static enum shoal_err save(struct folder_index *index, struct errbuf *why)
     json_begin_body(&w, &text, RECORD_BYTES_MAX);
     folder_files_put(&w, &index->files);
     json_member_str(&w, "identity", index->identity);
+    json_member_u64(&w, "providers", index->providers);
     json_open_array(&w, "lenders");
     for (size_t i = 0; i < FOLDER_LENDERS_MAX; i++) {
         json_put_str(&w, index->lenders[i]);
@@ -167,6 +169,7 @@ static enum shoal_err parse(struct arena *arena, struct json_value record, struc
     bool ok = out->files.paths != NULL;
     out->files.include = keep(arena, cli_text(record, "include", ""), &ok);
     out->files.exclude = keep(arena, cli_text(record, "exclude", ""), &ok);
+    out->providers = json_u64_or(record, "providers", 0);
     (void)json_copy_string(record, "identity", out->identity, sizeof(out->identity));
     for (struct json_iter it = json_iter(paths);
          ok && json_next(&it, NULL, &v) && json_string(v, &text);) {
@@ -349,7 +352,9 @@ static void choose_lenders(const struct folder_indexes *all, struct folder_index
 static enum shoal_err add(struct folder_indexes *all, const struct folder_files *files,
                           struct folder_index **out, struct errbuf *why)
 {
-    struct folder_index index = { .files = *files, .is_new = true };
+    struct folder_index index = { .files = *files,
+                                  .providers = folder_settings_providers(),
+                                  .is_new = true };
     choose_lenders(all, &index);
     enum shoal_err rc = give_name(all, &index);
     if (rc != SHOAL_OK || (rc = save(&index, why)) != SHOAL_OK) {
@@ -399,13 +404,16 @@ static bool covers(const struct folder_files *indexed, const struct folder_files
            folder_token_fits(indexed, named);
 }
 
-/* Returns the innermost index that has all the named files, or NULL. */
+/* Returns the innermost index that has all the named files, or NULL. The rest of its files is
+ * embedded too, and must not go to a provider that was named only for these. */
 static struct folder_index *find_cover(const struct folder_indexes *all)
 {
+    const uint64_t providers = folder_settings_providers();
     struct folder_index *same = find(all, all->named);
     struct folder_index *found = same;
     for (struct folder_index *x = all->first; same == NULL && x != NULL; x = x->next) {
-        found = x->name[0] != '\0' && covers(&x->files, all->named) ? x : found;
+        const bool is_allowed = providers == 0 || providers == x->providers;
+        found = x->name[0] != '\0' && is_allowed && covers(&x->files, all->named) ? x : found;
     }
     return found;
 }
@@ -426,8 +434,8 @@ static enum shoal_err follow_move(const struct folder_indexes *all, struct folde
 }
 
 /* A running command counts on the paths and patterns of its index, so those stay as they are. */
-enum shoal_err folder_indexes_choose(struct folder_indexes *all, struct folder_index **out,
-                                     struct errbuf *why)
+static enum shoal_err choose(struct folder_indexes *all, struct folder_index **out,
+                             struct errbuf *why)
 {
     enum shoal_err rc = take_over(all, why);
     if (rc != SHOAL_OK || (*out = find_cover(all)) != NULL) {
@@ -449,4 +457,17 @@ enum shoal_err folder_indexes_choose(struct folder_indexes *all, struct folder_i
     }
     *out = find_cover(all);
     return *out != NULL ? SHOAL_OK : add(all, all->named, out, why);
+}
+
+enum shoal_err folder_indexes_choose(struct folder_indexes *all, struct folder_index **out,
+                                     struct errbuf *why)
+{
+    const uint64_t providers = folder_settings_providers();
+    const enum shoal_err rc = choose(all, out, why);
+    if (rc != SHOAL_OK || (*out)->providers == providers ||
+        !folder_files_equal(&(*out)->files, all->named)) {
+        return rc;
+    }
+    (*out)->providers = providers;
+    return save(*out, why);
 }

@@ -30,7 +30,8 @@ struct folder_index {
     char dir[DISK_PATH_MAX];
     char identity[64]; /* of its only path, which a move keeps; empty: none */
     char lenders[FOLDER_LENDERS_MAX][FOLDER_NAME_MAX]; /* whose vectors it reuses; may be empty */
-    bool is_partial; /* An earlier version has made it with patterns that are not known. */
+    uint64_t providers; /* of the last command that named all its files (folder_settings.h) */
+    bool is_partial;    /* An earlier version has made it with patterns that are not known. */
     bool is_new;
 };
 

@@ -83,6 +83,17 @@ void folder_settings_print(char out[FOLDER_SETTINGS_MAX])
     (void)snprintf(out, FOLDER_SETTINGS_MAX, "%0*" PRIx64 "%s", HASH_LEN, sum, names);
 }
 
+uint64_t folder_settings_providers(void)
+{
+    uint64_t sum = 0;
+    for (char **e = environ; *e != NULL; e++) {
+        if (begins(*e, "SHOALD_PROVIDER=") || begins(*e, "SHOALD_CONFIG=")) {
+            sum += hash_setting(*e, strcspn(*e, "="));
+        }
+    }
+    return sum;
+}
+
 static size_t count(char *const *list)
 {
     size_t len = 0;

@@ -5,12 +5,15 @@
 #define SHOAL_CLIENT_CLI_FOLDER_SETTINGS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #define FOLDER_SETTINGS_MAX 512
 
 /* Writes a hash of the settings, and then their names, each behind a blank. Commands with the same
  * hash would start the same server. */
 void folder_settings_print(char out[FOLDER_SETTINGS_MAX]);
+/* Returns a hash of the settings that may name providers, or 0 if there are none. */
+uint64_t folder_settings_providers(void);
 /* Returns the server's environment, for mem_free, or NULL. `own` ends with NULL, and is a part of
  * it. A bare server gets none of the user's SHOALD_ variables. */
 char **folder_settings_environment(char *const *own, bool is_bare);

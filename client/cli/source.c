@@ -90,7 +90,8 @@ static int hint_if_empty(const struct cli *cli, char *why)
         (void)snprintf(hint, sizeof(hint), "%s is empty; `shoal %s %s %s` fills it", name,
                        config_is_set(cli->options, "vector") ? "import" : "ingest", name,
                        config_is_set(cli->options, "vector") ? "FILE" : "PATH...");
-        cli_note(cli->folder != NULL ? "the folder has no file with text that can be read" : hint);
+        cli_note(cli->folder != NULL ? "no file with text that can be read is among those named"
+                                     : hint);
     }
     json_free(doc);
     shoal_text_free(json);

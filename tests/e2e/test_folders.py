@@ -146,6 +146,8 @@ def test_arguments_are_obeyed_or_refused(shared):
                   "search notes boats --exclude a", "documents ./notes --limit 1"):
         shared.run(*words.split(), code=2)
     assert "No such file" in shared.run("search", "./notes", "./ntoes", "bread", code=1)[1]
+    shared.fill("latin\udce9/a.txt")
+    assert "UTF-8" in shared.run("documents", "./latin\udce9", code=1)[1]
     shared.run("documents", "./notes", "delete", "harbour.txt", code=1)
 
 
@@ -188,17 +190,18 @@ def test_an_earlier_index_is_taken_over_after_a_failure_too(shared):
 
 
 def test_no_text_goes_to_the_provider_of_another_command(owner):
-    owner.fill("mine/a.txt", "theirs/b.txt")
+    owner.fill("mine/a.txt", "mine/public/b.txt")
     owner.provider.before = lambda body: "lies near" in str(body) and DOWN
     with Embedders() as other, owner.running("mcp", "./mine") as assistant:
         env = {"SHOALD_PROVIDER": f"{other.url},embedder={MODEL}"}
         assert "a.txt" in json.dumps(call(assistant, "search", text="thing0x"))
-        with owner.running("folders", "open", "--wait", "./theirs", env=env) as script:
+        with owner.running("folders", "open", "--wait", "./mine/public", env=env) as script:
             assert script.stdout.readline()
             assert "SHOALD_PROVIDER" in owner.run("documents", "./mine", code=1)[1]
             assert "--model" in owner.run("ask", "./mine", "why", "--model=m", code=1, env=env)[1]
             assert call(assistant, "search", text="thing0x")["isError"]
-            assert [(f["state"], f["pending"]) for f in owner.folders("mine")] == [("closed", 1)]
+            states = [(f["state"], f["pending"]) for f in owner.folders()]
+            assert states == [("closed", 2), ("current", 0)]
         assert "a.txt" in json.dumps(call(assistant, "search", text="thing0x"))
         assert list(embedded(other)) == [text_of(1)]
 
