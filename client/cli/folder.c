@@ -100,11 +100,8 @@ static enum shoal_err add_path(struct folder *f, const char *given, struct errbu
     if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) {
         return err_set(why, SHOAL_EINVAL, "%s is neither a folder nor a file", given);
     }
-    for (struct slice rest = slice_from_str(path); rest.len > 0;) { /* It is sent in JSON. */
-        const struct slice c = cli_take_char(&rest);
-        if (c.len == 1 && (c.data[0] < ' ' || c.data[0] > '~')) {
-            return err_set(why, SHOAL_EINVAL, "%s is not printable UTF-8: rename it", path);
-        }
+    if (!json_is_utf8(slice_from_str(path))) {
+        return err_set(why, SHOAL_EINVAL, "%s is not UTF-8: rename it", path);
     }
     const char *copy = arena_strndup(&f->arena, path, strlen(path));
     f->named.paths[f->named.len++] = copy;

@@ -110,7 +110,8 @@ static enum shoal_err end_server(struct folder_server *s, struct errbuf *why)
     return rc;
 }
 
-/* Makes the directory, also anew after the user has deleted it. */
+/* Makes the directory, also anew after the user has deleted it. That syncs the disk, so it is done
+ * only if need be. */
 static enum shoal_err open_lock(struct folder_server *s, struct errbuf *why)
 {
     const struct disk *disk = disk_real();
@@ -125,7 +126,9 @@ static enum shoal_err open_lock(struct folder_server *s, struct errbuf *why)
         (void)close(s->lock_fd);
         s->lock_fd = -1;
     }
-    const enum shoal_err rc = disk->make_dir(disk->arg, s->dir, why);
+    disk_restrict(s->dir);
+    const enum shoal_err rc = access(path, F_OK) == 0 ? SHOAL_OK
+                                                      : disk->make_dir(disk->arg, s->dir, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

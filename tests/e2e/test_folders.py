@@ -147,7 +147,7 @@ def test_arguments_are_obeyed_or_refused(shared):
         shared.run(*words.split(), code=2)
     assert "No such file" in shared.run("search", "./notes", "./ntoes", "bread", code=1)[1]
     shared.fill("latin\udce9/a.txt")
-    assert "UTF-8" in shared.run("documents", "./latin\udce9", code=1)[1]
+    assert "UTF-8" in shared.run("documents", "./latin\udce9", code=1, errors="replace")[1]
     shared.run("documents", "./notes", "delete", "harbour.txt", code=1)
 
 
