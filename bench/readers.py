@@ -4,7 +4,8 @@
 
 The data is drawn. A document has 10 passages near one of many overlapping topics, with words by
 Zipf's law. One document in 50 is open, and the others name 1 to 3 of 100 groups. A time is the
-median over HTTP, with the callers taking turns. Recall@10 is against the caller's own exact search.
+median of the server's CPU time for a request over HTTP, with the callers taking turns. Recall@10 is
+against the caller's own exact search.
 """
 
 import argparse
@@ -32,33 +33,38 @@ TURN, EXACT_QUERIES, COLD_QUERIES = 25, 100, 20
 
 
 class Caller:
-    """One connection, with little of Python's time in a request."""
+    """One connection. `seconds` is what its last request has cost the server."""
 
     def __init__(self, server: Server, groups: int = 0) -> None:
         self.name = f"{groups} groups" if groups else "operator"
         self.key = token(["user:ada", *GROUPS[:groups]]) if groups else KEY.encode()
         host, port = server.http.removeprefix("http://").split(":")
         self.address = (host, int(port))
+        self.server = server
         self.seconds = 0.0
+        self.effort: dict[str, Any] = {}
+        self.exact: list[set[int]] = []
 
     def connect(self) -> None:
         self.stream = socket.create_connection(self.address).makefile("rwb")
 
     def call(self, method: str, path: str, body: dict[str, Any]) -> Any:
-        request = wire.http(method, path, body).replace(b"\r\n", b"\r\napi-key: %s\r\n" % self.key, 1)
-        start = time.perf_counter()
+        request = wire.http(method, path, body)
+        request = request.replace(b"\r\n", b"\r\napi-key: %s\r\n" % self.key, 1)
+        start = self.server.cpu_s()
         self.stream.write(request)
         self.stream.flush()
         head = b""
         while (line := self.stream.readline()).strip():
             head += line
         reply = self.stream.read(int(head.lower().split(b"content-length:")[1].split()[0]))
-        self.seconds = time.perf_counter() - start
+        self.seconds = self.server.cpu_s() - start
         if head.split()[1] != b"200":
             raise SystemExit(f"{path}: {reply!r}")
         return json.loads(reply)["result"]
 
     def search(self, query: dict[str, Any]) -> set[int]:
+        query = {**self.effort, **query}
         return {p["id"] for p in self.call("POST", f"{PATH}/points/query", query)["points"]}
 
 
@@ -106,6 +112,25 @@ def load(operator: Caller, data: Data, passages: int, dim: int) -> None:
     operator.call("POST", f"/v1{PATH}/optimize?timeout=3600", {})
 
 
+def recall(caller: Caller, queries: list[dict[str, Any]]) -> float:
+    caller.connect()
+    if not caller.exact:
+        caller.exact = [caller.search({**q, "params": {"exact": True}})
+                        for q in queries[:EXACT_QUERIES]]
+    return statistics.mean(len(caller.search(q) & best) / 10
+                           for q, best in zip(queries, caller.exact))
+
+
+def match_recall(callers: list[Caller], queries: list[dict[str, Any]]) -> None:
+    """Gives each caller the least effort at which it finds as much as the operator by default."""
+    wanted = recall(callers[0], queries)
+    for caller in callers[1:-1]:
+        for nprobe in (1, 2, 3, 4, 6, 8, 11, 16, 22, 32, 45, 64, 90, 128):
+            caller.effort = {"params": {"nprobe": nprobe}}
+            if recall(caller, queries) >= wanted:
+                break
+
+
 def measure(kind: str, callers: list[Caller], queries: list[dict[str, Any]]) -> None:
     warm: dict[Caller, list[float]] = {caller: [] for caller in callers}
     cold: dict[Caller, list[float]] = {caller: [] for caller in callers}
@@ -124,13 +149,10 @@ def measure(kind: str, callers: list[Caller], queries: list[dict[str, Any]]) -> 
             cold[caller].append(caller.seconds)
     for caller in callers:
         caller.connect()
-        recall = 1.0 if kind == "words" else statistics.mean(
-            len(caller.search(q) & caller.search({**q, "params": {"exact": True}})) / 10
-            for q in queries[:EXACT_QUERIES])
         seen = caller.call("POST", f"{PATH}/points/count", {})["count"]
         ms, base, after = (1000 * statistics.median(times)
                            for times in (warm[caller], warm[callers[0]], cold[caller]))
-        shown = "exact" if kind == "words" else f"{recall:.3f}"
+        shown = "exact" if kind == "words" else f"{recall(caller, queries):.3f}"
         print(f"| {kind} | {caller.name} | {seen:,} | {ms:.2f} | {ms / base:.2f} | {shown} "
               f"| {after:.2f} |", flush=True)
 
@@ -155,8 +177,10 @@ def main() -> None:
                 load(callers[0], data, args.passages, args.dim)
             print("| search | caller | may read | ms | ratio | recall | ms after a write |")
             print("|---|---|---|---|---|---|---|")
-            measure("vectors", callers, vectors)
             measure("words", callers, words)
+            measure("vectors", callers, vectors)
+            match_recall(callers, vectors)
+            measure("vectors, same recall", callers, vectors)
             print(f"{server.cpu_s() + time.process_time():.0f} s of CPU in all")
 
 

@@ -32,7 +32,7 @@ static inline bool filter_allows(const struct index_filter *f, size_t rows, uint
     return (f->allowed[bit / 8] >> (bit % 8) & 1) != 0;
 }
 
-/* The 64 bits of a bitmap that begin at bit `at`, a multiple of 64. Bits from `end` on are zero,
+/* The 64 bits of a bitmap that begin at bit `at`, a multiple of 8. Bits from `end` on are zero,
  * and bytes behind them are not read. */
 static inline uint64_t filter_word(const uint8_t *allowed, size_t at, size_t end)
 {

@@ -104,6 +104,22 @@ struct sift_stretch {
     float least[STRETCH_BLOCKS][PQ_BLOCK]; /* the key that it has at least */
 };
 
+/* The list's own rows follow each other, so their bits are read at once. */
+static uint32_t allowed_without_map(const uint8_t *bits, size_t rows, const struct ivf_places *p,
+                                    uint32_t at, uint32_t len)
+{
+    const uint32_t left = at < p->own_len ? p->own_len - at : 0;
+    const uint32_t own = left < len ? left : len;
+    const size_t first = (size_t)p->first + at;
+    uint64_t allowed = 0;
+    for (uint32_t i = len; i-- > own;) {
+        const uint32_t row = p->guests[at + i - p->own_len];
+        allowed = 2 * allowed + (row < rows ? bits[row / 8] >> (row % 8) & 1U : 0);
+    }
+    const uint64_t word = own > 0 && first < rows ? filter_word(bits, first / 8 * 8, rows) : 0;
+    return (uint32_t)(allowed << own | (word >> (first % 8) & ((UINT64_C(1) << own) - 1)));
+}
+
 /* A bit for each place of the block that begins at `at`. */
 static uint32_t allowed_places(const struct ivf_sift *s, const struct ivf_places *p, uint32_t at)
 {
@@ -112,6 +128,9 @@ static uint32_t allowed_places(const struct ivf_sift *s, const struct ivf_places
     uint32_t allowed = 0;
     if (s->filter == NULL) {
         return UINT32_MAX >> (PQ_BLOCK - len);
+    }
+    if (s->filter->bit_of == NULL) {
+        return allowed_without_map(s->filter->allowed, rows, p, at, len);
     }
     for (uint32_t i = 0; i < len; i++) {
         const uint32_t row = ivf_row_at(p, at + i);

@@ -4,6 +4,7 @@
 #define SHOAL_SHARD_SEGMENT_FILE_H
 
 #include "shard/segment/disk_watch.h"
+#include "shard/segment/filter_cache.h"
 #include "shard/segment/segment.h"
 #include "shard/segment/segment_tenants.h"
 #include "shard/store/store.h"
@@ -61,6 +62,7 @@ struct open_space {
     atomic_bool favoured; /* The system was told which parts to keep. */
     struct disk_watch vectors_watch;
     struct disk_watch codes_watch;
+    struct filter_cache filters;
 };
 
 struct segment {

@@ -159,6 +159,7 @@ enum shoal_err segment_search(const struct segment *s, uint32_t space, const str
     uint32_t i;
     struct index_query inner = *q;
     struct index_filter filter;
+    struct bits *reordered = NULL;
     *n_out = 0;
     if (!segment__find_space(s, space, &i)) {
         return SHOAL_OK;
@@ -167,13 +168,19 @@ enum shoal_err segment_search(const struct segment *s, uint32_t space, const str
         inner.has_left_out = segment__position_of(s, i, q->left_out, &inner.left_out);
     }
     if (q->filter != NULL) {
-        filter = segment__filter_in(s, i, q->filter);
+        filter = *q->filter;
+        filter.row_of = segment__places(s, i, SPACE_POSITIONS);
+        filter.bits_len = s->m.rows;
+        reordered = filter_cache_reorder(&s->spaces[i].filters, &filter, s->m.spaces[i].rows);
+        filter = reordered != NULL ? filter : segment__filter_in(s, i, q->filter);
         inner.filter = &filter;
         if (filter.allowed_len == 0) {
+            bits_unref(reordered);
             return SHOAL_OK;
         }
     }
     enum shoal_err rc = search_in(s, i, &inner, hits, n_out, why);
+    bits_unref(reordered);
     if (rc != SHOAL_OK) {
         return err_prefix(why, rc, "segment %" PRIu64, s->m.id);
     }

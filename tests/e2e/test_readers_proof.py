@@ -88,7 +88,8 @@ def document(world, name, is_hidden):
                        f"{' '.join(draw.choices(words, k=draw.randint(3, 90)))}.\n\n"
                        for _ in range(draw.randint(1, 3)))
     readers = world.readers(is_hidden)
-    content = {"text": text, "type": "text/markdown", "file": base64.b64encode(text.encode()).decode()}
+    content = {"text": text, "type": "text/markdown",
+               "file": base64.b64encode(text.encode()).decode()}
     if name.endswith(".csv"):
         content = {"data": content["file"], "name": name}
     return {"id": name, "hash": "h", **content,
@@ -126,9 +127,9 @@ def test_hidden_documents_change_no_reply(running, number):
     shown = ["sales-2021.csv", "sales-2023.csv", *(f"note{i}.md" for i in range(10))]
     hidden = ["sales-2022.csv", *(f"secret{i}.md" for i in range(10))]
 
-    def put(names):
+    def put(names, **progress):
         documents = [document(world, name, name in hidden) for name in names]
-        world.write("PUT", f"{DOCS}/documents", {"documents": documents})
+        world.write("PUT", f"{DOCS}/documents", {"documents": documents, **progress})
         return documents
 
     def show_and_hide():
@@ -155,7 +156,8 @@ def test_hidden_documents_change_no_reply(running, number):
     requests = document_requests(world.draw, [shown[-1], hidden[-1]], question)
     world.ask("POST", f"{DOCS}/ask", {"question": question})  # The first one examines the model.
     before = world.check(replies, [
-        lambda: put(hidden), lambda: put(world.some(hidden)), show_and_hide,
+        lambda: put(hidden, files_done=1, files_total=99), lambda: put(world.some(hidden)),
+        show_and_hide,
         lambda: world.write("POST", "/v1/collections/docs/optimize"),
         lambda: world.write("POST", f"{DOCS}/documents/delete", {"documents": world.some(hidden)})])
     for request in map(json.dumps, requests):

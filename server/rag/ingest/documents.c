@@ -85,6 +85,9 @@ bool documents_progress(struct document_progress *progress, const struct collect
                         uint64_t now_ns, uint64_t *done, uint64_t *total)
 {
     char name[PROGRESS_NAME_MAX];
+    if (c->has_readers && collection_is_confined(c)) {
+        return false; /* The files may be for other readers. */
+    }
     return document_progress_get(progress, progress_name(c, name), now_ns, done, total);
 }
 
