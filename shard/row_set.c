@@ -32,10 +32,11 @@ static enum shoal_err make_parts(struct row_set *set, const struct generation *g
             return err_set(why, SHOAL_ENOMEM, "out of memory for the rows of a filter");
         }
     }
-    uint8_t *block = mem_calloc(size, 1);
-    if (block == NULL) {
+    set->memory = bits_new(8 * size, false);
+    if (set->memory == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for the rows of a filter");
     }
+    uint8_t *block = set->memory->bytes;
     set->parts = (struct row_set_part *)(void *)block;
     block += head;
     for (size_t i = 0; i < parts_len; i++) {
@@ -52,8 +53,14 @@ enum shoal_err row_set_init(struct row_set *set, const struct generation *g, str
 
 void row_set_release(struct row_set *set)
 {
-    mem_free(set->parts);
+    bits_unref(set->memory);
     *set = (struct row_set){ .parts = NULL };
+}
+
+struct row_set row_set_share(const struct row_set *set)
+{
+    (void)bits_ref(set->memory);
+    return *set;
 }
 
 static struct row_set_part *part_of(const struct row_set *set, const struct row_place *place)

@@ -5,7 +5,7 @@
  * row_set_make has two shorter forms: a list for a few rows, and only a count for all rows of a
  * tenant who has a graph of their own in the segment.
  *
- * Threads: a set belongs to one search. */
+ * Threads: a set belongs to one search, unless it is shared. */
 #ifndef SHOAL_SHARD_ROW_SET_H
 #define SHOAL_SHARD_ROW_SET_H
 
@@ -30,13 +30,17 @@ struct row_set_tenant {
 struct row_set {
     struct row_set_part *parts; /* first of the segments, then of the chunks; NULL: no set */
     size_t segments_len;
-    uint64_t len; /* rows in all */
+    uint64_t len;        /* rows in all */
+    struct bits *memory; /* has the parts */
 };
 
 /* Makes an empty set of bitmaps for the generation. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err row_set_init(struct row_set *set, const struct generation *g,
                                              struct errbuf *why);
 void row_set_release(struct row_set *set); /* a zeroed one is fine */
+
+/* Returns another reference to a set, which nobody may change from then on. */
+struct row_set row_set_share(const struct row_set *set);
 
 /* Makes a set of those of `rows` that are alive. A part of up to listed_max rows is a list.
  * `tenant` may be NULL. SHOAL_ENOMEM. */

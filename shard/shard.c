@@ -376,6 +376,7 @@ void shard_close(struct shard *s)
     recall_sampler_release(&s->sampler);
     health_release(&s->health);
     range_cache_release(&s->ranges);
+    row_set_cache_release(&s->row_sets);
     word_upkeep_release(s);
     mutex_release(&s->lock);
     mutex_release(&s->writer);

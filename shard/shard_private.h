@@ -46,6 +46,7 @@
 #include "shard/filter/range_cache.h"
 #include "shard/log/rlog.h"
 #include "shard/recall_sampler.h"
+#include "shard/row_set_cache.h"
 #include "shard/segment/current.h"
 #include "shard/shard.h"
 #include "shard/shard_attachments.h"
@@ -120,6 +121,7 @@ struct shard {
 
     /* Each guards itself. */
     struct health health;
+    struct row_set_cache row_sets;
     struct range_cache ranges; /* of filters */
     struct word_upkeep words;
     struct builder builder;

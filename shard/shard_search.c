@@ -17,6 +17,7 @@
 #include "shard/shard_search.h"
 
 #include "base/mem.h"
+#include "shard/row_set_cache.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -129,8 +130,8 @@ static enum shoal_err apply_filter(struct search *s, struct errbuf *why)
         .distance = s->space.distance,
     };
     s->filtered = true;
-    enum shoal_err rc = filter_rows(s->shard, s->q->filter, &forms, s->q->deadline_ns, &s->g,
-                                    &s->matched, &s->trace, why);
+    enum shoal_err rc = filter_rows_cached(s->shard, s->q->filter, &forms, s->q->deadline_ns, &s->g,
+                                           &s->matched, &s->trace, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -362,7 +362,11 @@ static void put_bits(const struct rows_block *b, uint32_t begin, size_t len, uin
         }
         return;
     }
-    for (size_t done = 0; done < len;) {
+    size_t done = 0;
+    for (const uint64_t *from = b->data; (begin | to) % 64 == 0 && done + 64 <= len; done += 64) {
+        words[(to + done) / 64] |= from[(begin + done) / 64];
+    }
+    while (done < len) {
         const unsigned shift = (to + done) % 64;
         const size_t n = len - done < 64 - shift ? len - done : 64 - shift;
         uint64_t w = word_from(b->data, begin + done);

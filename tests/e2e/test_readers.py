@@ -1,6 +1,7 @@
 """Readers of points and documents, and tokens with a filter. test_readers_proof.py has the rest."""
 
 import contextlib
+import random
 import uuid
 
 import pytest
@@ -209,6 +210,28 @@ def test_cached_rows_and_statistics_follow_a_change(points):
     hidden = {"must": [{"key": "_readers", "match": {"any": BOARD}}]}
     points.ok("POST", "/points/delete?wait=true", {"filter": hidden})
     assert seen == best(points)
+
+
+def test_cached_bitmaps_of_a_large_shard_follow_a_change(server):
+    def nearest(client):
+        query = {"query": vectors[0], "limit": 50}
+        replies = [client.ok("POST", "/points/query", query)["points"] for _ in range(3)]
+        assert replies[0] == replies[1] == replies[2]
+        return [p["id"] for p in replies[0]]
+
+    admin = Client(server)
+    admin.ok("PUT", "?timeout=60", {"vectors": {"size": 32, "distance": "Euclid"},
+                                    "shard_number": 1})
+    ids = list(range(17000))
+    vectors = [list(random.Random(i).randbytes(32)) for i in ids]
+    admin.ok("PUT", "/points", {"batch": {"ids": ids, "vectors": vectors, "payloads": [
+        {"_readers": BOARD if i % 2 else SALES} for i in ids]}})
+    admin.ok("POST", "/optimize")
+    ada, bob = admin.person(SALES), admin.person(BOARD)
+    assert [{i % 2 for i in nearest(caller)} for caller in (bob, ada)] == [{1}, {0}]
+    for point, readers in enumerate((BOARD, SALES)):  # Each still reads as many points.
+        admin.ok("POST", "/points/payload", {"payload": {"_readers": readers}, "points": [point]})
+    assert 0 not in nearest(ada) and nearest(bob)[0] == 0
 
 
 def test_a_snapshot_keeps_the_readers(points):

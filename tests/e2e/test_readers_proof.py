@@ -12,7 +12,7 @@ import re
 import every_route
 import grpc_calls
 import pytest
-from mcp_messages import call_tool
+from mcp_messages import call_tool, message, post
 from provider import Provider
 from shoald import Shoald, rounds
 from test_access import OPERATOR, shoal, token
@@ -108,7 +108,7 @@ def document_requests(draw, names, question):
             question, "What is the total amount?", "How many documents are there?")),
         ("POST", "/v1/chat/completions", chat), ("POST", "/api/chat", chat),
         ("POST", f"{DOCS}/grep", {"pattern": draw.choice(WORDS)}),
-        ("POST", f"{DOCS}/tables", {}),
+        ("POST", f"{DOCS}/tables", {}), ("POST", f"{DOCS}/browse", {"order": "name"}),
         ("POST", f"{DOCS}/sql", {"query": "SELECT count(*), sum(amount) FROM sales"}),
         ("POST", f"{DOCS}/documents/list", {"limit": draw.randint(1, 5)}),
         ("POST", f"{DOCS}/documents/check", {"documents": [{"id": n, "hash": "h"} for n in names]}),
@@ -146,6 +146,8 @@ def test_hidden_documents_change_no_reply(running, number):
         for tool, arguments in (("search", {"text": question}), ("list_documents", {})):
             found[tool] = call_tool(server, tool, {"collection": "docs", **arguments},
                                     headers=world.headers)
+        for method in ("server/discover", "resources/list"):
+            found[method] = post(server, message(method), "/mcp?collection=docs", world.headers)
         found["nng"] = shoal(server.nng.replace("tcp:", "shoal:"), world.key, "search", "docs",
                              question)
         return timeless(found)
@@ -164,7 +166,7 @@ def test_hidden_documents_change_no_reply(running, number):
         is_refused = hidden[-1] in request and "check" not in request
         assert before[request][0] == (404 if is_refused else 200), (request, before[request])
     assert before["prompts"]
-    for front in ("search", "list_documents", "nng"):
+    for front in ("search", "list_documents", "resources/list", "nng"):
         assert "note" in str(before[front]), before[front]
 
 
