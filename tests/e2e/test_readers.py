@@ -8,7 +8,7 @@ import pytest
 from grpc_calls import Grpc
 from provider import Provider
 from shoald import Shoald, processes, rounds
-from test_access import OPERATOR, VECTORS, shoal, token
+from test_access import OPERATOR, SECRET, VECTORS, shoal, token
 
 ADMIN = OPERATOR["api-key"]
 SALES, BOARD = ["group:sales"], ["group:board"]
@@ -262,7 +262,7 @@ def test_a_token_with_a_filter_or_a_list(docs):
 
 @pytest.mark.skipif(rounds(True, False), reason="a cluster waits 10 s for its first readers")
 def test_a_change_holds_at_once_at_every_gateway(tmp_path):
-    with processes(tmp_path, 3, "--api-key", ADMIN, "--cluster-secret", "what they share") as nodes:
+    with processes(tmp_path, 3, "--api-key", ADMIN, "--cluster-secret", SECRET) as nodes:
         admin = Client(nodes[0])
         admin.ok("PUT", "?timeout=60", {**VECTORS, "replication_factor": 3})
         for node in nodes:

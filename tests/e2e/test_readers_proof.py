@@ -17,8 +17,9 @@ from provider import Provider
 from shoald import Shoald, rounds
 from test_access import OPERATOR, shoal, token
 
-WORDS = ("anchor barrel candle compass engine harbour island kettle ladder lantern market "
-         "needle orchard pilot rudder saddle tunnel velvet window").split()
+WORDS = ["anchor", "barrel", "candle", "compass", "engine", "harbour", "island", "kettle", "ladder",
+         "lantern", "market", "needle", "orchard", "pilot", "rudder", "saddle", "tunnel", "velvet",
+         "window"]
 # Only hidden documents have these, so they are misspelt for the caller.
 HIDDEN_WORDS = [word[:2] + word[3] + word[2] + word[4:] for word in WORDS] + ["zeppelin"]
 GROUPS = [f"group:g{i}" for i in range(8)]
