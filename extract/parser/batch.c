@@ -4,7 +4,6 @@
 #include "base/json/json.h"
 #include "extract/pipe.h"
 
-#define CHUNK_BYTES_MAX ((size_t)CHUNK_WORDS_DEFAULT * CHUNK_WORD_BYTES)
 #define CHUNK_NUMBERS_BYTES (7 * sizeof(uint32_t))
 
 /* --- writing -------------------------------------------------------------------------------- */
@@ -111,16 +110,18 @@ bool batch__take_text(struct slice *rest, struct parser_job *out)
     return !r.is_bad;
 }
 
-static void take_chunk(struct batch_reader *r, size_t text_len, struct text_chunk *c)
+static void take_chunk(struct batch_reader *r, const struct parser_job *job, struct text_chunk *c)
 {
+    const size_t words_max = job->chunking.words_max > 0 ? job->chunking.words_max
+                                                         : CHUNK_WORDS_DEFAULT;
     c->heading = take_utf8(r, DOCUMENT_HEADING_BYTES_MAX);
-    c->text = take_utf8(r, CHUNK_BYTES_MAX);
+    c->text = take_utf8(r, words_max * CHUNK_WORD_BYTES);
     c->gap = take_utf8(r, UINT32_MAX);
     c->lines = take_utf8(r, UINT32_MAX);
     c->blocks = take_utf8(r, UINT32_MAX); /* Whoever reads them validates them. */
-    c->begin = take_number(r, text_len);
-    c->end = take_number(r, text_len);
-    c->words = take_number(r, CHUNK_WORDS_DEFAULT);
+    c->begin = take_number(r, job->text_len);
+    c->end = take_number(r, job->text_len);
+    c->words = take_number(r, words_max);
     c->page = take_number(r, UINT32_MAX);
     c->line = take_number(r, UINT32_MAX);
     c->is_ocr = take_number(r, 1);
@@ -181,7 +182,7 @@ static enum shoal_err take_result(struct batch_reader *r, struct arena *arena,
             return SHOAL_ENOMEM;
         }
         for (size_t i = 0; i < job->chunks_len; i++) {
-            take_chunk(r, job->text_len, &job->chunks[i]);
+            take_chunk(r, job, &job->chunks[i]);
             if (take_spans(r, arena, &job->chunks[i]) != SHOAL_OK) {
                 return SHOAL_ENOMEM;
             }
