@@ -30,7 +30,7 @@ class Picky(Provider):
 
 @pytest.fixture(scope="module")
 def provider():
-    with Picky(["big-chat", "word-embed"]) as p:
+    with Picky(["big-chat", "tiny-chat", "word-embed"]) as p:
         yield p
 
 
@@ -227,16 +227,18 @@ def test_a_batch_tells_of_each_file_and_can_be_cancelled(ai):
     assert found(ai, store, "It has come") == ["a.txt"]
 
 
-@pytest.mark.parametrize("overlap, repeated", [(0, 0), (50, 5)])
-def test_chunks_have_the_size_and_the_overlap_that_is_asked_for(ai, server, overlap, repeated):
+@pytest.mark.parametrize("size, overlap", [(100, 0), (100, 50), (800, 400)])
+def test_chunks_have_the_size_and_the_overlap_that_is_asked_for(ai, server, size, overlap):
+    """Each sentence counts as a little under ten tokens."""
     store = ai.vector_stores.create().id
-    text = " ".join(f"Boat {i} lies at the old pier." for i in range(40))
-    sizes = {"max_chunk_size_tokens": 100, "chunk_overlap_tokens": overlap}
+    text = " ".join(f"Boat {i} lies at the old pier." for i in range(200))
+    sizes = {"max_chunk_size_tokens": size, "chunk_overlap_tokens": overlap}
     file = add(ai, store, "a.txt", text, chunking_strategy={"type": "static", "static": sizes})
     assert file.chunking_strategy.static.to_dict() == sizes
     shown = operate(server, "GET", f"/v1/collections/{store}/documents/{file.id}%2Fa.txt")
     first, second = (p["text"] for p in shown["passages"][:2])
-    assert first.count("Boat") == 10 and second.startswith(f"Boat {10 - repeated} ")
+    boats = first.count("Boat")
+    assert boats == int(size / 9.8) and second.startswith(f"Boat {boats - overlap // 10} ")
     [read] = ai.vector_stores.files.content(file.id, vector_store_id=store)
     assert read.text.strip() == text
 
@@ -308,23 +310,14 @@ def test_a_capable_model_searches_further_beside_functions(ai, provider, shed):
         respond(ai, tools=tools)
 
 
-def test_a_conversation_goes_on_at_another_gateway(ai, server, provider, tmp_path):
-    first = respond(ai, "One", instructions="Be brief.")
-    assert ai.responses.retrieve(first.id) == first
-    with Shoald(tmp_path / "b", roles="gateway", join=server.nng, args=arguments(provider)) as b:
-        second = respond(client(with_models(b)), "Two", previous_response_id=first.id)
-        ai.responses.delete(first.id)
-        third = respond(ai, "Three", previous_response_id=second.id, store=False)
-        said = [m["content"] for m in provider.sent(CHAT)[-1]["messages"]]
-        assert said == ["One", "Hello there", "Two", "Hello there", "Three"]
-
-        collection(server, "homely", {"zones": ["home"]})
-        zoned = respond(ai, tools=[search_tool("homely")])
-        assert ai.responses.retrieve(zoned.id)
-        for missing in (first, third, zoned):
-            with pytest.raises(openai.NotFoundError):
-                client(b).responses.retrieve(missing.id)
-    assert ".openai" not in str(operate(server, "GET", "/collections")) + str(ai.models.list())
+def test_a_small_model_gets_the_best_passages_or_the_functions(ai, server, provider, shed):
+    operate(server, "PUT", "/v1/model-checks/tiny-chat@mock", {"way": "sentence"})
+    tools = [TIDE, search_tool(shed)]
+    respond(ai, LADDER, model="tiny-chat", tools=tools)
+    respond(ai, "Next flood?", model="tiny-chat", tools=tools)
+    answered, unanswered = provider.sent(CHAT)[-2:]
+    assert "tools" not in answered and str(answered).count(LADDER) == 2
+    assert len(unanswered["tools"]) == 1 and unanswered["messages"][0]["content"] == "Next flood?"
 
 
 def test_a_local_collection_reaches_no_provider_through_a_conversation(ai, server, provider):
@@ -397,6 +390,25 @@ def test_a_response_is_withheld_once_its_document_is_closed(server):
         with pytest.raises(openai.NotFoundError, match="no longer read"):
             respond(ada, previous_response_id=response.id)
         ada.responses.delete(response.id)
+
+
+def test_a_conversation_goes_on_at_another_gateway(ai, server, provider, tmp_path):
+    first = respond(ai, "One", instructions="Be brief.")
+    assert ai.responses.retrieve(first.id) == first
+    with Shoald(tmp_path / "b", roles="gateway", join=server.nng, args=arguments(provider)) as b:
+        second = respond(client(with_models(b)), "Two", previous_response_id=first.id)
+        ai.responses.delete(first.id)
+        third = respond(ai, "Three", previous_response_id=second.id, store=False)
+        said = [m["content"] for m in provider.sent(CHAT)[-1]["messages"]]
+        assert said == ["One", "Hello there", "Two", "Hello there", "Three"]
+
+        collection(server, "homely", {"zones": ["home"]})
+        zoned = respond(ai, tools=[search_tool("homely")])
+        assert ai.responses.retrieve(zoned.id)
+        for missing in (first, third, zoned):
+            with pytest.raises(openai.NotFoundError):
+                client(b).responses.retrieve(missing.id)
+    assert ".openai" not in str(operate(server, "GET", "/collections")) + str(ai.models.list())
 
 
 def test_erasure_and_backups_take_uploads_and_responses_along(tmp_path, provider):

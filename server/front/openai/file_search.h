@@ -24,12 +24,12 @@ struct file_search {
     size_t searches_len;
 
     struct store_query query;
-    struct slice question;
     struct chat_message *messages;
     struct passage passages[PASSAGES_MAX]; /* that the model has read */
     size_t passages_len;
     size_t bytes_left; /* for passages in the model's context */
     uint32_t calls_left;
+    bool is_small; /* the model */
 };
 
 struct file_citation {

@@ -55,12 +55,13 @@ enum shoal_err resource_take_nested(struct json_reader *r, struct json_value v, 
 enum shoal_err resource_take_names(struct json_reader *r, struct json_value v, void *out)
 {
     struct resource_names *names = out;
+    const unsigned *bounds = r->key->of;
     struct json_iter it = json_iter(v);
     const bool is_list = json_kind(v) == JSON_ARRAY;
     names->len = is_list ? json_len(v) : 1;
-    if (names->len < r->key->min || names->len > r->key->max) {
-        return err_set(r->why, SHOAL_EINVAL, "must have from %u to %u entries",
-                       (unsigned)r->key->min, (unsigned)r->key->max);
+    if (names->len < bounds[0] || names->len > bounds[1]) {
+        return err_set(r->why, SHOAL_EINVAL, "must have from %u to %u entries", bounds[0],
+                       bounds[1]);
     }
     names->list = arena_array(r->arena, names->len, sizeof(*names->list));
     for (size_t i = 0; names->list != NULL && i < names->len; i++) {

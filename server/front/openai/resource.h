@@ -24,11 +24,11 @@ struct resource_names {
     size_t len;
 };
 
-/* Reads from key->min to key->max strings, or a single one, into a struct resource_names. */
+/* Reads from `least` to `most` strings, or a single one, into a struct resource_names. */
 json_take_fn resource_take_names;
 #define NAMES_KEY(key, s, member, least, most)                           \
     JSON_TO(struct resource_names, key, s, member, resource_take_names), \
-        .min = (least), .max = (most),                                   \
+        .of = (const unsigned[]){ least, most },                         \
         .type = JSON_ANY_OF(JSON_ARRAY_OF(&json_slice_type), &json_slice_type)
 
 /* A map is a struct slice of JSON text. An empty one is written as {}. */

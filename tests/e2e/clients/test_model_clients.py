@@ -159,6 +159,14 @@ def store(ai):
     return made
 
 
+def test_a_small_model_answers_from_files_beside_a_function(ai, model, store):
+    tools = [{"type": "file_search", "vector_store_ids": [store]},
+             {"type": "function", "strict": False, **WEATHER}]
+    for question, kind in [("Where does the ferry leave?", "message"), (ASK, "function_call")]:
+        response = ai.responses.create(model=model, input=question, tools=tools, temperature=0)
+        assert response.output[-1].type == kind
+
+
 @pytest.mark.parametrize("streams", [False, True])
 def test_an_agent_searches_files_and_cites_them(url, model, store, streams):
     client = openai_at(url, openai.AsyncOpenAI)
