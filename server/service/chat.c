@@ -527,6 +527,25 @@ static enum shoal_err check_zones(struct call *call, struct slice name)
     return rc;
 }
 
+static void release_collection(void *collection)
+{
+    collection_unref(collection);
+}
+
+/* A source may bring the collection's first readers, so the collection is looked up again. The
+ * former one is held, since the call borrows its name. */
+static enum shoal_err catch_up(struct call *call)
+{
+    struct collection *c = call->collection;
+    call->collection = NULL;
+    if (call_defer(call, release_collection, c) != SHOAL_OK) {
+        call->names[0] = SLICE_LIT("");
+        return SHOAL_ENOMEM;
+    }
+    const enum shoal_err rc = source_reads_prepare(call, call->names[0]);
+    return rc == SHOAL_OK ? call_collection(call, &c) : rc;
+}
+
 /* A name that no worker's language model has may be that of a collection, which the call then
  * holds. A provider can list any name at any time, so its models come after the collections. */
 static enum shoal_err choose(struct chat_run *run, struct slice name, const char **out)
@@ -579,7 +598,7 @@ static enum shoal_err choose(struct chat_run *run, struct slice name, const char
     return run->request->is_local_only && !c->local_only
                ? err_set(&call->why, SHOAL_EDENIED,
                          "the conversation is local_only, and the collection `%s` is not", c->name)
-               : source_reads_prepare(call, call->names[0]);
+               : catch_up(call);
 }
 
 enum shoal_err chat_find_model(struct call *call, const struct chat_request *request,

@@ -334,6 +334,8 @@ MODEL_REQUESTS = {
     "POST /v1/collections/{c}/read": ("/v1/collections/docs/read", {
         "document": "b", "begin": 1, "end": 3, "expand": "section", "format": "blocks",
         "max_bytes": 100}),
+    "POST /v1/collections/{c}/documents/readers": (
+        "/v1/collections/docs/documents/readers", {"documents": ["b"], "readers": "everybody"}),
     "POST /v1/collections/{c}/documents/delete": ("/v1/collections/docs/documents/delete",
                                                   {"documents": ["a", "c"]}),
     "POST /v1/collections/{c}/documents/erase": ("/v1/collections/docs/documents/erase",

@@ -24,7 +24,7 @@ WORDS = ["anchor", "barrel", "candle", "compass", "engine", "harbour", "island",
 HIDDEN_WORDS = [word[:2] + word[3] + word[2] + word[4:] for word in WORDS] + ["zeppelin"]
 GROUPS = [f"group:g{i}" for i in range(8)]
 DOCS = "/v1/collections/docs"
-CLOCKS = re.compile(r"time|timings|created|created_at|completed_at|trace_id|.*_(ms|duration|second)")
+CLOCKS = re.compile(r"time|timings|created(_at)?|completed_at|trace_id|.*_(ms|duration|second)")
 
 
 @pytest.fixture(scope="module")
@@ -108,6 +108,7 @@ def document_requests(draw, names, question):
         *(("POST", f"{DOCS}/ask", {"question": q}) for q in (
             question, "What is the total amount?", "How many documents are there?")),
         ("POST", "/v1/chat/completions", chat), ("POST", "/api/chat", chat),
+        ("POST", "/v1/vector_stores/docs/search", {"query": question}),
         ("POST", f"{DOCS}/grep", {"pattern": draw.choice(WORDS)}),
         ("POST", f"{DOCS}/tables", {}), ("POST", f"{DOCS}/browse", {"order": "name"}),
         ("POST", f"{DOCS}/sql", {"query": "SELECT count(*), sum(amount) FROM sales"}),
