@@ -188,6 +188,20 @@ static enum shoal_err join_instructions(struct call *call, struct ask_request *r
     return rc != SHOAL_OK ? rc : kept;
 }
 
+/* A model that cannot be had is refused, since the answer would silently do without it. */
+static enum shoal_err check_model(struct call *call, struct ask_request *r)
+{
+    struct served_model model;
+    if (r->model.len == 0 || slice_is(r->model, "default")) {
+        r->model = SLICE_LIT("");
+        return SHOAL_OK;
+    }
+    if (r->effort == ASK_EFFORT_QUICK) {
+        return err_set(&call->why, SHOAL_EVALIDATION, "model: cannot be given if effort is quick");
+    }
+    return models_choose(call, MODEL_GENERATOR, r->model, &model);
+}
+
 enum shoal_err service_ask(struct call *call, const struct ask_request *request,
                            service_answer_fn *on_event, void *arg, struct answer *out)
 {
@@ -200,6 +214,10 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
         return rc;
     }
     struct ask_request granted = *request;
+    rc = check_model(call, &granted);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     struct tool_run pattern = { .request = call, .question = &granted };
     granted.wants_trace = call->options.trace;
     granted.toolbox = tool_run_toolbox(&pattern);
@@ -347,6 +365,9 @@ static const struct json_key ask_keys[] = {
       .type = &json_slice_type,
       .description = "How a language model is to write. They follow the `instructions` in the "
                      "collection's metadata, and any system messages." },
+    { JSON_TO(struct slice, "model", struct ask_body, ask.model, take_question),
+      .type = &json_slice_type,
+      .description = "A language model or an alias, in place of the default one." },
     { JSON_BY("limit", take_given_limit), .min = 1, .max = PASSAGES_MAX,
       .description =
           "How many passages are retrieved; by default 5, and up to 40 for a capable model." },

@@ -44,6 +44,10 @@ static const struct json_key sentence_keys[] = {
       .description = "What the check has found of this sentence, whatever the answer's verdict." },
     { JSON_OUT("calculation", struct answer_sentence, calculation), .if_empty = JSON_LEFT_OUT,
       .description = "How its new numbers follow from cited ones." },
+    { JSON_OUT_LIST("cells", struct answer_sentence, cells.list, cells.len, cited_cells_type),
+      .if_empty = JSON_LEFT_OUT,
+      .description = "In the first sentence of the step `compute`: the cells that were taken, for "
+                     "each table." },
 };
 static const struct json_type sentence_type = {
     .name = "Sentence", JSON_OBJECT_TYPE(struct answer_sentence, sentence_keys)

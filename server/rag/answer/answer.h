@@ -10,6 +10,7 @@
 
 #include "server/models/routing/model_router.h"
 #include "server/rag/calibration.h"
+#include "server/rag/compute/cited_cells.h"
 #include "server/rag/retrieve/passages.h"
 
 #define ANSWER_SENTENCES_MAX 256
@@ -73,6 +74,7 @@ struct answer_sentence {
     struct slice quote;
     enum sentence_mark mark;
     struct slice calculation; /* of the numbers that no passage has; may be empty */
+    struct cited_tables cells;
 };
 
 struct answer {

@@ -46,6 +46,7 @@ struct ask_request {
     size_t history_len;
     size_t messages_len;       /* at `history`, with the question and any that follow it */
     struct slice instructions; /* for a language model; may be empty */
+    struct slice model; /* a generator or an alias in place of the default one; may be empty */
     enum ask_effort effort;
     bool wants_trace;
     bool has_limit;              /* `limit` is not the default. */

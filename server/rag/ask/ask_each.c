@@ -74,6 +74,7 @@ static void put_draft(struct joined_draft *j, const struct answer_draft *d)
                                        d->cited_len, &j->text);
         (void)answer_draft_add(to, &d->passages->list[s->citation], s->quote, j->text.len,
                                j->text.len + s->end - s->begin);
+        to->sentences[to->sentences_len - 1].cells = s->cells;
         (void)buf_append(&j->text, d->text.data + s->begin, s->end - s->begin);
         at = s->end;
     }

@@ -79,7 +79,7 @@ static const struct served_model *find_local(const struct served_model *list, si
     return NULL;
 }
 
-/* Finds the workers' default language model, or the first of the default alias that they have. */
+/* Finds the named or default language model at the workers, or an alias's first one there. */
 static enum shoal_err choose_model(struct short_answer *s, struct served_model *out)
 {
     struct alias_plan plan;
@@ -88,8 +88,8 @@ static enum shoal_err choose_model(struct short_answer *s, struct served_model *
     if (list == NULL) {
         return SHOAL_ENOMEM;
     }
-    const enum shoal_err rc = alias_plan_peek(s->models, MODEL_GENERATOR, SLICE_LIT(""), &plan,
-                                              &s->why);
+    const enum shoal_err rc = alias_plan_peek(s->models, MODEL_GENERATOR, s->run->request->model,
+                                              &plan, &s->why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -42,9 +42,11 @@ static enum shoal_err compute(const struct step_state *s, enum answer_step step,
     _Static_assert(COMPUTED_SENTENCES_MAX <= ANSWER_DRAFT_SENTENCES_MAX, "a draft has room");
     for (size_t i = 0; i < result.sentences_len; i++) {
         const struct computed_sentence *c = &result.sentences[i];
-        d->sentences[d->sentences_len++] = (struct answer_sentence){
-            .begin = c->begin, .end = c->end, .citation = c->citation, .quote = c->quote
-        };
+        d->sentences[d->sentences_len++] = (struct answer_sentence){ .begin = c->begin,
+                                                                     .end = c->end,
+                                                                     .citation = c->citation,
+                                                                     .quote = c->quote,
+                                                                     .cells = c->cells };
     }
     (void)answer__trace(s->run, step, "%.*s, with confidence %.2f", STEP_TEXT(result.query),
                         (double)result.confidence);

@@ -20,15 +20,14 @@ static void take_best(const struct answer_run *a, struct served_model *best)
 bool answer__choose_writer(struct answer_run *a)
 {
     struct served_model *out = &a->writer;
-    const struct slice any = { NULL, 0 };
     if (a->request->effort == ASK_EFFORT_QUICK ||
-        alias_plan_find(a->models, any, out, NULL) != SHOAL_OK) {
+        alias_plan_find(a->models, a->request->model, out, NULL) != SHOAL_OK) {
         return false;
     }
     if (a->request->effort == ASK_EFFORT_AUTO) {
         return served_model_way(out) >= MODEL_WAY_PASSAGES;
     }
-    if (strcmp(out->name, MODEL_ALIAS_DEFAULT) != 0) {
+    if (a->request->model.len == 0 && strcmp(out->name, MODEL_ALIAS_DEFAULT) != 0) {
         take_best(a, out);
     }
     return true;
@@ -38,8 +37,8 @@ enum shoal_err answer__plan_writers(struct answer_run *a, struct errbuf *why)
 {
     const bool is_thorough = a->request->effort == ASK_EFFORT_THOROUGH;
     const char *name = is_thorough && a->writer.provider[0] == '\0' ? a->writer.name : "";
-    const enum shoal_err rc = alias_plan_make(a->models, MODEL_GENERATOR, slice_from_str(name),
-                                              a->plan, why);
+    const struct slice model = a->request->model.len > 0 ? a->request->model : slice_from_str(name);
+    const enum shoal_err rc = alias_plan_make(a->models, MODEL_GENERATOR, model, a->plan, why);
     a->plan->way_min = is_thorough ? MODEL_WAY_SENTENCE : MODEL_WAY_PASSAGES;
     return rc;
 }

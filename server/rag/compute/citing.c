@@ -31,7 +31,8 @@ void compute__add_sentence(struct computation *c, const struct buf *text, size_t
                            size_t number, struct slice quote)
 {
     if (number > 0 && c->sentences_len < COMPUTED_SENTENCES_MAX) {
-        c->sentences[c->sentences_len++] = (struct computed_sentence){ begin, text->len, number - 1,
-                                                                       quote };
+        c->sentences[c->sentences_len++] = (struct computed_sentence){
+            .begin = begin, .end = text->len, .citation = number - 1, .quote = quote
+        };
     }
 }

@@ -107,7 +107,11 @@ static enum shoal_err put_candidate(struct table_search *s, const struct table_c
         compute__add_sentence(out, &t->text, begin, number, p->text);
         return buf_printf(&t->text, " [%zu]", number);
     }
-    const enum shoal_err rc = put_cited(s, c, w, t, out);
+    const size_t first = out->sentences_len;
+    enum shoal_err rc = put_cited(s, c, w, t, out);
+    if (rc == SHOAL_OK && first < out->sentences_len) {
+        rc = cited_cells_find(c, s->arena, &out->sentences[first].cells);
+    }
     table_wording_put_notes(&c->table, &c->answer, &s->terms, &t->text);
     if (state == SOURCE_PARTIAL) {
         (void)buf_printf(&t->text,

@@ -11,6 +11,7 @@
 #include "query/query.h"
 #include "server/gateway/gateway.h"
 #include "server/models/routing/model_router.h"
+#include "server/rag/compute/cited_cells.h"
 #include "server/rag/retrieve/passages.h"
 
 struct compute_request {
@@ -26,9 +27,10 @@ struct compute_request {
 
 /* A line of the answer that cites a passage, without its dash and its [n]. */
 struct computed_sentence {
-    size_t begin, end;  /* in the answer's text */
-    size_t citation;    /* the index in found->list of the first passage that it cites */
-    struct slice quote; /* the rows or the words that it rests on */
+    size_t begin, end;         /* in the answer's text */
+    size_t citation;           /* the index in found->list of the first passage that it cites */
+    struct slice quote;        /* the rows or the words that it rests on */
+    struct cited_tables cells; /* of the whole calculation, in its first sentence */
 };
 
 struct computation {

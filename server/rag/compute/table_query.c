@@ -331,3 +331,54 @@ enum shoal_err table_query_run(const struct table *t, const struct table_query *
     }
     return has_memory ? SHOAL_OK : SHOAL_ENOMEM;
 }
+
+static bool takes_row(struct table_scan *s, const struct table_selection *selection,
+                      const struct selected *result, size_t row)
+{
+    const bool is_ranked = s->query->order != ORDER_AS_WRITTEN;
+    const bool is_grouped = s->query->group_by != TABLE_NONE;
+    bool is_listed = false;
+    bool has_cell = false;
+    uint32_t date = 0;
+    s->row = row;
+    const size_t group = find_group(s, &date);
+    for (size_t i = 0; i < result->items_len && !is_listed; i++) {
+        s->row = result->items[i].row;
+        is_listed = is_grouped ? find_group(s, &date) == group : s->row == row;
+    }
+    if (result->items_len == 0 || group == 0 ||
+        (!is_listed && (is_ranked || result->count == result->items_len))) {
+        return false;
+    }
+    /* The first item tells whether table_query_run() has fallen back on the totals. */
+    const bool has_records = !s->table->is_report && !s->table->is_total[result->items[0].row];
+    s->totals = has_records ? TOTALS_LEFT_OUT : selection->totals;
+    s->row = row;
+    for (size_t i = 0; i < selection->columns_len && !has_cell; i++) {
+        const size_t column = selection->columns[i];
+        has_cell = s->table->columns[column].cells[row] != 0 && is_selected(s, selection, column);
+    }
+    return selection->columns_len == 0 ? is_selected(s, selection, TABLE_NONE) : has_cell;
+}
+
+bool table_query_takes_row(const struct table *t, const struct table_query *q,
+                           const struct table_result *r, size_t row)
+{
+    struct selected doubts = { .unsure = NULL };
+    struct table_scan s = {
+        .table = t, .query = q, .months = table_query_months(t), .out = &doubts
+    };
+    return takes_row(&s, &q->first, &r->first, row) || takes_row(&s, &q->second, &r->second, row);
+}
+
+bool table_query_takes_column(const struct table_query *q, size_t column)
+{
+    bool is_taken = false;
+    for (size_t i = 0; i < q->first.columns_len; i++) {
+        is_taken = is_taken || q->first.columns[i] == column;
+    }
+    for (size_t i = 0; q->arithmetic != ARITHMETIC_NONE && i < q->second.columns_len; i++) {
+        is_taken = is_taken || q->second.columns[i] == column;
+    }
+    return is_taken;
+}

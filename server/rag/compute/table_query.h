@@ -126,5 +126,9 @@ bool table_query_misses_dates(const struct table *t, const struct table_query *q
  * as 0 in a report, and elsewhere as no number. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err table_query_run(const struct table *t, const struct table_query *q,
                                                 struct table_result *out);
+/* These tell whether the result has a cell of this row or column, also within a sum or a group. */
+bool table_query_takes_row(const struct table *t, const struct table_query *q,
+                           const struct table_result *r, size_t row);
+bool table_query_takes_column(const struct table_query *q, size_t column);
 
 #endif

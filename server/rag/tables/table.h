@@ -55,7 +55,7 @@ struct typed_column {
 };
 
 struct row_source {
-    uint32_t offset;     /* in the text of its block's document */
+    uint64_t offset;     /* in its block's text, or in a loaded table in the whole document's */
     uint32_t chunk;      /* see struct loaded_table */
     uint32_t page, line; /* 0: not known */
     bool is_guessed;     /* The reader is not sure whether it is a total. */

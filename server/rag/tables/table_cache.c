@@ -118,6 +118,7 @@ static enum shoal_err add_rows(struct table_loader *l, const struct excerpt *e,
     for (size_t i = before; i < l->builder.table.rows_len; i++) {
         rows[i].source.chunk = (uint32_t)(l->chunks.len / sizeof(struct table_chunk) +
                                           excerpt_chunk_at(e, rows[i].source.offset));
+        rows[i].source.offset = excerpt_offset(e, rows[i].source.offset);
     }
     for (size_t i = 0; i < e->len; i++) {
         const struct table_chunk chunk = { e->records[i].id, table };
