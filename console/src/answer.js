@@ -1,6 +1,10 @@
 // Shows a finished answer: its text, its verdict, its sources and the steps that led to it.
+import { blocksView, pruned } from "./blocks.js";
 import { h, icon } from "./dom.js";
+import { hasColumns, withTables } from "./evidence.js";
 import { count, duration, percent, place } from "./format.js";
+import { parseBlocks } from "./markdown.js";
+import { isSameDocument } from "./names.js";
 import { badge, copyButton, meter, notice } from "./widgets.js";
 
 /** @typedef {(citation: Citation) => void} Open */
@@ -13,19 +17,50 @@ const VERDICTS = {
   no_answer: ["plain", "No answer", "Try other words, or add the document that has it."],
 };
 
+/** A source shows so many rows, items or paragraphs. The reader has all. */
+const BLOCKS_SHOWN = 6;
+/** Code, strong and emphasised words. A star within a word or between blanks is none of them. */
+const STYLED =
+  /(`[^`\n]+`|(?<![\w*])\*\*(?!\s)[^*\n]+(?<!\s)\*\*(?!\w)|(?<![\w*])\*\p{L}[^*\n]*(?<![\s/])\*(?![\w*]))/u;
+
 /**
- * Each mark such as [2] that names a citation becomes a button.
+ * Each mark such as [2] or [1, 3] that names citations becomes their buttons.
  * @param {string} text
  * @param {Citation[]} citations
  * @param {Open} open
  */
 function withMarks(text, citations, open) {
-  return text.split(/((?<=^|[\s\].])\[\d+\])/).map((piece) => {
-    const citation = citations.find(({ number }) => piece === `[${number}]`);
-    if (!citation) return piece;
-    const label = `Source ${citation.number}: ${citation.document}`;
-    return h("button.mark", { onclick: () => open(citation), "aria-label": label }, citation.number);
+  return text.split(/((?<=^|[\s\].])\[\d+(?:, ?\d+)*\])/).map((piece, i) => {
+    const numbers = i % 2 === 1 ? piece.slice(1, -1).split(",").map(Number) : [0];
+    const named = numbers.flatMap((n) => citations.find(({ number }) => number === n) ?? []);
+    if (named.length < numbers.length) return piece;
+    return named.map((citation) => {
+      const label = `Source ${citation.number}: ${citation.document || citation.title}`;
+      const attributes = { onclick: () => open(citation), disabled: !citation.document, "aria-label": label };
+      return h("button.mark", attributes, citation.number);
+    });
   });
+}
+
+/**
+ * @param {string} text
+ * @param {boolean} isWritten A model wrote it. The stars and backticks of a quote are the document's own.
+ * @param {Citation[]} citations
+ * @param {Open} open
+ */
+export function textView(text, isWritten, citations = [], open = () => {}) {
+  /** @type {(words: string, isCode?: boolean) => Child} */
+  function inline(words, isCode) {
+    if (isCode) return words;
+    return (isWritten ? words.split(STYLED) : [words]).map((piece, i) => {
+      if (i % 2 === 0) return withMarks(piece, citations, open);
+      if (piece.startsWith("**")) return h("strong", {}, inline(piece.slice(2, -2)));
+      return piece[0] === "`" ? h("code", {}, piece.slice(1, -1)) : h("em", {}, inline(piece.slice(1, -1)));
+    });
+  }
+  const parts = isWritten ? [text] : withTables(text, citations);
+  const blocks = parts.flatMap((part) => (typeof part === "string" ? parseBlocks(part, isWritten) : part));
+  return blocksView(blocks, { inline });
 }
 
 /**
@@ -34,13 +69,47 @@ function withMarks(text, citations, open) {
  * @param {Open} open
  */
 function source(citation, label, open) {
+  const { document, title, excerpt = [], marks, rows = 0, quote, problem } = citation;
+  let blocks = 0;
+  const shown = pruned(excerpt, (block) => ++blocks <= BLOCKS_SHOWN && block);
+  const more = Math.max(rows, blocks) - Math.min(blocks, BLOCKS_SHOWN);
+  const origin = h("span.origin", {}, h("bdi", {}, document || title), h("small", {}, place(citation)));
   return h(
-    "button.source",
-    { onclick: () => open(citation) },
-    h("span.mark", {}, label),
-    h("span.origin", {}, h("bdi", {}, citation.document), h("small", {}, place(citation))),
-    citation.quote && h("q", { dir: "auto" }, citation.quote),
+    "div.citation",
+    {},
+    h(
+      "button.source",
+      { onclick: () => open(citation), disabled: !document },
+      h("span.mark", {}, label),
+      origin,
+    ),
+    shown.length > 0 ? blocksView(shown, { marks }) : quote && h("q", { dir: "auto" }, quote),
+    more > 0 &&
+      h("small", {}, `The document has ${count(more, rows ? "more cited row" : "more cited line")}.`),
+    problem && h("small", {}, `The place could not be read: ${problem}`),
   );
+}
+
+/**
+ * The passages of one table that a calculation cites are shown as one source.
+ * @param {Citation[]} citations
+ * @param {Open} open
+ */
+function sources(citations, open) {
+  const groups = Map.groupBy(
+    citations,
+    (a) => citations.find((b) => a.rows && b.rows && isSameDocument(a, b)) ?? a,
+  );
+  return [...groups].map(([first, all]) => {
+    /** @type {Block[]} */
+    const excerpt = [];
+    for (const block of structuredClone(all.flatMap((each) => each.excerpt ?? []))) {
+      const last = excerpt.at(-1);
+      if (last && hasColumns(last, block.columns)) last.children?.push(...(block.children ?? []));
+      else excerpt.push(block);
+    }
+    return source({ ...first, excerpt }, all.map(({ number }) => number ?? "+").join(", "), open);
+  });
 }
 
 /**
@@ -64,10 +133,10 @@ function stepView({ step, detail, ms, candidates = [] }, totalMs) {
 
 /**
  * @param {Answer} answer
- * @param {Citation[]} passages
+ * @param {Found} found
  * @param {Open} open
  */
-function reasoning({ trace, step, timings, model, generated }, passages, open) {
+function reasoning({ step, timings, model, generated }, { trace, passages }, open) {
   const found = passages.map((passage) => source(passage, percent(passage.relevance ?? 0), open));
   return h(
     "details.reasoning",
@@ -82,7 +151,11 @@ function reasoning({ trace, step, timings, model, generated }, passages, open) {
             {},
             trace.map((each) => stepView(each, timings.total_ms)),
           )
-        : h("p", {}, `The step “${step}” answered. A key that shares its collection is not shown each step.`),
+        : h(
+            "p",
+            {},
+            `The step “${step}” answered. A key that sees a part of its collection is not shown each step.`,
+          ),
       generated &&
         h("p", {}, `The language model ${model} wrote the ${step === "read" ? "first sentence" : "text"}.`),
       h("h3", {}, `${count(passages.length, "passage")} found`),
@@ -93,11 +166,10 @@ function reasoning({ trace, step, timings, model, generated }, passages, open) {
 
 /**
  * @param {Answer} answer
- * @param {Citation[]} citations
- * @param {Citation[]} passages
+ * @param {Turn} turn
  * @param {Open} open
  */
-export function answerView(answer, citations, passages, open) {
+export function answerView(answer, { citations, found }, open) {
   const [tone, verdict, advice] = VERDICTS[answer.verdict];
   // The server also puts the notes at the end of the text.
   const text = answer.notes.reduceRight(
@@ -106,10 +178,11 @@ export function answerView(answer, citations, passages, open) {
   );
   const quoteAt = answer.generated ? text.indexOf("\n\nThe documents say:") : -1;
   const ownEnd = quoteAt < 0 ? text.length : quoteAt;
-  const evidence = h("span.evidence", {}, withMarks(text.slice(ownEnd), citations, open));
+  const evidence =
+    quoteAt >= 0 && h("div.evidence", {}, textView(text.slice(ownEnd), false, citations, open));
   return [
     answer.understood && h("small", {}, `Understood as: ${answer.understood}`),
-    h("p.answer", { dir: "auto" }, withMarks(text.slice(0, ownEnd), citations, open), evidence),
+    h("div.answer", {}, textView(text.slice(0, ownEnd), answer.generated, citations, open), evidence),
     answer.notes.map((note) => notice("warn", note.replace(/^\((.*)\)$/s, "$1"))),
     answer.finish === "length" && notice("warn", "The answer was cut at its limit of tokens."),
     h(
@@ -117,11 +190,13 @@ export function answerView(answer, citations, passages, open) {
       {},
       badge(tone, tone === "good" && icon("check"), verdict),
       h("small", {}, answer.verdict !== "no_answer" && `${percent(answer.confidence)} confidence. `, advice),
+      answer.generated && h("small.writer", {}, answer.model),
       copyButton("Copy the answer", () => answer.answer),
     ),
-    citations.map((citation) => source(citation, citation.number, open)),
-    answer.nearest && source(answer.nearest, "Nearest", open),
-    reasoning(answer, passages, open),
+    answer.verdict === "no_answer"
+      ? citations.map((nearest) => source(nearest, "Nearest", open))
+      : sources(citations, open),
+    found && reasoning(answer, found, open),
     answer.hint && h("small", {}, answer.hint),
   ];
 }

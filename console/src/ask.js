@@ -1,33 +1,37 @@
 // The screen Ask: a conversation with the documents of a collection.
-import { answerView } from "./answer.js";
+import { answerView, textView } from "./answer.js";
 import { call, events, path, send } from "./api.js";
 import { noDocuments } from "./collections.js";
+import { conversationList, keep, openConversation } from "./conversations.js";
 import { fill, h, icon } from "./dom.js";
+import { gatherEvidence } from "./evidence.js";
 import { count } from "./format.js";
+import { findDocuments, scopeButton, scopeFilter } from "./names.js";
 import { splitWithReader } from "./reader.js";
-import { button, failure, heading, notice, select, waiting } from "./widgets.js";
+import { go, link, remember } from "./route.js";
+import { syncNote } from "./sources.js";
+import { button, dialog, empty, failure, heading, iconButton, notice, select, waiting } from "./widgets.js";
 
 /** So many earlier messages are sent with a question. */
 const HISTORY = 8;
 
+const WITHHELD = "This answer is withheld. A document that it cites is gone, or you may no longer read it.";
+
 /**
- * A conversation outlives its screen, and an answer goes on while another screen is shown.
- * @typedef {object} Conversation
- * @property {{ role: string, content: string }[]} messages
- * @property {HTMLElement} thread
- * @property {AbortController | null} running
- * @property {(citation: Citation) => void} open shows a source on the present screen
- * @property {() => void} onChange
+ * Withholds the turns that cite a document which the caller cannot read now.
+ * @param {string} collection
+ * @param {Turn[]} turns
+ * @param {AbortSignal} signal
  */
-
-/** @type {Map<string, Conversation>} */
-const conversations = new Map();
-let effort = "auto";
-
-/** @param {string} collection */
-export function forgetConversation(collection) {
-  conversations.get(collection)?.running?.abort();
-  conversations.delete(collection);
+async function checkTurns(collection, turns, signal) {
+  const answered = turns.filter(({ answer }) => answer);
+  const all = answered.flatMap(({ citations, found }) => [...citations, ...(found?.passages ?? [])]);
+  const find = await findDocuments(collection, all, signal);
+  const isLost = (/** @type {Citation} */ citation) => citation.document && !find(citation);
+  for (const turn of answered) {
+    turn.isReadable = !turn.citations.some(isLost);
+    if (turn.found?.passages.some(isLost)) turn.found = undefined;
+  }
 }
 
 /**
@@ -43,17 +47,16 @@ function keepInView(reply, grow) {
 }
 
 /**
- * Shows the events of an answer as they come, and returns its text.
+ * Shows the events of an answer as they come, and returns all that they have told.
  * @param {Response} response
  * @param {HTMLElement} reply
- * @param {Conversation} conversation
  */
-async function follow(response, reply, conversation) {
-  const text = h("p.answer", { dir: "auto" });
+async function follow(response, reply) {
+  let text = "";
   /** @type {Citation[]} */
   let passages = [];
-  /** @type {Citation[]} */
-  let citations = [];
+  /** @type {{ citations: Citation[], sentences: Sentence[] }} */
+  let cited = { citations: [], sentences: [] };
   for await (const event of /** @type {AsyncGenerator<AnswerEvent>} */ (events(response))) {
     if (event.type === "passages") {
       passages = event.passages;
@@ -62,21 +65,22 @@ async function follow(response, reply, conversation) {
     } else if (event.type === "step") {
       fill(reply, waiting(`${event.tool}: ${event.detail}`));
     } else if (event.type === "token") {
-      keepInView(reply, () => {
-        if (!text.parentNode) fill(reply, text);
-        text.append(event.text);
-      });
+      text += event.text;
+      keepInView(reply, () => fill(reply, h("div.answer", {}, textView(text, true))));
     } else if (event.type === "citations") {
-      citations = event.citations.filter(({ uncited }) => !uncited);
+      cited = event;
       passages = event.passages ?? passages;
     } else if (event.type === "error") {
       throw new Error(event.message);
     } else if (event.type === "done") {
-      fill(
-        reply,
-        answerView(event, citations, passages, (citation) => conversation.open(citation)),
-      );
-      return event.answer;
+      const { trace, nearest, evidence: _, ...answer } = event;
+      return {
+        answer,
+        trace,
+        passages,
+        sentences: cited.sentences,
+        citations: nearest ? [nearest] : cited.citations,
+      };
     }
   }
   throw new Error("The connection ended before the answer did.");
@@ -89,20 +93,36 @@ async function follow(response, reply, conversation) {
  */
 async function ask(collection, conversation, question) {
   const reply = h("div.reply.stack", { "aria-busy": "true" }, waiting("Searching"));
-  const turn = h("article.turn", {}, h("h2.question", { dir: "auto" }, question), reply);
-  const asked = { role: "user", content: question };
-  const body = { messages: [...conversation.messages.slice(-HISTORY), asked], effort, stream: true };
+  /** @type {Turn} */
+  const turn = { at: Date.now(), question, citations: [], reply };
+  const { effort, model, scope } = conversation.choices;
   conversation.running = new AbortController();
   const { signal } = conversation.running;
-  conversation.thread.append(turn);
+  conversation.turns.push(turn);
   conversation.onChange();
-  turn.scrollIntoView();
+  reply.parentElement?.scrollIntoView();
   try {
+    await checkTurns(collection, conversation.turns, signal);
+    conversation.onChange();
+    const history = conversation.turns
+      .filter(({ isReadable }) => isReadable)
+      .flatMap((earlier) => [
+        { role: "user", content: earlier.question },
+        { role: "assistant", content: earlier.answer?.answer },
+      ]);
+    const messages = [...history.slice(-HISTORY), { role: "user", content: question }];
+    const body = {
+      messages,
+      effort,
+      filter: scopeFilter(scope),
+      stream: true,
+      ...(model && effort !== "quick" && { model }),
+    };
     const response = await send("POST", path`/v1/collections/${collection}/ask?trace=true`, { body, signal });
-    conversation.messages.push(asked, {
-      role: "assistant",
-      content: await follow(response, reply, conversation),
-    });
+    const { answer, trace, ...cited } = await follow(response, reply);
+    turn.citations = await gatherEvidence(collection, cited, signal);
+    Object.assign(turn, { answer, isReadable: true, found: { trace, passages: cited.passages } });
+    keep(conversation);
   } catch (error) {
     reply.querySelector(".waiting")?.remove();
     reply.append(
@@ -112,7 +132,32 @@ async function ask(collection, conversation, question) {
   reply.ariaBusy = null;
   conversation.running = null;
   conversation.onChange();
-  if (turn.isConnected) turn.scrollIntoView({ block: "nearest" });
+  reply.parentElement?.scrollIntoView({ block: "nearest" });
+}
+
+/**
+ * Makes a thread, and a function that draws those of its turns that have changed.
+ * @param {Turn[]} turns
+ * @param {(citation: Citation) => void} open
+ */
+function threadView(turns, open) {
+  const element = h("div.thread", { role: "log", "aria-label": "Conversation" });
+  /** @type {Map<Turn, string>} */
+  const drawn = new Map();
+  function draw() {
+    // A turn of another tab is shown once it has been checked.
+    for (const turn of turns.filter(({ answer, isReadable }) => !answer || isReadable !== undefined)) {
+      const state = `${turn.isReadable} ${Boolean(turn.found)}`;
+      turn.reply ??= h("div.reply.stack");
+      if (!drawn.has(turn))
+        element.append(h("article.turn", {}, h("h2.question", { dir: "auto" }, turn.question), turn.reply));
+      if (turn.answer && drawn.get(turn) !== state) {
+        fill(turn.reply, turn.isReadable ? answerView(turn.answer, turn, open) : notice("warn", WITHHELD));
+      }
+      drawn.set(turn, state);
+    }
+  }
+  return { element, draw };
 }
 
 /**
@@ -137,10 +182,39 @@ function welcome(collection, documents, onAsk) {
 }
 
 /**
+ * Makes the controls for the sources, the model and the effort of the next questions.
+ * @param {CollectionView} view
+ * @param {Choices} choices
+ */
+async function choosers(view, choices) {
+  /** @type {{ data: { id: string, kind: string }[] }} */
+  const { data } = await call("GET", "/v1/models", { signal: view.signal });
+  const generators = data.filter(({ id, kind }) => kind === "generator" && id !== "default");
+  const names = [...new Set(["", ...generators.map(({ id }) => id), choices.model])];
+  function onchange() {
+    Object.assign(choices, { model: model.value, effort: effort.value });
+    model.disabled = effort.value === "quick";
+  }
+  /** @type {[string, string][]} */
+  const models = names.map((name) => [name, name || "Default model"]);
+  const model = select(models, choices.model, {
+    "aria-label": "Model",
+    hidden: names.length === 1,
+    onchange,
+  });
+  const efforts = Object.entries({ quick: "Quick", auto: "Auto", thorough: "Thorough" });
+  const title = "Quick never asks the language model, and Thorough always does.";
+  const effort = select(efforts, choices.effort, { "aria-label": "Effort", title, onchange });
+  onchange();
+  return [scopeButton(view, choices.scope, (scope) => Object.assign(choices, { scope })), model, effort];
+}
+
+/**
  * @param {Conversation} conversation
+ * @param {Child} controls
  * @param {(question: string) => void} onAsk
  */
-function composer(conversation, onAsk) {
+function composer(conversation, controls, onAsk) {
   const input = h("textarea", {
     rows: 1,
     dir: "auto",
@@ -151,19 +225,6 @@ function composer(conversation, onAsk) {
       if (event.key !== "Enter" || event.shiftKey || event.isComposing) return;
       event.preventDefault();
       if (!conversation.running) form.requestSubmit();
-    },
-  });
-  /** @type {[string, string][]} */
-  const efforts = [
-    ["quick", "Quick"],
-    ["auto", "Auto"],
-    ["thorough", "Thorough"],
-  ];
-  const chooser = select(efforts, effort, {
-    "aria-label": "Effort",
-    title: "Quick never asks the language model, and Thorough always does.",
-    onchange: () => {
-      effort = chooser.value;
     },
   });
   const submit = h("button.button.primary.square");
@@ -177,7 +238,7 @@ function composer(conversation, onAsk) {
       input.value = "";
     }
   }
-  const form = h("form.composer", { onsubmit }, input, chooser, submit);
+  const form = h("form.composer", { onsubmit }, input, h("div.row", {}, controls, submit));
   return { form, input, submit };
 }
 
@@ -188,48 +249,47 @@ export async function askScreen(view) {
   const { documents } = await call("GET", path`/v1/collections/${name}/documents?limit=2`, {
     signal: view.signal,
   });
-  if (documents.length === 0) return h("div.page", {}, heading("Ask"), noDocuments(view));
+  const conversation = openConversation(view);
+  const reset = button([icon("plus"), "New conversation"], () => go(link({ chat: "new" })));
+  if (!conversation) {
+    const reason = "It was deleted, or belongs to another browser or person.";
+    return h("div.page", {}, heading("Ask"), empty("ask", "This conversation is not here", reason, reset));
+  }
+  const { id, turns, choices } = conversation;
+  const [note, controls] = await Promise.all([
+    syncNote(view),
+    choosers(view, choices),
+    checkTurns(name, turns, view.signal),
+  ]);
+  view.signal.throwIfAborted();
+  if (documents.length + turns.length === 0 && !note.textContent)
+    return h("div.page", {}, heading("Ask"), noDocuments(view));
 
-  const conversation = conversations.get(name) ?? {
-    messages: [],
-    thread: h("div.thread", { role: "log", "aria-label": "Conversation" }),
-    running: null,
-    open() {},
-    onChange() {},
-  };
-  conversations.set(name, conversation);
   /** @param {string} question */
-  function onAsk(question) {
+  const onAsk = (question) => {
     input.focus();
+    remember({ chat: id });
     ask(name, conversation, question);
-  }
-  function startOver() {
-    conversation.running?.abort();
-    conversation.messages = [];
-    fill(conversation.thread);
-    conversation.onChange();
-    split.close();
-    input.focus();
-  }
-  const { form, input, submit } = composer(conversation, onAsk);
+  };
+  const { form, input, submit } = composer(conversation, controls, onAsk);
   const greeting = welcome(name, documents, onAsk);
-  const reset = button([icon("plus"), "New conversation"], startOver);
-  const content = h(
-    "div.page.chat",
-    {},
-    heading("Ask", reset),
-    h("div.scroller", {}, greeting, conversation.thread),
-    form,
-  );
+  const showList = () => dialog({ title: "Conversations", verb: "Close" }, conversationList(view, name));
+  const list = h("span.narrow", {}, iconButton("history", "Conversations", showList));
+  const content = h("div.page.chat");
   const split = splitWithReader(view, content);
-  conversation.open = split.open;
+  const thread = threadView(turns, split.open);
+  fill(content, heading("Ask", list, reset), note, h("div.scroller", {}, greeting, thread.element), form);
   conversation.onChange = () => {
-    greeting.hidden = conversation.thread.childElementCount > 0;
+    thread.draw();
+    greeting.hidden = turns.length > 0;
     reset.hidden = !greeting.hidden;
     submit.ariaLabel = conversation.running ? "Stop" : "Ask";
     fill(submit, icon(conversation.running ? "stop" : "send"));
   };
   conversation.onChange();
-  requestAnimationFrame(() => conversation.thread.lastElementChild?.scrollIntoView());
+  requestAnimationFrame(() => {
+    thread.element.lastElementChild?.scrollIntoView();
+    if (view.params.get("chat") === "new") input.focus();
+  });
   return split.element;
 }

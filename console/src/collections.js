@@ -23,6 +23,14 @@ export function mayCreate({ grants }) {
   return grants.some((grant) => grant.access === "manage");
 }
 
+/**
+ * Such a caller gets a console without the screens of operators and programmers.
+ * @param {Caller} caller
+ */
+export function onlyReads({ role, grants }) {
+  return role === "tenant" && grants.every((grant) => grant.access === "read");
+}
+
 /** @param {AbortSignal} signal */
 export async function listCollections(signal) {
   /** @type {{ collections: { name: string }[] }} */
@@ -134,11 +142,7 @@ export function noDocuments({ caller, collection }) {
     );
   }
   if (!may(caller, collection.name, "write")) {
-    return empty(
-      "documents",
-      "No documents yet",
-      "Your key may only read. A key that may write can add some.",
-    );
+    return empty("documents", "No documents yet", "This collection has none that you may read.");
   }
   const add = h("a.button.primary", { href: link({ screen: "documents" }) }, icon("upload"), "Add documents");
   return empty(

@@ -38,22 +38,29 @@ async function reranked({ collection, filter, signal }, text) {
   return passages.map((passage) => ({ ...passage, figure: percent(passage.relevance ?? 0) }));
 }
 
+/** @param {string} search */
+export function wordsOf(search) {
+  const all = search.match(/[\p{L}\p{N}]+/gu) ?? ["(?!)"];
+  const long = all.filter((word) => word.length > 3);
+  return new RegExp(`(?<![\\p{L}\\p{N}])((?:${(long.length > 0 ? long : all).join("|")})\\p{L}{0,3})`, "iu");
+}
+
+/**
+ * @param {string} text
+ * @param {string} search
+ */
+export function highlighted(text, search) {
+  return text.split(wordsOf(search)).map((piece, i) => (i % 2 === 1 ? h("mark", {}, piece) : piece));
+}
+
 /**
  * Shows a passage from near the first word of the search, with those words marked.
  * @param {string} text
  * @param {string} search
  */
-function excerpt(text, search) {
-  const all = search.match(/[\p{L}\p{N}]+/gu) ?? [];
-  const long = all.filter((word) => word.length > 3);
-  if (all.length === 0) return text;
-  const words = new RegExp(
-    `(?<![\\p{L}\\p{N}])((?:${(long.length > 0 ? long : all).join("|")})\\p{L}{0,3})`,
-    "iu",
-  );
-  const from = text.lastIndexOf(" ", Math.max(text.search(words) - LEAD, 0)) + 1;
-  const pieces = text.slice(from).split(words);
-  return [from > 0 && "… ", pieces.map((piece, i) => (i % 2 === 1 ? h("mark", {}, piece) : piece))];
+export function excerpt(text, search) {
+  const from = text.lastIndexOf(" ", Math.max(text.search(wordsOf(search)) - LEAD, 0)) + 1;
+  return [from > 0 && "… ", highlighted(text.slice(from), search)];
 }
 
 /**
@@ -116,6 +123,17 @@ function columns(view, text, open) {
  * @param {(citation: Citation) => void} open
  */
 export function compareTab(view, open) {
+  const hint = "See what its words find, what its meaning finds, and what the reranker makes of both.";
+  return searchForm(view, hint, (text) => columns(view, text, open));
+}
+
+/**
+ * @param {SearchView} view
+ * @param {string} hint
+ * @param {(text: string) => Child} resultsOf
+ * @param {Child} [control]
+ */
+export function searchForm(view, hint, resultsOf, control) {
   if (view.collection.points === 0 || !view.collection.embedder) return noDocuments(view);
   const results = h("div");
   const input = h("input", {
@@ -127,9 +145,8 @@ export function compareTab(view, open) {
   });
   function search() {
     const text = input.value.trim();
-    const hint = "See what its words find, what its meaning finds, and what the reranker makes of both.";
     remember({ q: text });
-    fill(results, text ? columns(view, text, open) : empty("search", "Try a search", hint));
+    fill(results, text ? resultsOf(text) : empty("search", "Try a search", hint));
   }
   /** @param {SubmitEvent} event */
   function onsubmit(event) {
@@ -142,6 +159,7 @@ export function compareTab(view, open) {
     { onsubmit },
     input,
     h("button.button.primary", {}, icon("search"), "Search"),
+    control,
   );
   return h("div.stack", {}, form, results);
 }

@@ -1,11 +1,13 @@
 // The screen Documents: adds files to a collection, lists what it has, and deletes.
 import { call, path, tenantQuery } from "./api.js";
-import { forgetConversation } from "./ask.js";
 import { deleteCollection, may, noDocuments } from "./collections.js";
+import { forgetConversations } from "./conversations.js";
 import { fill, h, icon } from "./dom.js";
-import { bytes, count, date, number } from "./format.js";
+import { bytes, count, date, number, readersOf } from "./format.js";
+import { listByName, nameInput } from "./names.js";
 import { splitWithReader } from "./reader.js";
 import { remember } from "./route.js";
+import { syncNote } from "./sources.js";
 import { droppedFiles, pickedFiles, uploadsOf } from "./uploads.js";
 import {
   badge,
@@ -19,9 +21,6 @@ import {
   table,
   toast,
 } from "./widgets.js";
-
-/** So many documents are listed at a time. */
-const PAGE = 500;
 
 /**
  * @param {string} collection
@@ -75,13 +74,14 @@ function dropZone(collection, area) {
  * @param {DocumentInfo} info
  * @param {() => void} open
  */
-function nameCell({ id, tenant, title, whole, warnings = [] }, open) {
+function nameCell({ id, tenant, title, whole, readers, warnings = [] }, open) {
   return [
     h("button.link", { onclick: open }, h("bdi", {}, id)),
     tenant && badge("plain", tenant),
     warnings.length > 0 && badge("warn", count(warnings.length, "warning")),
     !whole && badge("warn", "not whole"),
     title && !id.includes(title) && h("small.line", { dir: "auto" }, title),
+    readers && h("small.line", {}, readersOf(readers)),
   ];
 }
 
@@ -98,12 +98,8 @@ function documentList(view, split) {
   let next = null;
   const title = h("span");
   const rows = h("div.stack");
-  const search = h("input", {
-    type: "search",
-    placeholder: "Find by name",
-    "aria-label": "Find by name",
-    oninput: draw,
-  });
+  const reload = () => load(null).catch((error) => view.signal.aborted || toast("bad", messageOf(error)));
+  const search = nameInput(reload);
   const list = card(title, search, rows);
   const none = mayWrite
     ? h(
@@ -136,42 +132,35 @@ function documentList(view, split) {
     draw();
   }
   function draw() {
-    const wanted = search.value.toLowerCase();
-    const found = documents.filter(({ id, title, tenant }) =>
-      [id, title, tenant].join(" ").toLowerCase().includes(wanted),
-    );
-    const cells = found.map((info) => [
+    const cells = documents.map((info) => [
       nameCell(info, () => open(info)),
       info.chunks !== undefined && number(info.chunks),
       info.size !== undefined && bytes(info.size),
       date(info.stored),
       mayWrite && iconButton("trash", `Delete ${info.id}`, () => remove(info)),
     ]);
-    list.hidden = documents.length === 0;
+    list.hidden = documents.length === 0 && !search.value;
     none.hidden = !list.hidden;
     fill(title, count(documents.length, "document"), next !== null && ", and more");
     refill(rows, [
-      found.length > 0
+      cells.length > 0
         ? table(["Document", "#Passages", "#Size", "Stored", ""], cells)
-        : h("p.hint", {}, "No listed document has that name."),
+        : h("p.hint", {}, "No document has that name."),
       next !== null && button("List more", () => load(next)),
     ]);
   }
   /** @param {PointId | null} offset null begins the list anew */
   async function load(offset) {
-    const body = { limit: PAGE, offset: offset ?? undefined };
-    /** @type {{ documents: DocumentInfo[], next_offset: PointId | null }} */
-    const page = await call("POST", path`/v1/collections/${name}/documents/list`, {
-      body,
-      signal: view.signal,
-    });
+    const words = search.value;
+    const page = await listByName(view, words, offset ?? undefined);
+    if (words !== search.value) return documents.length;
     documents = [...(offset === null ? [] : documents), ...page.documents];
     documents.sort((a, b) => a.id.localeCompare(b.id, undefined, { numeric: true }));
     next = page.next_offset;
     draw();
     return documents.length;
   }
-  return { elements: [list, none], load };
+  return { elements: [list, none], load, reload };
 }
 
 /** @param {CollectionView} view */
@@ -182,17 +171,17 @@ export async function documentsScreen(view) {
   const list = documentList(view, split);
   const isOfVectors = (await list.load(null)) === 0 && !collection.embedder && collection.points > 0;
   async function remove() {
-    if (await deleteCollection(collection.name)) forgetConversation(collection.name);
+    if (await deleteCollection(collection.name)) forgetConversations(view);
   }
   fill(
     content,
     heading("Documents", may(caller, collection.name, "manage") && button("Delete the collection", remove)),
+    await syncNote(view),
     isOfVectors
       ? noDocuments(view)
       : [may(caller, collection.name, "write") && dropZone(collection.name, content), list.elements],
   );
-  const onStored = () => list.load(null).catch((error) => signal.aborted || toast("bad", messageOf(error)));
-  uploadsOf(collection.name).events.addEventListener("stored", onStored, { signal });
+  uploadsOf(collection.name).events.addEventListener("stored", list.reload, { signal });
   const wanted = view.params.get("document");
   if (wanted) split.open({ document: wanted, tenant: view.params.get("tenant") ?? undefined });
   return split.element;

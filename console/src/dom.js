@@ -1,5 +1,5 @@
 // Makes elements. A string among the children always becomes a text node, and nothing in the console
-// parses markup, so the text of a document can never turn into a part of the page.
+// parses HTML, so the text of a document can never turn into a part of the page.
 
 /**
  * @param {Child[]} children
@@ -73,6 +73,8 @@ export function svg(tag, attributes, ...children) {
 const ICONS = {
   ask: "M4 5h16v11H10l-4 4v-4H4zM8 9h8M8 12h5",
   documents: "M6 3h8l4 4v14H6zM14 3v4h4M9 12h6M9 16h6",
+  folder: "M3 5h6l2 3h10v11H3z",
+  history: "M4 12a8 8 0 1 0 16 0a8 8 0 1 0-16 0M12 8v4l3 2",
   search: "M4 11a7 7 0 1 0 14 0a7 7 0 1 0-14 0M16 16l5 5",
   operate: "M3 12h4l3-7 4 14 3-7h4",
   api: "M8 7l-5 5 5 5M16 7l5 5-5 5M13.5 5l-3 14",

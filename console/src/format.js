@@ -70,3 +70,8 @@ export function place({ section, page, line, ocr }) {
   const position = page ? `page ${page}` : line && `line ${line}`;
   return [plain(section).split(" > ").at(-1), position, ocr && "OCR"].filter(Boolean).join(" · ");
 }
+
+/** @param {string[]} readers of a document, such as "group:sales" */
+export function readersOf(readers) {
+  return `Readers: ${readers.join(", ") || "nobody"}`;
+}

@@ -7,7 +7,9 @@ import {
   loadCollection,
   mayCreate,
   noCollections,
+  onlyReads,
 } from "./collections.js";
+import { conversationList } from "./conversations.js";
 import { documentsScreen } from "./documents.js";
 import { fill, h, icon } from "./dom.js";
 import { currentSession, endSession, finishSignIn, forgetSession } from "./oidc.js";
@@ -62,7 +64,9 @@ function showSignIn(reason) {
 
 /** @param {Caller} caller */
 function account({ name, role, subject }) {
-  const roles = { operator: "Operator", reader: "Read-only key", tenant: name.split("/")[0] };
+  // A JWT without the claim "sub" has this name.
+  const tenant = name === "jwt:api key" ? "Signed in" : name.split("/")[0];
+  const roles = { operator: "Operator", reader: "Read-only key", tenant };
   return h(
     "div.account",
     {},
@@ -77,11 +81,12 @@ function account({ name, role, subject }) {
 // --- the screens ---
 
 /**
- * @param {Caller} caller
+ * @param {View} view
  * @param {string[]} names of the collections
  * @param {Screen} screen
  */
-function drawSidebar(caller, names, screen) {
+function drawSidebar(view, names, screen) {
+  const { caller } = view;
   const current = params().get("collection") ?? "";
   const options = [...new Set([...names, current])].filter(Boolean);
   const picker = select(
@@ -93,7 +98,8 @@ function drawSidebar(caller, names, screen) {
       onchange: () => go(link({ collection: picker.value, screen, tab: params().get("tab") ?? "" })),
     },
   );
-  const links = /** @type {Screen[]} */ (Object.keys(TITLES)).map((name) =>
+  const offered = onlyReads(caller) ? ["ask", "documents", "search"] : Object.keys(TITLES);
+  const links = /** @type {Screen[]} */ (offered).map((name) =>
     h(
       "a",
       { href: link({ screen: name }), "aria-current": name === screen && "page" },
@@ -106,6 +112,7 @@ function drawSidebar(caller, names, screen) {
     h("div.brand", {}, h("img", { src: "/dashboard/logo.svg", alt: "" }), h("span", {}, "Shoal")),
     h("div.picker", {}, picker, mayCreate(caller) && iconButton("plus", "New collection", createCollection)),
     h("nav.screens", { "aria-label": "Screens" }, links),
+    conversationList(view, current),
     account(caller),
   ]);
 }
@@ -121,7 +128,7 @@ async function loadScreen(screen, view) {
   view.signal.throwIfAborted();
   const name = view.params.get("collection") ?? names.at(0);
   remember({ collection: name });
-  drawSidebar(view.caller, names, screen);
+  drawSidebar(view, names, screen);
   if (screen === "operate") return operateScreen(view);
   if (screen === "api") return requestsScreen(view);
   if (name === undefined) {

@@ -6,6 +6,7 @@ import { limitsTab } from "./limits.js";
 import { modelsTab } from "./models.js";
 import { overviewTab } from "./overview.js";
 import { link } from "./route.js";
+import { sourcesTab } from "./sources.js";
 import { ownKeyTab, tenantsTab } from "./tenants.js";
 import { heading, later, tabs } from "./widgets.js";
 
@@ -16,6 +17,7 @@ const OF_OPERATOR = {
   overview: ["Overview", overviewTab],
   cluster: ["Cluster", clusterTab],
   models: ["Models", modelsTab],
+  sources: ["Sources", sourcesTab],
   tenants: ["Tenants", tenantsTab],
   limits: ["Limits", limitsTab],
   backups: ["Backups", backupsTab],

@@ -1,116 +1,77 @@
-// The reader beside a screen: a document's text as it was read, or the pages of its PDF file, with a cited
+// The reader beside a screen: a document's blocks, or the pages of its PDF file, with a cited
 // place marked.
 import { call, path, send, tenantQuery } from "./api.js";
+import { blocksView, overlaps, readBlocks } from "./blocks.js";
 import { fill, h } from "./dom.js";
-import { bytes, count, date, place } from "./format.js";
+import { bytes, count, date, readersOf } from "./format.js";
 import { button, download, failure, iconButton, later, notice, waiting } from "./widgets.js";
 
-/**
- * @typedef {object} Reading
- * @property {string} collection
- * @property {Citation} citation it has only a document if no place is cited
- * @property {AbortSignal} signal
- */
-
-/**
- * @param {Reading} reading
- * @param {number} offset
- * @returns {Promise<DocumentPart>}
- */
-function loadPart({ collection, citation, signal }, offset) {
-  const body = { document: citation.document, offset };
-  const target = path`/v1/collections/${collection}/documents/show` + tenantQuery(citation);
-  return call("POST", target, { body, signal });
-}
-
-/**
- * @param {Passage[]} passages
- * @param {Citation} citation
- */
-function findCited(passages, { begin, end, quote }) {
-  return (
-    passages.find((passage) => begin !== undefined && passage.begin === begin && passage.end === end) ??
-    passages.find((passage) => quote && passage.text?.includes(quote))
-  );
-}
-
-/**
- * @param {string} text
- * @param {string} [quote]
- */
-function marked(text, quote) {
-  const at = quote ? text.indexOf(quote) : -1;
-  return quote && at >= 0 ? [text.slice(0, at), h("mark", {}, quote), text.slice(at + quote.length)] : text;
-}
-
-/**
- * @param {Passage[]} passages
- * @param {Passage | undefined} cited
- * @param {string} [quote]
- */
-function passageViews(passages, cited, quote) {
-  return passages.map((passage, i) => [
-    passage.section &&
-      passage.section !== passages[i - 1]?.section &&
-      h("h3", { dir: "auto" }, passage.section),
-    h(
-      "div.passage",
-      { class: passage === cited && "cited" },
-      h("small", {}, place({ ...passage, section: "" })),
-      h("p", { dir: "auto" }, marked(passage.text ?? "", passage === cited ? quote : undefined)),
-    ),
-  ]);
-}
+/** A large document is shown in parts of so many bytes. */
+const PART_BYTES = 48 << 10;
 
 /** @param {Element} element */
 function showMark(element) {
   requestAnimationFrame(() => {
-    (element.querySelector("mark") ?? element.querySelector(".cited, .box"))?.scrollIntoView({
+    (element.querySelector("mark") ?? element.querySelector(".box"))?.scrollIntoView({
       block: "center",
     });
   });
 }
 
 /**
- * A large document comes in parts. This shows one at a time, and first the one with the cited place.
+ * Shows one part at a time, and first the one with the cited place. Without a quote, its passage is marked.
  * @param {Reading} reading
- * @param {DocumentPart} first
  */
-async function textView(reading, first) {
-  const { citation } = reading;
+async function textView(reading) {
+  const { begin = 0, end = 0, marks: quoted = [] } = reading.citation;
+  const marks = quoted.length > 0 ? quoted : [{ begin, end }];
+  const at = Math.max(begin, (marks.find((mark) => mark.end > begin) ?? marks[0]).begin);
   const element = h("div.stack.text");
-  const isCiting = citation.begin !== undefined;
   /**
-   * @param {DocumentPart} part
-   * @param {number[]} offsets of the parts up to this one
+   * Returns where the first whole block or line behind an offset begins.
+   * @param {number} offset
    */
-  function show(part, offsets) {
-    /** @param {number[]} to */
-    const turn = (to) => async () => {
-      show(await loadPart(reading, to[to.length - 1]), to);
-      element.scrollIntoView();
-      element.closest("aside")?.focus();
+  const boundary = async (offset) =>
+    offset <= 0 ? 0 : (await readBlocks(reading, { begin: offset, max_bytes: PART_BYTES / 8 })).end;
+  /** @param {Partial<Span>} part */
+  async function show(part) {
+    const page = await readBlocks(reading, { ...part, max_bytes: PART_BYTES });
+    /** @param {boolean} isBack */
+    const turn = (isBack) => async () => {
+      await show(
+        isBack ? { begin: await boundary(page.begin - PART_BYTES), end: page.begin } : { begin: page.end },
+      );
+      element.scrollIntoView(!isBack);
+      element.closest("aside")?.focus({ preventScroll: true });
     };
+    const pages = [...Map.groupBy(page.roots, (block) => block.page)];
     fill(
       element,
-      offsets.length > 1 && button("Show the part before", turn(offsets.slice(0, -1))),
-      passageViews(part.passages, findCited(part.passages, citation), citation.quote),
-      part.next_offset !== null && button("Show the next part", turn([...offsets, part.next_offset])),
+      Boolean(part.begin) && button("Show the part before", turn(true)),
+      pages.map(([number, blocks]) => [
+        number && h("small.rule", {}, `Page ${number}`),
+        blocksView(blocks, { marks }),
+      ]),
+      page.blocks.some(({ ocr }) => ocr) && h("small", {}, "OCR has read this, so letters may be wrong."),
+      (page.next_offset !== null || "end" in part) && button("Show the next part", turn(false)),
     );
   }
-  const offsets = [0];
-  let part = first;
-  while (isCiting && !findCited(part.passages, citation) && part.next_offset !== null) {
-    offsets.push(part.next_offset);
-    part = await loadPart(reading, part.next_offset);
-  }
-  if (isCiting && !findCited(part.passages, citation)) {
-    show(first, [0]);
-    return [notice("warn", "No passage matches the citation. The document may have changed since."), element];
-  }
-  show(part, offsets);
+  await show({ begin: await boundary(at - PART_BYTES / 2) });
   showMark(element);
   return element;
+}
+
+/**
+ * Returns the cited rectangles of a page. Those of a calculation are all of its rows.
+ * @param {Reading} reading
+ * @param {number} page
+ */
+async function boxesOn(reading, page) {
+  const { boxes = [], marks = [], rows } = reading.citation;
+  const part = { begin: marks[0]?.begin, end: marks.at(-1)?.end, max_bytes: 1 << 18 };
+  const blocks = rows ? (await readBlocks(reading, part)).blocks : [];
+  const ofRows = blocks.flatMap((block) => (marks.some((mark) => overlaps(mark, block)) && block.box) || []);
+  return (ofRows.length > 0 ? ofRows : boxes).filter((box) => box.page === page);
 }
 
 /** @param {Box} box */
@@ -123,8 +84,9 @@ function boxView({ left, top, right, bottom }) {
  * @param {Reading} reading
  * @param {number} pages
  */
-function pagesView({ collection, citation, signal }, pages) {
-  const { document: id, boxes = [], quote } = citation;
+function pagesView(reading, pages) {
+  const { collection, citation, signal } = reading;
+  const { document: id, boxes = [] } = citation;
   const sheet = h("div", {}, waiting("Drawing the page"));
   const label = h("span", { role: "status" });
   let current = citation.page ?? boxes[0]?.page ?? 1;
@@ -138,27 +100,34 @@ function pagesView({ collection, citation, signal }, pages) {
     back.ariaDisabled = String(page === 1);
     forth.ariaDisabled = String(page >= pages);
     fill(label, `${page} of ${pages}`);
-    fill(sheet, h("div.sheet", {}, picture, boxes.filter((box) => box.page === page).map(boxView)));
+    fill(sheet, h("div.sheet", {}, picture, (await boxesOn(reading, page)).map(boxView)));
     showMark(sheet);
   }
   const back = iconButton("left", "Previous page", () => current > 1 && show(current - 1));
   const forth = iconButton("right", "Next page", () => current < pages && show(current + 1));
   show(current).catch((error) => fill(sheet, failure(error)));
-  return [h("div.row.pager", {}, quote && h("q", { dir: "auto" }, quote), back, label, forth), sheet];
+  return [h("div.row.pager", {}, back, label, forth), sheet];
 }
 
 /**
- * @param {Reading} reading
+ * @param {Reading} asked
  * @param {HTMLElement} tools the place for the document's buttons
  */
-async function documentView(reading, tools) {
-  const { collection, citation, signal } = reading;
-  const first = await loadPart(reading, 0);
-  const { pages, chunks, size, stored, file, warnings = [] } = first;
+async function documentView(asked, tools) {
+  const { collection, citation, signal } = asked;
+  const { document, tenant } = citation;
+  const target = path`/v1/collections/${collection}/documents/show` + tenantQuery(citation);
+  /** @type {DocumentInfo} */
+  const info = await call("POST", target, { body: { document, limit: 1 }, signal });
+  const { pages, chunks, size, stored, file, hash, readers, warnings = [] } = info;
+  const hasChanged = citation.hash !== undefined && citation.hash !== hash;
+  const reading = hasChanged ? { ...asked, citation: { document, tenant } } : asked;
+  if (hasChanged) warnings.push("The document has changed since this answer, so nothing is marked.");
+  else if (citation.truncated) warnings.push("The calculation took more rows than can be marked.");
   const body = h("div.stack");
   const views = {
     Pages: () => pagesView(reading, pages ?? 1),
-    Text: () => later(textView(reading, first), "Finding the place"),
+    Text: () => later(textView(reading), "Finding the place"),
   };
   const hasPages = file?.type === "application/pdf";
   /** @param {keyof typeof views} name */
@@ -183,6 +152,7 @@ async function documentView(reading, tools) {
     chunks && count(chunks, "passage"),
     size && bytes(size),
     date(stored),
+    readers && readersOf(readers),
   ];
   return [
     h("small", {}, facts.filter(Boolean).join(" · ")),

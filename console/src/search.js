@@ -1,34 +1,41 @@
-// The screen Search: three ways to look at a collection, under one filter.
+// The screen Search: a list of results and three ways to inspect a collection, under one filter.
+
+import { onlyReads } from "./collections.js";
 import { compareTab } from "./compare.js";
-import { h } from "./dom.js";
+import { fill, h } from "./dom.js";
 import { filterBar, parseFilter } from "./filter.js";
 import { count } from "./format.js";
 import { mapTab } from "./map.js";
 import { pointsTab } from "./points.js";
 import { splitWithReader } from "./reader.js";
+import { resultsTab } from "./results.js";
 import { amended } from "./route.js";
 import { heading, tabs } from "./widgets.js";
 
-const TABS = { compare: "Compare", points: "Points", map: "Map" };
+const TABS = { results: "Results", compare: "Compare", points: "Points", map: "Map" };
 
 /** @param {CollectionView} view */
 export function searchScreen(view) {
   const { collection, params } = view;
   const asked = params.get("tab") ?? "";
-  const first = collection.embedder ? "compare" : "points";
+  const first = collection.embedder ? "results" : "points";
   const tab = Object.hasOwn(TABS, asked) ? /** @type {keyof typeof TABS} */ (asked) : first;
   const text = params.get("filter");
   const filtered = { ...view, filter: text ? parseFilter(text) : undefined };
   const content = h("div.page");
   const split = splitWithReader(view, content);
-  content.append(
-    heading(
-      "Search",
-      h("small", {}, count(collection.points, "point"), collection.embedder && ` · ${collection.embedder}`),
-    ),
-    tabs("Views", TABS, tab, (name) => amended({ tab: name, near: "" })),
-    filterBar(filtered),
-    { compare: compareTab, points: pointsTab, map: mapTab }[tab](filtered, split.open),
+  const isPlain = tab === "results" && onlyReads(view.caller) && !text;
+  const size = h(
+    "small",
+    {},
+    count(collection.points, "point"),
+    collection.embedder && ` · ${collection.embedder}`,
+  );
+  fill(
+    content,
+    heading("Search", !isPlain && size),
+    !isPlain && [tabs("Views", TABS, tab, (name) => amended({ tab: name, near: "" })), filterBar(filtered)],
+    { results: resultsTab, compare: compareTab, points: pointsTab, map: mapTab }[tab](filtered, split.open),
   );
   return split.element;
 }

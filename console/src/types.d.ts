@@ -138,6 +138,40 @@ interface Citation extends Passage {
   quote?: string;
   relevance?: number;
   uncited?: boolean;
+  title?: string;
+  /** evidence.js adds the rest. The marks hold as long as the document has this hash. */
+  hash?: string;
+  marks?: Mark[];
+  excerpt?: Block[];
+  rows?: number;
+  truncated?: boolean;
+  problem?: string;
+}
+
+/** Bytes of a document's plain text. */
+type Span = { begin: number; end: number };
+/** In a row it marks the cells of these columns, or else all. */
+type Mark = Span & { columns?: string[] };
+/** The citation has only a document if no place is cited. */
+type Reading = { collection: string; citation: Citation; signal: AbortSignal };
+
+interface Block extends Passage {
+  kind: string;
+  parent?: number;
+  children?: Block[];
+  name?: string;
+  level?: number;
+  number?: number;
+  row?: string;
+  box?: Box;
+  columns?: { name: string; type?: string }[];
+  cells?: { column: number; text: string }[];
+}
+
+interface Sentence {
+  passage: number;
+  quote: string;
+  cells?: (Citation & { columns: string[]; rows: number; ranges: Span[] })[];
 }
 
 interface DocumentInfo {
@@ -149,13 +183,22 @@ interface DocumentInfo {
   stored?: string;
   chunks?: number;
   whole?: boolean;
+  hash?: string;
+  readers?: string[];
   warnings?: string[];
   file?: { size: number; type: string };
 }
 
-interface DocumentPart extends Partial<DocumentInfo> {
-  passages: Passage[];
-  next_offset: number | null;
+type DocumentPage = { documents: DocumentInfo[]; next_offset: PointId | null };
+
+interface Source extends Record<"documents" | "files" | "unread" | "scans" | "originals" | "failed", number> {
+  collection: string;
+  name: string;
+  settings: { address: string };
+  state: string;
+  problem?: string;
+  last_success?: string;
+  failures?: { path: string; text: string }[];
 }
 
 interface Step {
@@ -172,6 +215,7 @@ interface Answer {
   step: string;
   understood?: string;
   nearest?: Citation;
+  evidence?: unknown;
   notes: string[];
   finish: string;
   generated: boolean;
@@ -185,9 +229,25 @@ type AnswerEvent =
   | { type: "passages"; passages: Citation[] }
   | { type: "step"; tool: string; detail: string }
   | { type: "token"; text: string }
-  | { type: "citations"; citations: Citation[]; passages?: Citation[] }
+  | { type: "citations"; citations: Citation[]; sentences: Sentence[]; passages?: Citation[] }
   | ({ type: "done" } & Answer)
   | { type: "error"; message: string };
+
+type Found = { trace?: Step[]; passages: Citation[] };
+type Choices = { effort: string; model: string; scope: string[] };
+type Kept = { choices: Choices; turns: Turn[] };
+type Conversation = Kept & { id: string; key: string; running: AbortController | null; onChange(): void };
+
+interface Turn {
+  at: number;
+  question: string;
+  answer?: Answer;
+  citations: Citation[];
+  /** The rest is not kept. */
+  isReadable?: boolean;
+  found?: Found;
+  reply?: HTMLElement;
+}
 
 // --- points ---
 

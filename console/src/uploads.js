@@ -1,10 +1,10 @@
 // Sends files to a collection one after the other, and shows what became of each. Uploads go on while
 // another screen is shown.
-import { ApiError, path, putFile } from "./api.js";
+import { ApiError, call, path, putFile } from "./api.js";
 import { fill, h } from "./dom.js";
-import { bytes, count, number, percent } from "./format.js";
+import { bytes, count, date, number, percent } from "./format.js";
 import { link } from "./route.js";
-import { badge, button, messageOf, meter, refill } from "./widgets.js";
+import { badge, button, dialog, messageOf, meter, refill } from "./widgets.js";
 
 /** @typedef {{ id: string, file?: File, leftOut?: string }} Upload A file, or the reason to leave it out. */
 
@@ -92,6 +92,49 @@ function drawRow(row, id, state, reasons = []) {
   );
 }
 
+/**
+ * Returns the document that a file of this name would replace.
+ * @param {string} collection
+ * @param {string} id
+ */
+async function storedAs(collection, id) {
+  const body = { document: id, limit: 1 };
+  try {
+    /** @type {DocumentInfo} */
+    const info = await call("POST", path`/v1/collections/${collection}/documents/show`, { body });
+    return info.id === id ? info : undefined;
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 404) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Asks what to do with a file whose name is taken. Closing the question skips the file.
+ * @param {DocumentInfo} info
+ * @param {boolean} hasMore
+ */
+async function askAbout({ id, stored }, hasMore) {
+  let choice = "Skip";
+  const forAll = h("input", { type: "checkbox" });
+  const others = ["Skip", "Keep both"].map((verb) =>
+    button(
+      verb,
+      () => {
+        choice = verb;
+        forAll.closest("dialog")?.close();
+      },
+      { autofocus: verb === "Skip" },
+    ),
+  );
+  const replaces = await dialog(
+    { title: "Replace this document?", verb: "Replace", danger: true, others },
+    h("p", {}, h("bdi", {}, id), " is there already", stored && `, from ${date(stored)}`, "."),
+    h("label.check", { hidden: !hasMore }, forAll, "Do the same for the other files"),
+  );
+  return { choice: replaces ? "Replace" : choice, isForAll: forAll.checked };
+}
+
 class Uploads {
   element = h("section.card.uploads", { hidden: true, "aria-label": "Uploads" });
   /** It emits "stored" when the collection has new documents. */
@@ -103,6 +146,7 @@ class Uploads {
   #summary = h("header");
   #rows = h("ul", { tabindex: 0, "aria-label": "Files" });
   #collection;
+  #decision = { choice: "", isForAll: false };
 
   /** @param {string} collection */
   constructor(collection) {
@@ -112,6 +156,7 @@ class Uploads {
 
   /** @param {Upload[]} uploads */
   add = (uploads) => {
+    this.#decision.isForAll = false;
     this.#queue = this.#queue.concat(uploads);
     this.#counts.all += uploads.length;
     this.#drawSummary();
@@ -140,6 +185,22 @@ class Uploads {
   }
 
   /**
+   * Returns the id under which a file is to be stored, or nothing if it is skipped.
+   * @param {string} id
+   */
+  async #chooseId(id) {
+    const stored = await storedAs(this.#collection, id);
+    if (!stored) return id;
+    if (!this.#decision.isForAll) this.#decision = await askAbout(stored, this.#queue.length > 0);
+    const { choice } = this.#decision;
+    for (let n = 2; choice === "Keep both"; n++) {
+      const other = id.replace(/(\.[a-z]\w*)*$/i, ` (${n})$&`);
+      if (!(await storedAs(this.#collection, other))) return other;
+    }
+    return choice === "Replace" ? id : undefined;
+  }
+
+  /**
    * The rows with a reason stand before the others, so that none is missed in a long list.
    * @param {Upload} upload
    * @returns {Promise<"stored" | "failed" | "left out">}
@@ -163,6 +224,13 @@ class Uploads {
     onProgress(0);
     row.className = "current";
     try {
+      const chosen = await this.#chooseId(id);
+      if (!chosen) {
+        row.className = "";
+        drawRow(row, id, badge("plain", "Left out"), ["A document has this name already."]);
+        return "left out";
+      }
+      id = chosen;
       const target = path`/v1/collections/${this.#collection}/files/${id}?timeout=${TIMEOUT_S}`;
       /** @type {{ chunks: number, truncated?: number, warnings?: string[] }} */
       const { chunks, truncated, warnings = [] } = await putFile(target, file, onProgress);

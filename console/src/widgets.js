@@ -175,7 +175,7 @@ export function table(columns, rows) {
       cells.map((cell, i) => h("td", { class: classes[i], "data-label": names[i] }, spaced(cell))),
     ),
   );
-  return h("table", {}, h("thead", {}, h("tr", {}, head)), h("tbody", {}, body));
+  return h("table.records", {}, h("thead", {}, h("tr", {}, head)), h("tbody", {}, body));
 }
 
 /**
@@ -217,11 +217,11 @@ export function select(options, current, attributes = {}) {
 
 /**
  * Shows a form over the page. It stays open, with the reason, if its action fails.
- * @param {{ title: string, verb: string, danger?: boolean, action?: () => unknown }} options
+ * @param {{ title: string, verb: string, danger?: boolean, action?: () => unknown, others?: Child }} options
  * @param {Child[]} children
  * @returns {Promise<boolean>} whether the action was done
  */
-export function dialog({ title, verb, danger, action }, ...children) {
+export function dialog({ title, verb, danger, action, others }, ...children) {
   const element = h("dialog", { "aria-label": title });
   const problem = h("div");
   const submit = h("button.button", { class: danger ? "danger" : "primary" }, verb);
@@ -240,7 +240,7 @@ export function dialog({ title, verb, danger, action }, ...children) {
       submit.ariaBusy = null;
     }
   }
-  const actions = h("footer.row", {}, action && button("Cancel", () => element.close()), submit);
+  const actions = h("footer.row", {}, action && button("Cancel", () => element.close()), others, submit);
   const form = h("form.stack", { onsubmit }, h("h2", {}, title), children, problem, actions);
   element.append(form);
   document.body.append(element);

@@ -88,6 +88,8 @@ def walk(page: Page, question: str) -> str:
     page.get_by_label("Search for").fill(question)
     page.keyboard.press("Enter")
     look()
+    follow(page, "Compare")
+    look()
     follow(page, "Points")
     page.get_by_text("Payload and vectors").first.click()
     expect(page.locator("pre")).to_be_visible()

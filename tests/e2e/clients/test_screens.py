@@ -96,7 +96,7 @@ def visit(browser: Browser) -> Iterator[Visit]:
 
     def open_page(server: Shoald, query: str = "", key: str | None = KEY, **options: Any) -> Page:
         origin = f"http://{server.http}"
-        page = browser.new_context(base_url=origin, **options).new_page()
+        page = browser.new_context(base_url=origin, reduced_motion="reduce", **options).new_page()
         page.set_default_timeout(scaled(30_000))
         page.on("pageerror", lambda error: problems.append(str(error)))
         page.on("dialog", lambda dialog: (problems.append(dialog.message), dialog.dismiss()))
@@ -155,6 +155,7 @@ def test_an_empty_open_server_says_what_to_do(tmp_path: pathlib.Path, visit: Vis
         expect(page.get_by_text("Make your first collection")).to_be_visible()
         follow(page, "Operate")
         for tab, text in {"Cluster": "To add a node", "Models": "No model is loaded",
+                          "Sources": "No sources yet",
                           "Tenants": "No tenants yet", "Limits": "No limit is in use",
                           "Backups": "No backups yet"}.items():
             follow(page, tab)
@@ -231,9 +232,7 @@ def test_a_citation_finds_its_place_in_a_later_part(server: Shoald, visit: Visit
     page = visit(server, "collection=parts")
     ask(page, "When does the harbour open?").locator(".source").first.click()
     expect(page.locator(".reader .cited")).to_contain_text(texts[1])
-    button(page, "Show the part before").click()
-    expect(page.locator(".reader .passage")).to_contain_text(texts[0])
-    expect(page.locator(".reader .cited")).to_have_count(0)
+    expect(page.locator(".reader .blocks p:not(.cited)")).to_have_text(texts[0])
 
 
 def test_a_citation_marks_its_lines_on_the_page_of_a_pdf_file(server: Shoald, visit: Visit,
@@ -324,7 +323,7 @@ def test_a_file_over_a_rate_limit_can_be_sent_again(server: Shoald, visit: Visit
 
 
 def test_words_vectors_and_the_reranker_stand_side_by_side(server: Shoald, visit: Visit) -> None:
-    page = visit(server, "collection=notes&screen=search")
+    page = visit(server, "collection=notes&screen=search&tab=compare")
     page.get_by_label("Search for").fill("petrol station")
     page.keyboard.press("Enter")
     words, vectors, reranked = (page.locator(".columns .card").nth(i) for i in range(3))
@@ -340,7 +339,7 @@ def test_words_vectors_and_the_reranker_stand_side_by_side(server: Shoald, visit
     expect(page.locator(".columns")).not_to_contain_text("fuel.md")
     expect(words.locator(".hit mark").first).to_have_text("kettle")
     words.locator(".hit").click()
-    expect(page.locator(".reader .cited")).to_contain_text("39 euros")
+    expect(page.locator(".reader .cited").last).to_contain_text("39 euros")
 
 
 def test_points_keep_ids_that_a_double_cannot_hold(server: Shoald, visit: Visit) -> None:
@@ -627,6 +626,7 @@ def test_hostile_text_stays_text(server: Shoald, visit: Visit) -> None:
 VIEWS = ["collection=notes", "collection=notes&screen=documents",
          "collection=notes&screen=documents&document=hours.md",
          "collection=notes&screen=search&q=kettle", "collection=shop&screen=search",
+         "collection=notes&screen=search&q=kettle&tab=compare", "screen=operate&tab=sources",
          "collection=shop&screen=search&tab=map", "screen=api&operation=query_points",
          *(f"screen=operate&tab={tab}"
            for tab in ("overview", "cluster", "models", "tenants", "limits", "backups"))]

@@ -1,0 +1,141 @@
+// Finds documents by their names among all that the caller may read, and lets the user choose some as sources.
+import { call, path } from "./api.js";
+import { fill, h, icon } from "./dom.js";
+import { count } from "./format.js";
+import { button, dialog, failure } from "./widgets.js";
+
+/** So many documents are listed at a time. */
+const PAGE = 500;
+const TYPING_MS = 200;
+
+/**
+ * @param {Citation} a
+ * @param {Citation} b
+ */
+export const isSameDocument = (a, b) => a.document === b.document && a.tenant === b.tenant;
+
+/**
+ * @param {string} collection
+ * @param {object} request
+ * @param {AbortSignal} signal
+ * @returns {Promise<DocumentPage>}
+ */
+function list(collection, request, signal) {
+  const body = { limit: PAGE, ...request };
+  return call("POST", path`/v1/collections/${collection}/documents/list`, { body, signal });
+}
+
+/**
+ * Lists the documents that have each of some words in their path, title or tenant.
+ * @param {CollectionView} view
+ * @param {string} words
+ * @param {PointId} [offset]
+ */
+export function listByName({ collection, signal }, words, offset) {
+  const must = words.match(/\S+/g)?.map((word) => {
+    const glob = `**/*${word.replace(/[*?[\\{]/g, "\\$&")}*`;
+    return { should: ["document", "title", "tenant"].map((key) => ({ key, match: { glob } })) };
+  });
+  return list(collection.name, { filter: must && { must }, offset }, signal);
+}
+
+/**
+ * Asks for some documents now, and returns a function that gives each of those that the caller may read.
+ * @param {string} collection
+ * @param {Citation[]} citations
+ * @param {AbortSignal} signal
+ */
+export async function findDocuments(collection, citations, signal) {
+  const any = [...new Set(citations.map(({ document }) => document))];
+  const filter = { must: [{ key: "document", match: { any } }] };
+  /** @type {DocumentInfo[]} */
+  const found = [];
+  /** @type {PointId | null | undefined} */
+  let offset;
+  while (any.length > 0 && offset !== null) {
+    const page = await list(collection, { filter, offset }, signal);
+    found.push(...page.documents);
+    offset = page.next_offset;
+  }
+  return (/** @type {Citation} */ { document, tenant }) =>
+    found.find((each) => each.id === document && each.tenant === tenant);
+}
+
+/** @param {() => unknown} onSearch is called when the typing pauses */
+export function nameInput(onSearch) {
+  let timer = 0;
+  function oninput() {
+    clearTimeout(timer);
+    timer = setTimeout(onSearch, TYPING_MS);
+  }
+  const onkeydown = (/** @type {KeyboardEvent} */ event) => event.key === "Enter" && event.preventDefault();
+  return h("input", {
+    type: "search",
+    placeholder: "Find by name",
+    "aria-label": "Find by name",
+    oninput,
+    onkeydown,
+  });
+}
+
+/** @param {string[]} scope ids of documents, and folders with a slash at their end; none stands for all */
+export function scopeFilter(scope) {
+  const folders = scope.filter((name) => name.endsWith("/")).map((prefix) => ({ prefix }));
+  const should = [{ any: scope }, ...folders].map((match) => ({ key: "document", match }));
+  return scope.length > 0 ? { should } : undefined;
+}
+
+/**
+ * @param {CollectionView} view
+ * @param {Set<string>} chosen it is changed as the user ticks names
+ */
+function nameChooser(view, chosen) {
+  const names = h("div.choices");
+  const input = nameInput(search);
+  /** @param {string} name */
+  function choice(name) {
+    const onchange = () => chosen.delete(name) || chosen.add(name);
+    const box = h("input", { type: "checkbox", checked: chosen.has(name), onchange });
+    return h("label.check", {}, box, icon(name.endsWith("/") ? "folder" : "documents"), h("bdi", {}, name));
+  }
+  async function search() {
+    const words = input.value;
+    const content = await listByName(view, words).then(({ documents, next_offset }) => {
+      const ids = documents.map(({ id }) => id);
+      const folders = ids.flatMap((id) => [...id.matchAll(/\//g)].map(({ index }) => id.slice(0, index + 1)));
+      return [
+        [...new Set([...chosen, ...folders.sort(), ...ids.sort()])].map(choice),
+        ids.length === 0 && h("p.hint", {}, "No document has that name."),
+        next_offset !== null && h("p.hint", {}, "There are more. Type a part of a name to find them."),
+      ];
+    }, failure);
+    if (words === input.value) fill(names, content);
+  }
+  search();
+  return [h("p.hint", {}, "Tick folders or documents. Without a tick, all are searched."), input, names];
+}
+
+/**
+ * @param {CollectionView} view
+ * @param {string[]} scope
+ * @param {(scope: string[]) => void} onChoice
+ */
+export function scopeButton(view, scope, onChoice) {
+  const element = button("", choose, { class: "pill scope" });
+  function draw() {
+    const label = scope.length > 1 ? count(scope.length, "source") : (scope[0] ?? "All sources");
+    element.classList.toggle("chosen", scope.length > 0);
+    fill(element, icon("folder"), h("bdi", {}, label));
+  }
+  function choose() {
+    const chosen = new Set(scope);
+    function action() {
+      scope = [...chosen];
+      draw();
+      onChoice(scope);
+    }
+    dialog({ title: "Choose sources", verb: "Choose", action }, nameChooser(view, chosen));
+  }
+  draw();
+  return element;
+}

@@ -1,0 +1,72 @@
+// The sources that keep collections in step: all about them for the operator, and a note for other readers.
+import { call, path } from "./api.js";
+import { h } from "./dom.js";
+import { count, date, number } from "./format.js";
+import { badge, button, card, empty, live, meter, notice, table } from "./widgets.js";
+
+const EVERY_MS = 3000;
+
+/** @type {Record<string, [Tone, string]>} */
+const STATES = {
+  waiting: ["plain", "Waiting"],
+  syncing: ["warn", "Syncing"],
+  current: ["good", "Up to date"],
+  failing: ["bad", "Failing"],
+};
+
+/**
+ * @param {Source} source
+ * @param {Caller} caller
+ */
+function sourceCard(source, caller) {
+  const { collection, name, state, files, unread, scans, originals, failed, failures = [] } = source;
+  const body = { until: "none", rescan: true };
+  const sync = () => call("POST", path`/v1/collections/${collection}/sources/${name}/sync`, { body });
+  const facts = [
+    `Last success: ${date(source.last_success) || "none yet"}`,
+    count(source.documents, "document"),
+    unread > 0 && `${number(files - unread)} of ${count(files, "file")} read`,
+    scans > 0 && `${count(scans, "scan")} left to read`,
+    originals > 0 && `${count(originals, "original")} left to keep`,
+  ];
+  const rows = failures.map((failure) => [h("bdi", {}, failure.path), failure.text]);
+  return card(
+    `${collection}: ${name}`,
+    [badge(...(STATES[state] ?? ["plain", state])), caller.role === "operator" && button("Sync now", sync)],
+    h("code", {}, source.settings.address),
+    h("div.row", {}, unread > 0 && meter(1 - unread / files), facts.filter(Boolean).join(" · ")),
+    source.problem && notice("bad", source.problem),
+    rows.length > 0 && table(["Failed file", "Reason"], rows),
+    failed > rows.length && h("small", {}, `${number(failed - rows.length)} more have failed.`),
+  );
+}
+
+/** @param {View} view */
+export function sourcesTab({ caller, signal }) {
+  const command = h("code", {}, "shoal source add COLLECTION ADDRESS");
+  /** @param {{ sources: Source[] }} reply */
+  const draw = ({ sources }) =>
+    sources.length > 0
+      ? sources.map((source) => sourceCard(source, caller))
+      : empty("folder", "No sources yet", [
+          command,
+          " keeps a collection in step with a folder or a bucket.",
+        ]);
+  return live({ signal, everyMs: EVERY_MS, load: () => call("GET", "/v1/sources", { signal }), draw });
+}
+
+/**
+ * Tells that a collection's source is behind or away, until that ends.
+ * @param {CollectionView} view
+ */
+export function syncNote({ collection, signal }) {
+  const ended = new AbortController();
+  async function load() {
+    /** @type {{ note?: string }} */
+    const { note } = await call("GET", path`/v1/collections/${collection.name}/sync`, { signal });
+    if (!note) ended.abort();
+    return note;
+  }
+  const draw = (note = "") => Boolean(note) && notice("warn", note);
+  return live({ signal: AbortSignal.any([signal, ended.signal]), everyMs: EVERY_MS, load, draw });
+}
