@@ -28,6 +28,7 @@ from console_steps import (
 )
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 from shoald import ALL_ROLES, Shoald, processes, scaled, until
+from test_folder import User
 
 ROOT = pathlib.Path(__file__).parents[3]
 KEY = "operators+key/ü="
@@ -262,6 +263,27 @@ def test_a_citation_marks_its_lines_on_the_page_of_a_pdf_file(server: Shoald, vi
     assert download.value.path().read_bytes() == (tmp_path / "guide.pdf").read_bytes()
     button(page, "Text").click()
     expect(page.locator(".reader mark")).to_contain_text("opens at 6")
+
+
+def test_a_conversation_with_a_folder_outlasts_its_process(browser: Browser,
+                                                           tmp_path: pathlib.Path) -> None:
+    user = User(tmp_path)
+    refused: list[str] = []
+    with browser.new_page() as page:
+        page.on("response", lambda reply: reply.status >= 400 and refused.append(reply.url))
+        for is_first in (True, False):
+            with user.running("--wait", "ui", "./notes", env={"BROWSER": "/bin/true"}) as ui:
+                page.goto(ui.stdout.readline().strip())
+                expect(page.locator(".screens a")).to_have_text(["Ask", "Documents", "Search"])
+                if is_first:
+                    ask(page, "When does the harbour open?")
+                page.locator(".conversations a").click()
+                settle(page)
+                page.locator(".source").first.click()
+                expect(page.locator(".reader mark")).to_contain_text("opens at six")
+                follow(page, "Documents", "Search")
+            user.run("folders", "stop")
+    assert refused == []
 
 
 # --- Documents ---
