@@ -42,6 +42,7 @@
     rollouts    how many requests a bad new model gets, and whether any fails, with a plot
     schemas     200 public JSON schemas: which are accepted, and whether the output is valid
     files       `shoal ingest` of 1,000 files beside fastembed and Chroma
+    folders     `shoal ask` on a folder: first answer, memory and changes, beside FTS5 and Recoll
     scans       OCR: the words of scans beside Tesseract's program, and ten times the pages
     shrink      a static embedder beside its teacher; a language model quantized and pruned
 
@@ -107,6 +108,7 @@ PARTS = {
     "rollouts": ("part_rollouts", "run"),
     "schemas": ("part_schemas", "run"),
     "files": ("part_files", "run"),
+    "folders": ("part_folders", "run"),
     "scans": ("part_scans", "run"),
     "shrink": ("part_shrink", "run"),
 }
@@ -192,6 +194,7 @@ def parse() -> argparse.Namespace:
                         help="of questions: how long the effort follows the live recall")
     parser.add_argument("--disk-folder", type=Path, metavar="DIR",
                         help="of disk: keeps what was built there, and uses what it finds")
+    parser.add_argument("--folder-files", default="10000,100000", help="of folders")
     parser.add_argument("--shards", default="1,3")
     parser.add_argument("--fleet-model", default="HuggingFaceTB/SmolLM2-135M-Instruct",
                         help="of fleet: that model by its name, or as a file")
