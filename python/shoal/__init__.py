@@ -6,7 +6,8 @@
     db.ingest("docs/")
     print(db.ask("When does the harbour open?"))
 
-:func:`open` takes a directory or the address of a server. ``shoal.aio`` is the same for asyncio.
+:func:`open` takes a directory or the address of a server. :func:`open_folder` asks files where they
+lie. ``shoal.aio`` is the same for asyncio.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from .errors import (
     TimedOut,
     Unavailable,
 )
+from .folder import Folder, open_folder
 from .results import (
     Answer,
     Document,
@@ -55,6 +57,7 @@ __all__ = [
     "Document",
     "Documents",
     "Error",
+    "Folder",
     "Ingested",
     "InvalidRequest",
     "NotFound",
@@ -72,4 +75,5 @@ __all__ = [
     "TimedOut",
     "Unavailable",
     "open",
+    "open_folder",
 ]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import warnings
 
 from .errors import InvalidRequest
 
@@ -37,3 +38,17 @@ def url_of(where: str | os.PathLike[str]) -> str:
                 + as_folder
             )
     return "file://" + os.path.abspath(os.path.expanduser(name))
+
+
+def warn_among_files(url: str) -> None:
+    """Whoever knows ``shoal ask ./notes`` may take a database's directory for such a folder."""
+    path = url.removeprefix("file://")
+    if path == url or not os.path.isdir(path) or not os.access(path, os.R_OK):
+        return
+    names = [name for name in os.listdir(path) if name[0] != "." and name != "lost+found"]
+    if names and "log.mdb" not in names:
+        warnings.warn(
+            f"a new database is made in {path}, among files such as {min(names)}, which it does "
+            f"not read. To search and ask those, use shoal.open_folder({path!r}).",
+            stacklevel=3,
+        )

@@ -35,7 +35,7 @@ class AnswerStream(Iterator[str]):
         request: Mapping[str, Any],
         trace: bool = False,
     ) -> None:
-        self._question = str(request["question"])
+        self._question = _question_of(request)
         self._told: list[Mapping[str, Any]] = []
         body = to_json(request)
         send = lib.shoal_ask_traced if trace else lib.shoal_ask
@@ -87,6 +87,16 @@ class AnswerStream(Iterator[str]):
     def __del__(self) -> None:
         if hasattr(self, "_events"):  # a request that is no JSON has none
             self.close()
+
+
+def _question_of(request: Mapping[str, Any]) -> str:
+    """The server refuses a conversation that has no question."""
+    question = request.get("question", "")
+    messages = request.get("messages")
+    for message in messages if isinstance(messages, (list, tuple)) else ():
+        if isinstance(message, Mapping) and message.get("role") == "user":
+            question = message.get("content")
+    return str(question)
 
 
 @contextmanager

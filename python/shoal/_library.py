@@ -209,6 +209,8 @@ def _load(path: str) -> ctypes.CDLL:
 _named = os.environ.get("SHOAL_LIBRARY") or str(NATIVE / "lib" / "libshoal-embedded.so")
 lib = _load(_named)
 _file = Path(_named).resolve()
+#: The programs that were built with the library.
+PROGRAMS = _file.parents[1] / "bin"
 
 
 class _Threads:

@@ -17,9 +17,9 @@ import os
 from collections.abc import AsyncIterator, Coroutine, Sequence
 from typing import TYPE_CHECKING, Any, Callable, TypeVar
 
-from . import database
+from . import database, folder
 from ._answers import AnswerStream
-from .database import Collection, Database
+from .database import Collection, Database, Question
 from .results import Answer
 
 if TYPE_CHECKING:
@@ -97,12 +97,12 @@ class AsyncCollection:
     embedder_status = _awaited(Collection.embedder_status)
 
     @functools.wraps(Collection.stream)
-    def stream(self, question: str, **more: Any) -> AsyncAnswerStream:
+    def stream(self, question: Question, **more: Any) -> AsyncAnswerStream:
         return AsyncAnswerStream(self._of.stream(question, **more))
 
     @functools.wraps(Collection.ask)
-    async def ask(self, question: str, **more: Any) -> Answer:
-        stream = self.stream(question, **more)
+    async def ask(self, question: Question, **more: Any) -> Answer:
+        stream = await _on_thread(lambda: self.stream(question, **more))  # A folder may wait here.
         try:
             return await stream.answer()
         finally:
@@ -140,6 +140,23 @@ class AsyncDatabase(AsyncCollection):
 
     async def __aexit__(self, *_: object) -> None:
         await self.close()
+
+
+class AsyncFolder(AsyncCollection):
+    """A :class:`shoal.Folder` for asyncio."""
+
+    close = _awaited(folder.Folder.close)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+async def open_folder(*paths: str | os.PathLike[str], **more: Any) -> AsyncFolder:
+    """As :func:`shoal.open_folder`."""
+    return AsyncFolder(await _on_thread(lambda: folder.open_folder(*paths, **more)))
 
 
 async def open(

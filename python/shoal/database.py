@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Callable, Literal, Union
 from urllib.parse import quote
 
 from . import _ingest, _library, _texts
-from ._address import url_of
+from ._address import url_of, warn_among_files
 from ._answers import AnswerStream, _explained
 from ._arrays import (
     Matrix,
@@ -50,6 +50,7 @@ if TYPE_CHECKING:
 
 Filter = Mapping[str, Any]
 ShardKey = Union[int, str]
+Question = Union[str, Sequence[Mapping[str, str]]]
 Effort = Literal["quick", "auto", "thorough"]
 
 DEFAULT_COLLECTION = "documents"
@@ -74,11 +75,16 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name}>"
 
+    def _connected(self) -> Connection:
+        """The connection for the next request. A folder first looks for changes."""
+        return self._connection
+
     def _call(self, method: str, rest: str, body: object | None = None) -> Any:
+        connection = self._connected()
         root = "" if rest == "" or rest.startswith("/points") else "/v1"  # "": Qdrant's API
         path = f"{root}/collections/{quote(self.name, safe='')}{rest}"
-        with _explained(self._connection, self.name):
-            return self._connection.call(method, path, body)
+        with _explained(connection, self.name):
+            return connection.call(method, path, body)
 
     # --- documents ---
 
@@ -206,7 +212,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
 
     def stream(
         self,
-        question: str,
+        question: Question,
         *,
         limit: int | None = None,
         filter: Filter | None = None,
@@ -222,16 +228,17 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         for text in db.stream("..."):
             print(text, end="")
         """
-        request = {"question": question, **_key(shard_key), **_tuning(weights, rerank_depth)}
+        asked = {"question" if isinstance(question, str) else "messages": question}
+        request: dict[str, Any] = {**asked, **_key(shard_key), **_tuning(weights, rerank_depth)}
         request.update({"limit": limit} if limit is not None else {})
         request.update({"instructions": instructions} if instructions else {})
         request.update({"filter": filter} if filter else {})
         request.update({"effort": effort} if effort is not None else {})
-        return AnswerStream(self._connection, self.name, request, trace)
+        return AnswerStream(self._connected(), self.name, request, trace)
 
     def ask(
         self,
-        question: str,
+        question: Question,
         *,
         limit: int | None = None,
         filter: Filter | None = None,
@@ -244,6 +251,8 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
     ) -> Answer:
         """Answers a question from the documents, with citations.
 
+        :param question: a text, or a conversation that ends with one. Each of its messages has a
+            ``role``, which is "user" or "assistant", and a ``content``.
         :param limit: how many passages it may stand on; by default 5, or more for a capable model.
         :param instructions: how a language model is to write.
         :param effort: how much work it may take; "auto" if not given.
@@ -586,6 +595,7 @@ def open(
         best one that this machine runs at reading speed.
     """
     url = url_of(where)
+    warn_among_files(url)
     models = None
     if providers is not None or not local_models or model is not None:
         if providers is not None and not isinstance(providers, str):

@@ -96,6 +96,6 @@ def test_a_backlog_is_embedded_at_a_low_priority(tmp_path):
     args = ["--models", link_models(tmp_path / "models", ["embedder"])]
     lower = min(19, os.nice(0) + 1)
     with Shoald(tmp_path / "data", roles=ALL_ROLES, args=args) as server:
-        store(server, *(f"Crate {i} went to the shed with sacks of barley. " * 15 for i in range(300)))
+        store(server, *(f"Crate {i} went to the shed with barley. " * 15 for i in range(300)))
         until(lambda: any(nice >= lower for nice in niceness_of_embedding(server)), [server])
         assert os.nice(0) in niceness_of_embedding(server)
