@@ -1,5 +1,6 @@
 #include "server/rag/retrieve/english.h"
 
+#include "base/hash.h"
 #include "base/scan.h"
 
 #include <ctype.h>
@@ -34,6 +35,7 @@ static const char german_questions[] = "wann wer wen wem warum wieso weshalb wie
 struct counts {
     size_t english;
     size_t others[OTHERS_LEN];
+    uint64_t last[OTHERS_LEN];   /* the hash of the word that was counted last */
     bool is_certain[OTHERS_LEN]; /* One of its words is none of English. */
     bool has_marks;              /* on its letters */
     size_t letters;
@@ -57,7 +59,10 @@ static void count_word(struct slice word, bool is_elided, struct counts *c)
     for (size_t i = 0; i < OTHERS_LEN; i++) {
         if (stop_languages_have(language(others[i]), false, word) ||
             (asks_in_german && strcmp(others[i], "german") == 0)) {
-            c->others[i]++;
+            /* One word again and again is a column of a table, and no language. */
+            const uint64_t hash = hash64(word.data, word.len);
+            c->others[i] += hash != c->last[i];
+            c->last[i] = hash;
             c->is_certain[i] = c->is_certain[i] ||
                                !(is_small || is_letter || line_is_one_of(word, also_english));
         }

@@ -64,11 +64,19 @@ static void test_other_letters_are_not_english(void **state)
     check(false, questions, sizeof(questions) / sizeof(questions[0]));
 }
 
+static void test_a_repeated_cell_is_no_language(void **state)
+{
+    (void)state;
+    static const char *const sheet[] = { "Invoice,Boat\nH-1,Skua\nH-2,Tern\nH-3,Eider\nH-4,Tern" };
+    check(true, sheet, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_english_is_told_by_its_small_words),
         cmocka_unit_test(test_other_languages_are_told_by_theirs),
+        cmocka_unit_test(test_a_repeated_cell_is_no_language),
         cmocka_unit_test(test_other_letters_are_not_english),
     };
     return cmocka_run_group_tests_name("english", tests, NULL, NULL);
