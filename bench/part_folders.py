@@ -63,7 +63,7 @@ class User:
             at = json.loads(command.stdout.readline())
 
             def call(route: str, body: dict[str, Any]) -> Any:
-                url = f"http://{at['http']}/v1/collections/{at['collection']}/{route}"
+                url = f"{at['http']}/v1/collections/{at['collection']}/{route}"
                 headers = {"api-key": at["key"], "Content-Type": "application/json"}
                 request = urllib.request.Request(url, json.dumps(body).encode(), headers)
                 with urllib.request.urlopen(request) as reply:

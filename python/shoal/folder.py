@@ -104,7 +104,7 @@ class Folder(Collection):
                 self._end()  # The next call must not take a late reply for its own.
                 raise
             if address != self._address:
-                connection = Connection(f"http://{address['http']}", self._timeout, address["key"])
+                connection = Connection(address["http"], self._timeout, address["key"])
                 super().__init__(connection, address["collection"])
                 self._address = address
             return self._connection
