@@ -68,7 +68,12 @@ enum shoal_err tool_calls_take_bare(struct tool_calls *c, struct buf *text,
         return SHOAL_OK;
     }
     struct json_doc *doc = NULL;
-    enum shoal_err rc = json_parse(buf_part(text, at, text->len - at), &doc, NULL);
+    const struct slice rest = buf_part(text, at, text->len - at);
+    const char *line_end = memchr(rest.data, '\n', rest.len);
+    enum shoal_err rc = json_parse(rest, &doc, NULL);
+    if (rc != SHOAL_OK && line_end != NULL) {
+        rc = json_parse(slice_make(rest.data, (size_t)(line_end - rest.data)), &doc, NULL);
+    }
     if (rc != SHOAL_OK) {
         return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
     }

@@ -26,8 +26,9 @@ SHOAL_MUST_CHECK enum shoal_err tool_calls_add(struct tool_calls *c,
  * This returns where one may begin, which is at the first line with a brace in front, or the end.
  */
 size_t tool_calls_find_bare(struct slice text);
-/* If there is no call and the text ends with a bare one of these tools, that is moved from the text
- * to the calls. `number` makes its id unique in the conversation. SHOAL_ENOMEM. */
+/* If there is no call and the text has a bare one of these tools, that is moved from the text to
+ * the calls. Lines behind it go too, since they were written without its result. `number` makes
+ * its id unique in the conversation. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err tool_calls_take_bare(struct tool_calls *c, struct buf *text,
                                                      const struct chat_tools *tools, size_t number,
                                                      struct arena *arena);

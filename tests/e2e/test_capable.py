@@ -175,10 +175,12 @@ def test_rounds_only_append_and_their_results_can_be_cited(rig):
     assert again.strip() == "See passage 2 above."
 
 
-@pytest.mark.parametrize("before", ["", "Let me look.\n\n"])
-def test_a_call_that_is_written_as_text_is_made(rig, before):
+@pytest.mark.parametrize(
+    ("before", "after"), [("", ""), ("Let me look.\n\n", ""), ("", " \n\nIt has found Paul.")]
+)
+def test_a_call_that_is_written_as_text_is_made(rig, before, after):
     bare = {"name": "grep", "arguments": {"pattern": "Marta", "offset": None}}
-    answer = rig.ask(says(before + json.dumps(bare)), says("Marta owns all furniture [2]."))
+    answer = rig.ask(says(before + json.dumps(bare) + after), says("Marta owns all furniture [2]."))
     assert "Marta owns" in rig.read("tool")[0]
     assert answer["answer"].startswith("Marta owns all furniture [2].")
     other = json.dumps({"name": "Marta", "arguments": [1]})
