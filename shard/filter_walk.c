@@ -132,10 +132,15 @@ enum shoal_err filter_walk_begin(struct filter_walk *w, const struct state *stat
         return rc;
     }
     w->payloads = payloads || (filter_needs_payload(filter) && !w->found.exact);
-    if (g != NULL && rows_count(&w->found.maybe) <= g->points / LOOKUP_COST) {
-        return name_candidates(w, g, from, why);
+    if (g == NULL || rows_count(&w->found.maybe) > g->points / LOOKUP_COST) {
+        return state_walk_begin(&w->all, state, txn, from, w->payloads, why);
     }
-    return state_walk_begin(&w->all, state, txn, from, w->payloads, why);
+    if (from == NULL) {
+        return name_candidates(w, g, NULL, why);
+    }
+    w->g = g;
+    w->steps_left = rows_count(&w->found.maybe);
+    return state_walk_begin(&w->all, state, txn, from, false, why);
 }
 
 void filter_walk_end(struct filter_walk *w)
@@ -161,14 +166,31 @@ static enum shoal_err next_candidate(struct filter_walk *w, struct state_seen *o
     return state_payload_get(w->state, w->txn, &out->id, &out->payload, why);
 }
 
+/* Among few candidates, only these get their payloads. */
+static enum shoal_err next_point(struct filter_walk *w, struct state_seen *out, struct errbuf *why)
+{
+    enum shoal_err rc = state_walk_next(&w->all, out, why);
+    if (rc != SHOAL_OK || w->g == NULL) {
+        return rc;
+    }
+    if (w->steps_left == 0) {
+        rc = name_candidates(w, w->g, &out->id, why);
+        return rc == SHOAL_OK ? next_candidate(w, out, why) : rc;
+    }
+    w->steps_left--;
+    if (!w->payloads || !rows_has(&w->found.maybe, out->point.row)) {
+        return SHOAL_OK;
+    }
+    return state_payload_get(w->state, w->txn, &out->id, &out->payload, why);
+}
+
 enum shoal_err filter_walk_next(struct filter_walk *w, struct state_seen *out, struct errbuf *why)
 {
     for (;;) {
         if (!work_spend(FILTER_POINT_STEPS)) {
             return work_status(why);
         }
-        enum shoal_err rc = w->by_ids ? next_candidate(w, out, why)
-                                      : state_walk_next(&w->all, out, why);
+        enum shoal_err rc = w->by_ids ? next_candidate(w, out, why) : next_point(w, out, why);
         if (rc != SHOAL_OK || w->filter == NULL || rows_has(&w->found.sure, out->point.row)) {
             return rc;
         }

@@ -5,6 +5,10 @@
  * their points are looked up; else the walk reads all points. Payloads are compared with the filter
  * only where the indexes do not decide.
  *
+ * To look points up, all candidates must be sorted by id, which is too much for each page of a long
+ * list. So a walk from an id first reads as many points as there are candidates, and sorts only if
+ * its caller wants still more.
+ *
  * Threads: a walk belongs to one call. Its slices belong to the transaction. */
 #ifndef SHOAL_SHARD_FILTER_WALK_H
 #define SHOAL_SHARD_FILTER_WALK_H
@@ -22,13 +26,15 @@ struct filter_walk {
     struct arena arena;
     struct filter_found found;
     bool by_ids;
+    const struct generation *g; /* not NULL: the walk goes by ids after `steps_left` points */
+    uint64_t steps_left;
     struct state_walk all;
     struct filter_ids ids; /* by_ids: candidates that are left */
 };
 
 /* Begins at the id `from`, or at the first point (NULL). `g` is the generation at the same applied
- * index; NULL when it lacks the rows of some points. `payloads`: the caller needs the payloads.
- * SHOAL_ECORRUPT, SHOAL_ENOMEM, SHOAL_EIO. */
+ * index; NULL when it lacks the rows of some points. It must outlive the walk. `payloads`: the
+ * caller needs the payloads. SHOAL_ECORRUPT, SHOAL_ENOMEM, SHOAL_EIO. */
 enum shoal_err filter_walk_begin(struct filter_walk *w, const struct state *state,
                                  struct store_txn *txn, const struct generation *g,
                                  const struct filter *filter, const struct point_id *from,

@@ -304,6 +304,30 @@ static void expect_answers(struct rig *r, const bool there[POINTS])
     }
 }
 
+static void test_a_later_page_sorts_no_candidates(void **state)
+{
+    struct rig *r = *state;
+    struct shard_view v;
+    struct filter_walk w;
+    struct state_seen seen;
+    const struct point_id from = point_id_num(3);
+    create_all(r);
+    put_points(r, 0, 14 * COLOURS);
+    assert_int_equal(shard__view_begin(r->shard, &v, NULL), SHOAL_OK);
+    assert_int_equal(
+        filter_walk_begin(&w, v.state, v.txn, v.g, test_filter(RED), &from, true, NULL), SHOAL_OK);
+    for (uint64_t i = 0; i < 14; i++) {
+        char payload[TEXT_MAX];
+        payload_of(3 + (i * COLOURS), payload);
+        assert_int_equal(filter_walk_next(&w, &seen, NULL), SHOAL_OK);
+        assert_true(slice_is(seen.payload, payload));
+        assert_int_equal(w.by_ids, i >= 2); /* The third is the point at which it turns. */
+    }
+    assert_int_equal(filter_walk_next(&w, &seen, NULL), SHOAL_ENOTFOUND);
+    filter_walk_end(&w);
+    shard__view_end(&v);
+}
+
 static void mark(bool there[POINTS], uint64_t begin, uint64_t end, uint64_t step, bool value)
 {
     for (uint64_t i = begin; i < end; i += step) {
@@ -654,6 +678,7 @@ int main(void)
         CASE(test_bad_definitions_are_refused),
         CASE(test_there_are_so_many_fields_and_no_more),
         CASE(test_postings_of_a_deleted_index_go),
+        CASE(test_a_later_page_sorts_no_candidates),
         CASE(test_answers_stay_right_through_a_life),
         CASE(test_each_payload_operation_is_followed),
         CASE(test_a_point_moves_when_its_vector_changes),
