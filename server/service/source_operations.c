@@ -9,7 +9,9 @@
 #include "sync/address.h"
 #include "sync/ingest.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #define NS_PER_MS UINT64_C(1000000)
 #define WAIT_MS_MAX 60000
@@ -84,6 +86,14 @@ static enum shoal_err write_record(struct call *call, struct named_source *s, st
     return opened != SHOAL_OK || slice_equal(s->record->value, value) ? opened : rc;
 }
 
+/* The reply keeps an eighth of the call's time. */
+static uint64_t end_of_wait(const struct call *call, uint64_t wait_ns)
+{
+    const uint64_t wanted_ns = clock_mono_ns(call->ctx.clock) + wait_ns;
+    const uint64_t last_ns = call->ctx.deadline_ns - ((call->ctx.deadline_ns - call->start_ns) / 8);
+    return wanted_ns < last_ns ? wanted_ns : last_ns;
+}
+
 /* Waits for the follower here, or for the status that another gateway publishes. */
 static enum shoal_err await_stage(struct call *call, struct named_source *s,
                                   enum follower_stage stage, uint64_t deadline_ns, bool *is_reached)
@@ -135,6 +145,16 @@ static enum shoal_err check_others(const struct named_source *s, const struct so
                          SOURCES_MAX);
 }
 
+/* Two spellings, such as one with a slash at its end, may name the same place. */
+static bool is_same_place(const char *roots, const char *address, const char *other)
+{
+    struct source_place a;
+    struct source_place b;
+    return source_roots_resolve(roots, address, NULL, &a, NULL) == SHOAL_OK &&
+           source_roots_resolve(roots, other, NULL, &b, NULL) == SHOAL_OK &&
+           strcmp(a.address, b.address) == 0;
+}
+
 /* Each of these changes would leave documents with readers that nobody has chosen. */
 static enum shoal_err check_change(struct call *call, const struct catalog_record *record,
                                    const struct source_settings *set)
@@ -145,7 +165,8 @@ static enum shoal_err check_change(struct call *call, const struct catalog_recor
         return rc;
     }
     if (!slice_is(slice_from_str(old.tenant), set->tenant) ||
-        (!set->mirror && strcmp(old.address, set->address) != 0)) {
+        (!set->mirror &&
+         !is_same_place(call->service->config.source_roots, old.address, set->address))) {
         return err_set(&call->why, SHOAL_ECONFLICT,
                        "a source of this name has another address or tenant; choose another name, "
                        "or remove it with its documents first");
@@ -181,20 +202,45 @@ static enum shoal_err check_settings(struct call *call, const struct named_sourc
 static enum shoal_err change(struct call *call, struct named_source *s,
                              const struct source_settings *set)
 {
-    bool are_rules_applied = s->record == NULL || !set->has_rules;
-    enum shoal_err rc = check_settings(call, s, set);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = write_record(call, s, set->json);
-    if (rc == SHOAL_OK && !are_rules_applied) {
-        rc = await_stage(call, s, FOLLOWER_REMOVALS, clock_mono_ns(call->ctx.clock) + START_WAIT_NS,
-                         &are_rules_applied);
-    }
-    return rc != SHOAL_OK || are_rules_applied
+    const enum shoal_err rc = check_settings(call, s, set);
+    return rc == SHOAL_OK ? write_record(call, s, set->json) : rc;
+}
+
+/* A repeated request waits too, since the first one may not have seen the end. */
+static enum shoal_err await_rules(struct call *call, struct named_source *s)
+{
+    bool are_applied = false;
+    const enum shoal_err rc = await_stage(call, s, FOLLOWER_REMOVALS,
+                                          end_of_wait(call, START_WAIT_NS), &are_applied);
+    return rc != SHOAL_OK || are_applied
                ? rc
                : call_warn(call, "some documents may still have their former readers; `shoal "
                                  "source sync` waits until none has");
+}
+
+/* A misspelt rule closes nothing. Its names before the first wildcard are looked for. */
+static enum shoal_err warn_of_idle_rule(struct call *call, const struct source_settings *set,
+                                        const struct source_place *place)
+{
+    if (place->kind != PLACE_FOLDER || place->is_missing || set->paths_len > 0) {
+        return SHOAL_OK;
+    }
+    for (size_t i = 0; i < set->rules_len; i++) {
+        const char *pattern = set->rules[i].path;
+        char path[2 * PATH_MAX];
+        size_t len = strcspn(pattern, "*?[\\");
+        while (pattern[len] != '\0' && pattern[len] != '/') {
+            len--;
+        }
+        (void)snprintf(path, sizeof(path), "%s%.*s", place->address, (int)len, pattern);
+        if (access(path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR)) {
+            return call_warn(
+                call,
+                "the rule for %s matches no file now; patterns begin within the source's folder",
+                pattern + 1);
+        }
+    }
+    return SHOAL_OK;
 }
 
 static enum shoal_err put_source(struct call *call, const void *request, void *reply)
@@ -214,8 +260,16 @@ static enum shoal_err put_source(struct call *call, const void *request, void *r
     if (rc != SHOAL_OK) {
         return rc;
     }
+    const bool may_change_readers = s.record != NULL && set->has_rules;
     rc = s.record != NULL && slice_equal(s.record->value, set->json) ? open_source(call, &s)
                                                                      : change(call, &s, set);
+    if (rc == SHOAL_OK && may_change_readers) {
+        rc = await_rules(call, &s);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = warn_of_idle_rule(call, set, &place);
     return rc == SHOAL_OK ? sources_status(call, s.map, s.record, 0, reply) : rc;
 }
 
@@ -314,9 +368,7 @@ static enum shoal_err sync_source(struct call *call, const void *request, void *
     const struct sync_request *r = request;
     struct sync_reply *out = reply;
     struct named_source s;
-    const uint64_t wanted_ns = clock_mono_ns(call->ctx.clock) + (r->wait_ms * NS_PER_MS);
-    const uint64_t last_ns = call->ctx.deadline_ns - ((call->ctx.deadline_ns - call->start_ns) / 8);
-    const uint64_t deadline_ns = wanted_ns < last_ns ? wanted_ns : last_ns;
+    const uint64_t deadline_ns = end_of_wait(call, r->wait_ms * NS_PER_MS);
     enum shoal_err rc = open_source(call, &s);
     if (rc == SHOAL_OK && r->rescan && !source_runner_look(s.runner)) {
         rc = write_record(call, &s, s.record->value);
@@ -405,6 +457,12 @@ static enum shoal_err purge_document(void *arg, struct json_value document)
 {
     struct source_purge *p = arg;
     const struct slice id = json_string_or(document, "id", "");
+    char *path = address_path(id);
+    const bool is_foreign = path != NULL && json_is_utf8(slice_from_str(path));
+    mem_free(path);
+    if (is_foreign) { /* The source would have given this file a name. */
+        return SHOAL_OK;
+    }
     p->ids[p->len] = arena_strndup(&p->arena, id.data, id.len);
     enum shoal_err rc = p->ids[p->len++] == NULL ? SHOAL_ENOMEM : SHOAL_OK;
     if (rc == SHOAL_OK && p->len == STORED_IDS_MAX) {

@@ -4,9 +4,11 @@
 #include "query/readers.h"
 
 #include <ctype.h>
+#include <utf8proc.h>
 
 #define ITEMS_MAX 4096
-#define REUSED_MAX 4 /* as put_documents */
+#define FOLDED_CODES_MAX 8 /* of one character */
+#define REUSED_MAX 4       /* as put_documents */
 #define INTERVAL_S_MAX (30U * 24 * 3600)
 #define TEXT(key, s, member) \
     JSON_TO(const char *, key, s, member, take_line), .type = &json_str_type
@@ -114,6 +116,26 @@ static const struct json_key rule_keys[] = {
 static const struct json_type rule_type = { JSON_OBJECT_TYPE(struct source_rule, rule_keys) };
 static const struct json_type rules_type = { .items = &rule_type };
 
+/* Appends a path or a pattern in lower case, with its accents apart from their letters as macOS
+ * writes them. A bracket becomes a character that has no meaning in a pattern. */
+static void fold(struct slice text, struct buf *out)
+{
+    for (size_t at = 0; at < text.len;) {
+        int32_t code = 0;
+        int32_t codes[FOLDED_CODES_MAX];
+        uint8_t bytes[4];
+        const utf8proc_ssize_t step = utf8proc_iterate((const uint8_t *)text.data + at,
+                                                       (utf8proc_ssize_t)(text.len - at), &code);
+        const utf8proc_ssize_t len = utf8proc_decompose_char(
+            step < 0 || code == '[' ? '\1' : code, codes, FOLDED_CODES_MAX,
+            UTF8PROC_CASEFOLD | UTF8PROC_DECOMPOSE, NULL);
+        for (utf8proc_ssize_t i = 0; i < len && i < FOLDED_CODES_MAX; i++) {
+            (void)buf_append(out, bytes, (size_t)utf8proc_encode_char(codes[i], bytes));
+        }
+        at += step < 0 ? 1 : (size_t)step;
+    }
+}
+
 /* A pattern is anchored, so that a rule for "public" does not open "hr/public". */
 static enum shoal_err take_rule(struct json_reader *r, struct json_value v, void *out)
 {
@@ -133,8 +155,13 @@ static enum shoal_err take_rule(struct json_reader *r, struct json_value v, void
     buf_init(&text, RECORD_VALUE_MAX);
     (void)buf_printf(&text, "/%s", path[0] == '\0' ? "*" : path);
     rc = buf_keep(&text, r->arena, &anchored);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     rule->path = anchored.data;
-    return rc;
+    buf_init(&text, RECORD_VALUE_MAX);
+    fold(anchored, &text);
+    return buf_keep(&text, r->arena, &rule->folded);
 }
 
 static enum shoal_err take_rules(struct json_reader *r, struct json_value v, void *out)
@@ -202,27 +229,34 @@ enum shoal_err source_settings_parse(struct slice json, struct arena *arena,
     return rc;
 }
 
-static bool covers(const struct source_rule *rule, struct slice path, bool ignores_case)
+static bool covers(struct slice pattern, struct slice path, bool ignores_case)
 {
     for (size_t end = 1; end <= path.len; end++) {
         if ((end == path.len || path.data[end] == '/') &&
-            glob_matches(slice_from_str(rule->path), slice_make(path.data, end), end < path.len,
-                         ignores_case)) {
+            glob_matches(pattern, slice_make(path.data, end), end < path.len, ignores_case)) {
             return true;
         }
     }
     return false;
 }
 
-/* A rule that matches only in another case may be meant to close the file, or not to open it. */
+/* A rule that matches only another spelling may be meant to close the file, or not to open it. */
 struct slice source_settings_readers(const struct source_settings *s, struct slice path)
 {
-    size_t i = s->rules_len;
-    while (i > 0 && !covers(&s->rules[i - 1], path, true)) {
-        i--;
+    struct slice readers = SLICE_LIT("[]");
+    struct buf folded;
+    buf_init(&folded, RECORD_VALUE_MAX);
+    fold(path, &folded);
+    for (size_t i = s->rules_len; i > 0 && folded.failed == SHOAL_OK; i--) {
+        const struct source_rule *rule = &s->rules[i - 1];
+        const struct slice pattern = slice_from_str(rule->path);
+        if (covers(pattern, path, true) || covers(rule->folded, buf_slice(&folded), false)) {
+            readers = covers(pattern, path, false) ? rule->readers : readers;
+            break;
+        }
     }
-    return i > 0 && covers(&s->rules[i - 1], path, false) ? s->rules[i - 1].readers
-                                                          : SLICE_LIT("[]");
+    buf_release(&folded);
+    return readers;
 }
 
 struct catalog_record *const *source_records(const struct catalog_map *m, const char *collection,

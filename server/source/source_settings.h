@@ -22,6 +22,7 @@ struct source_path {
 
 struct source_rule {
     const char *path;
+    struct slice folded;  /* the pattern, in the form that its other spellings share */
     struct slice readers; /* a JSON array; empty: everybody */
 };
 

@@ -118,6 +118,47 @@ def test_rules_give_the_readers(rig, c, drive):
     assert c.call("PUT", "sources/s", {"address": str(drive)})[0] == 409
 
 
+def test_a_rule_in_another_spelling_leaves_nothing_open(c, drive):
+    fill(drive, {f"{name}/a.txt": "Pay." for name in ("Geha\u0308lter", "ÄRZTE", "[x]", "[y]")})
+    closed = [{"path": path, "readers": ["group:hr"]}
+              for path in ("Gehälter/", "ärzte/", "[x]/", r"\[y]/")]
+    c.put(drive, readers=[{"path": "/", "readers": "everybody"}, *closed])
+    assert c.sync()["documents"] == 7 and person(c).ids() == set(TEXTS)
+    assert person(c, "group:hr").ids() == {*TEXTS, "[y]/a.txt"}
+
+
+def test_a_rule_for_a_missing_path_gets_a_warning(rig, c, drive):
+    def add(address, pattern):
+        code, said = shoal(rig.server, "--key", KEY, "source", "add", "c", address, "--name", "s",
+                           "--wait", "--readers", f"{pattern}=group:hr")
+        assert code == 0, said
+        return said
+
+    assert "s/hr/ matches no file" in add(drive, "s/hr/")
+    assert "matches no file" not in add(f"{drive}/", "hr/p*.txt")  # It is the same address.
+    assert person(c, "group:hr").ids() == {"hr/pay.txt"}
+
+
+def test_a_repeated_change_of_rules_warns_again(c, drive):
+    c.put(drive, readers=[{"path": "/", "readers": ["user:ada"]}])
+    c.sync("all")
+    c.ok("PATCH", "/collections/c",
+         {"strict_mode_config": {"enabled": True, "write_rate_limit": 1}})
+    until(lambda: c.call("POST", "documents/delete", {"documents": ["none"]})[0] == 429)
+    for _ in range(2):
+        _, reply = c.call("PUT", "sources/s?timeout=1", {"address": str(drive), "readers": []})
+        assert "former readers" in str(reply) or "has not started" in str(reply), reply
+
+
+def test_removing_a_source_keeps_documents_with_the_addresses_of_its_files(c, drive):
+    other = (drive / "top.txt").as_uri()
+    c.ok("PUT", "documents", {"documents": [{"id": other, "text": "Not of the source."}]})
+    c.put(fill(drive, {os.fsdecode(b"caf\xe9.txt"): "Coffee."}))
+    assert c.sync("all")["documents"] == 4
+    c.ok("DELETE", "sources/s?with=documents")
+    assert c.ids() == {other}
+
+
 def test_only_the_operator_adds_a_source_and_only_within_the_roots(rig, c, drive):
     (drive / "out").symlink_to(fill(rig.top / "drives-not", TEXTS))
     outside = [f"{rig.top}/drives-not", f"{drive}/out", f"{drive}/../../bin", "s3://bucket",
