@@ -3,6 +3,7 @@
 #include "server/gateway/gateway_sleep.h"
 #include "server/models/routing/alias_chat.h"
 #include "server/models/tool_calls.h"
+#include "server/rag/question/subquestions.h"
 #include "server/service/chat_relay.h"
 #include "server/service/models.h"
 #include "server/service/questions.h"
@@ -388,6 +389,14 @@ static const char *unused_by_documents(const struct chat_request *r)
                                                 : NULL;
 }
 
+/* An answer to several questions tells the step of only one. */
+static bool may_list_documents(const struct answer *a, struct slice question, struct arena *arena)
+{
+    struct subquestions all;
+    return a->step == ANSWER_STEP_FILES || subquestions_of(question, arena, &all) != SHOAL_OK ||
+           all.len > 1;
+}
+
 /* The user's last message is the question. */
 static enum shoal_err answer_from_documents(struct chat_run *run)
 {
@@ -434,6 +443,7 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
         out->place = a->generation.place;
         out->citations = a->citations;
         out->found = &a->passages;
+        out->lists_documents = may_list_documents(a, question.question, run->call->arena);
         out->citations_len = a->citations_len;
         (void)end_choice(run, strcmp(a->finish, "length") == 0 ? CHAT_CUT : CHAT_STOPPED);
     }
@@ -546,6 +556,16 @@ static enum shoal_err catch_up(struct call *call)
     return rc == SHOAL_OK ? call_collection(call, &c) : rc;
 }
 
+/* A model that is down, or that zones keep from the call, is not unknown. Neither is one of
+ * another kind, which models_choose refuses after it has found it. */
+static bool is_unknown(struct call *call, struct slice name)
+{
+    struct served_model found = { .name = "" };
+    const enum shoal_err rc = models_choose(call, MODEL_GENERATOR, name, &found);
+    err_clear(&call->why);
+    return rc == SHOAL_ENOTFOUND && found.name[0] == '\0';
+}
+
 /* A name that no worker's language model has may be that of a collection, which the call then
  * holds. A provider can list any name at any time, so its models come after the collections. */
 static enum shoal_err choose(struct chat_run *run, struct slice name, const char **out)
@@ -570,6 +590,9 @@ static enum shoal_err choose(struct chat_run *run, struct slice name, const char
         return woken;
     }
     struct collection *c = collection_named(call, name);
+    if (c == NULL && run->request->takes_default && is_unknown(call, name)) {
+        name = SLICE_LIT("default");
+    }
     const bool is_default = slice_is(name, "default");
     const bool stays_local = run->request->is_local_only ||
                              (c != NULL && (c->local_only || c->zones.is_limited || !is_default));

@@ -49,6 +49,7 @@ struct chat_request {
     const struct json_value *sent;
     bool is_verbatim;
     bool is_local_only; /* The messages have text that must not go to a provider. */
+    bool takes_default; /* The default model stands in for a name that nobody serves. */
     /* A front sets the worker's refusal, `is_completion` and the members for a translated request.
      */
     struct provider_terms terms;
@@ -97,6 +98,7 @@ struct chat_completion {
     const struct passage *citations;
     size_t citations_len;
     const struct passages *found; /* all that a collection has found; NULL: a model was asked */
+    bool lists_documents;         /* The answer may name documents beyond those passages. */
     struct slice ignored;         /* the request's, or else one that a collection has no use for */
     struct slice relayed; /* A provider's whole reply stands for the rest; empty: there is none. */
 };

@@ -5,9 +5,13 @@
 #include "base/json/json_body.h"
 #include "base/log.h"
 #include "server/auth/internal_collection.h"
+#include "server/directory/directory_level.h"
+#include "server/directory/record_change.h"
+#include "server/gateway/gateway_config.h"
 #include "server/rag/payload_index.h"
 #include "server/service/request.h"
 #include "server/service/service.h"
+#include "server/source/source_settings.h"
 #include "shard/filter/filter.h"
 
 #include <inttypes.h>
@@ -16,6 +20,8 @@
 #define NS_PER_S UINT64_C(1000000000)
 /* Sizes count in whole blocks, so the bound on bytes also bounds the number of objects. */
 #define BLOCK_BYTES (128U << 10)
+/* Processes of this level keep tenants out of the internal collections. */
+#define RETENTION_LEVEL 2
 #define NAME_BYTES_MAX 64
 #define SCRATCH_BYTES_MAX (16U << 20)
 #define SWEEP_FIRST_S 5
@@ -167,7 +173,7 @@ static enum shoal_err find_in(struct call *call, const char *name, const struct 
     const struct collection *c = NULL;
     struct query_records found;
     enum shoal_err rc = hold(call, slice_from_str(name), &c);
-    if (rc != SHOAL_OK) {
+    if (rc != SHOAL_OK || !c->has_readers) {
         return rc;
     }
     rc = query_scroll(c, &ctx, &all, &found, &call->why);
@@ -300,12 +306,28 @@ enum shoal_err retention_link(struct call *call, const struct retained *object,
     return write_payload(call, object, OP_SET_PAYLOAD, link, &w);
 }
 
+static enum shoal_err hold_own(struct call *call, struct slice name, const struct collection **out)
+{
+    const enum shoal_err rc = hold(call, name, out);
+    return rc == SHOAL_OK && (!(*out)->has_readers || !slice_is(name, (*out)->name))
+               ? err_set(&call->why, SHOAL_ECONFLICT,
+                         "another collection or an alias has the reserved name `%s`; the operator "
+                         "must delete it",
+                         name.data)
+               : rc;
+}
+
 /* Another request may be doing the same, or may have stopped halfway. */
 static enum shoal_err create_collection(struct call *call, struct slice name)
 {
     const struct query_context ctx = context_of(call);
     const struct collection *c = NULL;
-    struct collection_settings settings = { 0 };
+    struct collection_settings settings = { .has_readers = true };
+    if (!directory_nodes_have_level(gateway_parts(call->gateway)->directory, RETENTION_LEVEL)) {
+        return err_set(&call->why, SHOAL_EUNAVAILABLE,
+                       "uploads and responses begin to be kept when all nodes answer and none "
+                       "runs an earlier version");
+    }
     if (call->ctx.zones != NULL &&
         settings_set_zones(&settings, call->ctx.zones->list, call->arena) != SHOAL_OK) {
         return SHOAL_ENOMEM;
@@ -316,7 +338,7 @@ static enum shoal_err create_collection(struct call *call, struct slice name)
         rc = gateway_await_collection(call->gateway, name, ctx.deadline_ns, &call->why);
     }
     if (rc == SHOAL_OK) {
-        rc = hold(call, name, &c);
+        rc = hold_own(call, name, &c);
     }
     for (int i = 0; rc == SHOAL_OK && i < 2; i++) {
         rc = payload_index_ensure(call->gateway, c, &ctx, i == 0 ? "list" : "blocks", &call->why);
@@ -337,7 +359,7 @@ static enum shoal_err count_blocks(struct call *call, struct slice name, const s
     const struct query_facet q = { SLICE_LIT("blocks"), (uint32_t)blocks_of(RETAINED_BYTES_MAX),
                                    list };
     struct query_facets sizes;
-    enum shoal_err rc = hold(call, name, c);
+    enum shoal_err rc = hold_own(call, name, c);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -385,8 +407,11 @@ static enum shoal_err make_room(struct call *call, enum retained_kind kind, stru
     const struct filter *list = NULL;
     uint64_t blocks = blocks_of(object->bytes);
     enum shoal_err rc = filter_list(call, kind, &list);
-    if (rc == SHOAL_OK &&
-        count_blocks(call, name, list, &object->collection, &blocks) != SHOAL_OK) {
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = count_blocks(call, name, list, &object->collection, &blocks);
+    if (rc != SHOAL_OK && rc != SHOAL_ECONFLICT) {
         rc = create_collection(call, name);
         rc = rc == SHOAL_OK ? count_blocks(call, name, list, &object->collection, &blocks) : rc;
     }
@@ -499,7 +524,7 @@ static enum shoal_err sweep_objects(struct gateway *g, struct slice name,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = query_count(c, ctx, op.filter, &expired, why);
+    rc = c->has_readers ? query_count(c, ctx, op.filter, &expired, why) : SHOAL_OK;
     if (rc == SHOAL_OK && expired > 0) {
         rc = query_write(c, ctx, &op, SHARD_DURABLE, &written, why);
     }
@@ -520,11 +545,30 @@ static bool is_store_overdue(const struct catalog_collection *c, uint64_t now_s)
                          json_get_u32(v, STORE_ACTIVE_MEMBER, &active_s);
     json_free(doc);
     /* A copy that was restored under another name is no vector store. */
-    return expires && retention_id_time_s(slice_from_str(c->name)) > 0 &&
+    return expires && strncmp(c->name, STORE_PREFIX, strlen(STORE_PREFIX)) == 0 &&
+           retention_id_time_s(slice_from_str(c->name)) > 0 &&
            active_s + (((uint64_t)days + STORE_GRACE_DAYS) * RETENTION_DAY_S) <= now_s;
 }
 
-static void sweep(struct gateway *g, const struct catalog_collection *c)
+/* A source that is followed on demand may have no runner to notice that its collection is gone. */
+static enum shoal_err delete_store(struct gateway *g, const struct catalog_map *m, const char *name,
+                                   uint64_t deadline_ns, struct errbuf *why)
+{
+    size_t len = 0;
+    struct catalog_record *const *sources = source_records(m, name, &len);
+    for (size_t i = 0; i < len; i++) {
+        const enum shoal_err rc = record_delete(gateway_parts(g)->directory, SOURCE_KIND,
+                                                slice_from_str(sources[i]->name), RECORD_ANY,
+                                                deadline_ns, why);
+        if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
+            return rc;
+        }
+    }
+    return gateway_delete_collection(g, slice_from_str(name), deadline_ns, why);
+}
+
+static void sweep(struct gateway *g, const struct catalog_map *m,
+                  const struct catalog_collection *c)
 {
     const struct clock *clock = gateway_clock(g);
     const struct slice name = slice_from_str(c->name);
@@ -541,7 +585,7 @@ static void sweep(struct gateway *g, const struct catalog_collection *c)
     } else if (!catalog_is_pending(c) && is_store_overdue(c, clock_wall_ns(clock) / NS_PER_S) &&
                gateway_check_keys(g, NULL) == SHOAL_OK) { /* An old map may lack a renewal. */
         log_info("deleting an expired vector store", LOG_STR("collection", c->name));
-        rc = gateway_delete_collection(g, name, ctx.deadline_ns, &why);
+        rc = delete_store(g, m, c->name, ctx.deadline_ns, &why);
     }
     if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
         log_warn("expired data is not deleted yet", LOG_STR("collection", c->name),
@@ -573,7 +617,7 @@ static void run(void *arg)
          s = every_s) {
         struct catalog_map *m = gateway_map(r->gateway);
         for (size_t i = 0; i < m->collections_len && !r->is_stopping; i++) {
-            sweep(r->gateway, m->collections[i]);
+            sweep(r->gateway, m, m->collections[i]);
         }
         catalog_map_unref(m);
     }

@@ -7,6 +7,9 @@
  *     payload: {"id", "list" (a digest of its kind and owner), "tenant"?, "expires_at", "bytes",
  *               "blocks", "purpose"?, "document"?, and a link for each collection with its text}
  *
+ * Gateways of earlier versions would show these collections to tenants. So they have `has_readers`
+ * from the start, which those refuse. A collection of such a name without it is somebody else's.
+ *
  * A thread deletes what has expired, including the collections of expired vector stores.
  *
  * Threads: as call.h. The calls block, and their results live as long as the call. */
@@ -23,6 +26,7 @@
 #define RETAINED_ID_DIGITS 32
 #define RETAINED_LINK_PREFIX "link_"
 #define RETENTION_DAY_S UINT64_C(86400)
+#define STORE_PREFIX "vs_"
 /* These members of a collection's metadata say when its vector store expires. */
 #define STORE_DAYS_MEMBER "openai_expires_after_days"
 #define STORE_ACTIVE_MEMBER "openai_last_active_at"

@@ -9,6 +9,7 @@ import time
 
 import openai
 import pytest
+from followed import fill
 from provider import Provider, chunk, stream, whole
 from shoald import Shoald, until
 
@@ -17,6 +18,7 @@ CHAT = "chat/completions"
 LADDER = "The ladder is kept behind the green shed."
 RAKE = "The rake is kept under the old stairs."
 ASK = "Where is the ladder kept?"
+WHICH = "Which documents are there?"
 RESULTS = ["file_search_call.results"]
 TIDE = {"type": "function", "name": "tide", "parameters": {"type": "object"}, "strict": False}
 
@@ -331,6 +333,28 @@ def test_a_local_collection_reaches_no_provider_through_a_conversation(ai, serve
     assert len(provider.sent(CHAT)) == before
 
 
+def test_file_search_takes_the_default_for_a_model_that_nobody_serves(ai, shed):
+    tools = [search_tool(shed)]
+    first = respond(ai, model="gpt-4.1", tools=tools)
+    assert first.model == "big-chat" and "green shed" in first.output_text
+    for last in (first, respond(ai, model="gpt-4.1", tools=tools, tool_choice="none")):
+        for _ in range(2):
+            last = respond(ai, model="gpt-4.1", previous_response_id=last.id)
+            assert last.model == "big-chat"
+    *_, end = respond(ai, model="gpt-4.1", tools=tools, stream=True)
+    assert end.response.model == "big-chat"
+    again = [*first.to_dict()["output"], {"role": "user", "content": "Sure?"}]
+    assert respond(ai, again, model="gpt-4.1").model == "big-chat"
+    assert respond(ai, model="tiny-chat", tools=tools).model == "tiny-chat"
+    for more in (
+        {"model": "gpt-4.1", "tools": [TIDE]},
+        {"model": "gpt-4.1", "previous_response_id": respond(ai).id},
+        {"model": "word-embed", "tools": tools},
+    ):
+        with pytest.raises(openai.NotFoundError, match=more["model"]):
+            respond(ai, **more)
+
+
 # --- rights
 
 
@@ -392,7 +416,57 @@ def test_a_response_is_withheld_once_its_document_is_closed(server):
         ada.responses.delete(response.id)
 
 
+@pytest.mark.parametrize("question", [WHICH, f"{ASK} {WHICH}", ASK])
+def test_a_list_of_files_is_withheld_once_one_is_closed(server, provider, question):
+    def put(name, *readers):
+        documents = [{"id": name, "text": "Nothing else.", "readers": readers}]
+        operate(server, "PUT", "/v1/collections/team/documents", {"documents": documents})
+
+    operate(server, "DELETE", "/collections/team")
+    collection(server, "team")
+    put("merger.md", "user:ada")
+    ada = person(server, "user:ada")
+    before = len(provider.sent(CHAT))
+    if question == ASK:
+        provider.plan(CHAT, calls("list"))
+    first = respond(ada, question, model="team")
+    assert "merger.md" in first.output_text + str(provider.sent(CHAT)[before:])
+    put("new.md", "user:ada")
+    later = respond(ada, "Say it again.", previous_response_id=first.id)
+    put("merger.md", "user:bob")
+    for response in (first, later):
+        with pytest.raises(openai.NotFoundError, match="no longer read"):
+            ada.responses.retrieve(response.id)
+
+
+def test_a_response_may_rest_on_a_point_of_no_document(ai, server):
+    collection(server, "loose")
+    points, every = "/collections/loose/points", {"filter": {}}
+    operate(server, "POST", f"{points}/payload/delete?wait=true", {"keys": ["document"], **every})
+    response = respond(ai, tools=[search_tool("loose")])
+    assert "green shed" in ai.responses.retrieve(response.id).output_text
+    operate(server, "POST", f"{points}/delete?wait=true", every)
+    with pytest.raises(openai.NotFoundError, match="is gone"):
+        ai.responses.retrieve(response.id)
+
+
+def test_nothing_is_kept_where_an_earlier_gateway_would_show_it(tmp_path, provider):
+    with Shoald(tmp_path / "data", args=arguments(provider)) as server:
+        ai = client(with_models(server))
+        operate(server, "PUT", "/collections/.openai", {})
+        assert "reserved name" in respond(ai).warning
+        operate(server, "DELETE", "/collections/.openai")
+        with Shoald(tmp_path / "b", roles="node", join=server.nng) as node:
+            until(lambda: len(operate(server, "GET", "/v1/status")["nodes"]) == 2, [server])
+            with node.standing_still():  # Its version cannot be known.
+                response = respond(ai)
+                assert response.output_text and "earlier version" in response.warning
+            until(lambda: respond(ai).store, [server])
+            assert on_disk(server, "takes_readers")
+
+
 def test_a_conversation_goes_on_at_another_gateway(ai, server, provider, tmp_path):
+    """From here on the server is a cluster, where a collection's first readers take ten seconds."""
     first = respond(ai, "One", instructions="Be brief.")
     assert ai.responses.retrieve(first.id) == first
     with Shoald(tmp_path / "b", roles="gateway", join=server.nng, args=arguments(provider)) as b:
@@ -475,6 +549,28 @@ def test_uploads_responses_and_stores_expire(tmp_path, provider):
         count = "/collections/.openai/points/count"
         until(lambda: operate(server, "POST", count, {})["count"] == 1, [server])
         assert [f.id for f in ai.files.list()] == [lasting]
+
+
+def test_a_store_follows_its_source_and_takes_it_along(tmp_path, provider):
+    drive = fill(tmp_path / "drive", {"ladder.txt": LADDER, "rake.txt": RAKE})
+    args = arguments(provider, "--keep-uploads", "1s", "--source-roots", drive)
+    with Shoald(tmp_path / "data", args=args) as server:
+        ai = client(with_models(server))
+        deleted, expired = (ai.vector_stores.create().id for _ in range(2))
+        for store in (expired, deleted):
+            source = f"/v1/collections/{store}/sources/s"
+            operate(server, "PUT", source, {"address": str(drive), "on_demand": True})
+        until(lambda: operate(server, "POST", f"{source}/sync", {"until": "all"})["reached"])
+        (drive / "ladder.txt").unlink()
+        assert found(ai, deleted) == ["s/rake.txt"]
+        ai.vector_stores.delete(deleted)
+        overdue = {"metadata": {"openai_last_active_at": 1, "openai_expires_after_days": 1}}
+        copy = f"copy-{expired}"  # It is no store, and so does not expire.
+        operate(server, "PUT", f"/collections/{copy}", overdue)
+        operate(server, "PATCH", f"/collections/{expired}", overdue)
+        until(lambda: not ai.vector_stores.list().data, [server])
+        assert operate(server, "GET", "/v1/sources")["sources"] == []
+        assert operate(server, "GET", "/collections")["collections"] == [{"name": copy}]
 
 
 @pytest.mark.parametrize(

@@ -583,7 +583,9 @@ static enum shoal_err run_chats(struct response_run *run)
 static enum shoal_err add_sources(struct call *call, const struct chat_completion *c,
                                   struct response_sources *sources)
 {
-    enum shoal_err rc = response_sources_add(call, sources, call->names[0], NULL);
+    static const struct passage listing;
+    enum shoal_err rc = response_sources_add(call, sources, call->names[0],
+                                             c->lists_documents ? &listing : NULL);
     for (size_t i = 0; rc == SHOAL_OK && i < c->citations_len + c->found->len; i++) {
         const struct passage *p = i < c->citations_len ? &c->citations[i]
                                                        : &c->found->list[i - c->citations_len];

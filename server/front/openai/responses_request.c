@@ -61,6 +61,7 @@ static enum shoal_err take_result(struct json_reader *r, struct json_value v,
 static void take_search(struct json_value v, struct responses_request *out)
 {
     struct slice query;
+    out->chat.takes_default = true;
     if (!json_get(v, "queries", &v)) {
         return;
     }
@@ -155,6 +156,7 @@ static enum shoal_err read_input(struct json_reader *r, struct json_value v,
 void responses_request_put_input(struct json_writer *w, const struct responses_request *r)
 {
     struct json_value item;
+    json_member_bool(w, "takes_default", r->chat.takes_default);
     json_open_array(w, "input");
     for (const struct json_value *v = r->inputs; v < r->inputs + r->inputs_len; v++) {
         if (json_kind(*v) == JSON_STRING) {
@@ -184,6 +186,20 @@ static enum shoal_err take_tool_choice(struct json_reader *r, struct json_value 
     c->tools.choice = TOOL_CHOICE_NAMED;
     c->tools.chosen = SLICE_LIT(RESPONSES_FILE_SEARCH);
     return SHOAL_OK;
+}
+
+static bool offers_search(struct json_value body)
+{
+    struct json_value v;
+    if (!json_given(body, "tools", &v)) {
+        return false;
+    }
+    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
+        if (json_has_string(v, "type", RESPONSES_FILE_SEARCH)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static enum shoal_err read_tools(struct json_reader *r, struct json_value body,
@@ -371,6 +387,7 @@ static enum shoal_err take_arguments(struct json_reader *r, struct json_value bo
     if (rc != SHOAL_OK) {
         return rc;
     }
+    chat->takes_default |= offers_search(body);
     chat->wants_logprobs = chat->wants_logprobs || chat->top_logprobs > 0;
     rc = json_given(body, "input", &input) ? read_input(r, input, request)
                                            : err_set(r->why, SHOAL_EINVAL, "missing");
@@ -405,6 +422,7 @@ static enum shoal_err read_stored(struct call *call, struct json_value body,
         return rc;
     }
     out->chat.is_local_only = out->sources->is_local_only;
+    out->chat.takes_default = json_is_true(v, "takes_default");
     out->inputs_len = 2;
     const bool is_whole = json_get(v, "input", &out->inputs[0]) && json_get(v, "response", &v) &&
                           json_get(v, "output", &out->inputs[1]);

@@ -34,7 +34,7 @@ struct responses_request {
 
 extern const struct json_type responses_request_type, responses_reply_type;
 
-/* Writes the member "input" with all items of the conversation. */
+/* Writes the members "takes_default" and "input", which has all items of the conversation. */
 void responses_request_put_input(struct json_writer *w, const struct responses_request *r);
 
 #endif

@@ -8,6 +8,9 @@
 #include "server/rag/ingest/documents_head.h"
 #include "server/service/request.h"
 #include "server/service/service.h"
+#include "shard/filter/filter.h"
+
+#include <stdlib.h>
 
 /* Answers need no node. If none answers in this time, they stop waiting for it for a while. */
 #define PUT_TIMEOUT_NS UINT64_C(10000000000)
@@ -16,6 +19,8 @@
 struct response_source {
     const struct retained_link *collection;
     struct slice document, tenant;
+    struct point_id *points; /* A source without a document has these, each once. */
+    size_t points_len;
     struct response_source *next;
 };
 
@@ -46,17 +51,20 @@ static enum shoal_err add_collection(struct call *call, struct response_sources 
     return SHOAL_OK;
 }
 
-enum shoal_err response_sources_add(struct call *call, struct response_sources *s,
-                                    struct slice collection, const struct passage *passage)
+/* Finds or adds the passage's source. Without a passage, *out stays as it is. */
+static enum shoal_err add_source(struct call *call, struct response_sources *s,
+                                 struct slice collection, const struct passage *passage,
+                                 struct response_source **out)
 {
     const struct retained_link *link = NULL;
     const enum shoal_err rc = add_collection(call, s, collection, &link);
     if (rc != SHOAL_OK || passage == NULL) {
         return rc;
     }
-    for (const struct response_source *d = s->documents; d != NULL; d = d->next) {
+    for (struct response_source *d = s->documents; d != NULL; d = d->next) {
         if (d->collection == link && slice_equal(d->document, passage->document) &&
             slice_equal(d->tenant, passage->tenant)) {
+            *out = d;
             return SHOAL_OK;
         }
     }
@@ -64,25 +72,117 @@ enum shoal_err response_sources_add(struct call *call, struct response_sources *
     if (d == NULL) {
         return SHOAL_ENOMEM;
     }
-    *d = (struct response_source){ link, passage->document, passage->tenant, s->documents };
-    s->documents = d;
+    *d = (struct response_source){ link, passage->document, passage->tenant, .next = s->documents };
+    *out = s->documents = d;
     return SHOAL_OK;
+}
+
+static int by_id(const void *a, const void *b)
+{
+    return point_id_compare(a, b);
+}
+
+static enum shoal_err add_points(struct call *call, struct response_source *d,
+                                 const struct shard_record *more, size_t more_len)
+{
+    const size_t len = d->points_len + more_len;
+    struct point_id *all = arena_array(call->arena, len, sizeof(*all));
+    if (all == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < len; i++) {
+        all[i] = i < more_len ? more[i].id : d->points[i - more_len];
+    }
+    qsort(all, len, sizeof(*all), by_id);
+    d->points = all;
+    d->points_len = 0;
+    for (size_t i = 0; i < len; i++) {
+        if (i == 0 || by_id(&all[d->points_len - 1], &all[i]) != 0) {
+            all[d->points_len++] = all[i];
+        }
+    }
+    return d->points_len <= OP_POINTS_MAX
+               ? SHOAL_OK
+               : err_set(&call->why, SHOAL_ETOOBIG, "it rests on more than %d documents",
+                         OP_POINTS_MAX);
+}
+
+/* A passage of point 0 looks like one without a point, so that point is added too. */
+static enum shoal_err add_all_documents(struct call *sub, void *source)
+{
+    const struct slice heads = SLICE_LIT(
+        "{\"should\":[{\"key\":\"chunk\",\"match\":{\"value\":0}},{\"has_id\":[0]}]}");
+    struct shard_scroll q = { .limit = OP_POINTS_MAX + 1 };
+    struct query_records found;
+    if (filter_parse_text(heads, sub->arena, &q.filter, &sub->why) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    const enum shoal_err rc = query_scroll(sub->part, &sub->ctx, &q, &found, &sub->why);
+    return rc == SHOAL_OK ? add_points(sub, source, found.records, found.len) : rc;
+}
+
+enum shoal_err response_sources_add(struct call *call, struct response_sources *s,
+                                    struct slice collection, const struct passage *passage)
+{
+    struct response_source *d = NULL;
+    const enum shoal_err rc = add_source(call, s, collection, passage, &d);
+    if (d == NULL || d->document.len > 0) {
+        return rc;
+    }
+    return passage->id.kind == POINT_ID_NUM && passage->id.value.num == 0
+               ? subcall_run(call, "list_documents", collection, add_all_documents, d)
+               : add_points(call, d, &(struct shard_record){ .id = passage->id }, 1);
+}
+
+static enum shoal_err check_source(struct call *sub, const struct response_source *d)
+{
+    const struct shard_fetch what = { .with_payload = false };
+    struct query_records found = { .len = 0 };
+    struct documents_head head = { .is_there = true };
+    enum shoal_err rc = SHOAL_OK;
+    if (d->document.len > 0) {
+        rc = documents_head_fetch_of(sub->part, d->tenant, &sub->ctx, &d->document, 1, &head,
+                                     &sub->why);
+    } else if (d->points_len > 0) {
+        rc = query_fetch(sub->part, &sub->ctx, d->points, d->points_len, &what, &found, &sub->why);
+    }
+    return rc == SHOAL_OK && (!head.is_there || found.len < d->points_len) ? SHOAL_ENOTFOUND : rc;
 }
 
 static enum shoal_err check_documents(struct call *sub, void *documents)
 {
     for (const struct response_source *d = documents; d != NULL; d = d->next) {
-        struct documents_head head;
         if (!slice_equal(d->collection->name, sub->names[0])) {
             continue;
         }
-        const enum shoal_err rc = documents_head_fetch_of(sub->part, d->tenant, &sub->ctx,
-                                                          &d->document, 1, &head, &sub->why);
-        if (rc != SHOAL_OK || !head.is_there) {
-            return rc != SHOAL_OK ? rc : SHOAL_ENOTFOUND;
+        const enum shoal_err rc = check_source(sub, d);
+        if (rc != SHOAL_OK) {
+            return rc;
         }
     }
     return SHOAL_OK;
+}
+
+static enum shoal_err read_source(struct call *call, struct json_value v,
+                                  struct response_sources *s)
+{
+    struct passage p = { .tenant = json_string_or(v, "tenant", "") };
+    struct response_source *d = NULL;
+    struct slice id;
+    const enum shoal_err rc = add_source(call, s, json_string_or(v, "collection", ""),
+                                         json_get_string(v, "document", &p.document) ? &p : NULL,
+                                         &d);
+    if (d == NULL || !json_get(v, "points", &v)) {
+        return rc;
+    }
+    d->points = arena_array(call->arena, json_len(v), sizeof(*d->points));
+    d->points_len = 0;
+    for (struct json_iter it = json_iter(v); d->points != NULL && json_next(&it, NULL, &v);) {
+        if (!json_string(v, &id) || point_id_parse(id, &d->points[d->points_len++]) != SHOAL_OK) {
+            return SHOAL_ECORRUPT;
+        }
+    }
+    return d->points == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
 static enum shoal_err read_sources(struct call *call, struct json_value stored,
@@ -91,9 +191,7 @@ static enum shoal_err read_sources(struct call *call, struct json_value stored,
     struct json_value v = stored;
     enum shoal_err rc = json_get(stored, "sources", &v) ? SHOAL_OK : SHOAL_ECORRUPT;
     for (struct json_iter it = json_iter(v); rc == SHOAL_OK && json_next(&it, NULL, &v);) {
-        struct passage p = { .tenant = json_string_or(v, "tenant", "") };
-        rc = response_sources_add(call, s, json_string_or(v, "collection", ""),
-                                  json_get_string(v, "document", &p.document) ? &p : NULL);
+        rc = read_source(call, v, s);
     }
     for (const struct retained_link *c = s->collections; rc == SHOAL_OK && c != NULL; c = c->next) {
         rc = subcall_run(call, "show_document", c->name, check_documents, s->documents);
@@ -135,6 +233,12 @@ enum shoal_err stored_responses_put(struct call *call, struct slice id,
         json_member_string(w, "collection", d->collection->name);
         json_member_string(w, "document", d->document);
         json_member_string(w, "tenant", d->tenant);
+        json_open_array(w, "points");
+        for (size_t i = 0; i < d->points_len; i++) {
+            char text[POINT_ID_TEXT_MAX];
+            json_put_string(w, slice_make(text, point_id_print(&d->points[i], text)));
+        }
+        json_end_array(w);
         json_end_object(w);
     }
     json_end_array(w);

@@ -1,7 +1,7 @@
 /* A stored response has its whole conversation, so it outlives the responses before it.
  *
- *     {"input": [items], "response", "with_results"?, "sources": [{"collection", "document"?,
- *      "tenant"?}]}
+ *     {"input": [items], "takes_default", "response", "with_results"?,
+ *      "sources": [{"collection", "document"?, "tenant"?, "points"?: [ids]}]}
  *
  * Its sources are the collections and documents that any turn has read. Any text of the model may
  * repeat theirs. So it is only given out while its owner may read them all, and it stays within
@@ -26,7 +26,9 @@ struct response_sources {
 };
 
 /* Adds a collection, and the document of the passage unless that is NULL. The call is held to the
- * collection's zones from now on. SHOAL_ENOTFOUND, SHOAL_EDENIED. */
+ * collection's zones from now on. A passage without a document adds its point. One that has no
+ * point either, such as a list of files, adds all documents that the caller can read.
+ * SHOAL_ENOTFOUND, SHOAL_EDENIED; SHOAL_ETOOBIG: those are more than OP_POINTS_MAX. */
 SHOAL_MUST_CHECK enum shoal_err response_sources_add(struct call *call, struct response_sources *s,
                                                      struct slice collection,
                                                      const struct passage *passage);

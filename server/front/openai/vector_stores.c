@@ -10,7 +10,6 @@
 
 #include <stdio.h>
 
-#define STORE_PREFIX "vs_"
 #define STORE_TEXT_BYTES_MAX 2048
 /* Noting a store's use changes the catalog, so it is done only so often. */
 #define ACTIVITY_STEP_S 3600
