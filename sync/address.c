@@ -51,22 +51,24 @@ char *address_of(const char *path)
     return address;
 }
 
+void address_unescape(char *text)
+{
+    for (const char *c = text; *c != '\0'; c++) {
+        const bool escaped = *c == '%' && hex_value(c[1]) >= 0 && hex_value(c[2]) >= 0;
+        *text++ = escaped ? (char)(hex_value(c[1]) * 16 + hex_value(c[2])) : *c;
+        c += escaped ? 2 : 0;
+    }
+    *text = '\0';
+}
+
 char *address_path(struct slice address)
 {
     if (address.len <= SCHEME_LEN || memcmp(address.data, SCHEME "/", SCHEME_LEN + 1) != 0) {
         return NULL;
     }
-    char *path = mem_alloc(address.len);
-    size_t n = 0;
-    for (size_t i = SCHEME_LEN; path != NULL && i < address.len; i++) {
-        const char *c = address.data + i;
-        const bool escaped = *c == '%' && i + 2 < address.len && hex_value(c[1]) >= 0 &&
-                             hex_value(c[2]) >= 0;
-        path[n++] = escaped ? (char)(hex_value(c[1]) * 16 + hex_value(c[2])) : *c;
-        i += escaped ? 2 : 0;
-    }
+    char *path = mem_strndup(address.data + SCHEME_LEN, address.len - SCHEME_LEN);
     if (path != NULL) {
-        path[n] = '\0';
+        address_unescape(path);
     }
     return path;
 }

@@ -14,6 +14,8 @@ char *address_of(const char *path);
 char *address_of_absolute(const char *path);
 /* The path of such an address; mem_free. NULL: it is no file's, or out of memory. */
 char *address_path(struct slice address);
+/* Replaces each %XX by its byte. */
+void address_unescape(char *text);
 /* Whether the address is that of something below a folder. */
 bool address_is_below(struct slice address, struct slice folder);
 

@@ -57,12 +57,16 @@ static struct slice scope_of(struct follower *f, const char *id)
     return slice_make(id, slash == NULL ? 0 : (size_t)(slash - id));
 }
 
-/* An event counts even if the file's time, which is coarse, has stayed the same. */
+/* An event counts even if the file's time, which is coarse, has stayed the same. A folder that was
+ * moved or deleted takes its files along, so an empty one in its place is no mount point. */
 static void note_change(struct follower *f, struct tree_entry *e, char kind)
 {
     (void)f;
     e->stamp.version = 0;
-    e->is_deleted = kind == WATCH_DELETED;
+    e->is_deleted = false;
+    for (struct tree_entry *in = e; kind == WATCH_DELETED && in != NULL; in = tree_next(e, in)) {
+        in->is_deleted = true;
+    }
 }
 
 /* A file that was deleted is gone even if its folder is away now. */

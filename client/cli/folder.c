@@ -100,8 +100,8 @@ static enum shoal_err add_path(struct folder *f, const char *given, struct errbu
     if (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)) {
         return err_set(why, SHOAL_EINVAL, "%s is neither a folder nor a file", given);
     }
-    if (!json_is_utf8(slice_from_str(path))) {
-        return err_set(why, SHOAL_EINVAL, "%s is not UTF-8: rename it", path);
+    if (strcmp(path, "/") == 0) { /* Its index would stand for every other folder. */
+        return err_set(why, SHOAL_EINVAL, "%s is the whole file system: name folders in it", given);
     }
     const char *copy = arena_strndup(&f->arena, path, strlen(path));
     f->named.paths[f->named.len++] = copy;
@@ -257,7 +257,9 @@ static void put_lines(struct json_writer *w, const char *key, const char *lines)
 {
     json_open_array(w, key);
     for (struct text_lines l = lines_of(slice_from_str(lines)); lines_next(&l);) {
-        json_put_string(w, l.line);
+        if (l.line.len > 0) {
+            json_put_string(w, l.line);
+        }
     }
     json_end_array(w);
 }
@@ -268,12 +270,14 @@ static void print_source(const struct folder *f, struct buf *body)
     const size_t base_len = folder_base_len(files);
     struct json_writer w;
     json_begin_body(&w, body, HANDLE_BODY_MAX);
-    json_member_string(&w, "address", slice_make(files->paths[0], base_len - (base_len > 1)));
+    json_key(&w, "address");
+    folder_put_escaped(&w, slice_make(files->paths[0], base_len - (base_len > 1)));
     json_open_array(&w, "paths");
     for (size_t i = 0; i < files->len; i++) {
-        json_put_str(&w, files->paths[i] + base_len);
+        folder_put_escaped(&w, slice_from_str(files->paths[i] + base_len));
     }
     json_end_array(&w);
+    json_member_bool(&w, "escaped", true);
     put_lines(&w, "include", files->include);
     put_lines(&w, "exclude", files->exclude);
     json_open_array(&w, "reuse_from");

@@ -4,6 +4,7 @@
 #include "client/cli/folder_earlier.h"
 #include "client/cli/folder_settings.h"
 #include "client/cli/folder_token.h"
+#include "sync/address.h"
 #include "sync/selection.h"
 
 #include <ctype.h>
@@ -111,11 +112,24 @@ bool folder_index_has_moved_to(const struct folder_index *index, const char *pat
 
 /* --- records ---------------------------------------------------------------------------------- */
 
-void folder_files_put(struct json_writer *w, const struct folder_files *files)
+void folder_put_escaped(struct json_writer *w, struct slice path)
+{
+    char text[3 * DISK_PATH_MAX + 1];
+    const bool is_utf8 = json_is_utf8(path);
+    size_t len = 0;
+    for (size_t i = 0; i < path.len && i < DISK_PATH_MAX; i++) {
+        const unsigned char c = (unsigned char)path.data[i];
+        const bool is_plain = c > 0x7F ? is_utf8 : c != '%' && !iscntrl(c);
+        len += (size_t)snprintf(text + len, sizeof(text) - len, is_plain ? "%c" : "%%%02X", c);
+    }
+    json_put_string(w, slice_make(text, len));
+}
+
+void folder_files_put(struct json_writer *w, const struct folder_files *files, bool escapes)
 {
     json_open_array(w, "paths");
     for (size_t i = 0; i < files->len; i++) {
-        json_put_str(w, files->paths[i]);
+        (escapes ? folder_put_escaped : json_put_string)(w, slice_from_str(files->paths[i]));
     }
     json_end_array(w);
     json_member_str(w, "include", files->include);
@@ -132,7 +146,7 @@ static enum shoal_err save(struct folder_index *index, struct errbuf *why)
         identify(index->files.paths[0], index->identity, sizeof(index->identity));
     }
     json_begin_body(&w, &text, RECORD_BYTES_MAX);
-    folder_files_put(&w, &index->files);
+    folder_files_put(&w, &index->files, true);
     json_member_str(&w, "identity", index->identity);
     json_member_u64(&w, "providers", index->providers);
     json_open_array(&w, "lenders");
@@ -150,9 +164,9 @@ static enum shoal_err save(struct folder_index *index, struct errbuf *why)
     return rc;
 }
 
-static const char *keep(struct arena *arena, struct slice text, bool *ok)
+static char *keep(struct arena *arena, struct slice text, bool *ok)
 {
-    const char *copy = arena_strndup(arena, text.data, text.len);
+    char *copy = arena_strndup(arena, text.data, text.len);
     *ok = *ok && copy != NULL;
     return copy;
 }
@@ -173,7 +187,11 @@ static enum shoal_err parse(struct arena *arena, struct json_value record, struc
     (void)json_copy_string(record, "identity", out->identity, sizeof(out->identity));
     for (struct json_iter it = json_iter(paths);
          ok && json_next(&it, NULL, &v) && json_string(v, &text);) {
-        out->files.paths[out->files.len++] = keep(arena, text, &ok);
+        char *path = keep(arena, text, &ok);
+        if (path != NULL) {
+            address_unescape(path);
+            out->files.paths[out->files.len++] = path;
+        }
     }
     for (struct json_iter it = json_iter(lenders);
          len < FOLDER_LENDERS_MAX && json_next(&it, NULL, &v) && json_string(v, &text);) {
@@ -279,9 +297,9 @@ static enum shoal_err give_name(const struct folder_indexes *all, struct folder_
     struct slice rest = slice_from_str(strrchr(index->files.paths[0], '/') + 1);
     for (size_t len = 0; rest.len > 0 && len + 4 < sizeof(stem); stem[len] = '\0') {
         const struct slice c = cli_take_char(&rest);
-        const bool is_plain = c.len > 1 || isalnum((unsigned char)c.data[0]) ||
+        const bool is_plain = (c.len > 1 && json_is_utf8(c)) || isalnum((unsigned char)c.data[0]) ||
                               (len > 0 && strchr(".-", c.data[0]) != NULL);
-        memcpy(stem + len, is_plain ? c.data : "_", c.len);
+        memcpy(stem + len, is_plain ? c.data : "____", c.len);
         len += c.len;
     }
     (void)snprintf(index->name, sizeof(index->name), "%s", stem);

@@ -60,7 +60,9 @@ SHOAL_MUST_CHECK enum shoal_err folder_indexes_choose(struct folder_indexes *all
 bool folder_index_has_moved_to(const struct folder_index *index, const char *path);
 /* Returns whether a running command uses the index. */
 bool folder_index_is_used(const struct folder_index *index);
+/* Writes a path or a part of one, with %XX for '%', control characters and what is not UTF-8. */
+void folder_put_escaped(struct json_writer *w, struct slice path);
 /* Writes the members "paths", "include" and "exclude". */
-void folder_files_put(struct json_writer *w, const struct folder_files *files);
+void folder_files_put(struct json_writer *w, const struct folder_files *files, bool escapes);
 
 #endif

@@ -2,7 +2,9 @@
 
 #include "base/base64.h"
 #include "base/glob.h"
+#include "base/mem.h"
 #include "base/scan.h"
+#include "sync/address.h"
 
 #include <limits.h>
 #include <string.h>
@@ -73,6 +75,20 @@ static void put_glob(struct json_writer *w, const char *clause, const char *line
     buf_release(&glob);
 }
 
+/* A file whose name is not UTF-8 has its address as its id, to which no pattern applies. */
+static void put_address(struct json_writer *w, const char *folder)
+{
+    char path[PATH_MAX + 1];
+    (void)snprintf(path, sizeof(path), "%s/", folder);
+    char *address = address_of_absolute(path);
+    if (address == NULL) {
+        w->out->failed = SHOAL_ENOMEM;
+        return;
+    }
+    json_put_match(w, "document", "prefix", address);
+    mem_free(address);
+}
+
 static void put_filter(struct json_writer *w, const struct folder_files *indexed,
                        const struct folder_files *named)
 {
@@ -85,6 +101,9 @@ static void put_filter(struct json_writer *w, const struct folder_files *indexed
         const bool is_prefix = is_folder(named->paths[i]);
         (void)snprintf(id, sizeof(id), "%s%s", rest, is_prefix && rest[0] != '\0' ? "/" : "");
         json_put_match(w, "document", is_prefix ? "prefix" : "value", id);
+        if (is_prefix && named->include[0] == '\0' && named->exclude[0] == '\0') {
+            put_address(w, named->paths[i]);
+        }
     }
     json_end_array(w);
     put_glob(w, "must", named->include, named, base_len);
@@ -99,7 +118,10 @@ bool folder_token_fits(const struct folder_files *indexed, const struct folder_f
     buf_init(&filter, FILTER_BYTES_MAX);
     json_writer_init(&w, &filter);
     put_filter(&w, indexed, named);
-    const bool fits = filter.failed == SHOAL_OK;
+    bool fits = filter.failed == SHOAL_OK;
+    for (size_t i = 0; fits && i < named->len; i++) {
+        fits = json_is_utf8(slice_from_str(named->paths[i] + folder_base_len(indexed)));
+    }
     buf_release(&filter);
     return fits;
 }

@@ -40,6 +40,8 @@ struct folder_waiter {
     uint64_t left_out;
     uint64_t rest;  /* passages, scans and originals */
     double moved_s; /* when `rest` last changed, or nothing kept it from that */
+    uint64_t files; /* Those to read count twice, and those to keep once. */
+    double read_s;  /* when `files` last changed, or the source did not fail */
 };
 
 static void take_news(struct folder_waiter *w, struct json_value source, struct json_value notes)
@@ -131,7 +133,27 @@ static enum shoal_err judge_rest(struct folder_waiter *w, struct json_value sour
     return SHOAL_OK;
 }
 
-static enum shoal_err judge(struct folder_waiter *w, struct json_value reply, struct errbuf *why)
+/* One folder may be away while the others are read, or may have just come back. So a failure ends
+ * the wait only when it is certain to matter, or when nothing moves any more. */
+static bool gives_up(struct folder_waiter *w, struct json_value source, bool is_reached,
+                     bool is_early)
+{
+    const bool is_failing = json_has_string(source, "state", "failing");
+    const double now_s = progress_seconds(&w->progress);
+    const uint64_t files = (2 * json_u64_or(source, "unread", 0)) +
+                           json_u64_or(source, "originals", 0);
+    if (!is_failing || files != w->files) {
+        w->files = files;
+        w->read_s = now_s;
+    }
+    const bool matters = w->needs_all || cli_number(source, "documents") == 0;
+    return is_failing && ((matters && (is_reached || w->has_words)) || (is_early && !is_reached) ||
+                          now_s - w->read_s > PATIENCE_SECONDS);
+}
+
+/* `is_early`: the server has replied before the time was over. */
+static enum shoal_err judge(struct folder_waiter *w, struct json_value reply, bool is_early,
+                            struct errbuf *why)
 {
     struct json_value source, backlog, notes;
     if (!json_get(reply, "source", &source) || !json_get(reply, "backlog", &backlog) ||
@@ -141,7 +163,7 @@ static enum shoal_err judge(struct folder_waiter *w, struct json_value reply, st
     take_news(w, source, notes);
     w->has_scans = cli_number(source, "scans") > 0;
     const bool is_reached = json_is_true(reply, "reached");
-    if (json_has_string(source, "state", "failing")) { /* Each result has that as a warning. */
+    if (gives_up(w, source, is_reached, is_early)) { /* Each result has that as a warning. */
         const struct slice problem = cli_text(source, "problem", "the folder cannot be read");
         w->is_over = true;
         return !w->needs_all && cli_number(source, "documents") > 0
@@ -171,7 +193,7 @@ static enum shoal_err step(struct folder_waiter *w, const struct folder_session 
     w->rescans = false;
     enum shoal_err rc = handle__call_path(session->admin, "POST", path, &body, &doc, &reply, why);
     if (rc == SHOAL_OK) {
-        rc = judge(w, reply, why);
+        rc = judge(w, reply, clock_mono_ns(w->progress.clock) < next_ns, why);
     }
     if (rc == SHOAL_OK && !w->is_over && !json_is_true(reply, "reached")) {
         clock_pause_until(w->progress.clock, next_ns); /* A server in trouble replies at once. */

@@ -138,7 +138,7 @@ static void put_json(struct json_writer *w, const struct folder_index *index,
                      const struct folder_row *row)
 {
     json_begin_object(w);
-    folder_files_put(w, &index->files);
+    folder_files_put(w, &index->files, false);
     json_member_str(w, "state", row->state);
     json_member_u64(w, "bytes", row->bytes);
     if (index->name[0] != '\0') {

@@ -2,6 +2,7 @@
 
 #include "base/glob.h"
 #include "query/readers.h"
+#include "sync/address.h"
 
 #include <ctype.h>
 #include <utf8proc.h>
@@ -192,6 +193,8 @@ static const struct json_key settings_keys[] = {
       .description = "All other documents of the collection are deleted." },
     { JSON_BY("paths", take_paths), .type = &paths_type,
       .description = "A mirror of a folder has only these, and its ids begin with them." },
+    { JSON_TO_BOOL("escaped", struct source_settings, is_escaped),
+      .description = "`paths` and their address are percent-encoded, so they may have any bytes." },
     { JSON_TO(const char *, "reuse_from", struct source_settings, reuse_from, take_collections),
       .type = &texts_type,
       .description = "Up to four collections, whose vectors and scans are used where they fit." },
@@ -208,6 +211,15 @@ static enum shoal_err take_settings(struct json_reader *r, struct json_value v, 
     }
     if (s->paths_len > 0 && (!s->mirror || s->address[0] != '/')) {
         return err_set(r->why, SHOAL_EINVAL, "paths: only for a mirror of a folder; use include");
+    }
+    if (s->is_escaped) {
+        if (s->paths_len == 0) {
+            return err_set(r->why, SHOAL_EINVAL, "escaped: only with paths");
+        }
+        address_unescape((char *)s->address);
+        for (size_t i = 0; i < s->paths_len; i++) {
+            address_unescape((char *)s->paths[i].path);
+        }
     }
     return json_keep(r, v, &s->json);
 }

@@ -1,5 +1,6 @@
 """The one process of a user's folders, and which index a command gets. A mock provider embeds."""
 
+import contextlib
 import hashlib
 import json
 import os
@@ -43,7 +44,12 @@ class Owner(User):
         return [f for f in listed if f["paths"][0].startswith(str(self.home / within))]
 
     def holds(self, text):
-        return any(f.is_file() and text.encode() in f.read_bytes() for f in self.index().rglob("*"))
+        for folder, _, names in os.walk(self.index()):
+            for file in (self.index() / folder / name for name in names):
+                with contextlib.suppress(FileNotFoundError):  # The process goes on working.
+                    if file.is_file() and text.encode() in file.read_bytes():
+                        return True
+        return False
 
 
 def make_owner(home):
@@ -146,9 +152,29 @@ def test_arguments_are_obeyed_or_refused(shared):
                   "search notes boats --exclude a", "documents ./notes --limit 1"):
         shared.run(*words.split(), code=2)
     assert "No such file" in shared.run("search", "./notes", "./ntoes", "bread", code=1)[1]
-    shared.fill("latin\udce9/a.txt")
-    assert "UTF-8" in shared.run("documents", "./latin\udce9", code=1, errors="replace")[1]
     shared.run("documents", "./notes", "delete", "harbour.txt", code=1)
+
+
+def test_names_may_have_any_bytes(shared):
+    shared.fill("latin\udce9/in/a.txt", "t\tb%41/a.txt", "t\tb%41/in/\udce9.txt")
+    for words in ["./latin\udce9"], ["./latin\udce9/in", "--include=", "--include=*.txt"]:
+        (found,) = shared.ids(*words, errors="replace")
+        assert found.endswith("in/a.txt")
+    assert "t\tb%41/a.txt" in shared.ids("./t\tb%41")
+    (found,) = shared.ids("./t\tb%41/in")
+    assert found.endswith("/in/%E9.txt") and len(shared.folders("t\tb%41")) == 1
+    shared.run("forget", "./latin\udce9", errors="replace")
+    assert not shared.folders("latin")
+
+
+def test_new_files_are_awaited_while_a_subfolder_cannot_be_read(shared):
+    shared.fill("part/in/a.txt", *(f"batch/{i}.txt" for i in range(152)))
+    assert shared.ids("./part") == ["part/in/a.txt"]
+    (shared.home / "part/in/.gitignore").write_bytes(bytes(2 << 20))
+    assert "nothing is removed" in shared.run("--wait", "documents", "./part", code=1)[1]
+    (shared.home / "batch").rename(shared.home / "part/batch")
+    out, err = shared.run("grep", "./part", f"thing{shared.written - 1}x")
+    assert "151.txt" in out and "152 files read" in err and "last read" in err
 
 
 def test_forget_erases_an_index_whose_folder_is_gone(shared):

@@ -406,6 +406,14 @@ static void test_what_is_away_stays_and_what_is_deleted_goes(void **state)
     assert_true(!has("n/a.txt", "") && now()->problem[0] == '\0');
 }
 
+static void test_a_new_folder_in_the_place_of_a_moved_one_is_no_mount_point(void **state)
+{
+    (void)state;
+    restart();
+    sh("mv n/sub n/done; mkdir n/sub");
+    assert_true(has("n/done/b.txt", "") && !has("n/sub/b.txt", "") && now()->problem[0] == '\0');
+}
+
 static void test_a_removal_that_fails_is_an_error_until_it_is_stored(void **state)
 {
     (void)state;
@@ -507,6 +515,7 @@ int main(void)
         TEST(test_renamed_files_keep_their_vectors),
         TEST(test_a_batch_under_way_holds_nothing_up_and_brings_nothing_back),
         TEST(test_what_is_away_stays_and_what_is_deleted_goes),
+        TEST(test_a_new_folder_in_the_place_of_a_moved_one_is_no_mount_point),
         TEST(test_a_removal_that_fails_is_an_error_until_it_is_stored),
         TEST(test_lost_events_are_told_and_made_up_for),
         TEST(test_a_source_leaves_links_and_the_documents_of_others),
