@@ -63,20 +63,33 @@ static enum shoal_err find_or_add(struct source_registry *s, const char *key,
     return SHOAL_OK;
 }
 
-static void remove_entry(struct source_entry **at)
+static void retire_entry(struct source_entry **at, struct source_entry **retired)
 {
     struct source_entry *e = *at;
+    source_runner_stop(e->runner);
     *at = e->next;
-    source_runner_free(e->runner);
-    mem_free(e);
+    e->next = *retired;
+    *retired = e;
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
+
+/* The mutex is not held, since a runner's last call may need it. */
+static void free_entries(struct source_entry *e)
+{
+    while (e != NULL) {
+        struct source_entry *next = e->next;
+        source_runner_free(e->runner);
+        mem_free(e);
+        e = next;
+    }
+}
 
 static uint64_t run_round(struct background *b)
 {
     struct source_registry *s = (struct source_registry *)b;
     struct source_entry *e = NULL;
+    struct source_entry *retired = NULL;
     size_t len = 0;
     bool is_done = true;
     mutex_lock(&s->mutex);
@@ -93,7 +106,7 @@ static uint64_t run_round(struct background *b)
         const bool knows = source_runner_await((*at)->runner, r != NULL ? r->revision : m->epoch,
                                                0);
         if (r == NULL && knows && (*at)->refs == 0) {
-            remove_entry(at);
+            retire_entry(at, &retired);
         } else {
             is_done &= r != NULL;
             at = &(*at)->next;
@@ -101,6 +114,7 @@ static uint64_t run_round(struct background *b)
     }
     mutex_unlock(&s->mutex);
     catalog_map_unref(m);
+    free_entries(retired);
     return is_done ? UINT64_MAX : clock_mono_ns(gateway_clock(b->gateway)) + NS_PER_S;
 }
 
@@ -168,9 +182,11 @@ void sources_free(struct source_registry *s)
     if (s->service != NULL) {
         tell_backlog(s->background.gateway, NULL);
     }
-    while (s->entries != NULL) {
-        remove_entry(&s->entries);
-    }
+    mutex_lock(&s->mutex);
+    struct source_entry *entries = s->entries;
+    s->entries = NULL;
+    mutex_unlock(&s->mutex);
+    free_entries(entries);
     mutex_release(&s->mutex);
     mem_free(s);
 }
