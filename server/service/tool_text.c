@@ -162,7 +162,7 @@ void tool_text_hits(const struct tool_text *t)
         const size_t before = t->out->len;
         if (!has_limit && i > 0 &&
             (p.relevance < WEAK_SHARE * found->list[0].relevance || p.relevance < WEAK_RELEVANCE)) {
-            buf_append_str(t->out, "[weaker hits: give limit]\n");
+            buf_append_str(t->out, "[weaker hits are left out: set limit]\n");
             return;
         }
         if (choose_snippet(json_string_or(t->arguments, "text", ""), &p, t->arena) != SHOAL_OK) {
@@ -170,7 +170,8 @@ void tool_text_hits(const struct tool_text *t)
             return;
         }
         put_source(t, p, p.snippet);
-        buf_printf(t->out, " (%.2f)", (double)p.relevance);
+        buf_printf(t->out, " (%.2f%s)", (double)p.relevance,
+                   line_trim(p.snippet).len < line_trim(p.text).len ? ", excerpt" : "");
         const size_t head = t->out->len;
         put_indented(p.snippet, t->out);
         if (t->out->len + NOTE_BYTES > budget) {

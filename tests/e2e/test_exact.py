@@ -13,6 +13,7 @@ from machines import cli
 from mcp_messages import call_tool
 from provider import Provider
 from shoald import Shoald, processes, rounds, until
+from test_files import pdf
 
 SEED = int(os.environ.get("SHOAL_TEST_SEED") or random.randrange(1 << 32))
 WORDS = ["quay", "pilot", "ferry", "rope", "barge", "tide", "crane", "buoy", "the", "of", "and",
@@ -317,3 +318,11 @@ def test_the_tokenizer_for_code_finds_parts(server):
     only = {"must": [{"key": "text", "match": {"text": "config"}}]}
     assert server.ok("POST", "/collections/code/points/count", {"filter": only})["count"] == 2
     assert by_words(server, "code", "parse_config") == [1, 0]
+
+
+def test_a_paragraph_that_goes_on_in_the_next_chunk_has_its_own_page(server):
+    create(server, "paged")
+    long = [f"Guest {n} leaves a bag in the long hall of the inn, where a porter sorts it out."
+            for n in range(17)]
+    server.ok("PUT", "/v1/collections/paged/files/a.pdf", pdf(["The inn opens at six."], long))
+    assert [line["page"] for line in next(pages(server, "paged", "Guest 9 "))["lines"]] == [2]

@@ -72,6 +72,10 @@ def test_a_short_hit_has_the_best_lines_and_a_place_that_read_takes(server, text
     assert wanted in use(server, "read", document=name, section=section)
 
 
+def test_a_hit_says_that_it_is_only_a_part_of_its_passage(server):
+    assert ", excerpt)" in use(server, "search", text="rebate_41", max_tokens=200, limit=1)
+
+
 def test_hits_keep_to_the_budget(server):
     for tokens in (30, 100):
         found = use(server, "search", text="fee rebate", max_tokens=tokens, limit=9)

@@ -1,5 +1,6 @@
 #include "server/front/http/protected_resource.h"
 
+#include "base/scan.h"
 #include "server/auth/oidc.h"
 #include "server/front/http/rest.h"
 
@@ -104,7 +105,7 @@ static void describe_console(struct oidc *oidc, struct console_client *out)
     oidc_get_status(oidc, &status);
     *out = (struct console_client){ .client_id = config->client_id, .at = status.endpoints };
     /* Only an address is a resource indicator. Issuers that know none may refuse the argument. */
-    if (strncmp(audiences.data, "https://", 8) == 0 || strncmp(audiences.data, "http://", 7) == 0) {
+    if (line_begins(audiences, "https://") || line_begins(audiences, "http://")) {
         (void)oidc_next_word(&audiences, &out->resource);
     }
 }

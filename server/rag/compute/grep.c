@@ -12,6 +12,7 @@
 
 #define PATTERN_BYTES_MAX 1024
 #define PAGE_DOCUMENTS 128
+#define BEGINNING_BYTES 32
 #define SCRATCH_BYTES_MAX (1u << 30)
 #define TIME_MAX_NS UINT64_C(10000000000)
 /* The search of one line cannot be stopped, so its worst case is bounded: the line's bytes times
@@ -102,7 +103,15 @@ static enum shoal_err keep_line(struct grep *g, const struct document_line *line
                                   ? SHOAL_ENOMEM
                                   : passage_read(g->collection, &hit, arena, &out->in, &is_passage);
     out->in.line = line->number;
-    return rc == SHOAL_OK ? spans_narrow(&out->in, &out->text, 1, arena) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    /* A paragraph may go on in the next chunk, and then only its beginning is found in this one. */
+    const struct slice beginning = slice_make(line->text.data,
+                                              utf8_cut(line->text, BEGINNING_BYTES));
+    const bool is_within = memmem(out->in.text.data, out->in.text.len, shown.data, shown.len) !=
+                           NULL;
+    return spans_narrow(&out->in, is_within ? &out->text : &beginning, 1, arena);
 }
 
 static enum shoal_err keep_context(struct grep *g, const struct document_line *line)

@@ -80,11 +80,11 @@ struct document_in {
     size_t readers_bytes, blanks_bytes; /* what readers add to each chunk, and to the old points */
     char part_hash[17];
     bool is_stored;       /* This part is stored already, just as it is. */
+    bool was_there;       /* A former version existed. */
     bool lacks_vectors;   /* It was stored when the others were embedded. */
     uint64_t first_chunk; /* the number and the offset with which a part begins */
     uint64_t first_begin;
     struct slice kept_file; /* what the head says of the original (JSON); empty: it is not kept */
-    bool was_there;         /* A former version existed. */
 };
 
 struct caller;
