@@ -250,7 +250,8 @@ def test_deadlines_and_frames_that_are_wrong(server: Shoald) -> None:
     assert [status(b""), status(bytes(10)), status(b"\0\0\0\0\1"), status(b"\1\0\0\0\0")] == [3] * 4
     assert status(b"\1\0\0\0\3abc", grpc_encoding="gzip") == 3
     assert status(grpc_encoding="snappy") == 12
-    assert status(b"\0" + struct.pack(">I", BODY_MAX + 1)) == status(long="a" * 17_000) == 8
+    assert status(b"\0" + struct.pack(">I", BODY_MAX + 1)) == 8
+    assert [status(long="a" * n, more="a" * n) for n in (35_000, 42_000)] == [0, 8]
     assert over_http2(server, "/collections", b"", content_type="text/plain")[":status"] == "415"
 
 
