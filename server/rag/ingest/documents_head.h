@@ -65,7 +65,6 @@ void documents_place_ids(const struct collection *c, struct point_id head, struc
 struct point_id documents_former_id(const struct collection *c, struct point_id id);
 
 struct documents_head {
-    bool is_there;
     struct point_id id;   /* where it lies, or would lie */
     uint64_t version;     /* 0: it is not there */
     struct slice payload; /* borrowed */
@@ -77,6 +76,7 @@ struct documents_head {
     struct slice title;
     struct slice metadata; /* JSON object; empty: none */
     struct slice readers;  /* JSON list; empty: everybody */
+    bool is_there;
     bool has_file;
     bool awaits_file; /* Its sender has announced one, which has not come yet. */
     uint32_t parts;   /* 1.. */
