@@ -488,7 +488,7 @@ void follower__look_at_all(struct follower_look *l)
     struct errbuf why = { 0 };
     const uint64_t since = ++f->looks;
     for (size_t i = 0; origin == NULL && i < f->config.roots_len; i++) {
-        follower__look_at(l, slice_from_str(f->config.roots[i].name));
+        follower__look_at(l, slice_make(f->config.roots[i].name, strlen(f->config.roots[i].name)));
     }
     if (origin != NULL) {
         l->root = f->config.roots;

@@ -27,7 +27,7 @@ void tree_release(struct file_tree *t)
 static struct tree_entry **link_of(const struct file_tree *t, struct slice id)
 {
     struct tree_entry **link = &t->buckets[hash64(id.data, id.len) % t->buckets_len];
-    while (*link != NULL && !slice_is(id, (*link)->id)) {
+    while (*link != NULL && !slice_equal(id, slice_make((*link)->id, strlen((*link)->id)))) {
         link = &(*link)->next_in_bucket;
     }
     return link;

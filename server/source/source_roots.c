@@ -32,7 +32,7 @@ static bool is_remote(const char *address, struct source_place *out)
     const char *name = address + strlen(is_bucket ? SOURCE_S3 : SOURCE_RCLONE);
     const char *rest = name + strspn(name, NAME_CHARACTERS);
     out->kind = is_bucket ? PLACE_S3 : PLACE_RCLONE;
-    if (rest == name || name[0] == '-' || name[0] == '.') {
+    if (rest == name || strspn(name, "-.") > 0) {
         return false;
     }
     if (is_bucket) {

@@ -11,7 +11,6 @@
 #include "text/render_markdown.h"
 #include "text/selection.h"
 
-
 #define REACH_CHUNKS 24 /* A hit grows by at most so many on each side. */
 #define LABEL_TOKENS 40
 #define SCRATCH_BYTES_MAX (256U << 20)
