@@ -1,7 +1,7 @@
 shoal_room(server
     DEPENDS query limit slm text extract_pool sync shard wire index base
     LINKS Shoal::microhttpd Shoal::gnutls Shoal::curl Shoal::deflate Shoal::zstd Shoal::sqlite
-        Shoal::nghttp2 Shoal::regex_face Shoal::utf8proc)
+        Shoal::nghttp2 Shoal::regex_face)
 
 # The tables of gRPC, from Qdrant's .proto files.
 set(ShoalQdrant_PROTO_DIR "" CACHE PATH "Qdrant's .proto files; empty: those of deps/qdrant.sh")

@@ -3,13 +3,12 @@
 #include "base/glob.h"
 #include "query/readers.h"
 #include "sync/address.h"
+#include "text/clean.h"
 
 #include <ctype.h>
-#include <utf8proc.h>
 
 #define ITEMS_MAX 4096
-#define FOLDED_CODES_MAX 8 /* of one character */
-#define REUSED_MAX 4       /* as put_documents */
+#define REUSED_MAX 4 /* as put_documents */
 #define INTERVAL_S_MAX (30U * 24 * 3600)
 #define TEXT(key, s, member) \
     JSON_TO(const char *, key, s, member, take_line), .type = &json_str_type
@@ -121,19 +120,12 @@ static const struct json_type rules_type = { .items = &rule_type };
  * writes them. A bracket becomes a character that has no meaning in a pattern. */
 static void fold(struct slice text, struct buf *out)
 {
-    for (size_t at = 0; at < text.len;) {
-        int32_t code = 0;
-        int32_t codes[FOLDED_CODES_MAX];
-        uint8_t bytes[4];
-        const utf8proc_ssize_t step = utf8proc_iterate((const uint8_t *)text.data + at,
-                                                       (utf8proc_ssize_t)(text.len - at), &code);
-        const utf8proc_ssize_t len = utf8proc_decompose_char(
-            step < 0 || code == '[' ? '\1' : code, codes, FOLDED_CODES_MAX,
-            UTF8PROC_CASEFOLD | UTF8PROC_DECOMPOSE, NULL);
-        for (utf8proc_ssize_t i = 0; i < len && i < FOLDED_CODES_MAX; i++) {
-            (void)buf_append(out, bytes, (size_t)utf8proc_encode_char(codes[i], bytes));
+    const size_t begin = out->len;
+    clean_folded(text, out);
+    for (size_t at = begin; at < out->len; at++) {
+        if (out->data[at] == '[') {
+            out->data[at] = '\1';
         }
-        at += step < 0 ? 1 : (size_t)step;
     }
 }
 
