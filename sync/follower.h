@@ -2,7 +2,7 @@
  *
  * Events name the local paths that have changed, and only those are looked at. A periodic look at
  * everything finds what raises no event. Removals wait for no reading, edits wait for no first
- * pass, and OCR and originals come last, at low priority. What cannot be listed keeps its
+ * pass, and OCR and originals come last, at low priority. An unreadable folder keeps its
  * documents, is told as a failure, and is tried again.
  *
  * A follower prints nothing and does not depend on the working directory. Its settings are fixed:
@@ -96,7 +96,7 @@ void follower_free(struct follower *f);
 
 /* Waits until all local changes from before the call, and all that a look has found or was asked to
  * find, have reached the stage. While events tell of all folders, its cost does not grow with the
- * files. What cannot be listed or read is no error here; the state tells of it. With a deadline
+ * files. An unreadable file or folder is no error here; the state tells of it. With a deadline
  * of 0 it neither waits nor starts a look.
  *     SHOAL_ETIMEOUT      only FOLLOWER_REMOVALS is certain: the deadline (of the machine's
  *                         monotonic clock) has passed, or the store refuses documents
