@@ -21,8 +21,8 @@
 
 struct parser_job {
     struct slice source;
-    enum document_format format;
     struct chunk_config chunking; /* without a key */
+    enum document_format format;
     /* The result. The caller sets it to zeros, which is the result of an empty source. */
     enum shoal_err rc;
     struct slice why;             /* of an error; may be empty */
