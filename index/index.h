@@ -119,6 +119,8 @@ struct index_filter {
                                of few rows faster */
 };
 
+struct index_prepared;
+
 struct index_query {
     const float *vector;    /* dim floats, normalised for cosine; borrowed */
     enum distance distance; /* 0: the index's own. With another one the search compares every
@@ -148,6 +150,7 @@ struct index_query {
     bool codes_on_disk;
     /* An exact search of vectors on the disk compares all codes instead, and rescores the best. */
     bool codes_suffice;
+    const struct index_prepared *prepared; /* of `vector` (prepared.h); may be NULL */
 };
 
 struct index_hit {

@@ -27,6 +27,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct bundler;
 struct channel;
 
 struct channel_call {
@@ -41,6 +42,7 @@ struct channel_call {
     struct cond cond;
     struct channel_call *waiter; /* whose mutex and condition count: of a call that is made for
                                     another one, that one's */
+    struct bundler *bundler;     /* If set before the start, it takes the call's message. */
     enum shoal_err refused;      /* by channel_refuse */
     bool begun;
     bool done;

@@ -69,6 +69,8 @@ NOT_SENT = {
     # Only SHARD_FETCH knows these.
     "scroll.what.path", "scroll.what.filter", "order.what.path", "order.what.filter",
     "scroll.what.attachment", "order.what.attachment",
+    # It only saves work within a process.
+    "search.prepared",
     # The op has it.
     "write.filter",
     # The receiver fills these in.

@@ -49,6 +49,7 @@ enum wire_kind {
     WIRE_SHARD_FACET = 26,     /* a page of a field's values with their counts */
     WIRE_SHARD_TERMS = 27,     /* how common the indices of sparse vectors are */
     WIRE_SHARD_WORDS = 28,     /* how common the words of texts are */
+    WIRE_SHARD_BUNDLE = 29,    /* several reads of shards at one node (wire/bundle.h) */
     WIRE_SHARD_PIECE_GET = 30, /* bytes of a picture of a shard (server/node/node_pictures.h) */
     WIRE_SHARD_PIECE_PUT = 31, /* bytes for a shard that is being restored */
     WIRE_EMBED = 40,           /* texts to vectors */

@@ -28,6 +28,7 @@
 
 struct filter;
 struct formula;
+struct index_prepared;
 
 /* --- searches --------------------------------------------------------------------------------- */
 
@@ -100,6 +101,10 @@ struct shard_query {
     struct shard_formula formula; /* needs ids */
     struct shard_text text;
     uint32_t k; /* 1..SEARCH_K_MAX */
+    /* The shard has this share of the points that are searched, whichever the query is. It may then
+     * answer with fewer than k hits (plan.has_more). 0: it may have them all. */
+    float share;
+    const struct index_prepared *prepared; /* of `vector`, in this process; may be NULL */
     struct search_params params;
     bool has_threshold;
     float threshold;             /* scores must be better */
@@ -122,6 +127,7 @@ struct shard_plan {
     uint64_t matched;  /* rows that match the filter */
     uint32_t effort;   /* with min_recall: the largest ef or nprobe used; else 0 */
     float recall;      /* with min_recall: the lowest recall measured at such an effort */
+    bool has_more;     /* Its share ended the hits before k. */
     char text[160];    /* "filter 1234 of 340000 -> exact scan" */
 };
 
