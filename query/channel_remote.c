@@ -5,16 +5,20 @@
 #include "query/shard_calls.h"
 #include "shard/filter/filter.h"
 #include "shard/filter/formula.h"
+#include "wire/bundle.h"
 #include "wire/message.h"
 
 /* More than its deadline, for a node to tell what came of a write until then. */
 #define LATE_REPLY_MS 250u
+/* For so long a node that has refused a bundle gets none. It may be upgraded meanwhile. */
+#define UNBUNDLED_NS UINT64_C(10000000000)
 
 struct remote_channel {
     struct channel base;
     struct channel_peer peer;
     uint64_t shard;
     struct schema schema;
+    _Atomic uint64_t bundles_from_ns;
 };
 
 /* What the transport answers to. It belongs to two: the call, which may be released before there is
@@ -71,32 +75,60 @@ static void on_reply(void *arg, enum shoal_err rc, struct transport_reply *reply
     leave(t);
 }
 
-static enum shoal_err send_request(const struct remote_channel *r, struct channel_call *call)
+/* *timeout_ms is how long the reply is to be waited for. */
+static enum shoal_err encode_request(const struct remote_channel *r, struct channel_call *call,
+                                     struct buf *message, uint32_t *timeout_ms)
 {
     struct shard_request q = call->request;
-    uint32_t timeout_ms = channel__timeout_ms(call);
-    const struct wire_meta meta = { .timeout_ms = timeout_ms, .trace_id = q.trace_id };
-    struct buf message;
-    if (timeout_ms == 0) {
+    *timeout_ms = channel__timeout_ms(call);
+    const struct wire_meta meta = { .timeout_ms = *timeout_ms, .trace_id = q.trace_id };
+    if (*timeout_ms == 0) {
         return SHOAL_ETIMEOUT;
     }
     q.shard = r->shard;
     if (q.kind == SHARD_WRITE && q.write.until == SHARD_IN_TIME) {
         q.write.until = SHARD_VISIBLE; /* a node takes it so: it cannot tell anybody later */
-        timeout_ms += LATE_REPLY_MS;
+        *timeout_ms += LATE_REPLY_MS;
     }
-    enum shoal_err rc = print_trees(&q, &call->arena, &call->result.why);
+    const enum shoal_err rc = print_trees(&q, &call->arena, &call->result.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
+    return shard_call_name(q.kind) != NULL ? shard_call_encode(message, &meta, &q)
+                                           : wire_encode_shard(message, &meta, &q);
+}
+
+static enum shoal_err send_request(struct remote_channel *r, struct channel_call *call)
+{
+    struct bundler *bundler = call->waiter->bundler;
+    struct buf message;
+    uint32_t timeout_ms = 0;
     buf_init(&message, WIRE_MESSAGE_MAX);
-    rc = shard_call_name(q.kind) != NULL ? shard_call_encode(&message, &meta, &q)
-                                         : wire_encode_shard(&message, &meta, &q);
-    if (rc != SHOAL_OK) {
-        goto done;
+    enum shoal_err rc = encode_request(r, call, &message, &timeout_ms);
+    if (rc == SHOAL_OK && bundler != NULL && call->begun_ns >= atomic_load(&r->bundles_from_ns)) {
+        rc = bundler_call(bundler, r->peer.peer, buf_slice(&message), timeout_ms, on_reply,
+                          call->own);
+    } else if (rc == SHOAL_OK) {
+        rc = transport_call(r->peer.peer, buf_slice(&message), timeout_ms, on_reply, call->own);
     }
-    rc = transport_call(r->peer.peer, buf_slice(&message), timeout_ms, on_reply, call->own);
-done:
+    buf_release(&message);
+    return rc;
+}
+
+/* Replaces the reply that has refused the call's bundle, and waits for that. */
+static enum shoal_err send_alone(struct remote_channel *r, struct channel_call *call)
+{
+    struct buf message;
+    uint32_t timeout_ms = 0;
+    atomic_store(&r->bundles_from_ns, clock_mono_ns(call->clock) + UNBUNDLED_NS);
+    transport_reply_free(call->reply);
+    call->reply = NULL;
+    buf_init(&message, WIRE_MESSAGE_MAX);
+    enum shoal_err rc = encode_request(r, call, &message, &timeout_ms);
+    if (rc == SHOAL_OK) {
+        rc = transport_call_wait(r->peer.peer, buf_slice(&message), timeout_ms, &call->reply,
+                                 &call->result.why);
+    }
     buf_release(&message);
     return rc;
 }
@@ -111,7 +143,7 @@ static void remote_begin(struct channel *ch, struct channel_call *call)
     *t = (struct ticket){ .call = call, .owners = 2 };
     mutex_init(&t->mutex);
     call->own = t;
-    const enum shoal_err rc = send_request((const struct remote_channel *)ch, call);
+    const enum shoal_err rc = send_request((struct remote_channel *)ch, call);
     if (rc != SHOAL_OK) {
         on_reply(t, rc, NULL);
     }
@@ -192,7 +224,7 @@ static enum shoal_err complete(struct channel_call *call, struct shard_answer *a
     return SHOAL_OK;
 }
 
-static enum shoal_err remote_read(struct channel_call *call)
+static enum shoal_err read_reply(struct channel_call *call)
 {
     const struct slice bytes = transport_reply_bytes(call->reply);
     const enum shard_request_kind kind = call->request.kind;
@@ -218,6 +250,14 @@ static enum shoal_err remote_read(struct channel_call *call)
     a.took_ns = result->took_ns; /* as seen from here */
     *result = a;
     return SHOAL_OK;
+}
+
+static enum shoal_err remote_read(struct channel_call *call)
+{
+    const enum shoal_err rc = bundle_was_refused(transport_reply_bytes(call->reply))
+                                  ? send_alone((struct remote_channel *)call->channel, call)
+                                  : SHOAL_OK;
+    return rc == SHOAL_OK ? read_reply(call) : rc;
 }
 
 /* --- life ------------------------------------------------------------------------------------- */

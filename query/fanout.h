@@ -5,9 +5,10 @@
  *     fanout_run          returns when all calls have ended
  *     fanout_release      whatever happened
  *
- * Remote shards are begun first, and work while this process searches its own. Those are searched
- * side by side when there are cores for it, and one after the other on the caller's thread when
- * there are none, or when they are done before another thread would have come (fanout.c). */
+ * Remote shards are begun first, their reads by one message for each node (wire/bundle.h), and work
+ * while this process searches its own. Those are searched side by side when there are cores for it,
+ * and one after the other on the caller's thread when there are none, or when they are done before
+ * another thread would have come (fanout.c). */
 #ifndef SHOAL_QUERY_FANOUT_H
 #define SHOAL_QUERY_FANOUT_H
 

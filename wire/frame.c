@@ -58,6 +58,11 @@ void frame__abandon(struct frame_builder *b)
     b->out->len = b->start;
 }
 
+void frame__set_timeout(char *message, uint32_t timeout_ms)
+{
+    bytes_put_le32(message + AT_TIMEOUT, timeout_ms);
+}
+
 enum shoal_err frame__end(struct frame_builder *b)
 {
     struct buf *out = b->out;

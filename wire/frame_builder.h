@@ -25,5 +25,7 @@ void frame__begin_raw(struct frame_builder *b);
 enum shoal_err frame__end(struct frame_builder *b);
 /* Takes back what was appended; for a message that turned out to be over a limit. */
 void frame__abandon(struct frame_builder *b);
+/* Changes the header of a request that was built. */
+void frame__set_timeout(char *message, uint32_t timeout_ms);
 
 #endif

@@ -9,6 +9,7 @@
 #include "server/gateway/gateway_session.h"
 #include "server/models/routing/model_fleet.h"
 #include "server/models/routing/worker_relay.h"
+#include "wire/bundle.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -477,13 +478,19 @@ static uint64_t flow_of(const struct front_nng *front, const struct frame *f, bo
     return flow;
 }
 
-static void on_request(void *arg, struct transport_exchange *x, struct slice message)
+/* Of a bundle only the last part may stay on this thread, so that all run side by side. */
+static void take_request(void *arg, struct transport_exchange *x, struct slice message,
+                         bool may_stay)
 {
     struct front_nng *front = arg;
     struct frame f;
     (void)frame_decode(message, &f, NULL); /* run_job tells what is wrong with it */
     if (f.kind == WIRE_PING) {
         transport_answer(x, message);
+        return;
+    }
+    if (f.kind == WIRE_SHARD_BUNDLE && !x->is_stranger) {
+        bundle_serve(x, &f, take_request, front);
         return;
     }
     struct front_job *job = mem_alloc(sizeof(*job));
@@ -494,7 +501,7 @@ static void on_request(void *arg, struct transport_exchange *x, struct slice mes
     *job = (struct front_job){
         .base = { .run = run_job, .arg = job }, .front = front, .exchange = x, .message = message
     };
-    if (run_here(front, job, f.kind)) {
+    if (may_stay && run_here(front, job, f.kind)) {
         return;
     }
     struct pool *pool = pool_for(front, &f);
@@ -507,6 +514,11 @@ static void on_request(void *arg, struct transport_exchange *x, struct slice mes
         mem_free(job);
         refuse(x, &f, SHOAL_EBUSY, text);
     }
+}
+
+static void on_request(void *arg, struct transport_exchange *x, struct slice message)
+{
+    take_request(arg, x, message, true);
 }
 
 static enum shoal_err open_pools(struct front_nng *f, const struct front_nng_config *config,

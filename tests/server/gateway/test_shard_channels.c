@@ -17,6 +17,7 @@
 #include "server/models/routing/model_router.h"
 #include "tests/support/dir.h"
 #include "tests/support/filter.h"
+#include "wire/bundle.h"
 #include "wire/frame.h"
 #include "wire/message.h"
 
@@ -40,6 +41,8 @@ struct fixture {
     struct channel *remote[SHARDS];
     struct arena arena;
     size_t live;
+    atomic_bool takes_bundles;
+    atomic_uint bundles, lone_messages;
 };
 
 static uint64_t in_ms(uint64_t ms)
@@ -54,11 +57,25 @@ static void must(enum shoal_err rc, const struct errbuf *why)
     }
 }
 
+static void on_part(void *arg, struct transport_exchange *x, struct slice message, bool is_last)
+{
+    struct fixture *f = arg;
+    struct frame frame;
+    (void)is_last;
+    assert_int_equal(frame_decode(message, &frame, NULL), SHOAL_OK);
+    node_answer(engine_node(f->engine), x, &frame);
+}
+
 static void on_request(void *arg, struct transport_exchange *x, struct slice message)
 {
     struct fixture *f = arg;
     struct frame frame;
     assert_int_equal(frame_decode(message, &frame, NULL), SHOAL_OK);
+    atomic_fetch_add(frame.kind == WIRE_SHARD_BUNDLE ? &f->bundles : &f->lone_messages, 1);
+    if (frame.kind == WIRE_SHARD_BUNDLE && f->takes_bundles) {
+        bundle_serve(x, &frame, on_part, f);
+        return;
+    }
     node_answer(engine_node(f->engine), x, &frame);
 }
 
@@ -506,6 +523,52 @@ static void test_a_message_with_a_bad_filter_is_refused(void **state)
     buf_release(&message);
 }
 
+/* --- bundles ---------------------------------------------------------------------------------- */
+
+/* Counts the points of both shards by messages, twice. */
+static void count_twice_by_messages(struct fixture *f)
+{
+    struct collection *c = NULL;
+    struct collection_shard shards[SHARDS];
+    (void)write_points(f, f->collection);
+    for (size_t s = 0; s < SHARDS; s++) {
+        shards[s] = (struct collection_shard){ .id = f->collection->shards[s].id,
+                                               .channel = f->remote[s] };
+        f->remote[s] = NULL; /* the collection's from now on */
+    }
+    const struct collection_config config = { .name = SLICE_LIT("c"),
+                                              .schema = &f->collection->schema,
+                                              .shards_len = SHARDS,
+                                              .shards = shards };
+    const struct query_context ctx = { .clock = clock_real(),
+                                       .deadline_ns = in_ms(60000),
+                                       .arena = &f->arena };
+    must(collection_new(&config, &c), NULL);
+    for (size_t i = 0; i < 2; i++) {
+        uint64_t points = 0;
+        must(query_count(c, &ctx, NULL, &points, NULL), NULL);
+        assert_int_equal(points, POINTS);
+    }
+    collection_unref(c);
+}
+
+static void test_a_node_gets_one_message_for_all_its_shards(void **state)
+{
+    struct fixture *f = *state;
+    f->takes_bundles = true;
+    count_twice_by_messages(f);
+    assert_int_equal(f->bundles, 2);
+    assert_int_equal(f->lone_messages, 0);
+}
+
+static void test_a_node_that_refuses_a_bundle_gets_a_message_for_each_shard(void **state)
+{
+    struct fixture *f = *state;
+    count_twice_by_messages(f);
+    assert_int_equal(f->bundles, 1);
+    assert_int_equal(f->lone_messages, 2 * SHARDS);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -517,6 +580,8 @@ int main(void)
         TEST(test_refusals_are_the_same_either_way),
         TEST(test_a_remote_call_may_be_dropped),
         TEST(test_a_message_with_a_bad_filter_is_refused),
+        TEST(test_a_node_gets_one_message_for_all_its_shards),
+        TEST(test_a_node_that_refuses_a_bundle_gets_a_message_for_each_shard),
     };
     return cmocka_run_group_tests_name("server/shard_channels", tests, NULL, NULL);
 }
