@@ -4,6 +4,7 @@
     far     10% .. 0.1%    rows at the other end of the data's widest direction from the query: what
                            matches is far from where a search begins to look
     near    10% .. 0.1%    rows at the query's own end
+    behind  100, 1000      all rows but so many that are nearest to the query
 
 The truth is a scan by numpy. Each engine takes the least ef with which its recall@10 is .95, and
 the ratio of QPS is that of turns at these. With --filter-keep the engines' directories stay, and a
@@ -20,6 +21,7 @@ from contender import Contender, take_turns
 
 SHARES = {"50%": 0.5, "10%": 0.1, "1%": 0.01, "0.1%": 0.001, "0.01%": 0.0001}
 CORRELATED_SHARES = {"10%": 0.1, "1%": 0.01, "0.1%": 0.001}
+EXCLUDED = (100, 1000)
 GRAIN = 10000  # values of a field: 0..GRAIN-1, as many rows with each
 TARGET = 0.95
 EFS = [str(n) for n in (16, 24, 32, 48, 64, 80, 96, 112, 128, 160, 192, 256, 320, 400, 512, 800)]
@@ -72,13 +74,18 @@ class Workload:
                     if by_query[at] not in matching:
                         values = self.fields[field]
                         matching[by_query[at]] = np.flatnonzero((values >= begin) & (values < end))
-                    out.write(self.line(name, at, scores[at][matching[by_query[at]]], field, begin,
-                                        end))
+                    condition = {"must": [{"key": field, "range": {"gte": begin, "lt": end}}]}
+                    out.write(self.line(name, at, scores[at][matching[by_query[at]]], condition))
+            for excluded in EXCLUDED:
+                for at, own in enumerate(scores):
+                    order = np.argpartition(own, -excluded)
+                    condition = {"must_not": [{"has_id": order[-excluded:].tolist()}]}
+                    behind = own[order[:-excluded]]
+                    out.write(self.line(f"behind-{excluded}", at, behind, condition))
 
-    def line(self, name, at, scores, field, begin, end) -> str:
+    def line(self, name, at, scores, condition) -> str:
         count = min(K, len(scores))
         worst = np.partition(scores, -count)[-count]
-        condition = {"must": [{"key": field, "range": {"gte": begin, "lt": end}}]}
         return f"{name} {at} {worst:.9g} {count} {json.dumps(condition)}\n"
 
 
@@ -137,7 +144,7 @@ def run(bench) -> None:
                 bench.keep("filter build", set=name, engine=c.name, **build)
                 say(f"{c.name:13} loaded and indexed in {build['seconds']:.1f} s "
                     f"({build['cpu_s']:.1f} CPU)")
-            for case in load.ranges():
+            for case in [*load.ranges(), *(f"behind-{n}" for n in EXCLUDED)]:
                 measure(bench, pair, case, name)
         finally:
             for c in pair:

@@ -5,7 +5,9 @@
 #include "index/hnsw/hnsw_graph.h"
 #include "index/index_ops.h"
 #include "index/ivf/ivf.h"
+#include "index/prepared.h"
 #include "index/quantize/codec.h"
+#include "index/quantize/rabitq.h"
 #include "index/rescore.h"
 #include "index/scan.h"
 #include "index/sketch/sketch.h"
@@ -20,7 +22,7 @@
 #define POOL_LEN_MAX INDEX_EF_MAX
 /* A pool that proves too small grows by this factor, so many times at most. */
 #define POOL_GROWTH 6
-#define POOL_GROWTHS_MAX 2
+#define POOL_GROWTHS_MAX 3
 /* So many rows beyond those compared again, and it takes longer to prepare a query for the codes
  * than the floats take altogether: 10.5 us for 19 with 340 rows of GloVe. */
 #define ROWS_BY_CODES_MIN 400
@@ -435,7 +437,12 @@ static enum shoal_err search_pool(const struct index *ix, const struct index_que
     }
     struct shortlist best;
     shortlist_init(&best, pool, room + query_len);
-    ix->codes.ops->prepare(&ix->codes, q->vector, room);
+    const struct index_prepared *given = q->prepared;
+    if (!index_prepared_fits(given, &ix->codes) ||
+        !rabitq_borrow(&ix->codes, q->vector, &given->codes, given->query, (void *)room)) {
+        by_codes.prepared = NULL;
+        ix->codes.ops->prepare(&ix->codes, q->vector, room);
+    }
     const struct index_space space = {
         .rows = &ix->rows,
         .query = q->vector,

@@ -4,11 +4,12 @@
  * allowed rows as these hold on average: the rows that answer a filtered query lie farther out, by
  * the same factor by which the filter thins the lists, so recall does not fall with the share that
  * is allowed. Lists with guests read fewer (FEWER_ROWS_POWER), and leave small shares to a scan.
- * So does a search that has passed rows for as long as that scan takes. Its allowed rows lie far
- * from the query, where the order of the lists says little about them.
+ * So does a search that meets them so rarely that it would take longer than that scan. Its allowed
+ * rows lie far from the query, where the order of the lists says little about them.
  *
  * A filter may also exclude just the nearest rows. The hits then lie behind all these, so each row
- * that the first lists lack of the filter's share counts as one more hit that is wanted.
+ * that the first lists lack of the filter's share counts as one more hit that is wanted. Such
+ * a search also goes on for as long as twice the rows still bring new hits.
  *
  * Queries differ in what they need. One whose k-th hit or first centroid is much nearer than the
  * next centroid will find little more, and one in empty space much. So by cosine lists with guests
@@ -36,6 +37,10 @@
 #define FEWER_ROWS_POWER 0.4
 /* A scan compares an allowed row in the time in which so many rows of lists are passed. */
 #define PASSED_PER_SCANNED 1.5
+/* The rate of allowed rows is believed after one in so many of the rows that may be passed. */
+#define RATE_KNOWN_SHARE 16
+/* The later half of the rows has brought few hits if they are one in so many at most. */
+#define HITS_PER_GAIN 8
 /* A row weighs 1 where the next centroid is so much farther than the k-th hit and than the first
  * centroid, in squares; and at most so many times more or less. */
 #define EVEN_TO_HIT 1.5f
@@ -62,6 +67,9 @@ struct probing {
     size_t rows;
     double passed_max; /* It gives up after so many rows and guests, allowed or not. */
     double lacking;    /* the most allowed rows that the lists read so far have lacked */
+    /* Its rows and gains when it last doubled its rows, and whether that brought few. */
+    size_t doubled_rows, doubled_gains;
+    bool is_settled;
     bool weighs;
     float first_key; /* of the nearest centroid */
 };
@@ -169,7 +177,7 @@ static bool wants(const struct probing *p, const struct ivf_sift *sift, size_t a
                   const struct near *list, size_t read)
 {
     return at < p->lists || (double)read < p->lacking * ROWS_PER_HIT ||
-           (sift->passed_len < p->q->k && !p->q->has_worst) ||
+           (p->lacking > 0 && !p->is_settled) || (sift->passed_len < p->q->k && !p->q->has_worst) ||
            (float)read * weight_before(p, list->key, sift->bound) < rows_wanted(p, sift);
 }
 
@@ -178,6 +186,23 @@ static void note_lacking(struct probing *p, double passed, size_t read)
     const double share = (double)p->q->filter->allowed_len / (double)p->ivf->rows;
     const double by_chance = DEVIATIONS_BY_CHANCE * sqrt(passed * share * (1 - share));
     p->lacking = fmax(p->lacking, passed * share - (double)read - by_chance);
+}
+
+static void note_gains(struct probing *p, const struct ivf_sift *sift, size_t read)
+{
+    if (read >= 2 * p->doubled_rows && 2 * read >= p->rows) {
+        p->is_settled = sift->gains - p->doubled_gains <= p->q->k / HITS_PER_GAIN;
+        p->doubled_rows = read;
+        p->doubled_gains = sift->gains;
+    }
+}
+
+/* Whether it has passed too many rows, or will at the rate at which it has met allowed ones. */
+static bool takes_too_long(const struct probing *p, double passed, size_t read)
+{
+    const bool knows_rate = p->lacking > 0 && passed * RATE_KNOWN_SHARE > p->passed_max;
+    const double wanted = fmax((double)p->rows, p->lacking * ROWS_PER_HIT);
+    return passed > p->passed_max || (knows_rate && passed * wanted > p->passed_max * (double)read);
 }
 
 /* Returns false if it gave up, because a scan of the allowed rows is better. */
@@ -193,7 +218,7 @@ static bool sift_lists(struct probing *p, struct ivf_sift *sift)
     ivf_sift_begin(sift, &next);
     for (size_t at = 0, read = 0; has_next && wants(p, sift, at, &next, read); at++) {
         const struct near list = next;
-        if (passed > p->passed_max) {
+        if (takes_too_long(p, passed, read)) {
             return false;
         }
         passed += ivf_places_of(p->ivf, list.row).len;
@@ -203,6 +228,7 @@ static bool sift_lists(struct probing *p, struct ivf_sift *sift)
         read += ivf_sift_list(sift, &list, goes_on ? &next : NULL);
         if (p->q->filter != NULL) {
             note_lacking(p, passed, read);
+            note_gains(p, sift, read);
         }
     }
     return true;

@@ -6,6 +6,7 @@
 #include "index/kernel/clones.h"
 #include "index/kernel/row_prefetch.h"
 #include "index/key_rank.h"
+#include "index/prepared.h"
 
 #include <math.h>
 #include <string.h>
@@ -56,6 +57,7 @@ static struct ahead ahead_of(const struct ivf_sift *s, const struct near *list)
 static void note_key(struct ivf_sift *s, float key)
 {
     const struct near item = { .key = key };
+    s->gains++;
     if (s->nearest_len < s->k) {
         near_heap_push(NEAR_MAX, s->nearest, s->nearest_len++, item);
     } else {
@@ -233,7 +235,9 @@ enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
         .passed = passed,
         .bound = q->has_worst ? kernel_key_bound(space->rows->distance, q->worst) : INFINITY,
     };
-    s->query = sketch_lists_prepare(&ivf->sketches, space->query, space->code_query->floats, room);
+    s->query = q->prepared != NULL ? sketch_lists_borrow(&ivf->sketches, &q->prepared->sketch)
+                                   : sketch_lists_prepare(&ivf->sketches, space->query,
+                                                          space->code_query->floats, room);
     return SHOAL_OK;
 }
 

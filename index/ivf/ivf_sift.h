@@ -31,7 +31,8 @@ struct ivf_sift {
     struct sketch_lists_query query;
     struct near *nearest; /* a max heap of the k best keys below the first bound */
     size_t nearest_len;
-    float bound; /* the k-th best key */
+    size_t gains; /* rows that were among the k best when they were compared */
+    float bound;  /* the k-th best key */
     /* Rows that have passed, and whose codes are on their way from memory. */
     uint32_t rows[SIFT_ROWS];
     size_t len;

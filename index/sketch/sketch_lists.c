@@ -213,6 +213,11 @@ CLONED static void write_products(const float *own, size_t fours, float per_unit
     }
 }
 
+static float errors_away(const struct sketch_lists *s)
+{
+    return s->has_twice ? ERRORS_AWAY_TWICE : ERRORS_AWAY;
+}
+
 struct sketch_lists_query sketch_lists_prepare(const struct sketch_lists *s, const float *query,
                                                const float *rotated, void *room)
 {
@@ -238,10 +243,19 @@ struct sketch_lists_query sketch_lists_prepare(const struct sketch_lists *s, con
                    .factor = 2 * both * unit, /* a sign that disagrees counts less than nothing */
                    .offset = -both * sum },
         .euclid = s->euclid,
-        .errors_away = s->has_twice ? ERRORS_AWAY_TWICE : ERRORS_AWAY,
+        .errors_away = errors_away(s),
         .squares = squares,
         .slack = CODES_ERRORS / sqrtf((float)dim) * (s->euclid ? 2 * squares : sqrtf(squares)),
     };
+}
+
+struct sketch_lists_query sketch_lists_borrow(const struct sketch_lists *s,
+                                              const struct sketch_lists_query *prepared)
+{
+    assert(!s->euclid && !prepared->euclid);
+    struct sketch_lists_query q = *prepared;
+    q.errors_away = errors_away(s);
+    return q;
 }
 
 struct sketch_lists_terms sketch_lists_terms(const struct sketch_lists_query *q, float key)

@@ -98,6 +98,9 @@ static inline const char *sketch_lists_block(const struct sketch_lists *s, size_
 size_t sketch_lists_room_len(size_t dim);
 struct sketch_lists_query sketch_lists_prepare(const struct sketch_lists *s, const float *query,
                                                const float *rotated, void *room);
+/* Shares a query that was prepared for other sketches of the same dim. Neither are by euclid. */
+struct sketch_lists_query sketch_lists_borrow(const struct sketch_lists *s,
+                                              const struct sketch_lists_query *prepared);
 /* For the list whose centroid has this key. */
 struct sketch_lists_terms sketch_lists_terms(const struct sketch_lists_query *q, float key);
 

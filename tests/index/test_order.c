@@ -248,7 +248,7 @@ static double recall_behind(const struct grouped *g, size_t excluded, float off)
 
 static void test_a_filter_that_excludes_the_nearest_rows_keeps_the_recall(void **state)
 {
-    assert_true(recall_behind(*state, ROWS / 8, 0) > 0.85);
+    assert_true(recall_behind(*state, ROWS / 8, 0) > 0.95);
     assert_true(recall_behind(*state, ROWS * 9 / 10, 1) > 0.97);
 }
 
