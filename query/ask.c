@@ -1,5 +1,6 @@
 #include "query/ask.h"
 
+#include "index/prepared.h"
 #include "query/merge.h"
 #include "query/query_read.h"
 
@@ -28,6 +29,42 @@ static enum shoal_err begin_ask(struct ask *a, const struct collection *c,
     return fanout_init(&a->fanout, c, ctx);
 }
 
+/* Prepares the query once for all shards of this process, if there are several. */
+static void prepare_query(struct ask *a, const struct collection *c,
+                          const struct query_context *ctx)
+{
+    struct shard_query *q = &a->request.search;
+    size_t here = 0;
+    for (size_t s = 0; s < c->shards_len; s++) {
+        here += !channel_is_remote(c->shards[s].channel);
+    }
+    if (here > 1 && q->kind == VECTOR_DENSE && q->scorer.kind == SCORER_NEAREST &&
+        q->vector != NULL && !q->params.exact) {
+        q->prepared = index_prepare(q->vector, q->dim, q->distance, ctx->arena);
+    }
+}
+
+/* The hash of a point's id chooses among the shards of its group, whatever its vector is. Nothing
+ * is assumed of the groups: all the best points may have one shard key. */
+static enum shoal_err ask_shares(struct ask *a, const struct collection *c,
+                                 const struct query_context *ctx)
+{
+    struct shard_request *list = arena_array(ctx->arena, c->shards_len, sizeof(*list));
+    if (list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (const struct collection_group *g = c->groups; g < c->groups + c->groups_len; g++) {
+        uint32_t begin = 0;
+        for (size_t s = g->first; s < g->first + g->len && g->len > 1; s++) {
+            list[s] = a->request;
+            list[s].search.share = (float)(c->shards[s].slots_end - begin) / COLLECTION_SLOTS;
+            begin = c->shards[s].slots_end;
+            a->fanout.requests[s] = &list[s];
+        }
+    }
+    return SHOAL_OK;
+}
+
 enum shoal_err ask_search(struct ask *a, const struct collection *c,
                           const struct query_context *ctx, const struct shard_query *q,
                           const struct shard_fetch *what)
@@ -39,10 +76,11 @@ enum shoal_err ask_search(struct ask *a, const struct collection *c,
     if (c->shards_len == 1) {
         a->request.what = *what; /* every hit of the only shard is a winner */
     }
+    prepare_query(a, c, ctx);
     for (size_t i = 0; i < c->shards_len; i++) {
         a->fanout.requests[i] = &a->request;
     }
-    return SHOAL_OK;
+    return c->shards_len > 1 ? ask_shares(a, c, ctx) : SHOAL_OK;
 }
 
 /* The scores of a shard's points, in the order of its ids; NULL without memory. */
@@ -149,6 +187,30 @@ static enum shoal_err merge_answers(const struct ask *a, const struct query_cont
     return repeats ? drop_others(a, ctx, picks, n_out) : SHOAL_OK;
 }
 
+/* Asks those shards for all k hits that have given fewer by their share, and whose last one is not
+ * the last of the result. Returns whether there were any. */
+static bool ask_for_more(struct ask *a, const struct query_context *ctx,
+                         const struct merge_pick *picks, size_t n)
+{
+    struct fanout *f = &a->fanout;
+    const struct shard_hit *worst =
+        n < a->k ? NULL : &f->calls[picks[n - 1].list].result.hits[picks[n - 1].place];
+    bool is_any = false;
+    for (size_t s = 0; s < f->len; s++) {
+        const struct shard_answer *r = &f->calls[s].result;
+        const bool is_wanted = r->plan.has_more && r->len > 0 &&
+                               (worst == NULL ||
+                                distance_better(a->order, r->hits[r->len - 1].score, worst->score));
+        f->requests[s] = is_wanted ? &a->request : NULL;
+        is_any = is_any || is_wanted;
+    }
+    if (is_any) {
+        a->request.deadline_ns = fanout_deadline(f->collection, ctx);
+        fanout_run(f);
+    }
+    return is_any;
+}
+
 enum shoal_err ask_take(struct ask *a, const struct query_context *ctx,
                         struct query_coverage *coverage, struct errbuf *why)
 {
@@ -157,11 +219,14 @@ enum shoal_err ask_take(struct ask *a, const struct query_context *ctx,
     struct merge_pick *picks = NULL;
     size_t n = 0;
     assert(a->hits == NULL);
-    enum shoal_err rc = fanout_judge(f, coverage, why);
+    enum shoal_err rc = merge_answers(a, ctx, &picks, &n);
+    if (rc == SHOAL_OK && ask_for_more(a, ctx, picks, n)) {
+        rc = merge_answers(a, ctx, &picks, &n);
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = merge_answers(a, ctx, &picks, &n);
+    rc = fanout_judge(f, coverage, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

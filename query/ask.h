@@ -36,7 +36,8 @@ SHOAL_MUST_CHECK enum shoal_err ask_listed(struct ask *a, const struct collectio
                                            const struct query_context *ctx,
                                            const struct shard_query *q,
                                            const struct shard_hit *points, size_t len);
-/* Merges what came back, if it is an answer (fanout_judge). */
+/* Merges what came back, if it is an answer (fanout_judge). A shard that has given only its share
+ * of the hits is asked again if it may have more of the best, and is waited for. */
 SHOAL_MUST_CHECK enum shoal_err ask_take(struct ask *a, const struct query_context *ctx,
                                          struct query_coverage *coverage, struct errbuf *why);
 void ask_release(struct ask *a);

@@ -140,12 +140,14 @@ static struct recall_sample *copy(struct recall_sampler *r, const struct recall_
                                  .gives_feedback = a->gives_feedback,
                                  .depth = a->gives_feedback ? a->q->k : DEPTH };
     assert(s->depth <= EFFORT_K_MAX);
+    s->depth = a->depth_max > 0 && a->depth_max < s->depth ? a->depth_max : s->depth;
     memcpy(s->bytes, a->q->vector, vector_len);
     if (filter.len > 0) {
         memcpy(s->bytes + vector_len, filter.data, filter.len);
     }
     s->q.vector = (const float *)(const void *)s->bytes;
     s->q.filter = NULL;
+    s->q.prepared = NULL;
     s->filter = slice_make(s->bytes + vector_len, filter.len);
     s->len = a->len < s->depth ? (uint32_t)a->len : s->depth;
     for (uint32_t i = 0; i < s->len; i++) {

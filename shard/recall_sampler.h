@@ -70,6 +70,7 @@ struct recall_answer {
     enum distance distance; /* of the scores */
     const struct shard_hit *hits;
     size_t len;
+    uint32_t depth_max;  /* No more hits than these are compared; 0: no such limit. */
     uint64_t applied;    /* log index of the generation that was searched */
     bool gives_feedback; /* then q->k is at most EFFORT_K_MAX */
 };

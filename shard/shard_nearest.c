@@ -77,7 +77,7 @@ static size_t spare_candidates(const struct search *s)
 enum shoal_err search__prepare(struct search *s, struct errbuf *why)
 {
     const size_t size = vector_bytes(s->space.kind, s->space.dim, s->q->vector_len);
-    const size_t k = s->q->k;
+    const size_t k = s->k;
     const bool copied = wants_scaling(s, size / sizeof(float));
     const size_t spare = spare_candidates(s);
     const size_t candidates = spare == 0 ? 0 : k + spare;
@@ -241,15 +241,20 @@ static enum index_kind kind_of(const struct search *s, const struct segment *seg
     return space == NULL ? INDEX_FLAT : space->index.kind;
 }
 
+bool search__names_effort(const struct search *s)
+{
+    const struct search_params *p = &s->q->params;
+    return p->ef != 0 || p->nprobe != 0 || s->options.ef != 0 || s->options.nprobe != 0 ||
+           search__wanted_recall(s->q, &s->options) > 0;
+}
+
 /* Whether nothing but the default effort decides what the search finds. */
 static bool is_plain(const struct search *s)
 {
     const struct search_params *p = &s->q->params;
-    const bool names_effort = p->ef != 0 || p->nprobe != 0 || s->options.ef != 0 ||
-                              s->options.nprobe != 0 ||
-                              search__wanted_recall(s->q, &s->options) > 0;
-    return !names_effort && !s->filtered && s->q->k <= EFFORT_K_MAX && !s->q->has_threshold &&
-           !p->ignore_codes && !p->no_rescore && p->oversampling == 0 && !p->indexed_only;
+    return !search__names_effort(s) && !s->filtered && s->q->k <= EFFORT_K_MAX &&
+           !s->q->has_threshold && !p->ignore_codes && !p->no_rescore && p->oversampling == 0 &&
+           !p->indexed_only;
 }
 
 bool search__gives_feedback(const struct search *s)
@@ -264,7 +269,8 @@ static uint32_t corrected_effort(const struct search *s, enum index_kind kind, f
 {
     const float factor = shard__effort_factor(s->shard, s->q);
     const float most = fmaxf(effort, (float)recall_effort(kind, RECALL_STEPS - 1));
-    return (uint32_t)ceilf(fminf(effort * (is_plain(s) ? factor : fmaxf(factor, 1)), most));
+    const float own = effort * search__share_of_effort(s);
+    return (uint32_t)ceilf(fminf(own * (is_plain(s) ? factor : fmaxf(factor, 1)), most));
 }
 
 /* The least effort that was measured to find RECALL_DEFAULT. 0: nothing was measured, or no effort
@@ -357,7 +363,8 @@ static void ask_segment(struct search *s, size_t i, const struct index_filter *f
     *iq = (struct index_query){
         .vector = s->vector,
         .distance = s->space.distance,
-        .k = q->k,
+        .k = s->k,
+        .prepared = q->prepared,
         .ef = q->params.ef != 0 ? q->params.ef : options->ef,
         .nprobe = q->params.nprobe != 0 ? q->params.nprobe : options->nprobe,
         .filter = filter->allowed == NULL && filter->listed == NULL ? NULL : filter,
@@ -590,6 +597,7 @@ static enum shoal_err search_and_rescore(struct search *s, struct errbuf *why)
 
 enum shoal_err search__nearest(struct search *s, struct errbuf *why)
 {
+    search__take_share(s);
     enum shoal_err rc = search__prepare(s, why);
     if (rc != SHOAL_OK || s->plan->matched == 0) {
         return rc;

@@ -65,5 +65,8 @@ void search__write_plan(const struct search *s)
         put_number(p, " at effort ", p->effort, ", recall ");
         put_words(p, recall);
     }
+    if (s->k < s->q->k) {
+        put_number(p, " for its share of ", s->k, " hits");
+    }
     write_asked(s);
 }

@@ -23,7 +23,7 @@ size_t search__spare_candidates(const struct search *s)
     const bool is_plain = s->space.kind == VECTOR_DENSE && !s->filtered && !p->exact &&
                           !p->ignore_codes && !p->no_rescore && p->oversampling == 0;
     return is_plain && build_budget_lacks_cache(shard__config(s->shard)->budget)
-               ? SPARE_CANDIDATES(s->q->k)
+               ? SPARE_CANDIDATES(s->k)
                : 0;
 }
 

@@ -2,6 +2,8 @@
 #include "shard/shard_private.h"
 #include "shard/shard_search.h"
 
+#include <math.h>
+
 static enum shoal_err scan(void *arg, const struct shard_query *q, struct recall_truth *out)
 {
     struct shard *s = arg;
@@ -45,21 +47,21 @@ void shard__sample_init(struct shard *s, const struct shard_config *config)
     recall_sampler_init(&s->sampler, config->clock, config->builders, &host);
 }
 
-void shard__sample_offer(struct shard *s, const struct shard_query *q, const struct shard_hit *hits,
-                         size_t len, const struct generation *g, bool gives_feedback)
+void search__offer_sample(const struct search *s, const struct shard_hit *hits, size_t len)
 {
-    const struct space *space = &g->schema.spaces[q->space];
-    if (s->metrics.recall_sampled == NULL) {
+    const struct space *space = &s->g->schema.spaces[s->q->space];
+    if (s->shard->metrics.recall_sampled == NULL) {
         return;
     }
     const struct recall_answer answer = {
-        .q = q,
+        .q = s->q,
         .vector_bytes = space->dim * sizeof(float),
-        .distance = q->distance != 0 ? q->distance : space->distance,
+        .distance = s->q->distance != 0 ? s->q->distance : space->distance,
         .hits = hits,
         .len = len,
-        .applied = g->applied,
-        .gives_feedback = gives_feedback,
+        .depth_max = (uint32_t)lroundf(s->depth),
+        .applied = s->g->applied,
+        .gives_feedback = search__gives_feedback(s),
     };
-    recall_sampler_offer(&s->sampler, &answer);
+    recall_sampler_offer(&s->shard->sampler, &answer);
 }

@@ -171,6 +171,7 @@ static enum shoal_err search_generation(struct search *s, struct shard_hit *hits
         return rc;
     }
     const size_t len = search__finish(s);
+    s->plan->has_more = s->k < s->q->k && len == s->k;
     search__write_plan(s);
     rc = search__winners(s, len, hits, n_out, why);
     assert(*n_out <= len);
@@ -190,7 +191,13 @@ static enum shoal_err search_once(struct shard *shard, const struct shard_query 
         shard__leave(shard, g);
         return rc;
     }
-    struct search s = { .shard = shard, .q = q, .plan = plan, .g = g, .is_sample = is_sample };
+    struct search s = { .shard = shard,
+                        .q = q,
+                        .k = q->k,
+                        .depth = (float)q->k,
+                        .plan = plan,
+                        .g = g,
+                        .is_sample = is_sample };
     take_space(&s);
     shard__space_options(shard, q->space, &s.options);
     rc = shard__check_health(shard, why);
@@ -205,7 +212,7 @@ static enum shoal_err search_once(struct shard *shard, const struct shard_query 
         shard__note_search(shard);
     }
     if (plan->segments > 0 && q->scorer.kind == SCORER_NEAREST && s.space.kind == VECTOR_DENSE) {
-        shard__sample_offer(shard, q, hits, *n_out, s.g, search__gives_feedback(&s));
+        search__offer_sample(&s, hits, *n_out);
     }
 done:
     *lost = s.lost;

@@ -2,6 +2,7 @@
  *
  *     shard_search.c   checks a query, evaluates its filter, and has it answered by one of these:
  *     shard_nearest.c  nearness to one vector, by the indexes
+ *     shard_share.c    the hits and the effort of a shard that has a share of the points
  *     shard_rescore.c  the vectors of all segments' best rows, read from the disk together
  *     shard_score.c    scorers over many examples, and the scoring of points that are listed
  *     shard_formula.c  the scores of listed points by a formula
@@ -33,6 +34,8 @@ struct search {
                            compared one by one */
     struct space_options options; /* as they were when it began */
     const float *vector;          /* as the index wants it; with a scorer its examples, likewise */
+    uint32_t k;                   /* the query's, or fewer by the shard's share */
+    float depth;                  /* The recall of so many hits counts. */
     struct generation *g;
     struct row_set matched;
     struct filter_trace trace; /* filtered */
@@ -84,10 +87,19 @@ SHOAL_MUST_CHECK enum shoal_err search__prepare(struct search *s, struct errbuf 
  * query's, which is prepared; false when it is no answer: a sparse one that shares no index with
  * it. */
 bool search__nearness(const struct search *s, const void *row, uint32_t len, float *score);
+/* Whether the query or the collection sets an effort or a recall. */
+bool search__names_effort(const struct search *s);
 /* Whether the recall of this search, which has ended, tells if the default effort is right. */
 bool search__gives_feedback(const struct search *s);
 /* Fills the topk with the rows that are nearest to the query's vector. */
 SHOAL_MUST_CHECK enum shoal_err search__nearest(struct search *s, struct errbuf *why);
+
+/* --- shard_share.c ---------------------------------------------------------------------------- */
+
+/* Lowers k and the depth, if the query has a share and leaves the effort to the shard. */
+void search__take_share(struct search *s);
+/* Of the effort that finds all hits of the query, the part that this search needs. */
+float search__share_of_effort(const struct search *s);
 
 /* --- shard_rescore.c -------------------------------------------------------------------------- */
 
@@ -96,6 +108,12 @@ size_t search__spare_candidates(const struct search *s);
 /* Fills the topk anew, with those candidates that are the best by their vectors. Returns false
  * if they were too few: even the last one may be among the best. */
 bool search__rescore(struct search *s);
+
+/* --- shard_sample.c --------------------------------------------------------------------------- */
+
+/* Called after a search that an index answered. Now and then the search is repeated later, by a
+ * scan, to measure recall (recall_sampler.h) and, if it gives feedback, to adjust the effort. */
+void search__offer_sample(const struct search *s, const struct shard_hit *hits, size_t len);
 
 /* --- shard_plan.c ----------------------------------------------------------------------------- */
 

@@ -61,11 +61,6 @@ const struct shard_config *shard__config(const struct shard *s);
 void shard__space_options(struct shard *s, uint32_t space, struct space_options *out);
 /* state.mdb, for reads that need no generation of the same applied index. */
 struct state *shard__state(struct shard *s);
-/* Called after a search that an index answered from `g`. Now and then the search is repeated later,
- * by a scan, to measure recall (recall_sampler.h) and, if it gives feedback, to adjust the effort.
- */
-void shard__sample_offer(struct shard *s, const struct shard_query *q, const struct shard_hit *hits,
-                         size_t len, const struct generation *g, bool gives_feedback);
 /* The factor on the effort of a search that names none (effort_feedback.h). */
 float shard__effort_factor(const struct shard *s, const struct shard_query *q);
 

@@ -3,6 +3,7 @@
 
 #include "base/metrics.h"
 #include "shard/shard_private.h"
+#include "shard/shard_search.h"
 
 #define K 10u
 #define POINTS 3000u
@@ -88,6 +89,24 @@ static void test_searches_are_measured_beside_a_scan(void **state)
     assert_non_null(strstr(text.data, "shoal_recall_neighbours_sampled_total{shard=\"7\","
                                       "collection=\"books\"} 200\n"));
     buf_release(&text);
+}
+
+static void test_a_shard_with_a_share_is_measured_at_that_depth(void **state)
+{
+    struct world *w = *state;
+    struct shard_hit hits[K];
+    struct shard_plan plan;
+    size_t n = 0;
+    world_open_shard(w);
+    world_upsert(w, 0, 5000, 1);
+    world_optimize(w);
+    const struct shard_query q = { .vector = w->points[3].vector, .k = K, .share = 0.125f };
+    assert_int_equal(shard_search(w->shard, &q, hits, &n, &plan, NULL), SHOAL_OK);
+    recall_sampler_wait(&w->shard->sampler);
+    assert_true(plan.has_more);
+    assert_in_range(n, 3, K - 1);
+    assert_int_equal(sampled(w), 2);
+    assert_int_equal(found(w), 2);
 }
 
 /* The points lie in clusters, and these queries lie between them. */
@@ -179,7 +198,9 @@ static void test_a_write_meanwhile_spoils_a_sample(void **state)
     struct shard_hit hits[K] = { 0 };
     const struct shard_query q = { .vector = w->points[3].vector, .k = K };
     world_upsert(w, 0, 1, 1);
-    shard__sample_offer(w->shard, &q, hits, K, g, true); /* as a search that was overtaken */
+    struct shard_plan plan = { .segments = 1 };
+    const struct search overtaken = { .shard = w->shard, .q = &q, .g = g, .plan = &plan };
+    search__offer_sample(&overtaken, hits, K);
     recall_sampler_wait(&w->shard->sampler);
     assert_int_equal(sampled(w), 0);
     generation_unref(g);
@@ -219,6 +240,7 @@ int main(void)
 #define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
     const struct CMUnitTest tests[] = {
         CASE(test_searches_are_measured_beside_a_scan),
+        CASE(test_a_shard_with_a_share_is_measured_at_that_depth),
         CASE(test_the_default_effort_follows_the_queries),
         CASE(test_other_searches_give_no_feedback),
         CASE(test_a_write_meanwhile_spoils_a_sample),
