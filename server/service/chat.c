@@ -3,7 +3,6 @@
 #include "server/gateway/gateway_sleep.h"
 #include "server/models/routing/alias_chat.h"
 #include "server/models/tool_calls.h"
-#include "server/rag/question/subquestions.h"
 #include "server/service/chat_relay.h"
 #include "server/service/models.h"
 #include "server/service/questions.h"
@@ -389,14 +388,6 @@ static const char *unused_by_documents(const struct chat_request *r)
                                                 : NULL;
 }
 
-/* An answer to several questions tells the step of only one. */
-static bool may_list_documents(const struct answer *a, struct slice question, struct arena *arena)
-{
-    struct subquestions all;
-    return a->step == ANSWER_STEP_FILES || subquestions_of(question, arena, &all) != SHOAL_OK ||
-           all.len > 1;
-}
-
 /* The user's last message is the question. */
 static enum shoal_err answer_from_documents(struct chat_run *run)
 {
@@ -442,8 +433,7 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
         out->generator = a->generation.model;
         out->place = a->generation.place;
         out->citations = a->citations;
-        out->found = &a->passages;
-        out->lists_documents = may_list_documents(a, question.question, run->call->arena);
+        out->provenance = &a->provenance;
         out->citations_len = a->citations_len;
         (void)end_choice(run, strcmp(a->finish, "length") == 0 ? CHAT_CUT : CHAT_STOPPED);
     }

@@ -10,7 +10,7 @@
 #define SHOAL_SERVER_SERVICE_CHAT_H
 
 #include "server/models/provider_terms.h"
-#include "server/rag/retrieve/passages.h"
+#include "server/rag/retrieve/provenance.h"
 #include "server/service/call.h"
 #include "slm/generator.h"
 
@@ -97,9 +97,8 @@ struct chat_completion {
     uint64_t generation_ns; /* after it */
     const struct passage *citations;
     size_t citations_len;
-    const struct passages *found; /* all that a collection has found; NULL: a model was asked */
-    bool lists_documents;         /* The answer may name documents beyond those passages. */
-    struct slice ignored;         /* the request's, or else one that a collection has no use for */
+    const struct provenance *provenance; /* of a collection's answer; NULL: a model was asked */
+    struct slice ignored; /* the request's, or else one that a collection has no use for */
     struct slice relayed; /* A provider's whole reply stands for the rest; empty: there is none. */
 };
 

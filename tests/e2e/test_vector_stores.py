@@ -122,6 +122,26 @@ def person(server, *readers):
     )
 
 
+def put_files(server, texts):
+    documents = [{"id": name, "name": name, "data": base64.b64encode(text.encode()).decode()}
+                 for name, text in texts.items()]
+    operate(server, "PUT", "/v1/collections/team/documents", {"documents": documents})
+
+
+def is_withheld_without(server, owner, response, document):
+    """Closes the document for the time of one request."""
+    path, body = "/v1/collections/team/documents/readers", {"documents": [document]}
+    assert owner.responses.retrieve(response.id)
+    operate(server, "POST", path, {**body, "readers": []})
+    try:
+        owner.responses.retrieve(response.id)
+    except openai.NotFoundError as refusal:
+        return "no longer read" in str(refusal)
+    finally:
+        operate(server, "POST", path, {**body, "readers": "everybody"})
+    return False
+
+
 def on_disk(server, word):
     def has(path):
         try:
@@ -437,6 +457,43 @@ def test_a_list_of_files_is_withheld_once_one_is_closed(server, provider, questi
     for response in (first, later):
         with pytest.raises(openai.NotFoundError, match="no longer read"):
             ada.responses.retrieve(response.id)
+
+
+@pytest.mark.parametrize("query", [
+    "SELECT sum(weight * cost) FROM crates JOIN tariffs USING (item)",
+    "SELECT sum(weight * cost) FROM tariffs JOIN crates USING (item)",
+    "SELECT cost FROM tariffs WHERE 0",
+    "SELECT no_such_column FROM tariffs",
+])
+def test_a_response_is_withheld_once_a_table_of_its_sql_is_closed(server, provider, query):
+    """The model reads only the documents that the search finds, and none of those has a table."""
+    operate(server, "DELETE", "/collections/team")
+    collection(server, "team")
+    put_files(server, {f"yard/{n}.md": f"{LADDER} It has {n} rungs." for n in range(45)})
+    put_files(server, {"crates.csv": "item,weight\nfig,3\nyam,4\n", "unread.csv": "a,b\n1,2\n",
+                       "tariffs.csv": "item,cost\nfig,1000\nyam,100\n"})
+    ada = person(server, "user:ada")
+    provider.plan(CHAT, calls("sql", query=query))
+    response = respond(ada, model="team")
+    *_, asked, _, result = provider.sent(CHAT)[-1]["messages"]
+    assert result["role"] == "tool" and ".csv" not in asked["content"]
+    assert "JOIN" not in query or "3400" in result["content"]
+    assert is_withheld_without(server, ada, response, "tariffs.csv")
+    assert is_withheld_without(server, ada, response, "crates.csv") == ("WHERE" not in query)
+    assert is_withheld_without(server, ada, response, "unread.csv") == ("no_such" in query)
+
+
+def test_a_sum_is_withheld_once_any_of_its_files_is_closed(server, provider):
+    """They are more than the model gets as passages."""
+    operate(server, "DELETE", "/collections/team")
+    operate(server, "PUT", "/v1/collections/team")
+    dates = [f"{year}-{month:02}" for year in range(2020, 2025) for month in range(1, 13)]
+    months = {f"sales-{d}.csv": f"date,amount\n{d}-01,100\n{d}-02,11\n" for d in dates}
+    put_files(server, months)
+    ada = person(server, "user:ada")
+    response = respond(ada, "What is the total amount?", model="team")
+    assert "6660" in str(provider.sent(CHAT)[-1]["messages"]).replace(",", "")
+    assert [name for name in months if not is_withheld_without(server, ada, response, name)] == []
 
 
 def test_a_response_may_rest_on_a_point_of_no_document(ai, server):

@@ -579,17 +579,15 @@ static enum shoal_err run_chats(struct response_run *run)
     return SHOAL_OK;
 }
 
-/* An answer of a collection may show any passage that it has found. */
-static enum shoal_err add_sources(struct call *call, const struct chat_completion *c,
+static enum shoal_err add_sources(struct call *call, const struct provenance *read,
                                   struct response_sources *sources)
 {
     static const struct passage listing;
     enum shoal_err rc = response_sources_add(call, sources, call->names[0],
-                                             c->lists_documents ? &listing : NULL);
-    for (size_t i = 0; rc == SHOAL_OK && i < c->citations_len + c->found->len; i++) {
-        const struct passage *p = i < c->citations_len ? &c->citations[i]
-                                                       : &c->found->list[i - c->citations_len];
-        rc = response_sources_add(call, sources, call->names[0], p);
+                                             read->covers_all ? &listing : NULL);
+    for (const struct provenance_entry *e = read->first; rc == SHOAL_OK && e != NULL; e = e->next) {
+        const struct passage p = { .id = e->id, .document = e->document, .tenant = e->tenant };
+        rc = response_sources_add(call, sources, call->names[0], &p);
     }
     return rc;
 }
@@ -599,9 +597,8 @@ static enum shoal_err store(struct call *call, struct response *response)
     const struct responses_request *r = response->request;
     struct json_writer w;
     struct buf text;
-    const enum shoal_err rc = response->completion.found == NULL
-                                  ? SHOAL_OK
-                                  : add_sources(call, &response->completion, r->sources);
+    const struct provenance *read = response->completion.provenance;
+    const enum shoal_err rc = read == NULL ? SHOAL_OK : add_sources(call, read, r->sources);
     if (rc != SHOAL_OK) {
         return rc;
     }

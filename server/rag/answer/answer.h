@@ -11,7 +11,7 @@
 #include "server/models/routing/model_router.h"
 #include "server/rag/calibration.h"
 #include "server/rag/compute/cited_cells.h"
-#include "server/rag/retrieve/passages.h"
+#include "server/rag/retrieve/provenance.h"
 
 #define ANSWER_SENTENCES_MAX 256
 #define ANSWER_NOTES_MAX 17
@@ -109,6 +109,7 @@ struct answer {
     uint64_t first_token_ns, total_ns;         /* since the question came */
     struct trace_step trace[ANSWER_TRACE_MAX]; /* empty unless it was asked for */
     size_t trace_len;
+    struct provenance provenance; /* of all that its steps and its model's tools have read */
 };
 
 enum answer_event_kind {

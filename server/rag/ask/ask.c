@@ -355,6 +355,7 @@ static enum shoal_err list_citations(struct answer_run *a)
         }
     }
     out->citations_len = len;
+    provenance_add_passages(&out->provenance, out->citations, len, a->ctx->arena);
     return SHOAL_OK;
 }
 

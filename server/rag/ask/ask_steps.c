@@ -200,6 +200,8 @@ enum shoal_err answer__draft(struct answer_run *a, struct slice question,
     a->draft = (struct answer_draft){ .step = ANSWER_STEP_RETRIEVE, .passages = s.found };
     enum shoal_err rc = understand(&s, history, history_len, why);
     rc = rc == SHOAL_OK ? run_steps(&s, why) : rc;
+    provenance_add_passages(&a->out->provenance, a->draft.passages->list, a->draft.passages->len,
+                            a->ctx->arena);
     const struct answer_search search = step__search(&s);
     return rc == SHOAL_OK ? answer_procedure(&search, &a->draft, why) : rc;
 }

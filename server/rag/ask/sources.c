@@ -51,6 +51,7 @@ static void add_source(struct sources *s, struct passage p, struct source_origin
     p.quote.len = 0;
     s->origins[s->passages.len] = origin;
     s->passages.list[s->passages.len++] = p;
+    provenance_add_passages(&s->run->out->provenance, &p, 1, s->run->ctx->arena);
     prompt_put_source(&p, p.number, fitting, s->message);
     if (fitting.len < shown.len) {
         (void)buf_append_str(s->message, "The rest of this passage has found no room.\n\n");
@@ -369,6 +370,7 @@ static enum shoal_err add_rows(struct sources *s, const struct tool_result *resu
     struct passage p = { .title = SLICE_LIT("Result of an SQL query") };
     struct json_doc *doc = NULL;
     struct buf text;
+    provenance_merge(&s->run->out->provenance, &r->provenance, s->run->ctx->arena);
     if (json_parse(result->json, &doc, NULL) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }

@@ -319,6 +319,8 @@ static enum shoal_err run_call(struct tool_loop *l, const struct tool_call *call
                         call->arguments.data, s->passages.len - known, rc == SHOAL_OK ? "" : "; ",
                         rc == SHOAL_OK ? "" : err_why(s->why, rc));
     if (rc != SHOAL_OK) {
+        /* An operation's error may name any document, table or column. */
+        a->out->provenance.covers_all |= result.evidence != EVIDENCE_NONE;
         (void)buf_append_str(s->message, "Error: ");
         clean_line(slice_from_str(err_why(s->why, rc)), s->message);
     } else if (s->left_out > 0) {

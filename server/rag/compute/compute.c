@@ -94,6 +94,7 @@ static enum shoal_err put_candidate(struct table_search *s, const struct table_c
 {
     (void)buf_append_str(&t->query, t->query.len > 0 ? "; " : "");
     table_wording_put_query(&c->table, &c->answer.query, &t->query);
+    table_list_add_provenance(c->series.tables, c->series.len, s->arena, s->request->provenance);
     const enum source_state state = c->answer.names_rows ? SOURCE_WHOLE : c->state;
     if (state != SOURCE_WHOLE) {
         out->confidence = fminf(out->confidence, calibration_unverified_max());

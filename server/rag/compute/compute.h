@@ -12,7 +12,7 @@
 #include "server/gateway/gateway.h"
 #include "server/models/routing/model_router.h"
 #include "server/rag/compute/cited_cells.h"
-#include "server/rag/retrieve/passages.h"
+#include "server/rag/retrieve/provenance.h"
 
 struct compute_request {
     struct gateway *gateway;
@@ -21,6 +21,7 @@ struct compute_request {
     const struct query_context *ctx;
     const struct filter *filter; /* NULL: none */
     struct slice question;
+    struct provenance *provenance; /* It gets the documents that a result has drawn on. */
 };
 
 #define COMPUTED_SENTENCES_MAX 64 /* Further ones are in the text alone. */

@@ -282,6 +282,7 @@ enum shoal_err files_answer(const struct compute_request *r, struct passages *fo
     buf_init(&text, TEXT_BYTES_MAX);
     qsort(f.list, f.len, sizeof(*f.list), compare_names);
     put_files(&q, &asked, &f, count, found, out, &text);
+    r->provenance->covers_all = true;
     out->confidence = (asked.is_in_doubt && !is_literal) || m.drops_words || is_partial
                           ? calibration_unverified()
                           : calibration_verified();
@@ -350,6 +351,7 @@ enum shoal_err files_choose(const struct compute_request *r, struct file_choice 
         return SHOAL_OK;
     }
     const struct passage *p = &f.list[chosen];
+    provenance_add_passages(r->provenance, p, 1, r->ctx->arena);
     if (ranks[chosen].date != 0 && file_phrase_asks_date(&q, &phrase, p->document, p->title)) {
         out->document = p->document;
         out->confidence = calibration_verified();

@@ -78,7 +78,8 @@ static void warn_of_column(const struct sql_table *s, size_t column, struct json
     }
 }
 
-static void warn_of_table(const struct table_list *list, const struct sql_table *s,
+/* `other` is a table that the series leaves out, or NULL. */
+static void warn_of_table(const struct sql_table *s, const struct stored_table *other,
                           struct json_writer *w)
 {
     const struct table *t = &s->loaded->table;
@@ -101,7 +102,6 @@ static void warn_of_table(const struct table_list *list, const struct sql_table 
                  "tell them apart",
                  name, s->series.len);
     }
-    const struct stored_table *other = table_list_left_out(list, &s->series);
     if (other != NULL) {
         sql_warn(w, "%s: it does not include %s, whose name or columns differ", name, other->name);
     }
@@ -198,6 +198,8 @@ static enum shoal_err put_result(struct sql_tables *all, sqlite3_stmt *statement
     struct buf text;
     struct json_writer w;
     struct slice kept;
+    struct provenance read = { .len = 0 };
+    struct arena *arena = all->scope->ctx->arena;
     buf_init(&text, RESULT_BYTES_MAX);
     json_writer_init(&w, &text);
     json_begin_array(&w);
@@ -218,13 +220,16 @@ static enum shoal_err put_result(struct sql_tables *all, sqlite3_stmt *statement
     json_writer_init(&w, &text);
     json_begin_array(&w);
     for (const struct sql_table *s = all->used; s != NULL; s = s->next) {
-        warn_of_table(&all->list, s, &w);
+        const struct stored_table *other = table_list_left_out(&all->list, &s->series);
+        warn_of_table(s, other, &w);
+        table_list_add_provenance(s->series.tables, s->series.len, arena, &read);
+        table_list_add_provenance(other, other != NULL, arena, &read);
     }
     const enum shoal_err rc = code == SQLITE_ROW || code == SQLITE_DONE
                                   ? sql_warn_of_unlisted(all->scope, &all->list, &w, all->why)
                                   : explain(all, code);
     json_end_array(&w);
-    const enum shoal_err written = buf_keep(&text, all->scope->ctx->arena, &kept);
+    const enum shoal_err written = buf_keep(&text, arena, &kept);
     if (written == SHOAL_ETOOBIG) {
         return err_set(all->why, written,
                        "the result has more than %d MiB; select fewer rows or columns",
@@ -237,7 +242,8 @@ static enum shoal_err put_result(struct sql_tables *all, sqlite3_stmt *statement
                                 .rows = slice_make(kept.data + rows_at, warnings_at - rows_at),
                                 .warnings = line_from(kept, warnings_at),
                                 .is_truncated = code == SQLITE_ROW,
-                                .source = all->used == NULL ? NULL : all->used->series.tables };
+                                .source = all->used == NULL ? NULL : all->used->series.tables,
+                                .provenance = read };
     return rc;
 }
 

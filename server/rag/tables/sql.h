@@ -14,6 +14,7 @@ struct sql_result {
     struct slice columns, rows, warnings;
     bool is_truncated;
     const struct stored_table *source; /* one of the tables that it has read; NULL: none */
+    struct provenance provenance;      /* of all those, and of the tables that warnings name */
 };
 
 /* Gives at most `limit` rows. SHOAL_EINVAL: the query is refused. SHOAL_ETIMEOUT and SHOAL_ETOOBIG:

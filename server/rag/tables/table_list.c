@@ -304,3 +304,13 @@ enum shoal_err table_list_count_earlier(const struct table_scope *scope, uint64_
         scope, "{\"must_not\":" HAS_MARK(DOCUMENTS_MARK_BLOCKS) "}", &filter);
     return rc != SHOAL_OK ? rc : query_count(scope->collection, scope->ctx, filter, out, why);
 }
+
+void table_list_add_provenance(const struct stored_table *tables, size_t len, struct arena *arena,
+                               struct provenance *out)
+{
+    for (size_t i = 0; i < len && !out->covers_all; i++) {
+        const struct provenance_entry entry = { .document = tables[i].document,
+                                                .tenant = tables[i].tenant };
+        provenance_add(out, entry, arena);
+    }
+}

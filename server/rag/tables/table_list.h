@@ -9,7 +9,7 @@
 #define SHOAL_SERVER_RAG_TABLES_TABLE_LIST_H
 
 #include "server/rag/ingest/documents_tables.h"
-#include "server/rag/retrieve/passages.h"
+#include "server/rag/retrieve/provenance.h"
 #include "text/date.h"
 
 #define TABLE_LIST_MAX 50000
@@ -82,6 +82,10 @@ SHOAL_MUST_CHECK enum shoal_err table_list_count_earlier(const struct table_scop
  * name, as "export-3 final". NULL: there is none. */
 const struct stored_table *table_list_left_out(const struct table_list *list,
                                                const struct table_series *series);
+
+/* Adds the documents of the tables. */
+void table_list_add_provenance(const struct stored_table *tables, size_t len, struct arena *arena,
+                               struct provenance *out);
 
 /* Sorts the tables into series, and names both. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err table_list__unite(struct stored_table *tables, size_t len,
