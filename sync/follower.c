@@ -179,6 +179,9 @@ void follower_get_state(struct follower *f, struct follower_state *out)
         add_sums(&out->sums, report_sums(&f->workers[i].in.report));
         out->bytes_total += f->workers[i].queue <= QUEUE_BULK ? f->workers[i].bytes : 0;
     }
+    for (size_t i = 0; f->listing_problem.code != SHOAL_OK && i < f->config.roots_len; i++) {
+        out->is_away |= tree_find(&f->tree, slice_from_str(f->config.roots[i].name))->is_unlisted;
+    }
     const struct errbuf *problem = any_problem(f);
     if (problem != NULL) {
         memcpy(out->problem, problem->text, sizeof(out->problem));

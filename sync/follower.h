@@ -65,6 +65,7 @@ enum follower_stage {
 struct follower_state {
     bool has_looked;                  /* The first look has ended, well or not. */
     bool is_watching;                 /* Events tell of all local folders. */
+    bool is_away;                     /* A root as a whole cannot be listed. */
     uint64_t documents;               /* that are stored */
     uint64_t files_done, files_total; /* to read for their words, since none was last waiting */
     uint64_t bytes_done, bytes_total; /* of those files */

@@ -14,8 +14,9 @@ static const struct json_key summary_keys[] = {
     { JSON_OUT_AS("state", struct source_summary, state, source_state_type) },
     { JSON_OUT("note", struct source_summary, note), .if_empty = JSON_LEFT_OUT,
       .description = "What results may lack." },
-    { COUNT("files", files,
-            "The files of the present round of reading. Only callers that see all get numbers.") },
+    { COUNT(
+        "files", files,
+        "The files of the present round of reading, in sources that the caller may read whole.") },
     { COUNT("unread", unread, "How many of them are left.") },
     { COUNT("scans", scans, "Files that wait for OCR.") },
     { COUNT("failed", failed, "Files and folders that cannot be read.") },
@@ -32,10 +33,26 @@ static bool concerns(const struct call *call, const struct collection *c,
            slice_equal(owner, caller_tenant_members(source_tenant(source), call->arena));
 }
 
+/* Rules count before the collection's first readers are stored. */
+static bool sees_all_files(const struct call *call, struct slice name, const struct collection *c,
+                           const struct catalog_record *source)
+{
+    const struct slice owner = collection_owner(c);
+    for (size_t i = 0; collection_is_confined(c) && i < call->caller->grants_len; i++) {
+        if (call->caller->grants[i].filter.len > 0) {
+            return false;
+        }
+    }
+    return !(caller_obeys_readers(call->caller, name) &&
+             (c->has_readers || source_has_rules(source))) &&
+           (owner.len == 0 ||
+            slice_equal(owner, caller_tenant_members(source_tenant(source), call->arena)));
+}
+
 /* A shared server goes on answering while edits are read, so that one large file stops nobody.
  * Nor does it list a folder without events for each read. */
 static enum shoal_err catch_up(struct call *call, const struct catalog_record *source,
-                               uint64_t epoch, uint64_t deadline_ns)
+                               bool sees_all, uint64_t epoch, uint64_t deadline_ns)
 {
     struct source_runner *runner = NULL;
     struct source_status status = { .state = SOURCE_WAITING };
@@ -56,6 +73,9 @@ static enum shoal_err catch_up(struct call *call, const struct catalog_record *s
     }
     if (!call_may_wait(call)) {
         return SHOAL_EBUSY;
+    }
+    if (rc == SHOAL_ETIMEOUT && !sees_all) {
+        return SHOAL_OK;
     }
     source_runner_status(runner, 0, &status);
     if (rc == SHOAL_ETIMEOUT && (!source_is_on_demand(source) || status.state == SOURCE_FAILING)) {
@@ -132,22 +152,24 @@ static enum shoal_err sum_up(struct call *call, struct slice name, bool catches_
         if (!concerns(call, c, records[i])) {
             continue;
         }
-        rc = catches_up ? catch_up(call, records[i], revision, deadline_ns) : SHOAL_OK;
+        const bool sees_all = sees_all_files(call, name, c, records[i]);
+        rc = catches_up ? catch_up(call, records[i], sees_all, revision, deadline_ns) : SHOAL_OK;
         if (rc == SHOAL_OK) {
             rc = sources_status(call, m, records[i], 0, &s);
         }
         if (rc != SHOAL_OK) {
             return rc;
         }
-        out->state = s.state > out->state ? s.state : out->state;
-        is_reading |= s.unread + s.of.scans > 0 || (s.state == SOURCE_SYNCING && s.success_s == 0);
-        if (!collection_is_confined(c) &&
-            !(source_has_rules(records[i]) && caller_obeys_readers(call->caller, name))) {
+        if (sees_all) {
+            is_reading |= s.state == SOURCE_SYNCING && s.success_s == 0;
             out->files += s.of.files_total;
             out->unread += s.unread;
             out->scans += s.of.scans;
             out->failed += s.of.failures;
+        } else if (s.state != SOURCE_WAITING && !s.of.is_away) {
+            s.state = SOURCE_RUNNING;
         }
+        out->state = s.state > out->state ? s.state : out->state;
     }
     return write_note(out, is_reading, call->arena);
 }

@@ -2,7 +2,8 @@
  * folders that this gateway follows have caught up, and says what its result may lack.
  *
  * A follower writes on threads of its own, so a read that waits holds nothing that it needs. No
- * caller is told a path, and one that sees only a part of the collection is told no number.
+ * caller is told a path. One that may not read all files of a source is told only whether the
+ * source as a whole is away, since its progress and its failures may be those of hidden files.
  *
  * Threads: as call.h. */
 #ifndef SHOAL_SERVER_SERVICE_SOURCE_READS_H

@@ -202,10 +202,13 @@ static void log_failure(void *key, const struct follower_note *note)
  * tried again in the next step, and the others see a status that grows old. */
 static void publish(struct source_runner *r, struct source_status *s, bool has_zones)
 {
-    const uint64_t facts[] = {
-        r->revision,    s->state,          s->stages,
-        s->of.failures, r->logged_problem, s->state == SOURCE_CURRENT ? s->of.documents : 0
-    };
+    const uint64_t facts[] = { r->revision,
+                               s->state,
+                               s->stages,
+                               s->of.failures,
+                               s->of.is_away,
+                               r->logged_problem,
+                               s->state == SOURCE_CURRENT ? s->of.documents : 0 };
     const uint64_t sum = hash64(facts, sizeof(facts));
     const uint64_t every_ns = s->state == SOURCE_SYNCING ? PROGRESS_EVERY_NS
                                                          : SOURCE_HEARTBEAT_S * NS_PER_S;
@@ -497,6 +500,7 @@ void source_runner_status(struct source_runner *r, size_t failures_max, struct s
             (void)slice_put(s->of.problem, ERRBUF_TEXT_MAX, 0,
                             slice_from_str(err_why(&r->problem, r->problem.code)));
             s->state = s->is_on_demand ? SOURCE_FAILING : SOURCE_WAITING;
+            s->of.is_away = true;
         }
     }
     mutex_unlock(&r->mutex);

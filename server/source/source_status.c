@@ -6,12 +6,12 @@
 #define STALE_S (UINT64_C(3) * SOURCE_HEARTBEAT_S)
 #define MEMBER(key, member, text) JSON_OUT(key, struct source_status, member), .description = (text)
 
-static const char *const state_words[] = {
-    "none", "current", "syncing", "waiting", "failing", NULL
-};
+static const char *const state_words[] = { "none",    "current", "running", "syncing",
+                                           "waiting", "failing", NULL };
 const struct json_type source_state_type = {
     JSON_WORD_TYPE(state_words),
-    .description = "`waiting`: no gateway runs it. `failing`: it cannot be listed or stored."
+    .description = "`running`: the caller may not read all its files, and is not told how far it "
+                   "is. `waiting`: no gateway runs it. `failing`: it cannot be listed or stored."
 };
 
 static const char *const kind_words[] = { "progress", "failed", "left_out", "gone", "note", NULL };
@@ -105,6 +105,7 @@ static void read_members(struct json_value v, struct source_status *out)
     (void)json_copy_string(v, "gateway", out->gateway, sizeof(out->gateway));
     (void)json_copy_string(v, "problem", out->of.problem, sizeof(out->of.problem));
     out->stages = json_u64_or(v, "stages", 0);
+    out->of.is_away = json_is_true(v, "away");
     if (json_get(v, "failures", &list)) {
         for (struct json_iter it = json_iter(list); json_next(&it, NULL, &item);) {
             add_note(&out->failures, INGEST_FAILED, json_string_or(item, "path", ""),
@@ -170,6 +171,7 @@ void source_status_print(const struct source_status *s, uint64_t revision, uint6
         json_member_u64(&w, "time", now_s);
         json_member_u64(&w, "success", s->success_s);
         json_member_u64(&w, "stages", s->stages);
+        json_member_bool(&w, "away", s->of.is_away);
         json_type_write_members(&w, &source_status_type, &shared);
         json_end_object(&w);
         if (out->failed == SHOAL_OK || shared.failures.len == 0) {

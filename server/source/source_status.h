@@ -15,7 +15,14 @@
 #define SOURCE_HEARTBEAT_S 60U
 
 /* A later state is a worse one. */
-enum source_health { SOURCE_NONE, SOURCE_CURRENT, SOURCE_SYNCING, SOURCE_WAITING, SOURCE_FAILING };
+enum source_health {
+    SOURCE_NONE,
+    SOURCE_CURRENT,
+    SOURCE_RUNNING, /* for a caller who is not told how far it is */
+    SOURCE_SYNCING,
+    SOURCE_WAITING,
+    SOURCE_FAILING
+};
 extern const struct json_type source_state_type;
 
 struct source_notes {

@@ -8,13 +8,17 @@ import json
 import os
 import random
 import re
+import threading
+from urllib.parse import quote
 
 import every_route
 import grpc_calls
 import pytest
+from followed import fill
 from mcp_messages import call_tool, message, post
 from provider import Provider
-from shoald import Shoald, rounds
+from s3 import Bucket
+from shoald import Shoald, rounds, scaled, until
 from test_access import OPERATOR, shoal, token
 
 WORDS = ["anchor", "barrel", "candle", "compass", "engine", "harbour", "island", "kettle", "ladder",
@@ -29,9 +33,12 @@ CLOCKS = re.compile(r"time|timings|created(_at)?|completed_at|trace_id|.*_(ms|du
 
 @pytest.fixture(scope="module")
 def running(tmp_path_factory):
-    with Provider() as provider, Shoald(tmp_path_factory.mktemp("proof") / "a", args=[
-            "--api-key", OPERATOR["api-key"], "--provider", provider.url]) as server:
-        yield server, provider
+    top = tmp_path_factory.mktemp("proof")
+    with Provider() as provider, Bucket() as bucket, Shoald(
+            top / "a", env=bucket.environment(),
+            args=["--api-key", OPERATOR["api-key"], "--provider", provider.url,
+                  f"--source-roots={top / 'drives'}", "--source-roots=s3://bucket"]) as server:
+        yield server, provider, bucket, top / "drives"
 
 
 def timeless(reply):
@@ -114,17 +121,43 @@ def document_requests(draw, names, question):
         ("POST", f"{DOCS}/sql", {"query": "SELECT count(*), sum(amount) FROM sales"}),
         ("POST", f"{DOCS}/documents/list", {"limit": draw.randint(1, 5)}),
         ("POST", f"{DOCS}/documents/check", {"documents": [{"id": n, "hash": "h"} for n in names]}),
-        *(("GET", path, None) for path in (f"{DOCS}/documents", f"{DOCS}/backlog",
+        *(("GET", path, None) for path in (f"{DOCS}/documents", f"{DOCS}/backlog", f"{DOCS}/sync",
                                            "/collections/docs")),
-        *(("GET", f"{DOCS}/{route}/{n}", None) for n in names for route in ("documents", "files")),
+        *(("GET", f"{DOCS}/{route}/{quote(n, safe='')}", None) for n in names
+          for route in ("documents", "files")),
         *(("POST", f"{DOCS}/{route}", {"document": n}) for n in names
           for route in ("outline", "read")),
     ]
 
 
+def document_replies(world, provider, requests, question):
+    server = world.server
+    provider.requests.clear()
+    found = {json.dumps(request): world.ask(*request) for request in requests}
+    found["prompts"] = [body["messages"] for body in provider.sent("chat/completions")]
+    for tool, arguments in (("search", {"text": question}), ("list_documents", {}), ("status", {})):
+        found[tool] = call_tool(server, tool, {"collection": "docs", **arguments},
+                                headers=world.headers)
+    for method in ("server/discover", "resources/list"):
+        found[method] = post(server, message(method), "/mcp?collection=docs", world.headers)
+    found["nng"] = shoal(server.nng.replace("tcp:", "shoal:"), world.key, "search", "docs",
+                         question)
+    return timeless(found)
+
+
+def check_answered(replies, requests, hidden):
+    """Equal replies would prove nothing if they were all refusals."""
+    for request in map(json.dumps, requests):
+        is_refused = hidden.rpartition("/")[2] in request and "check" not in request
+        assert replies[request][0] == (404 if is_refused else 200), (request, replies[request])
+    assert replies["prompts"] and "sources: " in str(replies["status"])
+    for front in ("search", "list_documents", "resources/list", "nng"):
+        assert "note" in str(replies[front]), replies[front]
+
+
 @pytest.mark.parametrize("number", range(rounds(1, 12)))
 def test_hidden_documents_change_no_reply(running, number):
-    server, provider = running
+    server, provider, *_ = running
     world = World(server, number)
     shown = ["sales-2021.csv", "sales-2023.csv", *(f"note{i}.md" for i in range(10))]
     hidden = ["sales-2022.csv", *(f"secret{i}.md" for i in range(10))]
@@ -141,35 +174,86 @@ def test_hidden_documents_change_no_reply(running, number):
                         {"documents": names, "readers": readers})
             world.ask("POST", f"{DOCS}/sql", {"query": "SELECT * FROM sales"})  # fills the cache
 
-    def replies():
-        provider.requests.clear()
-        found = {json.dumps(request): world.ask(*request) for request in requests}
-        found["prompts"] = [body["messages"] for body in provider.sent("chat/completions")]
-        for tool, arguments in (("search", {"text": question}), ("list_documents", {})):
-            found[tool] = call_tool(server, tool, {"collection": "docs", **arguments},
-                                    headers=world.headers)
-        for method in ("server/discover", "resources/list"):
-            found[method] = post(server, message(method), "/mcp?collection=docs", world.headers)
-        found["nng"] = shoal(server.nng.replace("tcp:", "shoal:"), world.key, "search", "docs",
-                             question)
-        return timeless(found)
-
     server.call("DELETE", "/collections/docs", headers=OPERATOR)
     world.write("PUT", DOCS, {"embedder": "word-embed", "shard_number": world.draw.randint(1, 3)})
     question = "Where is the {} kept?".format(re.search(r"The (\w+)", put(shown)[-1]["text"])[1])
     requests = document_requests(world.draw, [shown[-1], hidden[-1]], question)
     world.ask("POST", f"{DOCS}/ask", {"question": question})  # The first one examines the model.
-    before = world.check(replies, [
+    before = world.check(lambda: document_replies(world, provider, requests, question), [
         lambda: put(hidden, files_done=1, files_total=99), lambda: put(world.some(hidden)),
         show_and_hide,
         lambda: world.write("POST", "/v1/collections/docs/optimize"),
         lambda: world.write("POST", f"{DOCS}/documents/delete", {"documents": world.some(hidden)})])
-    for request in map(json.dumps, requests):
-        is_refused = hidden[-1] in request and "check" not in request
-        assert before[request][0] == (404 if is_refused else 200), (request, before[request])
-    assert before["prompts"]
-    for front in ("search", "list_documents", "resources/list", "nng"):
-        assert "note" in str(before[front]), before[front]
+    check_answered(before, requests, hidden[-1])
+
+
+@pytest.mark.parametrize("number", range(rounds(1, 6)))
+def test_hidden_files_of_sources_change_no_reply(running, number, monkeypatch):
+    """Hidden files also fail, or stay unread."""
+    server, provider, bucket, drives = running
+    world = World(server, number)
+    drive = drives / str(number)
+    shown = ["open/sales-2021.csv", "open/sales-2023.csv", *(f"open/note{i}.md" for i in range(6))]
+    hidden = ["hr/sales-2022.csv", *(f"hr/secret{i}.md" for i in range(6))]
+    rules = [{"path": "open/", "readers": world.names[-1:]},
+             {"path": "hr/", "readers": world.readers(True)}]
+    may_fetch = threading.Event()
+
+    def texts(names):
+        drawn = [document(world, name, name in hidden) for name in names]
+        return {d["id"]: d.get("text") or base64.b64decode(d["data"]).decode() for d in drawn}
+
+    def sync(source):
+        path = f"{DOCS}/sources/{source}/sync"
+        world.write("POST", path, {"until": "none", "rescan": True})
+        until(lambda: world.write("POST", path, {"until": "all"})["reached"], [server])
+
+    def operator_sees():
+        return world.write("GET", f"{DOCS}/sync")
+
+    def put(files):
+        fill(drive, files)
+        sync("s")
+
+    def delete():
+        for name in world.some(hidden):
+            (drive / name).unlink(missing_ok=True)
+        sync("s")
+
+    def leave_unread():
+        may_fetch.clear()
+        bucket.objects |= {f"/bucket/{n}": t.encode() for n, t in texts(hidden[1:]).items()}
+        world.write("POST", f"{DOCS}/sources/b/sync", {"until": "none", "rescan": True})
+        until(lambda: operator_sees().get("unread"), [server])
+
+    def fail():
+        """A folder whose ignore file is too large cannot be listed."""
+        put({"hr/bad.pdf": "%PDF-1.4 and no more", "hr/old/plan.md": "A plan."})
+        put({"hr/old/.shoalignore": "#" * (2 << 20)})
+        assert operator_sees()["failed"] == 2 and operator_sees()["state"] == "failing"
+
+    def hold(_, path):
+        if "?" not in path:
+            may_fetch.wait(scaled(600))
+
+    server.call("DELETE", "/collections/docs", headers=OPERATOR)
+    world.write("PUT", DOCS, {"embedder": "word-embed", "shard_number": world.draw.randint(1, 3)})
+    files = texts(shown)
+    bucket.objects = {}
+    monkeypatch.setattr(bucket, "fail", hold)
+    for source, address in (("s", fill(drive, files)), ("b", "s3://bucket")):
+        world.write("PUT", f"{DOCS}/sources/{source}",
+                    {"address": str(address), "readers": rules, "originals": True})
+        sync(source)
+    question = "Where is the {} kept?".format(re.search(r"The (\w+)", files[shown[-1]])[1])
+    requests = document_requests(world.draw, [f"s/{shown[-1]}", f"s/{hidden[-1]}"], question)
+    world.ask("POST", f"{DOCS}/ask", {"question": question})  # The first one examines the model.
+    try:
+        before = world.check(lambda: document_replies(world, provider, requests, question), [
+            lambda: put(texts(hidden)), fail, delete, leave_unread])
+    finally:
+        may_fetch.set()
+    check_answered(before, requests, hidden[-1])
 
 
 def point(world, number, is_hidden):

@@ -81,10 +81,11 @@ def test_failures_are_shown_and_delete_nothing(c, drive):
     c.put(fill(drive, {"hr/bad.pdf": "%PDF-1.4 and no more"}), readers=[])
     assert [f["path"] for f in c.sync()["failures"]] == ["s/hr/bad.pdf"]
     assert c.ok("GET", "sync")["failed"] == 1
-    assert person(c, "user:ada").ok("GET", "sync") == {"state": "current"}
+    assert person(c, "user:ada").ok("GET", "sync") == {"state": "running"}
     until(lambda: 'shoal_source_failed_files{source="c/s"} 1' in c.call("GET", "/metrics")[1])
     drive.rename(drive.with_suffix(".away"))
     assert c.ids() == set(TEXTS) and "away" in c.warning() and "/" not in c.warning()
+    assert "away" in person(c, "user:ada").warning()
     [shown] = c.ok("GET", "/v1/status")["sources"]
     assert shown["state"] == "failing" and shown["problem"] and shown["last_success"]
     drive.mkdir()
@@ -100,6 +101,20 @@ def test_a_read_is_refused_while_a_removal_cannot_be_stored(c, drive):
     (drive / "top.txt").unlink()
     status, reply = c.call("POST", "documents/list?timeout=1", {})
     assert status == 503 and "stale" in str(reply)
+
+
+def test_a_restricted_caller_is_not_told_of_a_hidden_edit_that_cannot_be_stored(c, drive):
+    c.put(drive, readers=[{"path": "open/", "readers": ["user:ada"]}])
+    c.sync("all")
+    c.ok("PATCH", "/collections/c",
+         {"strict_mode_config": {"enabled": True, "write_rate_limit": 1}})
+    until(lambda: c.call("POST", "documents/delete", {"documents": ["none"]})[0] == 429)
+    fill(drive, {"hr/pay.txt": "Pay falls in May."})
+    assert "edited files" in c.call("POST", "documents/list?timeout=2", {})[1]["warning"]
+    ada = person(c, "user:ada")
+    status, reply = ada.call("POST", "documents/list?timeout=2", {})
+    assert status == 200 and "warning" not in reply
+    assert ada.ok("GET", "sync") == {"state": "running"}
 
 
 def test_rules_give_the_readers(rig, c, drive):
@@ -194,7 +209,9 @@ def test_a_bucket_is_fetched_where_it_has_changed(rig, c, monkeypatch):
     monkeypatch.setattr(bucket, "fail", note)
     c.put("s3://bucket/docs/", readers=[])
     until(lambda: "4 files are not read yet" in c.warning())
-    assert person(c, "user:ada").warning().startswith("some files are not read yet")
+    by_filter = {"collection": "c", "access": "r", "filter": {"must": {"has_id": [1]}}}
+    assert not person(c, "user:ada").warning()
+    assert not Followed(c.server, "c", token({"access": [by_filter]}, KEY)).warning()
     go.set()
     assert c.sync()["documents"] == 4 and c.ids() == names and not c.warning()
     fetched.clear()
