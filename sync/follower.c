@@ -189,6 +189,25 @@ void follower_get_state(struct follower *f, struct follower_state *out)
     mutex_unlock(&f->mutex);
 }
 
+bool follower_lacks_path(struct follower *f, struct slice path)
+{
+    char id[PATH_MAX];
+    mutex_lock(&f->mutex);
+    bool lacks = f->turn_done > 0 && f->turn_problem.code == SHOAL_OK &&
+                 f->listing_problem.code == SHOAL_OK;
+    for (size_t i = 0; lacks && i < f->config.roots_len; i++) {
+        const char *root = f->config.roots[i].name;
+        (void)snprintf(id, sizeof(id), "%s%s%.*s", root,
+                       root[0] == '\0' || path.len == 0 ? "" : "/", (int)path.len, path.data);
+        const struct tree_entry *top = tree_find(&f->tree, slice_from_str(id));
+        for (const struct tree_entry *e = top; lacks && e != NULL; e = tree_next(top, e)) {
+            lacks = e->seen == 0;
+        }
+    }
+    mutex_unlock(&f->mutex);
+    return lacks;
+}
+
 /* --- catching up ------------------------------------------------------------------------------ */
 
 static bool is_current(const struct follower *f, uint64_t turn)

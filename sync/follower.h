@@ -111,6 +111,9 @@ bool follower_is_current(struct follower *f);
 void follower_look(struct follower *f);
 
 void follower_get_state(struct follower *f, struct follower_state *out);
+/* Returns whether the last look has listed all roots, and has found nothing at this path below any
+ * of them. */
+bool follower_lacks_path(struct follower *f, struct slice path);
 /* Gives the notes from `cursor` on, which is 0 at first, and returns the next cursor. If some were
  * dropped, a note says how many. */
 uint64_t follower_notes(struct follower *f, uint64_t cursor, follower_note_fn *take, void *arg);

@@ -9,9 +9,7 @@
 #include "sync/address.h"
 #include "sync/ingest.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #define NS_PER_MS UINT64_C(1000000)
 #define WAIT_MS_MAX 60000
@@ -206,46 +204,23 @@ static enum shoal_err change(struct call *call, struct named_source *s,
     return rc == SHOAL_OK ? write_record(call, s, set->json) : rc;
 }
 
-/* A repeated request waits too, since the first one may not have seen the end. */
-static enum shoal_err await_rules(struct call *call, struct named_source *s)
+/* Waits for the listing, before which the stored documents get their readers. A repeated request
+ * waits too, since the first one may not have seen the end. */
+static enum shoal_err await_rules(struct call *call, struct named_source *s, bool is_new)
 {
     bool are_applied = false;
     const enum shoal_err rc = await_stage(call, s, FOLLOWER_REMOVALS,
                                           end_of_wait(call, START_WAIT_NS), &are_applied);
-    return rc != SHOAL_OK || are_applied
+    return rc != SHOAL_OK || are_applied || is_new
                ? rc
                : call_warn(call, "some documents may still have their former readers; `shoal "
                                  "source sync` waits until none has");
 }
 
-/* A misspelt rule closes nothing. Its names before the first wildcard are looked for. */
-static enum shoal_err warn_of_idle_rule(struct call *call, const struct source_settings *set,
-                                        const struct source_place *place)
-{
-    if (place->kind != PLACE_FOLDER || place->is_missing || set->paths_len > 0) {
-        return SHOAL_OK;
-    }
-    for (size_t i = 0; i < set->rules_len; i++) {
-        const char *pattern = set->rules[i].path;
-        char path[2 * PATH_MAX];
-        size_t len = strcspn(pattern, "*?[\\");
-        while (pattern[len] != '\0' && pattern[len] != '/') {
-            len--;
-        }
-        (void)snprintf(path, sizeof(path), "%s%.*s", place->address, (int)len, pattern);
-        if (access(path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR)) {
-            return call_warn(
-                call,
-                "the rule for %s matches no file now; patterns begin within the source's folder",
-                pattern + 1);
-        }
-    }
-    return SHOAL_OK;
-}
-
 static enum shoal_err put_source(struct call *call, const void *request, void *reply)
 {
     const struct source_settings *set = request;
+    struct source_status *status = reply;
     struct named_source s;
     struct source_place place;
     enum shoal_err rc = source_roots_resolve(call->service->config.source_roots, set->address, NULL,
@@ -260,17 +235,18 @@ static enum shoal_err put_source(struct call *call, const void *request, void *r
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const bool may_change_readers = s.record != NULL && set->has_rules;
+    const bool is_new = s.record == NULL;
     rc = s.record != NULL && slice_equal(s.record->value, set->json) ? open_source(call, &s)
                                                                      : change(call, &s, set);
-    if (rc == SHOAL_OK && may_change_readers) {
-        rc = await_rules(call, &s);
+    if (rc == SHOAL_OK && set->has_rules) {
+        rc = await_rules(call, &s, is_new);
     }
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = warn_of_idle_rule(call, set, &place);
-    return rc == SHOAL_OK ? sources_status(call, s.map, s.record, 0, reply) : rc;
+    rc = sources_status(call, s.map, s.record, SOURCE_FAILURES_SHARED, status);
+    return rc == SHOAL_OK && status->warning[0] != '\0' ? call_warn(call, "%s", status->warning)
+                                                        : rc;
 }
 
 const struct handler put_source_handler = {

@@ -209,7 +209,8 @@ static void publish(struct source_runner *r, struct source_status *s, bool has_z
                                s->of.is_away,
                                r->logged_problem,
                                s->state == SOURCE_CURRENT ? s->of.documents : 0 };
-    const uint64_t sum = hash64(facts, sizeof(facts));
+    const uint64_t sum = hash64_seeded(s->warning, strlen(s->warning),
+                                       hash64(facts, sizeof(facts)));
     const uint64_t every_ns = s->state == SOURCE_SYNCING ? PROGRESS_EVERY_NS
                                                          : SOURCE_HEARTBEAT_S * NS_PER_S;
     if (now_ns(r) >= r->turn_until_ns ||
@@ -491,6 +492,9 @@ void source_runner_status(struct source_runner *r, size_t failures_max, struct s
     mutex_lock(&r->mutex);
     if (r->job != NULL) {
         source_status_take(s, r->job->follower, failures_max);
+        if (failures_max > 0) {
+            source_status_check_rules(s, r->job->follower, &r->job->settings);
+        }
         (void)slice_put(s->gateway, sizeof(s->gateway), 0, self);
     } else if (s->state == SOURCE_WAITING || slice_is(self, s->gateway)) {
         s->state = SOURCE_WAITING;

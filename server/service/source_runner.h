@@ -37,7 +37,8 @@ SHOAL_MUST_CHECK enum shoal_err source_runner_before_read(struct source_runner *
 bool source_runner_look(struct source_runner *r);
 /* Waits a short time until the text that a source on demand has removed is erased. */
 void source_runner_await_erasure(struct source_runner *r);
-/* Adds what this gateway knows to the result of source_status_read. Never blocks. */
+/* Adds what this gateway knows to the result of source_status_read. The rules are checked only if
+ * failures are asked for. Never blocks. */
 void source_runner_status(struct source_runner *r, size_t failures_max, struct source_status *s);
 /* As follower_notes. With `unseen`, the runner's own cursor is used, and those sums are reduced by
  * what earlier such calls have told. */

@@ -1,9 +1,14 @@
 #include "server/source/source_status.h"
 
 #include "base/json/json_body.h"
+#include "base/scan.h"
+#include "text/utf8.h"
+
+#include <stdio.h>
 
 #define NS_PER_S UINT64_C(1000000000)
 #define STALE_S (UINT64_C(3) * SOURCE_HEARTBEAT_S)
+#define PATTERN_SHOWN_MAX 128
 #define MEMBER(key, member, text) JSON_OUT(key, struct source_status, member), .description = (text)
 
 static const char *const state_words[] = { "none",    "current", "running", "syncing",
@@ -32,6 +37,8 @@ static const struct json_key status_keys[] = {
     { MEMBER("gateway", gateway, "The gateway that runs it, or empty.") },
     { JSON_OUT_AS("state", struct source_status, state, source_state_type) },
     { MEMBER("problem", of.problem, "Why it fails, or why this gateway cannot run it."),
+      .if_empty = JSON_LEFT_OUT },
+    { MEMBER("warning", warning, "Names a rule for readers that may be misspelt."),
       .if_empty = JSON_LEFT_OUT },
     { JSON_OUT_AS("last_success", struct source_status, success_s, json_time_type),
       .if_empty = JSON_LEFT_OUT, .description = "When it was last listed and read in full." },
@@ -104,6 +111,7 @@ static void read_members(struct json_value v, struct source_status *out)
     }
     (void)json_copy_string(v, "gateway", out->gateway, sizeof(out->gateway));
     (void)json_copy_string(v, "problem", out->of.problem, sizeof(out->of.problem));
+    (void)json_copy_string(v, "warning", out->warning, sizeof(out->warning));
     out->stages = json_u64_or(v, "stages", 0);
     out->of.is_away = json_is_true(v, "away");
     if (json_get(v, "failures", &list)) {
@@ -157,6 +165,25 @@ void source_status_take(struct source_status *s, struct follower *f, size_t fail
     const bool is_done = s->of.has_looked && s->unread + s->of.scans + s->of.originals == 0;
     s->state = is_done ? SOURCE_CURRENT : SOURCE_SYNCING;
     s->state = make_printable(s->of.problem)[0] != '\0' ? SOURCE_FAILING : s->state;
+}
+
+void source_status_check_rules(struct source_status *s, struct follower *f,
+                               const struct source_settings *settings)
+{
+    s->warning[0] = '\0';
+    for (size_t i = 0; i < settings->rules_len && s->warning[0] == '\0'; i++) {
+        const char *pattern = settings->rules[i].path + 1; /* It follows the anchor. */
+        size_t len = strcspn(pattern, "*?[\\");
+        while (len > 0 && pattern[len] != '\0' && pattern[len] != '/') {
+            len--;
+        }
+        if (follower_lacks_path(f, line_strip(slice_make(pattern, len), "/"))) {
+            (void)snprintf(s->warning, sizeof(s->warning),
+                           "the rule for %.*s matches no file now; patterns begin within the "
+                           "source's folder",
+                           (int)utf8_cut(slice_from_str(pattern), PATTERN_SHOWN_MAX), pattern);
+        }
+    }
 }
 
 void source_status_print(const struct source_status *s, uint64_t revision, uint64_t now_s,

@@ -43,6 +43,7 @@ struct source_status {
     struct follower_state of;
     uint64_t success_s, unread, bytes_left;
     struct source_notes failures;
+    char warning[ERRBUF_TEXT_MAX]; /* of a rule for readers; may be empty */
     uint64_t stages; /* how many of enum follower_stage the present record has reached */
 };
 extern const struct json_type source_status_type;
@@ -55,6 +56,9 @@ SHOAL_MUST_CHECK enum shoal_err source_status_read(const struct catalog_map *m,
                                                    struct source_status *out);
 /* Replaces what was read by the follower's own state, but for `stages`. */
 void source_status_take(struct source_status *s, struct follower *f, size_t failures_max);
+/* Warns of the first rule whose names before its first wildcard the follower has not found. */
+void source_status_check_rules(struct source_status *s, struct follower *f,
+                               const struct source_settings *settings);
 /* Initialises `out` with the value for the catalog. `revision` is that of the source's record. */
 void source_status_print(const struct source_status *s, uint64_t revision, uint64_t now_s,
                          struct buf *out);

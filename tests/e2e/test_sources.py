@@ -3,6 +3,7 @@ embedder are stand-ins; clients/test_remote_sources.py has the real programs."""
 
 import json
 import os
+import shutil
 import threading
 import types
 from urllib.parse import quote
@@ -21,7 +22,7 @@ RCLONE = """#!/bin/sh
 cd "$(dirname "$0")"
 echo "$1" >> calls; env > environment
 for last; do :; done
-[ "$1" = copy ] && mkdir -p "$last" && cd files && exec xargs -d '\\n' cp -t "$last"
+[ "$1" = copy ] && mkdir -p "$last" && cd files && exec xargs -d '\\n' cp --parents -t "$last"
 echo '['; find files -type f -printf '{"Path":"%P","Size":%s,"ModTime":"%T@"},\\n'; echo ']'
 [ ! -e broken ] || { echo 'https://host/?token=hunter2' >&2; exit 1; }
 """
@@ -142,16 +143,30 @@ def test_a_rule_in_another_spelling_leaves_nothing_open(c, drive):
     assert person(c, "group:hr").ids() == {*TEXTS, "[y]/a.txt"}
 
 
-def test_a_rule_for_a_missing_path_gets_a_warning(rig, c, drive):
+@pytest.mark.parametrize("kind", ["folder", "s3", "rclone"])
+def test_a_rule_for_a_missing_path_gets_a_warning(rig, c, drive, kind, request):
     def add(address, pattern):
         code, said = shoal(rig.server, "--key", KEY, "source", "add", "c", address, "--name", "s",
                            "--wait", "--readers", f"{pattern}=group:hr")
         assert code == 0, said
         return said
 
-    assert "s/hr/ matches no file" in add(drive, "s/hr/")
-    assert "matches no file" not in add(f"{drive}/", "hr/p*.txt")  # It is the same address.
+    rig.bucket.objects = {f"/bucket/docs/{name}": text.encode() for name, text in TEXTS.items()}
+    shutil.copytree(drive, rig.top / "bin/files")
+    request.addfinalizer(lambda: shutil.rmtree(rig.top / "bin/files"))
+    address = {"folder": drive, "s3": "s3://bucket/docs", "rclone": "rclone:drive:"}[kind]
+    assert "s/hr/ matches no file" in add(address, "s/hr/")
+    assert "s/hr/ matches no file" in c.status()["warning"]
+    same = address if kind == "rclone" else f"{address}/"
+    assert "matches no file" not in add(same, "hr/p*.txt") and "warning" not in c.status()
     assert person(c, "group:hr").ids() == {"hr/pay.txt"}
+
+
+def test_a_rule_gets_a_warning_when_its_folder_is_renamed(c, drive):
+    c.put(drive, readers=[{"path": "hr/", "readers": ["group:hr"]}])
+    assert "warning" not in c.sync()
+    (drive / "hr").rename(drive / "people")
+    assert "people/pay.txt" in c.ids() and "hr/ matches no file" in c.status()["warning"]
 
 
 def test_a_repeated_change_of_rules_warns_again(c, drive):
@@ -232,6 +247,7 @@ def test_a_bucket_is_fetched_where_it_has_changed(rig, c, monkeypatch):
 
 def test_rclone_fetches_in_batches_and_shows_no_secret(rig, c):
     files = fill(rig.top / "bin/files", {f"{n} $x.txt": f"Load {n}." for n in range(20)})
+    (rig.top / "bin/calls").write_text("")
     c.put("rclone:drive:")
     assert c.sync()["documents"] == 20
     assert (rig.top / "bin/calls").read_text().count("copy") <= 6
@@ -354,13 +370,15 @@ def test_another_gateway_takes_over_and_fetches_nothing_again(rig, tmp_path):
         c = Followed(home, "c").create(zones=["eu"])
         assert c.call("PUT", "sources/s", {"address": "s3://bucket"})[0] == 403
         until(lambda: a.call("GET", "/collections/c")[0] == 200)
-        Followed(a, "c").put("s3://bucket")
+        Followed(a, "c").put("s3://bucket", readers=[{"path": "hr/", "readers": "everybody"},
+                                                     {"path": "/", "readers": "everybody"}])
         folder = Followed(a, "folder").create(zones=["eu"])
         folder.put(fill(tmp_path / "drive", {"a.txt": "Barley."}))
         folder.server = home
         until(folder.status)
         with gateway("b", "eu") as b:
             assert c.sync()["gateway"] == "a" and len(c.ids()) == 3
+            assert "hr/ matches no file" in c.status()["warning"]
             folder.sync()
             a.kill()
             (tmp_path / "drive/a.txt").unlink()
