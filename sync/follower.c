@@ -289,6 +289,14 @@ enum shoal_err follower_catch_up(struct follower *f, enum follower_stage stage,
     return f->is_stopped ? err_set(why, SHOAL_ECANCELED, "the files are no longer followed") : rc;
 }
 
+bool follower_lacks_events(struct follower *f)
+{
+    mutex_lock(&f->mutex);
+    const bool lacks = f->turn_done > 0 && !f->is_watching;
+    mutex_unlock(&f->mutex);
+    return lacks;
+}
+
 void follower_look(struct follower *f)
 {
     mutex_lock(&f->mutex);

@@ -107,6 +107,8 @@ SHOAL_MUST_CHECK enum shoal_err follower_catch_up(struct follower *f, enum follo
                                                   uint64_t deadline_ns, struct errbuf *why);
 /* Tells whether FOLLOWER_CURRENT holds already. It looks at the roots, and waits for no thread. */
 bool follower_is_current(struct follower *f);
+/* Tells whether a look has shown that some folder raises no events. */
+bool follower_lacks_events(struct follower *f);
 /* Asks for a look at everything, stored documents and failed files included. Never blocks. */
 void follower_look(struct follower *f);
 

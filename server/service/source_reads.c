@@ -49,36 +49,35 @@ static bool sees_all_files(const struct call *call, struct slice name, const str
             slice_equal(owner, caller_tenant_members(source_tenant(source), call->arena)));
 }
 
-/* A shared server goes on answering while edits are read, so that one large file stops nobody.
- * Nor does it list a folder without events for each read. */
+/* *outcome is that of source_runner_before_read. */
 static enum shoal_err catch_up(struct call *call, const struct catalog_record *source,
-                               bool sees_all, uint64_t epoch, uint64_t deadline_ns)
+                               uint64_t epoch, uint64_t deadline_ns, enum shoal_err *outcome)
 {
     struct source_runner *runner = NULL;
-    struct source_status status = { .state = SOURCE_WAITING };
-    enum shoal_err rc = sources_open(call, source->name, &runner);
-    if (rc != SHOAL_OK || !source_is_local(source)) {
-        return rc;
+    const enum shoal_err rc = sources_open(call, source->name, &runner);
+    if (rc == SHOAL_OK && source_is_local(source)) {
+        epoch = source->revision > epoch ? source->revision : epoch;
+        *outcome = source_runner_await(runner, epoch, deadline_ns)
+                       ? source_runner_before_read(runner, deadline_ns)
+                       : SHOAL_EUNAVAILABLE;
     }
-    epoch = source->revision > epoch ? source->revision : epoch;
-    const bool is_known = source_runner_await(runner, epoch, deadline_ns);
-    source_runner_status(runner, 0, &status);
-    if (is_known && !source_is_on_demand(source) && status.of.has_looked &&
-        !status.of.is_watching) {
-        return SHOAL_OK;
-    }
-    rc = is_known ? source_runner_before_read(runner, deadline_ns) : SHOAL_EUNAVAILABLE;
-    if (rc == SHOAL_OK || rc == SHOAL_ENOTFOUND) {
+    return rc;
+}
+
+/* A shared server goes on answering while edits are read, so that one large file stops nobody. */
+static enum shoal_err check_outcome(struct call *call, enum shoal_err outcome,
+                                    const struct source_status *s, bool sees_all)
+{
+    if (outcome == SHOAL_OK || outcome == SHOAL_ENOTFOUND) {
         return SHOAL_OK;
     }
     if (!call_may_wait(call)) {
         return SHOAL_EBUSY;
     }
-    if (rc == SHOAL_ETIMEOUT && !sees_all) {
+    if (outcome == SHOAL_ETIMEOUT && !sees_all) {
         return SHOAL_OK;
     }
-    source_runner_status(runner, 0, &status);
-    if (rc == SHOAL_ETIMEOUT && (!source_is_on_demand(source) || status.state == SOURCE_FAILING)) {
+    if (outcome == SHOAL_ETIMEOUT && (!s->is_on_demand || s->state == SOURCE_FAILING)) {
         return call_warn(call, "edited files may still appear as they were");
     }
     return err_set(&call->why, SHOAL_EUNAVAILABLE,
@@ -153,11 +152,10 @@ static enum shoal_err sum_up(struct call *call, struct slice name, bool catches_
             continue;
         }
         const bool sees_all = sees_all_files(call, name, c, records[i]);
-        rc = catches_up ? catch_up(call, records[i], sees_all, revision, deadline_ns) : SHOAL_OK;
-        if (rc == SHOAL_OK) {
-            rc = sources_status(call, m, records[i], 0, &s);
-        }
-        if (rc != SHOAL_OK) {
+        enum shoal_err outcome = SHOAL_OK;
+        rc = catches_up ? catch_up(call, records[i], revision, deadline_ns, &outcome) : SHOAL_OK;
+        if (rc != SHOAL_OK || (rc = sources_status(call, m, records[i], 0, &s)) != SHOAL_OK ||
+            (rc = check_outcome(call, outcome, &s, sees_all)) != SHOAL_OK) {
             return rc;
         }
         if (sees_all) {

@@ -455,6 +455,13 @@ enum shoal_err source_runner_catch_up(struct source_runner *r, enum follower_sta
 
 enum shoal_err source_runner_before_read(struct source_runner *r, uint64_t deadline_ns)
 {
+    mutex_lock(&r->mutex);
+    const bool is_polled = r->job != NULL && !r->job->settings.on_demand &&
+                           follower_lacks_events(r->job->follower);
+    mutex_unlock(&r->mutex);
+    if (is_polled) {
+        return SHOAL_OK;
+    }
     const uint64_t soon_ns = now_ns(r) + BEHIND_WAIT_NS;
     const enum shoal_err rc = source_runner_catch_up(
         r, FOLLOWER_CURRENT, r->is_behind && soon_ns < deadline_ns ? soon_ns : deadline_ns, NULL);

@@ -30,7 +30,8 @@ bool source_runner_await(struct source_runner *r, uint64_t epoch, uint64_t deadl
 SHOAL_MUST_CHECK enum shoal_err source_runner_catch_up(struct source_runner *r,
                                                        enum follower_stage stage,
                                                        uint64_t deadline_ns, struct errbuf *why);
-/* Does the same for a read, which waits only briefly after another has waited in vain. */
+/* Does the same for a read, which waits only briefly after another has waited in vain. A folder
+ * without events is not listed for each read, unless its source is on demand. */
 SHOAL_MUST_CHECK enum shoal_err source_runner_before_read(struct source_runner *r,
                                                           uint64_t deadline_ns);
 /* As follower_look. Returns false if the source does not run here. */
