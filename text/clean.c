@@ -178,17 +178,15 @@ struct slice clean_colours(struct slice text, struct buf *room)
 void clean_folded(struct slice text, struct buf *out)
 {
     for (size_t at = 0; at < text.len;) {
-        int32_t code = 0;
         int32_t codes[FOLDED_CODES_MAX];
         uint8_t bytes[4];
-        const utf8proc_ssize_t step = utf8proc_iterate((const uint8_t *)text.data + at,
-                                                       (utf8proc_ssize_t)(text.len - at), &code);
+        const struct utf8_step step = utf8_step(text.data + at, text.len - at);
         const utf8proc_ssize_t len = utf8proc_decompose_char(
-            step < 0 ? 0xFFFD : code, codes, FOLDED_CODES_MAX,
+            step.kind == UTF8_CHAR ? (int32_t)step.code : 0xFFFD, codes, FOLDED_CODES_MAX,
             UTF8PROC_CASEFOLD | UTF8PROC_DECOMPOSE, NULL);
         for (utf8proc_ssize_t i = 0; i < len && i < FOLDED_CODES_MAX; i++) {
             (void)buf_append(out, bytes, (size_t)utf8proc_encode_char(codes[i], bytes));
         }
-        at += step < 0 ? 1 : (size_t)step;
+        at += step.len;
     }
 }
