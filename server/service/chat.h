@@ -141,11 +141,5 @@ typedef enum shoal_err chat_event_fn(struct call *call, const struct chat_event 
 SHOAL_MUST_CHECK enum shoal_err chat_complete(struct call *call, const struct chat_request *request,
                                               chat_event_fn *on_event, void *arg,
                                               struct chat_completion *out);
-/* Finds the model that chat_complete would ask. If the request names a collection instead, that
- * becomes call->collection. */
-struct served_model;
-SHOAL_MUST_CHECK enum shoal_err chat_find_model(struct call *call,
-                                                const struct chat_request *request,
-                                                struct served_model *out);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "server/front/openai/store_files.h"
 #include "server/rag/answer/verify.h"
+#include "server/service/chat_target.h"
 #include "server/service/request.h"
 #include "text/sentence.h"
 #include "text/utf8.h"
@@ -177,7 +178,7 @@ static size_t room_for_passages(const struct chat_request *chat, const struct se
 }
 
 /* The stores decide which models may be asked, so they become sources first. */
-static enum shoal_err find_model(struct file_search *s, struct served_model *out)
+static enum shoal_err find_model(struct file_search *s, struct chat_target *out)
 {
     for (size_t i = 0; i < s->query.stores.len; i++) {
         const struct slice store = s->query.stores.list[i];
@@ -187,7 +188,7 @@ static enum shoal_err find_model(struct file_search *s, struct served_model *out
         }
     }
     s->chat->is_local_only = s->request->sources->is_local_only;
-    const enum shoal_err rc = chat_find_model(s->call, s->chat, out);
+    const enum shoal_err rc = chat_target_find(s->call, s->chat, out);
     return rc == SHOAL_OK && s->call->collection != NULL
                ? err_set(&s->call->why, SHOAL_EUNSUPPORTED,
                          "file_search with a collection as the model; name a language model")
@@ -198,11 +199,11 @@ enum shoal_err file_search_begin(struct file_search *s)
 {
     struct chat_request *chat = s->chat;
     struct chat_message *asked = NULL;
-    struct served_model model;
+    struct chat_target target;
     const size_t room = chat->messages_len + ((size_t)FILE_SEARCHES_MAX * 2) + CHAT_TOOL_CALLS_MAX;
     s->query = s->request->search;
     s->messages = arena_array(s->call->arena, room, sizeof(*s->messages));
-    enum shoal_err rc = s->messages == NULL ? SHOAL_ENOMEM : find_model(s, &model);
+    enum shoal_err rc = s->messages == NULL ? SHOAL_ENOMEM : find_model(s, &target);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -215,11 +216,11 @@ enum shoal_err file_search_begin(struct file_search *s)
         }
     }
     chat->messages = s->messages;
-    s->bytes_left = room_for_passages(chat, &model);
+    s->bytes_left = room_for_passages(chat, target.model);
     s->calls_left = s->request->searches_max > 0 && s->request->searches_max < FILE_SEARCHES_MAX
                         ? s->request->searches_max
                         : FILE_SEARCHES_MAX;
-    s->is_small = served_model_way(&model) == MODEL_WAY_SENTENCE;
+    s->is_small = served_model_way(target.model) == MODEL_WAY_SENTENCE;
     if (s->query.limit == 0 && s->is_small) {
         s->query.limit = SMALL_MODEL_HITS;
     }
@@ -231,7 +232,7 @@ enum shoal_err file_search_begin(struct file_search *s)
                                    "file_search: needs a user's message that is only text");
     }
     rc = search_first(s, asked);
-    if (!may_query || served_model_way(&model) != MODEL_WAY_TOOLS) {
+    if (!may_query || served_model_way(target.model) != MODEL_WAY_TOOLS) {
         s->calls_left = 0;
     }
     return rc == SHOAL_OK && s->calls_left > 0 ? offer_function(s) : rc;
