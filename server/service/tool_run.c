@@ -12,23 +12,6 @@
 
 /* --- the work --------------------------------------------------------------------------------- */
 
-static void free_doc(void *doc)
-{
-    json_free(doc);
-}
-
-/* Gives a value that lives as long as the call. */
-static enum shoal_err parse(struct call *call, struct slice text, struct json_value *out)
-{
-    struct json_doc *doc = NULL;
-    enum shoal_err rc = json_parse(text, &doc, &call->why);
-    rc = rc == SHOAL_OK ? call_defer(call, free_doc, doc) : rc;
-    if (rc == SHOAL_OK) {
-        *out = json_root(doc);
-    }
-    return rc;
-}
-
 /* `text` is scratch, here and below. */
 static enum shoal_err read_request(struct tool_run *c, struct json_value arguments,
                                    struct buf *text, void **out)
@@ -39,7 +22,7 @@ static enum shoal_err read_request(struct tool_run *c, struct json_value argumen
     enum shoal_err rc = tool_fields_take(&w, c->tool->arguments, arguments, c->also,
                                          c->question == NULL, &c->base.why);
     rc = rc == SHOAL_OK ? text->failed : rc;
-    rc = rc == SHOAL_OK ? parse(&c->base, buf_slice(text), &v) : rc;
+    rc = rc == SHOAL_OK ? request_parse(&c->base, buf_slice(text), &v) : rc;
     return rc == SHOAL_OK ? request_read(&c->base, c->base.operation->handler, &v, out) : rc;
 }
 
@@ -51,8 +34,9 @@ static enum shoal_err write_result(struct tool_run *c, struct json_value argumen
     buf_reset(text);
     json_writer_init(&w, text);
     json_type_write(&w, c->base.operation->handler->reply, c->reply);
-    const enum shoal_err rc = text->failed == SHOAL_OK ? parse(&c->base, buf_slice(text), &v)
-                                                       : text->failed;
+    const enum shoal_err rc = text->failed == SHOAL_OK
+                                  ? request_parse(&c->base, buf_slice(text), &v)
+                                  : text->failed;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -127,7 +111,8 @@ static enum shoal_err operate(struct tool_run *c, struct buf *text)
     void *request = NULL;
     void *reply = arena_array(c->base.arena, 1, h->reply->size);
     struct json_value arguments;
-    enum shoal_err rc = reply == NULL ? SHOAL_ENOMEM : parse(&c->base, SLICE_LIT("{}"), &arguments);
+    enum shoal_err rc = reply == NULL ? SHOAL_ENOMEM
+                                      : request_parse(&c->base, SLICE_LIT("{}"), &arguments);
     if (c->arguments != NULL) {
         arguments = *c->arguments;
     }
@@ -237,7 +222,7 @@ static enum shoal_err call_tool(void *pattern, const struct tool_call *call,
         c.tool->evidence == EVIDENCE_NONE) {
         return err_set(why, SHOAL_ENOTFOUND, "there is no such tool");
     }
-    enum shoal_err rc = parse(c.request, text, &arguments);
+    enum shoal_err rc = request_parse(c.request, text, &arguments);
     if (rc != SHOAL_OK || json_kind(arguments) != JSON_OBJECT) {
         return rc == SHOAL_ENOMEM
                    ? rc
