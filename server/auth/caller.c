@@ -149,6 +149,10 @@ enum shoal_err caller_collection(const struct caller *c, struct gateway *g, stru
         *out = whole;
         return rc;
     }
+    if (collection_is_internal(slice_from_str(whole->name))) { /* An alias has led to it. */
+        collection_unref(whole);
+        return err_set(why, SHOAL_EDENIED, "this collection is for the operator");
+    }
     return confine(c, grant, whole->has_readers && caller_obeys_readers(c, name), whole, out, why);
 }
 

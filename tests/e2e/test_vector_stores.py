@@ -409,6 +409,16 @@ def test_tenants_and_the_read_only_key_keep_to_their_own(server, shed):
     assert respond(reader, tools=[search_tool(shed)]).store is False
 
 
+def test_no_alias_leads_a_tenant_to_the_uploads_of_others(ai, server):
+    upload(ai, "a.txt", RAKE)
+    alias = {"collection_name": ".openai", "alias_name": "kept"}
+    operate(server, "POST", "/collections/aliases", {"actions": [{"create_alias": alias}]})
+    key = tenant(server, "mal", all_points=True).api_key
+    status, _ = server.call("POST", "/collections/kept/points/scroll", {}, headers={"api-key": key})
+    assert status == 403
+    assert operate(server, "POST", "/collections/kept/points/scroll", {})["points"]
+
+
 def test_a_request_counts_once_against_the_limits(server, shed):
     eve = tenant(server, "eve", {"limits": "r=requests:1/h"}, all_points=True)
     assert found(eve, shed, [ASK, "rake"])
