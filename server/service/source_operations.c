@@ -240,6 +240,9 @@ static enum shoal_err put_source(struct call *call, const void *request, void *r
                                                                      : change(call, &s, set);
     if (rc == SHOAL_OK && set->has_rules) {
         rc = await_rules(call, &s, is_new);
+    } else if (rc == SHOAL_OK && strstr(s.collection->settings, "\"takes_readers\":") != NULL) {
+        rc = call_warn(call, "the collection has readers, but this source has no rules for them, "
+                             "so its new files are open to all who may read the collection");
     }
     if (rc != SHOAL_OK) {
         return rc;

@@ -169,6 +169,16 @@ def test_a_rule_gets_a_warning_when_its_folder_is_renamed(c, drive):
     assert "people/pay.txt" in c.ids() and "hr/ matches no file" in c.status()["warning"]
 
 
+def test_a_source_that_comes_back_without_its_rules_gets_a_warning(c, drive):
+    assert "warning" not in c.call("PUT", "sources/s", {"address": str(drive)})[1]
+    c.put(drive, readers=[{"path": "hr/", "readers": ["group:hr"]}])
+    c.sync()
+    c.ok("DELETE", "sources/s")
+    fill(drive, {"hr/new.txt": "News."})
+    assert "no rules" in c.call("PUT", "sources/s", {"address": str(drive)})[1]["warning"]
+    assert c.sync() and person(c).ids() == {"hr/new.txt"}
+
+
 def test_a_repeated_change_of_rules_warns_again(c, drive):
     c.put(drive, readers=[{"path": "/", "readers": ["user:ada"]}])
     c.sync("all")
