@@ -156,6 +156,7 @@ enum shoal_err catalog_command_delete(struct buf *out, struct slice name, uint64
     struct json_writer w;
     catalog_command_begin(&w, out, "delete");
     json_member_string(&w, "name", name);
+    json_member_bool(&w, "knows_readers", true);
     if (first_shard != 0) {
         json_member_u64(&w, "first_shard", first_shard);
     }
@@ -552,6 +553,26 @@ static enum shoal_err apply_one(struct catalog_map *m, struct slice what, struct
                ? rc
                : err_set(why, SHOAL_EPROTO, "unknown catalog command \"%.*s\"", (int)what.len,
                          what.data == NULL ? "" : what.data);
+}
+
+/* A gateway without readers lets tenants delete the internal collections, which have their mark. */
+enum shoal_err catalog_command_admit(const struct catalog_map *m, struct slice command,
+                                     struct errbuf *why)
+{
+    struct json_doc *doc = NULL;
+    const enum shoal_err rc = json_parse(command, &doc, NULL);
+    if (rc != SHOAL_OK) { /* Applying it says what is wrong with it. */
+        return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
+    }
+    const struct json_value v = json_root(doc);
+    const struct catalog_collection *c = catalog_map_find(m, json_string_or(v, "name", ""));
+    const bool is_refused = json_has_string(v, "do", "delete") &&
+                            !json_is_true(v, "knows_readers") && c != NULL &&
+                            strstr(c->settings, "\"takes_readers\":") != NULL;
+    json_free(doc);
+    return is_refused ? err_set(why, SHOAL_EDENIED,
+                                "a gateway of an earlier version cannot delete `%s`", c->name)
+                      : SHOAL_OK;
 }
 
 enum shoal_err catalog_command_apply(struct catalog_map *m, struct slice command, uint64_t *value,

@@ -45,7 +45,10 @@ static enum shoal_err do_here(struct directory *d, struct catalog *c, struct sli
     if (directory__is_lend(command)) {
         return directory__lend(d, c, command, deadline_ns, out, why);
     }
-    return catalog_propose(c, command, deadline_ns, &out->value, why);
+    struct catalog_map *m = catalog_map_get(c);
+    const enum shoal_err rc = catalog_command_admit(m, command, why);
+    catalog_map_unref(m);
+    return rc == SHOAL_OK ? catalog_propose(c, command, deadline_ns, &out->value, why) : rc;
 }
 
 enum shoal_err directory__append(struct directory *d, struct slice command, uint64_t deadline_ns,

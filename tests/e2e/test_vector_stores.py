@@ -3,6 +3,7 @@
 A scripted provider stands for the models. clients/test_model_clients.py has the real ones."""
 
 import base64
+import contextlib
 import hmac
 import json
 import time
@@ -12,6 +13,8 @@ import pytest
 from followed import fill
 from provider import Provider, chunk, stream, whole
 from shoald import Shoald, until
+
+import wire
 
 KEY = "the-operator"
 CHAT = "chat/completions"
@@ -530,6 +533,24 @@ def test_nothing_is_kept_where_an_earlier_gateway_would_show_it(tmp_path, provid
                 assert response.output_text and "earlier version" in response.warning
             until(lambda: respond(ai).store, [server])
             assert on_disk(server, "takes_readers")
+
+
+@pytest.mark.parametrize("op", ["catalog.propose", "catalog.append"])
+def test_an_earlier_gateway_cannot_delete_what_is_kept(tmp_path, provider, op):
+    def delete_as_in_0_3_0(name):
+        command = json.dumps({"do": "delete", "name": name})
+        return peer.ask(wire.frame(wire.KINDS["call"], [op, command]))
+
+    with Shoald(tmp_path / "data", args=arguments(provider)) as server:
+        ai = client(with_models(server))
+        file = upload(ai, "a.txt", RAKE)
+        operate(server, "PUT", "/collections/plain", {})
+        with contextlib.closing(wire.Requester(server.nng, 60)) as peer:
+            status, reply = delete_as_in_0_3_0(".openai")
+            assert status != 0 and b"earlier version" in reply
+            assert delete_as_in_0_3_0("plain")[0] == 0
+        assert ai.files.content(file).text == RAKE
+        assert operate(server, "DELETE", "/collections/.openai") is True
 
 
 def test_a_conversation_goes_on_at_another_gateway(ai, server, provider, tmp_path):
