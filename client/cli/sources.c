@@ -47,8 +47,11 @@ static void print_failures(struct json_value source)
 {
     struct json_value list;
     struct json_value v;
-    if (cli_text(source, "problem", "").len > 0) {
-        print_trouble(source, cli_text(source, "name", ""), cli_text(source, "problem", ""));
+    static const char *const keys[] = { "problem", "warning" };
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        if (cli_text(source, keys[i], "").len > 0) {
+            print_trouble(source, cli_text(source, "name", ""), cli_text(source, keys[i], ""));
+        }
     }
     if (json_get(source, "failures", &list)) {
         for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {

@@ -36,6 +36,7 @@ function sourceCard(source, caller) {
     h("code", {}, source.settings.address),
     h("div.row", {}, unread > 0 && meter(1 - unread / files), facts.filter(Boolean).join(" · ")),
     source.problem && notice("bad", source.problem),
+    source.warning && notice("warn", source.warning),
     rows.length > 0 && table(["Failed file", "Reason"], rows),
     failed > rows.length && h("small", {}, `${number(failed - rows.length)} more have failed.`),
   );

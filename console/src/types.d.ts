@@ -197,6 +197,7 @@ interface Source extends Record<"documents" | "files" | "unread" | "scans" | "or
   settings: { address: string };
   state: string;
   problem?: string;
+  warning?: string;
   last_success?: string;
   failures?: { path: string; text: string }[];
 }

@@ -157,6 +157,7 @@ def test_a_rule_for_a_missing_path_gets_a_warning(rig, c, drive, kind, request):
     address = {"folder": drive, "s3": "s3://bucket/docs", "rclone": "rclone:drive:"}[kind]
     assert "s/hr/ matches no file" in add(address, "s/hr/")
     assert "s/hr/ matches no file" in c.status()["warning"]
+    assert "s/hr/ matches no file" in shoal(rig.server, "--key", KEY, "source", "list")[1]
     same = address if kind == "rclone" else f"{address}/"
     assert "matches no file" not in add(same, "hr/p*.txt") and "warning" not in c.status()
     assert person(c, "group:hr").ids() == {"hr/pay.txt"}
