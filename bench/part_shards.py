@@ -23,6 +23,9 @@ from server import Server
 
 CONNECTIONS = 4
 SECONDS = 0.4
+BUILD_S = 3600
+# With so much memory a shard is built once, and not in parts that are then merged.
+OPTIONS = ("--name", "node1", "--build-memory", "8GiB")
 
 
 def searching_s(server: Server) -> float:
@@ -50,19 +53,21 @@ class Shards:
 
     def first_node(self, folder: Path) -> Server:
         folder.parent.mkdir(parents=True, exist_ok=True)
-        return Server(self.bench.args.bin / "shoald", folder, options=("--name", "node1"))
+        return Server(self.bench.args.bin / "shoald", folder, options=OPTIONS)
 
     def load(self, folder: Path) -> None:
         """Makes those collections that the folder lacks."""
         data = self.data
         with self.first_node(folder) as first:
             there = {c["name"] for c in first.call("GET", "/collections")["collections"]}
-            for name, shards in ((f"of{n}", n) for n in self.counts if f"of{n}" not in there):
-                first.call("PUT", f"/collections/{name}", {
-                    "vectors": {"size": data.dim, "distance": "Cosine"}, "shard_number": shards,
-                    "replication_factor": 1, "shoal": {"seal_rows": 2 * data.rows}})
-                self.bench.load(first, name, data.base, data.dim, "--create", 0)
-                first.call("POST", f"/v1/collections/{name}/optimize?timeout=3600")
+            for name, shards in ((f"of{n}", n) for n in self.counts):
+                if name not in there:
+                    first.call("PUT", f"/collections/{name}", {
+                        "vectors": {"size": data.dim, "distance": "Cosine"}, "shard_number": shards,
+                        "replication_factor": 1, "shoal": {"seal_rows": 2 * data.rows}})
+                    self.bench.load(first, name, data.base, data.dim, "--create", 0)
+                first.call("POST", f"/v1/collections/{name}/optimize?timeout={BUILD_S}",
+                           timeout_s=BUILD_S)
 
     def spread(self, running: contextlib.ExitStack, processes: int) -> None:
         """Gives shard i of the collection with the most to process i, in turns."""

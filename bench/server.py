@@ -52,12 +52,12 @@ class Server:
             self.process.wait()
         self.log.close()
 
-    def call(self, method: str, path: str, body: dict | None = None) -> dict:
+    def call(self, method: str, path: str, body: dict | None = None, timeout_s: int = 900) -> dict:
         data = None if body is None else json.dumps(body).encode()
         request = urllib.request.Request(
             self.http + path, method=method, data=data,
             headers={"Content-Type": "application/json"})
-        with urllib.request.urlopen(request, timeout=900) as answer:
+        with urllib.request.urlopen(request, timeout=timeout_s) as answer:
             return json.load(answer)["result"]
 
     def wait_models(self, wait_s: float = 120) -> None:
