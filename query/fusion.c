@@ -113,8 +113,8 @@ static struct spread spread_of(const struct merge_list *list)
     return (struct spread){ .low = mean - 3 * deviation, .width = 6 * deviation };
 }
 
-enum shoal_err fusion_dbsf(const struct merge_list *lists, size_t lists_len, struct arena *arena,
-                           struct shard_hit **out, size_t *len)
+enum shoal_err fusion_dbsf(const struct merge_list *lists, size_t lists_len, const float *weights,
+                           struct arena *arena, struct shard_hit **out, size_t *len)
 {
     struct points p;
     if (points_init(&p, lists, lists_len, arena) != SHOAL_OK) {
@@ -122,11 +122,12 @@ enum shoal_err fusion_dbsf(const struct merge_list *lists, size_t lists_len, str
     }
     for (size_t i = 0; i < lists_len; i++) {
         const struct spread s = spread_of(&lists[i]);
+        const double weight = weights == NULL ? 1 : (double)weights[i];
         for (size_t j = 0; j < lists[i].len; j++) {
             bool is_new;
             const double score = (double)lists[i].hits[j].score;
             struct shard_hit *hit = points_at(&p, &lists[i].hits[j], &is_new);
-            hit->score += s.width != 0 ? (float)((score - s.low) / s.width) : 0.5f;
+            hit->score += (float)(weight * (s.width != 0 ? (score - s.low) / s.width : 0.5));
         }
     }
     points_give(&p, out, len);

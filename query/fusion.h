@@ -15,10 +15,11 @@ SHOAL_MUST_CHECK enum shoal_err fusion_rrf(const struct merge_list *lists, size_
                                            struct shard_hit **out, size_t *len);
 /* Distribution-based score fusion: in each list a score becomes its place between three standard
  * deviations below and above the list's mean, from 0 to 1; a point gets the sum. All scores of a
- * list without spread are 0.5. A list whose scores rise has distances, so its lowest gets most. */
+ * list without spread are 0.5. A list whose scores rise has distances, so its lowest gets most.
+ * Each list's share is multiplied by its weight, if `weights` is not NULL. */
 SHOAL_MUST_CHECK enum shoal_err fusion_dbsf(const struct merge_list *lists, size_t lists_len,
-                                            struct arena *arena, struct shard_hit **out,
-                                            size_t *len);
+                                            const float *weights, struct arena *arena,
+                                            struct shard_hit **out, size_t *len);
 /* Each point of the lists once, in the order of its first place; scores as there. *scores (NULL:
  * not wanted): what each list gave each point, *len x lists_len; NaN: the list lacks it. */
 SHOAL_MUST_CHECK enum shoal_err fusion_union(const struct merge_list *lists, size_t lists_len,

@@ -100,7 +100,7 @@ struct query_node {
     float a, b, c;         /* FEEDBACK */
     struct query_mmr mmr;  /* NEAREST */
     uint32_t rrf_k;        /* RRF: 1.. */
-    const float *weights;  /* RRF: one for each prefetch; NULL: all 1 */
+    const float *weights;  /* RRF, DBSF: one for each prefetch; NULL: all 1 */
     size_t weights_len;
     struct query_text text;        /* TEXT */
     struct shard_order order;      /* ORDER_BY: key, direction and start */
@@ -114,6 +114,8 @@ struct query_node {
     size_t prefetch_len;
 };
 
+struct query_report;
+
 struct query_plan {
     /* limit + offset <= SEARCH_K_MAX, unless the filter of the root leaves no more points than
      * that: then all are meant. The same holds for the limits of prefetches. Of points BY_ID alone
@@ -122,7 +124,9 @@ struct query_plan {
     uint32_t offset; /* of the root's points so many are passed over; of a SAMPLE of all, none */
     uint32_t widen;  /* prefetches and candidates are so many times as many; 0: once */
     struct shard_fetch what;
-    bool complete_only; /* SHOAL_EUNAVAILABLE instead of a partial answer */
+    bool complete_only;          /* SHOAL_EUNAVAILABLE instead of a partial answer */
+    bool with_prefetches;        /* The report gets what each prefetch has found. */
+    struct query_report *report; /* The run fills it (plan_report.h); may be NULL. */
 };
 
 #endif

@@ -1,6 +1,7 @@
 #include "query/plan/plan_run.h"
 
 #include "query/idf.h"
+#include "query/plan/plan_report.h"
 #include "query/words.h"
 
 #include <assert.h>
@@ -78,6 +79,10 @@ static enum shoal_err find_vectors(const struct plan_run *run, const struct quer
         const struct shard_record *record = find_record(&records, &node->inputs[i].id);
         (void)point_id_print(&node->inputs[i].id, text);
         if (record == NULL) {
+            if (run->plan->report != NULL) {
+                run->plan->report->has_missing = true;
+                run->plan->report->missing = node->inputs[i].id;
+            }
             return err_set(run->why, SHOAL_ENOTFOUND, "No point with id %s found", text);
         }
         vectors[i] = record->vectors->of[space];

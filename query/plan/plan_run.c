@@ -159,6 +159,11 @@ static enum shoal_err check_node(struct plan_run *run, struct plan_step *step)
     if (node->inputs_len > 0 && node->space >= schema->spaces_len) {
         return err_set(run->why, SHOAL_EINVAL, "there is no vector number %" PRIu32, node->space);
     }
+    if (node->params.idf_corpus != NULL && node->kind == QUERY_TEXT) {
+        return err_set(run->why, SHOAL_EUNSUPPORTED,
+                       "params: idf: a corpus for a text query; its words are counted in all "
+                       "points");
+    }
     if (node->params.idf_corpus != NULL && (run->collection->idf >> node->space & 1) == 0) {
         return err_set(run->why, SHOAL_EINVAL,
                        "params: idf is for sparse vectors that have \"modifier\": \"idf\"");
@@ -324,6 +329,9 @@ enum shoal_err query_run(const struct collection *c, const struct query_context 
     }
     const uint64_t merged_ns = clock_mono_ns(ctx->clock);
     rc = fill_trace(&run, out);
+    if (rc == SHOAL_OK && plan->with_prefetches && plan->report != NULL) {
+        rc = plan__report_prefetches(&run, plan->report);
+    }
     if (rc != SHOAL_OK) {
         goto done;
     }

@@ -5,6 +5,7 @@
  *     plan_filter.c   the filters of several nodes as one
  *     plan_resolve.c  what the inputs stand for: vectors of stored points
  *     plan_examples.c what several of them become: a mean, a scorer
+ *     plan_report.c   what the prefetches found, for a caller who asks
  *
  * Threads: a run belongs to one thread. */
 #ifndef SHOAL_QUERY_PLAN_PLAN_RUN_H
@@ -70,6 +71,9 @@ SHOAL_MUST_CHECK enum shoal_err plan__make_scorer(const struct plan_run *run,
                                                   const uint32_t *lens);
 SHOAL_MUST_CHECK enum shoal_err plan__run_leaves(struct plan_run *run);
 SHOAL_MUST_CHECK enum shoal_err plan__run_inner(struct plan_run *run);
+/* Notes what the prefetches of a finished run have found. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err plan__report_prefetches(const struct plan_run *run,
+                                                        struct query_report *out);
 
 static inline bool plan__wants_records(const struct shard_fetch *what)
 {

@@ -335,10 +335,10 @@ static enum shoal_err fuse(struct plan_run *run, struct plan_step *step)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = node->kind == QUERY_RRF
-             ? fusion_rrf(lists, node->prefetch_len, node->rrf_k, node->weights, run->ctx->arena,
-                          &step->hits, &step->len)
-             : fusion_dbsf(lists, node->prefetch_len, run->ctx->arena, &step->hits, &step->len);
+    rc = node->kind == QUERY_RRF ? fusion_rrf(lists, node->prefetch_len, node->rrf_k, node->weights,
+                                              run->ctx->arena, &step->hits, &step->len)
+                                 : fusion_dbsf(lists, node->prefetch_len, node->weights,
+                                               run->ctx->arena, &step->hits, &step->len);
     if (rc != SHOAL_OK) {
         return rc;
     }

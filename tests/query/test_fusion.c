@@ -83,12 +83,18 @@ static void test_dbsf_places_scores_by_their_spread(void **state)
     const struct merge_list lists[] = { { a, LEN(a) }, { b, LEN(b) }, { c, LEN(c) }, { NULL, 0 } };
     struct shard_hit *out = NULL;
     size_t len = 0;
-    assert_int_equal(fusion_dbsf(lists, 4, &arena, &out, &len), SHOAL_OK);
+    assert_int_equal(fusion_dbsf(lists, 4, NULL, &arena, &out, &len), SHOAL_OK);
     assert_int_equal(len, 4);
     assert_hit(&out[0], 1, 4.0 / 6 + 0.5);
     assert_hit(&out[1], 3, 2.0 / 6 + 0.5);
     assert_hit(&out[2], 2, 0.5);
     assert_hit(&out[3], 9, 0.5);
+    const float weights[] = { 3, 0, 8, 1 };
+    assert_int_equal(fusion_dbsf(lists, 4, weights, &arena, &out, &len), SHOAL_OK);
+    assert_int_equal(len, 4);
+    assert_hit(&out[0], 9, 4);
+    assert_hit(&out[1], 1, 2);
+    assert_hit(&out[3], 3, 1);
 }
 
 static void test_dbsf_gives_most_to_the_least_distance(void **state)
@@ -98,7 +104,7 @@ static void test_dbsf_gives_most_to_the_least_distance(void **state)
     const struct merge_list list = { distances, LEN(distances) };
     struct shard_hit *out = NULL;
     size_t len = 0;
-    assert_int_equal(fusion_dbsf(&list, 1, &arena, &out, &len), SHOAL_OK);
+    assert_int_equal(fusion_dbsf(&list, 1, NULL, &arena, &out, &len), SHOAL_OK);
     assert_int_equal(len, 3);
     assert_hit(&out[0], 1, 4.0 / 6);
     assert_hit(&out[2], 3, 2.0 / 6);
@@ -132,7 +138,7 @@ static void test_nothing_fuses_to_nothing(void **state)
     size_t len = 1;
     assert_int_equal(fusion_rrf(none, 1, 2, NULL, &arena, &out, &len), SHOAL_OK);
     assert_int_equal(len, 0);
-    assert_int_equal(fusion_dbsf(none, 1, &arena, &out, &len), SHOAL_OK);
+    assert_int_equal(fusion_dbsf(none, 1, NULL, &arena, &out, &len), SHOAL_OK);
     assert_int_equal(len, 0);
     assert_int_equal(fusion_union(none, 0, &arena, &out, &len, NULL), SHOAL_OK);
     assert_int_equal(len, 0);
@@ -150,7 +156,7 @@ static void test_a_full_arena_is_told(void **state)
     size_t len = 0;
     arena.max = 256;
     assert_int_equal(fusion_rrf(&list, 1, 2, NULL, &arena, &out, &len), SHOAL_ENOMEM);
-    assert_int_equal(fusion_dbsf(&list, 1, &arena, &out, &len), SHOAL_ENOMEM);
+    assert_int_equal(fusion_dbsf(&list, 1, NULL, &arena, &out, &len), SHOAL_ENOMEM);
     assert_int_equal(fusion_union(&list, 1, &arena, &out, &len, NULL), SHOAL_ENOMEM);
 }
 
