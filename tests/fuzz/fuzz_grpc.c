@@ -30,6 +30,8 @@ static bool understood(enum shoal_err rc, const struct errbuf *why)
 static void try_request(const struct grpc_method *method, struct slice message, struct buf *out)
 {
     struct errbuf why = { 0 };
+    struct json_builder builder;
+    struct json_value body;
     struct json_doc *doc = NULL;
     const char *path = operation_named(method->operation)->path;
     if (understood(grpc_decode_target(method->request, message, path, out, &why), &why)) {
@@ -39,14 +41,14 @@ static void try_request(const struct grpc_method *method, struct slice message, 
     }
     buf_reset(out);
     err_clear(&why);
-    if (!understood(grpc_decode_body(method->request, message, out, &why), &why)) {
-        return;
+    json_builder_init(&builder, BYTES_MAX);
+    if (understood(grpc_decode_body(method->request, message, &builder, &body, &why), &why) &&
+        json_print(body, out) == SHOAL_OK) {
+        check(json_kind(body) == JSON_OBJECT);
+        check(json_parse(buf_slice(out), &doc, &why) == SHOAL_OK);
+        check(json_len(json_root(doc)) == json_len(body));
     }
-    if (json_parse(buf_slice(out), &doc, &why) == SHOAL_OK) {
-        check(json_kind(json_root(doc)) == JSON_OBJECT);
-    } else {
-        check(strstr(why.text, "nested deeper") != NULL); /* by a few levels */
-    }
+    json_builder_release(&builder);
     json_free(doc);
 }
 
@@ -54,8 +56,8 @@ static void try_reply(const struct grpc_method *method, struct slice text, struc
 {
     struct json_doc *doc = NULL;
     struct protobuf_record record;
-    if (json_parse(text, &doc, NULL) == SHOAL_OK &&
-        grpc_encode(method->reply, json_root(doc), text.len % 2 == 0, out, NULL) == SHOAL_OK) {
+    if (!method->is_typed && json_parse(text, &doc, NULL) == SHOAL_OK &&
+        grpc_encode(method->reply, json_root(doc), out, NULL) == SHOAL_OK) {
         for (struct slice rest = buf_slice(out); rest.len > 0;) {
             check(protobuf_take(&rest, &record));
         }

@@ -119,7 +119,9 @@ static void try_queries(struct json_reader *r, struct json_value v)
         }
         if (understood(r, rest_parse_batch(r, v, parsers[i], &many))) {
             for (size_t j = 0; j < many.len; j++) {
-                check_query(&many.list[j]);
+                if (many.list[j].refusal == SHOAL_OK) {
+                    check_query(&many.list[j]);
+                }
             }
         }
     }

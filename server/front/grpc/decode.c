@@ -6,9 +6,7 @@
  * recursion. */
 #include "server/front/grpc/decode.h"
 
-#include "base/json/json.h"
 #include "server/front/grpc/protobuf.h"
-#include "server/front/qdrant/packed.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -20,12 +18,11 @@
 #define TIMESTAMP_MIN INT64_C(-62135596800)
 #define TIMESTAMP_MAX INT64_C(253402300799)
 #define NS_PER_S 1000000000u
-/* The JSON of an argument is a word or a number. */
-#define ARGUMENT_MAX 32
+/* An argument is a word or a number. */
+#define ARGUMENT_BYTES_MAX 64
 
 struct proto_decoder {
-    struct json_writer w;
-    struct slice message; /* the outermost one */
+    struct json_builder *b;
     struct errbuf *why;
 };
 
@@ -138,9 +135,9 @@ static enum shoal_err put_real(struct proto_decoder *d, enum proto_type type, ui
         return err_set(d->why, SHOAL_EINVAL, "must be a finite number");
     }
     if (type == PROTO_FLOAT) {
-        json_put_f32(&d->w, single);
+        json_build_f32(d->b, single);
     } else {
-        json_put_f64(&d->w, wide);
+        json_build_f64(d->b, wide);
     }
     return SHOAL_OK;
 }
@@ -151,9 +148,9 @@ static enum shoal_err put_word(struct proto_decoder *d, const struct proto_enum 
         return err_set(d->why, SHOAL_EINVAL, "the value %" PRId64 " is not known", (int64_t)number);
     }
     if (e->words[number] == NULL) {
-        json_put_null(&d->w);
+        json_build_null(d->b);
     } else {
-        json_put_str(&d->w, e->words[number]);
+        json_build_string(d->b, slice_from_str(e->words[number]));
     }
     return SHOAL_OK;
 }
@@ -167,13 +164,13 @@ static enum shoal_err put_value(struct proto_decoder *d, const struct proto_fiel
                                 const struct protobuf_record *r)
 {
     switch (f->type) {
-    case PROTO_BOOL: json_put_bool(&d->w, r->bits != 0); break;
-    case PROTO_INT64: json_put_i64(&d->w, (int64_t)r->bits); break;
+    case PROTO_BOOL: json_build_bool(d->b, r->bits != 0); break;
+    case PROTO_INT64: json_build_i64(d->b, (int64_t)r->bits); break;
     case PROTO_UINT32:
-    case PROTO_UINT64: json_put_u64(&d->w, r->bits); break;
+    case PROTO_UINT64: json_build_u64(d->b, r->bits); break;
     case PROTO_FLOAT:
     case PROTO_DOUBLE: return put_real(d, f->type, r->bits);
-    case PROTO_STRING: json_put_string(&d->w, r->bytes); return check_text(d, r->bytes);
+    case PROTO_STRING: json_build_string(d->b, r->bytes); return check_text(d, r->bytes);
     case PROTO_ENUM: return put_word(d, f->words, r->bits);
     case PROTO_MESSAGE: return put_message(d, f->message, r->bytes);
     }
@@ -224,7 +221,7 @@ static enum shoal_err put_entry(struct proto_decoder *d, const struct proto_mess
     if (rc != SHOAL_OK) {
         return rc;
     }
-    json_key_slice(&d->w, key);
+    json_build_key(d->b, key);
     return put_value(d, &type->fields[1], &value);
 }
 
@@ -241,8 +238,8 @@ static enum shoal_err put_elements(struct proto_decoder *d, struct proto_element
         }
         const enum shoal_err rc = (f->flags & PROTO_MAP) != 0 ? put_entry(d, f->message, r.bytes)
                                                               : put_value(d, f, &r);
-        if (rc != SHOAL_OK || d->w.out->failed != SHOAL_OK) {
-            return rc != SHOAL_OK ? rc : d->w.out->failed;
+        if (rc != SHOAL_OK || json_builder_has_failed(d->b)) {
+            return rc;
         }
     }
     return SHOAL_OK;
@@ -253,20 +250,19 @@ static enum shoal_err put_list(struct proto_decoder *d, const struct proto_view 
 {
     struct proto_elements it = elements_of(v, f);
     const bool is_map = (f->flags & PROTO_MAP) != 0;
-    (is_map ? json_begin_object : json_begin_array)(&d->w);
+    (is_map ? json_build_object : json_build_array)(d->b);
     enum shoal_err rc = put_elements(d, &it, SIZE_MAX);
     if (rc == SHOAL_OK && f->partner != 0) {
         it = elements_of(v, find_field(v->type, f->partner));
         rc = put_elements(d, &it, SIZE_MAX);
     }
     if (rc == SHOAL_OK) {
-        (is_map ? json_end_object : json_end_array)(&d->w);
+        json_build_end(d->b);
     }
     return rc;
 }
 
-/* Clients send the floats of a vector in one packed record. Other forms are legal, and become text.
- */
+/* Clients send the floats of a vector in one packed record. Other forms are legal, too. */
 static enum shoal_err put_row(struct proto_decoder *d, const struct proto_view *v,
                               const struct proto_field *f)
 {
@@ -277,7 +273,7 @@ static enum shoal_err put_row(struct proto_decoder *d, const struct proto_view *
         first.bytes.len % sizeof(float) != 0 || next_record(&rest, f, &second)) {
         return put_list(d, v, f);
     }
-    rest_packed_put_reference(&d->w, d->message, first.bytes);
+    json_build_floats(d->b, first.bytes);
     return SHOAL_OK;
 }
 
@@ -298,17 +294,17 @@ static enum shoal_err put_pair(struct proto_decoder *d, const struct proto_view 
                                const char *const keys[2], const struct proto_field *first,
                                const struct proto_field *second)
 {
-    json_begin_object(&d->w);
-    json_key(&d->w, keys[0]);
+    json_build_object(d->b);
+    json_build_key(d->b, slice_from_str(keys[0]));
     const struct protobuf_record r = record_of(v, first);
     enum shoal_err rc = put_value(d, first, &r);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    json_key(&d->w, keys[1]);
+    json_build_key(d->b, slice_from_str(keys[1]));
     rc = put_field(d, v, second);
     if (rc == SHOAL_OK) {
-        json_end_object(&d->w);
+        json_build_end(d->b);
     }
     return rc;
 }
@@ -326,16 +322,16 @@ static enum shoal_err put_searched(struct proto_decoder *d, const struct proto_v
                                    const struct proto_field *floats)
 {
     const struct proto_field *name = protobuf_field(v->type, "vector_name");
-    json_begin_object(&d->w);
-    json_key(&d->w, "name");
+    json_build_object(d->b);
+    json_build_key(d->b, slice_from_str("name"));
     enum shoal_err rc = put_field(d, v, name);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    json_key(&d->w, "vector");
+    json_build_key(d->b, slice_from_str("vector"));
     rc = put_floats(d, v, protobuf_field(v->type, "sparse_indices"), floats);
     if (rc == SHOAL_OK) {
-        json_end_object(&d->w);
+        json_build_end(d->b);
     }
     return rc;
 }
@@ -366,14 +362,14 @@ static enum shoal_err put_member(struct proto_decoder *d, const struct proto_vie
     }
     const char *dot = strchr(f->key.data, '.');
     if (dot != NULL) {
-        json_key_slice(&d->w, slice_make(f->key.data, (size_t)(dot - f->key.data)));
-        json_begin_object(&d->w);
+        json_build_key(d->b, slice_make(f->key.data, (size_t)(dot - f->key.data)));
+        json_build_object(d->b);
     }
-    json_key(&d->w, dot != NULL ? dot + 1 : f->key.data);
+    json_build_key(d->b, slice_from_str(dot != NULL ? dot + 1 : f->key.data));
     const enum shoal_err rc = (f->flags & PROTO_SEARCHED) != 0 ? put_searched(d, v, f)
                                                                : put_field(d, v, f);
     if (rc == SHOAL_OK && dot != NULL) {
-        json_end_object(&d->w);
+        json_build_end(d->b);
     }
     return rc;
 }
@@ -405,7 +401,7 @@ static enum shoal_err put_timestamp(struct proto_decoder *d, const struct proto_
     (void)snprintf(text, sizeof(text), "%04d-%02d-%02dT%02d:%02d:%02d.%09" PRIu64 "Z",
                    utc.tm_year + 1900, utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min,
                    utc.tm_sec, nanos);
-    json_put_str(&d->w, text);
+    json_build_string(d->b, slice_from_str(text));
     return SHOAL_OK;
 }
 
@@ -434,16 +430,16 @@ static enum shoal_err put_flat_vector(struct proto_decoder *d, const struct prot
         return err_set(d->why, SHOAL_EINVAL, "%zu numbers do not make %" PRIu64 " vectors", len,
                        rows);
     }
-    json_begin_array(&d->w);
+    json_build_array(d->b);
     for (uint64_t i = 0; i < rows; i++) {
-        json_begin_array(&d->w);
+        json_build_array(d->b);
         const enum shoal_err rc = put_elements(d, &it, len / rows);
         if (rc != SHOAL_OK) {
             return rc;
         }
-        json_end_array(&d->w);
+        json_build_end(d->b);
     }
-    json_end_array(&d->w);
+    json_build_end(d->b);
     return put_elements(d, &it, 1); /* Only a damaged rest can be left. */
 }
 
@@ -501,23 +497,29 @@ static enum shoal_err put_object(struct proto_decoder *d, const struct proto_vie
     if (lacks_choice(v)) {
         return err_set(d->why, SHOAL_EINVAL, "is empty, or of a kind that is not known here");
     }
-    json_begin_object(&d->w);
+    json_build_object(d->b);
     if (v->type->tag != NULL) {
-        json_member_str(&d->w, "type", v->type->tag);
+        json_build_key(d->b, slice_from_str("type"));
+        json_build_string(d->b, slice_from_str(v->type->tag));
     }
     const enum shoal_err rc = put_members(d, v);
     if (rc == SHOAL_OK) {
-        json_end_object(&d->w);
+        json_build_end(d->b);
     }
     return rc;
+}
+
+static enum shoal_err refuse_depth(struct errbuf *why)
+{
+    return err_refuse(why, "the message is nested deeper than %d", JSON_DEPTH_MAX);
 }
 
 static enum shoal_err put_message(struct proto_decoder *d, const struct proto_message *type,
                                   struct slice bytes)
 {
     struct proto_view v;
-    if (d->w.depth > JSON_DEPTH_MAX) {
-        return err_refuse(d->why, "the message is nested deeper than %d", JSON_DEPTH_MAX);
+    if (d->b->depth >= JSON_DEPTH_MAX) {
+        return refuse_depth(d->why);
     }
     const enum shoal_err rc = view(d, type, bytes, &v);
     if (rc != SHOAL_OK) {
@@ -536,23 +538,29 @@ static enum shoal_err put_message(struct proto_decoder *d, const struct proto_me
     if (type->literal == NULL && !is_all_bare(type)) {
         return put_object(d, &v);
     }
-    json_put_raw(&d->w, slice_from_str(type->literal != NULL ? type->literal : "null"));
+    if (type->literal == NULL) {
+        json_build_null(d->b);
+    } else if (strcmp(type->literal, "true") == 0) {
+        json_build_bool(d->b, true);
+    } else {
+        json_build_string(d->b, slice_from_str(type->literal));
+    }
     return SHOAL_OK;
 }
 
 enum shoal_err grpc_decode_body(const struct proto_message *type, struct slice message,
-                                struct buf *out, struct errbuf *why)
+                                struct json_builder *b, struct json_value *out, struct errbuf *why)
 {
-    struct proto_decoder d = { .message = message, .why = why };
-    json_writer_init(&d.w, out);
-    const enum shoal_err rc = put_message(&d, type, message);
-    if (out->failed == SHOAL_ETOOBIG) {
-        return err_set(why, SHOAL_ETOOBIG,
-                       "as JSON the request is larger than %zu bytes, even without its dense "
-                       "vectors; send less at a time",
-                       out->max);
+    struct proto_decoder d = { .b = b, .why = why };
+    enum shoal_err rc = put_message(&d, type, message);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
-    return rc != SHOAL_OK ? rc : out->failed;
+    rc = json_builder_finish(b, out);
+    if (rc == SHOAL_ETOOBIG) {
+        return err_set(why, rc, "the message has too many values; send less at a time");
+    }
+    return rc == SHOAL_EINVAL ? refuse_depth(why) : rc;
 }
 
 /* --- the target ------------------------------------------------------------------------------- */
@@ -584,26 +592,26 @@ static enum shoal_err put_name(const struct proto_view *v, const struct proto_fi
 static enum shoal_err put_argument(struct proto_decoder *d, const struct proto_view *v,
                                    const struct proto_field *f, char separator, struct buf *out)
 {
-    struct buf json;
-    buf_init(&json, ARGUMENT_MAX);
-    json_writer_init(&d->w, &json);
+    struct json_value value;
+    struct slice word;
     enum shoal_err rc = put_field(d, v, f);
-    rc = rc == SHOAL_OK ? json.failed : err_at(d->why, rc, "%s", f->name);
+    rc = rc == SHOAL_OK ? json_builder_finish(d->b, &value) : err_at(d->why, rc, "%s", f->name);
     if (rc == SHOAL_OK) {
-        const int quote = json.data[0] == '"';
-        (void)buf_printf(out, "%c%s=%.*s", separator, f->key.data, (int)json.len - 2 * quote,
-                         json.data + quote);
+        (void)buf_printf(out, "%c%s=", separator, f->key.data);
+        (void)(json_string(value, &word) ? buf_append_slice(out, word) : json_print(value, out));
     }
-    buf_release(&json);
+    json_builder_release(d->b);
     return rc;
 }
 
 enum shoal_err grpc_decode_target(const struct proto_message *type, struct slice message,
                                   const char *path, struct buf *out, struct errbuf *why)
 {
-    struct proto_decoder d = { .message = message, .why = why };
+    struct json_builder argument;
+    struct proto_decoder d = { .b = &argument, .why = why };
     struct proto_view v;
     char separator = '?';
+    json_builder_init(&argument, ARGUMENT_BYTES_MAX);
     enum shoal_err rc = view(&d, type, message, &v);
     for (size_t i = 0; rc == SHOAL_OK && i < type->fields_len; i++) {
         if ((type->fields[i].flags & PROTO_NAME) != 0) {

@@ -61,6 +61,11 @@ CALLS: dict[str, str] = {
     "Snapshots/DeleteFull": "delete_full_snapshot snapshot_name",
 }
 
+# The calls of Points whose routes hand a typed result to the encoder (encode_points.h).
+TYPED = """Upsert Delete UpdateVectors DeleteVectors SetPayload OverwritePayload DeletePayload
+    ClearPayload Get Scroll Query QueryBatch QueryGroups Search SearchBatch SearchGroups
+    Recommend RecommendBatch RecommendGroups Discover DiscoverBatch"""
+
 # In a request, these fields are arguments of the query string.
 ARGUMENTS = ("wait", "ordering", "timeout", "read_consistency")
 
@@ -85,8 +90,6 @@ KEYS: dict[str, str] = {
     "FieldCondition.datetime_range": "range",
     "PointStruct.vectors": "vector",
     "PointVectors.vectors": "vector",
-    "ScoredPoint.vectors": "vector",
-    "RetrievedPoint.vectors": "vector",
     "LookupLocation.collection_name": "collection",
     "LookupLocation.vector_name": "vector",
     "Formula.expression": "formula",
@@ -101,9 +104,6 @@ KEYS: dict[str, str] = {
     "OptimizersConfigDiff.deprecated_max_optimization_threads": "max_optimization_threads",
     "UpdateCollectionClusterSetupRequest.create_shard_key": "create_sharding_key",
     "UpdateCollectionClusterSetupRequest.delete_shard_key": "drop_sharding_key",
-    "QueryResponse.result": "points",
-    "ScrollResponse.result": "points",
-    "BatchResult.result": "points",
     "CreateSnapshotResponse.snapshot_description": "result",
     "ListSnapshotsResponse.snapshot_descriptions": "result",
 }
@@ -111,10 +111,10 @@ KEYS: dict[str, str] = {
 # The fields that have each flag.
 FLAGS: dict[str, str] = {
     "BARE": """
-        Value.* Struct.* ListValue.* PointId.* PointsIdsList.* ShardKey.* GroupId.* FacetValue.*
-        OrderValue.* StartFrom.* WriteOrdering.* ReadConsistency.*
+        Value.* Struct.* ListValue.* PointId.* PointsIdsList.* ShardKey.* FacetValue.*
+        StartFrom.* WriteOrdering.* ReadConsistency.*
         Vector.* Vectors.* NamedVectors.* VectorInput.* DenseVector.* MultiDenseVector.*
-        SparseIndices.* TargetVector.* VectorExample.* ContextInput.* NamedVectorsOutput.*
+        SparseIndices.* TargetVector.* VectorExample.* ContextInput.*
         VectorsSelector.* WithVectorsSelector.* WithPayloadSelector.enable
         PayloadIncludeSelector.* PayloadExcludeSelector.* WithPrefetchScoresSelector.*
         Condition.field Condition.filter HasIdCondition.* HasVectorCondition.*
@@ -157,11 +157,10 @@ PARTNERS: dict[str, str] = {
 
 # The messages that have each form.
 FORMS: dict[str, str] = {
-    "FLAT_RESULT": """QueryResponse ScrollResponse FacetResponse ListCollectionsResponse
-        ListAliasesResponse ListShardKeysResponse CollectionClusterInfoResponse""",
+    "FLAT_RESULT": """FacetResponse ListCollectionsResponse ListAliasesResponse
+        ListShardKeysResponse CollectionClusterInfoResponse""",
     "TIMESTAMP": "google.protobuf.Timestamp",
-    "VECTOR": "Vector VectorOutput",
-    "VECTORS": "VectorsOutput",
+    "VECTOR": "Vector",
     "VECTORS_CONFIG": "VectorsConfig",
     "SHARD_KEYS": "ShardKeySelector",
     "STATUS": "OptimizerStatus",
@@ -182,7 +181,7 @@ TAGS: dict[str, str] = {
 }
 
 # The empty messages that stand for a constant.
-LITERALS: dict[str, str] = {"Disabled": '"Disabled"', "KeywordPrefixParams": "true"}
+LITERALS: dict[str, str] = {"Disabled": "Disabled", "KeywordPrefixParams": "true"}
 
 # Enumerations whose words keep their capitals, and those whose names begin with a prefix.
 CAPITALISED = ("Distance", "ReplicaState")

@@ -1,5 +1,5 @@
 /* Encoding: a reply of the REST API becomes a message of gRPC. Members that the message has no
- * field for are left out.
+ * field for are left out. The results of points take another way (encode_points.h).
  *
  * Threads: pure functions. */
 #ifndef SHOAL_SERVER_FRONT_GRPC_ENCODE_H
@@ -8,11 +8,10 @@
 #include "base/json/json.h"
 #include "server/front/grpc/schema.h"
 
-/* Appends the message. With `flat_vectors` each vector is also in its deprecated fields, which are
- * all that older clients read. SHOAL_EUNSUPPORTED: a value does not fit its field; SHOAL_ETOOBIG;
+/* Appends the message. SHOAL_EUNSUPPORTED: a value does not fit its field; SHOAL_ETOOBIG;
  * SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err grpc_encode(const struct proto_message *type,
-                                            struct json_value reply, bool flat_vectors,
-                                            struct buf *out, struct errbuf *why);
+                                            struct json_value reply, struct buf *out,
+                                            struct errbuf *why);
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "server/front/grpc/decode.h"
 #include "server/front/grpc/encode.h"
+#include "server/front/grpc/encode_points.h"
 #include "server/front/grpc/protobuf.h"
 #include "server/front/grpc/status.h"
 #include "server/front/http/args.h"
@@ -21,8 +22,9 @@
 /* This is enough for a health check, and for the names that the audit log shows. */
 #define STRANGER_BYTES_MAX 1024u
 #define TARGET_BYTES_MAX 8192u
-/* From 1.16 on, Qdrant's clients read the present fields of a vector. */
-#define PRESENT_VECTORS_MINOR 16u
+/* As a document a message may be so many times as large as the largest body. A float takes four
+ * times its bytes there, and a digit in a list of JSON eight times. */
+#define DOCUMENT_GROWTH 8u
 
 /* The standard health check has messages of one field each, which are read and written here. */
 static const struct grpc_method health = { .path = "/grpc.health.v1.Health/Check",
@@ -42,12 +44,12 @@ void grpc_exchange_init(struct grpc_exchange *x, const struct grpc_config *confi
     const uint64_t now_ns = clock_mono_ns(limits->clock);
     arena_init(&x->arena, limits->arena_bytes_max);
     buf_init(&x->message, GRPC_PREFIX_LEN + limits->body_bytes_max);
-    buf_init(&x->json, limits->body_bytes_max);
     buf_init(&x->res.body, limits->answer_bytes_max);
     buf_init(&x->reply, limits->answer_bytes_max);
     x->res.status = 200;
     x->req = (struct http_request){ .method = HTTP_POST,
                                     .fields = x->fields,
+                                    .message = &x->carried,
                                     .arrived_ns = now_ns,
                                     .deadline_ns = now_ns + limits->request_ms * NS_PER_MS,
                                     .trace_id = http_guest_trace_id(config->http),
@@ -60,7 +62,6 @@ void grpc_exchange_release(struct grpc_exchange *x)
     http_guest_let_go(&x->message_hold);
     http_guest_let_go(&x->reply_hold);
     buf_release(&x->message);
-    buf_release(&x->json);
     buf_release(&x->res.body);
     buf_release(&x->reply);
     arena_release(&x->arena);
@@ -85,7 +86,7 @@ static void refuse_size(struct grpc_exchange *x)
 /* Counts the request's memory among that of all bodies. It refuses the call if there is none. */
 static bool hold_request(struct grpc_exchange *x)
 {
-    const size_t bytes = x->head_bytes + x->message.cap + x->json.cap;
+    const size_t bytes = x->head_bytes + x->message.cap;
     if (x->message.failed == SHOAL_OK &&
         http_guest_hold_body(x->config->http, x->req.flow, bytes, &x->message_hold)) {
         return true;
@@ -241,10 +242,10 @@ static enum shoal_err inflate_message(struct grpc_exchange *x, struct errbuf *wh
         return err_refuse(why, "the message is compressed, but grpc-encoding does not say how");
     }
     buf_init(&plain, x->is_stranger ? STRANGER_BYTES_MAX : limits_of(x)->body_bytes_max);
-    const enum shoal_err rc = http_coding_decode(HTTP_CODING_GZIP, x->req.packed, &plain, why);
+    const enum shoal_err rc = http_coding_decode(HTTP_CODING_GZIP, x->carried.bytes, &plain, why);
     buf_release(&x->message);
     x->message = plain;
-    x->req.packed = buf_slice(&plain);
+    x->carried.bytes = buf_slice(&plain);
     return rc;
 }
 
@@ -256,7 +257,7 @@ static enum shoal_err open_message(struct grpc_exchange *x, struct errbuf *why)
     if (x->received > x->message.len) {
         return SHOAL_ETOOBIG;
     }
-    x->req.packed = buf_part(&x->message, GRPC_PREFIX_LEN, x->message.len - GRPC_PREFIX_LEN);
+    x->carried.bytes = buf_part(&x->message, GRPC_PREFIX_LEN, x->message.len - GRPC_PREFIX_LEN);
     return x->message.data[0] != 0 ? inflate_message(x, why) : SHOAL_OK;
 }
 
@@ -286,10 +287,10 @@ static enum shoal_err read_target(struct grpc_exchange *x, const char *path, str
     struct buf text;
     enum shoal_err rc = open_message(x, why);
     if (rc != SHOAL_OK || x->method == &health) {
-        return rc == SHOAL_OK ? check_health_request(x->req.packed, why) : rc;
+        return rc == SHOAL_OK ? check_health_request(x->carried.bytes, why) : rc;
     }
     buf_init(&text, TARGET_BYTES_MAX);
-    rc = grpc_decode_target(x->method->request, x->req.packed, path, &text, why);
+    rc = grpc_decode_target(x->method->request, x->carried.bytes, path, &text, why);
     rc = rc == SHOAL_OK ? buf_keep(&text, &x->arena, out) : rc;
     buf_release(&text);
     return rc;
@@ -312,21 +313,6 @@ static enum shoal_err aim(struct grpc_exchange *x, struct errbuf *why)
 
 /* --- the reply -------------------------------------------------------------------------------- */
 
-/* Clients name themselves as "python-client/1.16.0" or "go-client/v1.16.0". */
-static bool needs_flat_vectors(const struct grpc_exchange *x)
-{
-    uint64_t minor = 0;
-    const char *at = strstr(field_of(x, "user-agent").data, "-client/");
-    if (at == NULL) {
-        return true;
-    }
-    at += strlen("-client/");
-    at += *at == 'v';
-    return strncmp(at, "1.", 2) != 0 ||
-           !rest_read_number(slice_make(at + 2, strspn(at + 2, "0123456789")), 999, &minor) ||
-           minor < PRESENT_VECTORS_MINOR;
-}
-
 static enum shoal_err put_reply(struct grpc_exchange *x, struct errbuf *why)
 {
     struct json_doc *doc = NULL;
@@ -335,15 +321,22 @@ static enum shoal_err put_reply(struct grpc_exchange *x, struct errbuf *why)
                             x->res.status == 200 ? HEALTH_SERVING : HEALTH_NOT_SERVING);
         return x->reply.failed;
     }
+    grpc_status_add_notes(x);
     enum shoal_err rc = x->res.body.failed;
+    if (rc == SHOAL_OK && x->method->is_typed) {
+        const uint64_t took_ns = clock_mono_ns(limits_of(x)->clock) - x->req.arrived_ns;
+        protobuf_put_double(&x->res.body, protobuf_field(x->method->reply, "time")->number,
+                            (double)took_ns / (double)NS_PER_S);
+        rc = x->res.body.failed;
+        return rc == SHOAL_OK ? buf_append_slice(&x->reply, buf_slice(&x->res.body)) : rc;
+    }
     if (rc == SHOAL_OK) {
         rc = json_parse(buf_slice(&x->res.body), &doc, why);
     }
     if (rc != SHOAL_OK) {
         return rc == SHOAL_EPARSE ? err_prefix(why, SHOAL_EUNSUPPORTED, "the reply") : rc;
     }
-    grpc_status_add_notes(x, json_root(doc));
-    rc = grpc_encode(x->method->reply, json_root(doc), needs_flat_vectors(x), &x->reply, why);
+    rc = grpc_encode(x->method->reply, json_root(doc), &x->reply, why);
     json_free(doc);
     return rc;
 }
@@ -391,20 +384,33 @@ static void answer(struct grpc_exchange *x)
 
 /* --- running ---------------------------------------------------------------------------------- */
 
-/* Makes the body, unless an earlier run has. It refuses the call if that fails. */
-static bool decode(struct grpc_exchange *x)
+/* Decodes the body, and has it handled. As over HTTP, a document exists only while a thread works
+ * on it, so it does not count among the bodies. */
+static void serve(struct grpc_exchange *x)
 {
+    const struct http_config *limits = limits_of(x);
     struct errbuf why = { 0 };
-    if (x->req.method == HTTP_GET || x->req.method == HTTP_DELETE || x->json.len > 0) {
-        return true;
+    struct json_builder builder;
+    struct json_value body;
+    enum shoal_err rc = SHOAL_OK;
+    json_builder_init(&builder, DOCUMENT_GROWTH * limits->body_bytes_max);
+    if (x->req.method != HTTP_GET && x->req.method != HTTP_DELETE) {
+        rc = grpc_decode_body(x->method->request, x->carried.bytes, &builder, &body, &why);
+        x->carried.body = &body;
     }
-    const enum shoal_err rc = grpc_decode_body(x->method->request, x->req.packed, &x->json, &why);
-    if (rc != SHOAL_OK) {
+    x->carried.encoder = x->method->is_typed ? &grpc_points_encoder : NULL;
+    x->req.may_wait = x->lane != HTTP_LANE_FAST;
+    x->req.pool = http_guest_pool(x->config->http, x->lane);
+    if (rc == SHOAL_OK) {
+        limits->app.handle(limits->app.arg, &x->req, &x->res);
+    } else {
         refuse(x, rc, err_why(&why, rc));
-        return false;
     }
-    x->req.body = buf_slice(&x->json);
-    return hold_request(x);
+    if (!x->is_answered && !x->res.to_slow_lane) {
+        answer(x); /* Its notes may quote the document. */
+    }
+    x->carried.body = NULL;
+    json_builder_release(&builder);
 }
 
 /* Calls the application. It returns false if the request has moved to the slow lane. */
@@ -416,18 +422,12 @@ static bool handle(struct grpc_exchange *x)
         refuse(x, SHOAL_ETIMEOUT, "the client gave the call up before its turn");
         return true;
     }
-    if (!decode(x)) {
-        return true;
-    }
-    x->req.may_wait = x->lane != HTTP_LANE_FAST;
-    x->req.pool = http_guest_pool(x->config->http, x->lane);
-    limits->app.handle(limits->app.arg, &x->req, &x->res);
+    serve(x);
     if (x->res.to_slow_lane) {
         x->res.to_slow_lane = false;
         x->lane = HTTP_LANE_SLOW;
         return false;
     }
-    answer(x);
     return true;
 }
 

@@ -43,7 +43,8 @@ struct grpc_exchange {
     bool is_stranger; /* Its key is not known, so only a short message is kept. */
     bool is_unread;   /* The message could not be read, so the call must not run. */
     uint64_t received;
-    struct buf message, json;
+    struct buf message;
+    struct http_message carried;
     struct http_hold message_hold, reply_hold;
     struct http_request req;
     struct http_response res;

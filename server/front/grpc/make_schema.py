@@ -206,7 +206,8 @@ def c_tables(schema: Schema) -> list[str]:
     for call, pair in schema.calls.items():
         request, reply = (f"&messages[{list(schema.messages).index(name)}]" for name in pair)
         operation = dialect.CALLS[call].split()[0]
-        lines.append(f'{{ "/qdrant.{call}", "{operation}", {request}, {reply} }},')
+        is_typed = json.dumps(call.removeprefix("Points/") in dialect.TYPED.split())
+        lines.append(f'{{ "/qdrant.{call}", "{operation}", {request}, {reply}, {is_typed} }},')
     return [*lines, "};", f"const size_t grpc_methods_len = {len(schema.calls)};", ""]
 
 

@@ -108,6 +108,20 @@ void protobuf_put_number(struct buf *out, uint32_t number, enum protobuf_kind ki
     protobuf_put_value(out, kind, bits);
 }
 
+void protobuf_put_float(struct buf *out, uint32_t number, float v)
+{
+    uint32_t bits = 0;
+    memcpy(&bits, &v, sizeof(bits));
+    protobuf_put_number(out, number, PROTOBUF_I32, bits);
+}
+
+void protobuf_put_double(struct buf *out, uint32_t number, double v)
+{
+    uint64_t bits = 0;
+    memcpy(&bits, &v, sizeof(bits));
+    protobuf_put_number(out, number, PROTOBUF_I64, bits);
+}
+
 void protobuf_put_bytes(struct buf *out, uint32_t number, struct slice bytes)
 {
     protobuf_put_number(out, number, PROTOBUF_LEN, bytes.len);

@@ -28,6 +28,8 @@ bool protobuf_take_value(struct slice *from, struct protobuf_record *record);
 /* These append. A failure is kept in out->failed. */
 void protobuf_put_value(struct buf *out, enum protobuf_kind kind, uint64_t bits);
 void protobuf_put_number(struct buf *out, uint32_t number, enum protobuf_kind kind, uint64_t bits);
+void protobuf_put_float(struct buf *out, uint32_t number, float v);
+void protobuf_put_double(struct buf *out, uint32_t number, double v);
 void protobuf_put_bytes(struct buf *out, uint32_t number, struct slice bytes);
 /* Begins a record whose length is not known yet. protobuf_end takes what this returns. */
 size_t protobuf_begin(struct buf *out, uint32_t number);

@@ -7,6 +7,7 @@
 
 #include "base/slice.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* A message has at most so many fields. */
@@ -35,7 +36,7 @@ enum proto_flag {
     PROTO_BARE = 32,      /* Its value stands for the whole message, without an object. */
     PROTO_INLINE = 64,    /* The members of its message stand in the object around it. */
     PROTO_ALWAYS = 128,   /* The list or map is written also when it is empty. */
-    PROTO_ROW = 256,      /* It is a dense vector, whose floats never become text. */
+    PROTO_ROW = 256,      /* It is a dense vector, whose floats are taken all at once. */
     PROTO_SEARCHED = 512, /* It is a search's vector, with "vector_name" and "sparse_indices". */
     PROTO_HIDDEN = 1024   /* It is written as a part of another field. */
 };
@@ -46,7 +47,6 @@ enum proto_form {
     PROTO_FLAT_RESULT,    /* a reply that has the members of "result" as its own fields */
     PROTO_TIMESTAMP,      /* a text of RFC 3339 */
     PROTO_VECTOR,         /* a vector of any kind, in its present or its deprecated fields */
-    PROTO_VECTORS,        /* one vector, or a map of names to vectors */
     PROTO_VECTORS_CONFIG, /* the settings of one vector, or a map of names to such */
     PROTO_SHARD_KEYS,     /* a list of keys, or {"target", "fallback"} */
     PROTO_STATUS          /* "ok", or {"error"} */
@@ -76,13 +76,14 @@ struct proto_message {
     size_t fields_len;
     enum proto_form form;
     const char *tag;     /* the value of its object's member "type"; may be NULL */
-    const char *literal; /* the JSON text that stands for the message; may be NULL */
+    const char *literal; /* the word that stands for the message, or "true"; may be NULL */
 };
 
 struct grpc_method {
     const char *path; /* "/qdrant.Points/Upsert" */
     const char *operation;
     const struct proto_message *request, *reply;
+    bool is_typed; /* Its reply is written by encode_points.h, and is never JSON. */
 };
 
 extern const struct grpc_method grpc_methods[];

@@ -1,6 +1,8 @@
 #include "server/front/grpc/status.h"
 
 #include "server/front/grpc/decode.h"
+#include "server/front/http/call.h"
+#include "server/front/http/error.h"
 
 #include <assert.h>
 
@@ -66,7 +68,6 @@ void grpc_status_set(struct grpc_exchange *x, enum shoal_err code, struct slice 
         add_trailer(x, x->res.fields[i].name, x->res.fields[i].value);
     }
     buf_release(&x->res.body);
-    buf_release(&x->json);
     buf_release(&x->message);
     http_guest_let_go(&x->message_hold);
     x->is_answered = true;
@@ -74,39 +75,41 @@ void grpc_status_set(struct grpc_exchange *x, enum shoal_err code, struct slice 
 
 void grpc_status_of_response(struct grpc_exchange *x)
 {
-    struct json_doc *doc = NULL;
-    struct json_value status;
-    struct slice word;
-    struct slice text = buf_slice(&x->res.body);
-    enum shoal_err code = SHOAL_ENOMEM;
-    if (x->res.status == 401) { /* Its body is plain text. */
-        code = SHOAL_ENOKEY;
-    } else if (json_parse(text, &doc, NULL) == SHOAL_OK &&
-               json_get(json_root(doc), "status", &status) &&
-               json_get_string(status, "error", &text) && json_get_string(status, "code", &word)) {
-        code = err_from_word(word.data, word.len);
-    } else {
-        text = slice_from_str(err_text(code));
-    }
-    grpc_status_set(x, code, text);
-    json_free(doc);
+    struct buf text;
+    assert(x->carried.error != SHOAL_OK);
+    buf_init(&text, TRAILER_BYTES_MAX);
+    rest_error_append_utf8(&text, buf_slice(&x->res.body));
+    grpc_status_set(x, x->carried.error, buf_slice(&text));
+    buf_release(&text);
 }
 
-void grpc_status_add_notes(struct grpc_exchange *x, struct json_value reply)
+/* The value of such a trailer is JSON. */
+static void add_note(struct grpc_exchange *x, const char *name, const struct json_type *type,
+                     const void *value)
 {
-    static const char *const notes[][2] = { { "coverage", "shoal-coverage" },
-                                            { "truncated", "shoal-truncated" },
-                                            { "warning", "shoal-warning" },
-                                            { "ignored", "shoal-ignored" } };
-    struct json_value note;
+    struct json_writer w;
     struct buf json;
     buf_init(&json, TRAILER_BYTES_MAX);
-    for (size_t i = 0; i < sizeof(notes) / sizeof(notes[0]); i++) {
-        if (json_get(reply, notes[i][0], &note)) {
-            buf_reset(&json);
-            (void)json_print(note, &json);
-            add_text(x, notes[i][1], buf_slice(&json));
-        }
-    }
+    json_writer_init(&w, &json);
+    json_type_write(&w, type, value);
+    add_text(x, name, buf_slice(&json));
     buf_release(&json);
+}
+
+void grpc_status_add_notes(struct grpc_exchange *x)
+{
+    const struct rest_call *call = x->req.route;
+    if (call->base.coverage.asked > 0) {
+        add_note(x, "shoal-coverage", &coverage_type, &call->base.coverage);
+    }
+    if (call->base.truncated > 0) {
+        add_note(x, "shoal-truncated", &json_u64_type, &call->base.truncated);
+    }
+    if (call->base.warning != NULL) {
+        const struct slice warning = slice_from_str(call->base.warning);
+        add_note(x, "shoal-warning", &json_slice_type, &warning);
+    }
+    if (call->ignored.data != NULL) {
+        add_note(x, "shoal-ignored", &json_slice_type, &call->ignored);
+    }
 }

@@ -22,6 +22,11 @@ static void free_doc(void *doc)
 
 static enum shoal_err parse_body(struct rest_call *call, struct slice text, struct json_value *out)
 {
+    const struct http_message *message = call->req->message;
+    if (message != NULL && message->body != NULL) {
+        *out = *message->body;
+        return SHOAL_OK;
+    }
     if (call->doc == NULL) {
         struct json_doc *doc = NULL;
         enum shoal_err rc = json_parse(text, &doc, &call->base.why);
@@ -37,7 +42,7 @@ static enum shoal_err parse_body(struct rest_call *call, struct slice text, stru
 
 enum shoal_err rest_body(struct rest_call *call, struct json_value *out)
 {
-    return call->req->body.len > 0
+    return call->req->body.len > 0 || call->req->message != NULL
                ? parse_body(call, call->req->body, out)
                : err_set(&call->base.why, SHOAL_EPARSE, "the body is missing; send a JSON object");
 }
@@ -234,12 +239,16 @@ static enum shoal_err work(struct call *base)
 {
     struct rest_call *call = (struct rest_call *)base;
     call->doc = NULL;
+    call->ignored = (struct slice){ 0 }; /* An earlier run has freed the body that it quotes. */
     base->reply_bytes = 0;
     buf_reset(call->body);
-    rest_form_begin(call);
+    const bool is_json = call->req->message == NULL || call->req->message->encoder == NULL;
+    if (is_json) {
+        rest_form_begin(call);
+    }
     enum shoal_err rc = call->route->handle(call);
     const bool is_file = call->res != NULL && call->res->has_file;
-    if (rc == SHOAL_OK && !base->is_streaming && !is_file) {
+    if (rc == SHOAL_OK && is_json && !base->is_streaming && !is_file) {
         rest_form_end(call);
     }
     base->reply_bytes += call->body->len + (is_file ? call->res->file_bytes : 0);
@@ -251,7 +260,8 @@ enum shoal_err rest_run(struct rest_call *call)
     static const struct call_front front = { .emit = emit, .is_abandoned = is_abandoned };
     struct call *base = &call->base;
     base->front = &front;
-    base->request_bytes = call->req->packed.len > 0 ? call->req->packed.len : call->req->body.len;
+    base->request_bytes =
+        (call->req->message != NULL ? call->req->message->bytes : call->req->body).len;
     base->wants_events = call->stream != NULL;
     rest_take_write_id(call);
     if (route_reads_query(base->operation, call->route->handler)) {

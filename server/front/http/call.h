@@ -3,7 +3,8 @@
  *
  * A route decodes the request, calls the service with `base`, writes exactly one JSON value to
  * `w` and returns SHOAL_OK. The route's form stands around that value. If it returns an error, with
- * its text in base.why, what it has written is dropped.
+ * its text in base.why, what it has written is dropped. The routes of points hand their results
+ * to an encoder instead (server/front/qdrant/encoder.h).
  *
  * Threads: a call belongs to the thread that runs it. */
 #ifndef SHOAL_SERVER_FRONT_HTTP_CALL_H

@@ -1,6 +1,7 @@
 #include "server/front/http/error.h"
 
 #include "base/json/json.h"
+#include "text/utf8.h"
 
 struct error_form {
     enum shoal_err code;
@@ -55,8 +56,18 @@ static void print_place(struct buf *out, const struct errbuf *why)
     }
 }
 
-/* The text with its kind. */
-static void print_text(struct buf *out, enum shoal_err code, const struct errbuf *why)
+void rest_error_append_utf8(struct buf *out, struct slice text)
+{
+    for (size_t at = 0; at < text.len;) {
+        const struct utf8_step step = utf8_step(text.data + at, text.len - at);
+        const bool is_char = step.kind == UTF8_CHAR;
+        (void)buf_append_slice(out, is_char ? slice_make(text.data + at, step.len)
+                                            : SLICE_LIT(UTF8_REPLACEMENT));
+        at += is_char ? step.len : 1;
+    }
+}
+
+void rest_error_text(struct buf *out, enum shoal_err code, const struct errbuf *why)
 {
     const struct error_form *k = kind_of(code);
     const char *text = err_why(why, code);
@@ -84,7 +95,7 @@ enum shoal_err rest_error_print(struct buf *out, enum shoal_err code, const stru
     struct json_writer w;
     buf_init(&text, 4 * ERRBUF_TEXT_MAX);
     buf_init(&place, ERRBUF_TEXT_MAX);
-    print_text(&text, code, why);
+    rest_error_text(&text, code, why);
     if (why->about == ERR_ABOUT_SENTENCE) {
         print_place(&place, why);
     }

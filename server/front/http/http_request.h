@@ -31,10 +31,20 @@ enum http_method {
 };
 
 struct http_sink;
+struct json_value;
+struct rest_encoder;
 
 struct http_field {
     struct slice name;
     struct slice value;
+};
+
+/* What a call of gRPC has that HTTP has not. Its response to an error is the bare text. */
+struct http_message {
+    struct slice bytes;
+    const struct json_value *body;      /* what those say; NULL: the operation has no body */
+    const struct rest_encoder *encoder; /* writes the result as a message; NULL: JSON is wanted */
+    enum shoal_err error;               /* The application sets it with a status from 400 on. */
 };
 
 struct http_request {
@@ -48,7 +58,7 @@ struct http_request {
     const struct http_field *fields; /* header fields, in their order */
     size_t fields_len;
     struct slice body;
-    struct slice packed;          /* the message of gRPC that the body was made of; else empty */
+    struct http_message *message; /* takes the place of the body over gRPC; else NULL */
     uint64_t arrived_ns;          /* real monotonic clock: when the request line was read */
     uint64_t deadline_ns;         /* the server's default; the application may move it */
     bool deadline_is_given;       /* by the client, so it is not moved */

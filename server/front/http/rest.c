@@ -1,6 +1,7 @@
 /* Over HTTP a request is admitted on its socket's thread, by what its head says, and is run on a
  * pool's thread. Between the two its call lies in the request's arena. */
 #include "base/mem.h"
+#include "server/front/http/error.h"
 #include "server/front/http/protected_resource.h"
 #include "server/front/http/rest_private.h"
 #include "server/front/http/upload.h"
@@ -95,7 +96,10 @@ static void put_error(struct rest_call *call, unsigned status, enum shoal_err co
     buf_reset(&res->body);
     res->status = status;
     res->content_type = "application/json";
-    if (code == SHOAL_ENOKEY && !rest_form_is_of_models(call->route->form)) {
+    if (call->req->message != NULL) {
+        call->req->message->error = code;
+        rest_error_text(&res->body, code, &call->base.why);
+    } else if (code == SHOAL_ENOKEY && !rest_form_is_of_models(call->route->form)) {
         /* Qdrant's clients print the text as it comes. */
         res->content_type = "text/plain; charset=utf-8";
         (void)buf_append_str(&res->body, err_why(&call->base.why, code));

@@ -5,34 +5,6 @@
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/points.h"
 
-static enum shoal_err put_group(struct rest_call *call, const struct collection *c,
-                                const struct query_group *group, const struct rest_groups *g)
-{
-    struct json_writer *w = &call->w;
-    json_begin_object(w);
-    json_key(w, "hits");
-    json_begin_array(w);
-    for (size_t i = 0; i < group->len; i++) {
-        const enum shoal_err rc = rest_put_hit(call, c, group->hits[i], &g->query.payload);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    json_end_array(w);
-    json_key(w, "id");
-    scalar_put(w, &group->id);
-    if (group->found != NULL) {
-        json_key(w, "lookup");
-        const enum shoal_err rc = rest_put_record(call, g->lookup, group->found, NULL,
-                                                  &g->lookup_payload);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    json_end_object(w);
-    return SHOAL_OK;
-}
-
 static enum shoal_err answer(struct rest_call *call, const struct collection *c,
                              const struct rest_groups *g)
 {
@@ -43,7 +15,8 @@ static enum shoal_err answer(struct rest_call *call, const struct collection *c,
         .lookup = g->lookup,
         .lookup_what = rest_points_fetch(&g->lookup_payload, g->lookup_spaces),
     };
-    struct json_writer *w = &call->w;
+    const struct rest_view view = { .collection = c, .payload = &g->query.payload };
+    const struct rest_view lookup = { .collection = g->lookup, .payload = &g->lookup_payload };
     struct query_grouped found;
     enum shoal_err rc = embeddings_check_query(&call->base, c, &q.plan.root);
     if (rc != SHOAL_OK) {
@@ -54,18 +27,7 @@ static enum shoal_err answer(struct rest_call *call, const struct collection *c,
         return rc;
     }
     call->base.coverage = found.coverage;
-    json_begin_object(w);
-    json_key(w, "groups");
-    json_begin_array(w);
-    for (size_t i = 0; i < found.len; i++) {
-        rc = put_group(call, c, &found.groups[i], g);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    json_end_array(w);
-    json_end_object(w);
-    return SHOAL_OK;
+    return rest_encoder_of(call)->groups(call, &view, &lookup, &found);
 }
 
 static enum shoal_err run(struct rest_call *call, rest_parse_groups_fn *parse)

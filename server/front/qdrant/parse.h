@@ -50,7 +50,6 @@ struct rest_scope {
     struct rest_documents *documents;    /* gets those of the body; NULL: refuses them */
     rest_lookup_fn *lookup;              /* NULL: there are no other collections */
     void *lookup_arg;
-    struct slice packed; /* what vectors may refer to (packed.h) */
 };
 
 static inline const struct rest_scope *rest_scope(const struct json_reader *r)
@@ -65,13 +64,23 @@ struct rest_query {
     struct query_plan plan;
     struct rest_select payload;
     struct rerank rerank;
+    /* In a batch that isolates errors: why this query was refused. The rest is then zero. */
+    enum shoal_err refusal;
+    const char *refusal_text;
 };
 
 struct rest_queries {
     const struct rest_query *list;
     const struct collection *const *among; /* for each: what request_read_part says */
     size_t len;                            /* 0..REST_BATCH_MAX */
+    bool isolates_errors;                  /* A query's own error fails only that query. */
 };
+
+/* Returns whether a query has caused the error itself, and not its batch, sender or server. */
+static inline bool rest_is_query_error(enum shoal_err rc)
+{
+    return rc == SHOAL_EINVAL || rc == SHOAL_EVALIDATION || rc == SHOAL_ENOTFOUND;
+}
 
 /* The body of points/query. */
 SHOAL_MUST_CHECK enum shoal_err rest_parse_query(struct json_reader *r, struct json_value body,
@@ -100,7 +109,7 @@ rest_parse_groups_fn rest_parse_query_groups;
 rest_parse_groups_fn rest_parse_search_groups;
 rest_parse_groups_fn rest_parse_recommend_groups;
 
-/* {"searches": [..]}, each as `parse` reads it. */
+/* {"searches": [..]}, each as `parse` reads it. That of rest_parse_query may have "on_error". */
 typedef enum shoal_err rest_parse_query_fn(struct json_reader *r, struct json_value body,
                                            struct rest_query *out);
 SHOAL_MUST_CHECK enum shoal_err rest_parse_batch(struct json_reader *r, struct json_value body,

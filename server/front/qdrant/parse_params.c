@@ -92,7 +92,7 @@ static const struct json_key params_keys[] = {
       .description =
           "Skips points that have no index yet, where a shard has over 10,000 KiB of them." },
     { JSON_BY("quantization", take_quantization), .type = &quantization_type },
-    { JSON_BY("acorn", json_take_object_hint), .type = &json_object_type,
+    { JSON_BY("acorn", rest_take_ignored), .type = &json_object_type,
       .description = "It has no effect." },
     { JSON_BY("idf", take_idf), .type = JSON_ANY_OF(JSON_ENUM("global"), &idf_type),
       .description =

@@ -118,9 +118,10 @@ enum shoal_err rest_node_end(struct json_reader *r, struct query_node *node)
     }
     if (node->weights != NULL && node->weights_len != node->prefetch_len) {
         return err_refuse(r->why,
-                          "Number of weights in RRF should match number of pre-fetches: got %zu, "
+                          "Number of weights in %s should match number of pre-fetches: got %zu, "
                           "expected %zu",
-                          node->weights_len, node->prefetch_len);
+                          node->kind == QUERY_RRF ? "RRF" : "DBSF", node->weights_len,
+                          node->prefetch_len);
     }
     if (node->mmr.asked && node->mmr.candidates == QUERY_CANDIDATES_DEFAULT) {
         node->mmr.candidates = node->limit < SEARCH_K_MAX ? node->limit : SEARCH_K_MAX;
@@ -190,6 +191,8 @@ static const struct json_key query_keys[] = {
     REST_ANSWER_KEYS,
     { JSON_TO_U32("offset", struct rest_query, plan.offset, 0, UINT32_MAX),
       .description = "How many of the best hits are skipped; 0 by default." },
+    { JSON_TO_BOOL("with_prefetch_scores", struct rest_query, plan.with_prefetches),
+      .description = "With `true`, each hit tells its score in each prefetch." },
     { JSON_BY("rerank", take_rerank), .type = &rerank_type },
 };
 const struct json_type qdrant_query_request_type = { .name = "QueryRequest",
@@ -211,6 +214,32 @@ struct query_list {
     struct rest_queries *out;
 };
 
+/* The texts of a query that is refused are not embedded. */
+static enum shoal_err take_search(struct json_reader *r, struct json_value v,
+                                  const struct query_list *b, struct rest_query *out,
+                                  const struct collection **among)
+{
+    struct rest_documents *documents = rest_scope(r)->documents;
+    const struct rest_documents before = documents != NULL ? *documents
+                                                           : (struct rest_documents){ 0 };
+    enum shoal_err rc = b->parse(r, v, out);
+    rc = rc == SHOAL_OK ? request_read_part(r, v, rest_scope(r)->collection, among) : rc;
+    if (!b->out->isolates_errors || !rest_is_query_error(rc)) {
+        return rc;
+    }
+    if (before.last != NULL) {
+        before.last->next = NULL;
+    }
+    if (documents != NULL) {
+        *documents = before;
+    }
+    const char *text = err_why(r->why, rc);
+    *out = (struct rest_query){ .refusal = rc,
+                                .refusal_text = arena_strndup(r->arena, text, strlen(text)) };
+    err_clear(r->why);
+    return out->refusal_text != NULL ? SHOAL_OK : SHOAL_ENOMEM;
+}
+
 static enum shoal_err take_searches(struct json_reader *r, struct json_value v, void *out)
 {
     const struct query_list *b = out;
@@ -231,17 +260,15 @@ static enum shoal_err take_searches(struct json_reader *r, struct json_value v, 
     struct json_value item;
     size_t i = 0;
     for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item); i++) {
-        rc = b->parse(r, item, &list[i]);
-        if (rc != SHOAL_OK) {
-            return json_at_index(r, rc, i);
-        }
-        rc = request_read_part(r, item, rest_scope(r)->collection, &parts[i]);
+        rc = take_search(r, item, b, &list[i], &parts[i]);
         if (rc != SHOAL_OK) {
             return json_at_index(r, rc, i);
         }
     }
     assert(i == len);
-    *b->out = (struct rest_queries){ .list = list, .among = parts, .len = len };
+    b->out->list = list;
+    b->out->among = parts;
+    b->out->len = len;
     return SHOAL_OK;
 }
 
@@ -250,8 +277,20 @@ enum shoal_err rest_parse_batch(struct json_reader *r, struct json_value body,
 {
     static const struct json_key keys[] = {
         { JSON_BY("searches", take_searches), .required = true },
+        { JSON_BY("on_error", json_take_seen) },
     };
     struct query_list b = { .parse = parse, .out = out };
     *out = (struct rest_queries){ .len = 0 };
-    return JSON_READ(r, body, keys, &b);
+    const bool has_mode = parse == rest_parse_query;
+    struct json_value given;
+    struct slice mode;
+    if (has_mode && json_given(body, "on_error", &given)) {
+        if (!json_string(given, &mode) ||
+            !(slice_is(mode, "fail_batch") || slice_is(mode, "fail_query"))) {
+            return json_at(r, err_set(r->why, SHOAL_EPARSE, "must be fail_batch or fail_query"),
+                           SLICE_LIT("on_error"));
+        }
+        out->isolates_errors = slice_is(mode, "fail_query");
+    }
+    return json_read(r, body, keys, has_mode ? 2 : 1, &b);
 }

@@ -2,7 +2,8 @@
 
 #include "index/sparse/sparse.h"
 #include "server/front/qdrant/order.h"
-#include "server/front/qdrant/packed.h"
+
+#include <math.h>
 
 static enum shoal_err lookup(void *arg, struct slice name, const struct collection **out,
                              struct errbuf *why)
@@ -26,8 +27,7 @@ enum shoal_err rest_points_begin(struct rest_call *call, struct rest_points *out
                                       .collection = all,
                                       .documents = &out->documents,
                                       .lookup = lookup,
-                                      .lookup_arg = &call->base,
-                                      .packed = call->req->packed };
+                                      .lookup_arg = &call->base };
     out->reader = (struct json_reader){ .arena = call->base.arena,
                                         .why = &call->base.why,
                                         .ignored = &call->ignored,
@@ -56,6 +56,14 @@ enum shoal_err rest_points_missing(struct rest_call *call, const struct point_id
     return err_set(&call->base.why, SHOAL_ENOTFOUND, "No point with id %s found", text);
 }
 
+enum shoal_err rest_payload_failed(struct rest_call *call, const struct point_id *id,
+                                   enum shoal_err rc)
+{
+    char text[POINT_ID_TEXT_MAX];
+    (void)point_id_print(id, text);
+    return err_set(&call->base.why, rc, "the payload of point %s: %s", text, err_text(rc));
+}
+
 static void put_sparse(struct json_writer *w, const struct sparse_vector *v)
 {
     json_begin_object(w);
@@ -74,20 +82,18 @@ static void put_vector(struct rest_call *call, const struct space *space, const 
                        uint32_t len)
 {
     struct json_writer *w = &call->w;
-    void (*put_row)(struct json_writer *, const float *,
-                    size_t) = call->req->packed.len > 0 ? rest_packed_put_floats : json_put_floats;
     if (space->kind == VECTOR_SPARSE) {
         const struct sparse_vector sparse = sparse_of_words(vector, len);
         put_sparse(w, &sparse);
         return;
     }
     if (space->kind == VECTOR_DENSE) {
-        put_row(w, vector, space->dim);
+        json_put_floats(w, vector, space->dim);
         return;
     }
     json_begin_array(w);
     for (uint32_t at = 0; at < len; at += space->dim) {
-        put_row(w, vector + at, space->dim);
+        json_put_floats(w, vector + at, space->dim);
     }
     json_end_array(w);
 }
@@ -121,9 +127,7 @@ static enum shoal_err put_parts(struct rest_call *call, const struct collection 
         json_key(w, "payload");
         enum shoal_err rc = rest_select_write(select, payload, w);
         if (rc != SHOAL_OK) {
-            char text[POINT_ID_TEXT_MAX];
-            (void)point_id_print(id, text);
-            return err_set(&call->base.why, rc, "the payload of point %s: %s", text, err_text(rc));
+            return rest_payload_failed(call, id, rc);
         }
     }
     if (vectors != NULL) {
@@ -136,15 +140,15 @@ static enum shoal_err put_parts(struct rest_call *call, const struct collection 
     return SHOAL_OK;
 }
 
-enum shoal_err rest_put_record(struct rest_call *call, const struct collection *c,
-                               const struct shard_record *r, const struct order_value *order,
-                               const struct rest_select *payload)
+enum shoal_err rest_put_record(struct rest_call *call, const struct rest_view *view,
+                               const struct shard_record *r, const struct order_value *order)
 {
     struct json_writer *w = &call->w;
     json_begin_object(w);
     json_key(w, "id");
     point_id_put(w, &r->id);
-    enum shoal_err rc = put_parts(call, c, r->shard, r->payload, r->vectors, &r->id, payload);
+    enum shoal_err rc = put_parts(call, view->collection, r->shard, r->payload, r->vectors, &r->id,
+                                  view->payload);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -155,8 +159,32 @@ enum shoal_err rest_put_record(struct rest_call *call, const struct collection *
     return SHOAL_OK;
 }
 
-enum shoal_err rest_put_hit(struct rest_call *call, const struct collection *c,
-                            const struct query_hit *h, const struct rest_select *payload)
+/* Null stands for a prefetch that has not found the point. */
+static void put_prefetches(struct json_writer *w, const struct query_stage *parent,
+                           const struct point_id *id)
+{
+    if (parent == NULL || parent->prefetch_len == 0) {
+        return;
+    }
+    json_key(w, "prefetch");
+    json_begin_array(w);
+    for (size_t i = 0; i < parent->prefetch_len; i++) {
+        const struct query_stage *stage = &parent->prefetch[i];
+        float score = 0;
+        if (!query_stage_find(stage, id, &score)) {
+            json_put_null(w);
+            continue;
+        }
+        json_begin_object(w);
+        json_member_f32(w, "score", stage->is_scored ? score : NAN); /* NaN is written as null. */
+        put_prefetches(w, stage, id);
+        json_end_object(w);
+    }
+    json_end_array(w);
+}
+
+enum shoal_err rest_put_hit(struct rest_call *call, const struct rest_view *view,
+                            const struct query_hit *h)
 {
     struct json_writer *w = &call->w;
     json_begin_object(w);
@@ -164,13 +192,15 @@ enum shoal_err rest_put_hit(struct rest_call *call, const struct collection *c,
     point_id_put(w, &h->id);
     json_member_u64(w, "version", h->version);
     json_member_f32(w, "score", h->score);
-    enum shoal_err rc = put_parts(call, c, h->shard, h->payload, h->vectors, &h->id, payload);
+    enum shoal_err rc = put_parts(call, view->collection, h->shard, h->payload, h->vectors, &h->id,
+                                  view->payload);
     if (rc != SHOAL_OK) {
         return rc;
     }
     if (h->order != NULL) {
         rest_put_order_value(w, h->order);
     }
+    put_prefetches(w, view->stage, &h->id);
     json_end_object(w);
     return SHOAL_OK;
 }

@@ -4,8 +4,7 @@
 #ifndef SHOAL_SERVER_FRONT_QDRANT_POINTS_H
 #define SHOAL_SERVER_FRONT_QDRANT_POINTS_H
 
-#include "server/front/http/call.h"
-#include "server/front/qdrant/parse.h"
+#include "server/front/qdrant/encoder.h"
 #include "server/service/points.h"
 #include "server/service/request.h"
 
@@ -30,21 +29,19 @@ struct shard_fetch rest_points_fetch(const struct rest_select *payload, uint32_t
 /* SHOAL_ENOTFOUND "No point with id 3 found". */
 enum shoal_err rest_points_missing(struct rest_call *call, const struct point_id *id);
 
+/* Names the point whose payload could not be written. Returns rc. */
+enum shoal_err rest_payload_failed(struct rest_call *call, const struct point_id *id,
+                                   enum shoal_err rc);
+
 /* {"id", "payload"?, "vector"?, "shard_key"?, "order_value"?} of a point of the collection; `order`
  * may be NULL. SHOAL_ECORRUPT, SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err rest_put_record(struct rest_call *call, const struct collection *c,
+SHOAL_MUST_CHECK enum shoal_err rest_put_record(struct rest_call *call,
+                                                const struct rest_view *view,
                                                 const struct shard_record *r,
-                                                const struct order_value *order,
-                                                const struct rest_select *payload);
-/* {"id", "version", "score", "payload"?, "vector"?, "shard_key"?, "order_value"?} */
-SHOAL_MUST_CHECK enum shoal_err rest_put_hit(struct rest_call *call, const struct collection *c,
-                                             const struct query_hit *h,
-                                             const struct rest_select *payload);
-/* What comes between parsing and writing: texts among the operations become vectors, and all are
- * held to the collection's limits. As embeddings_fill and strict_hold_updates. */
-SHOAL_MUST_CHECK enum shoal_err rest_admit_ops(struct rest_call *call,
-                                               const struct rest_documents *documents,
-                                               const struct op *ops, size_t len);
+                                                const struct order_value *order);
+/* {"id", "version", "score", "payload"?, "vector"?, "shard_key"?, "order_value"?, "prefetch"?} */
+SHOAL_MUST_CHECK enum shoal_err rest_put_hit(struct rest_call *call, const struct rest_view *view,
+                                             const struct query_hit *h);
 /* What came of a write: {"operation_id", "status"}. */
 void rest_put_written(struct rest_call *call, const struct query_written *written);
 /* An operation on all shards that is one payload, and what came of it. */

@@ -1,18 +1,10 @@
 /* Routes that change points. Each answers {"operation_id", "status"}: "completed" when every later
  * read sees the change, "acknowledged" when it is durable and will be seen, "wait_timeout" when it
  * is durable and the time given was too short to see it. */
-#include "server/collection/strict_hold.h"
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/points.h"
 
 #include <inttypes.h>
-
-enum shoal_err rest_admit_ops(struct rest_call *call, const struct rest_documents *documents,
-                              const struct op *ops, size_t len)
-{
-    const enum shoal_err rc = embeddings_fill(&call->base, documents->first);
-    return rc == SHOAL_OK ? strict_hold_updates(call_strict(&call->base), ops, len) : rc;
-}
 
 typedef enum shoal_err parse_op(struct json_reader *r, struct json_value body, struct op *out);
 
@@ -30,15 +22,11 @@ static enum shoal_err update(struct rest_call *call, parse_op *parse)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = rest_admit_ops(call, &points.documents, &op, 1);
+    rc = points_update(&call->base, points.collection, &op, points.documents.first, &written);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = points_write(&call->base, points.collection, &op, 0, &written);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rest_put_written(call, &written);
+    rest_encoder_of(call)->written(call, &written);
     return SHOAL_OK;
 }
 

@@ -12,54 +12,58 @@
 
 #include <stdatomic.h>
 
+/* Puts a query's own error in the place of its hits. */
+static enum shoal_err put_failure(struct rest_call *call, enum shoal_err rc, const char *text,
+                                  const struct query_report *report)
+{
+    struct rest_failure failure = { .code = rc == SHOAL_ENOTFOUND ? REST_NOT_FOUND
+                                                                  : REST_BAD_REQUEST,
+                                    .message = text };
+    if (report != NULL && report->has_missing) {
+        failure.code = REST_POINT_NOT_FOUND;
+        failure.point = report->missing;
+    }
+    rest_encoder_of(call)->failure(call, &failure);
+    return rest_trace_add(call, &(struct query_answer){ .len = 0 }); /* Each query has a trace. */
+}
+
 /* Runs one query and puts its hits: in an object with "points", or alone as the older form has
  * it. */
 static enum shoal_err answer(struct rest_call *call, const struct collection *c,
-                             const struct rest_query *q, bool alone)
+                             const struct rest_query *q, bool alone, bool isolates_errors)
 {
-    struct query_answer found;
-    enum shoal_err rc = points_query(&call->base, c, &q->plan, &found);
-    if (rc != SHOAL_OK) {
-        return rc;
+    struct points_found found;
+    if (q->refusal != SHOAL_OK) {
+        return put_failure(call, q->refusal, q->refusal_text, NULL);
     }
-    rc = rerank_hits(&call->base, &q->rerank, &found);
-    if (rc != SHOAL_OK) {
-        return rc;
+    enum shoal_err rc = points_find(&call->base, c, &q->plan, &q->rerank, &found);
+    if (isolates_errors && rest_is_query_error(rc)) {
+        return put_failure(call, rc, err_why(&call->base.why, rc), &found.report);
     }
-    struct json_writer *w = &call->w;
-    rc = rest_trace_add(call, &found);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (!alone) {
-        json_begin_object(w);
-        json_key(w, "points");
-    }
-    json_begin_array(w);
-    for (size_t i = 0; i < found.len; i++) {
-        rc = rest_put_hit(call, c, &found.hits[i], &q->payload);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    json_end_array(w);
-    if (!alone) {
-        json_end_object(w);
-    }
+    const struct rest_view view = {
+        .collection = c, .payload = &q->payload, .stage = &found.report.root, .is_bare = alone
+    };
+    rc = rc == SHOAL_OK ? rest_trace_add(call, &found.answer) : rc;
+    rc = rc == SHOAL_OK ? rest_encoder_of(call)->hits(call, &view, &found.answer) : rc;
     call_lap(&call->base, STAGE_WRITE);
-    return SHOAL_OK;
+    return rc;
 }
 
-static enum shoal_err hold(struct rest_call *call, const struct rest_query *list, size_t len)
+/* Queries that were refused already do not count. */
+static enum shoal_err admit(struct rest_call *call, const struct rest_query *list, size_t len,
+                            const struct rest_documents *documents)
 {
     const struct query_node **roots = arena_array(call->base.arena, len, sizeof(*roots));
+    size_t roots_len = 0;
     if (roots == NULL) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {
-        roots[i] = &list[i].plan.root;
+        if (list[i].refusal == SHOAL_OK) {
+            roots[roots_len++] = &list[i].plan.root;
+        }
     }
-    return strict_hold_queries(call_strict(&call->base), roots, len);
+    return points_admit_queries(&call->base, roots, roots_len, documents->first);
 }
 
 static enum shoal_err run_one(struct rest_call *call, rest_parse_query_fn *parse, bool alone)
@@ -72,29 +76,14 @@ static enum shoal_err run_one(struct rest_call *call, rest_parse_query_fn *parse
     }
     rc = parse(&points.reader, points.body, &q);
     call_lap(&call->base, STAGE_PLAN);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = embeddings_may_fill(&call->base, points.documents.first);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = hold(call, &q, 1);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = embeddings_fill(&call->base, points.documents.first);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    return answer(call, points.collection, &q, alone);
+    rc = rc == SHOAL_OK ? admit(call, &q, 1, &points.documents) : rc;
+    return rc == SHOAL_OK ? answer(call, points.collection, &q, alone, false) : rc;
 }
 
 /* --- batches ---------------------------------------------------------------------------------- */
 
 /* What came of one search, until those before it are answered. */
 struct searched {
-    struct buf text;
     struct query_coverage coverage;
     uint64_t truncated;
     uint64_t stage_ns[STAGES_LEN];
@@ -107,6 +96,7 @@ struct search_batch {
     const struct rest_queries *queries;
     bool alone;
     struct searched *searched; /* one for each query */
+    struct buf *texts;         /* the same */
     struct arena *scratch;     /* of each thread: a batch needs no more than its largest searches */
     atomic_size_t bytes;       /* of all texts */
 };
@@ -131,9 +121,11 @@ static bool search_part(void *arg, size_t i, unsigned worker)
     own.base.truncated = 0;
     own.base.lap_ns = clock_mono_ns(own.base.ctx.clock);
     memset(own.base.stage_ns, 0, sizeof(own.base.stage_ns));
-    json_writer_init(&own.w, &s->text);
-    s->rc = answer(&own, b->queries->among[i], &b->queries->list[i], b->alone);
-    s->rc = s->rc == SHOAL_OK ? add_up(b, &s->text) : s->rc;
+    own.body = &b->texts[i];
+    json_writer_init(&own.w, own.body);
+    s->rc = answer(&own, b->queries->among[i], &b->queries->list[i], b->alone,
+                   b->queries->isolates_errors);
+    s->rc = s->rc == SHOAL_OK ? add_up(b, own.body) : s->rc;
     s->why = own.base.why;
     s->coverage = own.base.coverage;
     s->truncated = own.base.truncated;
@@ -149,22 +141,21 @@ static bool search_part(void *arg, size_t i, unsigned worker)
 /* In the order of the queries; the first that failed is the batch's failure. */
 static enum shoal_err put_answers(struct rest_call *call, const struct search_batch *b)
 {
-    json_begin_array(&call->w);
     for (size_t i = 0; i < b->queries->len; i++) {
         struct searched *s = &b->searched[i];
         if (s->rc != SHOAL_OK) {
             call->base.why = s->why;
             return rest_points_at(call, s->rc, "searches", i);
         }
-        call_cover(&call->base, &s->coverage);
+        if (s->coverage.asked > 0) {
+            call_cover(&call->base, &s->coverage);
+        }
         call->base.truncated += s->truncated;
         for (size_t k = 0; k < STAGES_LEN; k++) {
             call->base.stage_ns[k] += s->stage_ns[k];
         }
-        json_put_raw(&call->w, buf_slice(&s->text));
-        buf_release(&s->text);
     }
-    json_end_array(&call->w);
+    rest_encoder_of(call)->batch(call, b->texts, b->queries->len);
     call_lap(&call->base, STAGE_WRITE);
     return SHOAL_OK;
 }
@@ -179,13 +170,14 @@ static enum shoal_err answer_all(struct rest_call *call, const struct rest_queri
         .queries = queries,
         .alone = alone,
         .searched = arena_array(call->base.arena, queries->len, sizeof(*b.searched)),
+        .texts = arena_array(call->base.arena, queries->len, sizeof(*b.texts)),
         .scratch = arena_array(call->base.arena, helpers + 1, sizeof(*b.scratch)),
     };
-    if (b.searched == NULL || b.scratch == NULL) {
+    if (b.searched == NULL || b.texts == NULL || b.scratch == NULL) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < queries->len; i++) {
-        buf_init(&b.searched[i].text, call->body->max);
+        buf_init(&b.texts[i], call->body->max);
     }
     for (unsigned i = 0; i <= helpers; i++) {
         arena_init(&b.scratch[i], call->base.arena->max);
@@ -198,7 +190,7 @@ static enum shoal_err answer_all(struct rest_call *call, const struct rest_queri
         arena_release(&b.scratch[i]);
     }
     for (size_t i = 0; i < queries->len; i++) {
-        buf_release(&b.searched[i].text);
+        buf_release(&b.texts[i]);
     }
     return rc;
 }
@@ -213,22 +205,8 @@ static enum shoal_err run_batch(struct rest_call *call, rest_parse_query_fn *par
     }
     rc = rest_parse_batch(&points.reader, points.body, parse, &queries);
     call_lap(&call->base, STAGE_PLAN);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = embeddings_may_fill(&call->base, points.documents.first);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = hold(call, queries.list, queries.len);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = embeddings_fill(&call->base, points.documents.first);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    return answer_all(call, &queries, alone);
+    rc = rc == SHOAL_OK ? admit(call, queries.list, queries.len, &points.documents) : rc;
+    return rc == SHOAL_OK ? answer_all(call, &queries, alone) : rc;
 }
 
 enum shoal_err rest_query_points(struct rest_call *call)

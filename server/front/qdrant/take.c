@@ -60,6 +60,14 @@ enum shoal_err rest_take_with_payload(struct json_reader *r, struct json_value v
     return rest_select_parse(v, r->arena, select_out, r->why);
 }
 
+enum shoal_err rest_take_ignored(struct json_reader *r, struct json_value v, void *out)
+{
+    if (json_len(v) > 0 && r->ignored != NULL && r->ignored->data == NULL) {
+        *r->ignored = slice_from_str(r->key->name);
+    }
+    return json_take_object_hint(r, v, out);
+}
+
 /* --- names of vectors ------------------------------------------------------------------------- */
 
 enum shoal_err rest_find_space(struct json_reader *r, struct slice name, uint32_t *space)

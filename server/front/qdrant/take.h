@@ -23,6 +23,9 @@ json_take_fn rest_take_names; /* of vectors: a uint32_t with a bit for each */
 
 json_take_fn rest_take_ids; /* a struct rest_ids */
 
+/* An object that has no effect. The reply names its key, unless it is empty. */
+json_take_fn rest_take_ignored;
+
 /* Entries of tables of keys for these. */
 #define REST_TO_LIMIT(key, s, member) \
     JSON_TO(uint32_t, key, s, member, rest_take_limit), .type = &qdrant_limit_type

@@ -4,7 +4,6 @@
 #include "base/point/distance.h"
 #include "index/sparse/sparse.h"
 #include "server/front/qdrant/bm25.h"
-#include "server/front/qdrant/packed.h"
 #include "server/front/qdrant/take.h"
 
 #include <assert.h>
@@ -65,7 +64,7 @@ static const struct json_key document_keys[] = {
       .description = "The text to embed." },
     { JSON_TO_TEXT("model", struct text_vector, model), .required = true,
       .description = "A model that the server runs, or `qdrant/bm25` for a sparse vector." },
-    { JSON_BY("options", json_take_object_hint), .type = &json_object_type,
+    { JSON_BY("options", rest_take_ignored), .type = &json_object_type,
       .description =
           "For BM25: `k`, `b`, `avg_len`, `language`, and the parameters of a text index." },
 };
@@ -134,11 +133,6 @@ struct row_form {
     enum element element;
 };
 
-static size_t row_len(const struct json_reader *r, struct json_value v)
-{
-    return rest_packed_len(rest_scope(r)->packed, v);
-}
-
 /* dim numbers, whose count is compared first, so that a short text cannot ask for much memory. */
 static enum shoal_err take_row(struct json_reader *r, struct json_value v, struct row_form form,
                                float *row)
@@ -147,10 +141,10 @@ static enum shoal_err take_row(struct json_reader *r, struct json_value v, struc
     if (json_kind(v) != JSON_ARRAY) {
         return json_wrong(r, v, "an array of numbers");
     }
-    if (row_len(r, v) != dim) {
-        return refuse_vector_dim(r->why, dim, row_len(r, v));
+    if (json_len(v) != dim) {
+        return refuse_vector_dim(r->why, dim, json_len(v));
     }
-    if (!rest_packed_floats(rest_scope(r)->packed, v, row, dim)) {
+    if (!json_floats(v, row, dim)) {
         return report_no_number(r, v);
     }
     if (form.element == ELEMENT_U8) {
@@ -173,7 +167,7 @@ static enum shoal_err keep_dense(struct json_reader *r, struct json_value v, str
     if (is_array_of_arrays(v)) {
         return err_set(r->why, SHOAL_EINVAL, "Conversion between multi and regular vectors failed");
     }
-    if (json_kind(v) == JSON_ARRAY && row_len(r, v) != form.dim) {
+    if (json_kind(v) == JSON_ARRAY && json_len(v) != form.dim) {
         return take_row(r, v, form, NULL); /* says so */
     }
     float *row = arena_array(r->arena, form.dim, sizeof(*row));
@@ -314,7 +308,7 @@ static enum shoal_err check_rows(struct json_reader *r, struct json_value v)
     struct json_value item;
     size_t dim = 0;
     for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item);) {
-        const size_t len = json_kind(item) == JSON_ARRAY ? row_len(r, item) : dim;
+        const size_t len = json_kind(item) == JSON_ARRAY ? json_len(item) : dim;
         if (json_kind(item) == JSON_ARRAY && len == 0) {
             return err_set(r->why, SHOAL_EVALIDATION, "all vectors must be non-empty");
         }

@@ -195,7 +195,7 @@ enum shoal_err rest_update_batch(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = rest_admit_ops(call, &points.documents, updates.ops, updates.len);
+    rc = points_admit_ops(&call->base, updates.ops, updates.len, points.documents.first);
     if (rc != SHOAL_OK) {
         return rc;
     }
