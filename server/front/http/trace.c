@@ -14,14 +14,14 @@ enum shoal_err rest_trace_add(struct rest_call *call, const struct query_answer 
 {
     struct buf text;
     struct json_writer w;
+    if (!call->base.options.trace) {
+        return SHOAL_OK;
+    }
     const struct passages timings = { .shards_len = answer->coverage.asked,
                                       .shards = answer->shards,
                                       .search_ns = answer->search_ns,
                                       .merge_ns = answer->merge_ns,
                                       .fetch_ns = answer->fetch_ns };
-    if (!call->base.options.trace) {
-        return SHOAL_OK;
-    }
     buf_init(&text, TRACE_BYTES_MAX);
     json_writer_init(&w, &text);
     json_type_write(&w, &passages_timings_type, &timings);
