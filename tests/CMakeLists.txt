@@ -230,6 +230,7 @@ function(shoal_client_test name file requirements)
         ENVIRONMENT "${SHOAL_TEST_ENVIRONMENT};SHOAL_NPM=${SHOAL_TEST_NPM}")
 endfunction()
 shoal_client_test(python_1_20 client e2e/clients/client_1_20.txt)
+shoal_client_test(newest_queries newest_queries e2e/clients/client_1_21.txt)
 # Random requests beside the client's local mode; three times as many with the other clients.
 shoal_client_test(like_local_mode like_local_mode e2e/clients/client_1_20.txt)
 shoal_client_test(like_local_mode_longer like_local_mode e2e/clients/client_1_20.txt CONFIGURATIONS clients)

@@ -149,6 +149,29 @@ def test_errors_have_qdrants_statuses_and_the_words_of_rest(server: Shoald, db: 
     assert json.loads(db.trailers["shoal-coverage"]) == over_rest["coverage"]
 
 
+def test_points_tell_their_shard_keys_and_notes_are_trailers(server: Shoald, db: Grpc) -> None:
+    def put(path: str, body: Any) -> None:
+        server.ok("PUT", f"/collections/keyed{path}", body, headers=OPERATOR)
+
+    uuid, name = "550e8400-e29b-41d4-a716-446655440000", 'collection_name: "keyed"'
+    put("", {"vectors": {"size": 1, "distance": "Dot"}, "sharding_method": "custom"})
+    for key, point, group in (('e"u', 1, -5), (7, uuid, (1 << 64) - 1)):
+        put("/shards", {"shard_key": key})
+        put("/points?wait=true",
+            {"shard_key": key, "points": [{"id": point, "vector": [2], "payload": {"g": group}}]})
+    page = db.ok("Points/Scroll", f"{name} limit: 1 with_vectors {{ enable: true }}")
+    assert page.next_page_offset.uuid == uuid and page.time > 0
+    assert page.result[0].shard_key.keyword == 'e"u'
+    assert page.result[0].vectors.vector.dense.data == [2]
+    groups = db.ok("Points/QueryGroups", f"""{name} group_by: "g" with_payload {{ enable: true }}
+        params {{ acorn {{ enable: true }} }}""").result.groups
+    assert db.trailers["shoal-ignored"] == '"acorn"'
+    assert [(g.id.integer_value, g.id.unsigned_value, g.hits[0].shard_key.number,
+             g.hits[0].payload["g"].WhichOneof("kind")) for g in groups] == [
+        (-5, 0, 0, "integer_value"), (0, (1 << 64) - 1, 7, "double_value")]
+    server.ok("DELETE", "/collections/keyed", headers=OPERATOR)
+
+
 def record(number: int, content: bytes) -> bytes:
     length, left = b"", len(content)
     while left >= 0x80:

@@ -113,6 +113,7 @@ def test_reads_answer_the_same(clients: Clients, r: random.Random) -> None:
     for _ in range(25 * ROUNDS):
         chosen = random_payloads.filter(r, 2, IDS, random_queries.NAMES)
         body = {**queries.request(), "with_vector": r.random() < 0.3,
+                "with_prefetch_scores": r.random() < 0.5,
                 "with_payload": r.choice([True, False, ["n", "deep.word"], {"exclude": ["list"]}])}
         if not fits_grpc([chosen, body]):
             continue
@@ -121,6 +122,7 @@ def test_reads_answer_the_same(clients: Clients, r: random.Random) -> None:
                                direction=r.choice(["asc", "desc"]))
         for call, args in [("query_batch_points", [[query]]), ("count", [where]),
                            ("scroll", [where, 5, order]), ("scroll", [where, 5]),
+                           ("retrieve", [r.sample(IDS, 3), query.with_payload, True]),
                            ("facet", [r.choice(["word", "n", "flag"]), where])]:
             rest, over_grpc = (outcome(getattr(c, call), NAME, *args) for c in clients.values())
             assert over_grpc == rest, f"{call} {args}"
