@@ -35,14 +35,30 @@ static enum shoal_err checked(const struct formula_scoring *a, double x, const c
 /* --- the payload ------------------------------------------------------------------------------ */
 
 struct formula_values {
+    const struct formula_part *part;
     size_t len;
     struct json_value first;
 };
 
+/* Of several places the nearest counts. One that is no place stays, and is refused. */
+static void keep_nearest(struct formula_values *values, struct json_value v)
+{
+    const struct formula_part *part = values->part;
+    struct geo_point kept;
+    struct geo_point other;
+    if (formula_take(part, values->first, NULL, &kept) &&
+        (!formula_take(part, v, NULL, &other) ||
+         geo_distance_m(part->origin, other) < geo_distance_m(part->origin, kept))) {
+        values->first = v;
+    }
+}
+
 static bool found_value(void *arg, struct json_value v)
 {
     struct formula_values *values = arg;
-    if (json_kind(v) != JSON_NULL) {
+    if (json_kind(v) != JSON_NULL && values->len > 0 && values->part->op == FORMULA_DISTANCE) {
+        keep_nearest(values, v);
+    } else if (json_kind(v) != JSON_NULL) {
         values->first = values->len == 0 ? v : values->first;
         values->len++;
     }
@@ -62,7 +78,7 @@ static const char *type_of(const struct formula_part *part)
 static enum shoal_err take_value(const struct formula_scoring *a, const struct formula_part *part,
                                  double *number, struct geo_point *place)
 {
-    struct formula_values values = { .len = 0 };
+    struct formula_values values = { .part = part };
     const char *trouble = "No value found in a payload nor defaults";
     if (a->point->payload != NULL) {
         (void)work_spend(

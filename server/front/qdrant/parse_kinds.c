@@ -4,6 +4,9 @@
 #include "server/front/qdrant/order.h"
 #include "shard/filter/formula.h"
 
+/* Sums of scores with such weights stay finite. */
+#define DBSF_WEIGHT_MAX 1e30f
+
 /* --- nearest ---------------------------------------------------------------------------------- */
 
 static enum shoal_err take_diversity(struct json_reader *r, struct json_value v, void *out)
@@ -267,6 +270,32 @@ static enum shoal_err take_rrf(struct json_reader *r, struct json_value v, void 
     return JSON_READ(r, v, rrf_keys, out);
 }
 
+static const struct json_key dbsf_keys[] = {
+    { JSON_BY("weights", take_weights), .type = JSON_ARRAY_OF(&json_f32_type),
+      .description =
+          "The factor, from 0, of the normalised scores of each prefetch; 1 by default." },
+};
+static const struct json_type dbsf_type = {
+    .name = "Dbsf",
+    .description = "Distribution-based score fusion, with one weight for each prefetch.",
+    JSON_KEYS(dbsf_keys),
+};
+
+static enum shoal_err take_dbsf(struct json_reader *r, struct json_value v, void *out)
+{
+    struct query_node *node = out;
+    node->kind = QUERY_DBSF;
+    const enum shoal_err rc = JSON_READ(r, v, dbsf_keys, out);
+    for (size_t i = 0; rc == SHOAL_OK && i < node->weights_len; i++) {
+        if (node->weights[i] < 0 || node->weights[i] > DBSF_WEIGHT_MAX) {
+            return err_set(r->why, SHOAL_EVALIDATION,
+                           "weights: value %g invalid, must be from 0.0 to %g",
+                           (double)node->weights[i], (double)DBSF_WEIGHT_MAX);
+        }
+    }
+    return rc;
+}
+
 static enum shoal_err text_number(struct json_reader *r, struct json_value v, double most,
                                   float *out)
 {
@@ -377,17 +406,12 @@ static const struct query_key {
     json_take_fn *take;
     bool whole;
 } kinds[] = {
-    { "nearest", take_nearest, true },
-    { "recommend", take_recommend, false },
-    { "discover", take_discover, false },
-    { "context", take_context, false },
-    { "order_by", take_order_by, false },
-    { "fusion", take_fusion, false },
-    { "rrf", take_rrf, false },
-    { "formula", take_formula, true },
-    { "sample", take_sample, false },
-    { "text", take_text, false },
-    { "relevance_feedback", take_relevance_feedback, false },
+    { "nearest", take_nearest, true },    { "recommend", take_recommend, false },
+    { "discover", take_discover, false }, { "context", take_context, false },
+    { "order_by", take_order_by, false }, { "fusion", take_fusion, false },
+    { "rrf", take_rrf, false },           { "dbsf", take_dbsf, false },
+    { "formula", take_formula, true },    { "sample", take_sample, false },
+    { "text", take_text, false },         { "relevance_feedback", take_relevance_feedback, false },
 };
 
 #define KIND(title, key, of, text) \
@@ -404,7 +428,8 @@ const struct json_type qdrant_query_type = {
         KIND("OrderByQuery", "order_by", &qdrant_order_by_type, "Orders points by a field."),
         KIND("FusionQuery", "fusion", JSON_ENUM("rrf", "dbsf"),
              "Merges the prefetches by ranks, or by the sum of normalised scores."),
-        KIND("RrfQuery", "rrf", &rrf_type, NULL), &qdrant_formula_type,
+        KIND("RrfQuery", "rrf", &rrf_type, NULL), KIND("DbsfQuery", "dbsf", &dbsf_type, NULL),
+        &qdrant_formula_type,
         KIND("SampleQuery", "sample", JSON_ENUM("random"), "Draws points at random."),
         KIND("TextQuery", "text", JSON_ANY_OF(&json_slice_type, &text_type),
              "Ranks by BM25 in the field that `using` names. Its text index needs `scoring`."),

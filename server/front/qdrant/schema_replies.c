@@ -28,6 +28,16 @@ static const struct json_key point_keys[] = {
 };
 const struct json_type qdrant_point_type = { .name = "Point", JSON_KEYS(point_keys) };
 
+static const struct json_type prefetch_result_type;
+#define PREFETCH_RESULTS \
+    JSON_MAY_HAVE("prefetch", JSON_ARRAY_OF(JSON_OR_NULL(&prefetch_result_type)))
+static const struct json_type prefetch_result_type = {
+    .name = "PrefetchResult",
+    JSON_MEMBERS({ JSON_HAS("score", JSON_OR_NULL(&json_f64_type)),
+                   .description = "The point's score there; null if the prefetch gives none." },
+                 { PREFETCH_RESULTS, .description = "The same for its own prefetches." }),
+};
+
 static const struct json_key hit_keys[] = {
     { JSON_HAS("id", &request_id_type), .description = "The point's id." },
     { JSON_HAS("version", &json_u64_type),
@@ -42,6 +52,8 @@ static const struct json_key hit_keys[] = {
       .description = "Its shard key, with custom sharding." },
     { JSON_MAY_HAVE("order_value", &json_f64_type),
       .description = "Its value of the `order_by` field." },
+    { PREFETCH_RESULTS, .description = "With `with_prefetch_scores`, one for each prefetch; null "
+                                       "if that has not found the point." },
 };
 const struct json_type qdrant_hit_type = { .name = "ScoredPoint", JSON_KEYS(hit_keys) };
 
@@ -58,10 +70,21 @@ const struct json_type qdrant_counted_type = {
     JSON_MEMBERS({ JSON_HAS("count", &json_u64_type), .description = "How many points match." }),
 };
 
+static const struct json_type query_error_type = {
+    .name = "QueryBatchError",
+    JSON_MEMBERS({ JSON_HAS("code", JSON_ENUM("point_not_found", "not_found", "bad_request")),
+                   .description = "The kind of the error." },
+                 { JSON_HAS("message", &json_slice_type), .description = "What is wrong." },
+                 { JSON_MAY_HAVE("point_id", &request_id_type),
+                   .description = "The example that was not found." }),
+};
+
 const struct json_type qdrant_hits_type = {
     .name = "QueryResult",
     JSON_MEMBERS({ JSON_HAS("points", JSON_ARRAY_OF(&qdrant_hit_type)),
-                   .description = "The hits, the best first." }),
+                   .description = "The hits, the best first." },
+                 { JSON_MAY_HAVE("error", &query_error_type),
+                   .description = "Why this query has failed, in a batch with `fail_query`." }),
 };
 
 static const struct json_key group_keys[] = {

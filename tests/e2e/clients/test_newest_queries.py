@@ -91,6 +91,19 @@ def test_hits_tell_their_scores_in_prefetches(client: QdrantClient, local: Qdran
     assert not any(below for _, below in found(client, body).values())
 
 
+def test_dbsf_has_weights(client: QdrantClient, local: QdrantClient) -> None:
+    def fused(each: QdrantClient, weights: Any) -> dict[int, Any]:
+        return found(each, {"prefetch": [EAST, NORTH], "query": {"dbsf": {"weights": weights}},
+                            "limit": 20})
+
+    for weights in (None, [1, 4], [0.5, 0]):
+        assert fused(client, weights) == fused(local, weights)
+    assert fused(client, None) != fused(client, [1, 4])
+    for weights, words in (([1], "weights in DBSF"), ([1, -1], "must be from 0.0")):
+        with pytest.raises(REFUSALS, match=words):
+            fused(client, weights)
+
+
 def test_a_query_may_fail_alone(client: QdrantClient, local: QdrantClient) -> None:
     bodies = [{"query": 99}, EAST, {"query": 12}, {"prefetch": EAST}, {"query": 3, "limit": 2}]
     got, want = ([([hit.id for hit in one.points], one.error and (one.error.code,
