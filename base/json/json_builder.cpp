@@ -2,6 +2,8 @@
 // type in its top byte. A number is followed by a word of its bits, a string has the place of its
 // length and bytes in a second buffer, and the first word of an object or an array has its length
 // and the place after its last word. While that is open, it has the place of its parent instead.
+// An array that borrows floats has a length but no elements. Its last word has the place of their
+// address in the second buffer, where json_floats looks for it.
 // In C a function may have its struct's name; C++ calls that hiding a constructor.
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wshadow"
@@ -208,20 +210,16 @@ void json_build_f32(struct json_builder *b, float v)
 
 void json_build_floats(struct json_builder *b, struct slice floats)
 {
-    const size_t len = floats.len / sizeof(float);
+    assert(floats.len / sizeof(float) <= JSON_BUILD_FLOATS_MAX);
     json_build_array(b);
-    uint64_t *room = extend(b, 2 * len);
-    if (room != nullptr) {
-        for (size_t i = 0; i < len; i++) {
-            float single = 0;
-            std::memcpy(&single, floats.data + i * sizeof(single), sizeof(single));
-            const auto wide = static_cast<double>(single);
-            room[2 * i] = word_of(tape_type::DOUBLE, 0);
-            std::memcpy(&room[2 * i + 1], &wide, WORD);
-        }
-        count(b, len);
+    if (b->tape.failed == SHOAL_OK) {
+        count(b, floats.len / sizeof(float));
     }
     json_build_end(b);
+    if (b->tape.failed == SHOAL_OK) {
+        words(b)[b->tape.len / WORD - 1] = word_of(tape_type::END_ARRAY, b->strings.len);
+        (void)buf_append(&b->strings, static_cast<const void *>(&floats.data), sizeof(floats.data));
+    }
 }
 
 } // extern "C"

@@ -45,8 +45,9 @@ void json_build_i64(struct json_builder *b, int64_t v);
  * is 0.1. */
 void json_build_f64(struct json_builder *b, double v);
 void json_build_f32(struct json_builder *b, float v);
-/* Adds an array of the floats in these bytes, which need no alignment. It is meant for json_floats,
- * whose caller has to refuse those that are not finite. */
+/* Adds an array that borrows the floats in these bytes, which need no alignment. Only json_len and
+ * json_floats see them, and the caller of that has to refuse those that are not finite. */
+#define JSON_BUILD_FLOATS_MAX 0xfffffeu
 void json_build_floats(struct json_builder *b, struct slice floats);
 
 #endif

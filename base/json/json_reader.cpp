@@ -450,6 +450,14 @@ bool json_floats(struct json_value v, float *out, size_t len)
     if (to_element(v).get_array().get(a) != simdjson::SUCCESS) {
         return false;
     }
+    if (len > 0 && a.size() == len && !(a.begin() != a.end())) { // json_build_floats has made it.
+        const auto array = get<simdjson::internal::tape_ref>(v.handle);
+        const uint64_t place = array.doc->tape[array.json_index + 1] & UINT32_MAX;
+        const void *floats = nullptr;
+        std::memcpy(static_cast<void *>(&floats), &array.doc->string_buf[place], sizeof(floats));
+        std::memcpy(out, floats, len * sizeof(*out));
+        return true;
+    }
     size_t n = 0;
     for (element e : a) {
         double d;
@@ -458,7 +466,7 @@ bool json_floats(struct json_value v, float *out, size_t len)
         }
         out[n++] = static_cast<float>(d);
     }
-    return n == len;
+    return n == len && (len > 0 || a.size() == 0);
 }
 
 } // extern "C"

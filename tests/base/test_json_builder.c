@@ -9,7 +9,6 @@
 
 static void build_everything(struct json_builder *b)
 {
-    static const float row[] = { 1.5f, -2, 0.25f };
     json_build_object(b);
     json_build_key(b, SLICE_LIT("numbers"));
     json_build_array(b);
@@ -23,8 +22,7 @@ static void build_everything(struct json_builder *b)
     json_build_array(b);
     json_build_object(b);
     json_build_end(b);
-    json_build_floats(b, slice_make(row, sizeof(row)));
-    json_build_floats(b, slice_make(row, 0));
+    json_build_floats(b, SLICE_LIT(""));
     json_build_null(b);
     json_build_bool(b, true);
     json_build_bool(b, false);
@@ -51,7 +49,7 @@ static void assert_alike(struct json_value a, struct json_value b)
 static void test_a_document_is_that_of_its_text(void **state)
 {
     static const char text[] = "{\"numbers\":[18446744073709551615,7,-9223372036854775808,2.0,0.1],"
-                               "\"\":[{},[1.5,-2.0,0.25],[],null,true,false],"
+                               "\"\":[{},[],null,true,false],"
                                "\"text\":\"a\\u0000\\\"é\"}";
     struct json_builder b;
     struct json_value root;
@@ -71,6 +69,32 @@ static void test_a_document_is_that_of_its_text(void **state)
     json_builder_release(&b);
 }
 
+static void test_floats_are_borrowed(void **state)
+{
+    static const float row[] = { 1.5f, -2, 0.25f };
+    float read[4] = { 0 };
+    struct json_builder b;
+    struct json_value root;
+    struct json_value v;
+    (void)state;
+    json_builder_init(&b, 128);
+    json_build_object(&b);
+    json_build_key(&b, SLICE_LIT("row"));
+    json_build_floats(&b, slice_make(row, sizeof(row)));
+    json_build_key(&b, SLICE_LIT("after"));
+    json_build_bool(&b, true);
+    json_build_end(&b);
+    assert_int_equal(json_builder_finish(&b, &root), SHOAL_OK);
+    assert_true(json_is_true(root, "after") && json_get(root, "row", &v));
+    assert_int_equal(json_kind(v), JSON_ARRAY);
+    assert_int_equal(json_len(v), 3);
+    for (size_t len = 0; len <= 4; len++) {
+        assert_int_equal(json_floats(v, read, len), len == 3);
+    }
+    assert_memory_equal(read, row, sizeof(row));
+    json_builder_release(&b);
+}
+
 static void test_a_document_may_outgrow_its_bound_anywhere(void **state)
 {
     struct json_builder b;
@@ -86,7 +110,7 @@ static void test_a_document_may_outgrow_its_bound_anywhere(void **state)
         json_builder_release(&b);
     }
     assert_int_equal(rc, SHOAL_OK);
-    assert_true(bytes_max > 256);
+    assert_true(bytes_max > 128);
 }
 
 static void test_depth_is_bounded(void **state)
@@ -112,6 +136,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_document_is_that_of_its_text),
+        cmocka_unit_test(test_floats_are_borrowed),
         cmocka_unit_test(test_a_document_may_outgrow_its_bound_anywhere),
         cmocka_unit_test(test_depth_is_bounded),
     };

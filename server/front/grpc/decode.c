@@ -270,7 +270,8 @@ static enum shoal_err put_row(struct proto_decoder *d, const struct proto_view *
     struct protobuf_record second;
     struct slice rest = records_of(v, f);
     if (!next_record(&rest, f, &first) || first.bytes.len == 0 ||
-        first.bytes.len % sizeof(float) != 0 || next_record(&rest, f, &second)) {
+        first.bytes.len % sizeof(float) != 0 ||
+        first.bytes.len / sizeof(float) > JSON_BUILD_FLOATS_MAX || next_record(&rest, f, &second)) {
         return put_list(d, v, f);
     }
     json_build_floats(d->b, first.bytes);

@@ -17,7 +17,7 @@
 SHOAL_MUST_CHECK enum shoal_err grpc_decode_target(const struct proto_message *type,
                                                    struct slice message, const char *path,
                                                    struct buf *out, struct errbuf *why);
-/* Builds the body, which is an object, with an empty builder. */
+/* Builds the body, which is an object, with an empty builder. It borrows from `message`. */
 SHOAL_MUST_CHECK enum shoal_err grpc_decode_body(const struct proto_message *type,
                                                  struct slice message, struct json_builder *b,
                                                  struct json_value *out, struct errbuf *why);

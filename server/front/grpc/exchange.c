@@ -22,8 +22,7 @@
 /* This is enough for a health check, and for the names that the audit log shows. */
 #define STRANGER_BYTES_MAX 1024u
 #define TARGET_BYTES_MAX 8192u
-/* As a document a message may be so many times as large as the largest body. A float takes four
- * times its bytes there, and a digit in a list of JSON eight times. */
+/* A document may be so many times as large as the largest body, as that of a JSON text may. */
 #define DOCUMENT_GROWTH 8u
 
 /* The standard health check has messages of one field each, which are read and written here. */
