@@ -58,16 +58,6 @@ enum shoal_err field_name(const struct json_path *path, struct arena *arena, str
     return buf_keep(&text, arena, out) == SHOAL_OK ? SHOAL_OK : SHOAL_ENOMEM;
 }
 
-static bool path_is_single(const struct json_path *path)
-{
-    for (size_t i = 0; i < path->len; i++) {
-        if (path->steps[i].kind == JSON_STEP_EACH) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* --- definitions ------------------------------------------------------------------------------ */
 
 static enum shoal_err set_type(struct slice name, struct field *out, struct errbuf *why)
@@ -100,7 +90,6 @@ static const struct {
     { "on_disk", EVERY_TYPE, true },
     { "memory", EVERY_TYPE, false },
     { "enable_hnsw", EVERY_TYPE, true },
-    { "nested", EVERY_TYPE, false }, /* elements are told apart without it */
     { "is_tenant", BIT(FIELD_KEYWORD) | BIT(FIELD_UUID), true },
     { "prefix", BIT(FIELD_KEYWORD), true },
     { "is_principal", BIT(FIELD_INTEGER) | BIT(FIELD_FLOAT) | BIT(FIELD_DATETIME), true },
@@ -126,6 +115,27 @@ static enum shoal_err take_scoring(struct json_value v, struct field *out, struc
                          "scoring: true, false or {\"type\": \"bm25\"} is expected");
 }
 
+/* Earlier versions stored any value here, so one that names no array on the path is no error. */
+static enum shoal_err take_nested(struct json_value v, struct arena *arena, struct field *out,
+                                  struct errbuf *why)
+{
+    struct slice name;
+    struct json_path array;
+    out->nested_steps = 0;
+    enum shoal_err rc = json_string(v, &name) ? json_path_parse(name, arena, &array, NULL)
+                                              : SHOAL_EPARSE;
+    rc = rc == SHOAL_OK ? json_path_each_element(&array, arena, &array) : rc;
+    rc = rc == SHOAL_OK ? field_name(&array, arena, &name) : rc;
+    if (rc == SHOAL_ENOMEM) {
+        return err_set(why, rc, "out of memory for the definition of a field");
+    }
+    if (rc == SHOAL_OK && name.len < out->name.len && out->name.data[name.len] == '.' &&
+        slice_equal(name, slice_make(out->name.data, name.len))) {
+        out->nested_steps = (uint8_t)(out->path.len - array.len);
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err take_parameter(struct slice key, struct json_value v, struct arena *arena,
                                      struct field *out, struct errbuf *why)
 {
@@ -138,6 +148,9 @@ static enum shoal_err take_parameter(struct slice key, struct json_value v, stru
     }
     if (out->type == FIELD_TEXT && slice_is(key, "scoring")) {
         return take_scoring(v, out, why);
+    }
+    if (slice_is(key, "nested")) {
+        return take_nested(v, arena, out, why);
     }
     for (size_t i = 0; i < PARAMETERS_LEN; i++) {
         if (!slice_is(key, parameters[i].name) || (parameters[i].types & BIT(out->type)) == 0) {
@@ -232,7 +245,7 @@ static enum shoal_err take_path(struct slice path, struct arena *arena, struct f
         return err_set(why, SHOAL_EVALIDATION, "field_name has %zu bytes: at most %d", f.name.len,
                        FIELD_NAME_MAX);
     }
-    f.single = path_is_single(&f.path);
+    f.single = json_path_is_single(&f.path);
     *out = f;
     return SHOAL_OK;
 }

@@ -45,7 +45,10 @@ struct field {
     bool dirty;        /* the codes have changed since the field was read */
     struct slice name; /* the path as field_name spells it */
     struct json_path path;
-    bool single;         /* the path has no "[]", so a payload has at most one value there */
+    bool single; /* the path has no "[]", so a payload has at most one value there */
+    /* With "nested", so many steps at the end of the path lie within an element of that array, and
+     * is_empty asks each element. 0: the parameter is absent, or names no array on the path. */
+    uint8_t nested_steps;
     struct slice schema; /* JSON */
     enum field_type type;
     struct text_rules text; /* FIELD_TEXT */

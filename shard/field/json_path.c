@@ -147,6 +147,16 @@ enum shoal_err json_path_parse(struct slice text, struct arena *arena, struct js
     return SHOAL_OK;
 }
 
+bool json_path_is_single(const struct json_path *path)
+{
+    for (size_t i = 0; i < path->len; i++) {
+        if (path->steps[i].kind == JSON_STEP_EACH) {
+            return false;
+        }
+    }
+    return true;
+}
+
 enum shoal_err json_path_each_element(const struct json_path *path, struct arena *arena,
                                       struct json_path *out)
 {

@@ -39,6 +39,8 @@ SHOAL_MUST_CHECK enum shoal_err json_path_parse(struct slice text, struct arena 
                                                 struct json_path *out, struct errbuf *why);
 /* Whether a key may have this byte without quotes. */
 bool json_path_is_plain(char c);
+/* Returns whether the path has no JSON_STEP_EACH, and so leads to one value at most. */
+bool json_path_is_single(const struct json_path *path);
 /* The path with one more JSON_STEP_EACH, unless it ends in one. */
 SHOAL_MUST_CHECK enum shoal_err json_path_each_element(const struct json_path *path,
                                                        struct arena *arena, struct json_path *out);

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 struct filter_binding {
-    const void *test; /* filter_test.of */
+    const void *test; /* filter_test.of, or a condition */
     const void *bound;
 };
 
@@ -94,12 +94,31 @@ static enum shoal_err bind_field(struct binding *b, const struct filter_conditio
     return SHOAL_OK;
 }
 
+/* Within a `nested` condition on the index's own array, the element is chosen already. */
+static enum shoal_err bind_empty(struct binding *b, const struct filter_condition *c)
+{
+    const struct field *field = NULL;
+    struct slice name;
+    if (filter__whole_name(b->nested, c->name, b->arena, &name) != SHOAL_OK) {
+        return no_memory(b);
+    }
+    const enum shoal_err rc = state_field_find(&b->fields, name, &field, b->why);
+    if (rc != SHOAL_OK) {
+        return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+    }
+    return field->nested_steps > 0 && field->nested_steps < c->path.len ? add(b, c, field)
+                                                                        : SHOAL_OK;
+}
+
 static enum shoal_err bind_clause(struct binding *b, const struct filter_clause *clause);
 
 static enum shoal_err bind_condition(struct binding *b, const struct filter_condition *c)
 {
     if (!work_spend(FILTER_STEPS + b->nested.len)) {
         return work_status(b->why);
+    }
+    if (filter__asks_empty_in_array(c)) {
+        return bind_empty(b, c);
     }
     if (c->kind == &filter_condition_field) {
         return bind_field(b, c);

@@ -28,6 +28,49 @@ static bool ask(struct asking a, const struct json_value *payload, json_path_fou
     return a.answer;
 }
 
+/* --- empty fields in the elements of a "nested" index ----------------------------------------- */
+
+bool filter__asks_empty_in_array(const struct filter_condition *c)
+{
+    const struct filter_field *f = c->kind == &filter_condition_field ? c->of : NULL;
+    const bool asks = f == NULL ? c->kind == &filter_condition_is_empty
+                                : f->decides != NULL && f->decides->kind == &filter_test_is_empty &&
+                                      *(const bool *)f->decides->of;
+    return asks && !json_path_is_single(&c->path);
+}
+
+/* is_empty holds when every value is empty. */
+static bool found_empty(void *arg, struct json_value v)
+{
+    struct asking *a = arg;
+    a->answer = filter__value_is_empty(v);
+    return a->answer;
+}
+
+struct element_asking {
+    struct json_path within;
+    bool lacks;
+};
+
+static bool found_lacking(void *arg, struct json_value element)
+{
+    struct element_asking *e = arg;
+    struct asking a = { .answer = json_kind(element) == JSON_OBJECT };
+    (void)json_path_walk(&e->within, element, found_empty, &a);
+    e->lacks = a.answer;
+    return !e->lacks;
+}
+
+static bool some_element_lacks(const struct field *index, const struct filter_condition *c,
+                               const struct json_value *payload)
+{
+    const struct json_path array = { .steps = c->path.steps,
+                                     .len = c->path.len - index->nested_steps };
+    struct element_asking e = { .within = { .steps = array.steps + array.len,
+                                            .len = index->nested_steps } };
+    return payload != NULL && json_path_walk(&array, *payload, found_lacking, &e) > 0 && e.lacks;
+}
+
 /* --- {"key": path, tests} --------------------------------------------------------------------- */
 
 #define TEST(name) &filter_test_##name,
@@ -175,6 +218,7 @@ static enum shoal_err parse_field(struct filter_parser *p, struct json_value v,
     *f = (struct filter_field){ .tests = list, .len = m.len };
     f->decides = find_deciding(f);
     out->of = f;
+    p->filter->binds = p->filter->binds || filter__asks_empty_in_array(out);
     return SHOAL_OK;
 }
 
@@ -247,6 +291,10 @@ static bool field_holds(const struct filter_bound *b, const struct filter_condit
                         const struct filter_point *point, const struct json_value *payload)
 {
     const struct filter_test *decides = ((const struct filter_field *)c->of)->decides;
+    const struct field *nested = decides != NULL ? filter__bound_to(b, c) : NULL;
+    if (nested != NULL) {
+        return some_element_lacks(nested, c, payload);
+    }
     const bool missing = decides != NULL && decides->kind->holds_without != NULL &&
                          decides->kind->holds_without(decides->of);
     return ask((struct asking){ .bound = b, .condition = c, .point = point }, payload, found_value,
@@ -347,6 +395,7 @@ static enum shoal_err parse_key(struct filter_parser *p, struct json_value v,
                                 struct filter_condition *out)
 {
     enum shoal_err rc = filter__members(p, v, key_member, out);
+    p->filter->binds = p->filter->binds || filter__asks_empty_in_array(out);
     return rc == SHOAL_OK && out->path.len == 0 ? filter__refuse(p, SHOAL_EPARSE, "key is expected")
                                                 : rc;
 }
@@ -364,17 +413,13 @@ static unsigned needs_presence(const struct filter_condition *c)
     return NEEDS_PRESENCE;
 }
 
-/* is_empty holds when every value is empty. */
-static bool found_empty(void *arg, struct json_value v)
-{
-    struct asking *a = arg;
-    a->answer = filter__value_is_empty(v);
-    return a->answer;
-}
-
 static bool is_empty_holds(const struct filter_bound *b, const struct filter_condition *c,
                            const struct filter_point *point, const struct json_value *payload)
 {
+    const struct field *nested = filter__bound_to(b, c);
+    if (nested != NULL) {
+        return some_element_lacks(nested, c, payload);
+    }
     return ask((struct asking){ .bound = b, .condition = c, .point = point }, payload, found_empty,
                true);
 }
@@ -383,8 +428,9 @@ static enum shoal_err look_up_empty(struct lookup *l, const struct filter_condit
                                     const struct field *field, struct verdict *out,
                                     struct errbuf *why)
 {
-    (void)c;
-    return verdict__empty(&l->postings, field, out, why);
+    /* An index knows what a payload has as a whole, and nothing of its elements. */
+    return filter__bound_to(l->bound, c) != NULL ? SHOAL_OK
+                                                 : verdict__empty(&l->postings, field, out, why);
 }
 
 const struct filter_condition_kind filter_condition_is_empty = {

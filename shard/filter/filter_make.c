@@ -183,7 +183,14 @@ enum shoal_err filter_is_absent(struct slice path, struct arena *arena, const st
     struct filter_condition c = { .kind = &filter_condition_is_empty };
     *out = NULL;
     enum shoal_err rc = take_path(path, arena, &c, why);
-    return rc == SHOAL_OK ? make(&c, arena, out) : rc;
+    if (rc != SHOAL_OK || json_path_is_single(&c.path)) {
+        return rc == SHOAL_OK ? make(&c, arena, out) : rc;
+    }
+    /* With a "nested" index, is_empty would hold for a point of which one element is empty. */
+    static const bool is_empty = false;
+    const struct filter *has_value = NULL;
+    rc = filter__make_test(path, &filter_test_is_empty, &is_empty, arena, &has_value, why);
+    return rc == SHOAL_OK ? filter_none(&has_value, 1, arena, out) : rc;
 }
 
 /* The values of one kind, as a test has them. */
@@ -219,11 +226,11 @@ enum shoal_err filter__make_test(struct slice path, const struct filter_test_kin
     if (field == NULL || test == NULL) {
         return SHOAL_ENOMEM;
     }
-    assert(!kind->decides);
     *test = (struct filter_test){ .kind = kind,
                                   .of = of,
                                   .binds = kind->binds != NULL && kind->binds(of) };
-    *field = (struct filter_field){ .tests = test, .len = 1 };
+    *field =
+        (struct filter_field){ .tests = test, .len = 1, .decides = kind->decides ? test : NULL };
     c.of = field;
     enum shoal_err rc = take_path(path, arena, &c, why);
     return rc == SHOAL_OK ? make(&c, arena, out) : rc;

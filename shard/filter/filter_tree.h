@@ -174,6 +174,10 @@ void filter__print_clause(struct json_writer *w, const struct filter_clause *cla
 bool filter__value_is_empty(struct json_value v);
 bool filter__value_is_null(struct json_value v);
 
+/* Returns whether the condition asks for an empty field in the elements of an array. Its meaning
+ * then depends on the index of the path (field.h: nested_steps). */
+bool filter__asks_empty_in_array(const struct filter_condition *c);
+
 /* Whether a sorted list has the value. */
 bool filter__list_has(const void *list, size_t len, size_t size, const void *value,
                       int (*compare)(const void *, const void *));
@@ -183,10 +187,12 @@ size_t filter__sort_ids(struct point_id *ids, size_t len);
 void filter__sort_list(struct filter_list *l, struct integer *ints, struct slice *texts,
                        size_t len);
 bool filter__text_has(struct slice text, struct slice part);
-/* A filter of one test, which does not decide alone. SHOAL_EPARSE, SHOAL_ENOMEM. */
+/* A filter of one test. SHOAL_EPARSE, SHOAL_ENOMEM. */
 enum shoal_err filter__make_test(struct slice path, const struct filter_test_kind *kind,
                                  const void *of, struct arena *arena, const struct filter **out,
                                  struct errbuf *why);
+/* Returns the values of a condition that is just match.value or match.any, or else NULL. */
+const struct filter_list *filter__wanted_values(const struct filter_condition *c);
 /* The one text that the condition wants to find; NULL when it wants something else. */
 const struct slice *filter__only_text(const struct filter_condition *c);
 

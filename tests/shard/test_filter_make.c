@@ -114,7 +114,9 @@ static void test_single_conditions(void **state)
     assert_int_equal(filter_has_vector(SLICE_LIT("v"), arena, &f), SHOAL_OK);
     assert_printed(f, "{\"must\":{\"has_vector\":\"v\"}}");
     assert_int_equal(filter_is_absent(SLICE_LIT("a[].\"b c\""), arena, &f, &why), SHOAL_OK);
-    assert_printed(f, "{\"must\":{\"is_empty\":{\"key\":\"a[].\\\"b c\\\"\"}}}");
+    assert_printed(f, "{\"must_not\":{\"key\":\"a[].\\\"b c\\\"\",\"is_empty\":false}}");
+    assert_int_equal(filter_is_absent(SLICE_LIT("a.\"b c\""), arena, &f, &why), SHOAL_OK);
+    assert_printed(f, "{\"must\":{\"is_empty\":{\"key\":\"a.\\\"b c\\\"\"}}}");
     assert_int_equal(filter_has_value(SLICE_LIT("a"), words, 2, false, arena, &f, &why), SHOAL_OK);
     assert_printed(f, "{\"must\":{\"key\":\"a\",\"match\":{\"any\":[\"b\",\"red\"]}}}");
     assert_int_equal(filter_has_value(SLICE_LIT("a"), &minus, 1, true, arena, &f, &why), SHOAL_OK);

@@ -33,6 +33,21 @@ static const struct json_key keys[] = {
 };
 const struct json_type qdrant_index_type = { JSON_KEYS(keys) };
 
+/* The shards accept any "nested", so the reply says what it does not do. */
+static enum shoal_err warn_of_nested(struct call *call, struct slice definition)
+{
+    struct field field;
+    const enum shoal_err rc = field_define_json(definition, true, call->arena, &field, &call->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (field.nested_steps == 0) {
+        return call_warn(call, "nested: has no effect, since the field lies in no such array");
+    }
+    return field.scores ? call_warn(call, "nested: BM25 scores all elements of a point together")
+                        : SHOAL_OK;
+}
+
 /* The operation on all shards. */
 static enum shoal_err write_index(struct rest_call *call, enum op_kind kind,
                                   const struct index_body *b)
@@ -48,6 +63,10 @@ static enum shoal_err write_index(struct rest_call *call, enum op_kind kind,
     }
     json_end_object(&w);
     enum shoal_err rc = text.failed;
+    struct json_value nested;
+    if (rc == SHOAL_OK && b->has_schema && json_given(b->schema, "nested", &nested)) {
+        rc = warn_of_nested(&call->base, buf_slice(&text));
+    }
     if (rc == SHOAL_OK) {
         rc = rest_write_payload(call, kind, buf_slice(&text));
     }
