@@ -47,6 +47,8 @@ enum shoal_err refuse_exact_search(struct errbuf *why);
 enum shoal_err refuse_scan(struct errbuf *why, const char *vector);
 enum shoal_err refuse_conditions(struct errbuf *why, size_t len, uint64_t max);
 enum shoal_err refuse_condition_values(struct errbuf *why, size_t len, uint64_t max);
+/* `key` is a field that names tenants. */
+enum shoal_err refuse_no_tenant(struct errbuf *why, struct slice key);
 /* No payload index of one of these types. */
 enum shoal_err refuse_unindexed_filter(struct errbuf *why, struct slice path, const char *types);
 enum shoal_err refuse_unindexed_formula(struct errbuf *why, struct slice path, const char *types);

@@ -13,7 +13,8 @@
 #include <string.h>
 
 #define SETTINGS_VERSION 1u
-/* A gateway that would ignore readers cannot read such settings, and so refuses the collection. */
+/* A gateway that would ignore readers cannot read such settings, and so refuses the collection.
+ * The same goes for all else that only the present version can keep to. */
 #define READERS_VERSION 3u
 /* Earlier versions must refuse a collection with zones, which they would not keep to. */
 #define ZONES_VERSION 2u
@@ -41,15 +42,16 @@ static const char *const memory_words[] = { "cold", "cached", "pinned" };
 const struct json_words settings_memory = JSON_WORDS(memory_words,
                                                      "\"cold\", \"cached\" or \"pinned\"");
 
-static const char *const element_words[] = { "float32", "float16", "uint8", "turbo4" };
+static const char *const element_words[] = { "float32", "float16", "uint8",
+                                             "turbo4",  "turbo8",  "turbo16" };
 const struct json_words settings_elements = JSON_WORDS(
-    element_words, "\"float32\", \"float16\", \"uint8\" or \"turbo4\"");
+    element_words, "\"float32\", \"float16\", \"uint8\", \"turbo4\", \"turbo8\" or \"turbo16\"");
 
 static const char *const byte_words[] = { "8" };
 static const char *const bit_words[] = { "1", "1.5", "2" };
 static const char *const query_bit_words[] = { "auto", "1", "4", "8" };
 static const char *const product_words[] = { "8", "4", "2", "1", "0.5" };
-static const char *const turbo_words[] = { "1", "1.5", "2", "4" };
+static const char *const turbo_words[] = { "1", "1.5", "2", "4", "8" };
 static const char *const comparator_words[] = { "max_sim" };
 static const char *const weight_words[] = { "idf", "plain" };
 static const char *const sharding_words[] = { "hash", "key" };
@@ -63,92 +65,6 @@ static const struct json_words weights = JSON_WORDS(weight_words, "weights");
 static const struct json_words shardings = JSON_WORDS(sharding_words, "a way to divide points");
 
 /* --- members of both forms -------------------------------------------------------------------- */
-
-void settings_put_vectors(struct json_writer *w, const struct json_key *key, const void *member)
-{
-    const struct vector_list *vectors = member;
-    if (vectors->single) {
-        json_put_record(w, key->of, vectors->list[0].settings);
-        return;
-    }
-    json_begin_object(w);
-    for (size_t i = 0; i < vectors->len; i++) {
-        json_key_slice(w, vectors->list[i].name);
-        json_put_record(w, key->of, vectors->list[i].settings);
-    }
-    json_end_object(w);
-}
-
-enum shoal_err settings_take_lengths(struct json_reader *r, struct json_value v, void *list_out)
-{
-    const struct json_table *t = r->key->of;
-    struct length_list *out = list_out;
-    struct slice name;
-    struct json_value member;
-    if (json_kind(v) != JSON_OBJECT) {
-        return json_wrong(r, v, "an object of vectors' names");
-    }
-    *out = (struct length_list){ .list = arena_array(r->arena, json_len(v), sizeof(*out->list)) };
-    if (out->list == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    for (struct json_iter it = json_iter(v); json_next(&it, &name, &member);) {
-        struct named_length *length = &out->list[out->len++];
-        length->name = slice_make(arena_strndup(r->arena, name.data, name.len), name.len);
-        length->settings = arena_array(r->arena, 1, t->size);
-        if (length->name.data == NULL || length->settings == NULL) {
-            return SHOAL_ENOMEM;
-        }
-        enum shoal_err rc = json_read_record(r, member, t, length->settings);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    return SHOAL_OK;
-}
-
-void settings_put_lengths(struct json_writer *w, const struct json_key *key, const void *member)
-{
-    const struct length_list *lengths = member;
-    json_begin_object(w);
-    for (size_t i = 0; i < lengths->len; i++) {
-        json_key_slice(w, lengths->list[i].name);
-        json_put_record(w, key->of, lengths->list[i].settings);
-    }
-    json_end_object(w);
-}
-
-enum shoal_err settings_take_threads(struct json_reader *r, struct json_value v, void *u64_out)
-{
-    uint64_t *out = u64_out;
-    struct slice word;
-    if (json_string(v, &word) && slice_is(word, "auto")) {
-        *out = SETTINGS_AUTO;
-        return SHOAL_OK;
-    }
-    return json_u64(v, out) ? SHOAL_OK : json_wrong(r, v, "a whole number");
-}
-
-void settings_put_threads(struct json_writer *w, const struct json_key *key, const void *member)
-{
-    const uint64_t *threads = member;
-    (void)key;
-    if (*threads == SETTINGS_AUTO) {
-        json_put_str(w, "auto");
-    } else {
-        json_put_u64(w, *threads);
-    }
-}
-
-enum shoal_err settings_take_stored_flag(struct json_reader *r, struct json_value v, void *bool_out)
-{
-    bool *out = bool_out;
-    (void)r;
-    if (!json_bool(v, out)) {
-        *out = true;
-    }
-    return SHOAL_OK;
-}
 
 static enum shoal_err take_embedder_text(struct json_reader *r, struct json_value v, void *out)
 {
@@ -182,6 +98,8 @@ static const struct json_table standby_table = OWN_TABLE(struct standby_settings
 
 /* --- tables ----------------------------------------------------------------------------------- */
 
+#define MARKED_JSON(key, s, member) SETTINGS_KEEP_JSON("?" key, s, member, settings_take_json)
+
 static const struct json_key graph_keys[] = {
     { JSON_KEEP_COUNT("links", struct graph_settings, links) },
     { JSON_KEEP_COUNT("build_effort", struct graph_settings, build_effort) },
@@ -191,6 +109,8 @@ static const struct json_key graph_keys[] = {
     { JSON_KEEP_BOOL("on_disk", struct graph_settings, on_disk) },
     { JSON_KEEP_WORD("memory", struct graph_settings, memory, settings_memory) },
     { JSON_KEEP_BOOL("inline_vectors", struct graph_settings, inline_vectors) },
+    { MARKED_JSON("indexing_effort", struct graph_settings, effort_level) },
+    { MARKED_JSON("indexing_algorithm", struct graph_settings, algorithm) },
 };
 static const struct json_table graph_table = OWN_TABLE(struct graph_settings, graph_keys);
 
@@ -266,6 +186,7 @@ static const struct json_key limit_keys[] = {
     { JSON_KEEP_BOOL("exact", struct limit_settings, exact) },
     { JSON_KEEP_BOOL("unindexed_reads", struct limit_settings, unindexed_reads) },
     { JSON_KEEP_BOOL("unindexed_writes", struct limit_settings, unindexed_writes) },
+    { JSON_KEEP_BOOL("needs_tenant", struct limit_settings, needs_tenant) },
     { JSON_KEEP_NUMBER("oversampling_max", struct limit_settings, oversampling_max) },
     { SETTINGS_KEEP_LENGTHS("multivectors", struct limit_settings, multivectors, length_table) },
     { SETTINGS_KEEP_LENGTHS("sparse", struct limit_settings, sparse, length_table) },
@@ -395,19 +316,39 @@ static const struct json_key collection_keys[] = {
                 zones_json_put) },
     { JSON_KEEP(bool, "?keep_originals", struct collection_settings, keep_originals,
                 settings_take_stored_flag, json_put_kept_bool) },
+    { MARKED_JSON("id_tracker", struct collection_settings, id_tracker) },
+    { MARKED_JSON("rescoring_strategy", struct collection_settings, rescoring) },
 };
 static const struct json_table collection_table = OWN_TABLE(struct collection_settings,
                                                             collection_keys);
 
 /* --- text ------------------------------------------------------------------------------------- */
 
+static bool has_turbo_bytes(const struct codes_settings *codes)
+{
+    return codes != NULL && codes->turbo != NULL && codes->turbo->precision == SETTINGS_TURBO_BITS8;
+}
+
+static unsigned least_version(const struct collection_settings *s)
+{
+    bool is_new = s->has_readers || has_turbo_bytes(s->codes) ||
+                  (s->limits != NULL && s->limits->needs_tenant);
+    for (size_t i = 0; i < s->vectors.len; i++) {
+        const struct vector_settings *v = s->vectors.list[i].settings;
+        is_new = is_new || v->element > SETTINGS_TURBO4 || has_turbo_bytes(v->codes);
+    }
+    return is_new ? READERS_VERSION : s->zones.len > 0 ? ZONES_VERSION : SETTINGS_VERSION;
+}
+
 enum shoal_err settings_print(const struct collection_settings *s, struct buf *out)
 {
     struct json_writer w;
     json_writer_init(&w, out);
     json_begin_object(&w);
-    const unsigned version = s->zones.len > 0 ? ZONES_VERSION : SETTINGS_VERSION;
-    json_member_u64(&w, "version", s->has_readers ? READERS_VERSION : version);
+    json_member_u64(&w, "version", least_version(s));
+    if (s->created_s != 0) {
+        json_member_u64(&w, "created_s", s->created_s);
+    }
     if (s->has_readers) {
         json_member_bool(&w, "takes_readers", s->takes_readers);
     }
@@ -439,6 +380,9 @@ static enum shoal_err parse(struct json_value root, struct arena *arena,
     enum shoal_err rc = json_read_record(&r, member, &collection_table, out);
     out->has_readers = json_get(root, "takes_readers", &member);
     out->takes_readers = json_is_true(root, "takes_readers");
+    if (rc == SHOAL_OK && json_get(root, "created_s", &member)) {
+        rc = json_u64_within(&r, member, 1, UINT64_MAX, &out->created_s);
+    }
     if (rc == SHOAL_OK && json_get(root, "backlog_key", &member)) {
         rc = json_take_kept_text(&r, member, &out->backlog_key);
     }

@@ -23,7 +23,8 @@ extern const struct json_words settings_indexes;
 extern const struct json_words settings_codecs;
 extern const struct json_words settings_memory; /* "cold", "cached", "pinned" */
 extern const struct json_words settings_elements;
-enum { SETTINGS_TURBO4 = 3 }; /* the element that has no type of its own here */
+enum { SETTINGS_TURBO4 = 3 }; /* The elements from this one on have no type of their own here. */
+enum { SETTINGS_TURBO_BITS8 = 4 }; /* This is a precision of `turbo` codes. */
 
 /* --- graphs and codes ------------------------------------------------------------------------- */
 
@@ -33,7 +34,9 @@ struct graph_settings {
     uint64_t build_effort;
     uint64_t tenant_links; /* in the graphs of large tenants; 0: as many as in the others */
     uint64_t build_threads;
-    uint64_t scan_below_kb; /* no effect, as all below */
+    struct slice effort_level; /* This JSON stands for a build_effort (settings_level_effort). */
+    uint64_t scan_below_kb;    /* no effect, as all below */
+    struct slice algorithm;    /* JSON */
     bool on_disk;
     unsigned memory;
     bool inline_vectors;
@@ -140,6 +143,7 @@ struct limit_settings {
     struct json_record given;
     bool enabled;
     bool exact, unindexed_reads, unindexed_writes; /* allowed */
+    bool needs_tenant;                             /* Filters must name tenants. */
     struct json_number oversampling_max;
     uint64_t max[STRICT_LIMITS_LEN];
     struct length_list multivectors, sparse;
@@ -223,6 +227,8 @@ struct collection_settings {
     bool payload_on_disk;
     struct payload_settings *payload;
     struct log_settings *log;
+    struct slice id_tracker, rescoring; /* JSON */
+    uint64_t created_s; /* It counts from 1970, and stands beside what was given; 0: not known. */
     /* It signs the tickets of the collection's backlog (server/rag/backlog.h); empty: there has
      * never been one. It stands beside what was given, so no client sets or sees it. */
     struct slice backlog_key;
@@ -292,6 +298,9 @@ json_take_fn settings_take_lengths;
 json_put_fn settings_put_lengths;
 /* Earlier versions kept any value under the name "local_only". All but false count as true. */
 json_take_fn settings_take_stored_flag;
+/* These keep any value as its JSON, in a struct slice. */
+json_take_fn settings_take_json;
+json_put_fn settings_put_json;
 /* A number or "auto". */
 json_take_fn settings_take_threads;
 json_put_fn settings_put_threads;
@@ -301,6 +310,8 @@ json_put_fn settings_put_threads;
 #define SETTINGS_KEEP_LENGTHS(key, s, member, table)                                            \
     JSON_KEEP(struct length_list, key, s, member, settings_take_lengths, settings_put_lengths), \
         .of = &(table)
+#define SETTINGS_KEEP_JSON(key, s, member, taker) \
+    JSON_KEEP(struct slice, key, s, member, taker, settings_put_json)
 #define SETTINGS_KEEP_THREADS(key, s, member) \
     JSON_KEEP(uint64_t, key, s, member, settings_take_threads, settings_put_threads)
 

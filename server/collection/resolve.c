@@ -6,6 +6,8 @@
 
 /* Of one build, whatever is asked for. */
 #define BUILD_THREADS_MAX 64u
+/* Each further level doubles it. */
+#define LOW_BUILD_EFFORT 50u
 
 struct resolving {
     struct catalog_create *out;
@@ -23,6 +25,17 @@ static uint32_t bounded(uint64_t n, uint32_t min, uint32_t max)
     return n < min ? min : n > max ? max : (uint32_t)n;
 }
 
+uint32_t settings_level_effort(struct slice level)
+{
+    static const char *const levels[] = { "\"low\"", "\"medium\"", "\"high\"", "\"xhigh\"" };
+    for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++) {
+        if (slice_is(level, levels[i])) {
+            return LOW_BUILD_EFFORT << i;
+        }
+    }
+    return 0;
+}
+
 static void resolve_graph(const struct graph_settings *s, struct space_options *o)
 {
     if (json_record_has(s, offsetof(struct graph_settings, links))) {
@@ -37,6 +50,8 @@ static void resolve_graph(const struct graph_settings *s, struct space_options *
     }
     if (json_record_has(s, offsetof(struct graph_settings, build_effort))) {
         o->ef_construction = bounded(s->build_effort, 4, 4096);
+    } else {
+        o->ef_construction = settings_level_effort(s->effort_level);
     }
 }
 
@@ -53,7 +68,8 @@ static void resolve_codes(const struct codes_settings *s, struct space_options *
 {
     if (s->off) {
         o->codec = INDEX_CODEC_NONE;
-    } else if (s->bytes != NULL) {
+    } else if (s->bytes != NULL ||
+               (s->turbo != NULL && s->turbo->precision == SETTINGS_TURBO_BITS8)) {
         o->codec = INDEX_CODEC_SQ8;
     } else if (s->bits != NULL) {
         o->codec = codec_of_bits(s->bits, INDEX_CODEC_RABITQ);
@@ -71,7 +87,7 @@ static void resolve_dense(const struct vector_settings *s, struct space *space,
 {
     space->dim = (uint32_t)s->dim;
     (void)distance_parse(slice_from_str(settings_distances.list[s->distance]), &space->distance);
-    if (s->element != SETTINGS_TURBO4) {
+    if (s->element < SETTINGS_TURBO4) {
         (void)element_parse(slice_from_str(settings_elements.list[s->element]), &space->element);
     }
     space->kind = s->multivector != NULL ? VECTOR_MULTI : VECTOR_DENSE;

@@ -16,5 +16,7 @@
 SHOAL_MUST_CHECK enum shoal_err settings_resolve(const struct collection_settings *s,
                                                  struct catalog_create *out,
                                                  struct warning *warning, struct errbuf *why);
+/* Returns the build effort that the JSON of a level stands for, or 0 if it is no level. */
+uint32_t settings_level_effort(struct slice level);
 
 #endif

@@ -15,6 +15,7 @@ struct holding {
     const struct strict_mode *mode;
     bool has_info; /* asked once, where a rule needs it */
     struct query_info info;
+    struct field *fields; /* of `info`; NULL until a rule needs them */
     uint64_t cost;
 };
 
@@ -59,9 +60,9 @@ static enum shoal_err take(const struct holding *h, enum strict_rate rate, uint6
 static enum shoal_err get_fields(struct holding *h, struct field **out)
 {
     struct arena *arena = h->of.ctx->arena;
-    *out = NULL;
+    *out = h->fields;
     enum shoal_err rc = ask_info(h);
-    if (rc != SHOAL_OK) {
+    if (rc != SHOAL_OK || *out != NULL) {
         return rc;
     }
     *out = arena_array(arena, h->info.fields_len, sizeof(**out));
@@ -75,6 +76,7 @@ static enum shoal_err get_fields(struct holding *h, struct field **out)
             return rc;
         }
     }
+    h->fields = *out;
     return SHOAL_OK;
 }
 
@@ -137,6 +139,47 @@ static enum shoal_err check_filter(struct holding *h, const struct filter *f, bo
     return check_size(h, &size);
 }
 
+/* A caller that is confined to an owner's points has its tenant in every filter. */
+static bool needs_tenant(const struct holding *h)
+{
+    return h->mode->needs_tenant && collection_owner(h->of.collection).len == 0;
+}
+
+/* *key gets a field of tenants if there is one, and the filter names no values of any. */
+static enum shoal_err find_unnamed_tenant(struct holding *h, const struct filter *f,
+                                          struct slice *key)
+{
+    struct field *fields = NULL;
+    *key = slice_make(NULL, 0);
+    const enum shoal_err rc = get_fields(h, &fields);
+    for (size_t i = 0; rc == SHOAL_OK && i < h->info.fields_len; i++) {
+        if (!fields[i].tenant) {
+            continue;
+        }
+        if (filter_requires_value(f, fields[i].name)) {
+            *key = slice_make(NULL, 0);
+            break;
+        }
+        *key = fields[i].name;
+    }
+    return rc;
+}
+
+/* The filter of a query holds for its prefetches. Unless it names a tenant, each of them must. */
+static enum shoal_err check_tenant(struct holding *h, const struct filter *f,
+                                   const struct query_node *prefetch, size_t prefetch_len)
+{
+    struct slice key = { .len = 0 };
+    enum shoal_err rc = needs_tenant(h) ? find_unnamed_tenant(h, f, &key) : SHOAL_OK;
+    if (rc != SHOAL_OK || key.len == 0) {
+        return rc;
+    }
+    for (size_t i = 0; i < prefetch_len && rc == SHOAL_OK; i++) {
+        rc = check_tenant(h, prefetch[i].filter, prefetch[i].prefetch, prefetch[i].prefetch_len);
+    }
+    return prefetch_len > 0 ? rc : refuse_no_tenant(h->of.why, key);
+}
+
 /* --- reads ------------------------------------------------------------------------------------ */
 
 static enum shoal_err check_exact(const struct holding *h, bool exact)
@@ -158,7 +201,12 @@ enum shoal_err strict_hold_read(struct strict_request r, const struct strict_rea
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = check_filter(&h, read->filter, !h.mode->allows_unindexed_reads);
+    rc = read->by_id ? SHOAL_OK : check_tenant(&h, read->filter, NULL, 0);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = check_filter(&h, read->is_filter_free ? NULL : read->filter,
+                      !h.mode->allows_unindexed_reads);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -289,7 +337,8 @@ enum shoal_err strict_hold_queries(struct strict_request r, const struct query_n
         return rc;
     }
     for (size_t i = 0; i < len; i++) {
-        rc = check_node(&h, roots[i]);
+        rc = check_tenant(&h, roots[i]->filter, roots[i]->prefetch, roots[i]->prefetch_len);
+        rc = rc == SHOAL_OK ? check_node(&h, roots[i]) : rc;
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -453,9 +502,11 @@ static enum shoal_err check_update(struct holding *h, const struct op *op)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    return op->points_len > 0 /* beside points a filter is a condition on these few */
-               ? SHOAL_OK
-               : check_filter(h, op->filter, !h->mode->allows_unindexed_writes);
+    if (op->points_len > 0 || op->filter == NULL) {
+        return SHOAL_OK; /* beside points a filter is a condition on these few */
+    }
+    rc = check_tenant(h, op->filter, NULL, 0);
+    return rc == SHOAL_OK ? check_filter(h, op->filter, !h->mode->allows_unindexed_writes) : rc;
 }
 
 static enum shoal_err hold_updates(struct strict_request r, const struct op *ops, size_t len)

@@ -29,6 +29,8 @@ struct strict_request {
 struct strict_read {
     uint64_t limit; /* 0: none was asked for */
     bool exact;
+    bool by_id;                  /* It names what it reads, and so needs no tenant. */
+    bool is_filter_free;         /* Its filter may have any size, and needs no indexes. */
     const struct filter *filter; /* NULL: none */
     uint64_t cost;               /* beside the filter's conditions; a read of one thing costs 1 */
 };

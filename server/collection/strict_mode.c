@@ -83,6 +83,7 @@ static void set_limits(struct strict_mode *s, const struct limit_settings *setti
     s->allows_exact = settings->exact || !GIVEN(settings, exact);
     s->allows_unindexed_reads = settings->unindexed_reads || !GIVEN(settings, unindexed_reads);
     s->allows_unindexed_writes = settings->unindexed_writes || !GIVEN(settings, unindexed_writes);
+    s->needs_tenant = settings->needs_tenant;
     s->oversampling_max = GIVEN(settings, oversampling_max) ? settings->oversampling_max.value
                                                             : INFINITY;
     for (size_t i = 0; i < STRICT_LIMITS_LEN; i++) {

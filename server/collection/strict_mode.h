@@ -24,6 +24,7 @@ struct strict_mode {
     double oversampling_max;            /* INFINITY: none */
     bool allows_exact;
     bool allows_unindexed_reads, allows_unindexed_writes; /* by filters */
+    bool needs_tenant;
     /* By space: vectors of a multivector, indices of a sparse one; 0: no bound. */
     uint64_t lengths_max[SPACES_MAX];
     uint32_t unindexed;                      /* dense spaces without a graph: a bit each */

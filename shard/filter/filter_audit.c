@@ -39,6 +39,26 @@ void filter_measure(const struct filter *f, struct filter_size *out)
     }
 }
 
+/* --- values ----------------------------------------------------------------------------------- */
+
+static bool clause_requires_value(const struct filter_clause *clause, struct slice path)
+{
+    for (size_t i = 0; i < clause->must.len; i++) {
+        const struct filter_condition *c = &clause->must.items[i];
+        if (c->kind == &filter_condition_clause
+                ? clause_requires_value(c->of, path)
+                : filter__wanted_values(c) != NULL && slice_equal(c->name, path)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool filter_requires_value(const struct filter *f, struct slice path)
+{
+    return f != NULL && clause_requires_value(&f->root, path);
+}
+
 /* --- indexes ---------------------------------------------------------------------------------- */
 
 static const struct {

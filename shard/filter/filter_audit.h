@@ -15,6 +15,10 @@ struct filter_size {
 };
 void filter_measure(const struct filter *f, struct filter_size *out);
 
+/* Returns whether `must` holds points to listed values at the path, by match.value or match.any.
+ * The path is spelled as by field_name. */
+bool filter_requires_value(const struct filter *f, struct slice path);
+
 /* A condition on payloads that no index answers. */
 struct filter_lack {
     struct slice path; /* in the arena; empty: every condition has its index */

@@ -437,13 +437,18 @@ const struct filter_test_kind filter_test_except = {
     .bind = bind_uuids,
 };
 
-const struct slice *filter__only_text(const struct filter_condition *c)
+const struct filter_list *filter__wanted_values(const struct filter_condition *c)
 {
     const struct filter_field *f = c->kind == &filter_condition_field ? c->of : NULL;
     if (f == NULL || f->len != 1 ||
         (f->tests[0].kind != &filter_test_value && f->tests[0].kind != &filter_test_any)) {
         return NULL;
     }
-    const struct filter_list *l = f->tests[0].of;
-    return l->texts_len == 1 ? &l->texts[0] : NULL;
+    return f->tests[0].of;
+}
+
+const struct slice *filter__only_text(const struct filter_condition *c)
+{
+    const struct filter_list *l = filter__wanted_values(c);
+    return l != NULL && l->texts_len == 1 ? &l->texts[0] : NULL;
 }

@@ -133,6 +133,14 @@ CASES: list[list[tuple[str, str, str]]] = [
     [("PUT", "", "{}"),
      ("PUT", "/vectors/s", '{"sparse":{}}'),
      ("PUT", "/vectors/v", '{"dense":{"size":2,"distance":"Cosine"}}')],
+    [("PUT", "", "{" + V + ',"hnsw_config":{"indexing_effort":"high","indexing_algorithm":"hnsw"},'
+                 '"rescoring_strategy":"auto","quantization_config":{"turbo":{"bits":"bits8"}}}'),
+     ("PATCH", "", '{"strict_mode_config":{"require_tenant_filter":true}}'),
+     ("PATCH", "", '{"hnsw_config":{"ef_construct":64},"params":{"id_tracker":{"memory":"cold"}}}'),
+     ("PATCH", "", '{"rescoring_strategy":"by_segment"}')],
+    [("PUT", "", '{"vectors":{"size":4,"distance":"Dot","datatype":"turbo8"}}'),
+     ("PATCH", "", '{"vectors":{"":{"datatype":"turbo16"}}}')],
+    [("PUT", "", '{"hnsw_config":{"indexing_effort":7,"indexing_algorithm":[]},"id_tracker":1}')],
 ]
 
 

@@ -236,6 +236,10 @@ static void put_info(struct json_writer *w, const struct query_info *info,
     put_state(w, &info->sum);
     put_warnings(w, warning);
     put_pending(w, &info->sum);
+    if (settings->created_s != 0) {
+        json_key(w, "created_at");
+        json_type_write(w, &json_time_type, &settings->created_s);
+    }
     json_key(w, "config");
     rest_put_config(w, settings);
     json_key(w, "payload_schema");

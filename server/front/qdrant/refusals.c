@@ -117,6 +117,14 @@ enum shoal_err refuse_condition_values(struct errbuf *why, size_t len, uint64_t 
                       len, max);
 }
 
+enum shoal_err refuse_no_tenant(struct errbuf *why, struct slice key)
+{
+    return err_refuse(why,
+                      "The filter names no tenant, as `require_tenant_filter` demands. Help: Add a "
+                      "`match` of a `value` or of `any` on \"%.*s\" to its `must`.",
+                      (int)key.len, key.data);
+}
+
 static enum shoal_err refuse_unindexed(struct errbuf *why, struct slice path, const char *types,
                                        const char *of)
 {

@@ -18,12 +18,11 @@ static enum shoal_err take_datatype(struct json_reader *r, struct json_value v, 
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (*word == SETTINGS_TURBO4) {
-        warning_set(
-            r->warning,
-            "%s: \"turbo4\": vectors are kept as \"float32\"; searches go by codes of a few "
-            "bits a component all the same",
-            r->key->name);
+    if (*word >= SETTINGS_TURBO4) {
+        warning_set(r->warning,
+                    "%s: \"%s\": vectors are kept as \"float32\"; searches go by codes of a few "
+                    "bits a component all the same",
+                    r->key->name, settings_elements.list[*word]);
     }
     return SHOAL_OK;
 }
@@ -324,6 +323,13 @@ static enum shoal_err take_unsupported(struct json_reader *r, struct json_value 
                                "%s is not supported yet; leave it out", r->key->name);
 }
 
+static enum shoal_err take_rescoring(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    struct slice word;
+    return json_string(v, &word) && slice_is(word, "auto") ? json_keep(r, v, slice_out)
+                                                           : rest_take_unused(r, v, slice_out);
+}
+
 static const char *const sharding_words[] = { "auto", "custom" };
 static const struct json_words sharding_methods = JSON_WORDS(sharding_words,
                                                              "\"auto\" or \"custom\"");
@@ -396,6 +402,11 @@ static const struct json_key keys[] = {
     { JSON_KEEP(bool, "keep_originals", struct collection_settings, keep_originals, take_flag,
                 json_put_kept_bool),
       .description = "With `false`, uploaded files are not kept; `true` by default." },
+    { SETTINGS_KEEP_JSON("id_tracker", struct collection_settings, id_tracker, rest_take_unused),
+      .type = &json_raw_type, .description = "It has no effect." },
+    { SETTINGS_KEEP_JSON("rescoring_strategy", struct collection_settings, rescoring,
+                         take_rescoring),
+      .type = &json_raw_type, .description = "It has no effect." },
     { JSON_BY("init_from", take_unsupported),
       .type = JSON_TYPE(.schema = "{\"type\":\"object\",\"maxProperties\":0}"),
       .description = "Not supported." },
@@ -534,6 +545,7 @@ static const char *const changeable[] = {
     "local_only",
     "zones",
     "keep_originals",
+    "rescoring_strategy",
     "params",
     NULL,
 };
@@ -544,6 +556,7 @@ static const char *const changeable_params[] = {
     "read_fan_out_factor",
     "read_fan_out_delay_ms",
     "payload",
+    "id_tracker",
     NULL,
 };
 

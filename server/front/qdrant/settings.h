@@ -5,6 +5,7 @@
  *                           one_and_half_bits, two_bits   of four bits
  *     turbo                 bits1                         of one bit
  *                           bits1_5, bits2, bits4         of four bits
+ *                           bits8                         of a byte
  *     product               any compression               of two bits
  *
  * Settings that promise something which is not built are refused by name. Others that have no

@@ -1,5 +1,6 @@
 /* Groups of settings in the form of Qdrant's API, but for vectors. */
 #include "index/index.h"
+#include "server/collection/resolve.h"
 #include "server/front/qdrant/settings_tables.h"
 
 #define POSITIVE(name, s, member) JSON_KEEP_U64(name, s, member, 1, UINT64_MAX)
@@ -28,7 +29,34 @@ enum shoal_err rest_take_storage_memory(struct json_reader *r, struct json_value
                : json_take_word(r, v, out);
 }
 
+enum shoal_err rest_take_unused(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    const struct slice *json = slice_out;
+    const enum shoal_err rc = json_keep(r, v, slice_out);
+    if (rc == SHOAL_OK) {
+        warning_set(r->warning, "%s: %.*s has no effect here", r->key->name, (int)json->len,
+                    json->data);
+    }
+    return rc;
+}
+
 /* --- hnsw_config ------------------------------------------------------------------------------ */
+
+static enum shoal_err take_effort(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    struct slice *level = slice_out;
+    const enum shoal_err rc = json_keep(r, v, level);
+    return rc != SHOAL_OK || settings_level_effort(*level) != 0 ? rc
+                                                                : rest_take_unused(r, v, level);
+}
+
+static enum shoal_err take_algorithm(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    struct slice word;
+    return json_string(v, &word) && (slice_is(word, "auto") || slice_is(word, "hnsw"))
+               ? json_keep(r, v, slice_out)
+               : rest_take_unused(r, v, slice_out);
+}
 
 static const struct json_key hnsw_keys[] = {
     { JSON_KEEP_COUNT("m", struct graph_settings, links),
@@ -49,12 +77,18 @@ static const struct json_key hnsw_keys[] = {
       .description = "Links in the graphs of large tenants; by default `m`." },
     { JSON_KEEP_BOOL("inline_storage", struct graph_settings, inline_vectors),
       .description = "It has no effect." },
+    { SETTINGS_KEEP_JSON("indexing_effort", struct graph_settings, effort_level, take_effort),
+      .type = &json_raw_type,
+      .description = "`low`, `medium`, `high` or `xhigh`: `ef_construct` is 50, 100, 200 or 400, "
+                     "unless it is given." },
+    { SETTINGS_KEEP_JSON("indexing_algorithm", struct graph_settings, algorithm, take_algorithm),
+      .type = &json_raw_type, .description = "`auto` or `hnsw`. Graphs are always built by HNSW." },
 };
 const struct json_type qdrant_hnsw_type = {
     .name = "HnswConfig",
     JSON_KEYS(hnsw_keys),
-    .description = "The graph index. Setting `m` or `ef_construct` selects it. A vector's own "
-                   "settings override the collection's."
+    .description = "The graph index. Setting `m`, `ef_construct` or `indexing_effort` selects it. "
+                   "A vector's own settings override the collection's."
 };
 const struct json_table rest_hnsw_table = { JSON_TABLE(struct graph_settings, hnsw_keys) };
 
@@ -65,7 +99,7 @@ static const char *const scalar_words[] = { "int8" };
 static const char *const binary_words[] = { "one_bit", "one_and_half_bits", "two_bits" };
 static const char *const query_words[] = { "default", "binary", "scalar4bits", "scalar8bits" };
 static const char *const product_words[] = { "x4", "x8", "x16", "x32", "x64" };
-static const char *const turbo_words[] = { "bits1", "bits1_5", "bits2", "bits4" };
+static const char *const turbo_words[] = { "bits1", "bits1_5", "bits2", "bits4", "bits8" };
 static const struct json_words scalar_types = JSON_WORDS(scalar_words, "\"int8\"");
 static const struct json_words binary_encodings = JSON_WORDS(binary_words, CODE_WORDS);
 static const struct json_words query_encodings = JSON_WORDS(query_words, CODE_WORDS);
@@ -98,7 +132,8 @@ static const struct json_key product_keys[] = {
 };
 static const struct json_key turbo_keys[] = {
     { JSON_KEEP_WORD("bits", struct code_settings, precision, turbo_bits),
-      .description = "`bits1` selects the codec `rabitq`; the others and the default `rabitq4`." },
+      .description = "`bits1` selects the codec `rabitq`, and `bits8` `sq8`; the others and the "
+                     "default `rabitq4`." },
     { JSON_KEEP_BOOL("always_ram", struct code_settings, in_memory),
       .description = "It has no effect." },
     { REST_KEEP_MEMORY(struct code_settings) },
@@ -117,7 +152,7 @@ static const struct json_key codes_keys[] = {
                        product_table),
       .description = "Two bits for each dimension: the codec `pq`." },
     { JSON_KEEP_RECORD(struct code_settings, "turbo", struct codes_settings, turbo, turbo_table),
-      .description = "Four bits or one for each dimension." },
+      .description = "One, four or eight bits for each dimension." },
 };
 const struct json_type qdrant_codes_type = {
     .name = "QuantizationConfig",
@@ -261,6 +296,9 @@ static const struct json_key strict_keys[] = {
       .description = "With `false`, a read's filter needs an index on each field." },
     { JSON_KEEP_BOOL("unindexed_filtering_update", struct limit_settings, unindexed_writes),
       .description = "With `false`, a write's filter needs an index on each field." },
+    { JSON_KEEP_BOOL("require_tenant_filter", struct limit_settings, needs_tenant),
+      .description = "With `true`, what reads or writes by a filter must name tenants in it, if "
+                     "an index has `is_tenant`." },
     { JSON_KEEP_NUMBER("search_max_oversampling", struct limit_settings, oversampling_max),
       .description = "The largest `oversampling`." },
     { SETTINGS_KEEP_LENGTHS("multivector_config", struct limit_settings, multivectors,

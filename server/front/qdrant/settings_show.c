@@ -6,20 +6,15 @@
 #include "server/collection/resolve.h"
 #include "server/front/qdrant/settings_tables.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 struct setting {
     const char *name;
     const char *json; /* when it was not given */
 };
 
 #define LEN(array) (sizeof(array) / sizeof((array)[0]))
-
-static const struct setting hnsw_settings[] = {
-    { "m", "16" },
-    { "ef_construct", "100" },
-    { "full_scan_threshold", "10000" },
-    { "max_indexing_threads", "0" },
-    { "on_disk", "false" },
-};
 
 static const struct setting optimizer_settings[] = {
     { "deleted_threshold", "0.2" },    { "vacuum_min_vector_number", "1000" },
@@ -85,6 +80,21 @@ static void put_config(struct json_writer *w, const struct json_table *t, const 
     json_end_object(w);
 }
 
+static void put_graph(struct json_writer *w, const struct graph_settings *s)
+{
+    const uint32_t by_level = s == NULL ? 0 : settings_level_effort(s->effort_level);
+    char effort[16];
+    (void)snprintf(effort, sizeof(effort), "%" PRIu32, by_level != 0 ? by_level : 100);
+    const struct setting settings[] = {
+        { "m", "16" },
+        { "ef_construct", effort },
+        { "full_scan_threshold", "10000" },
+        { "max_indexing_threads", "0" },
+        { "on_disk", "false" },
+    };
+    put_config(w, &rest_hnsw_table, s, settings, LEN(settings));
+}
+
 static void put_given(struct json_writer *w, const struct collection_settings *s, const char *name)
 {
     const struct json_member *m = json_record_find(&rest_settings_table, s, name);
@@ -124,6 +134,7 @@ void rest_put_config_params(struct json_writer *w, const struct collection_setti
     put_given(w, s, "read_fan_out_factor");
     put_given(w, s, "read_fan_out_delay_ms");
     put_given(w, s, "payload");
+    put_given(w, s, "id_tracker");
     json_end_object(w);
 }
 
@@ -133,7 +144,7 @@ void rest_put_config(struct json_writer *w, const struct collection_settings *s)
     json_key(w, "params");
     rest_put_config_params(w, s);
     json_key(w, "hnsw_config");
-    put_config(w, &rest_hnsw_table, s->graph, hnsw_settings, LEN(hnsw_settings));
+    put_graph(w, s->graph);
     json_key(w, "optimizer_config");
     put_config(w, &rest_optimizers_table, s->upkeep, optimizer_settings, LEN(optimizer_settings));
     json_key(w, "wal_config");
@@ -146,6 +157,7 @@ void rest_put_config(struct json_writer *w, const struct collection_settings *s)
     }
     put_given(w, s, "strict_mode_config");
     put_given(w, s, "metadata");
+    put_given(w, s, "rescoring_strategy");
     put_given(w, s, "embedder");
     put_given(w, s, "embedder_config");
     put_given(w, s, "local_only");

@@ -31,6 +31,10 @@ json_take_fn rest_take_storage_memory;
     JSON_KEEP(unsigned, "memory", s, memory, rest_take_storage_memory, json_put_kept_word), \
         .of = &settings_memory, .type = &qdrant_memory_type
 
+/* Keeps any value as its JSON, and warns that it has no effect. Earlier versions took any value for
+ * the settings that they did not know, and such requests must go on working. */
+json_take_fn rest_take_unused;
+
 /* quantization_config; for all vectors, and in a change, it may be "Disabled". */
 json_take_fn rest_take_codes;
 json_take_fn rest_take_codes_or_none;

@@ -180,7 +180,11 @@ static enum shoal_err put_collection(const struct telemetry *t, const struct cat
     struct query_info info = { .coverage = { 0 } };
     const uint32_t level = t->call->base.options.details_level;
     arena_init(&arena, SETTINGS_ARENA_MAX);
-    const enum shoal_err rc = rest_settings_of(c, &arena, &settings, &t->call->base.why);
+    enum shoal_err rc = rest_settings_of(c, &arena, &settings, &t->call->base.why);
+    if (rc == SHOAL_OK && settings.rescoring.len == 0) { /* Here clients insist on it. */
+        settings.rescoring = SLICE_LIT("\"auto\"");
+        rc = json_record_add(&settings, offsetof(struct collection_settings, rescoring), &arena);
+    }
     if (rc != SHOAL_OK) {
         arena_release(&arena);
         return rc;

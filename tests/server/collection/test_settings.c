@@ -304,6 +304,64 @@ static void test_each_failed_allocation_is_survived(void **state)
     assert_int_equal(rc, SHOAL_OK);
 }
 
+/* Returns the version that the catalog keeps the settings in. */
+static unsigned resolve(const char *given, struct catalog_create *out)
+{
+    struct json_doc *doc = NULL;
+    struct collection_settings s;
+    struct arena arena;
+    struct buf text;
+    arena_init(&arena, SETTINGS_ARENA_MAX);
+    buf_init(&text, SETTINGS_TEXT_MAX);
+    assert_int_equal(json_parse(slice_from_str(given), &doc, NULL), SHOAL_OK);
+    assert_int_equal(rest_settings_read(json_root(doc), &arena, &s, NULL), SHOAL_OK);
+    assert_int_equal(settings_print(&s, &text), SHOAL_OK);
+    assert_int_equal(settings_parse(buf_slice(&text), &arena, &s, NULL), SHOAL_OK);
+    assert_int_equal(settings_resolve(&s, out, NULL, NULL), SHOAL_OK);
+    const unsigned version = (unsigned)(text.data[strlen("{\"version\":")] - '0');
+    json_free(doc);
+    buf_release(&text);
+    arena_release(&arena);
+    return version;
+}
+
+static void test_a_level_of_effort_stands_for_ef_construct(void **state)
+{
+    static const struct {
+        const char *given;
+        uint32_t effort;
+    } cases[] = {
+        { "{" V ",\"hnsw_config\":{\"indexing_effort\":\"low\"}}", 50 },
+        { "{" V ",\"hnsw_config\":{\"indexing_effort\":\"xhigh\"}}", 400 },
+        { "{" V ",\"hnsw_config\":{\"ef_construct\":64,\"indexing_effort\":\"high\"}}", 64 },
+        { "{" V ",\"hnsw_config\":{\"indexing_effort\":\"none\"}}", 0 },
+    };
+    struct catalog_create c;
+    (void)state;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        assert_int_equal(resolve(cases[i].given, &c), 1);
+        assert_int_equal(c.options.spaces[0].ef_construction, cases[i].effort);
+        assert_int_equal(c.options.spaces[0].index, cases[i].effort > 0 ? INDEX_HNSW : INDEX_AUTO);
+    }
+}
+
+#define BITS8 "\"quantization_config\":{\"turbo\":{\"bits\":\"bits8\"}}"
+#define VECTOR_WITH(more) "{\"vectors\":{\"size\":4,\"distance\":\"Dot\"," more "}}"
+
+static void test_only_what_earlier_versions_cannot_keep_to_is_closed_to_them(void **state)
+{
+    struct catalog_create c;
+    (void)state;
+    assert_int_equal(resolve("{" V "," BITS8 "}", &c), 3);
+    assert_int_equal(c.options.spaces[0].codec, INDEX_CODEC_SQ8);
+    assert_int_equal(resolve(VECTOR_WITH(BITS8), &c), 3);
+    assert_int_equal(resolve(VECTOR_WITH("\"datatype\":\"turbo8\""), &c), 3);
+    assert_int_equal(resolve(VECTOR_WITH("\"datatype\":\"turbo4\""), &c), 1);
+    assert_int_equal(resolve("{\"strict_mode_config\":{\"require_tenant_filter\":true}}", &c), 3);
+    assert_int_equal(resolve("{\"strict_mode_config\":{\"require_tenant_filter\":false}}", &c), 1);
+    assert_int_equal(resolve("{\"id_tracker\":{},\"rescoring_strategy\":\"by_shard\"}", &c), 1);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -318,6 +376,8 @@ int main(void)
         CASE(test_replicas_that_are_missing_are_told),
         CASE(test_texts_of_another_form_are_refused),
         CASE(test_each_failed_allocation_is_survived),
+        CASE(test_a_level_of_effort_stands_for_ef_construct),
+        CASE(test_only_what_earlier_versions_cannot_keep_to_is_closed_to_them),
     };
 #undef CASE
     return cmocka_run_group_tests_name("settings", tests, NULL, NULL);
