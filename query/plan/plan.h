@@ -68,6 +68,7 @@ struct query_lookup {
 struct query_params {
     struct search_params search;
     const struct filter *idf_corpus; /* among which points indices are rare or not; NULL: all */
+    uint32_t sparse_dims_max;        /* Only a sparse query has it: so many weights stay; 0: all. */
 };
 
 /* Maximal marginal relevance (Carbonell and Goldstein, 1998). */

@@ -1,9 +1,11 @@
 #include "query/plan/plan_run.h"
 
+#include "index/sparse/sparse.h"
 #include "query/idf.h"
 #include "query/words.h"
 
 #include <assert.h>
+#include <math.h>
 #include <stdlib.h>
 
 /* --- points that stand for vectors ------------------------------------------------------------ */
@@ -93,6 +95,49 @@ static enum shoal_err find_vectors(const struct plan_run *run, const struct quer
 
 /* --- what is asked of the shards ------------------------------------------------------------- */
 
+struct sparse_entry {
+    uint32_t index;
+    float weight;
+};
+
+static int compare_weights(const void *a, const void *b)
+{
+    const struct sparse_entry *x = a;
+    const struct sparse_entry *y = b;
+    const int order = (fabsf(x->weight) < fabsf(y->weight)) - (fabsf(x->weight) > fabsf(y->weight));
+    return order != 0 ? order : (x->index > y->index) - (x->index < y->index);
+}
+
+/* Keeps the weights of the largest magnitude, and of equal ones those of the lowest indices. */
+static enum shoal_err prune(const struct plan_run *run, const struct query_node *node,
+                            const float **vector, uint32_t *len)
+{
+    const size_t kept = node->params.sparse_dims_max;
+    if (kept == 0 || *len / 2 <= kept) {
+        return SHOAL_OK;
+    }
+    assert(run->collection->schema.spaces[node->space].kind == VECTOR_SPARSE);
+    const struct sparse_vector v = sparse_of_words(*vector, *len);
+    struct sparse_entry *entries = arena_array(run->ctx->arena, v.len, sizeof(*entries));
+    uint32_t *words = arena_array(run->ctx->arena, 2 * kept, sizeof(*words));
+    if (entries == NULL || words == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < v.len; i++) {
+        entries[i] = (struct sparse_entry){ .index = v.indices[i], .weight = v.values[i] };
+    }
+    qsort(entries, v.len, sizeof(*entries), compare_weights);
+    float *values = (float *)(void *)(words + kept);
+    for (size_t i = 0; i < kept; i++) {
+        words[i] = entries[i].index;
+        values[i] = entries[i].weight;
+    }
+    sparse_sort(words, values, kept);
+    *vector = (const float *)(const void *)words;
+    *len = (uint32_t)(2 * kept);
+    return SHOAL_OK;
+}
+
 /* Where rare indices count more, they do in every vector that is asked with. */
 static enum shoal_err scale(const struct plan_run *run, const struct query_node *node,
                             const float **vectors, const uint32_t *lens, size_t len)
@@ -113,6 +158,10 @@ static enum shoal_err resolve_step(const struct plan_run *run, struct plan_step 
                        node->inputs_len, SCORER_EXAMPLES_MAX);
     }
     enum shoal_err rc = find_vectors(run, node, &vectors, &lens);
+    const size_t asked = node->kind == QUERY_RECOMMEND_AVERAGE ? 0 : node->inputs_len;
+    for (size_t i = 0; i < asked && rc == SHOAL_OK; i++) {
+        rc = prune(run, node, &vectors[i], &lens[i]);
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -124,6 +173,7 @@ static enum shoal_err resolve_step(const struct plan_run *run, struct plan_step 
         return scale(run, node, &step->by.vector, &step->by.vector_len, 1);
     case QUERY_RECOMMEND_AVERAGE:
         rc = plan__make_mean(run, step, vectors, lens);
+        rc = rc != SHOAL_OK ? rc : prune(run, node, &step->by.vector, &step->by.vector_len);
         return rc != SHOAL_OK ? rc : scale(run, node, &step->by.vector, &step->by.vector_len, 1);
     case QUERY_RECOMMEND_BEST:
     case QUERY_RECOMMEND_SUM:

@@ -6,7 +6,7 @@
 
 /* Qdrant's clients compare this version of its API with their own, and warn if it is more than a
  * minor version away. */
-#define API_VERSION "1.19.0"
+#define API_VERSION "1.21.0"
 
 enum shoal_err rest_get_root(struct rest_call *call)
 {

@@ -243,7 +243,9 @@ static enum shoal_err propose_create(struct gateway *g, struct slice name,
     }
     buf_init(&text, SETTINGS_TEXT_MAX);
     buf_init(&command, CATALOG_COMMAND_MAX);
-    rc = settings_print(settings, &text);
+    struct collection_settings dated = *settings;
+    dated.created_s = clock_wall_ns(g->config.clock) / UINT64_C(1000000000);
+    rc = settings_print(&dated, &text);
     if (rc != SHOAL_OK) {
         goto done;
     }

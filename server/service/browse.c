@@ -144,14 +144,16 @@ static enum shoal_err count_groups(struct browsed_page *p, struct arena *arena)
     return SHOAL_OK;
 }
 
-/* Strict mode ignores the filter, as it does that of the list of documents. */
+/* In strict mode the filter is free, as is that of the list of documents. */
 static enum shoal_err browse(struct call *call, const void *request, void *reply)
 {
     struct browse_request r = *(const struct browse_request *)request;
     struct browsed_page *p = reply;
     const struct filter *heads = NULL;
-    enum shoal_err rc = strict_hold_read(call_strict(call),
-                                         &(struct strict_read){ .limit = r.limit, .cost = 1 });
+    const struct strict_read read = {
+        .limit = r.limit, .is_filter_free = true, .filter = r.filter, .cost = 1
+    };
+    enum shoal_err rc = strict_hold_read(call_strict(call), &read);
     if (rc != SHOAL_OK || (rc = documents_beginnings(r.filter, call->arena, &heads)) != SHOAL_OK ||
         (rc = query_count(call->part, &call->ctx, heads, &p->total, &call->why)) != SHOAL_OK) {
         return rc;

@@ -63,11 +63,13 @@ static const struct json_key page_keys[] = {
 };
 static const struct json_type page_type = { JSON_OBJECT_TYPE(struct grep_page, page_keys) };
 
-/* Strict mode ignores the filter, as it does that of the list of documents. */
+/* In strict mode the filter is free, as is that of the list of documents. */
 static enum shoal_err grep(struct call *call, const void *request, void *reply)
 {
     const struct grep_query *q = request;
-    const struct strict_read read = { .limit = q->limit, .cost = 1 };
+    const struct strict_read read = {
+        .limit = q->limit, .is_filter_free = true, .filter = q->filter, .cost = 1
+    };
     const struct grep_page *page = reply;
     enum shoal_err rc = strict_hold_read(call_strict(call), &read);
     rc = rc == SHOAL_OK ? grep_documents(call->part, &call->ctx, q, reply, &call->why) : rc;

@@ -58,9 +58,6 @@ const char *const option_names[OPTIONS_LEN] = {
     "with", "details_level", "per_collection", "limit",       "offset",   "force",    "tenant"
 };
 
-static const struct handler no_cluster_telemetry = {
-    .missing = "telemetry of a cluster; each node has its own at /metrics"
-};
 static const struct handler no_partial_snapshots = {
     .missing = "partial snapshots; a snapshot has everything"
 };
@@ -206,8 +203,12 @@ const struct operation operation_table[] = {
       NULL },
     { "remove_peer", "DELETE", "/cluster/peer/{p}", NEEDS_OPERATOR, OPTION_TIMEOUT | OPTION_FORCE,
       CLUSTER | SLOW, NULL },
-    { "get_cluster_telemetry", "GET", "/cluster/telemetry", NEEDS_OPERATOR, 0, READS,
-      &no_cluster_telemetry },
+    { "get_cluster_telemetry", "GET", "/cluster/telemetry", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      READS | FREE, NULL },
+    { "get_shared_indexing", "GET", "/cluster/settings/shared_indexing", NEEDS_OPERATOR, 0,
+      READS | FREE, NULL },
+    { "put_shared_indexing", "PUT", "/cluster/settings/shared_indexing", NEEDS_OPERATOR, 0, FREE,
+      NULL },
     { "get_collection_cluster", "GET", "/collections/{c}/cluster", NEEDS_OPERATOR, OPTION_TIMEOUT,
       READS | LETS_SLEEP, NULL },
     { "change_collection_cluster", "POST", "/collections/{c}/cluster", NEEDS_OPERATOR,

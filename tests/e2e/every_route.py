@@ -308,6 +308,10 @@ REQUESTS = {
 
     "GET /collections/{c}/optimizations": (f"{C}/optimizations", None),
     "GET /issues": ("/issues", None), "DELETE /issues": ("/issues", None),
+    "GET /cluster/telemetry": ("/cluster/telemetry", None),
+    "GET /cluster/settings/shared_indexing": ("/cluster/settings/shared_indexing", None),
+    "PUT /cluster/settings/shared_indexing": ("/cluster/settings/shared_indexing",
+                                              {"enabled": False}),
     "GET /quotas": ("/quotas", None), "PUT /quotas": ("/quotas", {"a": 1}),
 }
 STORE = "/v1/vector_stores/$STORE"

@@ -179,7 +179,8 @@ def test_replies_that_every_route_does_not_bring_about_fit(server, api):
          "/collections/odd/optimizations?with=queued,completed,idle_segments", None, 200),
         *[("GET /telemetry", f"/telemetry?details_level={n}", None, 200) for n in range(3)],
         ("POST /cluster/recover", "/cluster/recover", None, 405),
-        ("GET /cluster/telemetry", "/cluster/telemetry", None, 501),
+        ("PUT /cluster/settings/shared_indexing", "/cluster/settings/shared_indexing",
+         {"enabled": True}, 501),
         ("POST /v1/embeddings", "/v1/embeddings", {}, 400),
         ("POST /api/pull", "/api/pull", None, 501),
     ]:
@@ -192,7 +193,8 @@ def test_replies_of_a_cluster_fit(tmp_path):
         until(lambda: first.ok("GET", "/cluster")["status"] == "enabled", [first])
         first.ok("PUT", "/collections/books", {"shard_number": 2})
         assert first.ok("GET", "/collections/books/cluster")["remote_shards"]
-        for path in ("/cluster", "/v1/cluster", "/v1/status", "/collections/{c}/cluster",
+        for path in ("/cluster", "/cluster/telemetry",
+                     "/v1/cluster", "/v1/status", "/collections/{c}/cluster",
                      "/telemetry?details_level=3"):
             name = "GET " + path.partition("?")[0]
             assert check(api, first, name, path.format(c="books"), headers={}) == 200

@@ -69,6 +69,9 @@
     X("get_snapshot", rest_get_snapshot, ROUTE_RESULT)                           \
     X("delete_snapshot", rest_delete_snapshot, ROUTE_RESULT)                     \
     X("get_cluster", rest_get_cluster, ROUTE_RESULT)                             \
+    X("get_cluster_telemetry", rest_get_cluster_telemetry, ROUTE_RESULT)         \
+    X("get_shared_indexing", rest_get_shared_indexing, ROUTE_RESULT)             \
+    X("put_shared_indexing", rest_put_shared_indexing, ROUTE_RESULT)             \
     X("recover_cluster", rest_recover_cluster, ROUTE_RESULT)                     \
     X("remove_peer", rest_remove_peer, ROUTE_RESULT)                             \
     X("get_collection_cluster", rest_get_collection_cluster, ROUTE_RESULT)       \

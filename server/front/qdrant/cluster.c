@@ -6,6 +6,7 @@
 #include "server/front/http/call.h"
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/resharding.h"
+#include "server/front/qdrant/schemas.h"
 #include "server/front/qdrant/status.h"
 #include "server/front/qdrant/transfers.h"
 #include "server/gateway/gateway_config.h"
@@ -137,6 +138,42 @@ enum shoal_err rest_remove_peer(struct rest_call *call)
                                 &call->base.why);
 }
 
+/* --- shared indexing -------------------------------------------------------------------------- */
+
+enum shoal_err rest_get_shared_indexing(struct rest_call *call)
+{
+    json_put_raw(&call->w, SLICE_LIT("{\"configured\":false,\"enabled\":false}"));
+    return SHOAL_OK;
+}
+
+struct shared_indexing {
+    bool enabled;
+};
+
+static const struct json_key shared_indexing_keys[] = {
+    { JSON_TO_BOOL("enabled", struct shared_indexing, enabled), .required = true,
+      .description = "`true` is not supported." },
+};
+const struct json_type qdrant_shared_indexing_type = { JSON_KEYS(shared_indexing_keys) };
+
+enum shoal_err rest_put_shared_indexing(struct rest_call *call)
+{
+    struct json_value body;
+    struct shared_indexing wanted = { .enabled = false };
+    struct json_reader r = { .why = &call->base.why, .ignored = &call->ignored };
+    enum shoal_err rc = rest_body(call, &body);
+    rc = rc == SHOAL_OK ? JSON_READ(&r, body, shared_indexing_keys, &wanted) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (wanted.enabled) {
+        return err_set(&call->base.why, SHOAL_EUNSUPPORTED,
+                       "shared_indexing; each node builds its own indexes");
+    }
+    json_put_bool(&call->w, true);
+    return SHOAL_OK;
+}
+
 /* --- a collection's shards -------------------------------------------------------------------- */
 
 static const char *state_of(const struct query_shard_info *shard,
@@ -195,7 +232,7 @@ static void put_collection(struct rest_call *call, const struct catalog_map *m,
     put_shards(w, c, info, own, true);
     put_shards(w, c, info, own, false);
     rest_put_transfers(w, c);
-    rest_put_resharding(w, c);
+    rest_put_resharding(w, "resharding_operations", c);
     json_end_object(w);
 }
 

@@ -125,6 +125,12 @@ enum shoal_err rest_node_end(struct json_reader *r, struct query_node *node)
     if (node->mmr.asked && node->mmr.candidates == QUERY_CANDIDATES_DEFAULT) {
         node->mmr.candidates = node->limit < SEARCH_K_MAX ? node->limit : SEARCH_K_MAX;
     }
+    const struct schema *schema = rest_scope(r)->schema;
+    const bool is_sparse = node->inputs_len > 0 && node->space < schema->spaces_len &&
+                           schema->spaces[node->space].kind == VECTOR_SPARSE;
+    if (node->params.sparse_dims_max > 0 && (!is_sparse || node->params.search.exact)) {
+        rest_ignore_sparse_dims(r, &node->params);
+    }
     if (node->inputs_len == 0) {
         node->space = 0; /* none is asked for, and there may be none without a name */
     }

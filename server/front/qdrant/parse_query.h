@@ -142,5 +142,7 @@ SHOAL_MUST_CHECK enum shoal_err rest_take_lookup(struct json_reader *r, struct j
  * keys. */
 rest_examples_fn rest_take_recommend;
 rest_examples_fn rest_take_discover;
+/* Drops max_sparse_dims, and has the reply name it as ignored. */
+void rest_ignore_sparse_dims(struct json_reader *r, struct query_params *params);
 
 #endif

@@ -37,7 +37,8 @@ enum shoal_err rest_get_point(struct rest_call *call)
                        "integer or a UUID",
                        (int)(text.len < 80 ? text.len : 80), text.data);
     }
-    rc = strict_hold_read(call_strict(&call->base), &(struct strict_read){ .cost = 1 });
+    rc = strict_hold_read(call_strict(&call->base),
+                          &(struct strict_read){ .by_id = true, .cost = 1 });
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -65,7 +66,8 @@ enum shoal_err rest_retrieve_points(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = strict_hold_read(call_strict(&call->base), &(struct strict_read){ .cost = r.ids.len });
+    rc = strict_hold_read(call_strict(&call->base),
+                          &(struct strict_read){ .by_id = true, .cost = r.ids.len });
     if (rc != SHOAL_OK) {
         return rc;
     }

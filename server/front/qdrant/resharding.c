@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-void rest_put_resharding(struct json_writer *w, const struct catalog_collection *c)
+void rest_put_resharding(struct json_writer *w, const char *key, const struct catalog_collection *c)
 {
     size_t len = 0;
     for (size_t i = 0; i < c->shards_len; i++) {
@@ -18,7 +18,7 @@ void rest_put_resharding(struct json_writer *w, const struct catalog_collection 
             continue;
         }
         if (len++ == 0) {
-            json_key(w, "resharding_operations");
+            json_key(w, key);
             json_begin_array(w);
         }
         json_begin_object(w);

@@ -8,7 +8,8 @@
 #include "server/front/http/call.h"
 
 /* The list of those under way, if there are any. */
-void rest_put_resharding(struct json_writer *w, const struct catalog_collection *c);
+void rest_put_resharding(struct json_writer *w, const char *key,
+                         const struct catalog_collection *c);
 /* Does start_resharding or abort_resharding. False: the body has neither. */
 bool rest_reshard(struct rest_call *call, struct json_value body, enum shoal_err *rc);
 

@@ -152,6 +152,7 @@ static const struct json_key params_keys[] = {
     { JSON_MAY_HAVE("read_fan_out_factor", &json_u64_type), .description = "It has no effect." },
     { JSON_MAY_HAVE("read_fan_out_delay_ms", &json_u64_type), .description = "It has no effect." },
     { JSON_MAY_HAVE("payload", &qdrant_payload_config_type) },
+    { JSON_MAY_HAVE("id_tracker", &json_raw_type), .description = "It has no effect." },
 };
 static const struct json_type params_type = {
     .name = "CollectionParams",
@@ -168,6 +169,7 @@ static const struct json_key config_keys[] = {
       .description = "The compression that was asked for, or null." },
     { JSON_MAY_HAVE("strict_mode_config", &qdrant_strict_type) },
     { JSON_MAY_HAVE("metadata", &json_object_type), .description = "The object that was given." },
+    { JSON_MAY_HAVE("rescoring_strategy", &json_raw_type), .description = "It has no effect." },
     { JSON_MAY_HAVE("embedder", &json_slice_type),
       .description = "The model that embeds documents and questions." },
     { JSON_MAY_HAVE("embedder_config", &qdrant_embedder_type) },
@@ -243,6 +245,8 @@ static const struct json_key collection_keys[] = {
                                                    .description = "The setting, and why." }))),
       .description = "The first setting that does not do what it asks for." },
     { JSON_HAS("shoal", &storage_type) },
+    { JSON_MAY_HAVE("created_at", &json_time_type),
+      .description = "When it was created, if that is known. A restore keeps the time." },
     { JSON_HAS("config", &config_type) },
     { JSON_HAS("payload_schema", JSON_MAP_OF(&field_type)),
       .description = "The payload indexes, by field." },
@@ -405,6 +409,49 @@ static const struct json_key placement_keys[] = {
       .description = "The shards that are being split." },
 };
 const struct json_type qdrant_placement_type = { JSON_KEYS(placement_keys) };
+
+static const struct json_type replica_state_type = {
+    JSON_MEMBERS({ JSON_HAS("peer_id", &json_u64_type), .description = "The id of its node." },
+                 { JSON_HAS("state", &state_type) }),
+};
+static const struct json_type replica_set_type = {
+    JSON_MEMBERS(
+        { JSON_HAS("id", &json_u64_type), .description = "The shard's number in its collection." },
+        { JSON_MAY_HAVE("key", &request_one_shard_key_type),
+          .description = "Its shard key, with custom sharding." },
+        { JSON_HAS("replicas", JSON_ARRAY_OF(&replica_state_type)),
+          .description = "Its replicas." }),
+};
+static const struct json_type topology_type = {
+    JSON_MEMBERS(
+        { JSON_HAS("id", &json_slice_type), .description = "The collection's name." },
+        { JSON_HAS("shards", JSON_ARRAY_OF(&replica_set_type)), .description = "Its shards." },
+        { JSON_HAS("shard_transfers", JSON_ARRAY_OF(&transfer_type)),
+          .description = "The replicas that are being copied or moved." },
+        { JSON_MAY_HAVE("reshardings", JSON_ARRAY_OF(&split_type)),
+          .description = "The shards that are being split." }),
+};
+static const struct json_type peer_type = {
+    JSON_MEMBERS({ JSON_HAS("uri", &json_slice_type), .description = "The node's address." },
+                 { JSON_HAS("responsive", &json_bool_type), .description = "Whether it answers." }),
+};
+static const struct json_type peers_type = {
+    JSON_MEMBERS(
+        { JSON_HAS("enabled", &json_bool_type),
+          .description = "Whether it has more than one node." },
+        { JSON_HAS("number_of_peers", &json_u64_type), .description = "How many it has." },
+        { JSON_HAS("peers", JSON_MAP_OF(&peer_type)), .description = "The nodes, by id." }),
+};
+const struct json_type qdrant_cluster_telemetry_type = {
+    JSON_MEMBERS({ JSON_HAS("collections", JSON_MAP_OF(&topology_type)),
+                   .description = "The collections, by name." },
+                 { JSON_HAS("cluster", &peers_type), .description = "The cluster." }),
+};
+
+const struct json_type qdrant_shared_indexing_status_type = {
+    JSON_MEMBERS({ JSON_HAS("configured", &json_bool_type), .description = "Always `false`." },
+                 { JSON_HAS("enabled", &json_bool_type), .description = "Always `false`." }),
+};
 
 const struct json_type qdrant_shard_keys_type = {
     JSON_MEMBERS({ JSON_HAS("shard_keys", JSON_OR_NULL(JSON_ARRAY_OF(JSON_OBJECT_OF(

@@ -163,7 +163,9 @@ static const struct json_key field_params_keys[] = {
     { PARAMETER("on_disk", &json_bool_type, "It has no effect.") },
     { PARAMETER("memory", &json_raw_type, "It has no effect.") },
     { PARAMETER("enable_hnsw", &json_bool_type, "It has no effect.") },
-    { PARAMETER("nested", &json_raw_type, "It has no effect.") },
+    { PARAMETER("nested", &json_raw_type,
+                "An array on the field's path. `is_empty` then "
+                "matches a point of which some element lacks the field.") },
     { PARAMETER("is_tenant", &json_bool_type,
                 "For `keyword` and `uuid`: the field names a tenant, whose searches then cost only "
                 "as much as its points.") },
@@ -207,7 +209,7 @@ const struct json_type qdrant_distance_type = { WORDS("Distance", settings_dista
                                                 .description = "How vectors are compared." };
 const struct json_type qdrant_datatype_type = {
     WORDS("Datatype", settings_elements),
-    .description = "How components are stored; `float32` by default, and for `turbo4`."
+    .description = "How components are stored; `float32` by default, and for the three `turbo`."
 };
 const struct json_type qdrant_memory_type = {
     WORDS("Memory", settings_memory),
@@ -243,6 +245,7 @@ static const struct json_key params_change_keys[] = {
     { JSON_MAY_HAVE("read_fan_out_factor", &json_u64_type), .description = "It has no effect." },
     { JSON_MAY_HAVE("read_fan_out_delay_ms", &json_u64_type), .description = "It has no effect." },
     { JSON_MAY_HAVE("payload", &qdrant_payload_config_type) },
+    { JSON_MAY_HAVE("id_tracker", &json_raw_type), .description = "It has no effect." },
 };
 static const struct json_key change_keys[] = {
     { JSON_MAY_HAVE("vectors", JSON_MAP_OF(&qdrant_dense_change_type)),
@@ -257,6 +260,7 @@ static const struct json_key change_keys[] = {
     { JSON_MAY_HAVE("strict_mode_config", &qdrant_strict_type) },
     { JSON_MAY_HAVE("metadata", &json_object_type),
       .description = "Members to set in the collection's metadata." },
+    { JSON_MAY_HAVE("rescoring_strategy", &json_raw_type), .description = "It has no effect." },
     { JSON_MAY_HAVE("shoal", &qdrant_tuning_type) },
     { JSON_MAY_HAVE("embedder_config", &qdrant_embedder_type) },
     { JSON_MAY_HAVE("local_only", &json_bool_type),

@@ -26,7 +26,7 @@ extern const struct json_type qdrant_facet_type, qdrant_index_type, qdrant_matri
     qdrant_count_type, qdrant_upsert_type, qdrant_update_vectors_type, qdrant_selector_type,
     qdrant_delete_vectors_type, qdrant_set_payload_type, qdrant_delete_payload_type,
     qdrant_resharding_type, qdrant_shard_key_body_type, qdrant_text_vector_type,
-    qdrant_transfer_type, qdrant_drop_replica_type;
+    qdrant_transfer_type, qdrant_drop_replica_type, qdrant_shared_indexing_type;
 
 /* Made of the tables of settings. */
 extern const struct json_type qdrant_dense_type, qdrant_dense_change_type, qdrant_sparse_type,
@@ -50,6 +50,7 @@ extern const struct json_type qdrant_written_type, qdrant_point_type, qdrant_hit
     qdrant_offsets_type, qdrant_facets_type, qdrant_exists_type, qdrant_aliases_type,
     qdrant_collection_type, qdrant_optimizations_type, qdrant_snapshot_type, qdrant_recovered_type,
     qdrant_cluster_type, qdrant_placement_type, qdrant_shard_keys_type, qdrant_root_type,
-    qdrant_issues_type, qdrant_quotas_type, qdrant_telemetry_type;
+    qdrant_issues_type, qdrant_quotas_type, qdrant_telemetry_type, qdrant_cluster_telemetry_type,
+    qdrant_shared_indexing_status_type;
 
 #endif

@@ -199,7 +199,8 @@ enum shoal_err documents_check(struct strict_request r, const struct documents_r
                                struct document_ids *unchanged)
 {
     const struct document_in *list = request->list;
-    enum shoal_err rc = strict_hold_read(r, &(struct strict_read){ .cost = request->len });
+    enum shoal_err rc = strict_hold_read(
+        r, &(struct strict_read){ .by_id = true, .cost = request->len });
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -142,8 +142,12 @@ enum shoal_err documents_list(struct strict_request r, const struct documents_qu
                        "limit: value %" PRIu32 " invalid, must be from 1 to %d", query->limit,
                        DOCUMENTS_MAX);
     }
-    /* Strict mode ignores the filter, since it is applied only to heads, which have an index. */
-    const struct strict_read read = { .limit = query->limit, .cost = 1 };
+    /* The filter is free, since it is applied only to heads, which have an index. */
+    const struct strict_read read = { .limit = query->limit,
+                                      .by_id = query->ids.list != NULL,
+                                      .is_filter_free = true,
+                                      .filter = query->filter,
+                                      .cost = 1 };
     enum shoal_err rc = strict_hold_read(r, &read);
     if (rc != SHOAL_OK) {
         return rc;
@@ -200,7 +204,7 @@ enum shoal_err documents_show(struct strict_request r, struct slice id, uint32_t
     struct documents_head heads[2];
     struct query_records found;
     const struct shard_fetch what = { .with_payload = true };
-    enum shoal_err rc = strict_hold_read(r, &(struct strict_read){ .cost = 1 });
+    enum shoal_err rc = strict_hold_read(r, &(struct strict_read){ .by_id = true, .cost = 1 });
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -105,7 +105,7 @@ enum shoal_err documents_get_original(struct strict_request r, struct slice id, 
     const int id_len = (int)(id.len < DOCUMENT_ID_MAX ? id.len : DOCUMENT_ID_MAX);
     struct documents_head head;
     struct query_records found = { .len = 0 };
-    enum shoal_err rc = strict_hold_read(r, &(struct strict_read){ .cost = 1 });
+    enum shoal_err rc = strict_hold_read(r, &(struct strict_read){ .by_id = true, .cost = 1 });
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -108,7 +108,7 @@ static enum shoal_err open_window(struct stored_window *s, struct strict_request
     struct open_document *d = &s->document;
     struct excerpt first = { .len = 0 };
     struct documents_head head = { .parts = 1 };
-    enum shoal_err rc = strict_hold_read(r, &(struct strict_read){ .cost = 1 });
+    enum shoal_err rc = strict_hold_read(r, &(struct strict_read){ .by_id = true, .cost = 1 });
     if (rc == SHOAL_OK && (rc = documents_open(d, r.why)) == SHOAL_OK) {
         rc = documents_excerpt(d, 0, 1, &first, r.why);
     }

@@ -1,0 +1,117 @@
+"""Settings, parameters and routes that Qdrant's API has had since 1.20 and 1.21."""
+
+import datetime
+import time
+
+import pytest
+from shoald import Shoald, processes, until
+
+C = "/collections/c"
+SHARED = "/cluster/settings/shared_indexing"
+
+
+@pytest.fixture
+def server(tmp_path):
+    with Shoald(tmp_path / "data", kinds=["none"]) as running:
+        yield running
+
+
+def test_settings_and_the_time_of_creation_survive(server):
+    assert server.ok("GET", "/")["version"] == "1.21.0"
+    began = int(time.time())
+    server.ok("PUT", C, {
+        "vectors": {"size": 2, "distance": "Dot", "datatype": "turbo16"},
+        "quantization_config": {"turbo": {"bits": "bits8"}},
+        "hnsw_config": {"indexing_effort": "high"}, "id_tracker": {"memory": "cold"}})
+    created = server.ok("GET", C)["created_at"]
+    created_s = datetime.datetime.strptime(created, "%Y-%m-%dT%H:%M:%S%z").timestamp()
+    assert began <= created_s <= time.time()
+    server.ok("PATCH", C, {"rescoring_strategy": "by_shard",
+                           "strict_mode_config": {"enabled": True, "require_tenant_filter": True}})
+    server.ok("PUT", f"{C}/index?wait=true",
+              {"field_name": "shop", "field_schema": {"type": "keyword", "is_tenant": True}})
+    config = server.ok("GET", C)["config"]
+    snapshot = server.ok("POST", f"{C}/snapshots")["name"]
+    backup = server.ok("POST", "/v1/snapshots", {})["name"]
+    until(lambda: time.time() > created_s + 1)
+
+    def check(collection):
+        info = server.ok("GET", collection)
+        assert (info["created_at"], info["config"]) == (created, config)
+        status, answer = server.call("POST", f"{collection}/points/scroll", {})
+        assert status == 400 and "require_tenant_filter" in answer["status"]["error"]
+
+    server.stop()
+    server.start()
+    check(C)
+    [file] = server.data.rglob(snapshot)
+    server.ok("PUT", "/collections/copy/snapshots/recover", {"location": file.as_uri()})
+    check("/collections/copy")
+    server.ok("DELETE", C)
+    server.ok("POST", f"/v1/snapshots/{backup}/restore", {})
+    check(C)
+
+
+def test_telemetry_always_has_a_rescoring_strategy(server):
+    server.ok("PUT", C, {})
+    server.ok("PUT", "/collections/d", {"rescoring_strategy": "by_shard"})
+    shown = server.ok("GET", "/telemetry?details_level=2")["collections"]["collections"]
+    strategies = {c["id"]: c["config"]["rescoring_strategy"] for c in shown}
+    assert strategies == {"c": "auto", "d": "by_shard"}
+
+
+def test_a_sparse_query_keeps_its_largest_weights(server):
+    server.ok("PUT", C, {"vectors": {"size": 4, "distance": "Dot"}, "sparse_vectors": {"s": {}}})
+    server.ok("PUT", f"{C}/points?wait=true", {"points": [
+        {"id": n, "vector": {"": [0, 0, 0, n], "s": {"indices": [n], "values": [1]}}}
+        for n in range(4)]})
+    vector = {"indices": [0, 1, 2, 3], "values": [1, 2, -3, 2]}
+
+    def scores(query=vector, using="s", **params):
+        status, answer = server.call("POST", f"{C}/points/query",
+                                     {"query": query, "using": using, "params": params})
+        assert status == 200, answer
+        hits = answer["result"]["points"]
+        return {hit["id"]: hit["score"] for hit in hits}, answer.get("ignored")
+
+    whole = {0: 1, 1: 2, 2: -3, 3: 2}
+    for query in (vector, {"nearest": vector, "mmr": {}}, {"recommend": {"positive": [vector]}}):
+        assert scores(query, max_sparse_dims=2) == ({1: 2, 2: -3}, None), query
+    summed = {"recommend": {"positive": [vector], "strategy": "sum_scores"}}
+    assert scores(summed, max_sparse_dims=2) == ({0: 0, 1: 2, 2: -3, 3: 0}, None)
+    assert scores(max_sparse_dims=4) == (whole, None)
+    assert scores(max_sparse_dims=1, exact=True) == (whole, "max_sparse_dims")
+    assert scores(max_sparse_dims=0) == (whole, "max_sparse_dims")
+    dense = {n: n for n in range(4)}
+    assert scores([2, 2, 2, 1], "", max_sparse_dims=1) == (dense, "max_sparse_dims")
+
+
+def test_shared_indexing_is_off_and_stays_so(server):
+    assert server.ok("PUT", f"{SHARED}?wait=true", {"enabled": False}) is True
+    status, answer = server.call("PUT", SHARED, {"enabled": True})
+    assert status == 501 and "shared_indexing" in answer["status"]["error"]
+    assert server.call("PUT", SHARED, {})[0] == 400
+    assert server.ok("GET", SHARED) == {"configured": False, "enabled": False}
+
+
+def test_telemetry_of_a_cluster_tells_which_replicas_are_away(tmp_path):
+    with processes(tmp_path, 3) as (first, _, last):
+        until(lambda: first.ok("GET", "/cluster/telemetry")["cluster"]["number_of_peers"] == 3,
+              [first])
+        first.ok("PUT", C, {"shard_number": 2})
+        first.ok("PUT", "/collections/keyed", {"sharding_method": "custom"})
+        first.ok("PUT", "/collections/keyed/shards", {"shard_key": "north"})
+        away = last.ok("GET", "/cluster")["peer_id"]
+        last.kill()
+
+        def silent():
+            peers = first.ok("GET", "/cluster/telemetry")["cluster"]["peers"]
+            return [int(peer) for peer in peers if not peers[peer]["responsive"]]
+
+        until(lambda: silent() == [away], [first])
+        collections = first.ok("GET", "/cluster/telemetry")["collections"]
+        assert [shard["key"] for shard in collections["keyed"]["shards"]] == ["north"]
+        assert [shard["id"] for shard in collections["c"]["shards"]] == [0, 1]
+        for shard in collections["c"]["shards"]:
+            states = {replica["peer_id"]: replica["state"] for replica in shard["replicas"]}
+            assert states.pop(away) == "Dead" and [*states.values()] == ["Active", "Active"]
