@@ -39,7 +39,7 @@ enum shoal_err points_retrieve(struct call *call, const struct collection *c,
                                const struct point_id *ids, size_t len, struct shard_fetch what,
                                struct points_page *out)
 {
-    const struct strict_read read = { .cost = len };
+    const struct strict_read read = { .by_id = true, .cost = len };
     const enum shoal_err rc = strict_hold_read(call_strict(call), &read);
     *out = (struct points_page){ .orders = NULL };
     return rc == SHOAL_OK ? query_fetch(c, &call->ctx, ids, len, &what, &out->list, &call->why)
