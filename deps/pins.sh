@@ -12,7 +12,7 @@ run_logged "pip-tools" "$SCRATCH/install.log" \
 CLIENTS=tests/e2e/clients
 for name in deps/tools python/wheel scripts/linters tests/requirements \
     bench/{requirements,optional,publishers} \
-    $CLIENTS/{browser,client_1_9,client_1_2{0,1},frameworks,model_clients,openapi,ray,js/node}; do
+    $CLIENTS/{browser,client_1_9,client_1_21,frameworks,model_clients,openapi,ray,js/node}; do
     (
         cd "$ROOT/$(dirname "$name")"
         run_logged "$name.txt" "$SCRATCH/$(basename "$name").log" \

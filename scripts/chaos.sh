@@ -19,7 +19,7 @@ export SHOAL_TEST_LONG=1
 failed=0
 
 if [[ ${1:-} != kills ]]; then
-    for requirements in tests/requirements.txt tests/e2e/clients/{client_1_20,browser}.txt; do
+    for requirements in tests/requirements.txt tests/e2e/clients/{client_1_21,browser}.txt; do
         deps/venv.sh build "$requirements" >/dev/null || exit 1
     done
     ctest --test-dir build/release -j "${JOBS:-$(nproc)}" --output-on-failure --no-tests=error ||
@@ -55,7 +55,7 @@ SHOAL_TEST_ROUNDS=100 "$SHOAL_TEST_DIR/test_server" catalog_check || failed=1
 SHOAL_SIM_SEEDS=${SEEDS:-10000} "$SHOAL_TEST_DIR/test_sim" cluster || failed=1
 SHOAL_TEST_ROUNDS=${ROUNDS:-20} run tests/requirements.txt tests/e2e/test_{isolation,split}.py
 SHOAL_TEST_ROUNDS=${ROUNDS:-20} \
-    run tests/e2e/clients/client_1_20.txt tests/e2e/clients/test_like_local_mode.py
+    run tests/e2e/clients/client_1_21.txt tests/e2e/clients/test_like_local_mode.py
 SHOAL_TEST_ROUNDS=6000 "$SHOAL_TEST_DIR/test_limit" algorithms || failed=1
 SHOAL_TEST_ROUNDS=100 "$SHOAL_TEST_DIR/test_limit" leases || failed=1
 scripts/planted.py || failed=1

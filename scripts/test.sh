@@ -90,7 +90,7 @@ finish() {
 
 python_packages() {
     local file
-    for file in tests/requirements.txt tests/e2e/clients/{client_1_2{0,1},browser}.txt "$@"; do
+    for file in tests/requirements.txt tests/e2e/clients/{client_1_21,browser}.txt "$@"; do
         deps/venv.sh build "$file" >/dev/null || return 1
     done
 }

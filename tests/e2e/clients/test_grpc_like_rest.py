@@ -8,6 +8,7 @@ import json
 import os
 import random
 from collections.abc import Callable, Iterator
+from datetime import datetime
 from typing import Any
 
 import grpc
@@ -142,6 +143,13 @@ SETTINGS: list[dict[str, Any]] = [
      "quantization_config": {"product": {"compression": "x16"}}, "sharding_method": "auto",
      "strict_mode_config": {"enabled": True, "max_query_limit": 9, "search_max_oversampling": 1.5,
                             "sparse_config": {"s": {"max_length": 5}}}},
+    {"vectors_config": {"size": 8, "distance": "Dot", "datatype": "turbo8"}},
+    {"vectors_config": {"size": 8, "distance": "Dot", "datatype": "turbo16"}},
+    {"vectors_config": {"size": 8, "distance": "Dot"},
+     "quantization_config": {"turbo": {"bits": "bits8"}},
+     "hnsw_config": {"indexing_effort": "xhigh", "indexing_algorithm": "hnsw"},
+     "id_tracker": {"memory": "cold"}, "rescoring_strategy": "by_segment",
+     "strict_mode_config": {"enabled": True, "require_tenant_filter": True}},
 ]
 INDEX_SCHEMAS = [
     "geo", {"type": "keyword", "is_tenant": True, "prefix": True},
@@ -149,6 +157,7 @@ INDEX_SCHEMAS = [
     {"type": "text", "tokenizer": "whitespace", "lowercase": False, "stopwords": "english",
      "stemmer": {"type": "snowball", "language": "english"}, "scoring": {"type": "bm25"}},
     {"type": "text", "tokenizer": "word", "stemmer": {"type": "none"}},
+    {"type": "text", "tokenizer": "code"}, {"type": "float", "nested": "list"},
 ]
 
 
@@ -162,11 +171,14 @@ def test_settings_are_kept_and_shown_the_same(clients: Clients, settings: dict[s
                                           for key in settings})
         for i, schema in enumerate(INDEX_SCHEMAS):
             client.create_payload_index(
-                name, f"field{i}", TypeAdapter(models.PayloadFieldSchema).validate_python(schema))
+                name, f"list[].field{i}",
+                TypeAdapter(models.PayloadFieldSchema).validate_python(schema))
     for change in ({}, {"quantization_config": models.Disabled.DISABLED}):
         for name, client in clients.items():
             client.update_collection(name, **change)
-        first, *others = (plain(client.get_collection(name))
-                          for name in clients for client in clients.values())
+        first, *others = shown = [plain(client.get_collection(name))
+                                  for name in clients for client in clients.values()]
+        made = [datetime.fromisoformat(one.pop("created_at")) for one in shown]
+        assert made[0] == made[1] and made[2] == made[3]
         for other in others:
             assert other == first

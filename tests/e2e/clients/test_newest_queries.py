@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import enum
+import json
+import typing
+import urllib.request
 from collections.abc import Iterator
 from typing import Any
 
 import grpc
 import pytest
+from pydantic import BaseModel
 from qdrant_client import QdrantClient, models
 from qdrant_client.http.exceptions import UnexpectedResponse
 from shoald import Shoald, scaled
@@ -165,3 +170,53 @@ def test_a_corpus_for_a_text_query_is_not_supported(server: Shoald) -> None:
     body = {"query": {"text": "a"}, "using": "tenant", "params": {"idf": {"corpus": {}}}}
     status, reply = server.call("POST", f"/collections/{NAME}/points/query", body, headers=OPERATOR)
     assert status == 501 and "idf" in reply["status"]["error"]
+
+
+def words_of_model(kind: Any, seen: set[Any]) -> set[str]:
+    """Returns the names of all fields and the values of all enumerations below a type."""
+    if isinstance(kind, typing.ForwardRef):
+        kind = getattr(models, kind.__forward_arg__)
+    if not isinstance(kind, type) or typing.get_args(kind):
+        return set().union(*(words_of_model(one, seen) for one in typing.get_args(kind)))
+    if issubclass(kind, enum.Enum):
+        return {one.value for one in kind}
+    if not issubclass(kind, BaseModel) or kind in seen:
+        return set()
+    seen.add(kind)
+    return {word for name, field in kind.model_fields.items()
+            for word in (field.alias or name, *words_of_model(field.annotation, seen))}
+
+
+def words_of_schema(schema: Any, named: dict[str, Any]) -> set[str]:
+    """The same for a schema. Each named one is taken out of `named` when it is visited."""
+    if isinstance(schema, list):
+        return set().union(*(words_of_schema(one, named) for one in schema))
+    if not isinstance(schema, dict):
+        return set()
+    referred = named.pop(str(schema.get("$ref")).rsplit("/", 1)[-1], None)
+    return {*schema.get("properties", ()), *schema.get("enum", ()),
+            *words_of_schema([referred, *schema.values()], named)}
+
+
+REQUESTS = {
+    "upsert_points": "PointInsertOperations", "update_batch": "UpdateOperations",
+    "retrieve_points": "PointRequest", "scroll_points": "ScrollRequest",
+    "count_points": "CountRequest", "facet": "FacetRequest", "matrix_pairs": "SearchMatrixRequest",
+    "query_points_batch": "QueryRequestBatch", "query_groups": "QueryGroupsRequest",
+}
+
+
+def test_each_field_of_the_clients_requests_is_read(server: Shoald) -> None:
+    """The schemas are made of the parsers' tables. Images and objects get 501, and the schemas do
+    not look into the options of ACORN and BM25."""
+    request = urllib.request.Request(f"http://{server.http}/openapi.json", headers=OPERATOR)
+    with urllib.request.urlopen(request, timeout=scaled(60)) as reply:
+        document = json.load(reply)
+    operations = {one["operationId"]: one for path in document["paths"].values()
+                  for one in path.values() if "operationId" in one}
+    for operation, model in REQUESTS.items():
+        seen = {models.Image, models.InferenceObject, models.AcornSearchParams, models.Bm25Config}
+        sent = words_of_model(getattr(models, model), seen)
+        read = words_of_schema(operations[operation]["requestBody"],
+                               dict(document["components"]["schemas"]))
+        assert len(sent) > 4 and sent - read == set(), operation
