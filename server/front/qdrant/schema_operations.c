@@ -4,10 +4,12 @@
 
 #include <string.h>
 
-#define BATCH_OF(type)                                  \
-    JSON_OBJECT_OF(                                     \
-        { JSON_HAS("searches", JSON_ARRAY_OF(&(type))), \
-          .description = "Up to 16,384 requests. Their results come in the same order." })
+#define SEARCHES(type)                                                                    \
+    {                                                                                     \
+        JSON_HAS("searches", JSON_ARRAY_OF(&(type))),                                     \
+            .description = "Up to 16,384 requests. Their results come in the same order." \
+    }
+#define BATCH_OF(type) JSON_OBJECT_OF(SEARCHES(type))
 
 static const struct {
     const char *operation;
@@ -146,7 +148,12 @@ static const struct {
         .example = "{\"query\": [0.1, 0.9, 0.2, 0.4], \"limit\": 3, \"with_payload\": true}" } },
     { "query_points_batch",
       { .summary = "Runs several queries.",
-        .request = BATCH_OF(qdrant_query_request_type),
+        .request = JSON_OBJECT_OF(
+            SEARCHES(qdrant_query_request_type),
+            { JSON_MAY_HAVE("on_error", JSON_ENUM("fail_batch", "fail_query")),
+              .description =
+                  "With `fail_query`, a query that is wrong or names what does not exist "
+                  "gets an `error`, and the others are answered." }),
         .reply = JSON_ARRAY_OF(&qdrant_hits_type),
         .example = "{\"searches\": [{\"query\": 1}, {\"query\": 2}]}" } },
     { "search_points",
@@ -265,6 +272,16 @@ static const struct {
     { "get_cluster",
       { .summary = "Shows the nodes in the form of Qdrant's API.",
         .reply = &qdrant_cluster_type } },
+    { "get_cluster_telemetry",
+      { .summary = "Shows which nodes answer, and where the replicas of all collections are.",
+        .reply = &qdrant_cluster_telemetry_type } },
+    { "get_shared_indexing",
+      { .summary = "Shows that there is no shared indexing service: nodes build their indexes.",
+        .reply = &qdrant_shared_indexing_status_type } },
+    { "put_shared_indexing",
+      { .summary = "Accepts only that shared indexing is off.",
+        .request = &qdrant_shared_indexing_type,
+        .reply = &json_bool_type } },
     { "recover_cluster",
       { .summary = "Recovers the cluster from a lost majority.", .reply = &json_bool_type } },
     { "remove_peer", { .summary = "Removes a node from the cluster.", .reply = &json_bool_type } },
