@@ -42,7 +42,7 @@ def is_refusal(status, answer):
 
 def kind(method, target, status, answer):
     said = answer.get("error") or answer["status"]
-    words = said.get("message") or said["error"]
+    words = said if isinstance(said, str) else said.get("message") or said["error"]
     return method, re.sub(r"\d+", "", target), status, VARIABLE.sub("#", words)[:200]
 
 

@@ -60,6 +60,11 @@ def test_telemetry_always_has_a_rescoring_strategy(server):
     assert strategies == {"c": "auto", "d": "by_shard"}
 
 
+def test_telemetry_says_that_it_is_not_anonymized(server):
+    assert "anonymize" in server.call("GET", "/telemetry?anonymize=true")[1]["warning"]
+    assert "warning" not in server.call("GET", "/telemetry?anonymize=false")[1]
+
+
 def test_a_sparse_query_keeps_its_largest_weights(server):
     server.ok("PUT", C, {"vectors": {"size": 4, "distance": "Dot"}, "sparse_vectors": {"s": {}}})
     server.ok("PUT", f"{C}/points?wait=true", {"points": [

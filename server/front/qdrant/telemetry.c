@@ -157,6 +157,18 @@ static void put_requests(struct rest_call *call)
     json_end_object(w);
 }
 
+/* Whoever asks for that may pass the reply on. */
+static enum shoal_err warn_of_anonymize(struct rest_call *call)
+{
+    for (size_t i = 0; call->req != NULL && i < call->req->args_len; i++) {
+        const struct http_field *arg = &call->req->args[i];
+        if (slice_is(arg->name, "anonymize") && !slice_is(arg->value, "false")) {
+            return call_warn(&call->base, "anonymize has no effect: the reply has all names");
+        }
+    }
+    return SHOAL_OK;
+}
+
 enum shoal_err rest_get_telemetry(struct rest_call *call)
 {
     struct json_writer *w = &call->w;
@@ -177,7 +189,7 @@ enum shoal_err rest_get_telemetry(struct rest_call *call)
     json_put_raw(w, SLICE_LIT("{\"config\":{\"enabled\":false},\"exceeded\":{}}"));
     json_end_object(w);
     catalog_map_unref(m);
-    return rc;
+    return rc == SHOAL_OK ? warn_of_anonymize(call) : rc;
 }
 
 /* --- metrics ---------------------------------------------------------------------------------- */
