@@ -272,6 +272,15 @@ done:
     return rc;
 }
 
+/* Whether to look its ids up takes less than to ask every row for its id. */
+static bool names_few_ids(const struct filter *f, const struct generation *g)
+{
+    struct filter_ids candidates;
+    const size_t excluded = filter_excluded_ids(f);
+    return filter_candidates(f, &candidates) ||
+           (excluded > 0 && excluded <= g->points / FILTER_POINT_STEPS);
+}
+
 enum shoal_err filter_rows(struct shard *s, const struct filter *f,
                            const struct filter_forms *forms, uint64_t deadline_ns,
                            struct generation **g, struct row_set *out, struct filter_trace *trace,
@@ -291,8 +300,7 @@ enum shoal_err filter_rows(struct shard *s, const struct filter *f,
         .deadline_ns = deadline_ns,
         .until_look = DEADLINE_POINTS,
     };
-    struct filter_ids candidates;
-    const bool by_state = filter_needs_payload(f) || filter_candidates(f, &candidates);
+    const bool by_state = filter_needs_payload(f) || names_few_ids(f, *g);
     enum shoal_err rc = by_state ? ask_state(&e, g, why) : ask_ids(&e, why);
     if (rc != SHOAL_OK) {
         row_set_release(out);

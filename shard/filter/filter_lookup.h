@@ -55,5 +55,7 @@ struct filter_ids {
 int filter_id_compare(const void *a, const void *b);
 /* The ids outside of which nothing can match, when the filter names such (must: has_id). */
 bool filter_candidates(const struct filter *f, struct filter_ids *out);
+/* How many ids the filter excludes (must_not: has_id). */
+size_t filter_excluded_ids(const struct filter *f);
 
 #endif

@@ -151,6 +151,16 @@ bool filter_candidates(const struct filter *f, struct filter_ids *out)
     return least != NULL;
 }
 
+size_t filter_excluded_ids(const struct filter *f)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < f->root.must_not.len; i++) {
+        const struct filter_condition *c = &f->root.must_not.items[i];
+        len += c->kind == &filter_condition_has_id ? count_ids(c) : 0;
+    }
+    return len;
+}
+
 /* --- has_vector ------------------------------------------------------------------------------- */
 
 static enum shoal_err parse_has_vector(struct filter_parser *p, struct json_value v,

@@ -85,11 +85,35 @@ static void test_coarser_codes_leave_them_to_the_vectors(void **state)
     assert_true(world_free(w));
 }
 
+static void test_a_few_excluded_ids_cost_no_look_at_every_row(void **state)
+{
+    (void)state;
+    struct world *w = indexed_world(INDEX_CODEC_RABITQ4);
+    struct shard_request q = {
+        .kind = SHARD_SEARCH,
+        .deadline_ns = world_seconds_from_now(60),
+        .search = { .vector = w->points[4].vector,
+                    .k = K,
+                    .filter = test_filter("{\"must_not\":[{\"has_id\":[4,6,999999]}]}") },
+    };
+    struct shard_answer answer;
+    struct arena arena;
+    arena_init(&arena, 1u << 20);
+    assert_int_equal(shard_answer(w->shard, &q, &arena, &answer), SHOAL_OK);
+    assert_int_equal(answer.plan.matched, ROWS - 2);
+    assert_int_equal(answer.len, K);
+    assert_int_not_equal(world_number(&answer.hits[0].id), 4);
+    assert_in_range(answer.work, 1, ROWS / 2);
+    arena_release(&arena);
+    assert_true(world_free(w));
+}
+
 int main(void)
 {
     test_heap_install();
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_thousand_long_rows_are_compared_by_codes_of_four_bits),
+        cmocka_unit_test(test_a_few_excluded_ids_cost_no_look_at_every_row),
         cmocka_unit_test(test_coarser_codes_leave_them_to_the_vectors),
     };
     return cmocka_run_group_tests_name("shard_matches", tests, NULL, NULL);
