@@ -6,7 +6,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* A file whose kernels need VNNI defines CODE_VNNI first. */
+#ifdef CODE_VNNI
 #define TARGET __attribute__((target("avx512f,avx512bw,avx512vl,avx512vnni")))
+#else
+#define TARGET __attribute__((target("avx512f,avx512bw,avx512vl")))
+#endif
 #define INLINE static inline __attribute__((always_inline))
 
 /* The first n bytes, n < 64; the others are not read. */

@@ -33,8 +33,8 @@ size_t code__levels(void)
         levels = 2;
     }
     if (levels == 2 && __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512bw") &&
-        __builtin_cpu_supports("avx512vl") && __builtin_cpu_supports("avx512vnni")) {
-        levels = 3;
+        __builtin_cpu_supports("avx512vl")) {
+        levels = __builtin_cpu_supports("avx512vnni") ? 4 : 3;
     }
 #elif defined(__aarch64__)
     levels = 2;

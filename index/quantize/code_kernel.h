@@ -72,8 +72,10 @@ struct code_kernel {
         span_of(metric, q, base, row_len, dim, first, rows_len, keys);                             \
     }
 
-/* Instruction levels: plain C, AVX2 or NEON, AVX-512 with VNNI. A codec has kernels for each. */
-#define CODE_LEVELS_MAX 3
+/* Instruction levels: plain C, AVX2 or NEON, AVX-512, and that with VNNI. A codec names kernels for
+ * each, which may be those of the level below. */
+#define CODE_LEVELS_MAX 4
+#define CODE_LEVEL_AVX512 2
 
 /* How many of them this CPU runs. */
 size_t code__levels(void);

@@ -211,6 +211,7 @@ static const struct code_kernel *pq_kernel_at(size_t level, enum distance d)
 #if defined(__x86_64__)
         pq__avx2,
         pq__avx512,
+        pq__avx512,
 #elif defined(__aarch64__)
         pq__neon,
 #endif

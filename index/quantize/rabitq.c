@@ -242,6 +242,7 @@ static const struct code_kernel *rabitq_kernel_at(size_t level, enum distance d)
         rabitq__scalar,
 #if defined(__x86_64__)
         rabitq__avx2,
+        rabitq__avx2,
         rabitq__avx512,
 #elif defined(__aarch64__)
         rabitq__neon,
@@ -257,6 +258,7 @@ static const struct code_kernel *rabitq4_kernel_at(size_t level, enum distance d
         rabitq4__scalar,
 #if defined(__x86_64__)
         rabitq4__avx2,
+        rabitq4__avx512bw,
         rabitq4__avx512,
 #elif defined(__aarch64__)
         rabitq4__neon,

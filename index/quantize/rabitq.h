@@ -26,6 +26,7 @@ extern const struct code_kernel rabitq4__scalar[CODE_ABS];
 #if defined(__x86_64__)
 extern const struct code_kernel rabitq__avx2[CODE_ABS];
 extern const struct code_kernel rabitq4__avx2[CODE_ABS];
+extern const struct code_kernel rabitq4__avx512bw[CODE_ABS];
 extern const struct code_kernel rabitq__avx512[CODE_ABS];
 extern const struct code_kernel rabitq4__avx512[CODE_ABS];
 #elif defined(__aarch64__)

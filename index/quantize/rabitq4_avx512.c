@@ -3,6 +3,7 @@
 
 #if defined(__x86_64__)
 
+#define CODE_VNNI
 #include "index/quantize/code_avx512.h"
 
 /* Adds the products of up to 64 bytes of codes: of their low halves, then of their high ones. */

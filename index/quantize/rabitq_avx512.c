@@ -4,6 +4,7 @@
 
 #if defined(__x86_64__)
 
+#define CODE_VNNI
 #include "index/quantize/code_avx512.h"
 
 #include <string.h>

@@ -99,6 +99,7 @@ static const struct code_kernel *sq8_kernel_at(size_t level, enum distance d)
         sq8__scalar,
 #if defined(__x86_64__)
         sq8__avx2,
+        sq8__avx2,
         sq8__avx512,
 #elif defined(__aarch64__)
         sq8__neon,

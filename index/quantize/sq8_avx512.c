@@ -4,6 +4,7 @@
 
 #if defined(__x86_64__)
 
+#define CODE_VNNI
 #include "index/quantize/code_avx512.h"
 
 INLINE TARGET void sums4(const int8_t *ints, const uint8_t *const codes[4], size_t dim,

@@ -144,6 +144,7 @@ sketch_lists_fn *sketch_lists_kernel_at(size_t level)
 #if defined(__x86_64__)
         sketch_lists__avx2,
         sketch_lists__avx512,
+        sketch_lists__avx512,
 #elif defined(__aarch64__)
         sketch_lists__neon,
 #endif

@@ -139,7 +139,7 @@ const struct sketch_rows_query *sketch_rows_prepare(const struct sketch_rows *s,
         .planes = planes,
     };
 #if defined(__x86_64__)
-    if (s->level == CODE_LEVELS_MAX - 1) {
+    if (s->level >= CODE_LEVEL_AVX512) {
         q->kernel = sketch_rows__avx512;
         return q;
     }

@@ -22,7 +22,8 @@ INLINE TARGET __m128i sums4(const int8_t *ints, const uint64_t *const signs[4], 
             }
         }
         for (size_t j = 0; j < 4; j++) {
-            sums[j] = _mm512_dpbusd_epi32(sums[j], _mm512_set1_epi8(1), bytes[j]);
+            const __m512i pairs = _mm512_maddubs_epi16(_mm512_set1_epi8(1), bytes[j]);
+            sums[j] = _mm512_add_epi32(sums[j], _mm512_madd_epi16(pairs, _mm512_set1_epi16(1)));
         }
     }
     return fold4(sums);
