@@ -119,26 +119,27 @@ static const struct config_option table[] = {
       .help =
           "ingest: removes the documents whose files are gone from the folders that are named." },
     { FLAG("keep-originals"),
-      .help = "ingest: the collection also keeps each file of up to 16 MiB, so that the console "
-              "can show the pages of a PDF file." },
+      .help = "ingest, source add: the collection also keeps each file of "
+              "up to 16 MiB, so that the console can show the pages of a PDF file." },
     { OPTION("readers", CONFIG_STRING, "NAMES", NULL), .repeats = true, .in_lines = true,
       .help = "ingest: who may read the files, as in user:ada,group:sales; or everybody. source "
               "add: also a rule such as hr/=group:hr, which may be repeated." },
     { FLAG("defer"),
       .help = "ingest: ends when all is found by its words; the server makes the vectors later." },
     { FLAG("wait"), .help = "FOLDER: first waits until all is embedded and all scans are "
-                            "read, however long that takes." },
+                            "read, however long that takes. source add: waits for its files." },
     { FLAG("watch"),
       .help = "ingest: goes on, as with --sync, whenever something in the folders changes." },
     { OPTION("ocr", CONFIG_STRING, "LANGUAGES", NULL),
-      .help = "ingest, FOLDER: the languages of scans and pictures as Tesseract names them "
-              "(deu+eng), auto to find them, or off. Without it SHOAL_OCR counts, and then auto." },
+      .help =
+          "ingest, source add, FOLDER: the languages of scans and pictures as Tesseract names them "
+          "(deu+eng), auto to find them, or off. Without it SHOAL_OCR counts, and then auto." },
     { OPTION("include", CONFIG_STRING, "PATTERN", NULL), .repeats = true, .in_lines = true,
-      .help = "ingest, FOLDER: only the files that match: '*.pdf'; ingest takes them even if "
-              ".gitignore names them. May be given several times." },
+      .help = "ingest, source add, FOLDER: only the files that match: '*.pdf'; ingest takes them "
+              "even if .gitignore names them. May be given several times." },
     { OPTION("exclude", CONFIG_STRING, "PATTERN", NULL), .repeats = true, .in_lines = true,
-      .help = "ingest, FOLDER: leaves out what matches, as a line of .gitignore does: 'drafts/'. "
-              "May be given several times." },
+      .help = "ingest, source add, FOLDER: leaves out what matches, as a line of .gitignore does: "
+              "'drafts/'. May be given several times." },
     { OPTION("name", CONFIG_STRING, "NAME", "stdin"),
       .help = "ingest: the id of a document that comes from standard input (\"-\"). source add: "
               "the source's name." },
@@ -167,8 +168,7 @@ static const struct config_option table[] = {
       .help = "tenant create: it gets the points, quotas and costs of a deleted one of its name." },
     { OPTION("tenant", CONFIG_STRING, "NAME", NULL),
       .help = "documents, erase, search, grep, outline, read, tables, sql, ask, chat, eval: only "
-              "this tenant's "
-              "documents." },
+              "this tenant's documents. source add: the tenant that gets them." },
     { FLAG("read"), .help = "key create: the key changes nothing." },
     { FLAG("manage"), .help = "key create: the key also makes, changes and deletes collections." },
     { OPTION("collections", CONFIG_STRING, "NAMES", NULL),

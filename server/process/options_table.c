@@ -30,7 +30,7 @@ const struct config_option options_table[] = {
       .value = "LIST",
       .section = "General",
       .help = "What this process does: gateway (answers clients), node (holds shards), catalog "
-              "(knows all collections; one process of a cluster), generator (embeds and "
+              "(knows all collections), generator (embeds and "
               "generates, always in a process of its own)." },
     { .key = "http",
       .kind = CONFIG_STRING,

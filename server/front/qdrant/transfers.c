@@ -207,5 +207,6 @@ enum shoal_err rest_transfer(struct rest_call *call, struct json_value body)
     }
     return err_set(&call->base.why, SHOAL_EUNSUPPORTED,
                    "of the cluster's operations move_shard, replicate_shard, drop_replica, "
-                   "abort_transfer, create_sharding_key and drop_sharding_key are supported");
+                   "abort_transfer, start_resharding, abort_resharding, create_sharding_key and "
+                   "drop_sharding_key are supported");
 }
