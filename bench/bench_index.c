@@ -26,6 +26,7 @@
 #include "bench/times.h"
 #include "index/format.h"
 #include "index/index.h"
+#include "index/kernel/avx512.h"
 
 #include <assert.h>
 #include <getopt.h>
@@ -510,6 +511,7 @@ static void usage(void)
         "  --codec NAME               none (default), sq8, rabitq, rabitq4, pq; auto: what a\n"
         "                             collection of such vectors gets\n"
         "  --oversampling X --no-rescore   how many by codes are compared again\n"
+        "  --no-avx512                use the kernels for AVX2\n"
         "  --commands                 measure what lines of standard input say\n",
         stderr);
     exit(2);
@@ -537,6 +539,7 @@ enum option_id {
     OPT_CODEC,
     OPT_OVERSAMPLING,
     OPT_NO_RESCORE,
+    OPT_NO_AVX512,
     OPT_COMMANDS
 };
 
@@ -562,6 +565,7 @@ static const struct option long_options[] = {
     { "codec", 1, NULL, OPT_CODEC },
     { "oversampling", 1, NULL, OPT_OVERSAMPLING },
     { "no-rescore", 0, NULL, OPT_NO_RESCORE },
+    { "no-avx512", 0, NULL, OPT_NO_AVX512 },
     { "commands", 0, NULL, OPT_COMMANDS },
     { NULL, 0, NULL, 0 },
 };
@@ -589,6 +593,7 @@ static void take_option(struct options *o, int id, const char *value)
     case OPT_RECALL_MIN: o->recall_min = strtod(value, NULL); break;
     case OPT_OVERSAMPLING: o->oversampling = strtof(value, NULL); break;
     case OPT_NO_RESCORE: o->no_rescore = true; break;
+    case OPT_NO_AVX512: avx512_turn_off(); break;
     case OPT_COMMANDS: o->commands = true; break;
     case OPT_CODEC:
         if (index_codec_parse(name, &o->config.codec) != SHOAL_OK) {

@@ -20,7 +20,7 @@ struct format_part {
 static const struct format_part index_part = {
     .magic = { 'S', 'H', 'O', 'A', 'L', 'I', 'D', 'X' },
     .version = FORMAT_VERSION,
-    .version_max = FORMAT_GROUPS_VERSION,
+    .version_max = FORMAT_LINKS_VERSION,
     .name = "index bytes",
     .kind = "kind",
 };
@@ -184,17 +184,25 @@ static size_t sketches_begin(size_t own_len)
 enum shoal_err format_add_sketches(struct index_built *built, uint32_t version, size_t len,
                                    char **out, struct errbuf *why)
 {
-    const size_t own_len = built->bytes_len;
+    ((struct format_header *)(void *)built->bytes)->version = version;
+    return format_resize_sketches(built, len, out, why);
+}
+
+enum shoal_err format_resize_sketches(struct index_built *built, size_t len, char **out,
+                                      struct errbuf *why)
+{
+    const size_t own_len = format_own_len((const void *)built->bytes);
     const size_t begin = sketches_begin(own_len);
     char *bytes = mem_realloc(built->bytes, begin + len);
     if (bytes == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for %zu bytes of sketches", len);
     }
+    if (begin + len > built->bytes_len) {
+        memset(bytes + built->bytes_len, 0, begin + len - built->bytes_len);
+    }
     built->bytes = bytes;
     built->bytes_len = begin + len;
-    memset(bytes + own_len, 0, built->bytes_len - own_len);
     struct format_header *h = (void *)bytes;
-    h->version = version;
     h->bytes_len = built->bytes_len;
     h->sketches_len = built->bytes_len - own_len;
     format_header_seal(h);

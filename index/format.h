@@ -33,9 +33,10 @@
  * and the shard builds the index again: the bytes are derived. */
 #define FORMAT_VERSION 1u
 #define FORMAT_SKETCHES_VERSION 2u
-#define FORMAT_GUESTS_VERSION 3u /* of lists (ivf/ivf.h), as are the next two */
+#define FORMAT_GUESTS_VERSION 3u /* of lists (ivf/ivf.h), as are the next three */
 #define FORMAT_SHORT_CENTROIDS_VERSION 4u
 #define FORMAT_GROUPS_VERSION 5u
+#define FORMAT_LINKS_VERSION 6u
 #define FORMAT_CODES_VERSION 1u
 #define FORMAT_PARAMS_MAX 50
 #define FORMAT_HEADER_LEN 256u
@@ -81,6 +82,10 @@ uint32_t format_version_of(struct slice bytes);
  * SHOAL_ENOMEM. */
 enum shoal_err format_add_sketches(struct index_built *built, uint32_t version, size_t len,
                                    char **out, struct errbuf *why);
+/* Makes its sketches `len` bytes long, and lends them. Bytes that are added are zero, and the
+ * header is sealed again. SHOAL_ENOMEM. */
+enum shoal_err format_resize_sketches(struct index_built *built, size_t len, char **out,
+                                      struct errbuf *why);
 /* Of bytes whose header was opened: how many are not sketches. */
 static inline size_t format_own_len(const struct format_header *h)
 {

@@ -188,7 +188,7 @@ enum shoal_err index_build(const struct index_config *config, const float *vecto
     if (rc != SHOAL_OK) {
         goto done;
     }
-    if (own.codec != INDEX_CODEC_NONE) {
+    if (own.codec != INDEX_CODEC_NONE && out->codes == NULL) {
         rc = codes_build(&own, vectors, rows, out->order, cancel, &out->codes, &out->codes_len,
                          why);
     }

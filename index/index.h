@@ -82,7 +82,8 @@ struct index_config {
     enum index_codec codec;   /* for any kind */
     uint32_t threads;         /* build only, >= 1 */
     uint64_t seed;            /* build only: same seed, threads 1 and rows give the same bytes */
-    bool saves_memory;        /* build only: large lists get half the sketches, and are slower */
+    bool saves_memory; /* build only: lists get fewer sketches and no links, and are slower */
+    bool no_links;     /* build only: lists get none, so the build takes less memory */
     const uint32_t *group_of; /* build only: the group of each input row; NULL: no groups. Rows of a
                                  group are stored side by side if the kind allows it (groups.h) */
 };
@@ -130,8 +131,8 @@ struct index_query {
     uint32_t nprobe;        /* IVF: 1..nlist; 0: the default */
     const struct index_filter *filter; /* NULL: all rows */
     bool exact;                        /* compare every allowed row by its vector */
-    /* To measure recall: the search enters the graph as if this row were not in it. The row may
-     * still be among the hits. */
+    /* To measure recall: the search enters a graph as if this row were not in it, and follows no
+     * links of lists. The row may still be among the hits. */
     bool has_left_out;
     uint32_t left_out;
     /* The caller has k hits with this score or better. The search may leave out what is worse, and

@@ -13,7 +13,8 @@
 struct index_ops {
     const char *name; /* on the wire and in configurations: never rename */
     enum index_kind kind;
-    /* index_build without codes. On failure *out may be half filled, and the caller releases it. */
+    /* As index_build, but it may leave the codes out. On failure *out may be half filled, and the
+     * caller releases it. */
     enum shoal_err (*build)(const struct index_config *config, const float *vectors, size_t rows,
                             const atomic_bool *cancel, struct index_built *out, struct errbuf *why);
     /* As index_open; *state belongs to the caller, who ends it with close. NULL is a valid state

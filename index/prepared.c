@@ -32,7 +32,8 @@ const struct index_prepared *index_prepare(const float *vector, uint32_t dim,
         vector_normalize(own, dim);
     }
     /* A frame of sketches has the form of a table of these codes. */
-    const struct sketch_lists sketches = { .frame = sketch_frame_write(table, dim, NULL, 0) };
+    const struct sketch_lists sketches = { .frame = sketch_frame_write(table, dim, NULL, 0),
+                                           .bits = dim };
     p->codes = (struct codes){ .ops = codec, .table = table, .dim = dim, .distance = distance };
     codec->prepare(&p->codes, own, for_codes);
     p->query = for_codes;

@@ -19,6 +19,8 @@
 /* A list whose last row is nearer than this to the k-th hit may have left better rows out. */
 #define ERRORS_AWAY_LAST 1.5
 #define AGAIN_ROWS 64
+/* The hardware fetches longer rows by itself while they are compared. */
+#define FETCHED_BYTES_MAX 2048
 
 /* Compares `len` rows of the list from `at` on by their floats, and returns the sum of the squares
  * of what the codes were wrong by. */
@@ -40,7 +42,7 @@ static double compare_again(const struct index_space *space, const struct shortl
             run_prefetch(row, 1);
             run_prefetch(row + row_len - 1, 1);
         }
-        for (size_t i = 0; i < len; i++) {
+        for (size_t i = 0; i < len && row_len <= FETCHED_BYTES_MAX; i++) {
             run_prefetch(packed_from(space->rows->vectors, best->rows[at + i]).at, row_len);
         }
         kernel->gather(space->query, space->rows->vectors.at, space->rows->vectors.dim,

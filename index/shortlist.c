@@ -1,5 +1,6 @@
 #include "index/shortlist.h"
 
+#include "index/kernel/avx512.h"
 #include "index/kernel/clones.h"
 #include "index/key_rank.h"
 
@@ -234,7 +235,7 @@ static void push_all(struct shortlist *s, uint32_t first, const uint32_t *rows, 
         const uint32_t *own = rows == NULL ? NULL : rows + at;
         make_room(s);
 #if defined(__x86_64__)
-        if (__builtin_cpu_supports("avx512f")) {
+        if (avx512_is_used()) {
             push_group_avx512(s, first + (uint32_t)at, own, keys + at, n);
             continue;
         }

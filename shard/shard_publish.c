@@ -137,6 +137,7 @@ static struct index_config index_of(const struct segment_job *b, uint32_t space)
 {
     const struct space *of = &b->from->schema.spaces[space];
     const struct space_options *o = &b->options.spaces[space];
+    const bool links = build_affords_links(b->from, &b->options, b->s->config.budget, b->rows_len);
     return (struct index_config){ .kind = o->index,
                                   .distance = of->distance,
                                   .dim = of->dim,
@@ -147,6 +148,7 @@ static struct index_config index_of(const struct segment_job *b, uint32_t space)
                                   .codec = build_codec(o, of->distance),
                                   .threads = b->options.build_threads,
                                   .saves_memory = build_budget_lacks_cache(b->s->config.budget),
+                                  .no_links = !links,
                                   .seed = b->id };
 }
 

@@ -163,7 +163,7 @@ static enum shoal_err hnsw_search(const void *state, const struct index_space *s
         return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
     }
     struct index_space sketched = *space;
-    sketched.sketch = sketch_rows_prepare(&h->sketches, space->query, room);
+    sketched.sketch = sketch_rows_prepare(&h->sketches, space->query, NULL, room);
     enum shoal_err rc = search_space(h, &sketched, q, best, why);
     mem_free(room);
     return rc;

@@ -19,21 +19,48 @@ static uint32_t hosts_of(const struct format_header *h, uint32_t version)
     return version >= FORMAT_GROUPS_VERSION ? h->params[IVF_PARAM_HOSTS] : 1;
 }
 
+static uint32_t bits_of(const struct format_header *h, uint32_t version)
+{
+    return version >= FORMAT_LINKS_VERSION ? h->params[IVF_PARAM_BITS] : h->dim;
+}
+
+static bool has_links(const struct format_header *h, uint32_t version)
+{
+    return version >= FORMAT_LINKS_VERSION && h->params[IVF_PARAM_GAIN] != 0;
+}
+
+static void lay_out_links(const struct format_header *h, struct ivf_layout *at)
+{
+    at->links = code__round_up(at->len, CACHE_LINE);
+    at->len = at->links + (size_t)h->rows * IVF_LINKS * sizeof(uint32_t);
+    if (h->dim >= IVF_LINK_SKETCHES_DIM_MIN) {
+        at->link_centre = at->len;
+        at->link_sketches = at->len + code__round_up(h->dim * sizeof(float), CACHE_LINE);
+        at->len = at->link_sketches + sketch_rows_len(h->dim, h->rows);
+    }
+}
+
 struct ivf_layout ivf__layout(const struct format_header *h, uint32_t version)
 {
     const size_t lists = h->params[IVF_PARAM_LISTS];
     const size_t guests = (size_t)h->rows * hosts_of(h, version);
     const size_t groups_len = version >= FORMAT_GROUPS_VERSION ? h->params[IVF_PARAM_GROUPS_LEN]
                                                                : 0;
+    const size_t bits = bits_of(h, version);
+    const size_t lists_min = version >= FORMAT_LINKS_VERSION ? IVF_SHORT_SKETCHED_LISTS_MIN
+                                                             : IVF_SKETCHED_LISTS_MIN;
     const bool sketched = version >= FORMAT_SHORT_CENTROIDS_VERSION && groups_len == 0 &&
-                          h->dim >= IVF_SKETCHED_DIM_MIN && lists >= IVF_SKETCHED_LISTS_MIN;
-    struct ivf_layout at = { .centroids = sketch_lists_len(h->dim, h->rows + guests, lists) };
-    at.guests = at.centroids + (sketched ? sketch_lists_centroids_len(h->dim, lists) : 0);
+                          h->dim >= IVF_SKETCHED_DIM_MIN && lists >= lists_min;
+    struct ivf_layout at = { .centroids = sketch_lists_len(h->dim, bits, h->rows + guests, lists) };
+    at.guests = at.centroids + (sketched ? sketch_lists_centroids_len(bits, lists) : 0);
     at.groups = at.guests + (lists + 1 + guests) * sizeof(uint32_t);
     if (groups_len > 0) { /* Their own sketches then begin with a cache line, too. */
         at.groups = code__round_up(at.groups, CACHE_LINE) + FORMAT_PAGE_OFFSET;
     }
     at.len = at.groups + groups_len;
+    if (has_links(h, version)) {
+        lay_out_links(h, &at);
+    }
     return at;
 }
 
@@ -67,7 +94,23 @@ static enum shoal_err check_params(const struct format_header *h, struct errbuf 
         return err_set(why, SHOAL_ECORRUPT, "%" PRIu32 " rows cannot have %" PRIu32 " hosts each",
                        h->rows, hosts);
     }
+    const uint32_t bits = bits_of(h, h->version);
+    if (bits == 0 || bits > h->dim || (bits < h->dim && bits % SKETCH_BITS_STEP != 0)) {
+        return err_set(why, SHOAL_ECORRUPT, "sketches cannot have %" PRIu32 " bits", bits);
+    }
     return SHOAL_OK;
+}
+
+static void open_links(const struct index_config *config, const struct format_header *h,
+                       const char *sketches, struct ivf *ivf)
+{
+    const struct ivf_layout at = ivf__layout(h, h->version);
+    ivf->links = (const void *)(sketches + at.links);
+    ivf->gain = (float)h->params[IVF_PARAM_GAIN] / IVF_GAIN_UNIT;
+    if (at.link_sketches != 0) {
+        ivf->link_sketches = sketch_rows_at(sketches + at.link_sketches, config);
+        ivf->link_sketches.rotated_centre = (const void *)(sketches + at.link_centre);
+    }
 }
 
 /* Opens all but the groups, whose bytes it lends; they are empty if there are none. */
@@ -88,8 +131,8 @@ static enum shoal_err open_lists(const struct index_config *config, size_t rows,
     const char *sketches = NULL;
     const bool has_guests = h->version >= FORMAT_GUESTS_VERSION;
     const struct ivf_layout at = ivf__layout(h, h->version);
-    rc = format_find_sketches(bytes, has_guests ? at.len : sketch_lists_len(h->dim, rows, lists),
-                              &sketches, why);
+    rc = format_find_sketches(
+        bytes, has_guests ? at.len : sketch_lists_len(h->dim, h->dim, rows, lists), &sketches, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -105,16 +148,22 @@ static enum shoal_err open_lists(const struct index_config *config, size_t rows,
     if (rc != SHOAL_OK || sketches == NULL) {
         return rc;
     }
-    ivf->sketches = sketch_lists_at(sketches, config);
+    ivf->sketches = sketch_lists_at(sketches, config, bits_of(h, h->version));
     if (has_guests) {
         ivf->centroid_blocks = at.centroids < at.guests ? sketches + at.centroids : NULL;
         ivf->per_centre = ivf__per_centre(&ivf->centroids);
         ivf->hosts = hosts_of(h, h->version);
-        ivf->has_short_lists = h->version >= FORMAT_GROUPS_VERSION;
         ivf->sketches.has_twice = true;
         ivf->guest_begins = (const void *)(sketches + at.guests);
         ivf->guests = ivf->guest_begins + lists + 1;
-        *groups = slice_make(sketches + at.groups, at.len - at.groups);
+    }
+    if (h->version >= FORMAT_GROUPS_VERSION) {
+        ivf->has_short_lists = h->version < FORMAT_LINKS_VERSION ||
+                               h->params[IVF_PARAM_SHORT_LISTS] != 0;
+        *groups = slice_make(sketches + at.groups, h->params[IVF_PARAM_GROUPS_LEN]);
+    }
+    if (has_links(h, h->version)) {
+        open_links(config, h, sketches, ivf);
     }
     return SHOAL_OK;
 }
@@ -123,7 +172,8 @@ enum shoal_err ivf__open_groups(const struct index_config *config, size_t lists,
                                 struct ivf *out, struct errbuf *why)
 {
     struct slice none;
-    if (format_version_of(bytes) != FORMAT_SHORT_CENTROIDS_VERSION) {
+    const uint32_t version = format_version_of(bytes);
+    if (version != FORMAT_SHORT_CENTROIDS_VERSION && version != FORMAT_LINKS_VERSION) {
         return err_set(why, SHOAL_ECORRUPT, "the groups of the lists have another version");
     }
     const enum shoal_err rc = open_lists(config, lists, bytes, out, &none, why);
@@ -199,6 +249,12 @@ static enum shoal_err validate_lists(const struct ivf *ivf, struct errbuf *why)
         if (ivf->guests[i] >= ivf->rows) {
             return err_set(why, SHOAL_ECORRUPT, "a list has row %" PRIu32 " of %zu as a guest",
                            ivf->guests[i], ivf->rows);
+        }
+    }
+    for (size_t i = 0; ivf->links != NULL && i < ivf->rows * IVF_LINKS; i++) {
+        if (ivf->links[i] >= ivf->rows) {
+            return err_set(why, SHOAL_ECORRUPT, "a link leads to row %" PRIu32 " of %zu",
+                           ivf->links[i], ivf->rows);
         }
     }
     return validate_begins(ivf->guest_begins, ivf->lists, ivf->rows * ivf->hosts, why);

@@ -24,32 +24,52 @@
  * centroids to look at all. The groups are lists again, whose rows are the centroids
  * (ivf_order.h). They are a whole index in FORMAT_SHORT_CENTROIDS_VERSION, and end the part.
  *
+ * FORMAT_LINKS_VERSION has three more: whether the lists are short, the bits of a sketch, and the
+ * gain of the links in sixteenths. Its groups have this version, too. Unless the gain is 0, these
+ * follow, each from a cache line on:
+ *
+ *     u32[rows][IVF_LINKS]   rows that are near each row (ivf_links.h); its own number fills up
+ *     f32[dim]               from IVF_LINK_SKETCHES_DIM_MIN on: the next one's centre, rotated
+ *     sketches               then also one more for each row, as in sketch_rows.h
+ *
  * Threads: immutable once opened. Private to index/. */
 #ifndef SHOAL_INDEX_IVF_H
 #define SHOAL_INDEX_IVF_H
 
 #include "index/index_ops.h"
 #include "index/sketch/sketch_lists.h"
+#include "index/sketch/sketch_rows.h"
 #include "index/spare_blocks.h"
 
 /* With fewer components the sketches of centroids leave out too few of them, and with fewer lists
- * there are few to leave out. Both are part of the format. */
+ * there are few to leave out. All of these are part of the format. */
 #define IVF_SKETCHED_DIM_MIN 256u
 #define IVF_SKETCHED_LISTS_MIN 256u
+#define IVF_SHORT_SKETCHED_LISTS_MIN 96u /* from FORMAT_LINKS_VERSION on */
 
 #define IVF_HOSTS_MAX 3u
+#define IVF_LINKS 32u
+/* A shorter code comes from memory about as soon as its sketch would. */
+#define IVF_LINK_SKETCHES_DIM_MIN 640u
+#define IVF_GAIN_UNIT 16u
 
 enum ivf_param {
     IVF_PARAM_LISTS,
     IVF_PARAM_CODES_LEN,
     IVF_PARAM_HOSTS, /* from FORMAT_GROUPS_VERSION on, as is the next */
     IVF_PARAM_GROUPS_LEN,
+    IVF_PARAM_SHORT_LISTS, /* from FORMAT_LINKS_VERSION on, as are the next */
+    IVF_PARAM_BITS,
+    IVF_PARAM_GAIN,
     IVF_PARAMS_LEN
 };
 
 static inline size_t ivf_params_len(uint32_t version)
 {
-    return version >= FORMAT_GROUPS_VERSION ? IVF_PARAMS_LEN : IVF_PARAM_HOSTS;
+    if (version >= FORMAT_LINKS_VERSION) {
+        return IVF_PARAMS_LEN;
+    }
+    return version >= FORMAT_GROUPS_VERSION ? IVF_PARAM_SHORT_LISTS : IVF_PARAM_HOSTS;
 }
 
 struct ivf {
@@ -66,6 +86,9 @@ struct ivf {
     const uint32_t *guests;       /* rows x hosts; NULL: there are none */
     const struct ivf *groups;     /* of the centroids; NULL: there are none */
     struct spare_blocks *rooms;   /* for searches; groups have none */
+    const uint32_t *links;        /* rows x IVF_LINKS; NULL: there are none */
+    struct sketch_rows link_sketches;
+    float gain; /* A search that follows the links finds as much in so many times fewer lists. */
 };
 
 /* The rows, or the guests, begin..end-1. */
@@ -115,11 +138,14 @@ static inline uint32_t ivf_row_at(const struct ivf_places *p, uint32_t at)
 /* Without sketches; false when they do not fit a size_t. */
 bool ivf__bytes_len(size_t lists, size_t codes_len, size_t *out);
 /* Where the parts of sketches with guests begin, and where they end. Centroids have none where
- * `centroids` is `guests`. */
+ * `centroids` is `guests`. The parts of links are 0 if they are absent. */
 struct ivf_layout {
     size_t centroids;
     size_t guests;
     size_t groups;
+    size_t links;
+    size_t link_centre;
+    size_t link_sketches;
     size_t len;
 };
 
@@ -138,7 +164,7 @@ enum shoal_err ivf__open_groups(const struct index_config *config, size_t lists,
 uint32_t ivf__sketches_version(size_t rows, uint32_t dim);
 /* Whether they get groups, unless the number of lists is given. */
 bool ivf__gets_groups(size_t rows, uint32_t dim);
-/* As ivf__build, in FORMAT_VERSION, FORMAT_SHORT_CENTROIDS_VERSION or FORMAT_GROUPS_VERSION. */
+/* As ivf__build, in FORMAT_VERSION or one from FORMAT_SHORT_CENTROIDS_VERSION on. */
 enum shoal_err ivf__build_in(uint32_t version, const struct index_config *config,
                              const float *vectors, size_t rows, const atomic_bool *cancel,
                              struct index_built *out, struct errbuf *why);
@@ -149,5 +175,17 @@ enum shoal_err ivf__build(const struct index_config *config, const float *vector
 size_t ivf__search_room_len(const struct ivf *ivf);
 enum shoal_err ivf__search(const void *state, const struct index_space *space,
                            const struct index_query *q, struct shortlist *best, struct errbuf *why);
+
+/* What searches by sketches have read. */
+struct ivf_work {
+    size_t places; /* of lists */
+    size_t passed; /* those of them whose codes were compared */
+    size_t linked; /* rows that links have led to */
+};
+
+/* As ivf__search, and adds to `work`. */
+enum shoal_err ivf__search_counting(const struct ivf *ivf, const struct index_space *space,
+                                    const struct index_query *q, struct shortlist *best,
+                                    struct ivf_work *work, struct errbuf *why);
 
 #endif

@@ -2,7 +2,7 @@
 #include "base/mem.h"
 #include "index/faiss_shim.h"
 #include "index/ivf/ivf_kmeans.h"
-#include "index/ivf/ivf_write.h"
+#include "index/ivf/ivf_tune.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -32,6 +32,10 @@
 /* So many lists get groups: so many times their root. */
 #define GROUPED_LISTS_MIN 2048
 #define GROUPS_PER_ROOT 5
+/* Lists are tuned from this size on (ivf_tune.h). Links would be too large a part of shorter rows,
+ * and among fewer rows a search spends little time on lists. */
+#define TUNED_DIM_MIN 384
+#define TUNED_ROWS_MIN 16384
 /* The rows of a list that each round of k-means samples, where lists have groups. */
 static const uint32_t sampled_rows[] = { 16, 16, 24, 32, 64 };
 
@@ -54,25 +58,32 @@ static double short_lists(double rows, uint32_t dim)
     return rows / fmax(SHORT_ROWS, (double)SHORT_COMPONENTS / dim);
 }
 
+static bool short_lists_pay(size_t rows, uint32_t dim)
+{
+    return short_lists((double)rows, dim) >= SHORT_LISTS_PER_ROOT_MIN * sqrt((double)rows);
+}
+
 uint32_t ivf__sketches_version(size_t rows, uint32_t dim)
 {
-    const bool pays = short_lists((double)rows, dim) >=
-                      SHORT_LISTS_PER_ROOT_MIN * sqrt((double)rows);
-    return pays ? FORMAT_GROUPS_VERSION : FORMAT_SHORT_CENTROIDS_VERSION;
+    if (dim >= TUNED_DIM_MIN && rows >= TUNED_ROWS_MIN) {
+        return FORMAT_LINKS_VERSION;
+    }
+    return short_lists_pay(rows, dim) ? FORMAT_GROUPS_VERSION : FORMAT_SHORT_CENTROIDS_VERSION;
 }
 
 bool ivf__gets_groups(size_t rows, uint32_t dim)
 {
-    return ivf__sketches_version(rows, dim) >= FORMAT_GROUPS_VERSION &&
-           short_lists((double)rows, dim) >= GROUPED_LISTS_MIN;
+    return short_lists_pay(rows, dim) && short_lists((double)rows, dim) >= GROUPED_LISTS_MIN;
 }
 
-static double lists_for(const struct index_config *config, uint32_t version, double rows)
+static double lists_for(const struct ivf_build *b)
 {
-    if (version == FORMAT_VERSION) {
+    const struct index_config *config = b->a.config;
+    const double rows = (double)b->a.len;
+    if (b->version == FORMAT_VERSION) {
         return fmin(LISTS_PER_ROOT * sqrt(rows), rows / LIST_ROWS_MIN);
     }
-    if (version >= FORMAT_GROUPS_VERSION) {
+    if (b->opened.has_short_lists) {
         return short_lists(rows, config->dim);
     }
     const double each = config->dim >= IVF_SKETCHED_DIM_MIN ? LONG_ROWS_SKETCHED : LONG_ROWS;
@@ -81,26 +92,33 @@ static double lists_for(const struct index_config *config, uint32_t version, dou
 }
 
 /* Sketches are small enough for each row to have several. All of them are numbered in 32 bits. */
-static uint32_t hosts_for(const struct index_config *config, uint32_t version, size_t rows)
+static uint32_t hosts_for(const struct ivf_build *b)
 {
-    if (version == FORMAT_VERSION) {
+    if (b->version == FORMAT_VERSION) {
         return 0;
     }
-    const bool fit = !config->saves_memory && rows <= UINT32_MAX / (1 + IVF_HOSTS_MAX);
-    return version >= FORMAT_GROUPS_VERSION && fit ? IVF_HOSTS_MAX : 1;
+    const bool fit = !b->a.config->saves_memory && b->a.len <= UINT32_MAX / (1 + IVF_HOSTS_MAX);
+    return b->opened.has_short_lists && fit ? IVF_HOSTS_MAX : 1;
 }
 
-/* The caller has set `a` up to its rows, and the version. On failure it releases the build. */
+/* Short sketches and links lead to more codes, each of which may cost a read from the disk where
+ * memory is short. */
+static bool is_tuned(const struct ivf_build *b)
+{
+    return b->version >= FORMAT_LINKS_VERSION && !b->a.config->saves_memory;
+}
+
+/* The caller has set `a` up to its rows, the version, and whether the lists are short. On failure
+ * it releases the build. */
 static enum shoal_err build_init(struct ivf_build *b, struct errbuf *why)
 {
     struct ivf_assignment *a = &b->a;
-    const double wanted = a->config->nlist != 0 ? a->config->nlist
-                                                : lists_for(a->config, b->version, (double)a->len);
+    const double wanted = a->config->nlist != 0 ? a->config->nlist : lists_for(b);
     b->opened.lists = (uint32_t)fmin(fmax(wanted, 1), fmin((double)a->len, INDEX_NLIST_MAX));
     b->centroids = mem_array(b->opened.lists, a->config->dim * sizeof(*b->centroids));
     a->centroids = b->centroids;
     a->ivf = &b->opened;
-    a->hosts = hosts_for(a->config, b->version, a->len);
+    a->hosts = hosts_for(b);
     a->lists = mem_array(a->len, (1 + a->hosts) * sizeof(*a->lists));
     if (b->centroids == NULL || a->lists == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for %" PRIu32 " lists of %zu rows",
@@ -157,6 +175,16 @@ static enum shoal_err train(struct ivf_build *b, struct errbuf *why)
     return rc == SHOAL_OK ? encode_centroids(b, why) : rc;
 }
 
+static struct ivf_source source_of(const struct ivf_build *b)
+{
+    const uint32_t dim = b->a.config->dim;
+    return (struct ivf_source){ .a = &b->a,
+                                .version = b->version,
+                                .bits = is_tuned(b) ? ivf__first_bits(dim) : dim,
+                                .codes = slice_make(b->codes, b->codes_len),
+                                .groups = slice_make(b->groups.bytes, b->groups.bytes_len) };
+}
+
 /* Of centroids that are trained. */
 static enum shoal_err assign_and_write(const struct ivf_build *b, struct index_built *out,
                                        struct errbuf *why)
@@ -165,8 +193,8 @@ static enum shoal_err assign_and_write(const struct ivf_build *b, struct index_b
     if (rc != SHOAL_OK) {
         return rc;
     }
-    return ivf__write(&b->a, b->version, slice_make(b->codes, b->codes_len),
-                      slice_make(b->groups.bytes, b->groups.bytes_len), out, why);
+    const struct ivf_source source = source_of(b);
+    return ivf__write(&source, out, why);
 }
 
 /* --- lists with groups ------------------------------------------------------------------------ */
@@ -180,7 +208,7 @@ static enum shoal_err build_groups(struct ivf_build *b, struct errbuf *why)
                .vectors = b->centroids,
                .len = b->opened.lists,
                .cancel = b->a.cancel },
-        .version = FORMAT_SHORT_CENTROIDS_VERSION,
+        .version = is_tuned(b) ? FORMAT_LINKS_VERSION : FORMAT_SHORT_CENTROIDS_VERSION,
     };
     index_built_release(&b->groups);
     enum shoal_err rc = build_init(&groups, why);
@@ -274,6 +302,9 @@ enum shoal_err ivf__build_in(uint32_t version, const struct index_config *config
     struct ivf_build b = {
         .a = { .config = config, .vectors = vectors, .len = rows, .cancel = cancel },
         .version = version,
+        .opened.has_short_lists = version == FORMAT_GROUPS_VERSION ||
+                                  (version >= FORMAT_LINKS_VERSION &&
+                                   short_lists_pay(rows, config->dim)),
     };
     enum shoal_err rc = build_init(&b, why);
     if (rc == SHOAL_OK) {
@@ -283,6 +314,9 @@ enum shoal_err ivf__build_in(uint32_t version, const struct index_config *config
     }
     if (rc == SHOAL_OK) {
         rc = assign_and_write(&b, out, why);
+    }
+    if (rc == SHOAL_OK && is_tuned(&b)) {
+        rc = ivf__tune(source_of(&b), out, why);
     }
     build_release(&b);
     return rc;

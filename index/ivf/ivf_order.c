@@ -53,7 +53,7 @@ CLONED static void rank_block(const float *keys, uint32_t len, uint32_t *restric
     }
 }
 
-/* Begins the next group, and fetches the one after it meanwhile. */
+/* Begins the next group, and finds the one after it. */
 static void begin_group(struct list_order *o)
 {
     const struct ivf *groups = o->ivf->groups;
@@ -61,11 +61,8 @@ static void begin_group(struct list_order *o)
     o->group_read = 0;
     o->terms = sketch_lists_terms(&o->sketch, o->next.key);
     o->has_next = list_ranking_next(&o->ranking, &o->next);
-    if (o->has_next) {
-        const struct ivf_places p = ivf_places_of(groups, o->next.row);
-        run_prefetch(p.blocks,
-                     code__round_up(p.len, PQ_BLOCK) / PQ_BLOCK * groups->sketches.block_len);
-    }
+    o->next_blocks = o->has_next ? ivf_places_of(groups, o->next.row).blocks : o->group.blocks;
+    line_prefetch(o->next_blocks);
 }
 
 static void read_block(struct list_order *o)
@@ -75,8 +72,9 @@ static void read_block(struct list_order *o)
     const uint32_t len = left < PQ_BLOCK ? left : PQ_BLOCK;
     struct pool_block *into = &o->pool[o->pool_len++];
     float keys[PQ_BLOCK];
-    (void)sketches->kernel(
-        &o->terms, o->group.blocks + o->group_read / PQ_BLOCK * sketches->block_len, 0, keys);
+    const char *block = o->group.blocks + o->group_read / PQ_BLOCK * sketches->block_len;
+    const char *next = left > PQ_BLOCK ? block + sketches->block_len : o->next_blocks;
+    (void)sketches->kernel(&o->terms, block, next, 0, keys);
     rank_block(keys, len, into->rough);
     into->group = o->group;
     into->first = o->group_read;
@@ -195,7 +193,7 @@ static void init_with_groups(struct list_order *o, const struct index_space *spa
     list_ranking_prepare(c, space, query);
     o->query = query;
     /* For euclid the sketches of the groups have a centre of their own. */
-    o->sketch = sketch != NULL && !sketch->euclid
+    o->sketch = sketch != NULL && !sketch->euclid && groups->sketches.bits == o->ivf->sketches.bits
                     ? *sketch
                     : sketch_lists_prepare(&groups->sketches, space->query, query->floats,
                                            room + at.sketch_query);

@@ -31,6 +31,7 @@ struct list_order {
     uint32_t group_read;
     struct near next;
     bool has_next;
+    const char *next_blocks;
     struct pool_block *pool;
     uint32_t pool_len;
     uint32_t pool_max;

@@ -89,7 +89,8 @@ static void sketch_all(struct list_ranking *r, const struct ivf *ivf,
                                                            r->query->base * ivf->per_centre);
     const char *block = ivf->centroid_blocks;
     for (size_t at = 0; at < ivf->lists; at += GROUP, block += ivf->sketches.block_len) {
-        (void)ivf->sketches.kernel(&t, block, 0, keys + at);
+        const char *next = at + GROUP < ivf->lists ? block + ivf->sketches.block_len : block;
+        (void)ivf->sketches.kernel(&t, block, next, 0, keys + at);
     }
     rank_keys(keys, ivf->lists, -INFINITY, r->rough);
     find_rough_best(r);

@@ -18,10 +18,15 @@
  *
  * The effort is what finds the k best of this index. A caller that has k hits from others wants
  * only those that are better, which are fewer and lie nearer. So the effort grows with the root of
- * their share of k: several indexes then find about as much as one of all their rows. */
+ * their share of k: several indexes then find about as much as one of all their rows.
+ *
+ * Where rows have links, a search reads fewer lists by their gain, and then walks from its best
+ * rows (ivf_walk.h). So an effort finds about as much with links as without, and one curve of
+ * recall serves the searches that cannot follow them, too. */
 #include "index/filter.h"
 #include "index/ivf/ivf_order.h"
 #include "index/ivf/ivf_sift.h"
+#include "index/ivf/ivf_walk.h"
 
 #include <math.h>
 
@@ -50,6 +55,15 @@
 /* A list of copies of the query has it for its centroid, which says nothing of the hits behind
  * them. So the first centroid counts as no nearer than this share of the k-th hit. */
 #define FIRST_TO_HIT_MIN 0.5f
+/* Links are followed for up to so many hits, and if a filter allows this share of the rows. */
+#define LINKED_K_MAX 32u
+#define LINKED_SHARE_MIN 0.5
+/* A walk keeps the hits, or so many rows at least, and so many more for each list that was read. */
+#define WIDTH_MIN 8
+#define WIDTH_PER_LIST 1.0
+/* The links lead to most of the rows that sketches wrongly leave out, so these may be strict. They
+ * allow for so many errors, times the root of the lists. */
+#define ERRORS_AWAY_LINKED 0.25
 
 #define KEYS_BLOCK 256
 
@@ -59,14 +73,17 @@ struct probing {
     const struct index_space *space;
     const struct index_query *q;
     struct shortlist *best;
+    struct ivf_work *work;
     struct list_order order;
-    void *room; /* for the order */
+    void *room; /* for the order, and then for the walk */
     struct visited_rows met;
     /* It has read enough with so many lists and rows: */
     size_t lists;
     size_t rows;
-    double passed_max; /* It gives up after so many rows and guests, allowed or not. */
-    double lacking;    /* the most allowed rows that the lists read so far have lacked */
+    double gain;         /* The links spare it all but one in so many of these rows. */
+    double linked_lists; /* how many lists that leaves; 0: it follows no links */
+    double passed_max;   /* It gives up after so many rows and guests, allowed or not. */
+    double lacking;      /* the most allowed rows that the lists read so far have lacked */
     /* Its rows and gains when it last doubled its rows, and whether that brought few. */
     size_t doubled_rows, doubled_gains;
     bool is_settled;
@@ -149,27 +166,36 @@ static void probe(struct probing *p)
 
 /* --- by sketches ------------------------------------------------------------------------------ */
 
+/* Unlike fmaxf it is no call. */
+static float at_least(float number, float least)
+{
+    return number > least ? number : least;
+}
+
 /* Of the rows that were read, before the list whose centroid has this key. */
 static float weight_before(const struct probing *p, float key, float bound)
 {
     if (!p->weighs || bound == INFINITY) {
         return 1;
     }
-    const float to_hit = (1 + key) / (fmaxf(1 + bound, NEAR_ZERO) * EVEN_TO_HIT);
-    const float first = fmaxf(1 + p->first_key, FIRST_TO_HIT_MIN * (1 + bound));
-    const float to_first = (1 + key) / (fmaxf(first, NEAR_ZERO) * EVEN_TO_FIRST);
+    const float to_hit = (1 + key) / (at_least(1 + bound, NEAR_ZERO) * EVEN_TO_HIT);
+    const float first = at_least(1 + p->first_key, FIRST_TO_HIT_MIN * (1 + bound));
+    const float to_first = (1 + key) / (at_least(first, NEAR_ZERO) * EVEN_TO_FIRST);
     const float both = to_hit * to_first;
     return code__clamp(both * both * both * to_first, 1 / WEIGHT_MAX, WEIGHT_MAX);
 }
 
-/* How many rows are enough, by the hits that were found so far. */
+/* Returns the share of the effort that is needed, by the hits that were found so far. */
+static float effort_share(const struct probing *p, const struct ivf_sift *sift)
+{
+    return p->q->has_worst ? sqrtf((float)(sift->nearest_len + 1) / (float)(p->q->k + 1)) : 1;
+}
+
+/* The rows behind excluded ones lie all around these, so their links spare nothing. */
 static float rows_wanted(const struct probing *p, const struct ivf_sift *sift)
 {
-    const float rows = (float)p->rows * sqrtf(1 + (float)p->lacking / (float)p->q->k);
-    if (!p->q->has_worst) {
-        return rows;
-    }
-    return rows * sqrtf((float)(sift->nearest_len + 1) / (float)(p->q->k + 1));
+    const double times = p->lacking > 0 ? sqrt(1 + p->lacking / (double)p->q->k) : 1 / p->gain;
+    return (float)p->rows * (float)times * effort_share(p, sift);
 }
 
 /* Whether the list at this rank is wanted after so many rows. */
@@ -214,6 +240,12 @@ static bool sift_lists(struct probing *p, struct ivf_sift *sift)
     if (!has_next) { /* Damaged groups may name no list. */
         return true;
     }
+    const float errors_away = sift->query.errors_away;
+    if (p->linked_lists > 0) {
+        sift->needs_seeds = true;
+        sift->query.errors_away = fminf(errors_away,
+                                        (float)(ERRORS_AWAY_LINKED * sqrt(p->linked_lists)));
+    }
     p->first_key = next.key;
     ivf_sift_begin(sift, &next);
     for (size_t at = 0, read = 0; has_next && wants(p, sift, at, &next, read); at++) {
@@ -229,8 +261,10 @@ static bool sift_lists(struct probing *p, struct ivf_sift *sift)
         if (p->q->filter != NULL) {
             note_lacking(p, passed, read);
             note_gains(p, sift, read);
+            sift->query.errors_away = p->lacking > 0 ? errors_away : sift->query.errors_away;
         }
     }
+    p->work->places += (size_t)passed;
     return true;
 }
 
@@ -244,9 +278,20 @@ static enum shoal_err probe_by_sketches(struct probing *p, struct errbuf *why)
     list_order_init(&p->order, p->ivf, p->space, &sift.query, p->room);
     const bool is_done = sift_lists(p, &sift);
     ivf_sift_finish(&sift);
+    p->work->passed += sift.passed_len;
     if (!is_done) {
         shortlist_clear(p->best);
         space_scan(p->space, p->q->filter, p->best);
+    } else if (p->linked_lists > 0) {
+        const double width = fmax((double)p->q->k, WIDTH_MIN) + WIDTH_PER_LIST * p->linked_lists;
+        const struct ivf_walk walk = { .ivf = p->ivf,
+                                       .space = p->space,
+                                       .q = p->q,
+                                       .met = &p->met,
+                                       .best = p->best,
+                                       .width = (size_t)ceil(width *
+                                                             (double)effort_share(p, &sift)) };
+        p->work->linked += ivf_walk(&walk, p->room);
     }
     return SHOAL_OK;
 }
@@ -264,6 +309,16 @@ static size_t nprobe_default(const struct ivf *ivf, size_t k, double average)
     return share > for_k ? share : for_k;
 }
 
+/* A link is of use if the filter allows both its ends. */
+static void plan_links(struct probing *p, size_t nprobe, double allowed_share)
+{
+    if (p->ivf->links != NULL && p->q->k <= LINKED_K_MAX && allowed_share >= LINKED_SHARE_MIN &&
+        !p->space->codes_on_disk) {
+        p->gain = 1 + ((double)p->ivf->gain - 1) * allowed_share * allowed_share;
+        p->linked_lists = (double)nprobe / p->gain;
+    }
+}
+
 /* Sets the effort; false when comparing all allowed rows takes no longer. */
 static bool plan(struct probing *p, bool sifts)
 {
@@ -277,6 +332,9 @@ static bool plan(struct probing *p, bool sifts)
     /* Short lists owe much to the weights, which only sketches have: without, more must be read. */
     nprobe *= has_guests && !sifts ? ivf->hosts : 1;
     nprobe = nprobe < ivf->lists ? nprobe : ivf->lists;
+    if (sifts) {
+        plan_links(p, nprobe, allowed / rows);
+    }
     p->weighs = sifts && has_guests && distance_is_cosine(p->space->rows->distance);
     double enough = (double)nprobe * average;
     const bool by_rows = q->filter != NULL || p->weighs;
@@ -291,7 +349,7 @@ static bool plan(struct probing *p, bool sifts)
     enough = fmax(ceil(enough), (double)q->k);
     const double passed = enough * rows / allowed; /* allowed or not */
     p->passed_max = q->filter == NULL ? INFINITY : fmax(PASSED_PER_SCANNED * allowed, 2 * passed);
-    p->lists = by_rows ? 1 : nprobe;
+    p->lists = by_rows ? 1 : (size_t)ceil((double)nprobe / p->gain);
     p->rows = by_rows ? (size_t)enough : q->k;
     return nprobe < ivf->lists && enough < allowed &&
            (!has_guests || passed < PASSED_PER_SCANNED * allowed);
@@ -299,7 +357,9 @@ static bool plan(struct probing *p, bool sifts)
 
 static size_t order_len(const struct ivf *ivf)
 {
-    return code__round_up(list_order_room_len(ivf), sizeof(uint64_t));
+    const size_t order = list_order_room_len(ivf);
+    const size_t walk = ivf_walk_room_len(ivf);
+    return code__round_up(order > walk ? order : walk, sizeof(uint64_t));
 }
 
 size_t ivf__search_room_len(const struct ivf *ivf)
@@ -310,9 +370,21 @@ size_t ivf__search_room_len(const struct ivf *ivf)
 enum shoal_err ivf__search(const void *state, const struct index_space *space,
                            const struct index_query *q, struct shortlist *best, struct errbuf *why)
 {
-    const struct ivf *ivf = state;
+    struct ivf ivf = *(const struct ivf *)state;
+    if (q->has_left_out) { /* Links would flatter the curve of recall (ivf_tune.c). */
+        ivf.links = NULL;
+    }
+    return ivf__search_counting(&ivf, space, q, best, &(struct ivf_work){ 0 }, why);
+}
+
+enum shoal_err ivf__search_counting(const struct ivf *ivf, const struct index_space *space,
+                                    const struct index_query *q, struct shortlist *best,
+                                    struct ivf_work *work, struct errbuf *why)
+{
     const bool sifts = ivf->sketches.blocks != NULL && space_takes_sketches(space);
-    struct probing p = { .ivf = ivf, .space = space, .q = q, .best = best };
+    struct probing p = {
+        .ivf = ivf, .space = space, .q = q, .best = best, .work = work, .gain = 1
+    };
     if (!plan(&p, sifts)) {
         space_scan(space, q->filter, best);
         return SHOAL_OK;

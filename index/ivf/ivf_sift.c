@@ -17,39 +17,47 @@
 #define COMPARED_MIN 8
 /* For so many the best of each two places of a block are enough to begin with. */
 #define FEW_HITS 12
+/* Sketches are fetched at least so far ahead of their use. */
+#define AHEAD_BYTES 2048
 /* Of a stretch; a power of two. */
 #define STRETCH_BLOCKS 32u
 
 /* --- fetching ahead --------------------------------------------------------------------------- */
 
-/* The bytes of a list's blocks that are still to be fetched. */
-struct ahead {
+struct sift_blocks {
     const char *at;
     size_t len;
 };
 
-static void fetch(struct ahead *a, size_t bytes)
-{
-    const size_t len = bytes < a->len ? bytes : a->len;
-    run_prefetch(a->at, len);
-    a->at += len;
-    a->len -= len;
-}
-
-/* Its guests are fetched at once. */
-static struct ahead ahead_of(const struct ivf_sift *s, const struct near *list)
+/* Returns the blocks of a list that will be read; `list` may be NULL. Its guests are fetched at
+ * once. */
+static struct sift_blocks announce(const struct ivf_sift *s, const struct near *list)
 {
     if (list == NULL) {
-        return (struct ahead){ .at = s->ivf->sketches.blocks };
+        return (struct sift_blocks){ 0 };
     }
     const struct ivf_places p = ivf_places_of(s->ivf, list->row);
     const size_t blocks = s->by_sketches ? ((size_t)p.len + PQ_BLOCK - 1) / PQ_BLOCK : 0;
     run_prefetch((const char *)p.guests, (p.len - p.own_len) * sizeof(*p.guests));
-    const struct ahead ahead = { .at = p.blocks, .len = blocks * s->ivf->sketches.block_len };
+    line_prefetch(p.blocks);
     if (s->reads_ahead) {
-        mem_read_ahead(ahead.at, ahead.len);
+        mem_read_ahead(p.blocks, blocks * s->ivf->sketches.block_len);
     }
-    return ahead;
+    return (struct sift_blocks){ .at = p.blocks, .len = blocks };
+}
+
+/* Returns the block to fetch while this one of a list's blocks is read. */
+static const char *block_ahead(const struct ivf_sift *s, const struct ivf_places *p, size_t block,
+                               struct sift_blocks next)
+{
+    const size_t block_len = s->ivf->sketches.block_len;
+    const size_t blocks = ((size_t)p->len + PQ_BLOCK - 1) / PQ_BLOCK;
+    const size_t ahead = block + s->blocks_ahead;
+    if (ahead < blocks) {
+        return p->blocks + ahead * block_len;
+    }
+    return ahead - blocks < next.len ? next.at + (ahead - blocks) * block_len
+                                     : p->blocks + block * block_len;
 }
 
 /* --- comparing -------------------------------------------------------------------------------- */
@@ -143,19 +151,20 @@ static uint32_t allowed_places(const struct ivf_sift *s, const struct ivf_places
 
 /* Fills the stretch that begins at t->first, and returns how many of its places are allowed. */
 static size_t read_stretch(const struct ivf_sift *s, const struct ivf_places *p,
-                           const struct sketch_lists_terms *terms, struct ahead *ahead,
+                           const struct sketch_lists_terms *terms, struct sift_blocks next,
                            struct sift_stretch *t)
 {
     const struct sketch_lists *sketches = &s->ivf->sketches;
     const char *block = p->blocks + t->first / PQ_BLOCK * sketches->block_len;
+    const float bound = s->needs_seeds ? INFINITY : s->bound;
     size_t allowed = 0;
     uint32_t b = 0;
     for (size_t at = t->first; at < p->len && b < STRETCH_BLOCKS; at += PQ_BLOCK, b++) {
-        fetch(ahead, sketches->block_len);
         t->near[b] = allowed_places(s, p, (uint32_t)at);
         allowed += (size_t)__builtin_popcount(t->near[b]);
         if (t->near[b] != 0 && s->by_sketches) {
-            t->near[b] &= sketches->kernel(terms, block, s->bound, t->least[b]);
+            const char *ahead = block_ahead(s, p, at / PQ_BLOCK, next);
+            t->near[b] &= sketches->kernel(terms, block, ahead, bound, t->least[b]);
         } else {
             memset(t->least[b], UINT8_MAX, sizeof(t->least[b])); /* no numbers: they pass */
         }
@@ -228,6 +237,7 @@ enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
         .filter = q->filter,
         .by_sketches = q->filter == NULL || q->filter->allowed_len * SKETCHES_PER_CODE >= rows,
         .reads_ahead = space->codes_on_disk && page_faults_are_recent(q->k),
+        .blocks_ahead = AHEAD_BYTES / ivf->sketches.block_len + 1,
         .best = best,
         .k = q->k,
         .room = room,
@@ -235,16 +245,18 @@ enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
         .passed = passed,
         .bound = q->has_worst ? kernel_key_bound(space->rows->distance, q->worst) : INFINITY,
     };
-    s->query = q->prepared != NULL ? sketch_lists_borrow(&ivf->sketches, &q->prepared->sketch)
-                                   : sketch_lists_prepare(&ivf->sketches, space->query,
-                                                          space->code_query->floats, room);
+    const bool borrows = q->prepared != NULL && ivf->sketches.bits == ivf->sketches.frame.dim;
+    s->query = borrows ? sketch_lists_borrow(&ivf->sketches, &q->prepared->sketch)
+                       : sketch_lists_prepare(&ivf->sketches, space->query,
+                                              space->code_query->floats, room);
     return SHOAL_OK;
 }
 
 void ivf_sift_begin(struct ivf_sift *s, const struct near *first)
 {
-    struct ahead ahead = ahead_of(s, first);
-    fetch(&ahead, ahead.len);
+    const struct sift_blocks blocks = announce(s, first);
+    const size_t len = blocks.len < s->blocks_ahead ? blocks.len : s->blocks_ahead;
+    run_prefetch(blocks.at, len * s->ivf->sketches.block_len);
 }
 
 size_t ivf_sift_len(const struct ivf_sift *s, const struct near *list)
@@ -257,21 +269,21 @@ size_t ivf_sift_list(struct ivf_sift *s, const struct near *list, const struct n
 {
     const struct ivf_places p = ivf_places_of(s->ivf, list->row);
     const struct sketch_lists_terms terms = sketch_lists_terms(&s->query, list->key);
-    struct ahead ahead = ahead_of(s, next);
+    const struct sift_blocks ahead = announce(s, next);
     struct sift_stretch t;
     size_t allowed = 0;
     for (size_t first = 0; first < p.len; first += STRETCH_BLOCKS * PQ_BLOCK) {
         t.first = (uint32_t)first;
-        allowed += read_stretch(s, &p, &terms, &ahead, &t);
+        allowed += read_stretch(s, &p, &terms, ahead, &t);
         if (s->len >= COMPARED_MIN) {
             compare_passed(s);
         }
-        if (s->bound == INFINITY && s->by_sketches) {
+        if ((s->bound == INFINITY || s->needs_seeds) && s->by_sketches) {
             compare_best(s, &p, &t);
+            s->needs_seeds = false;
         }
         pass_stretch(s, &p, &t);
     }
-    fetch(&ahead, ahead.len);
     return allowed;
 }
 

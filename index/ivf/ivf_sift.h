@@ -2,7 +2,7 @@
  * the k best so far. Of GloVe that is one row in twenty. A row that is met again, at home and as a
  * guest, is compared once.
  *
- * The sketches of a stretch of blocks are read first, while the next list comes from memory. Then
+ * The sketches of a stretch of blocks are read first, while the next blocks come from memory. Then
  * the rows that passed the stretch before are compared, whose codes have come meanwhile, and with
  * the bound that they give the rows of this one pass.
  *
@@ -23,6 +23,8 @@ struct ivf_sift {
     const struct index_filter *filter; /* NULL: all rows */
     bool by_sketches;                  /* else so few rows are allowed that all of them pass */
     bool reads_ahead;                  /* The disk is asked for the sketches of the next list. */
+    bool needs_seeds; /* The caller sets it to have the first list's best rows, however bad. */
+    size_t blocks_ahead;
     struct shortlist *best;
     size_t k;
     void *room; /* owned: the query and `nearest` */

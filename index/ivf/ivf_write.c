@@ -1,6 +1,7 @@
 #include "index/ivf/ivf_write.h"
 
 #include "base/mem.h"
+#include "index/quantize/rotation.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -26,10 +27,12 @@ static void sort_by_list(const uint32_t *list_of, size_t len, uint32_t lists, ui
     assert(begins[lists] == len);
 }
 
-static enum shoal_err write_lists(const struct ivf_assignment *a, uint32_t version,
-                                  struct slice codes, size_t groups_len, struct index_built *out,
+static enum shoal_err write_lists(const struct ivf_source *source, struct index_built *out,
                                   struct errbuf *why)
 {
+    const struct ivf_assignment *a = source->a;
+    const struct slice codes = source->codes;
+    const uint32_t version = source->version;
     const uint32_t lists = a->ivf->lists;
     assert(codes.len % sizeof(uint32_t) == 0); /* so the lists behind it are aligned */
     if (ivf__bytes_len(lists, codes.len, &out->bytes_len)) {
@@ -49,7 +52,11 @@ static enum shoal_err write_lists(const struct ivf_assignment *a, uint32_t versi
     h->params[IVF_PARAM_CODES_LEN] = (uint32_t)codes.len;
     if (version >= FORMAT_GROUPS_VERSION) {
         h->params[IVF_PARAM_HOSTS] = a->hosts;
-        h->params[IVF_PARAM_GROUPS_LEN] = (uint32_t)groups_len;
+        h->params[IVF_PARAM_GROUPS_LEN] = (uint32_t)source->groups.len;
+    }
+    if (version >= FORMAT_LINKS_VERSION) {
+        h->params[IVF_PARAM_SHORT_LISTS] = a->ivf->has_short_lists;
+        h->params[IVF_PARAM_BITS] = source->bits;
     }
     format_header_seal(h);
     return SHOAL_OK;
@@ -87,10 +94,12 @@ static void place_guests(const struct ivf_assignment *a, const struct index_buil
     begins[lists] = own_begins[lists] + guest_begins[lists];
 }
 
-static enum shoal_err write_sketches(const struct ivf_assignment *a, uint32_t version,
-                                     struct slice groups, struct index_built *out,
+static enum shoal_err write_sketches(const struct ivf_source *source, struct index_built *out,
                                      struct errbuf *why)
 {
+    const struct ivf_assignment *a = source->a;
+    const struct slice groups = source->groups;
+    const uint32_t version = source->version;
     char *sketches = NULL;
     const size_t dim = a->config->dim;
     const size_t lists = a->ivf->lists;
@@ -116,6 +125,7 @@ static enum shoal_err write_sketches(const struct ivf_assignment *a, uint32_t ve
     }
     const struct sketch_lists_source from = { .vectors = a->vectors,
                                               .rows = a->len,
+                                              .bits = source->bits,
                                               .copies = 1 + a->hosts,
                                               .list_of = a->lists,
                                               .place_of = place_of,
@@ -128,9 +138,47 @@ static enum shoal_err write_sketches(const struct ivf_assignment *a, uint32_t ve
     return rc;
 }
 
-enum shoal_err ivf__write(const struct ivf_assignment *a, uint32_t version, struct slice codes,
-                          struct slice groups, struct index_built *out, struct errbuf *why)
+enum shoal_err ivf__write(const struct ivf_source *source, struct index_built *out,
+                          struct errbuf *why)
 {
-    const enum shoal_err rc = write_lists(a, version, codes, groups.len, out, why);
-    return rc == SHOAL_OK && a->hosts > 0 ? write_sketches(a, version, groups, out, why) : rc;
+    mem_free(out->order);
+    mem_free(out->bytes);
+    out->order = NULL;
+    out->bytes = NULL;
+    const enum shoal_err rc = write_lists(source, out, why);
+    return rc == SHOAL_OK && source->a->hosts > 0 ? write_sketches(source, out, why) : rc;
+}
+
+enum shoal_err ivf__write_links(const struct ivf_assignment *a, const uint32_t *links,
+                                struct index_built *out, struct errbuf *why)
+{
+    struct format_header *h = (void *)out->bytes;
+    h->params[IVF_PARAM_GAIN] = IVF_GAIN_UNIT;
+    const struct ivf_layout at = ivf__layout(h, h->version);
+    char *sketches = NULL;
+    enum shoal_err rc = format_resize_sketches(out, at.len, &sketches, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    memcpy(sketches + at.links, links, a->len * IVF_LINKS * sizeof(*links));
+    if (at.link_sketches == 0) {
+        return SHOAL_OK;
+    }
+    rc = sketch_rows_write(a->config, a->vectors, a->len, out->order, a->cancel,
+                           sketches + at.link_sketches, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct sketch_frame frame = sketch_frame_at(sketches + at.link_sketches, a->config->dim);
+    float *centre = memcpy(sketches + at.link_centre, frame.centre, frame.dim * sizeof(float));
+    rotation_apply(frame.rotation, centre, frame.dim);
+    return SHOAL_OK;
+}
+
+enum shoal_err ivf__write_gain(double gain, struct index_built *out, struct errbuf *why)
+{
+    struct format_header *h = (void *)out->bytes;
+    char *sketches = NULL;
+    h->params[IVF_PARAM_GAIN] = (uint32_t)(gain * IVF_GAIN_UNIT);
+    return format_resize_sketches(out, ivf__layout(h, h->version).len, &sketches, why);
 }

@@ -1,5 +1,6 @@
 #include "index/kernel/kernel.h"
 
+#include "index/kernel/avx512.h"
 #include "index/kernel/kernel_sets.h"
 
 #include <assert.h>
@@ -29,7 +30,7 @@ static size_t sets_of_cpu(kernel_set *sets[3])
     if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma")) {
         sets[len++] = &kernel__avx2;
     }
-    if (__builtin_cpu_supports("avx512f")) {
+    if (avx512_is_used()) {
         sets[len++] = &kernel__avx512;
     }
 #elif defined(__aarch64__)

@@ -21,13 +21,18 @@ static inline __attribute__((always_inline)) void row_prefetch(const char *row, 
 
 /* For bytes that are needed a little later. They go to the second cache, which can wait for more
  * lines at once than the first: on Zen 4 they come half again as fast. */
+static inline __attribute__((always_inline)) void line_prefetch(const void *line)
+{
+    __builtin_prefetch(line, 0, 2);
+}
+
 static inline __attribute__((always_inline)) void run_prefetch(const char *run, size_t bytes)
 {
     for (size_t at = 0; at < bytes; at += CACHE_LINE) {
-        __builtin_prefetch(run + at, 0, 2);
+        line_prefetch(run + at);
     }
     if (bytes > 0) {
-        __builtin_prefetch(run + bytes - 1, 0, 2);
+        line_prefetch(run + bytes - 1);
     }
 }
 

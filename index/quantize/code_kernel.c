@@ -1,5 +1,6 @@
 #include "index/quantize/code_kernel.h"
 
+#include "index/kernel/avx512.h"
 #include "index/kernel/clones.h"
 #include "index/kernel/kernel.h"
 
@@ -32,7 +33,7 @@ size_t code__levels(void)
     if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma")) {
         levels = 2;
     }
-    if (levels == 2 && __builtin_cpu_supports("avx512f") && __builtin_cpu_supports("avx512bw") &&
+    if (levels == 2 && avx512_is_used() && __builtin_cpu_supports("avx512bw") &&
         __builtin_cpu_supports("avx512vl")) {
         levels = __builtin_cpu_supports("avx512vnni") ? 4 : 3;
     }

@@ -29,7 +29,7 @@ INLINE TARGET uint32_t block_keys(enum code_metric metric, const struct code_que
 {
     __m256i sums[4];
     uint32_t near = 0;
-    block_sums(q->products, (const uint8_t *)block + PQ_HEAD(metric), bytes, sums);
+    block_sums(q->products, (const uint8_t *)block + PQ_HEAD(metric), bytes, 0, sums);
     for (size_t i = 0; i < 4; i++) {
         const __m256 some = some_keys(metric, q, (const float *)(const void *)block + 8 * i,
                                       sums[i]);

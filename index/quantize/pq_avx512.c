@@ -28,7 +28,7 @@ INLINE TARGET uint32_t block_keys(enum code_metric metric, const struct code_que
 {
     const float *scales = (const void *)block;
     __m512 sums[2];
-    block_sums(q->products, (const uint8_t *)block + PQ_HEAD(metric), bytes, sums);
+    block_sums(q->products, (const uint8_t *)block + PQ_HEAD(metric), bytes, 0, sums);
     const __m512 front = some_keys(metric, q, scales, sums[0]);
     const __m512 back = some_keys(metric, q, scales + 16, sums[1]);
     _mm512_storeu_ps(keys, front);

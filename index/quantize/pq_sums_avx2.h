@@ -3,6 +3,7 @@
 #ifndef SHOAL_INDEX_PQ_SUMS_AVX2_H
 #define SHOAL_INDEX_PQ_SUMS_AVX2_H
 
+#include "index/kernel/row_prefetch.h"
 #include "index/quantize/code_avx2.h"
 #include "index/quantize/pq.h"
 
@@ -32,11 +33,12 @@ INLINE TARGET struct byte_sums add_byte(struct byte_sums sums, __m256i low, __m2
 
 /* Sums of up to BYTES_MAX bytes of codes: of the rows 0..7 and 16..23, then of the others. */
 INLINE TARGET void some_sums(const uint8_t *products, const uint8_t *codes, size_t bytes,
-                             __m256i sums[2])
+                             ptrdiff_t ahead, __m256i sums[2])
 {
     struct byte_sums s = { _mm256_setzero_si256(), _mm256_setzero_si256() };
     const __m256i *p = (const void *)products;
     for (; bytes > 1; bytes -= 2) { /* as pq_products_at has them */
+        line_prefetch(codes + ahead);
         s = add_byte(s, _mm256_load_si256(p), _mm256_load_si256(p + 2), codes);
         s = add_byte(s, _mm256_load_si256(p + 1), _mm256_load_si256(p + 3), codes + PQ_BLOCK);
         p += PQ_PRODUCTS_STEP / sizeof(*p);
@@ -50,9 +52,10 @@ INLINE TARGET void some_sums(const uint8_t *products, const uint8_t *codes, size
     sums[1] = _mm256_unpackhi_epi16(even, s.odd);
 }
 
-/* The sums of eight rows each, in the order of rows. */
+/* The sums of eight rows each, in the order of rows. The codes that lie `ahead` bytes from these
+ * are fetched meanwhile. */
 INLINE TARGET void block_sums(const uint8_t *products, const uint8_t *codes, size_t bytes,
-                              __m256i sums[4])
+                              ptrdiff_t ahead, __m256i sums[4])
 {
     for (size_t i = 0; i < 4; i++) {
         sums[i] = _mm256_setzero_si256();
@@ -60,7 +63,7 @@ INLINE TARGET void block_sums(const uint8_t *products, const uint8_t *codes, siz
     while (bytes > 0) {
         const size_t len = bytes < BYTES_MAX ? bytes : BYTES_MAX;
         __m256i some[2];
-        some_sums(products, codes, len, some);
+        some_sums(products, codes, len, ahead, some);
         for (size_t i = 0; i < 2; i++) {
             const __m256i front = _mm256_cvtepu16_epi32(_mm256_castsi256_si128(some[i]));
             const __m256i back = _mm256_cvtepu16_epi32(_mm256_extracti128_si256(some[i], 1));

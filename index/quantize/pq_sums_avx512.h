@@ -3,6 +3,7 @@
 #ifndef SHOAL_INDEX_PQ_SUMS_AVX512_H
 #define SHOAL_INDEX_PQ_SUMS_AVX512_H
 
+#include "index/kernel/row_prefetch.h"
 #include "index/quantize/code_avx512.h"
 #include "index/quantize/pq.h"
 
@@ -36,10 +37,11 @@ INLINE TARGET __m256i add_halves(__m512i v)
 
 /* Adds the sums of up to BYTES_MAX bytes of codes. */
 INLINE TARGET void add_sums(const uint8_t *products, const uint8_t *codes, size_t bytes,
-                            __m512i sums[2])
+                            ptrdiff_t ahead, __m512i sums[2])
 {
     struct two_byte_sums s = { _mm512_setzero_si512(), _mm512_setzero_si512() };
     for (; bytes > 1; bytes -= 2, products += PQ_PRODUCTS_STEP, codes += 2 * PQ_BLOCK) {
+        line_prefetch(codes + ahead);
         s = add_bytes(s, products, _mm512_loadu_si512(codes));
     }
     if (bytes > 0) { /* the byte that is lacking has no products */
@@ -55,17 +57,18 @@ INLINE TARGET void add_sums(const uint8_t *products, const uint8_t *codes, size_
                                _mm512_cvtepu16_epi32(_mm256_permute2x128_si256(low, high, 0x31)));
 }
 
-/* The sums of 16 rows each, in the order of rows. */
+/* The sums of 16 rows each, in the order of rows. The codes that lie `ahead` bytes from these
+ * are fetched meanwhile. */
 INLINE TARGET void block_sums(const uint8_t *products, const uint8_t *codes, size_t bytes,
-                              __m512 sums[2])
+                              ptrdiff_t ahead, __m512 sums[2])
 {
     __m512i ints[2] = { _mm512_setzero_si512(), _mm512_setzero_si512() };
     for (; bytes > BYTES_MAX; bytes -= BYTES_MAX) {
-        add_sums(products, codes, BYTES_MAX, ints);
+        add_sums(products, codes, BYTES_MAX, ahead, ints);
         products += BYTES_MAX / 2 * PQ_PRODUCTS_STEP;
         codes += BYTES_MAX * PQ_BLOCK;
     }
-    add_sums(products, codes, bytes, ints);
+    add_sums(products, codes, bytes, ahead, ints);
     sums[0] = _mm512_cvtepi32_ps(ints[0]);
     sums[1] = _mm512_cvtepi32_ps(ints[1]);
 }

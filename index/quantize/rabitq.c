@@ -314,6 +314,34 @@ bool rabitq_borrow(const struct codes *c, const float *query, const struct codes
     return true;
 }
 
+CLONED const struct code_query *rabitq4_query_of_row(const struct codes *c, size_t row, void *room)
+{
+    const char *own = c->rows + row * c->row_len;
+    const uint8_t *codes = (const uint8_t *)own + CODE_HEAD(code__metric(c->distance));
+    const size_t dim = c->dim;
+    struct code_query *q = room;
+    int8_t *ints = (int8_t *)room + code__round_up(sizeof(*q), 64);
+    memset(ints, 0, ints_len(dim));
+    for (size_t j = 0; j < RABITQ4_HALF(dim); j++) {
+        ints[j] = (int8_t)(2 * (codes[j] & 15) - CODE4_MAX);
+    }
+    for (size_t j = 0; j < dim / 2; j++) {
+        ints[RABITQ4_HIGH(dim) + j] = (int8_t)(2 * (codes[j] >> 4) - CODE4_MAX);
+    }
+    int32_t sum = 0;
+    int32_t squares = 0;
+    for (size_t j = 0; j < ints_len(dim); j++) {
+        sum += ints[j];
+        squares += ints[j] * ints[j];
+    }
+    const float scale = code_row_scale(own);
+    *q = (struct code_query){ .base = scale * scale * (float)squares,
+                              .factor = 2 * scale,
+                              .zero = CODE4_MAX * sum,
+                              .ints = ints };
+    return q;
+}
+
 float rabitq4_error(const struct codes *c, const struct code_query *q)
 {
     const float squares = -kernel_for(DISTANCE_DOT, ELEMENT_F32)->one(q->floats, q->floats, c->dim);

@@ -42,6 +42,11 @@ struct codes;
 bool rabitq_borrow(const struct codes *c, const float *query, const struct codes *other,
                    const struct code_query *prepared, struct code_query *out);
 
+/* Makes a query of a row of codes with four bits, in `room` as for prepare. Its key for another row
+ * is their squared distance. Unless the codes are by euclid, it lacks the other row's squared
+ * length, which is the `base` of that row's own query. The query has no floats. */
+const struct code_query *rabitq4_query_of_row(const struct codes *c, size_t row, void *room);
+
 /* The standard error of a key by four bits is this times the scale of the row. */
 float rabitq4_error(const struct codes *c, const struct code_query *q);
 

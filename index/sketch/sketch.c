@@ -1,5 +1,6 @@
 #include "index/sketch/sketch.h"
 
+#include "index/kernel/clones.h"
 #include "index/kernel/kernel.h"
 #include "index/kernel/row_prefetch.h"
 #include "index/quantize/code_kernel.h"
@@ -52,14 +53,39 @@ float sketch_turn(const struct sketch_frame *f, const float *vector, float *own)
     return sketch_dot(own, own, dim);
 }
 
-float sketch_signs(const float *rest, size_t dim, uint8_t *bytes, size_t stride)
+CLONED void sketch_signs(const float *restrict rest, size_t len, float *restrict signs,
+                         uint8_t *restrict bytes, size_t stride)
 {
-    double squares = 0;
-    double product = 0;
-    for (size_t j = 0; j < dim; j++) {
-        bytes[j / 8 * stride] |= (uint8_t)((rest[j] >= 0) << (j % 8));
-        squares += (double)rest[j] * (double)rest[j];
-        product += (double)fabsf(rest[j]);
+    for (size_t j = 0; j < len; j++) {
+        signs[j] = rest[j] >= 0 ? 1 : -1;
     }
-    return product > 0 ? (float)(squares / product) : 0;
+    for (size_t at = 0; at < len; at += 32) {
+        const uint32_t some = len - at < 32 ? (uint32_t)(len - at) : 32;
+        uint32_t word = 0;
+        for (uint32_t j = 0; j < some; j++) {
+            word |= (uint32_t)(rest[at + j] >= 0) << j;
+        }
+        for (uint32_t j = 0; j < some; j += 8) {
+            bytes[(at + j) / 8 * stride] = (uint8_t)(word >> j);
+        }
+    }
+}
+
+float sketch_scale(const float *rest, size_t dim, const float *signs, size_t len)
+{
+    const float product = sketch_dot(rest, signs, len);
+    double squares = sketch_dot(rest, rest, dim);
+    if (!isnormal((float)squares)) { /* The squares leave the range of floats before the scale. */
+        squares = 0;
+        for (size_t j = 0; j < dim; j++) {
+            squares += (double)rest[j] * (double)rest[j];
+        }
+    }
+    return product > 0 ? (float)(squares / (double)product) : 0;
+}
+
+float sketch_error(size_t len, size_t dim)
+{
+    const float share = (float)len / (float)dim;
+    return sqrtf(share * (1 - share * (1 - SKETCH_ERROR * SKETCH_ERROR)));
 }

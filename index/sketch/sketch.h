@@ -11,7 +11,11 @@
  * that part of q which is at right angles to the rest. A row is left out only if it is too far even
  * when its estimate is wrong by some such errors.
  *
- *     sketch_rows.h    for graphs: row by row; the anchor is the centre of all rows
+ * All of this also holds if b is zero behind its first components, with a greater error. The error
+ * depends on the number of signs and hardly on that of components, so long rows need few more signs
+ * than short ones.
+ *
+ *     sketch_rows.h    for links: row by row; the anchor is the centre of all rows
  *     sketch_lists.h   for lists: in blocks; the anchor is the centroid of the list
  *
  * Both begin with a frame: f32[dim], the centre, and the words of the rotation. Any bytes are safe
@@ -46,9 +50,14 @@ struct sketch_frame sketch_frame_write(char *bytes, uint32_t dim, const float *v
 
 /* Fills `own` (dim) with the vector less the centre, rotated, and returns its squared length. */
 float sketch_turn(const struct sketch_frame *f, const float *vector, float *own);
-/* Sets the bits of the rest's signs, and returns its scale. Component i is bit i % 8 of the byte at
- * i / 8 x stride; they are zero before. */
-float sketch_signs(const float *rest, size_t dim, uint8_t *bytes, size_t stride);
+/* Writes the signs of the rest's first `len` components, as floats of 1 or -1 and as bits.
+ * Component i is bit i % 8 of the byte at i / 8 x stride. */
+void sketch_signs(const float *restrict rest, size_t len, float *restrict signs,
+                  uint8_t *restrict bytes, size_t stride);
+/* Returns the scale that goes with these signs. */
+float sketch_scale(const float *rest, size_t dim, const float *signs, size_t len);
+/* Returns what takes the place of SKETCH_ERROR if only `len` components have signs. */
+float sketch_error(size_t len, size_t dim);
 /* a . b */
 float sketch_dot(const float *a, const float *b, size_t dim);
 

@@ -24,24 +24,24 @@
 /* Components of a half of a byte. */
 #define FOUR 4
 
-static size_t bytes_for(size_t dim)
+static size_t bytes_for(size_t bits)
 {
-    return (dim + 7) / 8;
+    return (bits + 7) / 8;
 }
 
-static size_t block_len_for(size_t dim)
+static size_t block_len_for(size_t bits)
 {
-    return SKETCH_BLOCK_HEAD + PQ_BLOCK * bytes_for(dim);
+    return SKETCH_BLOCK_HEAD + PQ_BLOCK * bytes_for(bits);
 }
 
-size_t sketch_lists_len(size_t dim, size_t rows, size_t lists)
+size_t sketch_lists_len(size_t dim, size_t bits, size_t rows, size_t lists)
 {
-    return sketch_frame_len(dim) + (rows / PQ_BLOCK + lists) * block_len_for(dim);
+    return sketch_frame_len(dim) + (rows / PQ_BLOCK + lists) * block_len_for(bits);
 }
 
-size_t sketch_lists_centroids_len(size_t dim, size_t lists)
+size_t sketch_lists_centroids_len(size_t bits, size_t lists)
 {
-    return (lists + PQ_BLOCK - 1) / PQ_BLOCK * block_len_for(dim);
+    return (lists + PQ_BLOCK - 1) / PQ_BLOCK * block_len_for(bits);
 }
 
 static uint32_t upper_half(float number)
@@ -60,20 +60,20 @@ static float float_of(uint32_t bits)
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
-/* Writes a place of a list. `row` and `centroid` are turned; `rest` is room for dim floats. */
-static void write_row(bool euclid, const float *centroid, const float *row, float *rest, size_t dim,
-                      char *blocks, size_t place)
+/* Writes a place of a list. `row` and `centroid` are turned; `rest` is room for 2 x dim floats. */
+CLONED static void write_row(bool euclid, const float *centroid, const float *row, float *rest,
+                             size_t dim, size_t bits, char *blocks, size_t place)
 {
-    char *block = blocks + place / PQ_BLOCK * block_len_for(dim);
+    char *block = blocks + place / PQ_BLOCK * block_len_for(bits);
     const size_t at = place % PQ_BLOCK;
     const float along = euclid ? 1 : sketch_dot(row, centroid, dim);
-    float signs_along = 0;
+    float *signs = rest + dim;
     for (size_t j = 0; j < dim; j++) {
         rest[j] = row[j] - along * centroid[j];
-        signs_along += rest[j] >= 0 ? centroid[j] : -centroid[j];
     }
-    const float scale = sketch_signs(rest, dim, (uint8_t *)block + SKETCH_BLOCK_HEAD + at,
-                                     PQ_BLOCK);
+    sketch_signs(rest, bits, signs, (uint8_t *)block + SKETCH_BLOCK_HEAD + at, PQ_BLOCK);
+    const float scale = sketch_scale(rest, dim, signs, bits);
+    const float signs_along = sketch_dot(signs, centroid, bits);
     const float own = euclid ? sketch_dot(rest, rest, dim) + 2 * scale * signs_along
                              : along - scale * signs_along;
     ((uint32_t *)(void *)block)[at] = upper_half(scale) << 16 | upper_half(own);
@@ -84,8 +84,9 @@ enum shoal_err sketch_lists_write(const struct index_config *config,
                                   char *bytes, struct errbuf *why)
 {
     const size_t dim = config->dim;
+    const size_t bits = from->bits;
     const bool euclid = config->distance == DISTANCE_EUCLID;
-    float *centroids = mem_array(from->lists + 2, dim * sizeof(float)); /* turned */
+    float *centroids = mem_array(from->lists + 3, dim * sizeof(float)); /* turned */
     if (centroids == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for sketches");
     }
@@ -102,16 +103,16 @@ enum shoal_err sketch_lists_write(const struct index_config *config,
         (void)sketch_turn(&frame, from->vectors + row * dim, turned);
         for (size_t i = row; i < from->copies * from->rows; i += from->rows) {
             const size_t list = from->list_of[i];
-            write_row(euclid, centroids + list * dim, turned, rest, dim,
-                      blocks + (from->begins[list] / PQ_BLOCK + list) * block_len_for(dim),
+            write_row(euclid, centroids + list * dim, turned, rest, dim, bits,
+                      blocks + (from->begins[list] / PQ_BLOCK + list) * block_len_for(bits),
                       from->place_of[i]);
         }
     }
     if (from->centre != NULL) {
-        blocks = bytes + sketch_lists_len(dim, from->begins[from->lists], from->lists);
+        blocks = bytes + sketch_lists_len(dim, bits, from->begins[from->lists], from->lists);
         (void)sketch_turn(&frame, from->centre, turned);
         for (size_t list = 0; list < from->lists; list++) {
-            write_row(euclid, turned, centroids + list * dim, rest, dim, blocks, list);
+            write_row(euclid, turned, centroids + list * dim, rest, dim, bits, blocks, list);
         }
     }
     mem_free(centroids);
@@ -120,12 +121,13 @@ enum shoal_err sketch_lists_write(const struct index_config *config,
 
 /* --- searching -------------------------------------------------------------------------------- */
 
-static uint32_t sift_plainly(const struct sketch_lists_terms *t, const char *block, float bound,
-                             float least[PQ_BLOCK])
+static uint32_t sift_plainly(const struct sketch_lists_terms *t, const char *block,
+                             const char *next, float bound, float least[PQ_BLOCK])
 {
     const uint32_t *heads = (const void *)block;
     const uint8_t *signs = (const uint8_t *)block + SKETCH_BLOCK_HEAD;
     uint32_t near = 0;
+    run_prefetch(next, SKETCH_BLOCK_HEAD + PQ_BLOCK * t->bytes);
     for (size_t at = 0; at < PQ_BLOCK; at++) {
         const float product = t->factor * (float)pq_sum(t->products, signs, t->bytes, at) +
                               t->offset;
@@ -153,12 +155,14 @@ sketch_lists_fn *sketch_lists_kernel_at(size_t level)
     return kernels[level];
 }
 
-struct sketch_lists sketch_lists_at(const char *bytes, const struct index_config *config)
+struct sketch_lists sketch_lists_at(const char *bytes, const struct index_config *config,
+                                    uint32_t bits)
 {
     return (struct sketch_lists){ .frame = sketch_frame_at(bytes, config->dim),
+                                  .bits = bits,
                                   .euclid = config->distance == DISTANCE_EUCLID,
                                   .blocks = bytes + sketch_frame_len(config->dim),
-                                  .block_len = block_len_for(config->dim),
+                                  .block_len = block_len_for(bits),
                                   .kernel = sketch_lists_kernel_at(code__levels() - 1) };
 }
 
@@ -223,9 +227,10 @@ struct sketch_lists_query sketch_lists_prepare(const struct sketch_lists *s, con
                                                const float *rotated, void *room)
 {
     const size_t dim = s->frame.dim;
-    const size_t bytes = bytes_for(dim);
+    const size_t bytes = bytes_for(s->bits);
     float *own = (void *)((char *)room + pq_products_len(bytes));
-    memset(room, 0, sketch_lists_room_len(dim));
+    memset(room, 0, pq_products_len(bytes));
+    memset(own + dim, 0, (8 * bytes_for(dim) - dim) * sizeof(*own));
     if (rotated != NULL && !s->euclid) { /* the centre is the origin */
         memcpy(own, rotated, dim * sizeof(*own));
     } else {
@@ -244,6 +249,7 @@ struct sketch_lists_query sketch_lists_prepare(const struct sketch_lists *s, con
                    .factor = 2 * both * unit, /* a sign that disagrees counts less than nothing */
                    .offset = -both * sum },
         .euclid = s->euclid,
+        .error = sketch_error(s->bits, dim),
         .errors_away = errors_away(s),
         .squares = squares,
         .slack = CODES_ERRORS / sqrtf((float)dim) * (s->euclid ? 2 * squares : sqrtf(squares)),
@@ -267,6 +273,6 @@ struct sketch_lists_terms sketch_lists_terms(const struct sketch_lists_query *q,
     const float length = sqrtf(rest > 0 ? rest : 0) + TABLE_SHARE * sqrtf(q->squares);
     t.plus = q->euclid ? key - q->slack : 0;
     t.times = q->euclid ? 1 : key - q->slack;
-    t.offset += q->errors_away * (q->euclid ? 2 : 1) * SKETCH_ERROR * length;
+    t.offset += q->errors_away * (q->euclid ? 2 : 1) * q->error * length;
     return t;
 }

@@ -6,11 +6,14 @@
 #include "index/quantize/pq_sums_avx2.h"
 
 TARGET uint32_t sketch_lists__avx2(const struct sketch_lists_terms *t, const char *block,
-                                   float bound, float least[PQ_BLOCK])
+                                   const char *next, float bound, float least[PQ_BLOCK])
 {
     __m256i sums[4];
     uint32_t near = 0;
-    block_sums(t->products, (const uint8_t *)block + SKETCH_BLOCK_HEAD, t->bytes, sums);
+    line_prefetch(next);
+    line_prefetch(next + CACHE_LINE);
+    block_sums(t->products, (const uint8_t *)block + SKETCH_BLOCK_HEAD, t->bytes, next - block,
+               sums);
     for (size_t i = 0; i < 4; i++) {
         const __m256i heads = _mm256_loadu_si256((const void *)(block + 32 * i));
         const __m256 own = _mm256_castsi256_ps(_mm256_slli_epi32(heads, 16));

@@ -6,11 +6,14 @@
 #include "index/quantize/pq_sums_avx512.h"
 
 TARGET uint32_t sketch_lists__avx512(const struct sketch_lists_terms *t, const char *block,
-                                     float bound, float least[PQ_BLOCK])
+                                     const char *next, float bound, float least[PQ_BLOCK])
 {
     __m512 sums[2];
     uint32_t near = 0;
-    block_sums(t->products, (const uint8_t *)block + SKETCH_BLOCK_HEAD, t->bytes, sums);
+    line_prefetch(next);
+    line_prefetch(next + CACHE_LINE);
+    block_sums(t->products, (const uint8_t *)block + SKETCH_BLOCK_HEAD, t->bytes, next - block,
+               sums);
     for (size_t i = 0; i < 2; i++) {
         const __m512i heads = _mm512_loadu_si512(block + 64 * i);
         const __m512 own = _mm512_castsi512_ps(_mm512_slli_epi32(heads, 16));

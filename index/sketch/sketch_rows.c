@@ -44,22 +44,28 @@ enum shoal_err sketch_rows_write(const struct index_config *config, const float 
                                  char *bytes, struct errbuf *why)
 {
     const size_t dim = config->dim;
-    float *rest = mem_array(dim, sizeof(*rest));
+    float *rest = mem_array(2 * dim + rows, sizeof(*rest));
     if (rest == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for sketches");
     }
+    float *signs = rest + dim;
+    uint32_t *stored_at = (void *)(signs + dim);
+    for (uint32_t i = 0; i < rows; i++) {
+        stored_at[order == NULL ? i : order[i]] = i;
+    }
     const struct sketch_frame frame = sketch_frame_write(bytes, config->dim, vectors, rows);
     const float centre_squares = sketch_dot(frame.centre, frame.centre, dim);
-    char *row = bytes + sketch_frame_len(dim);
-    for (size_t i = 0; i < rows; i++, row += row_len_for(dim)) {
+    for (size_t i = 0; i < rows; i++) {
         if (i % CANCEL_ROWS == 0 && index__canceled(cancel)) {
             mem_free(rest);
             return err_set(why, SHOAL_ECANCELED, "the build was cancelled");
         }
-        const float *vector = vectors + (order == NULL ? i : order[i]) * dim;
+        const float *vector = vectors + i * dim;
         const float squares = sketch_turn(&frame, vector, rest);
+        char *row = bytes + sketch_frame_len(dim) + stored_at[i] * row_len_for(dim);
         float *head = (void *)row;
-        head[0] = sketch_signs(rest, dim, (uint8_t *)row + SKETCH_ROW_HEAD, 1);
+        sketch_signs(rest, dim, signs, (uint8_t *)row + SKETCH_ROW_HEAD, 1);
+        head[0] = sketch_scale(rest, dim, signs, dim);
         head[1] = config->distance == DISTANCE_EUCLID
                       ? squares
                       : centre_squares - sketch_dot(frame.centre, vector, dim);
@@ -113,15 +119,28 @@ size_t sketch_rows_query_len(size_t dim)
     return code__round_up(sizeof(struct sketch_rows_query), 64) + words_for(dim) * word;
 }
 
+/* As sketch_turn. By euclid RaBitQ has taken a centre of its own from the query. */
+static float turn_query(const struct sketch_rows *s, const float *query, const float *rotated,
+                        float *own)
+{
+    if (rotated == NULL || s->distance == DISTANCE_EUCLID) {
+        return sketch_turn(&s->frame, query, own);
+    }
+    for (size_t j = 0; j < s->frame.dim; j++) {
+        own[j] = rotated[j] - s->rotated_centre[j];
+    }
+    return sketch_dot(own, own, s->frame.dim);
+}
+
 const struct sketch_rows_query *sketch_rows_prepare(const struct sketch_rows *s, const float *query,
-                                                    void *room)
+                                                    const float *rotated, void *room)
 {
     const size_t dim = s->frame.dim;
     struct sketch_rows_query *q = room;
     int8_t *ints = (int8_t *)room + code__round_up(sizeof(*q), 64);
     float *own = (void *)(ints + 64 * s->words);
     uint64_t *planes = (void *)(own + 64 * s->words);
-    const float squares = sketch_turn(&s->frame, query, own);
+    const float squares = turn_query(s, query, rotated, own);
     const float unit = code__scale(own, dim) * (INT8_MAX / (float)SKETCH_INT_MAX);
     memset(ints + 64 * (s->words - 1), 0, 64);
     const int32_t total = code__ints(own, dim, unit, ints);

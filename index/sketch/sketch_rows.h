@@ -30,7 +30,8 @@ typedef void sketch_rows_fn(const struct sketch_rows_query *q, float offset, con
 struct sketch_rows {
     struct sketch_frame frame;
     enum distance distance;
-    const char *rows; /* borrowed from the bytes; NULL: there are no sketches */
+    const char *rows;            /* borrowed from the bytes; NULL: there are no sketches */
+    const float *rotated_centre; /* The caller may set it. */
     size_t row_len;
     size_t words;
     size_t level; /* of instructions (code_kernel.h) */
@@ -52,17 +53,19 @@ struct sketch_rows_query {
 
 size_t sketch_rows_len(size_t dim, size_t rows);
 /* Fills sketch_rows_len bytes that are zero. Row i is vectors[order[i]]; `order` may be NULL.
- * SHOAL_ENOMEM, SHOAL_ECANCELED. */
+ * Reads the vectors in their own order. SHOAL_ENOMEM, SHOAL_ECANCELED. */
 enum shoal_err sketch_rows_write(const struct index_config *config, const float *vectors,
                                  size_t rows, const uint32_t *order, const atomic_bool *cancel,
                                  char *bytes, struct errbuf *why);
 /* `bytes` are aligned to 8. */
 struct sketch_rows sketch_rows_at(const char *bytes, const struct index_config *config);
 
-/* `room` has so many bytes, is aligned to 64, and then is the query. */
+/* `room` has so many bytes, is aligned to 64, and then is the query. `rotated` is the query as
+ * RaBitQ has prepared it, which spares rotating it again. It needs s->rotated_centre, or is NULL.
+ */
 size_t sketch_rows_query_len(size_t dim);
 const struct sketch_rows_query *sketch_rows_prepare(const struct sketch_rows *s, const float *query,
-                                                    void *room);
+                                                    const float *rotated, void *room);
 
 /* keys[i] = the estimate of the key (kernel.h) of rows[i]; it may be NaN. */
 void sketch_rows_gather(const struct sketch_rows_query *q, const uint32_t *rows, size_t len,

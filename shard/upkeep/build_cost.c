@@ -1,17 +1,24 @@
 #include "shard/upkeep/build_cost.h"
 
-uint64_t build_rows_max(const struct schema *schema)
+static uint32_t greatest_dim(const struct schema *schema)
 {
     uint32_t dim = 0;
     for (uint32_t i = 0; i < schema->spaces_len; i++) {
         const struct space *space = &schema->spaces[i];
         dim = space->dim > dim && !space_is_gone(space) ? space->dim : dim;
     }
-    return segment_rows_max(dim);
+    return dim;
+}
+
+uint64_t build_rows_max(const struct schema *schema)
+{
+    return segment_rows_max(greatest_dim(schema));
 }
 
 /* Of building, beside the rows' own vectors: a list of rows, ids, and what is rounded up. */
 #define ROW_OVERHEAD 64u
+/* Lists hold so much for each row while they find its links (index/ivf/ivf_links.c). */
+#define LINKING_BYTES 400u
 /* Sparse vectors and multivectors are gathered, indexed and copied for the file. */
 #define STORED_TIMES 3u
 
@@ -108,9 +115,29 @@ bool build_spills(const struct generation *g, const struct shard_options *option
     return rows > rows_within(budget, build_row_bytes(g, options));
 }
 
+/* Returns what a row takes in a build that spills and makes links, with their sketches. */
+static uint64_t linked_row_bytes(const struct generation *g, const struct shard_options *options,
+                                 uint64_t rows)
+{
+    return row_bytes(g, options, rows, false) + LINKING_BYTES + greatest_dim(&g->schema) / 7;
+}
+
+bool build_affords_links(const struct generation *g, const struct shard_options *options,
+                         struct build_budget *budget, uint64_t rows)
+{
+    return !build_budget_lacks_cache(budget) &&
+           (!build_spills(g, options, budget, rows) ||
+            rows <= rows_within(budget, linked_row_bytes(g, options, rows)));
+}
+
 uint64_t build_memory_bytes(const struct generation *g, const struct shard_options *options,
                             struct build_budget *budget, uint64_t rows)
 {
-    const uint64_t spilled_rows = build_spills(g, options, budget, rows) ? rows : 0;
-    return rows * row_bytes(g, options, spilled_rows, build_budget_lacks_cache(budget));
+    if (!build_spills(g, options, budget, rows)) {
+        return rows * build_row_bytes(g, options);
+    }
+    if (build_affords_links(g, options, budget, rows)) {
+        return rows * linked_row_bytes(g, options, rows);
+    }
+    return rows * row_bytes(g, options, rows, build_budget_lacks_cache(budget));
 }

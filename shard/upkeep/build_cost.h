@@ -25,5 +25,8 @@ bool build_spills(const struct generation *g, const struct shard_options *option
                   struct build_budget *budget, uint64_t rows);
 uint64_t build_memory_bytes(const struct generation *g, const struct shard_options *options,
                             struct build_budget *budget, uint64_t rows);
+/* Whether it has the memory to give lists their links. The largest merges do without. */
+bool build_affords_links(const struct generation *g, const struct shard_options *options,
+                         struct build_budget *budget, uint64_t rows);
 
 #endif

@@ -416,11 +416,13 @@ static bool asks_to_be_built_again(uint32_t rows, uint32_t dim)
     return asks;
 }
 
-static void test_lists_of_many_rows_ask_for_groups(void **state)
+static void test_lists_of_many_rows_ask_for_groups_or_to_be_tuned(void **state)
 {
     (void)state;
-    assert_false(asks_to_be_built_again(100000, 384));
-    assert_true(asks_to_be_built_again(140000, 384));
+    assert_false(asks_to_be_built_again(100000, 383));
+    assert_true(asks_to_be_built_again(140000, 383));
+    assert_false(asks_to_be_built_again(16000, 384));
+    assert_true(asks_to_be_built_again(17000, 384));
     assert_false(asks_to_be_built_again(1000000, 100));
 }
 
@@ -437,7 +439,7 @@ int main(void)
         cmocka_unit_test(test_rows_that_are_all_alike_cost_no_look_at_all_centroids),
         cmocka_unit_test(test_damaged_groups_are_found_and_harmless),
         cmocka_unit_test(test_a_build_without_memory_says_so_and_leaks_nothing),
-        cmocka_unit_test(test_lists_of_many_rows_ask_for_groups),
+        cmocka_unit_test(test_lists_of_many_rows_ask_for_groups_or_to_be_tuned),
     };
     return cmocka_run_group_tests_name("index_order", tests, setup, teardown);
 }

@@ -95,7 +95,7 @@ static void check_rows(enum distance d, uint32_t dim)
         const struct sketch_rows_query *q = NULL;
         float keys[CODE_LEVELS_MAX][ROWS];
         for (s.level = 0; s.level < code__levels(); s.level++) {
-            q = sketch_rows_prepare(&s, query, room);
+            q = sketch_rows_prepare(&s, query, NULL, room);
             sketch_rows_gather(q, c.numbers, ROWS, keys[s.level]);
             assert_memory_equal(keys[s.level], keys[0], sizeof(keys[0]));
         }
@@ -116,20 +116,20 @@ static bool list_keeps(const struct sketch_lists *s, const struct sketch_lists_t
 {
     const char *block = sketch_lists_block(s, 0, row);
     float least[PQ_BLOCK];
-    const uint32_t near = sketch_lists_kernel_at(0)(t, block, bound, least);
+    const uint32_t near = sketch_lists_kernel_at(0)(t, block, block, bound, least);
     for (size_t level = 1; level < code__levels(); level++) {
         float own[PQ_BLOCK];
-        assert_int_equal(sketch_lists_kernel_at(level)(t, block, bound, own), near);
+        assert_int_equal(sketch_lists_kernel_at(level)(t, block, block, bound, own), near);
         assert_memory_equal(own, least, sizeof(own));
     }
     return (near >> (row % PQ_BLOCK) & 1) != 0;
 }
 
-static void check_lists(enum distance d, uint32_t dim)
+static void check_lists(enum distance d, uint32_t dim, uint32_t bits)
 {
     struct cloud c;
     struct kept kept = { 0 };
-    cloud_init(&c, d, dim, sketch_lists_len(dim, ROWS, 1));
+    cloud_init(&c, d, dim, sketch_lists_len(dim, bits, ROWS, 1));
     float *centroid = calloc(dim, sizeof(*centroid));
     for (size_t i = 0; i < (size_t)ROWS * dim; i++) {
         centroid[i % dim] += c.vectors[i] / ROWS;
@@ -139,6 +139,7 @@ static void check_lists(enum distance d, uint32_t dim)
     }
     const struct sketch_lists_source from = { .vectors = c.vectors,
                                               .rows = ROWS,
+                                              .bits = bits,
                                               .copies = 1,
                                               .list_of = (uint32_t[ROWS]){ 0 },
                                               .place_of = c.numbers,
@@ -146,7 +147,7 @@ static void check_lists(enum distance d, uint32_t dim)
                                               .begins = (uint32_t[]){ 0, ROWS },
                                               .lists = 1 };
     assert_int_equal(sketch_lists_write(&c.config, &from, NULL, c.bytes, NULL), SHOAL_OK);
-    const struct sketch_lists s = sketch_lists_at(c.bytes, &c.config);
+    const struct sketch_lists s = sketch_lists_at(c.bytes, &c.config, bits);
     void *room = mem_aligned(sketch_lists_room_len(dim));
     for (size_t i = 0; i < QUERIES; i++) {
         const float *query = row_of(&c, ROWS + i);
@@ -170,7 +171,10 @@ static void test_all_kernels_keep_what_is_near_and_drop_what_is_far(void **state
     for (size_t i = 0; i < LEN(distances) * LEN(dims); i++) {
         const enum distance d = distances[i / LEN(dims)];
         const uint32_t dim = dims[i % LEN(dims)];
-        check_lists(d, dim);
+        check_lists(d, dim, dim);
+        if (dim > 256) {
+            check_lists(d, dim, 256);
+        }
         if (sketch_suits(INDEX_HNSW, INDEX_CODEC_RABITQ4, dim)) {
             check_rows(d, dim);
         }

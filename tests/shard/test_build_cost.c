@@ -50,6 +50,9 @@ static void test_lists_spill_and_grow_larger_than_their_memory(void **state)
     assert_true(build_spills(&c->g, &c->options, c->budget, rows));
     assert_false(build_spills(&c->g, &c->options, c->budget, 100000));
     assert_false(build_spills(&c->g, &c->options, NULL, rows));
+    assert_false(build_affords_links(&c->g, &c->options, c->budget, rows));
+    assert_true(build_affords_links(&c->g, &c->options, c->budget, rows / 2));
+    assert_true(build_memory_bytes(&c->g, &c->options, c->budget, rows / 2) > GIB / 2);
 
     assert_false(build_budget_lacks_cache(c->budget));
     build_budget_count_disk(c->budget, (int64_t)(8 * GIB));
