@@ -69,8 +69,9 @@ def make(name: str, cache: Path, embed: Path, model: Path) -> tuple[Path, int]:
         folder = cache / name
         if not (folder / "base.f32").exists():
             passages.make(name, cache)
-        return folder, passages.DIM
-    raise SystemExit(f"there is no data set {name!r}: glove, sentences, pictures, passages, many")
+        return folder, passages.SETS[name].dim
+    raise SystemExit(f"there is no data set {name!r}: glove, sentences, pictures, "
+                     + ", ".join(passages.SETS))
 
 
 def opened(name: str, folder: Path, dim: int, work: Path, rows: int, queries: int) -> Data:

@@ -1,4 +1,4 @@
-"""Questions against passages (definitions.py), for 10 hits and for 100.
+"""Questions against passages (definitions.py, reviews.py), for 10 hits and for 100.
 
 A server is asked without any setting: first while it knows only its stored rows, and again after
 its effort has followed the live recall for a while. It samples one half of the queries meanwhile,
@@ -16,7 +16,9 @@ from typing import Any
 
 import data as sets
 import definitions
+import mpnet
 import numpy as np
+import reviews
 from common import ratio_text, ratios, run_lines, say, spread
 from contender import take_turns
 from data import Data
@@ -34,12 +36,19 @@ SEARCHES_A_SECOND = 20
 
 
 def opened(bench: Any, name: str) -> Data:
-    if name != "definitions":
+    folder = bench.args.cache / name
+    if name == "definitions":
+        rows = bench.args.question_rows
+        definitions.make(folder, rows)
+    elif name == "reviews":
+        if not bench.args.subjqa:
+            raise SystemExit("the set reviews needs --subjqa")
+        rows = bench.args.review_rows
+        reviews.make(bench.args.subjqa, folder, rows)
+    else:
         found: Data = bench.data(name)
         return found
-    folder, rows = bench.args.cache / name, bench.args.question_rows
-    definitions.make(folder, rows)
-    return sets.opened(name, folder, definitions.DIM, bench.work, rows, bench.args.queries)
+    return sets.opened(name, folder, mpnet.DIM, bench.work, rows, bench.args.queries)
 
 
 def with_truth(data: Data, queries: np.ndarray, k: int, stem: Path) -> Data:

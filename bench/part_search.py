@@ -71,6 +71,10 @@ class Search:
             self.index("shoal-floats", *graph),
         ]
 
+    def kept(self, peer: str) -> list:
+        name = f"{peer}-{self.data.name}-{self.data.rows}-{self.args.ef_construction}"
+        return ["--keep", self.args.peer_folder / name] if self.args.peer_folder else []
+
     def peers(self) -> list[Contender]:
         a, d = self.args, self.data
         wanted = [(name, settings, sys.executable) for name, settings in PEERS.items()]
@@ -79,7 +83,7 @@ class Search:
                        for name, settings in OPTIONAL_PEERS.items()]
         return [Contender(name, [python, ROOT / "bench/peers.py", name, d.base, d.query, d.truth,
                                  "--dim", d.dim, "--m", a.m, "--ef-construction",
-                                 a.ef_construction, "--threads", a.threads],
+                                 a.ef_construction, "--threads", a.threads, *self.kept(name)],
                           settings, grid=":" in settings[0])
                 for name, settings, python in wanted]
 

@@ -63,7 +63,7 @@ def report_growth(bench: Any, ours: dict[int, Contender]) -> None:
                 f"one among {reach[0].name}")
 
 
-def plot(curves: Curves) -> str:
+def plot(curves: Curves, by: str) -> str:
     """Both axes are logarithmic."""
     sizes = sorted({rows for curve in curves.values() for rows in curve})
     speeds = [qps for curve in curves.values() for qps in curve.values()]
@@ -78,7 +78,7 @@ def plot(curves: Curves) -> str:
     def text(x: float, y: float, words: str, more: str) -> str:
         return f'<text x="{x:.0f}" y="{y:.0f}" {more}>{words}</text>'
 
-    lines = begin(f"Searches a second of CPU time at a recall@10 of {TARGETS[0]}, by rows", TALL)
+    lines = begin(f"Searches a second of CPU time at a recall@10 of {TARGETS[0]}, by {by}", TALL)
     for qps in (times * 10 ** power for power in range(7) for times in (1, 2, 5)):
         if low <= qps <= high:
             lines.append(f'<path d="M{LEFT} {y_at(qps):.0f}H{right}" stroke="#ddd"/>')
@@ -116,4 +116,4 @@ def run(bench: Any) -> None:
         report_growth(bench, ours)
     if len(sizes) > 1 and curves:
         bench.args.json.parent.mkdir(parents=True, exist_ok=True)
-        bench.args.json.with_name("sizes.svg").write_text(plot(curves))
+        bench.args.json.with_name("sizes.svg").write_text(plot(curves, "rows"))

@@ -123,7 +123,8 @@ def upsert(texts: Texts, vectors: np.ndarray, first: int) -> bytes:
 def load_shoal(bench: Any, folder: Path, texts: Texts, vectors: np.ndarray) -> None:
     with bench.server(folder) as server, contextlib.closing(Connection(server)) as connection:
         server.call("PUT", f"/collections/{NAME}", {
-            "vectors": {"size": passages.DIM, "distance": "Cosine"}, "shard_number": 1})
+            "vectors": {"size": passages.SETS["passages"].dim, "distance": "Cosine"},
+            "shard_number": 1})
         for field in FIELDS:
             server.call("PUT", f"/collections/{NAME}/index?wait=true",
                         {"field_name": field, "field_schema": INDEX})

@@ -190,6 +190,14 @@ class SymphonyQG:
         self.index = rabitqlib.SymqgIndex(a.dim, 32, "ip")
         self.index.build(np.array(base), a.ef_construction, a.threads)
 
+    def save(self, path: Path) -> None:
+        self.index.save(str(path))
+
+    def load(self, path: Path) -> None:
+        import rabitqlib
+
+        self.index = rabitqlib.SymqgIndex.load(str(path))
+
     def set(self, setting):
         self.ef = int(setting)
 
@@ -312,6 +320,23 @@ def serve(peer, base, queries, truth) -> None:
               f"cpu_qps={len(queries) / cpu_s:.1f}", flush=True)
 
 
+def build_or_load(peer, base: np.ndarray, args: argparse.Namespace) -> str:
+    """Returns the line that reports the build. It is kept beside an index that is kept."""
+    report = args.keep.with_suffix(".txt") if args.keep and hasattr(peer, "save") else None
+    if report and report.exists():
+        peer.load(args.keep)
+        return report.read_text()
+    before, start, cpu = resident_mb(), time.perf_counter(), time.process_time()
+    peer.build(base, args)
+    line = (f"build seconds={time.perf_counter() - start:.2f} "
+            f"cpu_s={time.process_time() - cpu:.2f} memory_mb={resident_mb() - before:.1f}")
+    if report:
+        report.parent.mkdir(parents=True, exist_ok=True)
+        peer.save(args.keep)
+        report.write_text(line)
+    return line
+
+
 def main() -> None:
     global K
     parser = argparse.ArgumentParser(description=__doc__,
@@ -323,6 +348,7 @@ def main() -> None:
     for name in ("dim", "m", "ef-construction", "threads"):
         parser.add_argument(f"--{name}", type=int, required=True)
     parser.add_argument("--k", type=int, default=K)
+    parser.add_argument("--keep", type=Path, help="the file of its index, if the peer has one")
     args = parser.parse_args()
     K = args.k
     # What a library prints by itself is no answer.
@@ -331,13 +357,8 @@ def main() -> None:
     base = np.memmap(args.base, np.float32, mode="r").reshape(-1, args.dim)
     queries = np.fromfile(args.query, np.float32).reshape(-1, args.dim)
     truth = np.fromfile(args.truth, np.float32)
-    before = resident_mb()
     peer = PEERS[args.peer]()
-    start, cpu = time.perf_counter(), time.process_time()
-    peer.build(base, args)
-    print(f"build seconds={time.perf_counter() - start:.2f} "
-          f"cpu_s={time.process_time() - cpu:.2f} memory_mb={resident_mb() - before:.1f}",
-          flush=True)
+    print(build_or_load(peer, base, args), flush=True)
     serve(peer, base, queries, truth)
 
 

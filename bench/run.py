@@ -4,6 +4,7 @@
     sentences   the same for sentence embeddings
     pictures    and for pictures, which nothing was tuned with
     sizes       the same from 100,000 passages to a million, with a plot
+    dimensions  the same from 384 components to 3,072, with a table and a plot
     questions   questions against passages of 768 components, k 10 and 100: the default recall, QPS
     disk        five million passages under a limit of 2 GB, beside LanceDB and zvec
     threads     two threads beside one
@@ -73,6 +74,7 @@ PARTS = {
     "sentences": ("part_search", "run", "sentences"),
     "pictures": ("part_search", "run", "pictures"),
     "sizes": ("part_sizes", "run"),
+    "dimensions": ("part_dimensions", "run"),
     "questions": ("part_questions", "run"),
     "disk": ("part_disk", "run"),
     "threads": ("part_search", "run_threads"),
@@ -189,6 +191,14 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--connections", type=int, default=8, help="of served, on all cores")
     parser.add_argument("--rounds", type=int, default=5, help="turns of every measurement")
     parser.add_argument("--sizes", default="100000,300000,1000000", help="of sizes: rows")
+    parser.add_argument("--dimension-sets", default="passages,definitions,joined-1536,joined-3072",
+                        help="of dimensions; reviews needs --subjqa")
+    parser.add_argument("--subjqa", type=Path, metavar="DIR",
+                        help="a checkout of github.com/megagonlabs/SubjQA, for the set reviews")
+    parser.add_argument("--review-rows", type=int, default=20000,
+                        help="of that set; a core embeds about 15 a second, once")
+    parser.add_argument("--peer-folder", type=Path, metavar="DIR",
+                        help="keeps SymphonyQG's indexes there, for the next run")
     parser.add_argument("--question-sets", default="definitions", help="of questions")
     parser.add_argument("--question-rows", type=int, default=20000,
                         help="of questions: definitions; a core embeds about 25 a second, once")
