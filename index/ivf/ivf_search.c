@@ -58,12 +58,13 @@
 /* Links are followed for up to so many hits, and if a filter allows this share of the rows. */
 #define LINKED_K_MAX 32u
 #define LINKED_SHARE_MIN 0.5
-/* A walk keeps the hits, or so many rows at least, and so many more for each list that was read. */
+/* A walk keeps the hits, or so many rows at least, and one more for so many places that were read.
+ */
 #define WIDTH_MIN 8
-#define WIDTH_PER_LIST 1.0
+#define PLACES_PER_WIDTH 1000.0
 /* The links lead to most of the rows that sketches wrongly leave out, so these may be strict. They
  * allow for so many errors, times the root of the lists. */
-#define ERRORS_AWAY_LINKED 0.25
+#define ERRORS_AWAY_LINKED 0.2
 
 #define KEYS_BLOCK 256
 
@@ -82,7 +83,8 @@ struct probing {
     size_t rows;
     double gain;         /* The links spare it all but one in so many of these rows. */
     double linked_lists; /* how many lists that leaves; 0: it follows no links */
-    double passed_max;   /* It gives up after so many rows and guests, allowed or not. */
+    double passed;       /* the rows and guests of the lists that were read, allowed or not */
+    double passed_max;   /* It gives up after so many. */
     double lacking;      /* the most allowed rows that the lists read so far have lacked */
     /* Its rows and gains when it last doubled its rows, and whether that brought few. */
     size_t doubled_rows, doubled_gains;
@@ -234,7 +236,6 @@ static bool takes_too_long(const struct probing *p, double passed, size_t read)
 /* Returns false if it gave up, because a scan of the allowed rows is better. */
 static bool sift_lists(struct probing *p, struct ivf_sift *sift)
 {
-    double passed = 0;
     struct near next;
     bool has_next = list_order_next(&p->order, &next);
     if (!has_next) { /* Damaged groups may name no list. */
@@ -250,22 +251,33 @@ static bool sift_lists(struct probing *p, struct ivf_sift *sift)
     ivf_sift_begin(sift, &next);
     for (size_t at = 0, read = 0; has_next && wants(p, sift, at, &next, read); at++) {
         const struct near list = next;
-        if (takes_too_long(p, passed, read)) {
+        if (takes_too_long(p, p->passed, read)) {
             return false;
         }
-        passed += ivf_places_of(p->ivf, list.row).len;
+        p->passed += ivf_places_of(p->ivf, list.row).len;
         has_next = list_order_next(&p->order, &next);
         const bool goes_on = has_next &&
                              wants(p, sift, at + 1, &next, read + ivf_sift_len(sift, &list));
         read += ivf_sift_list(sift, &list, goes_on ? &next : NULL);
         if (p->q->filter != NULL) {
-            note_lacking(p, passed, read);
+            note_lacking(p, p->passed, read);
             note_gains(p, sift, read);
             sift->query.errors_away = p->lacking > 0 ? errors_away : sift->query.errors_away;
         }
     }
-    p->work->places += (size_t)passed;
     return true;
+}
+
+static void follow_links(struct probing *p, float share)
+{
+    const double hits = fmax((double)p->q->k, WIDTH_MIN) * (double)share;
+    const struct ivf_walk walk = { .ivf = p->ivf,
+                                   .space = p->space,
+                                   .q = p->q,
+                                   .met = &p->met,
+                                   .best = p->best,
+                                   .width = (size_t)ceil(hits + p->passed / PLACES_PER_WIDTH) };
+    p->work->linked += ivf_walk(&walk, p->room);
 }
 
 static enum shoal_err probe_by_sketches(struct probing *p, struct errbuf *why)
@@ -278,20 +290,13 @@ static enum shoal_err probe_by_sketches(struct probing *p, struct errbuf *why)
     list_order_init(&p->order, p->ivf, p->space, &sift.query, p->room);
     const bool is_done = sift_lists(p, &sift);
     ivf_sift_finish(&sift);
+    p->work->places += (size_t)p->passed;
     p->work->passed += sift.passed_len;
     if (!is_done) {
         shortlist_clear(p->best);
         space_scan(p->space, p->q->filter, p->best);
     } else if (p->linked_lists > 0) {
-        const double width = fmax((double)p->q->k, WIDTH_MIN) + WIDTH_PER_LIST * p->linked_lists;
-        const struct ivf_walk walk = { .ivf = p->ivf,
-                                       .space = p->space,
-                                       .q = p->q,
-                                       .met = &p->met,
-                                       .best = p->best,
-                                       .width = (size_t)ceil(width *
-                                                             (double)effort_share(p, &sift)) };
-        p->work->linked += ivf_walk(&walk, p->room);
+        follow_links(p, effort_share(p, &sift));
     }
     return SHOAL_OK;
 }
