@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "index/ivf/ivf_links.h"
 #include "index/ivf/ivf_trial.h"
+#include "index/quantize/rotation.h"
 
 /* Searches have about this recall by default. */
 #define RECALL 0.97
@@ -22,7 +23,7 @@ uint32_t ivf__first_bits(uint32_t dim)
 {
     const uint32_t bits = (uint32_t)code__round_up((size_t)(BITS_PER_ROOT * sqrt(dim)),
                                                    SKETCH_BITS_STEP);
-    return bits < dim ? bits : dim;
+    return bits < dim && rotation_is_even(dim) ? bits : dim;
 }
 
 static double cost_of(const struct ivf_outcome *o)

@@ -4,6 +4,8 @@
 #include "index/kernel/row_prefetch.h"
 #include "index/near_list.h"
 
+#include <assert.h>
+
 #define WIDTH_MAX 512U
 /* The links of so many rows are followed at once. */
 #define STEP_ROWS 12U
@@ -54,6 +56,7 @@ size_t ivf_walk_room_len(const struct ivf *ivf)
 
 size_t ivf_walk(const struct ivf_walk *w, void *room)
 {
+    assert(w->width >= 1);
     struct near items[WIDTH_MAX];
     struct near_list beam = { .items = items, .max = w->width < WIDTH_MAX ? w->width : WIDTH_MAX };
     const size_t seeds = w->best->len > beam.max ? shortlist_front(w->best, beam.max)

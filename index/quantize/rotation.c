@@ -148,12 +148,24 @@ INLINE void hadamard(float *v, size_t len, float factor)
     }
 }
 
-CLONED void rotation_apply(const uint32_t *words, float *v, size_t dim)
+static size_t transform_len(size_t dim)
 {
     size_t len = 1;
     while (2 * len <= dim) {
         len *= 2;
     }
+    return len;
+}
+
+bool rotation_is_even(size_t dim)
+{
+    const size_t len = transform_len(dim);
+    return 2 * len - dim >= len / 4;
+}
+
+CLONED void rotation_apply(const uint32_t *words, float *v, size_t dim)
+{
+    const size_t len = transform_len(dim);
     float factor = 1 / sqrtf((float)len);
     for (unsigned round = 0; round < ROTATION_ROUNDS; round++) {
         change_signs(words + round * words_of_round(dim), v, dim);

@@ -10,6 +10,7 @@
 #ifndef SHOAL_INDEX_ROTATION_H
 #define SHOAL_INDEX_ROTATION_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -19,6 +20,9 @@
 size_t rotation_words(size_t dim);
 /* Draws the signs, the same ones each time. */
 void rotation_draw(uint32_t *words, size_t dim);
+/* Whether the first rotated components stand for all. Just below a power of two the transforms
+ * hardly overlap, and each half of a vector stays mostly in its half. */
+bool rotation_is_even(size_t dim);
 /* Rotates v (dim floats) in place. */
 void rotation_apply(const uint32_t *words, float *v, size_t dim);
 

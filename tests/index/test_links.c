@@ -10,6 +10,7 @@
 #include "index/ivf/ivf_tune.h"
 #include "index/prepared.h"
 #include "index/quantize/rabitq.h"
+#include "index/quantize/rotation.h"
 #include "tests/index/vectors.h"
 
 #define ROWS ((size_t)16384)
@@ -327,6 +328,20 @@ static void test_groups_with_short_sketches_lead_each_row_to_itself(void **state
     free(vectors);
 }
 
+static void test_short_sketches_see_the_last_components_too(void **state)
+{
+    (void)state;
+    for (uint32_t dim = 384; dim <= 4096; dim += 8) {
+        uint32_t words[ROTATION_ROUNDS * 4096 / 32];
+        float v[4096] = { 0 };
+        const uint32_t bits = ivf__first_bits(dim);
+        v[dim - 1] = 1;
+        rotation_draw(words, dim);
+        rotation_apply(words, v, dim);
+        assert_true(sketch_dot(v, v, bits) > 0.4F * (float)bits / (float)dim);
+    }
+}
+
 static void test_codes_tell_the_distance_between_two_rows(void **state)
 {
     const struct linked *all = *state;
@@ -359,8 +374,8 @@ static void test_links_are_the_same_by_any_threads_and_after_failures(void **sta
     const struct codes codes = open_codes(&l->t.config, &l->t.built);
     static uint32_t links[ROWS * IVF_LINKS];
     const size_t live = mem_live();
-    assert_int_equal(ivf__find_links(l->ivf, &codes, 2, &(atomic_bool){ true }, links, NULL),
-                     SHOAL_ECANCELED);
+    const atomic_bool cancel = true;
+    assert_int_equal(ivf__find_links(l->ivf, &codes, 2, &cancel, links, NULL), SHOAL_ECANCELED);
     enum shoal_err rc = SHOAL_ENOMEM;
     for (size_t nth = 1; rc == SHOAL_ENOMEM; nth++) {
         atomic_size_t left = nth;
@@ -429,6 +444,7 @@ int main(void)
         cmocka_unit_test(test_rows_that_are_equally_far_within_clusters_get_all_bits_and_no_links),
         cmocka_unit_test(test_lists_that_save_memory_get_no_links),
         cmocka_unit_test(test_groups_with_short_sketches_lead_each_row_to_itself),
+        cmocka_unit_test(test_short_sketches_see_the_last_components_too),
         cmocka_unit_test(test_codes_tell_the_distance_between_two_rows),
         cmocka_unit_test(test_links_are_the_same_by_any_threads_and_after_failures),
         cmocka_unit_test(test_a_trial_without_memory_says_so_and_leaks_nothing),
