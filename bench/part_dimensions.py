@@ -68,8 +68,7 @@ def run(bench: Any) -> None:
     for name in bench.args.dimension_sets.split(","):
         data = opened(bench, name)
         say(f"\n== {name}: {data.rows} x {data.dim}, in process")
-        if not data.truth.exists():
-            write_truth(data)
+        write_truth(data)  # The one that bench_index makes holds only for its own kernels.
         for target, speeds in measure(bench, data).items():
             table.append(table_row(data, target, speeds))
             for engine, own in speeds.items():

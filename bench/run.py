@@ -196,7 +196,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--subjqa", type=Path, metavar="DIR",
                         help="a checkout of github.com/megagonlabs/SubjQA, for the set reviews")
     parser.add_argument("--review-rows", type=int, default=20000,
-                        help="of that set; a core embeds about 15 a second, once")
+                        help="of that set; a core embeds about 12 a second, once")
     parser.add_argument("--peer-folder", type=Path, metavar="DIR",
                         help="keeps SymphonyQG's indexes there, for the next run")
     parser.add_argument("--question-sets", default="definitions", help="of questions")
