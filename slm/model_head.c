@@ -6,6 +6,7 @@
 #include "slm/model_keys.h"
 #include "slm/model_memory.h"
 #include "slm/pair_scorer.h"
+#include "slm/reader.h"
 
 #include <gguf.h>
 
@@ -43,15 +44,23 @@ static uint64_t count_parameters(const struct gguf_context *head)
 }
 
 /* An encoder reads fewer tokens here than its file may allow. */
+static uint32_t context_max(const struct gguf_context *head, const char *arch)
+{
+    if (gguf_find_key(head, MODEL_KEY_READER_HEAD) >= 0) {
+        return READER_WINDOW_TOKENS;
+    }
+    const uint64_t pooling = number(head, arch, "pooling_type");
+    if (pooling == LLAMA_POOLING_TYPE_NONE || gguf_find_tensor(head, MODEL_TENSOR_STATIC) >= 0) {
+        return UINT32_MAX;
+    }
+    return pooling == LLAMA_POOLING_TYPE_RANK ? PAIR_SCORER_TOKENS_MAX : MODEL_EMBEDDER_TOKENS_MAX;
+}
+
 static uint32_t context_of(const struct gguf_context *head, const char *arch)
 {
     const uint32_t trained = (uint32_t)number(head, arch, "context_length");
-    const uint64_t pooling = number(head, arch, "pooling_type");
-    const uint32_t max = pooling == LLAMA_POOLING_TYPE_RANK ? PAIR_SCORER_TOKENS_MAX
-                                                            : MODEL_EMBEDDER_TOKENS_MAX;
-    const bool is_encoder = pooling != LLAMA_POOLING_TYPE_NONE &&
-                            gguf_find_tensor(head, MODEL_TENSOR_STATIC) < 0;
-    return is_encoder && trained > max ? max : trained;
+    const uint32_t max = context_max(head, arch);
+    return trained < max ? trained : max;
 }
 
 enum shoal_err model_peek(const char *path, struct model_info *out, struct errbuf *why)

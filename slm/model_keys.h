@@ -29,6 +29,9 @@
  * drop the character, so no text has such a word. */
 #define MODEL_SECOND_WORD "\x01"
 
+/* A reader has here its weights for where an answer begins and where it ends. */
+#define MODEL_KEY_READER_HEAD "shoal.reader.head"
+
 /* If the file has this key, a text is put into Unicode's form NFC before it is tokenized. */
 #define MODEL_KEY_NFC "shoal.tokenizer.nfc"
 

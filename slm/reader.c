@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "slm/cross_encoder.h"
+#include "slm/model_keys.h"
 
 #include <assert.h>
 #include <float.h>
@@ -17,11 +18,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HEAD_KEY "shoal.reader.head"
 #define REFUSES_KEY "shoal.reader.refuses"
 #define HEAD_BYTES_MAX (1u << 16)
-/* Such models are trained on windows of this length, and read badly behind it. */
-#define CONTEXT_TOKENS_MAX 384
 #define QUESTION_TOKENS_MAX 64
 #define MARKS_MAX 4 /* [CLS] and [SEP]s */
 #define ANSWER_TOKENS_MAX 30
@@ -53,7 +51,8 @@ static enum shoal_err read_head(struct reader *r, struct errbuf *why)
         mem_free(text);
         return SHOAL_ENOMEM;
     }
-    (void)llama_model_meta_val_str(r->encoder.model.llama, HEAD_KEY, text, HEAD_BYTES_MAX);
+    (void)llama_model_meta_val_str(r->encoder.model.llama, MODEL_KEY_READER_HEAD, text,
+                                   HEAD_BYTES_MAX);
     size_t found = 0;
     char *end = NULL;
     for (char *at = text; found < len; at = end, found++) {
@@ -69,7 +68,7 @@ static enum shoal_err read_head(struct reader *r, struct errbuf *why)
     return found == len
                ? SHOAL_OK
                : err_set(why, SHOAL_EINVAL, "%s finds no answers: its file has no whole %s",
-                         r->encoder.model.info.name, HEAD_KEY);
+                         r->encoder.model.info.name, MODEL_KEY_READER_HEAD);
 }
 
 enum shoal_err reader_open(const struct reader_config *config, struct reader **out,
@@ -79,7 +78,7 @@ enum shoal_err reader_open(const struct reader_config *config, struct reader **o
         .len = 1,
         .threads_each = model__threads(config->threads),
         .tokens_min = QUESTION_TOKENS_MAX + 2 * OVERLAP_TOKENS + MARKS_MAX,
-        .tokens_max = CONTEXT_TOKENS_MAX,
+        .tokens_max = READER_WINDOW_TOKENS,
         .pooling = LLAMA_POOLING_TYPE_NONE,
     };
     *out = NULL;
@@ -257,8 +256,8 @@ static enum shoal_err read_window(const struct reader *r, struct encoder_pass *s
                                   const struct placed_list *question, const struct reader_window *w,
                                   struct reader_answer *best)
 {
-    float begins[CONTEXT_TOKENS_MAX];
-    float ends[CONTEXT_TOKENS_MAX];
+    float begins[READER_WINDOW_TOKENS];
+    float ends[READER_WINDOW_TOKENS];
     const struct llama_vocab *vocab = r->encoder.model.vocab;
     const uint32_t dim = r->encoder.model.info.dim;
     slot->context.batch.n_tokens = 0;

@@ -23,6 +23,8 @@
 
 /* Passages are shorter, and this takes about as long as an answer of a small language model. */
 #define READER_TOKENS_MAX 1024
+/* Such models are trained on windows of this length, and read badly behind it. */
+#define READER_WINDOW_TOKENS 384
 
 struct reader;
 

@@ -54,7 +54,7 @@ add_dependencies(programs_e2e product models)
 # of the first ones, or they need the models, which that run does not fetch. The others repeat, over many rows and
 # restarts, code that shorter tests run under ASan.
 set(plain_tests base_mem extract_sandbox index_recall server_model_cache server_model_fit slm_chat slm_embedder
-    slm_encoder_pass slm_generator slm_model slm_probe slm_reader slm_reranker slm_serving)
+    slm_encoder_pass slm_generator slm_model slm_model_head slm_probe slm_reader slm_reranker slm_serving)
 list(APPEND plain_tests index_codec shard_rlog_core shard_shard_change shard_shard_fields shard_shard_life
     shard_shard_search shard_snapshot shard_tenants)
 list(TRANSFORM plain_tests PREPEND test_)

@@ -14,6 +14,7 @@
 #include "slm/hub/trial.h"
 #include "slm/hub/vocabulary.h"
 #include "slm/model.h"
+#include "slm/model_keys.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -25,7 +26,6 @@
 #define NAME_MAX_BYTES 128
 #define ROWS_AT_ONCE 64
 #define TEMPLATE_BYTES_MAX (1u << 20)
-#define READER_HEAD "shoal.reader.head"
 #define READER_REFUSES "shoal.reader.refuses"
 
 /* A language model of so many parameters gets four bits a weight, a smaller one eight. At four bits
@@ -413,8 +413,9 @@ static enum shoal_err put_reader_head(struct conversion *c)
             (void)buf_printf(&text, "%s%.9g", text.len == 0 ? "" : " ", (double)row[i]);
         }
     }
-    const enum shoal_err rc = text.failed == SHOAL_OK ? put_text(c, READER_HEAD, buf_slice(&text))
-                                                      : text.failed;
+    const enum shoal_err rc = text.failed == SHOAL_OK
+                                  ? put_text(c, MODEL_KEY_READER_HEAD, buf_slice(&text))
+                                  : text.failed;
     buf_release(&text);
     mem_free(row);
     return rc;

@@ -55,7 +55,7 @@ static enum shoal_err find_kind(const struct gguf_context *head, enum model_kind
     if (gguf_find_key(head, MODEL_KEY_RELATIVE_BUCKETS) >= 0 ||
         (labels >= 0 && gguf_get_arr_n(head, labels) == 3)) {
         *kind = MODEL_ENTAILMENT;
-    } else if (gguf_find_key(head, "shoal.reader.head") >= 0) {
+    } else if (gguf_find_key(head, MODEL_KEY_READER_HEAD) >= 0) {
         *kind = MODEL_READER;
     } else if (pooling != LLAMA_POOLING_TYPE_NONE) {
         *kind = pooling == LLAMA_POOLING_TYPE_RANK ? MODEL_RERANKER : MODEL_EMBEDDER;
