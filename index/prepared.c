@@ -1,5 +1,6 @@
 #include "index/prepared.h"
 
+#include "index/ivf/ivf_tune.h"
 #include "index/kernel/row_prefetch.h"
 #include "index/quantize/rotation.h"
 
@@ -23,8 +24,7 @@ const struct index_prepared *index_prepare(const float *vector, uint32_t dim,
     float *own = arena_alloc(arena, dim * sizeof(*own));
     char *table = arena_array(arena, sketch_frame_len(dim), 1);
     void *for_codes = take_room(arena, codec->query_len(dim));
-    void *for_sketches = take_room(arena, sketch_lists_room_len(dim));
-    if (p == NULL || own == NULL || table == NULL || for_codes == NULL || for_sketches == NULL) {
+    if (p == NULL || own == NULL || table == NULL || for_codes == NULL) {
         return NULL;
     }
     memcpy(own, vector, dim * sizeof(*own));
@@ -32,13 +32,28 @@ const struct index_prepared *index_prepare(const float *vector, uint32_t dim,
         vector_normalize(own, dim);
     }
     /* A frame of sketches has the form of a table of these codes. */
-    const struct sketch_lists sketches = { .frame = sketch_frame_write(table, dim, NULL, 0),
-                                           .bits = dim };
+    struct sketch_lists sketches = { .frame = sketch_frame_write(table, dim, NULL, 0) };
     p->codes = (struct codes){ .ops = codec, .table = table, .dim = dim, .distance = distance };
     codec->prepare(&p->codes, own, for_codes);
     p->query = for_codes;
-    p->sketch = sketch_lists_prepare(&sketches, own, p->query->floats, for_sketches);
+    p->short_bits = ivf__first_bits(dim);
+    for (size_t i = 0; i < (p->short_bits < dim ? 2 : 1); i++) {
+        void *room = take_room(arena, sketch_lists_room_len(dim));
+        if (room == NULL) {
+            return NULL;
+        }
+        sketches.bits = i == 0 ? dim : p->short_bits;
+        p->sketches[i] = sketch_lists_prepare(&sketches, own, p->query->floats, room);
+    }
     return p;
+}
+
+const struct sketch_lists_query *index_prepared_sketch(const struct index_prepared *p, size_t bits)
+{
+    if (p == NULL || (bits != p->codes.dim && bits != p->short_bits)) {
+        return NULL;
+    }
+    return &p->sketches[bits != p->codes.dim];
 }
 
 bool index_prepared_fits(const struct index_prepared *p, const struct codes *c)

@@ -16,13 +16,17 @@
 struct index_prepared {
     struct codes codes; /* They have a table, whose centre is the origin, and no rows. */
     const struct code_query *query;
-    struct sketch_lists_query sketch;
+    /* The first is for sketches of all components, and the second for those of `short_bits`. */
+    struct sketch_lists_query sketches[2];
+    uint32_t short_bits;
 };
 
 /* Returns NULL if no default index could use it, or without memory; a search does without then. The
  * vector need not be normalised. */
 const struct index_prepared *index_prepare(const float *vector, uint32_t dim,
                                            enum distance distance, struct arena *arena);
+/* Returns NULL if it has none for sketches of this length. `p` may be NULL. */
+const struct sketch_lists_query *index_prepared_sketch(const struct index_prepared *p, size_t bits);
 /* Whether these codes can use it. `p` may be NULL. */
 bool index_prepared_fits(const struct index_prepared *p, const struct codes *c);
 

@@ -183,7 +183,7 @@ struct ivf_work {
     size_t linked; /* rows that links have led to */
 };
 
-/* As ivf__search, and adds to `work`. */
+/* As ivf__search, but it adds to `work`, and follows links even if a row is left out. */
 enum shoal_err ivf__search_counting(const struct ivf *ivf, const struct index_space *space,
                                     const struct index_query *q, struct shortlist *best,
                                     struct ivf_work *work, struct errbuf *why);

@@ -89,6 +89,7 @@ struct probing {
     /* Its rows and gains when it last doubled its rows, and whether that brought few. */
     size_t doubled_rows, doubled_gains;
     bool is_settled;
+    bool ignores_links;
     bool weighs;
     float first_key; /* of the nearest centroid */
 };
@@ -337,7 +338,7 @@ static bool plan(struct probing *p, bool sifts)
     /* Short lists owe much to the weights, which only sketches have: without, more must be read. */
     nprobe *= has_guests && !sifts ? ivf->hosts : 1;
     nprobe = nprobe < ivf->lists ? nprobe : ivf->lists;
-    if (sifts) {
+    if (sifts && !p->ignores_links) {
         plan_links(p, nprobe, allowed / rows);
     }
     p->weighs = sifts && has_guests && distance_is_cosine(p->space->rows->distance);
@@ -372,41 +373,45 @@ size_t ivf__search_room_len(const struct ivf *ivf)
     return order_len(ivf) + visited_len(ivf->rows);
 }
 
+static enum shoal_err search(struct probing *p, struct errbuf *why)
+{
+    const struct ivf *ivf = p->ivf;
+    const bool sifts = ivf->sketches.blocks != NULL && space_takes_sketches(p->space);
+    p->gain = 1;
+    if (!plan(p, sifts)) {
+        space_scan(p->space, p->q->filter, p->best);
+        return SHOAL_OK;
+    }
+    p->room = spare_blocks_take(ivf->rooms);
+    if (p->room == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
+    }
+    p->met = visited_empty((char *)p->room + order_len(ivf), ivf->rows);
+    enum shoal_err rc = SHOAL_OK;
+    if (sifts) {
+        rc = probe_by_sketches(p, why);
+    } else if (ivf->guests != NULL) {
+        probe_with_guests(p);
+    } else {
+        probe(p);
+    }
+    spare_blocks_give(ivf->rooms, p->room);
+    return rc;
+}
+
 enum shoal_err ivf__search(const void *state, const struct index_space *space,
                            const struct index_query *q, struct shortlist *best, struct errbuf *why)
 {
-    struct ivf ivf = *(const struct ivf *)state;
-    if (q->has_left_out) { /* Links would flatter the curve of recall (ivf_tune.c). */
-        ivf.links = NULL;
-    }
-    return ivf__search_counting(&ivf, space, q, best, &(struct ivf_work){ 0 }, why);
+    struct ivf_work work = { 0 };
+    struct probing p = { .ivf = state, .space = space, .q = q, .best = best, .work = &work };
+    p.ignores_links = q->has_left_out; /* They would flatter the curve of recall (ivf_tune.c). */
+    return search(&p, why);
 }
 
 enum shoal_err ivf__search_counting(const struct ivf *ivf, const struct index_space *space,
                                     const struct index_query *q, struct shortlist *best,
                                     struct ivf_work *work, struct errbuf *why)
 {
-    const bool sifts = ivf->sketches.blocks != NULL && space_takes_sketches(space);
-    struct probing p = {
-        .ivf = ivf, .space = space, .q = q, .best = best, .work = work, .gain = 1
-    };
-    if (!plan(&p, sifts)) {
-        space_scan(space, q->filter, best);
-        return SHOAL_OK;
-    }
-    p.room = spare_blocks_take(ivf->rooms);
-    if (p.room == NULL) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
-    }
-    p.met = visited_empty((char *)p.room + order_len(ivf), ivf->rows);
-    enum shoal_err rc = SHOAL_OK;
-    if (sifts) {
-        rc = probe_by_sketches(&p, why);
-    } else if (ivf->guests != NULL) {
-        probe_with_guests(&p);
-    } else {
-        probe(&p);
-    }
-    spare_blocks_give(ivf->rooms, p.room);
-    return rc;
+    struct probing p = { .ivf = ivf, .space = space, .q = q, .best = best, .work = work };
+    return search(&p, why);
 }

@@ -245,10 +245,10 @@ enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
         .passed = passed,
         .bound = q->has_worst ? kernel_key_bound(space->rows->distance, q->worst) : INFINITY,
     };
-    const bool borrows = q->prepared != NULL && ivf->sketches.bits == ivf->sketches.frame.dim;
-    s->query = borrows ? sketch_lists_borrow(&ivf->sketches, &q->prepared->sketch)
-                       : sketch_lists_prepare(&ivf->sketches, space->query,
-                                              space->code_query->floats, room);
+    const struct sketch_lists_query *made = index_prepared_sketch(q->prepared, ivf->sketches.bits);
+    s->query = made != NULL ? sketch_lists_borrow(&ivf->sketches, made)
+                            : sketch_lists_prepare(&ivf->sketches, space->query,
+                                                   space->code_query->floats, room);
     return SHOAL_OK;
 }
 

@@ -258,7 +258,8 @@ static void test_a_prepared_query_finds_the_same(void **state)
     struct index_hit shared[K];
     assert_int_equal(search(l, q, 0, alone), K);
     q.prepared = index_prepare(l->queries, l->t.config.dim, DISTANCE_DOT, &arena);
-    assert_non_null(q.prepared);
+    assert_true(l->ivf->sketches.bits < l->t.config.dim);
+    assert_non_null(index_prepared_sketch(q.prepared, l->ivf->sketches.bits));
     assert_int_equal(search(l, q, 0, shared), K);
     assert_memory_equal(alone, shared, sizeof(alone));
     arena_release(&arena);
