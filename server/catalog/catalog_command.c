@@ -560,19 +560,20 @@ enum shoal_err catalog_command_admit(const struct catalog_map *m, struct slice c
                                      struct errbuf *why)
 {
     struct json_doc *doc = NULL;
-    const enum shoal_err rc = json_parse(command, &doc, NULL);
+    enum shoal_err rc = json_parse(command, &doc, NULL);
     if (rc != SHOAL_OK) { /* Applying it says what is wrong with it. */
         return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
     }
     const struct json_value v = json_root(doc);
     const struct catalog_collection *c = catalog_map_find(m, json_string_or(v, "name", ""));
-    const bool is_refused = json_has_string(v, "do", "delete") &&
-                            !json_is_true(v, "knows_readers") && c != NULL &&
-                            strstr(c->settings, "\"takes_readers\":") != NULL;
+    bool is_refused = false;
+    if (json_has_string(v, "do", "delete") && !json_is_true(v, "knows_readers") && c != NULL) {
+        rc = settings_member_has_readers(c->settings, &is_refused);
+    }
     json_free(doc);
     return is_refused ? err_set(why, SHOAL_EDENIED,
                                 "a gateway of an earlier version cannot delete `%s`", c->name)
-                      : SHOAL_OK;
+                      : rc;
 }
 
 enum shoal_err catalog_command_apply(struct catalog_map *m, struct slice command, uint64_t *value,

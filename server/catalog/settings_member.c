@@ -73,3 +73,15 @@ enum shoal_err settings_member_zones(const char *settings, struct zone_set *out)
     json_free(doc);
     return SHOAL_OK;
 }
+
+enum shoal_err settings_member_has_readers(const char *settings, bool *out)
+{
+    struct json_doc *doc = NULL;
+    struct json_value v;
+    if (json_parse(slice_from_str(settings), &doc, NULL) != SHOAL_OK) {
+        return SHOAL_ENOMEM; /* The text was printed from JSON. */
+    }
+    *out = json_get(json_root(doc), "takes_readers", &v);
+    json_free(doc);
+    return SHOAL_OK;
+}

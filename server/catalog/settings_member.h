@@ -27,5 +27,7 @@ SHOAL_MUST_CHECK enum shoal_err settings_member_put_earlier(struct json_writer *
  * SHOAL_ENOMEM. */
 struct zone_set;
 SHOAL_MUST_CHECK enum shoal_err settings_member_zones(const char *settings, struct zone_set *out);
+/* Reads `has_readers` from such settings. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err settings_member_has_readers(const char *settings, bool *out);
 
 #endif

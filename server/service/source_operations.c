@@ -1,5 +1,6 @@
 /* The operations that add, list, synchronise and delete sources. */
 #include "base/mem.h"
+#include "server/catalog/settings_member.h"
 #include "server/directory/record_change.h"
 #include "server/gateway/gateway_config.h"
 #include "server/rag/backlog.h"
@@ -238,9 +239,12 @@ static enum shoal_err put_source(struct call *call, const void *request, void *r
     const bool is_new = s.record == NULL;
     rc = s.record != NULL && slice_equal(s.record->value, set->json) ? open_source(call, &s)
                                                                      : change(call, &s, set);
-    if (rc == SHOAL_OK && set->has_rules) {
-        rc = await_rules(call, &s, is_new);
-    } else if (rc == SHOAL_OK && strstr(s.collection->settings, "\"takes_readers\":") != NULL) {
+    bool lacks_rules = false;
+    if (rc == SHOAL_OK) {
+        rc = set->has_rules ? await_rules(call, &s, is_new)
+                            : settings_member_has_readers(s.collection->settings, &lacks_rules);
+    }
+    if (lacks_rules) {
         rc = call_warn(call, "the collection has readers, but this source has no rules for them, "
                              "so its new files are open to all who may read the collection");
     }

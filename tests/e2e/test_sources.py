@@ -171,6 +171,7 @@ def test_a_rule_gets_a_warning_when_its_folder_is_renamed(c, drive):
 
 
 def test_a_source_that_comes_back_without_its_rules_gets_a_warning(c, drive):
+    c.ok("PATCH", "/collections/c", {"metadata": {"takes_readers": "This is only a user's text."}})
     assert "warning" not in c.call("PUT", "sources/s", {"address": str(drive)})[1]
     c.put(drive, readers=[{"path": "hr/", "readers": ["group:hr"]}])
     c.sync()
