@@ -2,11 +2,23 @@
 
 #include "server/front/console/console.h"
 #include "server/front/http/call.h"
+#include "server/front/qdrant/client_version.h"
 #include "server/front/qdrant/status.h"
 
 /* Qdrant's clients compare this version of its API with their own, and warn if it is more than a
  * minor version away. */
 #define API_VERSION "1.21.0"
+/* Clients up to this version are told what the releases before 0.4.0 told them. */
+#define EARLIER_API_VERSION "1.19.0"
+#define EARLIER_API_MINOR 19
+
+static const char *api_version_for(const struct http_request *req)
+{
+    uint64_t minor = 0;
+    const bool is_known = client_version_minor(req, "-client/", &minor) ||
+                          client_version_minor(req, "qdrant-js/", &minor);
+    return is_known && minor <= EARLIER_API_MINOR ? EARLIER_API_VERSION : API_VERSION;
+}
 
 enum shoal_err rest_get_root(struct rest_call *call)
 {
@@ -15,7 +27,7 @@ enum shoal_err rest_get_root(struct rest_call *call)
     }
     json_begin_object(&call->w);
     json_member_str(&call->w, "title", "shoal - vector search engine");
-    json_member_str(&call->w, "version", API_VERSION);
+    json_member_str(&call->w, "version", api_version_for(call->req));
     json_member_str(&call->w, "shoal", call->base.service->config.version);
     json_end_object(&call->w);
     return SHOAL_OK;

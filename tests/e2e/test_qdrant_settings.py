@@ -16,6 +16,16 @@ def server(tmp_path):
         yield running
 
 
+def test_an_earlier_client_is_told_the_earlier_version(server):
+    def told(agent):
+        return server.ok("GET", "/", headers={"User-Agent": agent})["version"]
+
+    for agent in "python-client/1.18.0 python/3.11", "go-client/v1.19.0", "qdrant-js/1.19":
+        assert told(agent) == "1.19.0"
+    for agent in "python-client/1.20.1", "curl/1.2", "a-client/", "a-client/v1.", "a-client/2.1":
+        assert told(agent) == "1.21.0"
+
+
 def test_settings_and_the_time_of_creation_survive(server):
     assert server.ok("GET", "/")["version"] == "1.21.0"
     began = int(time.time())

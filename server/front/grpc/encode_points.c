@@ -4,8 +4,8 @@
 
 #include "index/sparse/sparse.h"
 #include "server/front/grpc/protobuf.h"
-#include "server/front/http/args.h"
 #include "server/front/http/error.h"
+#include "server/front/qdrant/client_version.h"
 #include "server/front/qdrant/points.h"
 
 #include <string.h>
@@ -161,22 +161,11 @@ static enum shoal_err put_shard_key(struct buf *out, uint32_t number, const char
 
 /* --- vectors ---------------------------------------------------------------------------------- */
 
-/* Older clients read only the deprecated fields of a vector. Clients name themselves as
- * "python-client/1.16.0" or "go-client/v1.16.0", and the exchange terminates its fields. */
+/* Older clients read only the deprecated fields of a vector. */
 static bool needs_flat_vectors(const struct http_request *req)
 {
-    struct slice agent;
     uint64_t minor = 0;
-    const char *at = http_request_field(req, "user-agent", &agent) ? strstr(agent.data, "-client/")
-                                                                   : NULL;
-    if (at == NULL) {
-        return true;
-    }
-    at += strlen("-client/");
-    at += *at == 'v';
-    return strncmp(at, "1.", 2) != 0 ||
-           !rest_read_number(slice_make(at + 2, strspn(at + 2, "0123456789")), 999, &minor) ||
-           minor < PRESENT_VECTORS_MINOR;
+    return !client_version_minor(req, "-client/", &minor) || minor < PRESENT_VECTORS_MINOR;
 }
 
 static void put_floats(struct buf *out, uint32_t number, const float *floats, size_t len)

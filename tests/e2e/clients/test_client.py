@@ -64,11 +64,11 @@ def found(hits):
     return [(hit.payload["text"], hit.score) for hit in hits]
 
 
-def test_the_client_takes_the_server_for_one_of_its_time(server):
+def test_the_client_takes_the_server_for_one_of_its_time(client):
     """Otherwise it warns at every start."""
     versions = pytest.importorskip("qdrant_client.common.version_check", reason="it does not ask")
     ours = importlib.metadata.version("qdrant-client")
-    assert versions.is_compatible(ours, server.ok("GET", "/")["version"])
+    assert versions.is_compatible(ours, client.info().version)
 
 
 def test_collections_are_described(filled):
