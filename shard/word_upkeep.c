@@ -400,10 +400,23 @@ static void on_damage(void *arg)
     word_upkeep_wake(s);
 }
 
+static bool is_current(void *arg, const struct word_segment *segment)
+{
+    struct generation *g = shard__pin(arg);
+    bool is_listed = false;
+    for (size_t i = 0; i < g->words.len && !is_listed; i++) {
+        is_listed = g->words.items[i].segment == segment;
+    }
+    generation_unref(g);
+    return is_listed;
+}
+
 void word_upkeep_init(struct shard *s)
 {
-    s->words = (struct word_upkeep){ .files = { .on_damage = on_damage, .arg = s },
-                                     .job = { .run = run_job, .arg = s } };
+    s->words = (struct word_upkeep){
+        .files = { .on_damage = on_damage, .is_current = is_current, .arg = s },
+        .job = { .run = run_job, .arg = s }
+    };
     mutex_init(&s->words.lock);
     cond_init(&s->words.ended);
 }

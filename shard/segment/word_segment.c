@@ -209,8 +209,10 @@ static bool file_is_intact(const struct word_segment *s)
     char path[DISK_PATH_MAX];
     uint64_t len = 0;
     path_of(s->files, s->file, path);
-    return s->files->disk->size(s->files->disk->arg, path, &len, NULL) == SHOAL_OK &&
-           len == s->head.bytes && name_of(s) == s->file && sum_of(s) == s->head.sum;
+    const enum shoal_err rc = s->files->disk->size(s->files->disk->arg, path, &len, NULL);
+    const bool is_whole = rc == SHOAL_ENOTFOUND ? !s->files->is_current(s->files->arg, s)
+                                                : rc == SHOAL_OK && len == s->head.bytes;
+    return is_whole && name_of(s) == s->file && sum_of(s) == s->head.sum;
 }
 
 bool word_segment_check(struct word_segment *s)

@@ -54,11 +54,15 @@ struct word_bucket {
     uint32_t sum;   /* of its entries */
 };
 
+struct word_segment;
+
 /* Where a shard keeps its files. It outlives their segments. */
 struct word_files {
     const char *dir;
     const struct disk *disk;
     void (*on_damage)(void *arg); /* is called once for a segment, by the thread that finds it */
+    /* Whether the shard still has the segment. If not, its file may be gone under a reader. */
+    bool (*is_current)(void *arg, const struct word_segment *segment);
     void *arg;
 };
 

@@ -207,7 +207,9 @@ static void test_no_damaged_byte_of_a_file_gives_a_wrong_answer(void **state)
     char path[DISK_PATH_MAX + 32];
     (void)state;
     test_dir_make(&dir, test_dir_root(), "unused");
-    const struct word_files files = { dir.path, disk_real(), count_damage, &damaged };
+    const struct word_files files = {
+        .dir = dir.path, .disk = disk_real(), .on_damage = count_damage, .arg = &damaged
+    };
     struct word_segment *made = index_rows(rows);
     struct word_segment *s = NULL;
     assert_int_equal(word_segment_save(made, &files, &s, NULL), SHOAL_OK);

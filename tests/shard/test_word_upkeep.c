@@ -480,6 +480,24 @@ static void test_a_damaged_file_is_rebuilt_whoever_finds_it(void **state)
     }
 }
 
+/* A verification or the scrubber may still be reading the generation before a merge. */
+static void test_a_missing_file_is_damage_only_while_it_is_listed(void **state)
+{
+    struct fixture *f = *state;
+    char path[DISK_PATH_MAX];
+    fill(f);
+    assert_int_equal(count_files(f, path), 1);
+    struct generation *before = shard__pin(f->rig.shard);
+    fill(f);
+    assert_int_equal(access(path, F_OK), -1);
+    assert_true(word_segment_check(before->words.items[0].segment));
+    generation_unref(before);
+
+    assert_int_equal(count_files(f, path), 1);
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(shard_verify(f->rig.shard, NULL), SHOAL_ECORRUPT);
+}
+
 static void test_a_full_disk_only_puts_sealing_off(void **state)
 {
     struct fixture *f = *state;
@@ -603,6 +621,7 @@ int main(void)
         CASE(test_a_change_of_another_field_leaves_the_segments_alone),
         CASE(test_an_erasure_leaves_no_word_of_a_deleted_text),
         CASE(test_a_damaged_file_is_rebuilt_whoever_finds_it),
+        CASE(test_a_missing_file_is_damage_only_while_it_is_listed),
         CASE(test_a_full_disk_only_puts_sealing_off),
         CASE(test_older_data_is_searched_while_it_is_converted),
         CASE(test_files_that_a_kill_has_left_are_removed),
