@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <math.h>
 
 /* Questions of one curve: at 10 hits each, a share is known to about one part in a hundred. */
 #define QUESTIONS 128
@@ -271,6 +272,14 @@ static size_t step_for(const uint16_t *found, float recall)
     return step;
 }
 
+/* Returns how many times the measured effort k hits need. Beyond the curves a graph needs as much
+ * more as there are hits. Lists need less, since each further one has many of them. */
+static float growth_for(enum index_kind kind, uint32_t k)
+{
+    const float times = k > DEPTH_MAX ? (float)k / (float)DEPTH_MAX : 1;
+    return kind == INDEX_HNSW ? times : sqrtf(times);
+}
+
 uint32_t recall_effort_for(enum index_kind kind, const struct recall_curve *c, uint32_t k,
                            float recall, float *expected)
 {
@@ -279,18 +288,13 @@ uint32_t recall_effort_for(enum index_kind kind, const struct recall_curve *c, u
     if (step == RECALL_STEPS) {
         return 0;
     }
-    /* More hits than were looked at need as much more of HNSW's effort. */
-    uint64_t effort = recall_effort(kind, step);
-    if (kind == INDEX_HNSW && k > depths[depth]) {
-        effort = effort * k / depths[depth];
-    }
+    const float effort = ceilf((float)recall_effort(kind, step) * growth_for(kind, k));
     *expected = share_at(c->found[depth], step);
     return effort <= INDEX_EF_MAX ? (uint32_t)effort : 0;
 }
 
-float recall_nprobe_for(const struct recall_curve *c, uint32_t k, float recall)
+static float nprobe_on_curve(const uint16_t *found, float recall)
 {
-    const uint16_t *found = c->found[depth_for(k)];
     const size_t step = step_for(found, recall);
     if (step == RECALL_STEPS) {
         return (float)nprobes[RECALL_STEPS - 1];
@@ -302,4 +306,9 @@ float recall_nprobe_for(const struct recall_curve *c, uint32_t k, float recall)
     const float below = share_at(found, step - 1);
     const float part = (recall - below) / (share_at(found, step) - below);
     return (float)nprobes[step - 1] + part * (float)(nprobes[step] - nprobes[step - 1]);
+}
+
+float recall_nprobe_for(const struct recall_curve *c, uint32_t k, float recall)
+{
+    return nprobe_on_curve(c->found[depth_for(k)], recall) * growth_for(INDEX_IVF_FLAT, k);
 }

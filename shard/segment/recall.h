@@ -6,6 +6,8 @@
  * for as if it were not in the segment. Otherwise the graph, which links every row to its nearest,
  * makes these searches easier than real ones: on GloVe they reach .99 where other words reach .94.
  *
+ * It is measured for up to 100 hits. For more, the effort is extrapolated.
+ *
  * The curve also holds with dead rows and under filters, where a search of a graph goes on until it
  * has met as many allowed rows as it would without (index/hnsw/hnsw.c).
  *

@@ -171,6 +171,8 @@ static void test_the_least_effort_that_is_enough_is_chosen(void **state)
     /* More hits than were looked at: as much more effort. */
     assert_int_equal(recall_effort_for(INDEX_HNSW, &c, 300, 0.5f, &expected),
                      3 * recall_effort(INDEX_HNSW, 3));
+    assert_int_equal(recall_effort_for(INDEX_IVF_FLAT, &c, 900, 0.5f, &expected),
+                     3 * recall_effort(INDEX_IVF_FLAT, 3));
     /* None was enough, or none was tried: a scan. */
     assert_int_equal(recall_effort_for(INDEX_HNSW, &c, 100, 0.9f, &expected), 0);
     const struct recall_curve none = { 0 };
@@ -191,6 +193,7 @@ static void test_an_effort_between_two_steps_is_interpolated(void **state)
     /* Nothing is known below the first step that was measured, or above the last. */
     assert_true(recall_nprobe_for(&c, 10, 0.1f) == 1);
     assert_true(recall_nprobe_for(&c, 100, 0.1f) == 3);
+    assert_true(recall_nprobe_for(&c, 400, 0.1f) == 6);
     assert_true(recall_nprobe_for(&c, 100, 0.9f) ==
                 (float)recall_effort(INDEX_IVF_FLAT, RECALL_STEPS - 1));
 }
