@@ -47,6 +47,14 @@ def passes(server, path, body, method="POST", **more):
     return status == 200
 
 
+def test_the_rule_gets_a_warning_until_there_is_an_index_of_tenants(server):
+    server.ok("PUT", "/collections/early", RULE)
+    [warning] = server.ok("GET", "/collections/early")["warnings"]
+    assert "require_tenant_filter has no effect" in warning["message"]
+    index(server, "early", "tenant")
+    assert "warnings" not in server.ok("GET", "/collections/early")
+
+
 def test_only_a_match_that_must_hold_names_a_tenant(server):
     for named in (OWN, {"must": ADA}, {"must": [FIRST, ADA], "should": [FIRST]}, {"must": [OWN]},
                   {"must": [{"key": '"tenant"', "match": {"any": ["ada", "bob"]}}]}):

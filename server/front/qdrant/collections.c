@@ -10,6 +10,7 @@
 #include "server/rag/retrieve/word_index.h"
 #include "server/service/call_zones.h"
 #include "server/service/sources.h"
+#include "shard/field/field.h"
 
 #include <math.h>
 
@@ -282,6 +283,26 @@ static enum shoal_err hide_others(struct rest_call *call, struct query_info *inf
     return SHOAL_OK;
 }
 
+/* `limits` may be NULL. */
+static enum shoal_err warn_of_tenant_filter(struct rest_call *call,
+                                            const struct limit_settings *limits,
+                                            const struct query_info *info, struct warning *warning)
+{
+    if (limits == NULL || !limits->enabled || !limits->needs_tenant) {
+        return SHOAL_OK;
+    }
+    for (size_t i = 0; i < info->fields_len; i++) {
+        struct field field;
+        const enum shoal_err rc = field_define(info->fields[i].name, info->fields[i].schema,
+                                               call->base.arena, &field, &call->base.why);
+        if (rc != SHOAL_OK || field.tenant) {
+            return rc;
+        }
+    }
+    warning_set(warning, "require_tenant_filter has no effect until a payload index has is_tenant");
+    return SHOAL_OK;
+}
+
 enum shoal_err rest_get_collection(struct rest_call *call)
 {
     struct query_info info;
@@ -311,6 +332,10 @@ enum shoal_err rest_get_collection(struct rest_call *call)
         if (rc != SHOAL_OK) {
             return rc;
         }
+    }
+    rc = warn_of_tenant_filter(call, settings.limits, &info, &warning);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     put_info(&call->w, &info, &settings, &warning);
     call->base.coverage = info.coverage;
