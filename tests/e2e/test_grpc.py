@@ -88,7 +88,8 @@ def test_every_call_is_answered_and_reads_are_those_of_rest(server: Shoald, db: 
             got = json_format.MessageToDict(reply, preserving_proto_field_name=True,
                                             always_print_fields_with_no_presence=True)
             assert figures(got) == figures(wanted) != [], call
-    assert replies["Qdrant/HealthCheck"].version == server.ok("GET", "/")["version"]
+    root = server.ok("GET", "/", headers={"User-Agent": "a-client/1.16.0"})
+    assert replies["Qdrant/HealthCheck"].version == root["version"]
     assert replies["Points/Upsert"].result.status == pb.Completed
     assert [done.status for done in replies["Points/UpdateBatch"].result] == [pb.Completed] * 3
     assert replies["Collections/CollectionExists"].result.exists
@@ -141,6 +142,9 @@ def test_errors_have_qdrants_statuses_and_the_words_of_rest(server: Shoald, db: 
          "an image"),
     ]:
         assert (db.call(call, text)[0], words in db.details) == (status, True), db.details
+    short = "points { id { num: 1 } vectors { vector { data: [1, 2] } } }"
+    assert db.call("Points/Upsert", f"{C} {short}")[0] == "INVALID_ARGUMENT"
+    assert db.trailers["shoal-at"] == "points[0].vector"
     assert db.send("/qdrant.Points/Sing", b"")[0] == "UNIMPLEMENTED"
     assert db.send("/qdrant.Points/Count", b"\x0a\x7f")[0] == "INVALID_ARGUMENT"
     db.ok("Points/Search", f"{search} [1, 2, 3]")

@@ -80,6 +80,12 @@ void grpc_status_of_response(struct grpc_exchange *x)
     buf_init(&text, TRAILER_BYTES_MAX);
     rest_error_append_utf8(&text, buf_slice(&x->res.body));
     grpc_status_set(x, x->carried.error, buf_slice(&text));
+    const struct rest_call *call = x->req.route;
+    if (call != NULL) {
+        buf_reset(&text);
+        rest_error_place(&text, &call->base.why);
+        add_text(x, "shoal-at", buf_slice(&text));
+    }
     buf_release(&text);
 }
 

@@ -87,6 +87,13 @@ void rest_error_text(struct buf *out, enum shoal_err code, const struct errbuf *
     (void)buf_append_str(out, k->after);
 }
 
+void rest_error_place(struct buf *out, const struct errbuf *why)
+{
+    if (why->about == ERR_ABOUT_SENTENCE) {
+        print_place(out, why);
+    }
+}
+
 enum shoal_err rest_error_print(struct buf *out, enum shoal_err code, const struct errbuf *why,
                                 double seconds)
 {
@@ -96,9 +103,7 @@ enum shoal_err rest_error_print(struct buf *out, enum shoal_err code, const stru
     buf_init(&text, 4 * ERRBUF_TEXT_MAX);
     buf_init(&place, ERRBUF_TEXT_MAX);
     rest_error_text(&text, code, why);
-    if (why->about == ERR_ABOUT_SENTENCE) {
-        print_place(&place, why);
-    }
+    rest_error_place(&place, why);
     json_writer_init(&w, out);
     json_begin_object(&w);
     json_key(&w, "status");

@@ -17,6 +17,8 @@ enum shoal_err rest_error_print(struct buf *out, enum shoal_err code, const stru
                                 double seconds);
 /* Appends only the text with its kind. */
 void rest_error_text(struct buf *out, enum shoal_err code, const struct errbuf *why);
+/* Appends the place in the request, if the error has one that its text leaves out. */
+void rest_error_place(struct buf *out, const struct errbuf *why);
 /* A quotation in an error may end within a character. This appends the text with U+FFFD in the
  * place of each byte that is not UTF-8, as JSON has it. */
 void rest_error_append_utf8(struct buf *out, struct slice text);
