@@ -10,6 +10,7 @@ import functools
 import http.client
 import os
 import random
+import re
 import threading
 import time
 import urllib.error
@@ -18,6 +19,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pytest
 import test_word_segments as words
 from machines import until
@@ -324,3 +326,53 @@ def test_words_and_originals_are_converted_through_kills(tmp_path: Path) -> None
         wait(lambda: len(list(server.data.glob("shards/*/attachments/*"))) == len(kept), [server])
         assert answers() == pytest.approx(expected, rel=1e-5) and originals() == kept
         assert words.files(server.data)
+
+
+def index_versions(data: Path) -> set[int]:
+    """They are read from the headers that index/format.h describes."""
+    versions = set()
+    for path in data.glob("shards/**/*"):
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
+            versions |= {v[0] for v in re.findall(rb"SHOALIDX(.)", path.read_bytes(), re.DOTALL)}
+    return versions
+
+
+@needs_earlier
+def test_an_index_of_long_vectors_is_searched_while_it_is_rebuilt(tmp_path: Path) -> None:
+    rows, dim, rebuilt = 20000, 384, {6}
+    draw = np.random.default_rng(int(os.environ.get("SHOAL_TEST_SEED", "1")))
+    vectors = draw.normal(size=(rows + 100, 16)) @ draw.normal(size=(16, dim))
+    vectors = (vectors / np.linalg.norm(vectors, axis=1, keepdims=True)).round(5)
+    nearest = np.argsort(-vectors[rows:] @ vectors[:rows].T)[:, :10]
+    server = Shoald(tmp_path / "data")
+
+    def check_recall() -> None:
+        found = 0
+        for query, wanted in zip(vectors[rows:], nearest, strict=True):
+            hits = server.ok("POST", "/collections/c/points/query", {"query": query.tolist()})
+            found += len({hit["id"] for hit in hits["points"]} & set(wanted))
+        assert found >= 0.9 * nearest.size
+
+    def is_rebuilt() -> bool:
+        check_recall()
+        return index_versions(server.data) == rebuilt
+
+    server.command[0] = EARLIER
+    with server:
+        server.ok("PUT", "/collections/c",
+                  {"vectors": {"size": dim, "distance": "Cosine"}, "shard_number": 1})
+        for ids in np.arange(rows).reshape(-1, 1000):
+            server.ok("PUT", "/collections/c/points?wait=true",
+                      {"batch": {"ids": ids.tolist(), "vectors": vectors[ids].tolist()}})
+        server.ok("POST", "/v1/collections/c/optimize")
+        wait(lambda: server.ok("GET", "/collections/c")["indexed_vectors_count"] == rows, [server])
+    assert max(index_versions(server.data)) < min(rebuilt)
+    server.command[0] = PRESENT
+    for _ in range(3):
+        server.start()
+        check_recall()
+        server.kill()
+    with server:
+        wait(is_rebuilt, [server])
+        check_recall()
+        server.ok("POST", "/v1/collections/c/verify")
