@@ -9,6 +9,7 @@ import functools
 import gc
 import os
 import random
+import re
 import ssl
 
 import pytest
@@ -44,6 +45,10 @@ def public_authorities_read_once():
         yield
 
 
+# LeakSanitizer says this when a process is killed while it exits.
+KILLED_IN_LEAK_CHECK = re.compile(r"==\d+==Unable to get registers from thread \d+\.")
+
+
 class Reports:
     def __init__(self, folder):
         self.folder = folder
@@ -54,7 +59,7 @@ class Reports:
         text = "\n".join(f.read_text(errors="replace") for f in found)
         for f in found:
             f.unlink()
-        if found:
+        if KILLED_IN_LEAK_CHECK.sub("", text).strip():
             pytest.fail(f"a sanitizer found:\n{text}", pytrace=False)
 
 

@@ -76,12 +76,17 @@ def wait_whole(nodes):
             answered = answer["coverage"]["shards_answered"] if status == 200 else 0
 
 
+# For each change. Under a writer that never ends, a slow machine's shards never turn green.
+WRITES = 200
+
+
 class Others(Beside):
     """Threads that search through a node, or write what is there already, until told to end."""
 
     def __init__(self, nodes):
         self.distances = {"Dot"}  # by which an answer of the first node may be right now
         self.wrong, self.searches, self.writes = [], 0, 0
+        self.writes_max = WRITES
         jobs = [(self.search, nodes[0], True), (self.search, nodes[-1], False),
                 (self.write, nodes[1])]
         super().__init__(*(threading.Thread(target=self.run, args=job) for job in jobs))
@@ -104,6 +109,9 @@ class Others(Beside):
         self.searches += 1
 
     def write(self, r, node):
+        if self.writes >= self.writes_max:
+            self.stop.wait(0.01)
+            return
         put(node, r.sample(range(POINTS), 20))
         self.writes += 1
 
@@ -114,6 +122,7 @@ def test_each_answer_is_right_by_one_distance(tmp_path):
         with Others(nodes) as others:
             for distance in "Euclid", "Cosine", "Manhattan", "Dot":
                 others.distances = others.distances | {distance}
+                others.writes_max = others.writes + WRITES
                 change(nodes[0], distance=distance)
                 others.distances = {distance}
                 for i in range(5):

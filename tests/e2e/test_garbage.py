@@ -200,8 +200,10 @@ def round_of_all(server, seed, rounds):
 def test_garbage_hurts_nobody(tmp_path):
     print(f"SHOAL_TEST_SEED={SEED} SHOAL_TEST_ROUNDS={ROUNDS}")
     asan = os.environ.get("ASAN_OPTIONS", "")
+    # ASan's own memory must not count: freed blocks, and its copy of each thread's stack frames.
+    asan += ":quarantine_size_mb=8:max_uar_stack_size_log=16"
     server = Shoald(tmp_path / "data", args=["--log-level", "error"],
-                    env={"ASAN_OPTIONS": f"{asan}:quarantine_size_mb=8".lstrip(":")})
+                    env={"ASAN_OPTIONS": asan.lstrip(":")})
     with server:
         for name in ("good", "victim"):
             server.ok("PUT", f"/collections/{name}",

@@ -155,7 +155,7 @@ def test_a_model_with_fewer_verified_answers_is_rolled_back(tmp_path):
             server.ok("PUT", "/v1/collections/notes", {"embedder": "word-embed"})
             document = {"id": "a", "text": "The ladder is kept behind the green shed."}
             server.ok("PUT", "/v1/collections/notes/documents", {"documents": [document]})
-            assert ask(server)["verdict"] == "verified"
+            assert [sentence["mark"] for sentence in ask(server)["sentences"]] == ["supported"]
             start(server, slower=1000)
             provider.faults["new-chat"] = says("Penguins enjoy marmalade [1].")
             assert run_until(server, has_ended, ask)["cause"] == "verified"

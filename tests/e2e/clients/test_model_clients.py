@@ -230,7 +230,9 @@ def llama(url):
 
 def test_ollama_lists_and_shows_the_models(llama, model_server, model):
     names = [m.model for m in llama.list().models]
-    assert names == [f"{model}:latest", f"{model_server.names['embedder']}:latest"]
+    assert names[:2] == [f"{model}:latest", f"{model_server.names['embedder']}:latest"]
+    assert names == [f"{m['id']}:latest" for m in model_server.ok("GET", "/v1/models")["data"]
+                     if m["kind"] in ("generator", "embedder", "collection")]
     shown = llama.show(names[0])
     assert "completion" in shown.capabilities and shown.modelinfo["shoal.context_length"] > 1000
     assert llama.generate(names[0]).done_reason == "load"

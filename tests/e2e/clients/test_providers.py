@@ -194,7 +194,7 @@ def test_three_llama_servers_do_all_that_shoal_needs(tmp_path):
 
 def test_a_collection_moves_to_another_runtime_but_not_to_another_pooling(tmp_path):
     with Shoald(tmp_path / "data", roles=ALL_ROLES) as server:
-        server.ok("PUT", "/v1/collections/notes")
+        server.ok("PUT", "/v1/collections/notes", {"embedder": EMBEDDER})
         assert store(server)[0] == 200
     port = free_port()
     with Shoald(tmp_path / "data", args=["--provider", f"http://127.0.0.1:{port}"]) as server:

@@ -12,7 +12,9 @@ const sdk = version === "2" ? require("@modelcontextprotocol/client") : {
 };
 
 async function main() {
-    const callback = createServer((_, response) => response.end("Signed in.")).listen(0, "127.0.0.1");
+    // The page brings its icon, since the browser might ask for one after this process has ended.
+    const page = '<!doctype html><link rel="icon" href="data:,">Signed in.';
+    const callback = createServer((_, response) => response.end(page)).listen(0, "127.0.0.1");
     await once(callback, "listening");
     const redirected = once(callback, "request");
     const redirectUrl = `http://127.0.0.1:${callback.address().port}/`;
