@@ -95,7 +95,8 @@ SHOAL_MUST_CHECK enum shoal_err answer__write(struct answer_run *a, struct errbu
 /* Returns "Yes." or "No." if the sentence begins with that word and a stop, or else NULL. */
 const char *answer__opening_of(struct slice sentence);
 /* Sets the confidence of what the model has said. `entry` is the writing's step of the trace, or
- * NULL. *passes tells whether the checks alone would verify it. */
+ * NULL. *passes tells whether each sentence is supported and the checks take it for an answer.
+ * Rollouts compare that: where no answer is sure enough to be verified, all models would tie. */
 SHOAL_MUST_CHECK enum shoal_err answer__weigh_written(struct answer_run *a,
                                                       struct trace_step *entry, bool *passes,
                                                       struct errbuf *why);

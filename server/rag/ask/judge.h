@@ -40,7 +40,7 @@ SHOAL_MUST_CHECK enum shoal_err judge_feed(struct judge *c, struct slice piece);
  * Another message may be fed afterwards. */
 SHOAL_MUST_CHECK enum shoal_err judge_end(struct judge *c, bool is_cut);
 /* Ends the writing's step of the trace. If anything was said, it sets the answer's confidence and
- * the draft's number of citations. *passes tells whether the checks alone would verify it. */
+ * the draft's number of citations. *passes is that of answer__weigh_written. */
 SHOAL_MUST_CHECK enum shoal_err judge_conclude(struct judge *c, bool *passes);
 
 #endif

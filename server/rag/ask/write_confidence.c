@@ -87,7 +87,8 @@ enum shoal_err answer__weigh_written(struct answer_run *a, struct trace_step *en
     const bool is_read = !isnan(checks.logit);
     const float checked = checks.support *
                           (is_read ? ranking_answers(checks.logit) : checks.cited->relevance);
-    *passes = checks.is_supported && checked >= calibration.fitted.verified_min;
+    *passes = checks.is_supported && checked >= calibration.fitted.answer_min;
+    const bool is_verifiable = checks.is_supported && checked >= calibration.fitted.verified_min;
     if (is_read && answer__writer_class(a) == WRITER_TRUSTED) {
         rc = weigh_trusted(a, checks.cited, entry);
         /* The bound is not fitted. It lets an alias ask its next model. */
@@ -105,7 +106,7 @@ enum shoal_err answer__weigh_written(struct answer_run *a, struct trace_step *en
     rc = rc == SHOAL_OK ? rival_set_successor(a->question, a->draft.passages, a->out->sentences,
                                               a->out->sentences_len, a->ctx->arena, &a->draft)
                         : rc;
-    if (!*passes || !is_read || !has_opening_of_draft(a) || a->lacks_some ||
+    if (!is_verifiable || !is_read || !has_opening_of_draft(a) || a->lacks_some ||
         a->draft.is_unverifiable || a->draft.successor.len > 0 ||
         (a->needs_calculation && !checks.is_calculated &&
          answer_draft_form(&a->draft, a->out->sentences).has_row)) {
