@@ -216,6 +216,38 @@ static void test_no_word_of_a_head_is_lost(void **state)
     release(&w);
 }
 
+static void test_a_head_may_go_on_wider_behind_a_blank_row(void **state)
+{
+    (void)state;
+    enum { WIDTH = 6 };
+    /* A cell with "<" is merged into the one on its left. */
+    static const char *const texts[][WIDTH] = {
+        { "a", "b", "<" },
+        { "c", "<", "d", "e" },
+        { "-", "f", "<", "g" },
+        { NULL },
+        { "-", "h", "i", "<", "", "Remarks" },
+        { "2024", "2024", "j" },
+        { "k" },
+    };
+    struct written w;
+    struct table_writer *t = open_table(&w, HEAD_USUAL);
+    for (size_t r = 0; r < sizeof(texts) / sizeof(*texts); r++) {
+        struct input_cell cells[WIDTH];
+        struct input_row row = { .cells = cells, .is_head = r == 0 };
+        for (; row.len < WIDTH && texts[r][row.len] != NULL; row.len++) {
+            const char *text = texts[r][row.len];
+            cells[row.len] = (struct input_cell){ .text = slice_from_str(*text == '<' ? "" : text),
+                                                  .is_merged = *text == '<' };
+        }
+        table_writer_row(t, &row);
+    }
+    table_writer_close(t);
+    cut(&w);
+    assert_non_null(strstr(buf_cstr(&w.text), "Remarks"));
+    release(&w);
+}
+
 /* Each word is one of a kind, and all are equally long. */
 static void put_random_row(struct table_writer *t, const struct rand_source *rand, unsigned *words)
 {
@@ -292,6 +324,7 @@ int main(void)
         cmocka_unit_test(test_totals_are_found_by_sum_and_shape),
         cmocka_unit_test(test_groups_are_filled_down),
         cmocka_unit_test(test_no_word_of_a_head_is_lost),
+        cmocka_unit_test(test_a_head_may_go_on_wider_behind_a_blank_row),
         cmocka_unit_test(test_any_table_keeps_its_words),
         cmocka_unit_test(test_a_long_table_goes_on_as_it_began),
     };

@@ -270,6 +270,12 @@ void table_head_find(struct table_area area, enum head_prior prior, struct table
         }
         out->rows = r + 1;
     }
+    /* The sample ends at a blank row, behind which the head may go on with further columns. */
+    for (size_t r = 0; r < out->rows; r++) {
+        if (table_area_row(area, r).end > out->columns.end) {
+            table_area_sample(area, out->rows, &out->columns);
+        }
+    }
     out->is_as_marked = out->rows == marked;
 }
 
