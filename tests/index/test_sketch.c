@@ -159,7 +159,9 @@ static void check_lists(enum distance d, uint32_t dim, uint32_t bits)
             kept.far += list_keeps(&s, &t, row, much_nearer(&c, query, row));
         }
     }
-    check_kept(kept, 0.95);
+    /* On average .97 or more are kept, and .955 by the shortest sketches. A sample deviates by
+     * .007. */
+    check_kept(kept, bits < dim ? 0.92 : 0.94);
     mem_free(room);
     free(centroid);
     cloud_release(&c);
