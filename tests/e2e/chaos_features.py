@@ -370,6 +370,8 @@ class World:
             shutil.rmtree(node.data / "diverged", ignore_errors=True)
 
     def lost_sleeper(self):
+        # For a moment the list may still have the copy of the sleep before.
+        earlier = {f"sleep-{p.name.split('.')[0]}" for p in self.site.folder.glob("*/sleeping/*")}
         collection = self.sleep()
         if not collection:
             return
@@ -378,7 +380,8 @@ class World:
 
         def copy():
             listed = node.call("GET", "/v1/snapshots")[1]["sleeping"]
-            return next((c["name"].removeprefix("sleep-") for c in listed if c["own"] and
+            new = [c for c in listed if c["own"] and c["name"] not in earlier]
+            return next((c["name"].removeprefix("sleep-") for c in new if
                          (c["collection"], c["state"]) == (collection, "asleep")), None)
 
         for part in (self.site.folder / zone).glob(f"sleeping/{until(copy, self.site.nodes)}.*"):
