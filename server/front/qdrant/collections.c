@@ -306,7 +306,7 @@ static enum shoal_err warn_of_tenant_filter(struct rest_call *call,
 enum shoal_err rest_get_collection(struct rest_call *call)
 {
     struct query_info info;
-    struct collection_settings settings;
+    struct collection_settings settings = { 0 };
     struct warning warning;
     size_t replicas = 0;
     enum shoal_err rc = read_settings(call, &settings, &replicas);
