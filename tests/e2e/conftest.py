@@ -46,7 +46,7 @@ def public_authorities_read_once():
 
 
 # LeakSanitizer says this when a process is killed while it exits.
-KILLED_IN_LEAK_CHECK = re.compile(r"==\d+==Unable to get registers from thread \d+\.")
+KILLED_IN_LEAK_CHECK = re.compile(r"(==\d+==Unable to get registers from thread \d+\.\s*)+")
 
 
 class Reports:
@@ -59,7 +59,7 @@ class Reports:
         text = "\n".join(f.read_text(errors="replace") for f in found)
         for f in found:
             f.unlink()
-        if KILLED_IN_LEAK_CHECK.sub("", text).strip():
+        if found and not KILLED_IN_LEAK_CHECK.fullmatch(text):
             pytest.fail(f"a sanitizer found:\n{text}", pytrace=False)
 
 

@@ -33,10 +33,12 @@ struct cloud {
     char *bytes;
 };
 
-static void cloud_init(struct cloud *c, enum distance d, uint32_t dim, size_t bytes_len)
+static void cloud_init(struct cloud *c, enum distance d, uint32_t dim, size_t bytes_len,
+                       uint64_t draw)
 {
     *c = (struct cloud){ .config = { .distance = d, .dim = dim },
-                         .vectors = test_vectors(ROWS + QUERIES, dim, 1, d, test_seed() + dim),
+                         .vectors = test_vectors(ROWS + QUERIES, dim, 1, d,
+                                                 test_seed() + dim + (draw << 32)),
                          .bytes = calloc(bytes_len, 1) };
     assert_non_null(c->bytes);
     for (uint32_t i = 0; i < ROWS; i++) {
@@ -85,7 +87,7 @@ static void check_rows(enum distance d, uint32_t dim)
 {
     struct cloud c;
     struct kept kept = { 0 };
-    cloud_init(&c, d, dim, sketch_rows_len(dim, ROWS));
+    cloud_init(&c, d, dim, sketch_rows_len(dim, ROWS), 0);
     assert_int_equal(sketch_rows_write(&c.config, c.vectors, ROWS, NULL, NULL, c.bytes, NULL),
                      SHOAL_OK);
     struct sketch_rows s = sketch_rows_at(c.bytes, &c.config);
@@ -125,11 +127,11 @@ static bool list_keeps(const struct sketch_lists *s, const struct sketch_lists_t
     return (near >> (row % PQ_BLOCK) & 1) != 0;
 }
 
-static void check_lists(enum distance d, uint32_t dim, uint32_t bits)
+static struct kept sample_lists(enum distance d, uint32_t dim, uint32_t bits, uint64_t draw)
 {
     struct cloud c;
     struct kept kept = { 0 };
-    cloud_init(&c, d, dim, sketch_lists_len(dim, bits, ROWS, 1));
+    cloud_init(&c, d, dim, sketch_lists_len(dim, bits, ROWS, 1), draw);
     float *centroid = calloc(dim, sizeof(*centroid));
     for (size_t i = 0; i < (size_t)ROWS * dim; i++) {
         centroid[i % dim] += c.vectors[i] / ROWS;
@@ -159,12 +161,24 @@ static void check_lists(enum distance d, uint32_t dim, uint32_t bits)
             kept.far += list_keeps(&s, &t, row, much_nearer(&c, query, row));
         }
     }
-    /* On average .97 or more are kept, and .955 by the shortest sketches. A sample deviates by
-     * .007. */
-    check_kept(kept, bits < dim ? 0.92 : 0.94);
     mem_free(room);
     free(centroid);
     cloud_release(&c);
+    return kept;
+}
+
+/* The shortest sketches keep .955, and one sample deviates by .007. So the long form, whose seed is
+ * new in each run, takes the mean of many. */
+static void check_lists(enum distance d, uint32_t dim, uint32_t bits)
+{
+    const size_t draws = test_rounds(1, 64);
+    struct kept sum = { 0 };
+    for (size_t draw = 0; draw < draws; draw++) {
+        const struct kept one = sample_lists(d, dim, bits, draw);
+        sum.at_bound += one.at_bound;
+        sum.far = one.far > sum.far ? one.far : sum.far;
+    }
+    check_kept(sum, 0.95 * (double)draws);
 }
 
 static void test_all_kernels_keep_what_is_near_and_drop_what_is_far(void **state)
