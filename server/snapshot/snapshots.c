@@ -44,7 +44,6 @@ static enum shoal_err prepare(struct snapshots *s, const struct snapshots_config
         return err_set(why, SHOAL_ENOMEM, "out of memory for snapshots");
     }
     (void)snprintf(s->owner, sizeof(s->owner), CATALOG_PENDING "%.40s/", config->identity);
-    (void)snprintf(s->boot, sizeof(s->boot), "%016" PRIx64, rand_u64(config->rand));
     enum shoal_err rc = disk->remove_tree(disk->arg, s->tmp, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -73,6 +72,8 @@ enum shoal_err snapshots_new(const struct snapshots_config *config, struct snaps
         return err_set(why, SHOAL_ENOMEM, "out of memory for snapshots");
     }
     atomic_init(&s->stop, false);
+    mutex_init(&s->mutex);
+    cond_init(&s->stopped);
     const enum shoal_err rc = prepare(s, config, why);
     if (rc != SHOAL_OK) {
         snapshots_free(s);
@@ -84,7 +85,10 @@ enum shoal_err snapshots_new(const struct snapshots_config *config, struct snaps
 
 void snapshots_stop(struct snapshots *s)
 {
+    mutex_lock(&s->mutex);
     atomic_store(&s->stop, true);
+    cond_signal(&s->stopped);
+    mutex_unlock(&s->mutex);
 }
 
 void snapshots_free(struct snapshots *s)
@@ -95,6 +99,8 @@ void snapshots_free(struct snapshots *s)
     snapshots_stop(s);
     thread_join(&s->cleaner);
     pool_free(s->pool);
+    cond_release(&s->stopped);
+    mutex_release(&s->mutex);
     mem_free((char *)(uintptr_t)s->config.identity);
     mem_free((char *)(uintptr_t)s->config.dir);
     mem_free(s->dir);

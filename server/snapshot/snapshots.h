@@ -12,8 +12,8 @@
  * renamed. Recovering: the archive is checked whole; the catalog gives ids and places to as many
  * shards as it has (a pending collection); every node makes its shards aside and checks them; then
  * one step of the catalog puts them in the place of the collection's old ones. Until that step the
- * collection is as it was, after it it is as in the file. What a process that died left pending it
- * gives up when it starts again.
+ * collection is as it was, after it it is as in the file. What a restore leaves pending is given
+ * up by its process, if need be after the next start.
  *
  * Threads: any. */
 #ifndef SHOAL_SERVER_SNAPSHOTS_H

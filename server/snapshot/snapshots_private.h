@@ -14,23 +14,34 @@
 /* Parameters of one collection, and a command with them. */
 #define SNAPSHOTS_COMMAND_MAX (2u << 20)
 
+/* The collection that a running restore fills. */
+struct snapshots_pending {
+    char name[CATALOG_NAME_MAX + 1];
+    struct snapshots_pending *next;
+};
+
 struct snapshots {
     struct snapshots_config config; /* strings are ours */
     char *dir;                      /* <data>/snapshots */
     char *tmp;                      /* <data>/snapshots/.tmp */
     char owner[80];                 /* of pending collections: CATALOG_PENDING<identity>/ */
-    char boot[20];                  /* what this process's own have after that */
     struct pool *pool;
-    struct thread cleaner; /* gives up what an earlier process left pending, and ends */
+    struct thread cleaner; /* gives up what is pending without a restore that runs */
     atomic_size_t jobs;    /* that wait or run */
     atomic_bool stop;
+    struct mutex mutex; /* It guards what follows. */
+    struct cond stopped;
+    struct snapshots_pending *running;
 };
 
 /* The way to a node; release with peer.release. */
 enum shoal_err snapshots__files(struct snapshots *s, const struct catalog_map *m, uint64_t node,
                                 uint64_t deadline_ns, struct shard_files *out, struct errbuf *why);
 void snapshots__files_release(struct shard_files *f);
-/* Gives up a pending collection; what cannot be given up now is when the process starts again. */
+/* Names a pending collection, and keeps the cleaner from it until snapshots__pending_end. */
+void snapshots__pending_begin(struct snapshots *s, struct snapshots_pending *p);
+void snapshots__pending_end(struct snapshots *s, struct snapshots_pending *p);
+/* Gives up a pending collection. If that fails, the cleaner tries again. */
 void snapshots__abandon(struct snapshots *s, struct slice pending);
 /* Orders all replicas that a restored collection lacks. If that fails, the catalog still makes
  * them, one after the other. */

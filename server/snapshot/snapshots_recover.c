@@ -1,7 +1,6 @@
 #include "base/json/json.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/rand.h"
 #include "server/catalog/catalog_zones.h"
 #include "server/collection/collection_change.h"
 #include "server/collection/resolve.h"
@@ -9,13 +8,9 @@
 #include "server/snapshot/snapshots_private.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-
-/* For steps of the catalog that must be tried whatever the deadline says. */
-#define STEP_NS UINT64_C(10000000000)
 
 struct recovering {
     struct snapshots *s;
@@ -26,15 +21,10 @@ struct recovering {
     uint64_t replaces;   /* first shard of the collection that has the name now; 0: none */
     bool wakes;          /* `replaces` sleeps, and nothing else may be replaced */
     struct buf settings; /* if they differ from those in the file */
-    char pending[CATALOG_NAME_MAX + 1];
+    struct snapshots_pending pending;
     const char *keys[COLLECTION_SHARDS_MAX]; /* of the shards */
     uint32_t slots_ends[COLLECTION_SHARDS_MAX];
 };
-
-static uint64_t after_ns(const struct snapshots *s, uint64_t ns)
-{
-    return clock_mono_ns(s->config.clock) + ns;
-}
 
 /* --- the catalog's steps ---------------------------------------------------------------------- */
 
@@ -47,29 +37,12 @@ static enum shoal_err propose(struct snapshots *s, enum shoal_err printed, struc
     return directory_propose(s->config.directory, buf_slice(command), deadline_ns, value, why);
 }
 
-void snapshots__abandon(struct snapshots *s, struct slice pending)
-{
-    struct buf command;
-    struct errbuf why = { 0 };
-    uint64_t value = 0;
-    buf_init(&command, SNAPSHOTS_COMMAND_MAX);
-    enum shoal_err rc = catalog_command_delete(&command, pending, 0);
-    rc = propose(s, rc, &command, after_ns(s, STEP_NS), &value, &why);
-    buf_release(&command);
-    if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
-        log_warn("a restore could not be given up; it will be at the next start",
-                 LOG_ERR(rc, &why));
-    }
-}
-
 static enum shoal_err step_prepare(struct recovering *r, struct catalog_create *create,
                                    struct errbuf *why)
 {
     struct buf command;
     uint64_t first = 0;
-    (void)snprintf(r->pending, sizeof(r->pending), "%s%s-%016" PRIx64, r->s->owner, r->s->boot,
-                   rand_u64(r->s->config.rand));
-    create->name = slice_from_str(r->pending);
+    create->name = slice_from_str(r->pending.name);
     buf_init(&command, SNAPSHOTS_COMMAND_MAX);
     const enum shoal_err printed = catalog_command_prepare(&command, create);
     const enum shoal_err rc =
@@ -85,41 +58,13 @@ static enum shoal_err step_install(struct recovering *r, struct errbuf *why)
     struct buf command;
     uint64_t first = 0;
     buf_init(&command, SNAPSHOTS_COMMAND_MAX);
-    enum shoal_err rc = catalog_command_install(&command, slice_from_str(r->pending), r->name,
+    enum shoal_err rc = catalog_command_install(&command, slice_from_str(r->pending.name), r->name,
                                                 r->replaces);
     rc = rc == SHOAL_OK && r->wakes /* It places the other replicas too. */
              ? gateway_place(r->s->config.gateway, buf_slice(&command), r->deadline_ns, &first, why)
              : propose(r->s, rc, &command, r->deadline_ns, &first, why);
     buf_release(&command);
     return rc;
-}
-
-/* --- the cleaner ------------------------------------------------------------------------------ */
-
-static bool is_left(const struct snapshots *s, const char *name)
-{
-    const size_t owner_len = strlen(s->owner);
-    return strncmp(name, s->owner, owner_len) == 0 &&
-           strncmp(name + owner_len, s->boot, strlen(s->boot)) != 0;
-}
-
-void snapshots__clean(void *arg)
-{
-    struct snapshots *s = arg;
-    enum shoal_err rc = SHOAL_ETIMEOUT;
-    while (rc == SHOAL_ETIMEOUT && !atomic_load(&s->stop)) {
-        rc = directory_wait(s->config.directory, 0, after_ns(s, STEP_NS / 10));
-    }
-    if (rc != SHOAL_OK) {
-        return;
-    }
-    struct catalog_map *m = directory_map(s->config.directory);
-    for (size_t i = 0; i < m->collections_len && !atomic_load(&s->stop); i++) {
-        if (is_left(s, m->collections[i]->name)) {
-            snapshots__abandon(s, slice_from_str(m->collections[i]->name));
-        }
-    }
-    catalog_map_unref(m);
 }
 
 /* --- what the file says ----------------------------------------------------------------------- */
@@ -295,7 +240,7 @@ static enum shoal_err restore_shard(struct recovering *r, const struct catalog_m
 static enum shoal_err restore_shards(struct recovering *r, struct errbuf *why)
 {
     struct catalog_map *m = directory_map(r->s->config.directory);
-    const struct catalog_collection *c = catalog_map_pending(m, slice_from_str(r->pending));
+    const struct catalog_collection *c = catalog_map_pending(m, slice_from_str(r->pending.name));
     enum shoal_err rc = SHOAL_OK;
     if (c == NULL) {
         rc = err_set(why, SHOAL_ECANCELED, "this restore was given up meanwhile");
@@ -313,7 +258,6 @@ done:
 
 /* --- all of it -------------------------------------------------------------------------------- */
 
-/* Unknown after a timeout: the step may still come to pass, so nothing is given up then. */
 static enum shoal_err install(struct recovering *r, struct errbuf *why)
 {
     enum shoal_err rc = restore_shards(r, why);
@@ -322,10 +266,10 @@ static enum shoal_err install(struct recovering *r, struct errbuf *why)
     }
     rc = step_install(r, why);
     if (rc == SHOAL_OK || rc == SHOAL_ETIMEOUT || rc == SHOAL_EUNAVAILABLE) {
-        return rc; /* a step that was not answered may still come to pass: nothing is given up */
+        return rc; /* A step without an answer may still come to pass, before the cleaner does. */
     }
 give_up:
-    snapshots__abandon(r->s, slice_from_str(r->pending));
+    snapshots__abandon(r->s, slice_from_str(r->pending.name));
     return rc;
 }
 
@@ -354,11 +298,12 @@ static enum shoal_err recover(struct recovering *r, const char *path, struct sli
     if (rc != SHOAL_OK) {
         goto done;
     }
+    snapshots__pending_begin(r->s, &r->pending);
     rc = step_prepare(r, &create, why);
-    if (rc != SHOAL_OK) {
-        goto done;
+    if (rc == SHOAL_OK) {
+        rc = install(r, why);
     }
-    rc = install(r, why);
+    snapshots__pending_end(r->s, &r->pending);
 done:
     archive_close(r->archive);
     return rc;

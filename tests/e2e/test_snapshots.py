@@ -15,7 +15,7 @@ import time
 
 import pytest
 from qdrant_client import QdrantClient
-from shoald import Shoald, processes, scaled
+from shoald import Shoald, processes, scaled, until
 
 DIM = 8
 C = "/collections/c"
@@ -222,6 +222,21 @@ def test_shards_of_three_processes(tmp_path):
         with Shoald(tmp_path / "one") as one:
             assert upload(one, data)[0] == 200
             assert content(one) == before
+
+
+def test_a_restore_that_the_catalog_begins_too_late_is_given_up(tmp_path):
+    with processes(tmp_path, 2) as nodes:
+        catalog, gateway = nodes
+        create(gateway)
+        upsert(gateway, range(10))
+        made = gateway.ok("POST", f"{C}/snapshots")
+        upsert(gateway, range(10, 20))
+        with catalog.standing_still():
+            status, _ = gateway.call("PUT", f"{C}/snapshots/recover?timeout=2",
+                                     {"location": location(gateway, made["name"])})
+        assert status != 200
+        until(lambda: gateway.times_logged("an unfinished restore is given up"), nodes)
+        assert set(content(gateway)) == set(range(20))
 
 
 def test_whole_storage(server, tmp_path):

@@ -275,7 +275,7 @@ static void go_on_restoring(void *arg, uint64_t until_ns)
     const struct catalog_collection *pending = catalog_map_pending(m, PENDING);
     const struct catalog_collection *copy = catalog_map_find(m, COPY);
     struct buf command;
-    /* It never ends, since a catalog without a majority may commit the beginning much later. */
+    /* It never ends, like the cleaner of snapshots_pending.c. */
     after(w, 100 * MS, go_on_restoring, c, until_ns);
     if (pending == NULL) {
         return;

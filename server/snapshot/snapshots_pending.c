@@ -1,0 +1,90 @@
+/* The pending collections of this process. Each belongs to a restore that runs, or is given up.
+ *
+ * A restore cannot always do that itself: its process may die, and a catalog that did not answer
+ * in time may commit the restore's beginning at any later time. */
+#include "base/log.h"
+#include "base/rand.h"
+#include "server/snapshot/snapshots_private.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define PROPOSE_NS UINT64_C(10000000000)
+#define LOOK_NS UINT64_C(2000000000)
+
+void snapshots__pending_begin(struct snapshots *s, struct snapshots_pending *p)
+{
+    (void)snprintf(p->name, sizeof(p->name), "%s%016" PRIx64, s->owner, rand_u64(s->config.rand));
+    mutex_lock(&s->mutex);
+    p->next = s->running;
+    s->running = p;
+    mutex_unlock(&s->mutex);
+}
+
+void snapshots__pending_end(struct snapshots *s, struct snapshots_pending *p)
+{
+    mutex_lock(&s->mutex);
+    struct snapshots_pending **at = &s->running;
+    while (*at != p) {
+        at = &(*at)->next;
+    }
+    *at = p->next;
+    mutex_unlock(&s->mutex);
+}
+
+void snapshots__abandon(struct snapshots *s, struct slice pending)
+{
+    struct buf command;
+    struct errbuf why = { 0 };
+    uint64_t value = 0;
+    buf_init(&command, SNAPSHOTS_COMMAND_MAX);
+    (void)catalog_command_delete(&command, pending, 0);
+    const enum shoal_err rc = directory_propose_printed(
+        s->config.directory, &command, clock_mono_ns(s->config.clock) + PROPOSE_NS, &value, &why);
+    if (rc == SHOAL_OK) {
+        log_info("an unfinished restore is given up");
+    } else if (rc != SHOAL_ENOTFOUND) {
+        log_warn("a restore could not be given up yet", LOG_ERR(rc, &why));
+    }
+}
+
+static bool is_orphan(struct snapshots *s, const char *name)
+{
+    if (strncmp(name, s->owner, strlen(s->owner)) != 0) {
+        return false;
+    }
+    mutex_lock(&s->mutex);
+    const struct snapshots_pending *p = s->running;
+    while (p != NULL && strcmp(p->name, name) != 0) {
+        p = p->next;
+    }
+    const bool is_running = p != NULL;
+    mutex_unlock(&s->mutex);
+    return !is_running;
+}
+
+static void abandon_orphans(struct snapshots *s)
+{
+    struct catalog_map *m = directory_map(s->config.directory);
+    for (size_t i = 0; i < m->collections_len && !atomic_load(&s->stop); i++) {
+        if (is_orphan(s, m->collections[i]->name)) {
+            snapshots__abandon(s, slice_from_str(m->collections[i]->name));
+        }
+    }
+    catalog_map_unref(m);
+}
+
+void snapshots__clean(void *arg)
+{
+    struct snapshots *s = arg;
+    const struct clock *clock = s->config.clock;
+    while (!atomic_load(&s->stop)) {
+        abandon_orphans(s);
+        mutex_lock(&s->mutex);
+        if (!atomic_load(&s->stop)) {
+            (void)clock_wait_until(clock, &s->stopped, &s->mutex, clock_mono_ns(clock) + LOOK_NS);
+        }
+        mutex_unlock(&s->mutex);
+    }
+}
