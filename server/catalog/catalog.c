@@ -21,8 +21,8 @@
 #include "server/catalog/catalog_group.h"
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_map.h"
-#include "shard/log/log_store.h"
 #include "shard/log/log_erase.h"
+#include "shard/log/log_store.h"
 #include "shard/log/rlog.h"
 #include "shard/log/rlog_dispute.h"
 
@@ -421,6 +421,13 @@ bool catalog_is_outvoted(struct catalog *c)
     struct rlog_status s;
     rlog_status(c->log, &s);
     return s.has_diverged;
+}
+
+bool catalog_has_forgotten(struct catalog *c)
+{
+    struct rlog_status s;
+    rlog_status(c->log, &s);
+    return s.has_forgotten;
 }
 
 /* An election leaves an empty entry, and a node repeats its join at each start. */

@@ -13,6 +13,9 @@
 
 /* Returns whether the copy has lost against a majority, whatever that lacks. */
 bool catalog_is_outvoted(struct catalog *c);
+/* Returns whether the copy is the older one, and lacks commands that it has acknowledged to the
+ * present leader, which therefore never sends them again. */
+bool catalog_has_forgotten(struct catalog *c);
 /* Returns whether this map may be of a majority that lacks commands of this copy. A node that
  * followed it would delete the shards that these commands have made. */
 bool catalog_doubts_map(struct catalog *c, const struct catalog_map *m);

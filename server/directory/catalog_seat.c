@@ -425,7 +425,8 @@ static bool look(struct catalog_seat *s, const struct catalog_map *m)
     struct buf command;
     buf_init(&command, CATALOG_COMMAND_MAX);
     const uint64_t member = s->catalog == NULL ? 0 : catalog_member(s->catalog);
-    switch (seat_rule_own(m, &s->self, member, &command)) {
+    const bool has_forgotten = s->catalog != NULL && catalog_has_forgotten(s->catalog);
+    switch (seat_rule_own(m, &s->self, member, has_forgotten, &command)) {
     case SEAT_DROP: leave(s); return true;
     case SEAT_TAKE: return join(s, m);
     case SEAT_PROPOSE: propose(s, &command); break;

@@ -13,7 +13,7 @@ static enum seat_step propose(const struct catalog_group *group, struct buf *com
 }
 
 enum seat_step seat_rule_own(const struct catalog_map *m, const struct catalog_node *self,
-                             uint64_t member, struct buf *command)
+                             uint64_t member, bool has_forgotten, struct buf *command)
 {
     if (m->group.cluster == 0 || catalog_is_expelled(m, self->identity)) {
         return SEAT_REST;
@@ -28,9 +28,9 @@ enum seat_step seat_rule_own(const struct catalog_map *m, const struct catalog_n
     if (member == 0 && own->comes) {
         return SEAT_TAKE;
     }
-    struct catalog_group next = m->group; /* It borrows the map's texts. */
-    if (member == 0 && !own->leaves) {    /* The copy is lost, and is to come anew. */
-        next.seats.replicas[own - m->group.seats.replicas].leaves = true;
+    struct catalog_group next = m->group;                 /* It borrows the map's texts. */
+    if ((member == 0 || has_forgotten) && !own->leaves) { /* The copy is to come anew. */
+        catalog_replica_let_go(&next.seats.replicas[own - m->group.seats.replicas]);
         return propose(&next, command);
     }
     if (own->node == 0 && strcmp(next.home_url, self->url) != 0) {

@@ -16,9 +16,10 @@ enum seat_step {
 };
 
 /* Says what the process does next, by the last map that it knows. `member` is its copy; 0: it has
- * none. Appends the command, if any. */
+ * none. A copy that `has_forgotten` (catalog_divergence.h) is replaced like a lost one, but votes
+ * until the group is without it. Appends the command, if any. */
 enum seat_step seat_rule_own(const struct catalog_map *m, const struct catalog_node *self,
-                             uint64_t member, struct buf *command);
+                             uint64_t member, bool has_forgotten, struct buf *command);
 
 /* Brings the raft group towards these members by a step, and says whether it is there. */
 typedef bool seat_bring_fn(void *arg, const uint64_t *members, size_t len);

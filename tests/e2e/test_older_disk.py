@@ -1,6 +1,7 @@
 """Replicas that differ, as after an older copy of a disk was put back: the difference is told and
 mended, and the losing copy is kept aside."""
 
+import contextlib
 import shutil
 
 import pytest
@@ -96,3 +97,29 @@ def test_a_node_with_writes_that_the_others_have_forgotten_is_mended(site):
     for node in b, c:
         shutil.rmtree(node.data / "diverged", ignore_errors=True)
     until(lambda: not trouble() and metric(a, "shoal_replicas_diverged") == 0, site.nodes)
+
+
+def test_an_older_copy_of_the_catalog_catches_up_in_an_idle_cluster(tmp_path):
+    def add_alias(node, name):
+        action = {"create_alias": {"collection_name": "notes", "alias_name": name}}
+        return ask(node, "POST", "/collections/aliases", {"actions": [action]})[0] == 200
+
+    def has_alias(node):
+        with contextlib.suppress(FileNotFoundError):  # The copy is being replaced.
+            return any(b"forgotten" in f.read_bytes() for f in node.data.glob("**/catalog.mdb"))
+
+    with Site(tmp_path) as site:
+        a, _, c = site.start(3)
+        create(a, "notes", shard_number=1, replication_factor=1)
+        c.end()
+        older = c.data.with_name("older")
+        shutil.copytree(c.data, older)
+        until(lambda: add_alias(a, "forgotten"), site.running())
+        c.start()
+        until(lambda: has_alias(c), site.nodes)
+        site.await_whole()
+        site.wipe(2)
+        older.rename(c.data)
+        c.start()
+        until(lambda: has_alias(c), site.nodes)
+        site.await_whole()

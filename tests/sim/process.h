@@ -136,7 +136,11 @@ static void look_at_catalog(struct process *p)
     struct replica *r = &p->catalog;
     struct buf command;
     buf_init(&command, CATALOG_COMMAND_MAX);
-    switch (seat_rule_own(p->map, &p->self, r->is_there ? r->id : 0, &command)) {
+    struct rlog_status s = { .has_forgotten = false };
+    if (r->is_open) {
+        rlog_core_status(&r->core, &s);
+    }
+    switch (seat_rule_own(p->map, &p->self, r->is_there ? r->id : 0, s.has_forgotten, &command)) {
     case SEAT_DROP: replica_remove(r); break;
     case SEAT_TAKE: take_seat(p); break;
     case SEAT_PROPOSE: propose(p, &command); break;

@@ -110,7 +110,7 @@ static void read_as_a_node(const struct catalog_map *m, const struct catalog_nod
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_route_follow(&route, m, n->identity, &seeds, &book, 1);
     (void)membership_next(&ms, m, 1, &command, NULL);
-    (void)seat_rule_own(m, n, below(3), &command);
+    (void)seat_rule_own(m, n, below(3), below(2) == 0, &command);
     for (size_t i = 0; i < m->collections_len; i++) {
         const struct catalog_collection *c = m->collections[i];
         for (size_t s = 0; s < c->shards_len; s++) {

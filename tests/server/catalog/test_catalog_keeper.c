@@ -3,6 +3,7 @@
 #include "server/catalog/catalog_keeper.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/directory/seat_rule.h"
 #include "tests/server/catalog/catalog_fixture.h"
 #include "tests/support/clock_manual.h"
 
@@ -165,6 +166,31 @@ static void test_the_process_that_began_needs_not_be_a_node(void **state)
     assert_string_equal(copies(f), "n1 n2 n3");
     assert_int_equal(catalog_group_seat(f->map, "i1")->node, 0);
     assert_string_equal(f->map->group.home_url, "tcp://n1:1");
+}
+
+static void test_a_copy_that_has_forgotten_comes_anew(void **state)
+{
+    struct fixture *f = *state;
+    struct catalog_keeper k = keeper();
+    const struct catalog_node third = { .identity = (char *)"i3", .url = (char *)"tcp://n3:1" };
+    struct buf command;
+    for (int i = 1; i <= 3; i++) {
+        add_process(f, i);
+    }
+    assert_int_equal(settle(f, &k), 1);
+    const uint64_t member = catalog_group_seat(f->map, "i3")->member;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    assert_int_equal(seat_rule_own(f->map, &third, member, false, &command), SEAT_REST);
+    assert_int_equal(seat_rule_own(f->map, &third, member, true, &command), SEAT_PROPOSE);
+    assert_int_equal(apply(f, &command), SHOAL_OK);
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    assert_int_equal(seat_rule_own(f->map, &third, member, true, &command), SEAT_REST);
+    struct catalog_group without = f->map->group;
+    catalog_shard_settle(&without.seats);
+    propose(f, &without);
+    assert_int_equal(settle(f, &k), 1);
+    assert_string_equal(copies(f), "n1 n2 n3");
+    assert_int_equal(seat_rule_own(f->map, &third, member, true, &command), SEAT_DROP);
 }
 
 static void test_who_leaves_the_cluster_is_replaced(void **state)
@@ -334,6 +360,7 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(test_the_process_that_began_needs_not_be_a_node, begin,
                                         teardown),
+        cmocka_unit_test_setup_teardown(test_a_copy_that_has_forgotten_comes_anew, begin, teardown),
         cmocka_unit_test_setup_teardown(test_who_leaves_the_cluster_is_replaced, begin, teardown),
         cmocka_unit_test_setup_teardown(test_who_does_not_answer_keeps_its_place_for_a_while, begin,
                                         teardown),
