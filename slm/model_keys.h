@@ -31,6 +31,8 @@
 
 /* A reader has here its weights for where an answer begins and where it ends. */
 #define MODEL_KEY_READER_HEAD "shoal.reader.head"
+/* A reader has this key if it was trained with questions that have no answer. */
+#define MODEL_KEY_READER_REFUSES "shoal.reader.refuses"
 
 /* If the file has this key, a text is put into Unicode's form NFC before it is tokenized. */
 #define MODEL_KEY_NFC "shoal.tokenizer.nfc"

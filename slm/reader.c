@@ -18,7 +18,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REFUSES_KEY "shoal.reader.refuses"
 #define HEAD_BYTES_MAX (1u << 16)
 #define QUESTION_TOKENS_MAX 64
 #define MARKS_MAX 4 /* [CLS] and [SEP]s */
@@ -61,7 +60,7 @@ static enum shoal_err read_head(struct reader *r, struct errbuf *why)
             break;
         }
     }
-    r->refuses = llama_model_meta_val_str(r->encoder.model.llama, REFUSES_KEY, text,
+    r->refuses = llama_model_meta_val_str(r->encoder.model.llama, MODEL_KEY_READER_REFUSES, text,
                                           HEAD_BYTES_MAX) > 0;
     r->is_byte_level = llama_vocab_type(r->encoder.model.vocab) == LLAMA_VOCAB_TYPE_BPE;
     mem_free(text);

@@ -26,7 +26,6 @@
 #define NAME_MAX_BYTES 128
 #define ROWS_AT_ONCE 64
 #define TEMPLATE_BYTES_MAX (1u << 20)
-#define READER_REFUSES "shoal.reader.refuses"
 
 /* A language model of so many parameters gets four bits a weight, a smaller one eight. At four bits
  * SmolLM2-360M wanted another next word than its publisher's weights in 17 of 100 places, at eight
@@ -641,7 +640,7 @@ enum shoal_err convert_model(const char *dir, const char *name, const char *to, 
     if (rc == SHOAL_OK && c.shape.kind == MODEL_READER) {
         rc = put_reader_head(&c);
         if (learnt_to_refuse(name)) {
-            gguf_set_val_str(c.head, READER_REFUSES, "yes");
+            gguf_set_val_str(c.head, MODEL_KEY_READER_REFUSES, "yes");
         }
     }
     if (rc != SHOAL_OK) {
