@@ -62,6 +62,13 @@ def test_settings_and_the_time_of_creation_survive(server):
     check(C)
 
 
+def test_a_wrong_strategy_is_named_in_a_warning_and_shown_as_the_default(server):
+    server.ok("PUT", C, {"rescoring_strategy": "by_chance"})
+    info = server.ok("GET", C)
+    assert "by_chance" in info["warnings"][0]["message"]
+    assert info["config"]["rescoring_strategy"] == "auto"
+
+
 def test_telemetry_always_has_a_rescoring_strategy(server):
     server.ok("PUT", C, {})
     server.ok("PUT", "/collections/d", {"rescoring_strategy": "by_shard"})
