@@ -103,7 +103,7 @@ fuzz: test-deps ## each libFuzzer target for FUZZ_SECONDS
 chaos: test-deps release ## new random input, for longer: kills, power cuts, failing system calls, odd requests
 	@$(configure) -DSHOAL_TESTS=ON
 	@$(call build,all)
-	@scripts/chaos.sh
+	@scripts/chaos.sh $(STEPS)
 
 kills: test-deps release ## 1,000 kills in a cluster of three under its writers, after which nothing may be lost
 	@scripts/chaos.sh kills
