@@ -14,12 +14,12 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 TREE = ROOT / "build/planted"
-# A test that a bug keeps from ending has noticed it, since each ends in time without one.
-TEST_SECONDS = 90
+SOUND_SECONDS_MAX = 3600  # Each test ends in this time without a bug.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -154,20 +154,29 @@ def command_of(test: str) -> list[str]:
     return command
 
 
-def notices(test: str) -> str | None:
+def notices(test: str, seconds: float) -> str | None:
     """How the test is named when it fails or does not end."""
     environment = {"SHOAL_TEST_SEED": "1", "SHOAL_SIM_SEEDS": "200", "SHOAL_TEST_LONG": "1",
+                   "CMOCKA_TEST_ABORT": "1",  # The first case that fails is enough.
                    **os.environ, "SHOAL_TEST_FILES": str(TREE / "tests")}
     try:
         done = subprocess.run(command_of(test), cwd=TREE, check=False, env=environment,
-                              timeout=TEST_SECONDS, stdout=subprocess.DEVNULL,
+                              timeout=seconds, stdout=subprocess.DEVNULL,
                               stderr=subprocess.DEVNULL)
     except subprocess.TimeoutExpired:
         return f"{test} (does not end)"
     return test if done.returncode != 0 else None
 
 
-def plant(bug: Bug) -> str | None:
+def time_limit(test: str) -> float:
+    """Runs a test without a bug. One that takes far longer with a bug has noticed it."""
+    begun = time.monotonic()
+    if failing := notices(test, SOUND_SECONDS_MAX):
+        raise SystemExit(f"planted: this fails without a bug: {failing}")
+    return 60 + 3 * (time.monotonic() - begun)
+
+
+def plant(bug: Bug, limits: dict[str, float]) -> str | None:
     """The test that notices it."""
     path = TREE / bug.file
     text = path.read_text()
@@ -177,7 +186,7 @@ def plant(bug: Bug) -> str | None:
     try:
         if build() != 0:
             raise SystemExit(f"planted: it does not build with \"{bug.name}\"")
-        return next(filter(None, map(notices, bug.tests)), None)
+        return next(filter(None, (notices(test, limits[test]) for test in bug.tests)), None)
     finally:
         path.write_text(text)
 
@@ -188,11 +197,10 @@ def main() -> int:
     tests = tuple({test for bug in chosen for test in bug.tests})
     if build() != 0:
         return 1
-    if failing := list(filter(None, map(notices, tests))):
-        raise SystemExit(f"planted: these fail without a bug: {', '.join(failing)}")
+    limits = {test: time_limit(test) for test in tests}
     missed = 0
     for bug in chosen:
-        test = plant(bug)
+        test = plant(bug, limits)
         missed += test is None
         print(f"{'NOT NOTICED' if test is None else test:36} {bug.name}", flush=True)
     print(f"{len(chosen) - missed} of {len(chosen)} planted bugs were noticed")
