@@ -160,8 +160,9 @@ SHOAL_MUST_CHECK enum shoal_err rlog_read_wait(struct rlog *log, uint64_t deadli
  * no leader answered. On failure it never runs. */
 SHOAL_MUST_CHECK enum shoal_err rlog_read(struct rlog *log, rlog_done *done, void *arg);
 /* Brings the group towards these voters and learners (each ascending) by a step; to be called again
- * until it answers SHOAL_OK: they are. SHOAL_EBUSY: on the way. SHOAL_ENOTLEADER. A new voter
- * follows until it has caught up, and only then others leave. */
+ * until it answers SHOAL_OK: they are, and a majority of them has all that is committed.
+ * SHOAL_EBUSY: on the way. SHOAL_ENOTLEADER. A new voter follows until it has caught up, and only
+ * then others leave. */
 SHOAL_MUST_CHECK enum shoal_err rlog_set_members(struct rlog *log, const uint64_t *voters,
                                                  size_t voters_len, const uint64_t *learners,
                                                  size_t learners_len);

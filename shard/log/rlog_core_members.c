@@ -180,6 +180,19 @@ static bool waits_for_heir(struct rlog_core *c, struct raft_members *next)
     return false;
 }
 
+/* The last entries before a change were committed by the former voters, and new ones may still lack
+ * them. Until they have them, the group survives fewer losses than its members suggest. */
+static bool majority_has(const struct rlog_core *c, uint64_t index)
+{
+    const struct raft_ids *voters = &c->members.voters;
+    size_t having = 0;
+    for (size_t i = 0; i < voters->len; i++) {
+        const uint64_t id = voters->ids[i];
+        having += id == c->config.node || raft_node_matched(c->node, id) >= index;
+    }
+    return having * 2 > voters->len;
+}
+
 enum shoal_err rlog_core_set_members(struct rlog_core *c, const struct raft_members *wanted)
 {
     struct raft_node_status s;
@@ -192,7 +205,7 @@ enum shoal_err rlog_core_set_members(struct rlog_core *c, const struct raft_memb
     /* A follower may not have heard of the last change, and a new leader may have it in its log. */
     if (s.is_leader && !is_joint && same_members(&c->members, wanted)) {
         c->grows_until = 0;
-        return s.members_change ? SHOAL_EBUSY : SHOAL_OK;
+        return s.members_change || !majority_has(c, s.commit) ? SHOAL_EBUSY : SHOAL_OK;
     }
     if (is_joint || !same_members(&c->members, wanted)) {
         raft_node_wake(c->node, 0);

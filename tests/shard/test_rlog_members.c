@@ -125,6 +125,28 @@ static void test_a_learner_that_has_died_gets_no_vote(void **state)
     sim_free(s);
 }
 
+/* Of two voters that are in place, either may go on alone when the other is lost. */
+static void test_voters_are_not_in_place_while_one_disk_has_the_last_write(void **state)
+{
+    (void)state;
+    struct sim *s = group_new(1);
+    struct member *second = add_member(s);
+    s->wanted.learners = ids_of(4);
+    (void)move_to(s, 2);
+    run_beside(s, NULL, 1000);
+    second->is_cut_off = true;
+    assert_true(takes_write(s, 100));
+    s->wanted = (struct raft_members){ .voters = ids_of(2 | 4) };
+    for (int i = 0; i < 5; i++) {
+        assert_false(move_members(s));
+        run_beside(s, NULL, 100);
+    }
+    assert_int_equal(s->members[0].core.members.voters.len, 2);
+    second->is_cut_off = false;
+    (void)move_to(s, 2 | 4);
+    sim_free(s);
+}
+
 /* The old leader has the longer log, so it refuses the vote that the new one seems to need. */
 static void test_a_leader_that_crashes_as_it_leaves_lets_the_next_one_lead(void **state)
 {
@@ -193,6 +215,7 @@ int main(void)
         cmocka_unit_test(test_the_leader_is_moved_beside_a_dead_member),
         cmocka_unit_test(test_a_new_voter_takes_over_when_all_that_stay_are_dead),
         cmocka_unit_test(test_a_learner_that_has_died_gets_no_vote),
+        cmocka_unit_test(test_voters_are_not_in_place_while_one_disk_has_the_last_write),
         cmocka_unit_test(test_a_leader_that_crashes_as_it_leaves_lets_the_next_one_lead),
         cmocka_unit_test(test_a_member_that_installs_a_snapshot_stands_for_no_election),
     };
