@@ -35,14 +35,20 @@ enum shoal_err lost_replica_give_up(const struct node *n, const struct catalog_c
 
 enum shoal_err lost_replica_check(const struct node *n, const struct catalog_collection *of,
                                   const struct catalog_shard *shard, const char *dir,
-                                  struct errbuf *why)
+                                  bool is_map_current, struct errbuf *why)
 {
     const struct replica_files files = { .has_log = has_log(n, shard->id),
                                          .has_dir = access(dir, F_OK) == 0,
-                                         .lost_below = atomic_load(&n->lost_below) };
+                                         .lost_below = atomic_load(&n->lost_below),
+                                         .is_map_current = is_map_current };
     const enum replica_opening opening = replica_rule_open(shard, n->id, &files);
     if (opening == REPLICA_OPENS) {
         return SHOAL_OK;
+    }
+    if (opening == REPLICA_AWAITS_MAP) {
+        return err_set(
+            why, SHOAL_EUNAVAILABLE,
+            "this node has no files of the shard, and has not reached the catalog since its start");
     }
     if (opening == REPLICA_LACKS_LOG || opening == REPLICA_LACKS_DIR) {
         return err_set(

@@ -11,7 +11,8 @@
 SHOAL_MUST_CHECK enum shoal_err lost_replica_check(const struct node *n,
                                                    const struct catalog_collection *of,
                                                    const struct catalog_shard *shard,
-                                                   const char *dir, struct errbuf *why);
+                                                   const char *dir, bool is_map_current,
+                                                   struct errbuf *why);
 /* Tells the catalog that the replica of this node is gone for good; blocks for a second at most.
  * SHOAL_ECONFLICT: the others cannot go on without it now. */
 SHOAL_MUST_CHECK enum shoal_err lost_replica_give_up(const struct node *n,

@@ -43,13 +43,23 @@ static bool is_there(void *arg, const char *address)
     return directory_reaches(n->config.directory, address);
 }
 
+static void note_joined(struct node *n)
+{
+    struct catalog_map *m = directory_map(n->config.directory);
+    n->membership.has_joined = true;
+    bound_loss(n);
+    mutex_lock(&n->mutex);
+    n->joined_epoch = m->epoch;
+    mutex_unlock(&n->mutex);
+    catalog_map_unref(m);
+}
+
 static void note_outcome(struct node *n, enum membership_step step, enum shoal_err rc, uint64_t id,
                          const struct errbuf *why)
 {
     if (step == MEMBERSHIP_JOIN && rc == SHOAL_OK && !n->membership.has_joined) {
         log_info("node joined", LOG_STR("name", n->config.name), LOG_U64("node", id));
-        n->membership.has_joined = true;
-        bound_loss(n);
+        note_joined(n);
     } else if (step == MEMBERSHIP_REPLACE && rc == SHOAL_OK) {
         log_warn("this node replaces one of its name or address that does not answer; the "
                  "replicas of that one are made anew");

@@ -72,15 +72,16 @@ const struct catalog_shard *node__shard_of(const struct catalog_collection *c, u
 }
 
 static enum shoal_err open_files(struct node *n, const struct node_shard *h,
-                                 const struct catalog_collection *of, struct shard **out,
-                                 struct shard_replicas **replicas, struct errbuf *why)
+                                 const struct catalog_collection *of, bool is_map_current,
+                                 struct shard **out, struct shard_replicas **replicas,
+                                 struct errbuf *why)
 {
     char dir[DISK_PATH_MAX];
     enum shoal_err rc = node__shard_dir(n, h->id, dir, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = lost_replica_check(n, of, node__shard_of(of, h->id), dir, why);
+    rc = lost_replica_check(n, of, node__shard_of(of, h->id), dir, is_map_current, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -191,6 +192,7 @@ enum shoal_err node__open_shard(struct node *n, struct node_shard *h, struct err
     struct catalog_collection *of = h->of;
     const uint64_t member = h->member;
     const uint64_t damaged_as = h->damaged_as;
+    const bool is_map_current = n->joined_epoch != 0 && n->map->epoch >= n->joined_epoch;
     catalog_collection_ref(of);
     err_clear(why);
     h->busy = true;
@@ -200,8 +202,9 @@ enum shoal_err node__open_shard(struct node *n, struct node_shard *h, struct err
                                                            : diverged_replica_member(n, h->id);
     const bool is_replaced = former != 0 && member > former;
     const enum shoal_err cleared = is_replaced ? clear_place(n, h, of, why) : SHOAL_OK;
-    const enum shoal_err rc = cleared != SHOAL_OK ? cleared
-                                                  : open_files(n, h, of, &shard, &replicas, why);
+    const enum shoal_err rc = cleared != SHOAL_OK
+                                  ? cleared
+                                  : open_files(n, h, of, is_map_current, &shard, &replicas, why);
     const bool is_behind = rc == SHOAL_OK && (node_shard__bring_schema(h, of, shard) != SHOAL_OK ||
                                               shard_is_closed(shard));
     mutex_lock(&n->mutex);

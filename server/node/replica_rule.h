@@ -11,6 +11,7 @@ struct replica_files {
     bool has_log;
     bool has_dir;
     uint64_t lost_below; /* as log_loss_read says */
+    bool is_map_current; /* The map is at least as late as the join of this process. */
 };
 
 enum replica_opening {
@@ -22,7 +23,10 @@ enum replica_opening {
     REPLICA_IS_GONE, /* the catalog knows that already */
     /* It was the only one. It is not begun anew: it would be empty, and nobody would notice. */
     REPLICA_LACKS_LOG,
-    REPLICA_LACKS_DIR
+    REPLICA_LACKS_DIR,
+    /* It has no files, and the node may have removed them by a later map than it has recalled at
+       its start. Begun anew, it would take writes for a shard that has moved away. */
+    REPLICA_AWAITS_MAP
 };
 
 /* Says whether the replica of this node may be opened. */

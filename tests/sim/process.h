@@ -238,7 +238,9 @@ static void look_at_shard(struct process *p, const struct catalog_collection *of
     if (r->given_up.member != 0 && own->member > r->given_up.member) {
         replica_remove(r);
     }
-    const struct replica_files files = { .has_log = r->is_there, .has_dir = r->is_there };
+    const struct replica_files files = { .has_log = r->is_there,
+                                         .has_dir = r->is_there,
+                                         .is_map_current = p->membership.has_joined };
     const enum replica_opening opening = r->is_open ? REPLICA_OPENS
                                                     : replica_rule_open(shard, node, &files);
     if (opening == REPLICA_IS_LOST || (r->is_open && is_unfit(r) && !own->is_gone)) {
