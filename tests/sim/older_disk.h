@@ -188,4 +188,33 @@ static void take_image(struct cluster *c)
     after(w, below(w, 2000 * MS), send_away, image, 0);
 }
 
+/* --- the limit -------------------------------------------------------------------------------- */
+
+static bool have_forked(const struct replica *a, const struct replica *b)
+{
+    const uint64_t last = a->state.applied < b->state.applied ? a->state.applied : b->state.applied;
+    return a->lineage[last] != b->lineage[last];
+}
+
+/* The reverted replica may vote twice in a term, and then apply entries of both leaders. All three
+ * differ then, and the shard waits for an operator without a leader (docs/recovery.md). */
+static bool a_shard_has_three_truths(struct cluster *c)
+{
+    for (size_t s = 0; s < SHARDS; s++) {
+        const struct replica *unled[PROCESSES];
+        size_t len = 0;
+        for (size_t i = 0; i < PROCESSES; i++) {
+            const struct replica *r = &c->processes[i].shards[s];
+            if (r->is_open && r->group->may_fork && leader_of(r) == 0) {
+                unled[len++] = r;
+            }
+        }
+        if (len == 3 && have_forked(unled[0], unled[1]) && have_forked(unled[0], unled[2]) &&
+            have_forked(unled[1], unled[2])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 #endif

@@ -29,9 +29,14 @@ static inline void wake(void *arg, uint64_t life)
 {
     struct replica *r = arg;
     if (life == r->life && !process_holds(r->process, wake, r, life)) {
+        const bool could_not_apply = r->core.apply_retry.due_ns != 0;
         r->alarm_ns = 0;
         rlog_core_tick(&r->core, now_ns(r->world));
         replica_run(r);
+        if (could_not_apply && r->core.apply_retry.due_ns == 0) { /* Its ticks go on at once. */
+            rlog_core_tick(&r->core, now_ns(r->world));
+            replica_run(r);
+        }
         const uint64_t due_ns = rlog_core_due_ns(&r->core);
         assert_true(due_ns == 0 || due_ns > now_ns(r->world)); /* else its thread would spin */
     }
