@@ -143,8 +143,8 @@ static void check_blocks(enum code_metric metric, size_t dim)
     for (int bound = -64; bound <= 128; bound++) {
         float neon[PQ_BLOCK];
         float plain[PQ_BLOCK];
-        good = good && sketch_lists__neon(&t, rows, (float)bound / 64, neon) ==
-                           sketch_lists_kernel_at(0)(&t, rows, (float)bound / 64, plain);
+        good = good && sketch_lists__neon(&t, rows, rows, (float)bound / 64, neon) ==
+                           sketch_lists_kernel_at(0)(&t, rows, rows, (float)bound / 64, plain);
         for (size_t i = 0; good && i < PQ_BLOCK; i++) {
             good = neon[i] == plain[i];
         }
