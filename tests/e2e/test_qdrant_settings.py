@@ -69,6 +69,14 @@ def test_a_wrong_strategy_is_named_in_a_warning_and_shown_as_the_default(server)
     assert info["config"]["rescoring_strategy"] == "auto"
 
 
+def test_a_wrong_effort_of_one_vector_is_shown_as_the_default(server):
+    vector = {"size": 2, "distance": "Dot", "hnsw_config": {"indexing_effort": "HIGH"}}
+    server.ok("PUT", C, {"vectors": {"v": vector}})
+    info = server.ok("GET", C)
+    assert "HIGH" in info["warnings"][0]["message"]
+    assert info["config"]["params"]["vectors"]["v"]["hnsw_config"] == {"indexing_effort": "medium"}
+
+
 def test_telemetry_always_has_a_rescoring_strategy(server):
     server.ok("PUT", C, {})
     server.ok("PUT", "/collections/d", {"rescoring_strategy": "by_shard"})

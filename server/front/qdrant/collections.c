@@ -317,6 +317,7 @@ enum shoal_err rest_get_collection(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
+    rest_settings_reset_invalid(&settings);
     uint64_t deadline_ns = clock_mono_ns(call->base.ctx.clock) + INFO_WAIT_NS;
     if (deadline_ns > call->base.ctx.deadline_ns) {
         deadline_ns = call->base.ctx.deadline_ns;

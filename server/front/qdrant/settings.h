@@ -64,6 +64,9 @@ SHOAL_MUST_CHECK enum shoal_err rest_settings_of(const struct catalog_collection
                                                  struct arena *arena,
                                                  struct collection_settings *out,
                                                  struct errbuf *why);
+/* Released versions took any value for some settings, so a wrong one only gets a warning. A client
+ * cannot parse a reply that repeats it; this puts the default in its place. */
+void rest_settings_reset_invalid(struct collection_settings *s);
 /* "config" of a collection, and "params" in it: what was given, and for settings that clients
  * expect and nobody gave, what then is in force. */
 void rest_put_config(struct json_writer *w, const struct collection_settings *s);

@@ -36,24 +36,6 @@ static const struct setting param_settings[] = {
     { "on_disk_payload", "true" },
 };
 
-/* Released versions took any value for these settings, so a wrong one only gets a warning. But a
- * client cannot parse a reply that repeats it, and is shown the default, which stands first. */
-static const char *const efforts[] = { "\"medium\"", "\"low\"", "\"high\"", "\"xhigh\"" };
-static const char *const algorithms[] = { "\"auto\"", "\"hnsw\"" };
-static const char *const rescorings[] = { "\"auto\"", "\"by_segment\"", "\"by_shard\"" };
-static const char *const id_trackers[] = { "{}", "{\"memory\":\"cold\"}", "{\"memory\":\"cached\"}",
-                                           "{\"memory\":\"pinned\"}" };
-
-static struct slice valid_or_default(struct slice json, const char *const *valid, size_t len)
-{
-    for (size_t i = 0; i < len; i++) {
-        if (slice_is(json, valid[i])) {
-            return json;
-        }
-    }
-    return slice_from_str(valid[0]);
-}
-
 static bool is_listed(struct slice key, const struct setting *settings, size_t len)
 {
     size_t i = 0;
@@ -110,10 +92,7 @@ static void put_graph(struct json_writer *w, const struct graph_settings *s)
         { "max_indexing_threads", "0" },
         { "on_disk", "false" },
     };
-    struct graph_settings shown = s == NULL ? (struct graph_settings){ 0 } : *s;
-    shown.effort_level = valid_or_default(shown.effort_level, efforts, LEN(efforts));
-    shown.algorithm = valid_or_default(shown.algorithm, algorithms, LEN(algorithms));
-    put_config(w, &rest_hnsw_table, &shown, settings, LEN(settings));
+    put_config(w, &rest_hnsw_table, s, settings, LEN(settings));
 }
 
 static void put_given(struct json_writer *w, const struct collection_settings *s, const char *name)
@@ -155,9 +134,7 @@ void rest_put_config_params(struct json_writer *w, const struct collection_setti
     put_given(w, s, "read_fan_out_factor");
     put_given(w, s, "read_fan_out_delay_ms");
     put_given(w, s, "payload");
-    struct collection_settings shown = *s;
-    shown.id_tracker = valid_or_default(s->id_tracker, id_trackers, LEN(id_trackers));
-    put_given(w, &shown, "id_tracker");
+    put_given(w, s, "id_tracker");
     json_end_object(w);
 }
 
@@ -180,9 +157,7 @@ void rest_put_config(struct json_writer *w, const struct collection_settings *s)
     }
     put_given(w, s, "strict_mode_config");
     put_given(w, s, "metadata");
-    struct collection_settings shown = *s;
-    shown.rescoring = valid_or_default(s->rescoring, rescorings, LEN(rescorings));
-    put_given(w, &shown, "rescoring_strategy");
+    put_given(w, s, "rescoring_strategy");
     put_given(w, s, "embedder");
     put_given(w, s, "embedder_config");
     put_given(w, s, "local_only");
@@ -193,6 +168,41 @@ void rest_put_config(struct json_writer *w, const struct collection_settings *s)
     put_given(w, s, "keep_originals");
     put_given(w, s, "shoal");
     json_end_object(w);
+}
+
+/* The default stands first. */
+static const char *const efforts[] = { "\"medium\"", "\"low\"", "\"high\"", "\"xhigh\"" };
+static const char *const algorithms[] = { "\"auto\"", "\"hnsw\"" };
+static const char *const rescorings[] = { "\"auto\"", "\"by_segment\"", "\"by_shard\"" };
+static const char *const id_trackers[] = { "{}", "{\"memory\":\"cold\"}", "{\"memory\":\"cached\"}",
+                                           "{\"memory\":\"pinned\"}" };
+
+static struct slice valid_or_default(struct slice json, const char *const *valid, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        if (slice_is(json, valid[i])) {
+            return json;
+        }
+    }
+    return slice_from_str(valid[0]);
+}
+
+static void reset_invalid_graph(struct graph_settings *s)
+{
+    if (s != NULL) {
+        s->effort_level = valid_or_default(s->effort_level, efforts, LEN(efforts));
+        s->algorithm = valid_or_default(s->algorithm, algorithms, LEN(algorithms));
+    }
+}
+
+void rest_settings_reset_invalid(struct collection_settings *s)
+{
+    s->id_tracker = valid_or_default(s->id_tracker, id_trackers, LEN(id_trackers));
+    s->rescoring = valid_or_default(s->rescoring, rescorings, LEN(rescorings));
+    reset_invalid_graph(s->graph);
+    for (size_t i = 0; i < s->vectors.len; i++) {
+        reset_invalid_graph(s->vectors.list[i].settings->graph);
+    }
 }
 
 /* Whoever reads the settings again as they were given finds out again. */

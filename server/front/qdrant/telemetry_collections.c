@@ -189,6 +189,7 @@ static enum shoal_err put_collection(const struct telemetry *t, const struct cat
         arena_release(&arena);
         return rc;
     }
+    rest_settings_reset_invalid(&settings);
     if (level != LEVEL_NAMES &&
         gateway_collection_if_awake(t->call->base.gateway, slice_from_str(c->name), &collection,
                                     &why) == SHOAL_OK &&
