@@ -90,6 +90,9 @@ struct channel_replicas_config {
      * outlives them, since a change of the collection makes new ones. */
     struct session *written;
     const atomic_bool *stopping; /* once true, nothing is asked again; outlives the channel */
+    /* Returns whether the shard exists no more, so that no replica will lead again. May be NULL. */
+    bool (*is_gone)(void *arg, uint64_t shard);
+    void *arg;
 };
 /* One way to several replicas of a shard, up to REPLICA_PICK_MAX: whichever answers. Takes the
  * channels over on success. SHOAL_ENOMEM. */

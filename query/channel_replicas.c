@@ -3,7 +3,8 @@
  *
  * A write goes to the replica that took the last one. When that does not answer, or says that it
  * does not lead, the next one is asked, on the waiter's thread, until the deadline: one of them
- * will lead. A write may be repeated like this since it carries its operation's id.
+ * will lead, unless the shard is gone. A write may be repeated like this since it carries its
+ * operation's id.
  *
  * One whose disk is full may not know that another one leads by now. So all others are asked once,
  * and it once more, before its refusal is the answer. */
@@ -16,10 +17,14 @@
 
 /* An election takes a second or two. */
 #define ASK_AGAIN_NS UINT64_C(20000000)
+/* A shard that was split is gone too, but its next leader still sends a write on to the parts. */
+#define GONE_AFTER_NS UINT64_C(5000000000)
 
 struct replicas {
     struct channel base;
     struct channel_readers readers;
+    bool (*is_gone)(void *arg, uint64_t shard);
+    void *arg;
     struct channel *list[];
 };
 
@@ -29,7 +34,8 @@ struct replica_write {
     struct channel_call call;
     size_t at;
     size_t asked;
-    replica_set full; /* those that had no room */
+    uint64_t refused_ns; /* It was first refused then; 0: not yet. */
+    replica_set full;    /* those that had no room */
 };
 
 /* Passes over replicas that would not answer anyway, while there are others. */
@@ -58,6 +64,13 @@ static void begin_write(const struct replicas *r, struct channel_call *call)
     ask(r, call);
 }
 
+static bool is_in_vain(const struct replicas *r, struct replica_write *w, uint64_t now_ns)
+{
+    w->refused_ns = w->refused_ns == 0 ? now_ns : w->refused_ns;
+    return now_ns >= w->refused_ns + GONE_AFTER_NS && r->is_gone != NULL &&
+           r->is_gone(r->arg, r->readers.shard);
+}
+
 static bool ask_next(const struct replicas *r, struct channel_call *call)
 {
     struct replica_write *w = call->own;
@@ -67,6 +80,12 @@ static bool ask_next(const struct replicas *r, struct channel_call *call)
                             (rc == SHOAL_EFULL && (w->full >> w->at & 1) == 0);
     w->full |= (replica_set)(rc == SHOAL_EFULL) << w->at;
     if (!may_differ || channel__timeout_ms(call) == 0 || atomic_load(r->readers.stopping)) {
+        return false;
+    }
+    if (is_in_vain(r, w, clock_mono_ns(call->clock))) {
+        err_clear(&w->call.result.why);
+        w->call.result.rc = err_set(&w->call.result.why, SHOAL_EUNAVAILABLE,
+                                    "it was dropped or replaced meanwhile; repeat the write");
         return false;
     }
     if (w->asked % r->readers.len == 0) {
@@ -208,6 +227,8 @@ enum shoal_err channel_replicas_new(const struct channel_replicas_config *config
         own = channel_is_remote(list[i]) ? own : i;
     }
     r->base.ops = own < len ? &with_local : &all_remote;
+    r->is_gone = config->is_gone;
+    r->arg = config->arg;
     r->readers.list = r->list;
     r->readers.len = len;
     r->readers.shard = config->shard;

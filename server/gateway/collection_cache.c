@@ -43,6 +43,20 @@ static enum shoal_err replica_channel(struct collection_cache *cache, const stru
     return rc;
 }
 
+static bool is_shard_gone(void *directory, uint64_t shard)
+{
+    struct catalog_map *m = directory_map(directory);
+    bool is_there = false;
+    for (size_t i = 0; i < m->collections_len && !is_there; i++) {
+        const struct catalog_collection *c = m->collections[i];
+        for (size_t s = 0; s < c->shards_len && !is_there; s++) {
+            is_there = c->shards[s].id == shard;
+        }
+    }
+    catalog_map_unref(m);
+    return !is_there;
+}
+
 static enum shoal_err make_channel(struct collection_cache *cache, const struct catalog_map *m,
                                    const struct catalog_collection *c,
                                    const struct catalog_shard *s, struct channel **out,
@@ -79,7 +93,9 @@ static enum shoal_err make_channel(struct collection_cache *cache, const struct 
                                                     .coming = coming,
                                                     .rand = cache->config->rand,
                                                     .written = &cache->written,
-                                                    .stopping = cache->config->stopping };
+                                                    .stopping = cache->config->stopping,
+                                                    .is_gone = is_shard_gone,
+                                                    .arg = cache->config->directory };
     rc = channel_replicas_new(&config, list, len, out);
     if (rc != SHOAL_OK) {
         goto fail;

@@ -59,7 +59,14 @@ struct fixture {
     struct shard_fresh fresh; /* of requests */
     struct session written;
     atomic_bool stopping;
+    bool is_dropped;
 };
+
+static bool is_gone(void *arg, uint64_t shard)
+{
+    const struct fixture *f = arg;
+    return shard == 16 && f->is_dropped;
+}
 
 static int setup(void **state)
 {
@@ -71,9 +78,12 @@ static int setup(void **state)
         list[i] = &f.told[i].base;
     }
     *state = &f;
-    const struct channel_replicas_config config = {
-        .shard = 16, .rand = rand_system(), .written = &f.written, .stopping = &f.stopping
-    };
+    const struct channel_replicas_config config = { .shard = 16,
+                                                    .rand = rand_system(),
+                                                    .written = &f.written,
+                                                    .stopping = &f.stopping,
+                                                    .is_gone = is_gone,
+                                                    .arg = &f };
     session_init(&f.written);
     return channel_replicas_new(&config, list, LEN, &f.channel) == SHOAL_OK ? 0 : -1;
 }
@@ -127,6 +137,17 @@ static void test_nothing_is_asked_again_when_the_process_stops(void **state)
     assert_int_equal(ask(f, SHARD_WRITE, 60000), SHOAL_ENOTLEADER);
     assert_asked(f, 0, 1, 0);
     assert_int_equal(ask(f, SHARD_COUNT, 60000), SHOAL_ENOTLEADER);
+}
+
+static void test_a_write_stops_waiting_for_the_leader_of_a_dropped_shard(void **state)
+{
+    struct fixture *f = *state;
+    for (size_t i = 0; i < LEN; i++) {
+        f->told[i].rc = SHOAL_ENOTLEADER;
+        f->told[i].fails = 1000000;
+    }
+    f->is_dropped = true;
+    assert_int_equal(ask(f, SHARD_WRITE, 60000), SHOAL_EUNAVAILABLE);
 }
 
 static void test_writes_find_the_leader_and_reads_follow_them(void **state)
@@ -294,6 +315,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_the_one_of_this_process_is_asked_first),
         TEST(test_nothing_is_asked_again_when_the_process_stops),
+        TEST(test_a_write_stops_waiting_for_the_leader_of_a_dropped_shard),
         TEST(test_writes_find_the_leader_and_reads_follow_them),
         TEST(test_reads_want_what_was_written_here),
         TEST(test_a_write_waits_for_an_election),
