@@ -93,6 +93,10 @@ SHOAL_MUST_CHECK enum shoal_err directory_check_known(struct directory *d, struc
  * SHOAL_EUNAVAILABLE, SHOAL_ETIMEOUT, SHOAL_ECANCELED. */
 SHOAL_MUST_CHECK enum shoal_err directory_confirm(struct directory *d, uint64_t deadline_ns,
                                                   struct errbuf *why);
+/* Confirms the map if a heartbeat is overdue, as after a pause of this process, in at most half of
+ * the time that is left. If the catalog does not answer, the map stays in force, and later calls do
+ * not wait until it answers again. */
+void directory_catch_up(struct directory *d, uint64_t deadline_ns);
 /* Sends a call with a JSON argument to another process, and appends its result. */
 SHOAL_MUST_CHECK enum shoal_err directory_call(struct directory *d, const char *address,
                                                const char *op, struct slice json,

@@ -13,6 +13,7 @@
 #define BEAT_MS 1000u
 #define TROUBLED_BEAT_MS 200u
 #define CONFIRM_MS 1500u
+#define OVERDUE_MS (2 * BEAT_MS)
 /* The catalog has so long after a start, before the map from before the start is used. */
 #define RECALL_MS 3000u
 
@@ -63,6 +64,20 @@ enum shoal_err directory_confirm(struct directory *d, uint64_t deadline_ns, stru
     return rc;
 }
 
+void directory_catch_up(struct directory *d, uint64_t deadline_ns)
+{
+    const uint64_t until_ns = atomic_load(&d->current_until_ns);
+    if (!atomic_load(&d->is_answered) ||
+        until_ns > directory__after_ms(d, DIRECTORY_AGE_MAX_MS - OVERDUE_MS)) {
+        return;
+    }
+    const uint64_t soon_ns = directory__after_ms(d, CONFIRM_MS);
+    const uint64_t halfway_ns = clock_mono_ns(d->config.clock) / 2 + deadline_ns / 2;
+    if (directory_confirm(d, soon_ns < halfway_ns ? soon_ns : halfway_ns, NULL) != SHOAL_OK) {
+        atomic_store(&d->is_answered, false);
+    }
+}
+
 /* --- the thread ------------------------------------------------------------------------------- */
 
 struct heartbeat {
@@ -102,6 +117,7 @@ static void tell_age(struct heartbeat *h, const struct catalog_map *m)
 static void beat(struct heartbeat *h, const struct catalog_map *m)
 {
     struct directory *d = h->d;
+    const bool was_troubled = h->is_troubled;
     if (m->epoch > 0 && !h->is_troubled) {
         h->is_troubled = directory_confirm(d, directory__after_ms(d, CONFIRM_MS), NULL) != SHOAL_OK;
         const bool with_all = h->is_troubled || h->beats == 0 || has_moved(d, m);
@@ -116,6 +132,9 @@ static void beat(struct heartbeat *h, const struct catalog_map *m)
         clock_mono_ns(d->config.clock) >= h->begun_ns + RECALL_MS * NS_PER_MS) {
         h->has_recalled = true;
         directory__recall_map(d);
+    }
+    if (!h->is_troubled || was_troubled) { /* One failure may come from a pause of this process. */
+        atomic_store(&d->is_answered, m->epoch > 0 && !h->is_troubled);
     }
     tell_age(h, m);
     const bool is_well = m->epoch > 0 && !h->is_troubled && !has_moved(d, m);

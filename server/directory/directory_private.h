@@ -55,6 +55,7 @@ struct directory {
     struct thread heartbeat;
     atomic_bool is_sole; /* the only copy is here, so the map is always current */
     _Atomic uint64_t current_until_ns;
+    atomic_bool is_answered; /* The catalog has lately answered when it was asked. */
     struct mutex file_mutex; /* held while the last map is written */
     struct mutex mutex;
     struct cond changed;

@@ -95,6 +95,7 @@ enum shoal_err gateway_collection_if_awake(struct gateway *g, struct slice name,
 enum shoal_err gateway_confirm_alias(struct gateway *g, struct slice name, uint64_t deadline_ns,
                                      struct errbuf *why)
 {
+    directory_catch_up(g->config.directory, deadline_ns);
     struct catalog_map *m = directory_map(g->config.directory);
     const bool is_alias = catalog_aliases_find(m, name) != NULL;
     catalog_map_unref(m);

@@ -100,7 +100,8 @@ typedef enum shoal_err gateway_wake_fn(void *arg, const struct catalog_collectio
 /* Call it before requests come. Without it no collection wakes. */
 void gateway_set_waker(struct gateway *g, gateway_wake_fn *wake, void *arg);
 /* If the name is an alias, waits until the map has every change that was acknowledged before the
- * call. Writes and reads of the latest state begin with it. SHOAL_EUNAVAILABLE. */
+ * call. For another name it does so only after a pause (directory_catch_up). Writes and reads of
+ * the latest state begin with it. SHOAL_EUNAVAILABLE. */
 SHOAL_MUST_CHECK enum shoal_err gateway_confirm_alias(struct gateway *g, struct slice name,
                                                       uint64_t deadline_ns, struct errbuf *why);
 /* SHOAL_EUNAVAILABLE: there is no map yet, which must not be taken for an empty cluster. */
