@@ -4,6 +4,7 @@
 #include "server/catalog/catalog_plan.h"
 #include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/catalog/membership.h"
 #include "tests/server/catalog/catalog_fixture.h"
 
 static struct replica_position positions[6]; /* by node */
@@ -138,6 +139,9 @@ static void test_an_expelled_node_never_comes_back(void **state)
     assert_true(catalog_map_node(f->map, 2)->leaves);
     assert_true(catalog_is_heir(get(f, "c")->shards, 1));
     assert_int_equal(join(f, "n2"), SHOAL_ECONFLICT);
+    struct membership returning = { .name = "n2", .identity = "n2", .url = "tcp://n2:1" };
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    assert_int_equal(membership_next(&returning, f->map, 0, &command, NULL), MEMBERSHIP_EXPELLED);
 }
 
 static void test_a_plan_of_another_map_is_refused(void **state)
