@@ -265,7 +265,8 @@ static int run_for_parent(char **argv)
     enum shoal_err rc = convert_file(&job, &is_complete);
     const struct pipe_head end = { .kind = PIPE_END, .code = rc, .flag = is_complete };
     struct slice text = slice_from_str(rc == SHOAL_OK ? "" : err_why(&job.why, rc));
-    return pipe__write(STDOUT_FILENO, end, text, NULL) == SHOAL_OK ? EXIT_SUCCESS : EXIT_FAILURE;
+    /* The parent kills this process when it has read the end, so no exit handler could finish. */
+    _exit(pipe__write(STDOUT_FILENO, end, text, NULL) == SHOAL_OK ? EXIT_SUCCESS : EXIT_FAILURE);
 }
 
 /* Formats that are no plain text have libraries of their own, and get a process for each file. */
