@@ -363,8 +363,19 @@ class World:
         self.site.start_all()
         assert self.read("eu2", nodes[witness]) == model.texts
         self.await_trouble(lambda: self.collection_trouble("eu2", nodes[absent]))
-        until(lambda: list(nodes[witness].data.glob("diverged/*/diverged.txt")), nodes)
-        self.site.await_whole()
+
+        # The copies of the catalog differ too. If work in the background has changed the catalog
+        # meanwhile, as after a sleep, the witness stops and asks for an empty disk.
+        def has_stopped():
+            return nodes[witness].times_logged("the catalog has lost changes that this node has")
+
+        until(lambda: has_stopped() or list(nodes[witness].data.glob("diverged/*/diverged.txt")),
+              nodes)
+        until(lambda: has_stopped() or self.site.is_whole(), nodes)
+        if has_stopped():
+            self.replace(witness)
+            self.site.start_all()
+            return
         self.await_trouble(lambda: self.collection_trouble("eu2", nodes[absent]))
         for node in nodes:
             shutil.rmtree(node.data / "diverged", ignore_errors=True)
