@@ -180,7 +180,9 @@ bool rlog__agrees(struct rlog_core *c, struct slice message, const struct raft_e
         ban(c, (struct rlog_leader){ .member = m->from, .term = m->term });
     }
     if (!raft_ids_have(&c->rivals.differing, m->from) && !is_sender(c->rivals.banned, m)) {
-        return true;
+        /* A member that has lost is being replaced. Elected by one that cannot tell the difference
+         * yet, it would pass its log on, and split those that remain. */
+        return !c->rivals.is_outvoted;
     }
     if (m->type == RAFT_HEARTBEAT) {
         hear_rival_leader(c, m);

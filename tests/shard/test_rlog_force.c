@@ -202,6 +202,20 @@ static void test_a_forgetful_member_is_given_up_only_if_the_others_can_go_on(voi
     sim_free(s);
 }
 
+static void test_an_outvoted_member_is_part_of_no_majority(void **state)
+{
+    (void)state;
+    struct sim *s = group_new(3);
+    s->members[2].core.rivals.is_outvoted = true;
+    s->members[0].is_cut_off = true;
+    run_beside(s, NULL, 10000);
+    assert_null(leader_of(s));
+    s->members[2].core.rivals.is_outvoted = false;
+    run_beside(s, NULL, 10000);
+    assert_true(takes_write(s, 500));
+    sim_free(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -210,6 +224,7 @@ int main(void)
         cmocka_unit_test(test_former_members_do_not_disturb_the_new_group),
         cmocka_unit_test(test_a_second_call_changes_nothing),
         cmocka_unit_test(test_a_forgetful_member_is_given_up_only_if_the_others_can_go_on),
+        cmocka_unit_test(test_an_outvoted_member_is_part_of_no_majority),
     };
     return cmocka_run_group_tests_name("rlog_force", tests, NULL, NULL);
 }
