@@ -4,6 +4,7 @@ Each of REMOTES serves the folder `files` as a source. It gives the address, the
 its process, and `publish`, which is called after the files have changed."""
 
 import contextlib
+import http.client
 import json
 import os
 import pathlib
@@ -42,6 +43,17 @@ def installed(name):
     return folder / "bin"
 
 
+def takes_writes(filer_port):
+    """The first write to a bucket waits for the volume server, and for new volumes."""
+    def status(method, body=None):
+        filer = http.client.HTTPConnection("127.0.0.1", filer_port, timeout=scaled(90))
+        with contextlib.closing(filer):
+            filer.request(method, "/buckets/bucket/probe", body)
+            return filer.getresponse().status
+
+    return status("PUT", b"x" * 4096) == 201 and status("DELETE") == 204
+
+
 @contextlib.contextmanager
 def seaweedfs(folder):
     ports, weed = free_ports(), installed("seaweedfs") / "weed"
@@ -62,6 +74,7 @@ def seaweedfs(folder):
             master = f"127.0.0.1:{ports['master.port']}.{ports['master.port.grpc']}"
             subprocess.run([weed, "shell", f"-master={master}"], check=True, timeout=scaled(90),
                            input=b"s3.bucket.create -name bucket\n", **alone)
+            until(lambda: takes_writes(ports["filer.port"]))
             env = {name: "" for name in os.environ if name.startswith("AWS_")}
             yield types.SimpleNamespace(process=process, env=env | {
                 "AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": SECRET,
