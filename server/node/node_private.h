@@ -54,8 +54,7 @@ struct node {
     struct cond stopped;
     /* guarded by mutex */
     uint64_t id;
-    uint64_t
-        joined_epoch; /* The map of this epoch shows the join of this process; 0: none does yet. */
+    uint64_t joined_epoch;   /* This map shows the join of this process; 0: none does yet. */
     struct catalog_map *map; /* that the shards are of */
     uint64_t doubted_epoch;  /* of a later map that it does not follow yet; 0: none */
     struct node_shards shards;

@@ -25,7 +25,7 @@ enum replica_opening {
     REPLICA_LACKS_LOG,
     REPLICA_LACKS_DIR,
     /* It has no files, and the node may have removed them by a later map than it has recalled at
-       its start. Begun anew, it would take writes for a shard that has moved away. */
+     * its start. Begun anew, it would take writes for a shard that has moved away. */
     REPLICA_AWAITS_MAP
 };
 
