@@ -90,6 +90,7 @@ static enum shoal_err plan_shard(const struct catalog_recovery *r,
     const bool had_majority = before.survivors * 2 > before.voters;
     const bool has_majority = had_majority && after.survivors * 2 > after.voters;
     struct replica_position best = { 0 };
+    size_t never_voted = 0;
     bool is_led = false;
     bool is_blocked = !has_majority;
     *is_stuck = false;
@@ -107,6 +108,8 @@ static enum shoal_err plan_shard(const struct catalog_recovery *r,
         if (rc != SHOAL_OK) {
             return has_majority ? SHOAL_OK : rc;
         }
+        /* By the map, one that was called off while it came looks like a voter that leaves. */
+        never_voted += replica->joined && replica->leaves && !replica->comes && position.index == 0;
         is_led = is_led || position.is_led;
         is_blocked = is_blocked || lacks_outgoing(r, shard, &position);
         if (position.index > 0 && (out->heir == NULL || is_further(&position, &best))) {
@@ -114,6 +117,7 @@ static enum shoal_err plan_shard(const struct catalog_recovery *r,
             out->heir = replica;
         }
     }
+    is_blocked = is_blocked || (before.survivors - never_voted) * 2 <= before.voters - never_voted;
     *is_stuck = is_blocked && !(had_majority && is_led);
     const bool is_whole = before.survivors * 2 >= before.voters &&
                           after.survivors * 2 >= after.voters;

@@ -111,6 +111,24 @@ static void test_survivors_that_still_ask_lost_voters_need_an_heir(void **state)
     arena_release(&arena);
 }
 
+static void test_a_replica_that_was_called_off_makes_no_majority(void **state)
+{
+    struct fixture *f = *state;
+    make_cluster(f, 2);
+    struct catalog_shard *shard = f->map->collections[0]->shards;
+    struct catalog_recovery r = { .lost = { shard->replicas[0].node }, .lost_len = 1 };
+    catalog_replicas_add_on(shard, 5);
+    catalog_replica_let_go(&shard->replicas[0]);
+    catalog_replica_let_go(&shard->replicas[2]);
+    plan(f, &r);
+    assert_int_equal(r.shards_len, 0);
+    positions[5].index = 0;
+    plan(f, &r);
+    assert_int_equal(r.shards_len, 1);
+    assert_ptr_equal(r.shards[0].heir, &shard->replicas[1]);
+    arena_release(&arena);
+}
+
 static void test_a_shard_without_a_survivor_gets_another_id(void **state)
 {
     struct fixture *f = *state;
@@ -166,6 +184,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(test_survivors_that_still_ask_lost_voters_need_an_heir,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_replica_that_was_called_off_makes_no_majority, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_an_expelled_node_never_comes_back, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_plan_of_another_map_is_refused, setup, teardown),
     };
