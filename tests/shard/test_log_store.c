@@ -211,6 +211,9 @@ static void test_a_full_log_goes_on_after_a_cut(void **state)
     struct log_fixture *f = *state;
     close_log(f);
     f->config.map_bytes_max = 8 * MIB;
+    /* No time passes, so the pages are not checked: that holds free ones, and gives them back. */
+    clock_manual_init(&f->clock, 1);
+    f->config.clock = &f->clock.clock;
     open_log(f);
     uint64_t last = 0;
     enum shoal_err rc = SHOAL_OK;
