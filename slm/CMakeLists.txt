@@ -17,6 +17,13 @@ if(SHOAL_QUICK OR CMAKE_BUILD_TYPE STREQUAL "Debug") # Models spend their time h
     set_source_files_properties(${kernels} PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
 endif()
 
+# The kernels keep no state, and under TSan a model has one thread for them (tests/slm/models.h).
+# Watching each read of a weight would take most of the tests' time.
+if(SHOAL_SANITIZE STREQUAL "thread")
+    file(GLOB tiles kernel/*.c)
+    set_property(SOURCE ${tiles} APPEND PROPERTY COMPILE_OPTIONS -fno-sanitize=thread)
+endif()
+
 if(CMAKE_BUILD_TYPE STREQUAL "Debug") # These go through all weights, or all logits.
     set_source_files_properties(shrink/distill.c shrink/lora.c shrink/measure_generator.c
         PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
