@@ -20,6 +20,11 @@ bool exposure_has_authenticated_links(const struct options *o)
     return o->cluster_secret != NULL && (o->tls_ca != NULL || is_local);
 }
 
+static bool admits_anybody(const struct options *o)
+{
+    return o->api_key == NULL && o->read_only_api_key == NULL && o->oidc_issuer == NULL;
+}
+
 static void tell_nng(const struct options *o, const char *nng)
 {
     const bool has_secret = o->cluster_secret != NULL;
@@ -44,8 +49,7 @@ static void tell_nng(const struct options *o, const char *nng)
         log_warn("OPEN PORT: whoever reaches it can use the models; set --tls-ca or "
                  "--cluster-secret, or let only machines that you trust reach it",
                  LOG_STR("nng", nng));
-    } else if (o->roles != MODEL_WORKER &&
-               (!has_secret || (o->api_key == NULL && o->oidc_issuer == NULL))) {
+    } else if (o->roles != MODEL_WORKER && (!has_secret || admits_anybody(o))) {
         log_warn("OPEN PORT: whoever reaches it can read, change and delete all; set --tls-ca, or "
                  "--cluster-secret and --api-key, or let only machines that you trust reach it",
                  LOG_STR("nng", nng));
@@ -59,15 +63,14 @@ void exposure_tell(const struct options *o, const char *http, const char *nng)
         return;
     }
     if (exposure_is_local(http)) {
-        if (o->api_key == NULL && o->read_only_api_key == NULL && o->oidc_issuer == NULL &&
-            slice_is(slice_from_str(o->allow_hosts), "*")) {
+        if (admits_anybody(o) && slice_is(slice_from_str(o->allow_hosts), "*")) {
             log_warn("every web page that a browser on this machine shows can read, change and "
                      "delete all; set --api-key, or name your pages by --allow-hosts alone",
                      LOG_STR("http", http));
         }
         return;
     }
-    if (o->api_key == NULL && o->oidc_issuer == NULL) {
+    if (admits_anybody(o)) {
         log_warn("OPEN PORT: whoever reaches it can read, change and delete all; set --api-key",
                  LOG_STR("http", http));
     } else if (o->tls_cert == NULL) { /* else the address asks for it to be so */

@@ -115,6 +115,7 @@ def test_new_certificates_are_taken_without_a_restart(tmp_path, trusting):
     (["--api-key", "k", "--tls-cert", FILES / "node.pem", "--tls-key", FILES / "node.key"],
      ["nng=tcp://0.0.0.0"]),
     (["--api-key", "k", *options("node")], []),
+    (["--read-only-api-key", "k", *options("node")], []),
     (["--api-key", "k", *options("node"), "--http", "http://0.0.0.0:0"], []),
     pytest.param(["--roles", "generator", "--join", "tcp://127.0.0.1:1", "--advertise",
                   "tcp://127.0.0.1:2"], ["use the models"],
