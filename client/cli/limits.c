@@ -6,10 +6,23 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Money is counted in millionths. */
+#define MILLIONTHS 1000000u
+
 static const struct table_column columns[] = {
     { "who", TABLE_WHOLE }, { "limit", TABLE_WHOLE }, { "used", TABLE_WHOLE },
     { "of", TABLE_WHOLE },  { "unit", TABLE_WHOLE },  { "full in", TABLE_WHOLE }
 };
+
+/* `one` is the amount of a whole unit. */
+static void put_amount(struct cli_table *t, uint64_t amount, uint64_t one)
+{
+    if (amount % one == 0) {
+        table_printf(t, "%llu", (unsigned long long)(amount / one));
+    } else {
+        table_printf(t, "%.6f", (double)amount / (double)one);
+    }
+}
 
 static void put_use(struct cli_table *t, struct json_value use)
 {
@@ -20,9 +33,9 @@ static void put_use(struct cli_table *t, struct json_value use)
     const uint64_t full_ms = json_u64_or(use, "reset_after_ms", 0);
     table_put(t, cli_text(use, "who", "?"));
     table_put(t, cli_text(limit, "name", "?"));
-    const double one = json_has_string(limit, "unit", "money") ? 1e6 : 1;
-    table_printf(t, "%.13g", (double)(holds > left ? holds - left : 0) / one);
-    table_printf(t, "%.13g", (double)holds / one);
+    const uint64_t one = json_has_string(limit, "unit", "money") ? MILLIONTHS : 1;
+    put_amount(t, holds > left ? holds - left : 0, one);
+    put_amount(t, holds, one);
     table_put(t, cli_text(limit, "unit", "?"));
     if (full_ms > 0) {
         table_printf(t, "%llu s", (unsigned long long)((full_ms + 999) / 1000));

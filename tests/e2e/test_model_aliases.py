@@ -236,6 +236,7 @@ def test_a_budget_in_money_sends_a_tenant_to_the_free_model(rig):
     assert status == 429 and "of 0.03 in money a month" in json.dumps(reply)
     assert costs(server, "ada") == Decimal("0.015")
     assert "0.015000" in shoal(server, "limits", "ada")
+    assert "0.030000" in shoal(server, "limits")
     server.ok("DELETE", f"/v1/prices/{FAR}")
 
 
