@@ -5,8 +5,9 @@ import json
 import os
 from pathlib import Path
 
+import pytest
 from hub import Hub, tiny_bert, tiny_encoder, tiny_llama, tiny_roberta
-from shoald import ALL_ROLES, Shoald, link_models, until
+from shoald import ALL_ROLES, MODELS, Shoald, link_models, until
 
 PACKAGED = json.loads((Path(__file__).parents[2] / "python/models.json").read_text())
 SMALL, DOCUMENTS, READER, RERANKER, _, MULTILINGUAL = (model["name"] for model in PACKAGED)
@@ -99,3 +100,11 @@ def test_a_backlog_is_embedded_at_a_low_priority(tmp_path):
         store(server, *(f"Crate {i} went to the shed with barley. " * 15 for i in range(300)))
         until(lambda: any(nice >= lower for nice in niceness_of_embedding(server)), [server])
         assert os.nice(0) in niceness_of_embedding(server)
+
+
+@pytest.mark.skipif(not MODELS.is_dir(), reason="no models")
+def test_the_wheel_lists_its_models_as_they_are_once_fetched():
+    fetched = {model["name"]: model for model in json.loads((MODELS / "models.json").read_text())}
+    for model in PACKAGED:
+        for member in ("kind", "dims", "context"):
+            assert model[member] == fetched[model["name"]][member], (model["name"], member)
