@@ -47,8 +47,8 @@ C library with the engine.")
 elseif("$ENV{SHOAL_PACKAGE}" STREQUAL "shoal-models")
     set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "language models for the Shoal vector database")
     set(CPACK_PACKAGE_DESCRIPTION
-        "Four small models that read English: one turns texts into vectors, one judges
-passages, one finds the words that answer a question, and one writes answers.")
+        "Small models that turn texts into vectors, judge passages, find the words that
+answer a question, check sentences against their sources, and write answers.")
     set(CPACK_DEBIAN_PACKAGE_SECTION database)
     set(CPACK_DEBIAN_PACKAGE_ARCHITECTURE all)
 else()
