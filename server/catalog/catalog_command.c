@@ -19,6 +19,7 @@
 #include "server/catalog/catalog_recovery.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_schema.h"
+#include "server/catalog/catalog_shard_restore.h"
 #include "server/catalog/catalog_sleep.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/catalog_tenants.h"
@@ -508,6 +509,7 @@ static const struct {
     { "mark", catalog_plan_apply_mark },
     { "plan", catalog_plan_apply },
     { "delete", apply_delete },
+    { "install_shard", catalog_shard_restore_apply },
     { "drop_key", catalog_keys_drop },
     { "aliases", apply_aliases },
     { "record", catalog_records_apply },

@@ -35,5 +35,11 @@ SHOAL_MUST_CHECK enum shoal_err collection_index_all(const struct collection *c,
                                                      const struct collection *part,
                                                      const struct query_context *ctx,
                                                      struct errbuf *why);
+/* Gives the shard with this id the payload indexes of the other shards, and no others. If none of
+ * them answers, it keeps its own. Returns when the shard answers. */
+SHOAL_MUST_CHECK enum shoal_err collection_index_like_others(const struct collection *c,
+                                                             uint64_t shard,
+                                                             const struct query_context *ctx,
+                                                             struct errbuf *why);
 
 #endif

@@ -6,8 +6,9 @@
 
 #include "server/directory/directory.h"
 
-/* Versions up to 0.3.0 tell none. 1: text indexes with variants. 2: readers. */
-#define DIRECTORY_LEVEL 2
+/* Versions up to 0.3.0 tell none. 1: text indexes with variants. 2: readers. 3: restoring one
+ * shard, and quotas of nodes. */
+#define DIRECTORY_LEVEL 3
 
 /* Asks every node that is not lost, and returns whether all answer with at least this level. Blocks
  * for up to half a second a node. */

@@ -28,6 +28,7 @@ struct call_options {
     bool per_collection;
     bool force;
     struct slice checksum;
+    struct slice priority; /* of a snapshot that is restored */
     struct slice with;
     struct slice offset;
     struct slice tenant; /* The request is about this tenant's part of the collection. */

@@ -27,6 +27,9 @@
 struct archive_shard {
     const char *key;    /* as struct catalog_shard has it, and the next */
     uint32_t slots_end; /* 0, of all: each has as many slots as the others */
+    /* The file has only this one of the collection's shards, and names both ends of its slots. */
+    bool is_alone;
+    uint32_t slots_begin;
     uint64_t applied;
     uint64_t points;
     const struct snapshot_member *members;

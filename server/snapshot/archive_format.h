@@ -10,7 +10,9 @@
 #define ARCHIVE_VERSION 4u
 /* The same, where shards were split: earlier versions would look for points in the wrong ones. */
 #define ARCHIVE_SPLIT_VERSION 5u
-/* The same with settings of the earlier form (server/catalog/settings_member.h). */
+/* The file has one shard of several, which earlier versions would take for the whole collection. */
+#define ARCHIVE_SHARD_VERSION 6u
+/* Version 4 with settings of the earlier form (server/catalog/settings_member.h). */
 #define ARCHIVE_EARLIER_VERSION 3u
 #define ARCHIVE_MANIFEST "manifest.json"
 

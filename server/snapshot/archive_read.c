@@ -247,10 +247,13 @@ static enum shoal_err take_shard(struct archive *a, struct json_value v, size_t 
     }
     out->key = key; /* freed with the archive, whatever comes */
     uint64_t slots_end = 0;
+    uint64_t slots_begin = 0;
     (void)json_get_u64(v, "slots_end", &slots_end);
-    if (slots_end > COLLECTION_SLOTS) {
+    out->is_alone = json_get_u64(v, "slots_begin", &slots_begin);
+    if (slots_end > COLLECTION_SLOTS || (out->is_alone && slots_begin >= slots_end)) {
         return misfit(why, "a shard has slots that there are not");
     }
+    out->slots_begin = (uint32_t)slots_begin;
     out->slots_end = (uint32_t)slots_end;
     if (!json_get_u64(v, "applied", &out->applied) || !json_get_u64(v, "points", &out->points) ||
         !get_list(v, "members", SNAPSHOT_MEMBERS_MAX, &list, &len)) {
@@ -333,6 +336,9 @@ static enum shoal_err take_collection(struct archive *a, struct json_value v, si
         if (rc != SHOAL_OK) {
             return rc;
         }
+        if (shards[i].is_alone && len > 1) {
+            return misfit(why, "a single shard stands among others");
+        }
     }
     assert(i == len);
     return SHOAL_OK;
@@ -347,12 +353,11 @@ static enum shoal_err check_version(struct json_value root, struct errbuf *why)
         !slice_is(format, ARCHIVE_FORMAT) || !json_get_u64(root, "version", &version)) {
         return misfit(why, "it is none of ours");
     }
-    return version == ARCHIVE_VERSION || version == ARCHIVE_SPLIT_VERSION ||
-                   version == ARCHIVE_EARLIER_VERSION
+    return version >= ARCHIVE_EARLIER_VERSION && version <= ARCHIVE_SHARD_VERSION
                ? SHOAL_OK
                : err_set(why, SHOAL_EUNSUPPORTED,
                          "the snapshot has version %" PRIu64 "; this program reads version %u",
-                         version, ARCHIVE_SPLIT_VERSION);
+                         version, ARCHIVE_SHARD_VERSION);
 }
 
 static enum shoal_err take_manifest(struct archive *a, struct json_value root, struct errbuf *why)

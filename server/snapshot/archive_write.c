@@ -24,7 +24,7 @@ struct archive_writer {
     struct json_writer json;
     size_t collections, shards; /* begun; shards of the last collection */
     bool in_collection, in_shard;
-    bool has_slots; /* of some shard */
+    unsigned version; /* the lowest that can say all so far */
     /* The member under way: */
     char name[TAR_NAME_MAX];
     uint64_t member_bytes, left;
@@ -130,7 +130,7 @@ enum shoal_err archive_writer_new(const char *path, uint64_t created_s, struct a
         mem_free(w);
         return err_set(why, SHOAL_ENOMEM, "out of memory for a snapshot");
     }
-    *w = (struct archive_writer){ .path = own_path };
+    *w = (struct archive_writer){ .path = own_path, .version = ARCHIVE_VERSION };
     buf_init(&w->manifest, ARCHIVE_MANIFEST_MAX);
     digest_init(&w->digest);
     begin_manifest(w, created_s);
@@ -177,7 +177,12 @@ enum shoal_err archive_put_shard(struct archive_writer *w, const struct archive_
     }
     if (shard->slots_end != 0) {
         json_member_u64(&w->json, "slots_end", shard->slots_end);
-        w->has_slots = true;
+        w->version = ARCHIVE_SPLIT_VERSION;
+    }
+    if (shard->is_alone) {
+        assert(w->collections == 1 && w->shards == 1 && shard->slots_begin < shard->slots_end);
+        json_member_u64(&w->json, "slots_begin", shard->slots_begin);
+        w->version = ARCHIVE_SHARD_VERSION;
     }
     json_member_u64(&w->json, "applied", shard->applied);
     json_member_u64(&w->json, "points", shard->points);
@@ -224,7 +229,7 @@ static enum shoal_err put_manifest(struct archive_writer *w, struct errbuf *why)
     static const uint8_t end[2 * TAR_BLOCK] = { 0 };
     end_collection(w);
     json_end_array(&w->json);
-    json_member_u64(&w->json, "version", w->has_slots ? ARCHIVE_SPLIT_VERSION : ARCHIVE_VERSION);
+    json_member_u64(&w->json, "version", w->version);
     json_end_object(&w->json);
     if (w->manifest.failed != SHOAL_OK) {
         return err_set(why, w->manifest.failed, "the snapshot's manifest is too long");

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #define ENDING ".snapshot"
+#define SHARD_PREFIX "shard-"
 #define SUM_ENDING ".sha256"
 #define QUEUE_MAX 64
 
@@ -168,9 +169,10 @@ static void encode(struct slice collection, size_t max, char *out)
     out[len] = '\0';
 }
 
-void snapshots__name(const struct snapshots *s, struct slice collection,
+void snapshots__name(const struct snapshots *s, struct slice collection, size_t shard,
                      char out[SNAPSHOT_NAME_MAX + 1])
 {
+    char of_shard[32] = "";
     char prefix[101];
     char when[32] = "";
     const time_t now = (time_t)(clock_wall_ns(s->config.clock) / 1000000000u);
@@ -182,8 +184,28 @@ void snapshots__name(const struct snapshots *s, struct slice collection,
     if (gmtime_r(&now, &utc) != NULL) {
         (void)strftime(when, sizeof(when), "%Y-%m-%d-%H-%M-%S", &utc);
     }
-    (void)snprintf(out, SNAPSHOT_NAME_MAX + 1, "%s-%s-%06x" ENDING, prefix, when,
+    if (shard != SNAPSHOT_WHOLE) {
+        (void)snprintf(of_shard, sizeof(of_shard), SHARD_PREFIX "%zu.", shard);
+    }
+    (void)snprintf(out, SNAPSHOT_NAME_MAX + 1, "%s%s-%s-%06x" ENDING, of_shard, prefix, when,
                    (unsigned)(rand_u64(s->config.rand) & 0xffffff));
+}
+
+/* The encoded name of a collection has no dot. */
+size_t snapshots_shard_of(struct slice name)
+{
+    const size_t first = sizeof(SHARD_PREFIX) - 1;
+    if (name.len < first || memcmp(name.data, SHARD_PREFIX, first) != 0) {
+        return SNAPSHOT_WHOLE;
+    }
+    size_t shard = 0;
+    size_t at = first;
+    for (; at < name.len && isdigit((unsigned char)name.data[at]) && shard < COLLECTION_SHARDS_MAX;
+         at++) {
+        shard = shard * 10 + (size_t)(name.data[at] - '0');
+    }
+    return at > first && at + sizeof(ENDING) < name.len && name.data[at] == '.' ? shard
+                                                                                : SNAPSHOT_WHOLE;
 }
 
 /* What snapshots__name gives, and what people put there by hand. */
@@ -521,7 +543,7 @@ enum shoal_err snapshots_upload_path(struct snapshots *s, char path[DISK_PATH_MA
     return s->config.disk->make_dir(s->config.disk->arg, s->tmp, why);
 }
 
-enum shoal_err snapshots_keep_upload(struct snapshots *s, struct slice collection,
+enum shoal_err snapshots_keep_upload(struct snapshots *s, struct slice collection, size_t shard,
                                      const char *upload, char path[DISK_PATH_MAX],
                                      struct errbuf *why)
 {
@@ -532,6 +554,6 @@ enum shoal_err snapshots_keep_upload(struct snapshots *s, struct slice collectio
         (void)disk->remove_file(disk->arg, upload, NULL);
         return rc;
     }
-    snapshots__name(s, collection, name);
+    snapshots__name(s, collection, shard, name);
     return snapshots__keep(s, collection, upload, name, NULL, path, why);
 }

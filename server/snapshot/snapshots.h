@@ -1,7 +1,8 @@
-/* Snapshots: the files of whole collections that this process keeps, taken and recovered.
+/* Snapshots: the files of collections and single shards that this process keeps, taken and
+ * recovered.
  *
- *     <data>/snapshots/<collection>/<name>          of one collection
- *     <data>/snapshots/<name>                       of all of them
+ *     <data>/snapshots/<collection>/<name>          of one collection; "shard-2.<name>": of its
+ * shard 2 <data>/snapshots/<name>                       of all of them
  *     <data>/snapshots/<collection>/<name>.sha256   its sum, told with it
  *     <data>/snapshots/.tmp/                        being written or uploaded; emptied at start
  *
@@ -13,7 +14,8 @@
  * shards as it has (a pending collection); every node makes its shards aside and checks them; then
  * one step of the catalog puts them in the place of the collection's old ones. Until that step the
  * collection is as it was, after it it is as in the file. What a restore leaves pending is given
- * up by its process, if need be after the next start.
+ * up by its process, if need be after the next start. One shard of several is restored in the same
+ * way (server/catalog/catalog_shard_restore.h).
  *
  * Threads: any. */
 #ifndef SHOAL_SERVER_SNAPSHOTS_H
@@ -32,6 +34,8 @@
 struct snapshots;
 
 #define SNAPSHOT_NAME_MAX 200
+/* It stands for the number of a shard where the whole collection is meant. */
+#define SNAPSHOT_WHOLE SIZE_MAX
 
 /* All outlive it. */
 struct snapshots_config {
@@ -66,13 +70,15 @@ void snapshots_free(struct snapshots *s);
  * time. */
 
 SHOAL_MUST_CHECK enum shoal_err snapshots_create(struct snapshots *s, struct slice collection,
-                                                 uint64_t deadline_ns, struct snapshot_file *out,
-                                                 struct errbuf *why);
+                                                 size_t shard, uint64_t deadline_ns,
+                                                 struct snapshot_file *out, struct errbuf *why);
+/* Returns the number of the shard that a file's name tells, or SNAPSHOT_WHOLE. */
+size_t snapshots_shard_of(struct slice name);
 /* Takes a snapshot into a temporary file, which the caller removes. *out has no name or time. */
 SHOAL_MUST_CHECK enum shoal_err snapshots_take(struct snapshots *s, struct slice collection,
                                                uint64_t deadline_ns, char path[DISK_PATH_MAX],
                                                struct snapshot_file *out, struct errbuf *why);
-/* Oldest first, in the arena. */
+/* Oldest first, in the arena, and with those of single shards. */
 SHOAL_MUST_CHECK enum shoal_err snapshots_list(struct snapshots *s, struct slice collection,
                                                struct arena *arena, struct snapshot_file **out,
                                                size_t *len, struct errbuf *why);
@@ -89,10 +95,12 @@ SHOAL_MUST_CHECK enum shoal_err snapshots_locate(struct snapshots *s, struct sli
 /* `sha256`: what the file's sum must be; empty: anything. The collection of that name in the file,
  * or the only one. SHOAL_EINVAL (the sum differs; made for other vectors), SHOAL_ECORRUPT,
  * SHOAL_ECONFLICT (made anew or deleted meanwhile), SHOAL_EFULL, SHOAL_ETIMEOUT. It returns when
- * each shard has one replica and the others are ordered. */
+ * each shard has one replica and the others are ordered. One shard needs a file of that shard of
+ * this collection (else SHOAL_EINVAL), and all nodes (else SHOAL_EUNAVAILABLE). */
 SHOAL_MUST_CHECK enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection,
-                                                  const char *path, struct slice sha256,
-                                                  uint64_t deadline_ns, struct errbuf *why);
+                                                  size_t shard, const char *path,
+                                                  struct slice sha256, uint64_t deadline_ns,
+                                                  struct errbuf *why);
 /* Restores a collection that sleeps from its snapshot, and does not wait for its shards.
  * SHOAL_ECONFLICT: it was woken, replaced or deleted meanwhile. */
 SHOAL_MUST_CHECK enum shoal_err snapshots_wake(struct snapshots *s,
@@ -115,8 +123,8 @@ SHOAL_MUST_CHECK enum shoal_err snapshots_upload_path(struct snapshots *s, char 
 /* Makes an upload one of the collection's snapshots; it is not checked yet. On failure the file is
  * gone, too. */
 SHOAL_MUST_CHECK enum shoal_err snapshots_keep_upload(struct snapshots *s, struct slice collection,
-                                                      const char *upload, char path[DISK_PATH_MAX],
-                                                      struct errbuf *why);
+                                                      size_t shard, const char *upload,
+                                                      char path[DISK_PATH_MAX], struct errbuf *why);
 
 /* Runs it on a thread of the snapshots' own, one after the other. SHOAL_EBUSY: too many wait. */
 struct snapshots_job {

@@ -2,6 +2,7 @@
  *     snapshots.c          life, names and files
  *     snapshots_take.c     from shards to a file
  *     snapshots_recover.c  from a file to shards
+ *     snapshots_shard.c    what a restore of one shard checks
  *     snapshots_replicas.c the other replicas of those shards */
 #ifndef SHOAL_SERVER_SNAPSHOTS_PRIVATE_H
 #define SHOAL_SERVER_SNAPSHOTS_PRIVATE_H
@@ -9,6 +10,7 @@
 #include "base/pool.h"
 #include "base/thread.h"
 #include "server/node/shard_files.h"
+#include "server/snapshot/archive.h"
 #include "server/snapshot/snapshots.h"
 
 /* Parameters of one collection, and a command with them. */
@@ -49,8 +51,16 @@ void snapshots__replicate(struct snapshots *s, struct slice collection, uint64_t
 /* A thread's work: see cleaner. */
 void snapshots__clean(void *arg);
 
+/* SHOAL_ENOTFOUND: the collection has no shard of this number that takes points. */
+enum shoal_err snapshots__find_shard(const struct catalog_collection *c, size_t shard,
+                                     struct errbuf *why);
+/* Checks that the file can take the place of that shard. SHOAL_EINVAL names what differs. */
+enum shoal_err snapshots__check_shard(const struct archive_collection *from,
+                                      const struct catalog_collection *c, size_t shard,
+                                      struct errbuf *why);
+
 /* A new name for a snapshot. */
-void snapshots__name(const struct snapshots *s, struct slice collection,
+void snapshots__name(const struct snapshots *s, struct slice collection, size_t shard,
                      char out[SNAPSHOT_NAME_MAX + 1]);
 /* The directory of a collection's snapshots, made. */
 enum shoal_err snapshots__dir(struct snapshots *s, struct slice collection, char out[DISK_PATH_MAX],

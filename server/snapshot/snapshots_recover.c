@@ -1,9 +1,13 @@
 #include "base/json/json.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "server/catalog/catalog_shard_restore.h"
 #include "server/catalog/catalog_zones.h"
+#include "server/catalog/refusals.h"
 #include "server/collection/collection_change.h"
+#include "server/collection/collection_keys.h"
 #include "server/collection/resolve.h"
+#include "server/directory/directory_level.h"
 #include "server/snapshot/archive.h"
 #include "server/snapshot/snapshots_private.h"
 
@@ -12,18 +16,26 @@
 #include <string.h>
 #include <strings.h>
 
+/* The catalog knows the command that installs one shard from this level on. */
+#define SHARD_RESTORE_LEVEL 3
+#define SCRATCH_BYTES_MAX (16u << 20)
+
 struct recovering {
     struct snapshots *s;
     struct slice name;
+    size_t shard; /* its number, or SNAPSHOT_WHOLE */
     uint64_t deadline_ns;
     struct archive *archive;
     const struct archive_collection *from;
-    uint64_t replaces;   /* first shard of the collection that has the name now; 0: none */
+    uint64_t replaces;   /* that shard, or the first of the collection with the name; 0: none */
+    uint64_t made;       /* the first of the new shards */
     bool wakes;          /* `replaces` sleeps, and nothing else may be replaced */
     struct buf settings; /* if they differ from those in the file */
     struct snapshots_pending pending;
     const char *keys[COLLECTION_SHARDS_MAX]; /* of the shards */
     uint32_t slots_ends[COLLECTION_SHARDS_MAX];
+    uint64_t others[CATALOG_NODES_MAX]; /* the nodes without a replica of the one shard */
+    size_t others_len;
 };
 
 /* --- the catalog's steps ---------------------------------------------------------------------- */
@@ -37,18 +49,30 @@ static enum shoal_err propose(struct snapshots *s, enum shoal_err printed, struc
     return directory_propose(s->config.directory, buf_slice(command), deadline_ns, value, why);
 }
 
+/* One shard is made on a node that has it now, if such a one can take it. */
+static enum shoal_err place(struct recovering *r, struct slice command, struct errbuf *why)
+{
+    if (r->shard == SNAPSHOT_WHOLE) {
+        return gateway_place(r->s->config.gateway, command, r->deadline_ns, &r->made, why);
+    }
+    struct buf placed;
+    buf_init(&placed, SNAPSHOTS_COMMAND_MAX);
+    (void)catalog_command_avoid(command, r->others, r->others_len, &placed);
+    return directory_propose_printed(r->s->config.directory, &placed, r->deadline_ns, &r->made,
+                                     why);
+}
+
 static enum shoal_err step_prepare(struct recovering *r, struct catalog_create *create,
                                    struct errbuf *why)
 {
     struct buf command;
-    uint64_t first = 0;
     create->name = slice_from_str(r->pending.name);
     buf_init(&command, SNAPSHOTS_COMMAND_MAX);
     const enum shoal_err printed = catalog_command_prepare(&command, create);
-    const enum shoal_err rc =
-        printed != SHOAL_OK
-            ? err_set(why, printed, "the collection's parameters are too large")
-            : gateway_place(r->s->config.gateway, buf_slice(&command), r->deadline_ns, &first, why);
+    const enum shoal_err rc = printed != SHOAL_OK
+                                  ? err_set(why, printed,
+                                            "the collection's parameters are too large")
+                                  : place(r, buf_slice(&command), why);
     buf_release(&command);
     return rc;
 }
@@ -58,8 +82,11 @@ static enum shoal_err step_install(struct recovering *r, struct errbuf *why)
     struct buf command;
     uint64_t first = 0;
     buf_init(&command, SNAPSHOTS_COMMAND_MAX);
-    enum shoal_err rc = catalog_command_install(&command, slice_from_str(r->pending.name), r->name,
-                                                r->replaces);
+    const struct slice pending = slice_from_str(r->pending.name);
+    enum shoal_err rc = r->shard == SNAPSHOT_WHOLE
+                            ? catalog_command_install(&command, pending, r->name, r->replaces)
+                            : catalog_command_install_shard(&command, pending, r->name,
+                                                            r->replaces);
     rc = rc == SHOAL_OK && r->wakes /* It places the other replicas too. */
              ? gateway_place(r->s->config.gateway, buf_slice(&command), r->deadline_ns, &first, why)
              : propose(r->s, rc, &command, r->deadline_ns, &first, why);
@@ -183,10 +210,9 @@ static enum shoal_err keep_zones(struct recovering *r, const struct catalog_map 
 }
 
 /* Whoever asks for a collection's vectors goes on asking for the same ones. */
-static enum shoal_err check_present(struct recovering *r, struct catalog_create *create,
-                                    struct errbuf *why)
+static enum shoal_err check_present(struct recovering *r, const struct catalog_map *m,
+                                    struct catalog_create *create, struct errbuf *why)
 {
-    struct catalog_map *m = directory_map(r->s->config.directory);
     const struct catalog_collection *old = catalog_map_find(m, r->name);
     enum shoal_err rc = SHOAL_OK;
     if (old != NULL) {
@@ -200,9 +226,72 @@ static enum shoal_err check_present(struct recovering *r, struct catalog_create 
         rc = err_set(why, SHOAL_ECONFLICT,
                      "an alias has the collection's name now; delete or rename the alias first");
     }
-    rc = rc == SHOAL_OK ? keep_zones(r, m, old, create, why) : rc;
-    catalog_map_unref(m);
-    return rc;
+    return rc == SHOAL_OK ? keep_zones(r, m, old, create, why) : rc;
+}
+
+static enum shoal_err plan_collection(struct recovering *r, const struct catalog_map *m,
+                                      struct catalog_create *create, struct errbuf *why)
+{
+    if (r->from->shards[0].is_alone) {
+        return err_set(why, SHOAL_EINVAL,
+                       "the snapshot has only one of the shards of `%s`; restore it as that shard",
+                       r->from->name);
+    }
+    const enum shoal_err rc = read_create(r, create, why);
+    create->wakes = r->wakes;
+    return rc != SHOAL_OK || r->wakes ? rc : check_present(r, m, create, why);
+}
+
+/* The shard is made with the collection's present settings, and not with those of the file. */
+static enum shoal_err plan_shard(struct recovering *r, const struct catalog_map *m,
+                                 struct catalog_create *create, struct errbuf *why)
+{
+    const struct catalog_collection *c = catalog_map_find(m, r->name);
+    if (c == NULL) {
+        return refuse_no_collection(why, r->name);
+    }
+    enum shoal_err rc = snapshots__check_shard(r->from, c, r->shard, why);
+    rc = rc == SHOAL_OK ? gateway_check_zones(r->s->config.gateway, &c->zones, why) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (!directory_nodes_have_level(r->s->config.directory, SHARD_RESTORE_LEVEL)) {
+        return err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,
+                             "one shard is restored only while all nodes answer or are lost, and "
+                             "none runs an earlier version");
+    }
+    const struct catalog_shard *old = &c->shards[r->shard];
+    r->replaces = old->id;
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        if (catalog_shard_on(old, m->nodes[i].id) == NULL) {
+            r->others[r->others_len++] = m->nodes[i].id;
+        }
+    }
+    *create = (struct catalog_create){ .schema = c->schema,
+                                       .options = c->options,
+                                       .shards_len = 1,
+                                       .settings = slice_from_str(c->settings) };
+    return SHOAL_OK;
+}
+
+/* Returns when the restored shard answers. Other shards may still be lost. */
+static enum shoal_err finish_shard(const struct recovering *r, struct errbuf *why)
+{
+    struct collection *c = NULL;
+    enum shoal_err rc = gateway_collection(r->s->config.gateway, r->name, &c, why);
+    if (rc == SHOAL_OK) {
+        struct arena arena;
+        arena_init(&arena, SCRATCH_BYTES_MAX);
+        const struct query_context ctx = { .clock = r->s->config.clock,
+                                           .deadline_ns = r->deadline_ns,
+                                           .arena = &arena };
+        rc = collection_index_like_others(c, r->made, &ctx, why);
+        arena_release(&arena);
+        collection_unref(c);
+    }
+    return rc == SHOAL_OK
+               ? rc
+               : err_prefix(why, rc, "the shard is restored, but may have other payload indexes");
 }
 
 /* --- shards ----------------------------------------------------------------------------------- */
@@ -276,21 +365,18 @@ give_up:
 static enum shoal_err recover(struct recovering *r, const char *path, struct slice sha256,
                               struct errbuf *why)
 {
-    struct catalog_create create;
+    struct catalog_create create = { .shards_len = 0 };
     enum shoal_err rc = archive_open(path, &r->archive, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
+    struct catalog_map *m = directory_map(r->s->config.directory); /* `create` may point into it. */
     rc = choose(r, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = read_create(r, &create, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    create.wakes = r->wakes;
-    rc = r->wakes ? SHOAL_OK : check_present(r, &create, why);
+    rc = r->shard == SNAPSHOT_WHOLE ? plan_collection(r, m, &create, why)
+                                    : plan_shard(r, m, &create, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -305,6 +391,7 @@ static enum shoal_err recover(struct recovering *r, const char *path, struct sli
     }
     snapshots__pending_end(r->s, &r->pending);
 done:
+    catalog_map_unref(m);
     archive_close(r->archive);
     return rc;
 }
@@ -314,16 +401,20 @@ enum shoal_err snapshots_wake(struct snapshots *s, const struct catalog_collecti
 {
     struct recovering r = { .s = s,
                             .name = slice_from_str(asleep->name),
+                            .shard = SNAPSHOT_WHOLE,
                             .deadline_ns = deadline_ns,
                             .replaces = asleep->shards[0].id,
                             .wakes = true };
     return recover(&r, path, slice_from_str(asleep->sleep.sha256), why);
 }
 
-enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection, const char *path,
-                                 struct slice sha256, uint64_t deadline_ns, struct errbuf *why)
+enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection, size_t shard,
+                                 const char *path, struct slice sha256, uint64_t deadline_ns,
+                                 struct errbuf *why)
 {
-    struct recovering r = { .s = s, .name = collection, .deadline_ns = deadline_ns };
+    struct recovering r = {
+        .s = s, .name = collection, .shard = shard, .deadline_ns = deadline_ns
+    };
     buf_init(&r.settings, SETTINGS_TEXT_MAX);
     enum shoal_err rc = recover(&r, path, sha256, why);
     buf_release(&r.settings);
@@ -333,6 +424,11 @@ enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection, c
     }
     char text[CATALOG_NAME_MAX + 1];
     (void)snprintf(text, sizeof(text), "%.*s", (int)collection.len, collection.data);
+    if (shard != SNAPSHOT_WHOLE) {
+        log_info("shard recovered from a snapshot", LOG_STR("collection", text),
+                 LOG_U64("shard", r.made));
+        return finish_shard(&r, why);
+    }
     log_info("collection recovered from a snapshot", LOG_STR("collection", text));
     rc = gateway_await_collection(s->config.gateway, collection, deadline_ns, why);
     snapshots__replicate(s, collection, deadline_ns);

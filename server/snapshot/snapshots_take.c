@@ -1,6 +1,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rand.h"
+#include "server/catalog/catalog_split.h"
 #include "server/catalog/refusals.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/snapshot/archive.h"
@@ -29,7 +30,9 @@ struct taking {
     char *room; /* of a piece */
     uint64_t deadline_ns;
     uint64_t points;
-    struct sleep_turn turn; /* of the present shard */
+    size_t only;               /* the number of the one shard to take, or SNAPSHOT_WHOLE */
+    struct archive_shard head; /* of the present shard, as is the next */
+    struct sleep_turn turn;
     size_t failed_len;
     uint64_t failed[CATALOG_NODES_MAX]; /* nodes */
     bool again;                         /* the last one of them failed halfway */
@@ -105,14 +108,12 @@ static enum shoal_err copy_member(struct taking *t, struct shard_files *f,
     return SHOAL_OK;
 }
 
-static enum shoal_err copy_picture(struct taking *t, const struct catalog_shard *shard,
-                                   struct shard_files *f, const struct shard_picture *p,
-                                   bool *of_node, struct errbuf *why)
+static enum shoal_err copy_picture(struct taking *t, struct shard_files *f,
+                                   const struct shard_picture *p, bool *of_node, struct errbuf *why)
 {
-    const struct archive_shard head = {
-        .key = shard->key, .slots_end = shard->slots_end, .applied = p->applied, .points = p->points
-    };
-    enum shoal_err rc = archive_put_shard(t->w, &head, why);
+    t->head.applied = p->applied;
+    t->head.points = p->points;
+    enum shoal_err rc = archive_put_shard(t->w, &t->head, why);
     for (size_t i = 0; i < p->members_len && rc == SHOAL_OK; i++) {
         rc = copy_member(t, f, p, i, of_node, why);
     }
@@ -140,7 +141,7 @@ static enum shoal_err take_from(struct taking *t, const struct catalog_shard *sh
     }
     *of_node = false;
     t->points += p.points;
-    rc = copy_picture(t, shard, &f, &p, of_node, why);
+    rc = copy_picture(t, &f, &p, of_node, why);
     t->again = *of_node;
 done:
     shard_files_end(&f, &p);
@@ -210,8 +211,15 @@ static enum shoal_err refuse_changed(struct errbuf *why, const struct catalog_co
 }
 
 static enum shoal_err take_shard(struct taking *t, const struct catalog_collection *c,
-                                 const struct catalog_shard *shard, struct errbuf *why)
+                                 size_t number, struct errbuf *why)
 {
+    const struct catalog_shard *shard = &c->shards[number];
+    const struct catalog_slots slots = catalog_slots_of(c, number);
+    const bool is_alone = t->only != SNAPSHOT_WHOLE;
+    t->head = (struct archive_shard){ .key = shard->key,
+                                      .slots_end = is_alone ? slots.end : shard->slots_end,
+                                      .is_alone = is_alone,
+                                      .slots_begin = slots.begin };
     enum shoal_err rc = err_set(why, SHOAL_EUNAVAILABLE, "no replica of shard %" PRIu64 " is left",
                                 shard->id);
     uint64_t nodes[CATALOG_REPLICAS_MAX];
@@ -251,9 +259,12 @@ static enum shoal_err take_collection(struct taking *t, const struct catalog_col
     }
     enum shoal_err rc = archive_put_collection(t->w, slice_from_str(c->name),
                                                slice_from_str(c->settings), &c->schema, why);
+    if (rc == SHOAL_OK && t->only != SNAPSHOT_WHOLE) {
+        rc = snapshots__find_shard(c, t->only, why);
+    }
     const size_t len = catalog_serving_len(c);
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
-        rc = take_shard(t, c, &c->shards[i], why);
+        rc = t->only == SNAPSHOT_WHOLE || t->only == i ? take_shard(t, c, i, why) : SHOAL_OK;
     }
     if (rc != SHOAL_OK) {
         return rc;
@@ -318,11 +329,11 @@ done:
     return rc;
 }
 
-enum shoal_err snapshots_take(struct snapshots *s, struct slice collection, uint64_t deadline_ns,
-                              char path[DISK_PATH_MAX], struct snapshot_file *out,
-                              struct errbuf *why)
+static enum shoal_err take(struct snapshots *s, struct slice collection, size_t shard,
+                           uint64_t deadline_ns, char path[DISK_PATH_MAX],
+                           struct snapshot_file *out, struct errbuf *why)
 {
-    struct taking t = { .s = s, .deadline_ns = deadline_ns };
+    struct taking t = { .s = s, .deadline_ns = deadline_ns, .only = shard };
     *out = (struct snapshot_file){ .bytes = 0 };
     enum shoal_err rc = snapshots_upload_path(s, path, why);
     if (rc != SHOAL_OK) {
@@ -345,16 +356,23 @@ enum shoal_err snapshots_take(struct snapshots *s, struct slice collection, uint
     return rc;
 }
 
-enum shoal_err snapshots_create(struct snapshots *s, struct slice collection, uint64_t deadline_ns,
-                                struct snapshot_file *out, struct errbuf *why)
+enum shoal_err snapshots_take(struct snapshots *s, struct slice collection, uint64_t deadline_ns,
+                              char path[DISK_PATH_MAX], struct snapshot_file *out,
+                              struct errbuf *why)
+{
+    return take(s, collection, SNAPSHOT_WHOLE, deadline_ns, path, out, why);
+}
+
+enum shoal_err snapshots_create(struct snapshots *s, struct slice collection, size_t shard,
+                                uint64_t deadline_ns, struct snapshot_file *out, struct errbuf *why)
 {
     char tmp[DISK_PATH_MAX];
     char path[DISK_PATH_MAX];
-    enum shoal_err rc = snapshots_take(s, collection, deadline_ns, tmp, out, why);
+    enum shoal_err rc = take(s, collection, shard, deadline_ns, tmp, out, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    snapshots__name(s, collection, out->name);
+    snapshots__name(s, collection, shard, out->name);
     rc = snapshots__keep(s, collection, tmp, out->name, out->sha256, path, why);
     if (rc != SHOAL_OK) {
         return rc;

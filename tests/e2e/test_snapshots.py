@@ -256,7 +256,7 @@ def test_whole_storage(server, tmp_path):
 
 
 def test_the_only_shard_of_a_collection_has_snapshots_too(server):
-    """With the official client's calls; of several shards each would need files of its own."""
+    """With the official client's calls. They are the snapshots of the collection."""
     shard = f"{C}/shards/0"
     fill(server)
     before = content(server)
@@ -277,9 +277,6 @@ def test_the_only_shard_of_a_collection_has_snapshots_too(server):
     assert content(server, "other") == before
     assert server.call("GET", f"{C}/shards/1/snapshots")[0] == 404
     assert server.call("GET", "/collections/none/shards/0/snapshots")[0] == 404
-    create(server, "several", shards=2)
-    status, answer = server.call("POST", "/collections/several/shards/0/snapshots")
-    assert status == 501 and "one shard of several" in answer["status"]["error"]
 
 
 def test_what_is_no_name_no_place_and_no_snapshot_is_refused(server, tmp_path):

@@ -104,7 +104,7 @@ static enum shoal_err take_option(size_t index, struct slice v, struct call_opti
     case OPTION_PER_COLLECTION: return take_bool(v, name, &out->per_collection, why);
     case OPTION_FORCE: return take_bool(v, name, &out->force, why);
     case OPTION_ORDERING: return check_ordering(v, why);
-    case OPTION_PRIORITY: return check_priority(v, why);
+    case OPTION_PRIORITY: out->priority = v; return check_priority(v, why);
     case OPTION_TIMEOUT: return take_timeout(v, out, why);
     case OPTION_CONSISTENCY: return take_consistency(v, out, why);
     case OPTION_DETAILS: return take_details(v, out, why);

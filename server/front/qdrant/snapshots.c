@@ -1,10 +1,11 @@
 /* Routes of snapshots. Those of one collection and those of all differ in the pattern alone: a
- * route without a part in braces is about all. Those of one shard are for a collection that has no
- * other, and its own. */
+ * route without a part in braces is about all. The snapshots of a collection's only shard are
+ * those of the collection. */
 #include "server/snapshot/snapshots.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "server/catalog/refusals.h"
+#include "server/front/http/args.h"
 #include "server/front/http/call.h"
 #include "server/front/http/routes.h"
 #include "server/front/http/upload.h"
@@ -50,33 +51,55 @@ static struct slice name_of(const struct rest_call *call)
     return call->base.names[is_of_shard(call) ? 2 : is_of_collection(call) ? 1 : 0];
 }
 
-static enum shoal_err check_shard(struct rest_call *call)
+/* What a request is about. */
+struct snapshot_subject {
+    struct snapshots *snapshots;
+    struct slice collection; /* empty: all */
+    size_t shard;            /* its number, or SNAPSHOT_WHOLE */
+};
+
+static enum shoal_err find_shard(struct rest_call *call, size_t *out)
 {
     struct catalog_map *m = gateway_map(call->base.gateway);
     const struct slice name = call->base.names[0];
     const struct slice shard = call->base.names[1];
     const struct catalog_collection *c = catalog_map_resolve(m, name);
+    const size_t len = c == NULL ? 0 : catalog_serving_len(c);
+    uint64_t number = 0;
     enum shoal_err rc = SHOAL_OK;
     if (c == NULL) {
         rc = refuse_no_collection(&call->base.why, name);
-    } else if (catalog_serving_len(c) > 1) {
-        rc = err_set(&call->base.why, SHOAL_EUNSUPPORTED,
-                     "snapshots of one shard of several; take one of the collection");
-    } else if (!slice_is(shard, "0")) {
+    } else if (!rest_read_number(shard, len > 0 ? len - 1 : 0, &number) ||
+               (len > 1 && c->keyed && number == 0)) {
         rc = err_set(&call->base.why, SHOAL_ENOTFOUND, "Shard %.*s not found", (int)shard.len,
                      shard.data);
     }
+    *out = len > 1 ? (size_t)number : SNAPSHOT_WHOLE;
     catalog_map_unref(m);
     return rc;
 }
 
-static enum shoal_err get_snapshots(struct rest_call *call, struct snapshots **out)
+static enum shoal_err find_subject(struct rest_call *call, struct snapshot_subject *out)
 {
-    *out = call->base.service->config.snapshots;
-    if (*out == NULL) {
+    *out = (struct snapshot_subject){ .snapshots = call->base.service->config.snapshots,
+                                      .collection = collection_of(call),
+                                      .shard = SNAPSHOT_WHOLE };
+    if (out->snapshots == NULL) {
         return err_set(&call->base.why, SHOAL_EUNSUPPORTED, "this process keeps no snapshots");
     }
-    return is_of_shard(call) ? check_shard(call) : SHOAL_OK;
+    return is_of_shard(call) ? find_shard(call, &out->shard) : SHOAL_OK;
+}
+
+/* The routes of the collection reach the files of its shards too, since a shard may be gone. */
+static enum shoal_err find_named_subject(struct rest_call *call, struct snapshot_subject *out)
+{
+    const enum shoal_err rc = find_subject(call, out);
+    const struct slice name = name_of(call);
+    return rc != SHOAL_OK || out->shard == SNAPSHOT_WHOLE || out->shard == snapshots_shard_of(name)
+               ? rc
+               : err_set(&call->base.why, SHOAL_ENOTFOUND, "shard %zu has no snapshot %.*s",
+                         out->shard, (int)(name.len < JSON_QUOTE_MAX ? name.len : JSON_QUOTE_MAX),
+                         name.data);
 }
 
 static void put_file(struct json_writer *w, const struct snapshot_file *f)
@@ -107,6 +130,7 @@ struct later {
     struct snapshots *snapshots;
     const struct clock *clock;
     char *collection;
+    size_t shard;
     char *path; /* to recover from; NULL: take one */
     char sha256[DIGEST_HEX_LEN + 1];
 };
@@ -128,9 +152,9 @@ static void run_later(struct snapshots_job *job)
     const struct slice collection = slice_from_str(l->collection);
     const uint64_t deadline_ns = clock_mono_ns(l->clock) + WAIT_NS;
     const enum shoal_err rc = l->path == NULL
-                                  ? snapshots_create(l->snapshots, collection, deadline_ns, &file,
-                                                     &why)
-                                  : snapshots_recover(l->snapshots, collection, l->path,
+                                  ? snapshots_create(l->snapshots, collection, l->shard,
+                                                     deadline_ns, &file, &why)
+                                  : snapshots_recover(l->snapshots, collection, l->shard, l->path,
                                                       slice_from_str(l->sha256), deadline_ns, &why);
     if (rc != SHOAL_OK) {
         log_error("a snapshot's work in the background failed",
@@ -139,25 +163,25 @@ static void run_later(struct snapshots_job *job)
     later_free(l);
 }
 
-static enum shoal_err accept_later(struct rest_call *call, struct snapshots *s, const char *path,
-                                   struct slice sha256)
+static enum shoal_err accept_later(struct rest_call *call, const struct snapshot_subject *of,
+                                   const char *path, struct slice sha256)
 {
-    const struct slice collection = collection_of(call);
     struct later *l = mem_calloc(1, sizeof(*l));
     if (l == NULL) {
         return SHOAL_ENOMEM;
     }
     l->base.run = run_later;
-    l->snapshots = s;
+    l->snapshots = of->snapshots;
+    l->shard = of->shard;
     l->clock = call->base.ctx.clock;
-    l->collection = mem_strndup(collection.data, collection.len);
+    l->collection = mem_strndup(of->collection.data, of->collection.len);
     l->path = path == NULL ? NULL : mem_strdup(path);
     (void)snprintf(l->sha256, sizeof(l->sha256), "%.*s", (int)sha256.len, sha256.data);
     enum shoal_err rc = SHOAL_ENOMEM;
     if (l->collection == NULL || (path != NULL && l->path == NULL)) {
         goto fail;
     }
-    rc = snapshots_submit(s, &l->base);
+    rc = snapshots_submit(of->snapshots, &l->base);
     if (rc != SHOAL_OK) {
         goto fail;
     }
@@ -172,9 +196,9 @@ fail:
 
 enum shoal_err rest_create_snapshot(struct rest_call *call)
 {
-    struct snapshots *s;
+    struct snapshot_subject of;
     struct snapshot_file file;
-    enum shoal_err rc = get_snapshots(call, &s);
+    enum shoal_err rc = find_subject(call, &of);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -185,10 +209,10 @@ enum shoal_err rest_create_snapshot(struct rest_call *call)
         }
     }
     if (call->base.options.no_wait) {
-        return accept_later(call, s, NULL, SLICE_LIT(""));
+        return accept_later(call, &of, NULL, SLICE_LIT(""));
     }
-    rc = snapshots_create(s, collection_of(call), call_patient_deadline(&call->base), &file,
-                          &call->base.why);
+    rc = snapshots_create(of.snapshots, of.collection, of.shard, call_patient_deadline(&call->base),
+                          &file, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -198,20 +222,23 @@ enum shoal_err rest_create_snapshot(struct rest_call *call)
 
 enum shoal_err rest_list_snapshots(struct rest_call *call)
 {
-    struct snapshots *s;
+    struct snapshot_subject of;
     struct snapshot_file *files = NULL;
     size_t len = 0;
-    enum shoal_err rc = get_snapshots(call, &s);
+    enum shoal_err rc = find_subject(call, &of);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = snapshots_list(s, collection_of(call), call->base.arena, &files, &len, &call->base.why);
+    rc = snapshots_list(of.snapshots, of.collection, call->base.arena, &files, &len,
+                        &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     json_begin_array(&call->w);
     for (size_t i = 0; i < len; i++) {
-        put_file(&call->w, &files[i]);
+        if (snapshots_shard_of(slice_from_str(files[i].name)) == of.shard) {
+            put_file(&call->w, &files[i]);
+        }
     }
     json_end_array(&call->w);
     return SHOAL_OK;
@@ -219,12 +246,12 @@ enum shoal_err rest_list_snapshots(struct rest_call *call)
 
 enum shoal_err rest_delete_snapshot(struct rest_call *call)
 {
-    struct snapshots *s;
-    enum shoal_err rc = get_snapshots(call, &s);
+    struct snapshot_subject of;
+    enum shoal_err rc = find_named_subject(call, &of);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = snapshots_delete(s, collection_of(call), name_of(call), &call->base.why);
+    rc = snapshots_delete(of.snapshots, of.collection, name_of(call), &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -261,16 +288,16 @@ static enum shoal_err answer_file(struct rest_call *call, const char *path, stru
 
 enum shoal_err rest_get_snapshot(struct rest_call *call)
 {
-    struct snapshots *s;
+    struct snapshot_subject of;
     char path[DISK_PATH_MAX];
-    enum shoal_err rc = get_snapshots(call, &s);
+    enum shoal_err rc = find_named_subject(call, &of);
     if (rc != SHOAL_OK) {
         return rc;
     }
     if (call->res == NULL) {
         return err_set(&call->base.why, SHOAL_EUNSUPPORTED, "files are downloaded by HTTP");
     }
-    rc = snapshots_find(s, collection_of(call), name_of(call), path, &call->base.why);
+    rc = snapshots_find(of.snapshots, of.collection, name_of(call), path, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -280,34 +307,39 @@ enum shoal_err rest_get_snapshot(struct rest_call *call)
 /* One that is made for this answer, and gone with it. */
 enum shoal_err rest_stream_snapshot(struct rest_call *call)
 {
-    struct snapshots *s;
+    struct snapshot_subject of;
     struct snapshot_file file;
     char path[DISK_PATH_MAX];
-    const struct slice collection = collection_of(call);
-    enum shoal_err rc = get_snapshots(call, &s);
+    enum shoal_err rc = find_subject(call, &of);
     if (rc != SHOAL_OK) {
         return rc;
     }
     if (call->res == NULL) {
         return err_set(&call->base.why, SHOAL_EUNSUPPORTED, "files are downloaded by HTTP");
     }
-    rc = snapshots_create(s, collection, call_patient_deadline(&call->base), &file,
-                          &call->base.why);
+    rc = snapshots_create(of.snapshots, of.collection, of.shard, call_patient_deadline(&call->base),
+                          &file, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     const struct slice name = slice_from_str(file.name);
-    rc = snapshots_find(s, collection, name, path, &call->base.why);
+    rc = snapshots_find(of.snapshots, of.collection, name, path, &call->base.why);
     if (rc == SHOAL_OK) {
         rc = answer_file(call, path, name);
     }
-    const enum shoal_err deleted = snapshots_delete(s, collection, name, &call->base.why);
+    const enum shoal_err deleted = snapshots_delete(of.snapshots, of.collection, name,
+                                                    &call->base.why);
     return rc == SHOAL_OK ? deleted : rc;
 }
 
-static enum shoal_err recover(struct rest_call *call, struct snapshots *s, const char *path,
-                              struct slice sha256)
+static enum shoal_err recover(struct rest_call *call, const struct snapshot_subject *of,
+                              const char *path, struct slice sha256, struct slice priority)
 {
+    if (priority.len > 0 && !slice_is(priority, "snapshot") &&
+        call_warn(&call->base, "priority: has no effect: the snapshot replaces every replica") !=
+            SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
     /* A tenant's zones reach a restore through the collection that it replaces. */
     if (call->base.caller->zones != NULL) {
         const enum shoal_err found = call_collection(&call->base, &call->base.collection);
@@ -317,16 +349,16 @@ static enum shoal_err recover(struct rest_call *call, struct snapshots *s, const
         }
     }
     if (call->base.options.no_wait) {
-        return accept_later(call, s, path, sha256);
+        return accept_later(call, of, path, sha256);
     }
-    const struct slice collection = collection_of(call);
     const uint64_t deadline_ns = call_patient_deadline(&call->base);
-    const enum shoal_err rc = snapshots_recover(s, collection, path, sha256, deadline_ns,
-                                                &call->base.why);
+    const enum shoal_err rc = snapshots_recover(of->snapshots, of->collection, of->shard, path,
+                                                sha256, deadline_ns, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const size_t short_of_copies = snapshots_await_replicas(s, &collection, 1, deadline_ns);
+    const size_t short_of_copies = snapshots_await_replicas(of->snapshots, &of->collection, 1,
+                                                            deadline_ns);
     json_put_bool(&call->w, true);
     if (short_of_copies > 0) { /* beside the result */
         json_member_u64(&call->w, "shards_short_of_copies", short_of_copies);
@@ -354,13 +386,13 @@ static enum shoal_err optional_text(struct rest_call *call, struct json_value bo
 
 enum shoal_err rest_recover_snapshot(struct rest_call *call)
 {
-    struct snapshots *s;
+    struct snapshot_subject of;
     struct json_value body;
     struct slice location;
     struct slice sha256;
     struct slice priority;
     char path[DISK_PATH_MAX];
-    enum shoal_err rc = get_snapshots(call, &s);
+    enum shoal_err rc = find_subject(call, &of);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -384,6 +416,7 @@ enum shoal_err rest_recover_snapshot(struct rest_call *call)
         return rc;
     }
     rc = optional_text(call, body, "priority", &priority);
+    priority = priority.len > 0 ? priority : call->base.options.priority;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -391,20 +424,21 @@ enum shoal_err rest_recover_snapshot(struct rest_call *call)
         !slice_is(priority, "replica")) {
         return err_refuse(&call->base.why, "priority: must be no_sync, snapshot or replica");
     }
-    rc = snapshots_locate(s, location, path, &call->base.why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    /* Qdrant's clients may give a shard's snapshot by its name alone. */
+    if (!is_of_shard(call) ||
+        snapshots_find(of.snapshots, of.collection, location, path, NULL) != SHOAL_OK) {
+        rc = snapshots_locate(of.snapshots, location, path, &call->base.why);
     }
-    return recover(call, s, path, sha256);
+    return rc == SHOAL_OK ? recover(call, &of, path, sha256, priority) : rc;
 }
 
 /* What cannot be recovered from is not kept, unless the client went on without waiting. */
 enum shoal_err rest_upload_snapshot(struct rest_call *call)
 {
-    struct snapshots *s;
+    struct snapshot_subject of;
     char upload[DISK_PATH_MAX];
     char path[DISK_PATH_MAX];
-    enum shoal_err rc = get_snapshots(call, &s);
+    enum shoal_err rc = find_subject(call, &of);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -416,11 +450,12 @@ enum shoal_err rest_upload_snapshot(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = snapshots_keep_upload(s, collection_of(call), upload, path, &call->base.why);
+    rc = snapshots_keep_upload(of.snapshots, of.collection, of.shard, upload, path,
+                               &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = recover(call, s, path, call->base.options.checksum);
+    rc = recover(call, &of, path, call->base.options.checksum, call->base.options.priority);
     if (rc == SHOAL_EINVAL) {
         (void)unlink(path);
     }

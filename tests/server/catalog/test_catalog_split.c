@@ -2,6 +2,7 @@
 #include "query/collection.h"
 #include "server/catalog/catalog_keys.h"
 #include "server/catalog/catalog_plan.h"
+#include "server/catalog/catalog_shard_restore.h"
 #include "server/catalog/catalog_split.h"
 #include "tests/server/catalog/catalog_fixture.h"
 
@@ -181,6 +182,45 @@ static void test_a_keys_shard_is_split(void **state)
     assert_slots(f, 2, 2048, COLLECTION_SLOTS);
 }
 
+static enum shoal_err install_shard(struct fixture *f, uint64_t shard)
+{
+    struct buf command;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    (void)catalog_command_install_shard(&command, SLICE_LIT(CATALOG_PENDING "x"), SLICE_LIT("s"),
+                                        shard);
+    return apply(f, &command);
+}
+
+/* Its parts would take over with the points from before the restore. */
+static void test_a_shard_is_not_restored_during_its_split(void **state)
+{
+    struct fixture *f = *state;
+    assert_int_equal(create(f, "s"), SHOAL_OK);
+    const struct catalog_collection *s = get(f, "s");
+    const uint64_t first = s->shards[0].id;
+    const uint64_t second = s->shards[1].id;
+    const struct catalog_create pending = { .name = SLICE_LIT(CATALOG_PENDING "x"),
+                                            .schema = s->schema,
+                                            .options = s->options,
+                                            .shards_len = 1,
+                                            .settings = slice_from_str(s->settings) };
+    struct buf command;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    (void)catalog_command_prepare(&command, &pending);
+    assert_int_equal(apply(f, &command), SHOAL_OK);
+    const uint64_t made = f->value;
+    assert_int_equal(split(f, first, 2), SHOAL_OK);
+    assert_int_equal(install_shard(f, first), SHOAL_ECONFLICT);
+    assert_int_equal(fill(f, first), SHOAL_OK);
+    assert_int_equal(take_over(f, first, f->value), SHOAL_OK);
+    assert_int_equal(install_shard(f, first), SHOAL_ENOTFOUND);
+    assert_int_equal(install_shard(f, second), SHOAL_OK);
+    assert_int_equal(get(f, "s")->shards[2].id, made);
+    assert_slots(f, 2, 2048, COLLECTION_SLOTS);
+    assert_null(catalog_map_pending(f->map, pending.name));
+    assert_kept(f);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -191,6 +231,7 @@ int main(void)
         CASE(test_one_split_is_given_up_and_others_stay),
         CASE(test_what_cannot_be_split_is_refused),
         CASE(test_a_keys_shard_is_split),
+        CASE(test_a_shard_is_not_restored_during_its_split),
     };
 #undef CASE
     return cmocka_run_group_tests_name("catalog split", tests, NULL, NULL);
