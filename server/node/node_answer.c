@@ -5,6 +5,7 @@
 #include "server/node/eraser.h"
 #include "server/node/node_digest.h"
 #include "server/node/node_position.h"
+#include "server/node/node_quota.h"
 #include "server/node/node_use.h"
 #include "server/node/node_wire.h"
 #include "shard/filter/filter.h"
@@ -139,6 +140,9 @@ static enum shoal_err run_call(struct node_request *r, const struct wire_call *c
     }
     if (slice_is(call->op, NODE_CALL_USED)) {
         return node_use_answer(r->node, call->json, json, &r->why);
+    }
+    if (slice_is(call->op, NODE_CALL_QUOTA)) {
+        return node_quota_answer(r->node, call->json, r->deadline_ns, json, &r->why);
     }
     if (slice_is(call->op, NODE_CALL_ERASE)) {
         return node_erase_answer(r->node, call->json, r->deadline_ns, json, &r->why);

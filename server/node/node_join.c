@@ -187,7 +187,8 @@ static void tell_room(struct node *n)
                                                NULL) != SHOAL_OK) {
         return;
     }
-    const bool is_full = room < (was_full ? 2 * ROOM_MIN : ROOM_MIN);
+    const bool is_full = room < (was_full ? 2 * ROOM_MIN : ROOM_MIN) ||
+                         build_budget_refusal(config->budget) != NULL;
     if (is_full == was_full) {
         return;
     }

@@ -438,6 +438,7 @@ void node__run(void *arg)
     bool is_tidy = false;
     uint64_t swept_epoch = 0;
     const uint64_t id = node__join(n);
+    node_quota_follow(n); /* No shard is open before it has its id. */
     mutex_lock(&n->mutex);
     n->id = id;
     n->next_round_ns = next_round_ns(n);
@@ -466,6 +467,7 @@ void node__run(void *arg)
         catalog_map_unref(m);
         node_pictures_sweep(n->pictures);
         node_restores_sweep(n->restores);
+        node_quota_follow(n);
         if (!node__tell_catalog(n)) {
             shard_split_stop(n->split);
             return;

@@ -6,6 +6,7 @@
  *     node_raft.c       messages of all raft groups, the watch of their links, and resigning
  *     node_claim.c      whether its data directory is its own, and of this cluster
  *     node_join.c       what it tells the catalog of itself
+ *     node_quota.c      whether it uses more than its quotas allow
  *     eraser.c          when deleted data leaves the files
  *     node_leftovers.c  what is left of shards that were deleted while the node was away */
 #ifndef SHOAL_SERVER_NODE_PRIVATE_H
@@ -15,6 +16,7 @@
 #include "query/channel.h"
 #include "server/catalog/membership.h"
 #include "server/node/node.h"
+#include "server/node/node_quota.h"
 #include "server/node/node_shards.h"
 
 struct shard_split;
@@ -62,10 +64,12 @@ struct node {
     bool has_work;        /* some shard is to leave, to be told of a change, or out of service */
     uint64_t looked_upto; /* the id up to which all were open since the last round began */
     uint64_t next_round_ns;
-    bool some_begin;       /* replicas that have not caught up since they were opened */
-    uint64_t looked_ns;    /* at all replicas */
-    size_t full_nodes;     /* When their number changes, the next look does not wait. */
-    struct errbuf refusal; /* why it serves nothing, for good; SHOAL_OK: it does */
+    bool some_begin;               /* replicas that have not caught up since they were opened */
+    uint64_t looked_ns;            /* at all replicas */
+    size_t full_nodes;             /* When their number changes, the next look does not wait. */
+    struct errbuf refusal;         /* why it serves nothing, for good; SHOAL_OK: it does */
+    struct node_quota_state quota; /* as it was last measured */
+    uint64_t quota_revision;       /* of the record that it was held to then */
     bool stopping;
 };
 

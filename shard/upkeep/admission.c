@@ -24,6 +24,9 @@ void admission_release(struct admission *a)
 bool admission_take(struct admission *a, int64_t cost)
 {
     assert(cost > 0);
+    if (build_budget_refusal(a->config.budget) != NULL) {
+        return false;
+    }
     if (atomic_fetch_sub(&a->left, cost) >= cost) {
         return true;
     }
@@ -59,6 +62,10 @@ enum shoal_err admission_measure(struct admission *a, const struct store_stats *
     const struct admission_config *c = &a->config;
     int64_t on_disk = 0;
     assert(cost > 0);
+    const char *refusal = build_budget_refusal(c->budget);
+    if (refusal != NULL) {
+        return err_set(why, SHOAL_EFULL, "%s", refusal);
+    }
     const enum shoal_err rc = build_budget_disk_room(c->budget, c->disk, c->dir, &on_disk, why);
     if (rc != SHOAL_OK) {
         return rc;

@@ -25,6 +25,7 @@ struct parked_build {
 struct build_budget {
     struct build_budget_config config; /* immutable */
     _Atomic int64_t disk_bytes;
+    _Atomic(const char *) refusal;
     struct mutex mutex; /* guards what follows */
     unsigned builds;
     unsigned merges[2];       /* by build_cost.is_long, as is the next */
@@ -223,4 +224,16 @@ enum shoal_err build_budget_disk_room(struct build_budget *b, const struct disk 
         *out = left < *out ? left : *out;
     }
     return SHOAL_OK;
+}
+
+void build_budget_set_refusal(struct build_budget *b, const char *reason)
+{
+    if (b != NULL) {
+        atomic_store(&b->refusal, reason);
+    }
+}
+
+const char *build_budget_refusal(struct build_budget *b)
+{
+    return b != NULL ? atomic_load(&b->refusal) : NULL;
 }

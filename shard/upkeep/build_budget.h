@@ -73,5 +73,9 @@ bool build_budget_lacks_cache(struct build_budget *b);
 SHOAL_MUST_CHECK enum shoal_err build_budget_disk_room(struct build_budget *b,
                                                        const struct disk *disk, const char *dir,
                                                        int64_t *out, struct errbuf *why);
+/* Has the shards admit no writes that grow, for this reason, which is a static text. NULL ends
+ * that. Builds go on. */
+void build_budget_set_refusal(struct build_budget *b, const char *reason);
+const char *build_budget_refusal(struct build_budget *b);
 
 #endif

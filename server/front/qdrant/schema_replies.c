@@ -497,13 +497,20 @@ const struct json_type qdrant_issues_type = {
         { JSON_HAS("issues", JSON_ARRAY_OF(&json_object_type)), .description = "Always empty." }),
 };
 
+static const struct json_key quota_usage_keys[] = {
+    { JSON_HAS("resident_memory_percent", JSON_OR_NULL(&json_u64_type)),
+      .description = "The share of its memory that is in use, if it is known." },
+    { JSON_HAS("disk_usage_percent", JSON_OR_NULL(&json_u64_type)),
+      .description = "The share of its file system that is in use, if it holds shards." },
+    { JSON_HAS("exceeded", &json_bool_type), .description = "Whether a quota makes it full." },
+};
+static const struct json_type quota_usage_type = { .name = "QuotaUsage",
+                                                   JSON_KEYS(quota_usage_keys) };
 static const struct json_key quotas_keys[] = {
-    { JSON_HAS("config", &qdrant_quota_config_type), .description = "Quotas are off." },
-    { JSON_HAS("usage",
-               JSON_OBJECT_OF(
-                   { JSON_HAS("resident_memory_percent", JSON_OR_NULL(&json_u64_type)),
-                     .description = "The share of the memory that is in use, if it is known." })),
-      .description = "What this node uses." },
+    { JSON_HAS("config", &qdrant_quota_config_type), .description = "The quotas of all nodes." },
+    { JSON_HAS("usage", &quota_usage_type), .description = "What this process uses." },
+    { JSON_MAY_HAVE("peers", JSON_TYPE(.values = &quota_usage_type)),
+      .description = "In a cluster, what each node that answers uses, by its id." },
 };
 const struct json_type qdrant_quotas_type = { JSON_KEYS(quotas_keys) };
 
@@ -629,10 +636,12 @@ static const struct json_key telemetry_keys[] = {
                                                  .description = "Always empty." })),
       .description = "It is not counted." },
     { JSON_MAY_HAVE("search_pool", &json_null_type) },
-    { JSON_HAS("quota", JSON_OBJECT_OF({ JSON_HAS("config", &qdrant_quota_config_type),
-                                         .description = "Quotas are off." },
-                                       { JSON_HAS("exceeded", &json_object_type),
-                                         .description = "Always empty." })),
-      .description = "Nodes have no quotas." },
+    { JSON_HAS("quota",
+               JSON_OBJECT_OF(
+                   { JSON_HAS("config", &qdrant_quota_config_type), .description = "The limits." },
+                   { JSON_HAS("exceeded", &json_object_type),
+                     .description = "For `resident_memory` and `disk_usage`, if they are limited: "
+                                    "whether this node is over the limit." })),
+      .description = "The quotas of nodes." },
 };
 const struct json_type qdrant_telemetry_type = { JSON_KEYS(telemetry_keys) };

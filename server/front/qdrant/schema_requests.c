@@ -342,9 +342,8 @@ static const struct json_key cluster_change_keys[] = {
 const struct json_type qdrant_cluster_change_type = { .description = "It has one of these.",
                                                       JSON_KEYS(cluster_change_keys) };
 
-const struct json_type qdrant_quota_config_type = {
-    .name = "QuotaConfig",
-    JSON_MEMBERS(
-        { JSON_MAY_HAVE("enabled", JSON_TYPE(.schema = "{\"type\":\"boolean\",\"enum\":[false]}")),
-          .description = "Nodes have no quotas." }),
+const struct json_type qdrant_source_type = {
+    .description = "Copies the points and payload indexes of another collection, but no documents.",
+    JSON_MEMBERS({ JSON_MAY_HAVE("collection", &json_slice_type),
+                   .description = "The name of that collection, or an alias." }),
 };

@@ -50,7 +50,7 @@ extern const struct json_type qdrant_written_type, qdrant_point_type, qdrant_hit
     qdrant_offsets_type, qdrant_facets_type, qdrant_exists_type, qdrant_aliases_type,
     qdrant_collection_type, qdrant_optimizations_type, qdrant_snapshot_type, qdrant_recovered_type,
     qdrant_cluster_type, qdrant_placement_type, qdrant_shard_keys_type, qdrant_root_type,
-    qdrant_issues_type, qdrant_quotas_type, qdrant_telemetry_type, qdrant_cluster_telemetry_type,
-    qdrant_shared_indexing_status_type;
+    qdrant_issues_type, qdrant_source_type, qdrant_quotas_type, qdrant_telemetry_type,
+    qdrant_cluster_telemetry_type, qdrant_shared_indexing_status_type;
 
 #endif

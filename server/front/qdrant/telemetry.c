@@ -4,6 +4,7 @@
 #include "server/collection/memory_use.h"
 #include "server/front/http/call.h"
 #include "server/front/http/routes.h"
+#include "server/front/qdrant/quotas.h"
 #include "server/front/qdrant/status.h"
 #include "server/service/collection_counters.h"
 #include "server/service/operation_counters.h"
@@ -185,8 +186,8 @@ enum shoal_err rest_get_telemetry(struct rest_call *call)
     if (call->base.options.details_level > 0) {
         put_machine(w);
     }
-    json_key(w, "quota"); /* none is ever exceeded: /quotas */
-    json_put_raw(w, SLICE_LIT("{\"config\":{\"enabled\":false},\"exceeded\":{}}"));
+    json_key(w, "quota");
+    rest_put_quota_telemetry(call, m);
     json_end_object(w);
     catalog_map_unref(m);
     return rc == SHOAL_OK ? warn_of_anonymize(call) : rc;

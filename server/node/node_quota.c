@@ -1,0 +1,134 @@
+#include "server/node/node_quota.h"
+
+#include "base/json/json_members.h"
+#include "base/log.h"
+#include "server/catalog/catalog_records.h"
+#include "server/collection/memory_use.h"
+#include "server/node/node_private.h"
+#include "shard/upkeep/build_budget.h"
+
+#define REFUSAL(limit)                                                                  \
+    "the node has reached the quota " limit "; delete something, or raise it with PUT " \
+    "/quotas"
+
+static const struct {
+    const char *limit;
+    const char *use;
+    const char *refusal;
+} resources[NODE_RESOURCES_LEN] = {
+    [NODE_MEMORY] = { "max_resident_memory_percent", "resident_memory_percent",
+                      REFUSAL("max_resident_memory_percent") },
+    [NODE_DISK] = { "max_disk_usage_percent", "disk_usage_percent",
+                    REFUSAL("max_disk_usage_percent") },
+};
+
+static void measure(const struct node *n, struct node_quota_state *out)
+{
+    struct disk_space space;
+    *out = (struct node_quota_state){ 0 };
+    out->of[NODE_MEMORY].is_known = memory_use_percent(&out->of[NODE_MEMORY].percent);
+    if (n != NULL &&
+        n->config.disk->space(n->config.disk->arg, n->config.dir, &space, NULL) == SHOAL_OK &&
+        space.free_bytes <= space.total_bytes && space.total_bytes >= 100) {
+        out->of[NODE_DISK].is_known = true;
+        out->of[NODE_DISK].percent = (space.total_bytes - space.free_bytes) /
+                                     (space.total_bytes / 100);
+    }
+}
+
+/* The node's mutex is held. */
+static void judge(struct node *n, uint64_t revision, struct json_value quotas,
+                  struct node_quota_state *state)
+{
+    const uint64_t margin = json_u64_or(quotas, "release_margin_percent",
+                                        NODE_QUOTA_MARGIN_DEFAULT);
+    const char *refusal = NULL;
+    for (size_t i = 0; i < NODE_RESOURCES_LEN; i++) {
+        struct node_resource_use *use = &state->of[i];
+        const uint64_t limit = json_u64_or(quotas, resources[i].limit, 0);
+        const uint64_t release = limit > margin ? limit - margin : 1;
+        const bool was_exceeded = n->quota.of[i].is_exceeded && revision == n->quota_revision;
+        use->is_limited = use->is_known && limit > 0 && json_is_true(quotas, "enabled");
+        use->is_exceeded = use->is_limited && use->percent >= (was_exceeded ? release : limit);
+        refusal = use->is_exceeded ? resources[i].refusal : refusal;
+        if (use->is_exceeded && !n->quota.of[i].is_exceeded) {
+            log_warn("this node has reached a quota", LOG_STR("quota", resources[i].limit),
+                     LOG_U64("percent", use->percent));
+        } else if (!use->is_exceeded && n->quota.of[i].is_exceeded) {
+            log_info("this node is within a quota again", LOG_STR("quota", resources[i].limit));
+        }
+    }
+    n->quota = *state;
+    n->quota_revision = revision;
+    build_budget_set_refusal(n->config.budget, refusal);
+}
+
+void node_quota_check(struct node *n, struct node_quota_state *out)
+{
+    measure(n, out);
+    if (n == NULL) {
+        return;
+    }
+    struct json_doc *doc = NULL;
+    mutex_lock(&n->mutex); /* Under it, no older map overrules a newer one. */
+    struct catalog_map *m = directory_map(n->config.directory);
+    const struct catalog_record *r = catalog_records_find(m, NODE_QUOTA_KIND, NODE_QUOTA_NAME);
+    if (json_parse(r != NULL ? r->value : SLICE_LIT("{}"), &doc, NULL) == SHOAL_OK) {
+        judge(n, r != NULL ? r->revision : 0, json_root(doc), out);
+    } else { /* Without memory the last verdict holds. */
+        *out = n->quota;
+    }
+    mutex_unlock(&n->mutex);
+    json_free(doc);
+    catalog_map_unref(m);
+}
+
+void node_quota_follow(struct node *n)
+{
+    struct node_quota_state state;
+    struct catalog_map *m = directory_map(n->config.directory);
+    if (catalog_records_find(m, NODE_QUOTA_KIND, NODE_QUOTA_NAME) != NULL ||
+        build_budget_refusal(n->config.budget) != NULL) {
+        node_quota_check(n, &state);
+    }
+    catalog_map_unref(m);
+}
+
+void node_quota_print(struct json_writer *w, const struct node_quota_state *state)
+{
+    json_begin_object(w);
+    for (size_t i = 0; i < NODE_RESOURCES_LEN; i++) {
+        json_key(w, resources[i].use);
+        if (state->of[i].is_known) {
+            json_put_u64(w, state->of[i].percent);
+        } else {
+            json_put_null(w);
+        }
+    }
+    json_member_bool(w, "exceeded",
+                     state->of[NODE_MEMORY].is_exceeded || state->of[NODE_DISK].is_exceeded);
+    json_end_object(w);
+}
+
+enum shoal_err node_quota_answer(struct node *n, struct slice argument, uint64_t deadline_ns,
+                                 struct buf *json, struct errbuf *why)
+{
+    struct json_doc *doc = NULL;
+    const uint64_t epoch = json_parse(argument, &doc, NULL) == SHOAL_OK
+                               ? json_u64_or(json_root(doc), "epoch", 0)
+                               : 0;
+    json_free(doc);
+    if (epoch == 0) {
+        return err_set(why, SHOAL_EPROTO, "the call lacks its epoch");
+    }
+    const enum shoal_err rc = directory_wait(n->config.directory, epoch - 1, deadline_ns);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    struct node_quota_state state;
+    struct json_writer w;
+    node_quota_check(n, &state);
+    json_writer_init(&w, json);
+    node_quota_print(&w, &state);
+    return json->failed;
+}

@@ -1,0 +1,46 @@
+/* Node quota: limits on the share of its memory and of its disk that a node may use. One record of
+ * the catalog has them for all nodes, in the words of Qdrant's API.
+ *
+ * A node that has reached a limit counts as full, as one without room on its disk does: its shards
+ * admit no writes that grow, it gets no new shards, and others lead for it (node_health.c). Builds
+ * go on, since they give room back. It stays full until it has fallen a margin below the limit, or
+ * the record is changed.
+ *
+ * Threads: any. */
+#ifndef SHOAL_SERVER_NODE_NODE_QUOTA_H
+#define SHOAL_SERVER_NODE_NODE_QUOTA_H
+
+#include "server/node/node.h"
+
+#define NODE_QUOTA_KIND "node_quotas"
+#define NODE_QUOTA_NAME SLICE_LIT("all")
+#define NODE_QUOTA_MARGIN_DEFAULT 5
+/* {"epoch": n} -> what node_quota_print writes, once the node has seen that map. */
+#define NODE_CALL_QUOTA "shard.quota"
+
+enum node_resource { NODE_MEMORY, NODE_DISK, NODE_RESOURCES_LEN };
+
+struct node_resource_use {
+    uint64_t percent;
+    bool is_known;   /* The system tells it. */
+    bool is_limited; /* It is known, and has a limit that is enabled. */
+    bool is_exceeded;
+};
+
+struct node_quota_state {
+    struct node_resource_use of[NODE_RESOURCES_LEN];
+};
+
+/* Measures, and holds the node to the quotas of the present map. Without a node (NULL) it measures
+ * only the memory of this process. */
+void node_quota_check(struct node *n, struct node_quota_state *out);
+/* The node's thread calls this in each round. It measures only while there are quotas. */
+void node_quota_follow(struct node *n);
+/* Writes an object with the percentages and with "exceeded". */
+void node_quota_print(struct json_writer *w, const struct node_quota_state *state);
+/* Answers NODE_CALL_QUOTA. SHOAL_EPROTO, SHOAL_ETIMEOUT, SHOAL_ECANCELED, SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err node_quota_answer(struct node *n, struct slice argument,
+                                                  uint64_t deadline_ns, struct buf *json,
+                                                  struct errbuf *why);
+
+#endif
