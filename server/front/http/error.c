@@ -12,8 +12,8 @@ struct error_form {
 /* A code that is not listed is a fault of ours. */
 static const struct error_form kinds[] = {
     { SHOAL_EINVAL, "Wrong input: ", "" },
-    { SHOAL_EPARSE, "Format error in JSON body: ", "" },
-    { SHOAL_EVALIDATION, "Validation error in JSON body: [", "]" },
+    { SHOAL_EPARSE, "Format error in body: ", "" },
+    { SHOAL_EVALIDATION, "Validation error in body: [", "]" },
     { SHOAL_ENOKEY, "", "" },
     { SHOAL_EDENIED, "Forbidden: ", "" },
     { SHOAL_ENOTFOUND, "Not found: ", "" },
@@ -32,9 +32,15 @@ static const struct error_form kinds[] = {
     { SHOAL_EFULL, "Insufficient storage: ", "" },
 };
 
-static const struct error_form *kind_of(enum shoal_err code)
+static const struct error_form *kind_of(enum shoal_err code, bool is_json)
 {
+    static const struct error_form format = { SHOAL_EPARSE, "Format error in JSON body: ", "" };
+    static const struct error_form range = { SHOAL_EVALIDATION, "Validation error in JSON body: [",
+                                             "]" };
     static const struct error_form internal = { SHOAL_EIO, "Service internal error: ", "" };
+    if (is_json && (code == format.code || code == range.code)) {
+        return code == format.code ? &format : &range;
+    }
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         if (kinds[i].code == code) {
             return &kinds[i];
@@ -67,9 +73,9 @@ void rest_error_append_utf8(struct buf *out, struct slice text)
     }
 }
 
-void rest_error_text(struct buf *out, enum shoal_err code, const struct errbuf *why)
+void rest_error_text(struct buf *out, enum shoal_err code, const struct errbuf *why, bool is_json)
 {
-    const struct error_form *k = kind_of(code);
+    const struct error_form *k = kind_of(code, is_json);
     const char *text = err_why(why, code);
     if (why->about == ERR_ABOUT_REQUEST) {
         (void)buf_append_str(out, text);
@@ -102,7 +108,7 @@ enum shoal_err rest_error_print(struct buf *out, enum shoal_err code, const stru
     struct json_writer w;
     buf_init(&text, 4 * ERRBUF_TEXT_MAX);
     buf_init(&place, ERRBUF_TEXT_MAX);
-    rest_error_text(&text, code, why);
+    rest_error_text(&text, code, why, true);
     rest_error_place(&place, why);
     json_writer_init(&w, out);
     json_begin_object(&w);

@@ -15,8 +15,8 @@
 /* Appends the body. Without a text in `why`, the code's own is told. */
 enum shoal_err rest_error_print(struct buf *out, enum shoal_err code, const struct errbuf *why,
                                 double seconds);
-/* Appends only the text with its kind. */
-void rest_error_text(struct buf *out, enum shoal_err code, const struct errbuf *why);
+/* Appends only the text with its kind, which speaks of JSON only if the request was that. */
+void rest_error_text(struct buf *out, enum shoal_err code, const struct errbuf *why, bool is_json);
 /* Appends the place in the request, if the error has one that its text leaves out. */
 void rest_error_place(struct buf *out, const struct errbuf *why);
 /* A quotation in an error may end within a character. This appends the text with U+FFFD in the

@@ -98,7 +98,7 @@ static void put_error(struct rest_call *call, unsigned status, enum shoal_err co
     res->content_type = "application/json";
     if (call->req->message != NULL) {
         call->req->message->error = code;
-        rest_error_text(&res->body, code, &call->base.why);
+        rest_error_text(&res->body, code, &call->base.why, false);
     } else if (code == SHOAL_ENOKEY && !rest_form_is_of_models(call->route->form)) {
         /* Qdrant's clients print the text as it comes. */
         res->content_type = "text/plain; charset=utf-8";
