@@ -2,14 +2,20 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 void warning_set(struct warning *w, const char *fmt, ...)
 {
-    if (w == NULL || w->text[0] != '\0') {
+    if (w == NULL) {
         return;
     }
+    char text[sizeof(w->text)];
     va_list args;
     va_start(args, fmt);
-    (void)vsnprintf(w->text, sizeof(w->text), fmt, args);
+    (void)vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
+    const size_t len = strlen(w->text);
+    if (strstr(w->text, text) == NULL) {
+        (void)snprintf(w->text + len, sizeof(w->text) - len, "%s%s", len > 0 ? "; " : "", text);
+    }
 }

@@ -1,5 +1,5 @@
-/* Warning: what was asked for and is not so, though the request was served. Of several the first is
- * told.
+/* Warning: what was asked for and is not so, though the request was served. Several are joined by
+ * semicolons, as far as there is room.
  *
  * Threads: a warning belongs to one at a time. */
 #ifndef SHOAL_BASE_WARNING_H
@@ -11,7 +11,7 @@ struct warning {
     char text[ERRBUF_TEXT_MAX]; /* empty: there is none */
 };
 
-/* Does nothing when there is a warning already, or `w` is NULL. */
+/* Adds the warning, unless it is there already or `w` is NULL. */
 void warning_set(struct warning *w, const char *fmt, ...) SHOAL_PRINTF(2, 3);
 
 #endif

@@ -89,6 +89,8 @@ static void resolve_dense(const struct vector_settings *s, struct space *space,
     (void)distance_parse(slice_from_str(settings_distances.list[s->distance]), &space->distance);
     if (s->element < SETTINGS_TURBO4) {
         (void)element_parse(slice_from_str(settings_elements.list[s->element]), &space->element);
+    } else if (s->element > SETTINGS_TURBO4) { /* Released versions keep turbo4 as floats. */
+        space->element = ELEMENT_F16;
     }
     space->kind = s->multivector != NULL ? VECTOR_MULTI : VECTOR_DENSE;
     if (s->graph != NULL) {

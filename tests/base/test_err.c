@@ -76,13 +76,14 @@ static void test_an_error_is_passed_on_with_all_that_it_has(void **state)
     assert_int_equal(err_pass(NULL, &from), SHOAL_EVALIDATION);
 }
 
-static void test_of_several_warnings_the_first_is_told(void **state)
+static void test_each_of_several_warnings_is_told_once(void **state)
 {
     struct warning w = { .text = "" };
     (void)state;
     warning_set(&w, "%d replica", 1);
     warning_set(&w, "another");
-    assert_string_equal(w.text, "1 replica");
+    warning_set(&w, "another");
+    assert_string_equal(w.text, "1 replica; another");
     warning_set(NULL, "to nobody");
 }
 
@@ -94,7 +95,7 @@ int main(void)
         cmocka_unit_test(test_what_is_about_no_value_gets_no_place),
         cmocka_unit_test(test_the_place_of_a_text_that_is_cut_ends_within_it),
         cmocka_unit_test(test_an_error_is_passed_on_with_all_that_it_has),
-        cmocka_unit_test(test_of_several_warnings_the_first_is_told),
+        cmocka_unit_test(test_each_of_several_warnings_is_told_once),
     };
     return cmocka_run_group_tests_name("err", tests, NULL, NULL);
 }

@@ -208,6 +208,20 @@ def test_an_original_is_a_download_and_never_a_page(server: Shoald) -> None:
     assert get(server, name, "/pages/1")[0] == 400
 
 
+def test_init_from_copies_originals_or_refuses(server: Shoald) -> None:
+    vectors = {"vectors": {"size": 384, "distance": "Cosine"}}
+    copy = {**vectors, "init_from": {"collection": "c"}}
+    assert server.call("PUT", "/collections/copy", copy)[0] == 501  # It has an embedder.
+    server.ok("DELETE", "/collections/c")
+    server.ok("PUT", "/collections/c", vectors)
+    put(server, "lease.pdf", LEASE)
+    server.ok("PUT", "/collections/copy", copy)
+    server.ok("DELETE", "/collections/c")
+    server.ok("PUT", "/collections/c", {**vectors, "init_from": {"collection": "copy"}})
+    server.ok("DELETE", "/collections/copy")
+    assert get(server, "lease.pdf")[:2] == (200, LEASE)
+
+
 def ink_of(png: bytes) -> Any:
     """Which pixels are dark. Each row is stored as its difference from the one above."""
     width, height = struct.unpack(">II", png[16:24])

@@ -124,6 +124,25 @@ def test_older_clients_write_and_read_vectors_in_the_deprecated_fields(server: S
         assert both[name] == vector
 
 
+def test_settings_without_an_effect_are_named_in_a_trailer(db: Grpc) -> None:
+    name = 'collection_name: "warned"'
+    # The fields id_tracker and rescoring_strategy are newer than these messages.
+    for call, fields, words in [("Create", b"\xa2\x01\x00", "id_tracker"),
+                                ("Update", b"\x58\x02", "rescoring_strategy")]:
+        message = request_of(f"Collections/{call}", name).SerializeToString() + fields
+        assert db.send(f"/qdrant.Collections/{call}", message)[0] == "OK", db.details
+        assert words in db.trailers["shoal-warning"]
+    db.ok("Collections/Delete", name)
+
+
+@pytest.mark.usefixtures("victim")
+def test_an_earlier_clients_init_from_is_read(db: Grpc) -> None:
+    name = 'collection_name: "copy"'
+    message = request_of("Collections/Create", name).SerializeToString() + b"\x6a\x06victim"
+    assert db.send("/qdrant.Collections/Create", message)[0] == "INVALID_ARGUMENT"
+    assert "init_from" in db.details and "`victim`" in db.details  # The copy has no vectors.
+
+
 @pytest.mark.usefixtures("victim")
 def test_errors_have_qdrants_statuses_and_the_words_of_rest(server: Shoald, db: Grpc) -> None:
     search = f"{C} limit: 1 vector:"
@@ -137,11 +156,14 @@ def test_errors_have_qdrants_statuses_and_the_words_of_rest(server: Shoald, db: 
         ("Points/Search", f"{search} [1, 2, 3] score_threshold: inf", "INVALID_ARGUMENT",
          "score_threshold: must be a finite number"),
         ("Points/Search", f"{C} vector: [1, 2, 3]", "INVALID_ARGUMENT", "limit"),
+        ("Points/Scroll", f"{C} limit: 0", "INVALID_ARGUMENT", "Validation error in body: [limit"),
+        ("Points/Facet", f'{C} key: "a["', "INVALID_ARGUMENT", "Format error in body: key"),
         ("Points/Count", f"{C} filter {{ must {{ }} }}", "INVALID_ARGUMENT", "must: is empty"),
         ("Points/Query", f'{C} query {{ nearest {{ image {{ model: "m" }} }} }}', "UNIMPLEMENTED",
          "an image"),
     ]:
         assert (db.call(call, text)[0], words in db.details) == (status, True), db.details
+        assert "JSON" not in db.details
     short = "points { id { num: 1 } vectors { vector { data: [1, 2] } } }"
     assert db.call("Points/Upsert", f"{C} {short}")[0] == "INVALID_ARGUMENT"
     assert db.trailers["shoal-at"] == "points[0].vector"

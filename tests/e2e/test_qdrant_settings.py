@@ -62,6 +62,73 @@ def test_settings_and_the_time_of_creation_survive(server):
     check(C)
 
 
+def test_every_setting_without_an_effect_is_named_in_the_reply_and_in_the_info(server):
+    tracker, strategy = {"id_tracker": {"memory": "cold"}}, {"rescoring_strategy": "by_shard"}
+    server.ok("PUT", "/collections/changed", {})
+    for method, path, body in [("PUT", C, {**tracker, **strategy}),
+                               ("PATCH", "/collections/changed", {"params": tracker, **strategy})]:
+        told = server.call(method, path, body)[1]["warning"]
+        assert told == server.ok("GET", path)["warnings"][0]["message"]
+        assert "id_tracker" in told and "rescoring_strategy" in told
+        assert told.count("has no effect") == 2
+    assert "warning" not in server.call("PUT", "/collections/plain", {})[1]
+
+
+def test_turbo8_and_turbo16_are_stored_as_halves(server):
+    server.ok("PUT", C, {})
+    kept = {"turbo4": "float32", "turbo8": "float16", "turbo16": "float16"}
+    for name, stored in kept.items():
+        answer = server.call("PUT", f"{C}/vectors/{name}?wait=true",
+                             {"dense": {"size": 1, "distance": "Dot", "datatype": name}})[1]
+        assert stored in answer["warning"]
+    server.ok("PUT", f"{C}/points?wait=true",
+              {"points": [{"id": 1, "vector": {name: [2049] for name in kept}}]})
+    assert server.ok("GET", f"{C}/points/1")["vector"] == {
+        "turbo4": [2049], "turbo8": [2048], "turbo16": [2048]}
+
+
+def test_init_from_copies_points_and_indexes_by_the_names_of_vectors(server):
+    dense, late = {"size": 2, "distance": "Dot"}, {"multivector_config": {"comparator": "max_sim"}}
+    sparse = {"sparse_vectors": {"s": {}}}
+    server.ok("PUT", C, {"vectors": {"d": dense, "m": {**dense, **late}}, **sparse})
+    server.ok("PUT", f"{C}/index?wait=true", {"field_name": "n", "field_schema": "integer"})
+    server.ok("PUT", f"{C}/points?wait=true", {"points": [{"id": 600, "vector": {}}] + [
+        {"id": n, "payload": {"n": n},
+         "vector": {"d": [n, 1], "m": [[1, n]] * (1 + n % 2), "s": {"indices": [n], "values": [2]}}}
+        for n in range(600)]})
+    copy = {**sparse, "init_from": {"collection": "c"}, "shard_number": 2, "vectors": {
+        "more": dense, "m": {**dense, **late}, "d": {**dense, "distance": "Euclid"}}}
+    server.ok("PUT", "/collections/copy", copy)
+    everything = {"limit": 1000, "with_vector": True}
+    assert (server.ok("POST", "/collections/copy/points/scroll", everything)
+            == server.ok("POST", f"{C}/points/scroll", everything))
+    assert server.ok("GET", "/collections/copy")["payload_schema"]["n"]["points"] == 600
+
+    server.ok("PUT", f"{C}/points?wait=true", {"points": [{"id": 999, "vector": {"d": [1e6, 1]}}]})
+    halves = {**copy["vectors"], "d": {**dense, "datatype": "float16"}}
+    for change, status, cause in [({"vectors": {"d": dense}}, 400, 'vector "m"'),
+                                  ({"init_from": {"collection": "none"}}, 404, "none"),
+                                  ({"init_from": "c"}, 400, "collection"),
+                                  ({"sharding_method": "custom"}, 501, "shard keys"),
+                                  ({"vectors": halves}, 422, "is not created")]:
+        told, answer = server.call("PUT", "/collections/no", {**copy, **change})
+        assert told == status and cause in answer["status"]["error"], answer
+        assert not server.ok("GET", "/collections/no/exists")["exists"]
+    server.ok("PATCH", C, {"local_only": True})
+    assert "local_only" in str(server.call("PUT", "/collections/no", copy)[1])
+
+
+def test_init_from_needs_the_right_to_read_the_source(server):
+    for name in "c", "secret":
+        server.ok("PUT", f"/collections/{name}", {})
+    server.ok("PUT", "/v1/tenants/ada")
+    rights = {"access": "manage", "all_points": True, "collections": ["c", "own"]}
+    ada = {"api-key": server.ok("POST", "/v1/tenants/ada/keys", rights)["key"]}
+    for source, status in ("secret", 403), ("c", 200):
+        body = {"init_from": {"collection": source}}
+        assert server.call("PUT", "/collections/own", body, headers=ada)[0] == status
+
+
 def test_a_wrong_strategy_is_named_in_a_warning_and_shown_as_the_default(server):
     server.ok("PUT", C, {"rescoring_strategy": "by_chance"})
     info = server.ok("GET", C)

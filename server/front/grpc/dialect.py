@@ -69,6 +69,9 @@ TYPED = """Upsert Delete UpdateVectors DeleteVectors SetPayload OverwritePayload
 # In a request, these fields are arguments of the query string.
 ARGUMENTS = ("wait", "ordering", "timeout", "read_consistency")
 
+# Fields that the .proto files have given up, and that earlier clients still send.
+RETIRED: dict[str, str] = {"CreateCollection": "optional string init_from_collection = 13"}
+
 # The keys of fields that are named otherwise. "*" stands for any message. A dot opens an object.
 KEYS: dict[str, str] = {
     "*.read_consistency": "consistency",
@@ -80,6 +83,7 @@ KEYS: dict[str, str] = {
     "*.recommend_points": "searches",
     "*.discover_points": "searches",
     "*.query_points": "searches",
+    "CreateCollection.init_from_collection": "init_from.collection",
     "Match.keyword": "value",
     "Match.integer": "value",
     "Match.boolean": "value",

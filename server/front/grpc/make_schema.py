@@ -115,6 +115,8 @@ def read_schema(directory: Path) -> Schema:
     schema = Schema()
     for text in [TIMESTAMP, *(p.read_text("utf-8") for p in sorted(directory.glob("*.proto")))]:
         Parser(text, schema).read_file()
+    for message, line in dialect.RETIRED.items():
+        Parser("", schema).add_field(message, line.split())
     for message, fields in schema.messages.items():
         scopes = message.split(".")
         for one in fields:

@@ -9,6 +9,7 @@
 #include "server/front/qdrant/status.h"
 #include "server/rag/retrieve/word_index.h"
 #include "server/service/call_zones.h"
+#include "server/service/collection_copy.h"
 #include "server/service/sources.h"
 #include "shard/field/field.h"
 
@@ -41,11 +42,16 @@ enum shoal_err rest_create_collection(struct rest_call *call)
     }
     rc = rest_settings_read(body, call->base.arena, &settings, &call->base.why);
     rc = rc == SHOAL_OK ? call_zones_settle_new(&call->base, &settings) : rc;
+    rc = rc == SHOAL_OK ? rest_settings_tell(&call->base, &settings, call->base.arena) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = gateway_create_collection(call->base.gateway, call->base.names[0], &settings,
-                                   call->base.ctx.deadline_ns, &call->base.why);
+    struct json_value from;
+    struct slice source;
+    rc = json_given(body, "init_from", &from) && json_get_string(from, "collection", &source)
+             ? collection_copy_create(&call->base, source, &settings)
+             : gateway_create_collection(call->base.gateway, call->base.names[0], &settings,
+                                         call->base.ctx.deadline_ns, &call->base.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -77,15 +83,15 @@ static enum shoal_err apply_change(void *arg, struct collection_settings *s, str
 {
     struct settings_patch *change = arg;
     struct collection_settings changes;
-    const enum shoal_err rc = rest_settings_read_changes(change->body, s, arena, &changes, why);
+    enum shoal_err rc = rest_settings_read_changes(change->body, s, arena, &changes, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     change->of_vectors = changes_vectors(&changes);
     const struct slice zones = s->zones;
-    const enum shoal_err changed = settings_change(s, &changes, arena, why);
-    return changed == SHOAL_OK ? call_zones_check_change(change->call, zones, s->zones, why)
-                               : changed;
+    rc = settings_change(s, &changes, arena, why);
+    rc = rc == SHOAL_OK ? call_zones_check_change(change->call, zones, s->zones, why) : rc;
+    return rc == SHOAL_OK ? rest_settings_tell(change->call, s, arena) : rc;
 }
 
 enum shoal_err rest_update_collection(struct rest_call *call)

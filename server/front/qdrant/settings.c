@@ -20,9 +20,10 @@ static enum shoal_err take_datatype(struct json_reader *r, struct json_value v, 
     }
     if (*word >= SETTINGS_TURBO4) {
         warning_set(r->warning,
-                    "%s: \"%s\": vectors are kept as \"float32\"; searches go by codes of a few "
+                    "%s: \"%s\": vectors are kept as \"%s\"; searches go by codes of a few "
                     "bits a component all the same",
-                    r->key->name, settings_elements.list[*word]);
+                    r->key->name, settings_elements.list[*word],
+                    *word == SETTINGS_TURBO4 ? "float32" : "float16");
     }
     return SHOAL_OK;
 }
@@ -314,13 +315,22 @@ static enum shoal_err take_zones(struct json_reader *r, struct json_value v, voi
     return reading->is_stored ? SHOAL_OK : zones_json_take(r, v, slice_out);
 }
 
-static enum shoal_err take_unsupported(struct json_reader *r, struct json_value v, void *unused)
+/* The source is no setting, so it is only checked here. An empty object names none. */
+static enum shoal_err take_source(struct json_reader *r, struct json_value v, void *unused)
 {
+    const struct settings_reading *reading = r->context;
+    struct slice name;
     (void)unused;
-    return json_kind(v) == JSON_OBJECT && json_len(v) == 0
-               ? SHOAL_OK
-               : err_set_about(r->why, ERR_ABOUT_NAMED, SHOAL_EUNSUPPORTED,
-                               "%s is not supported yet; leave it out", r->key->name);
+    if (json_kind(v) == JSON_OBJECT && json_len(v) == 0) {
+        return SHOAL_OK;
+    }
+    if (reading->has_embedder) {
+        return err_set_about(r->why, ERR_ABOUT_NAMED, SHOAL_EUNSUPPORTED,
+                             "init_from does not copy documents; restore a snapshot under the new "
+                             "name");
+    }
+    return json_get_string(v, "collection", &name) ? SHOAL_OK
+                                                   : json_wrong(r, v, "{\"collection\": NAME}");
 }
 
 static enum shoal_err take_rescoring(struct json_reader *r, struct json_value v, void *slice_out)
@@ -407,9 +417,7 @@ static const struct json_key keys[] = {
     { SETTINGS_KEEP_JSON("rescoring_strategy", struct collection_settings, rescoring,
                          take_rescoring),
       .type = &json_raw_type, .description = "It has no effect." },
-    { JSON_BY("init_from", take_unsupported),
-      .type = JSON_TYPE(.schema = "{\"type\":\"object\",\"maxProperties\":0}"),
-      .description = "Not supported." },
+    { JSON_BY("init_from", take_source), .type = &qdrant_source_type },
 };
 const struct json_table rest_settings_table = { JSON_TABLE(struct collection_settings, keys) };
 const struct json_type qdrant_settings_type = { JSON_KEYS(keys) };

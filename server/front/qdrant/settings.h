@@ -26,6 +26,8 @@
 #include "server/catalog/settings.h"
 #include "server/collection/collection_change.h"
 
+struct call;
+
 /* The body of PUT /collections/{c}. SHOAL_EINVAL (unknown key, wrong type), SHOAL_EVALIDATION (out
  * of range), SHOAL_EUNSUPPORTED; the text names the key. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err rest_settings_read(struct json_value body, struct arena *arena,
@@ -48,6 +50,7 @@ SHOAL_MUST_CHECK enum shoal_err rest_settings_read_changes(struct json_value bod
 
 /* What PUT /collections/{c}/vectors/{name} adds. */
 struct rest_vector {
+    struct call *call; /* It is told the vector's warnings. */
     struct slice name;
     struct json_value
         body; /* {"dense": {"size", "distance", ..}} or {"sparse": {"modifier", ..}} */
@@ -76,5 +79,9 @@ void rest_put_config_params(struct json_writer *w, const struct collection_setti
 SHOAL_MUST_CHECK enum shoal_err rest_settings_warn(const struct collection_settings *s,
                                                    size_t replicas, struct arena *arena,
                                                    struct warning *out);
+/* Tells those warnings beside the reply to a call that creates or changes a collection. */
+SHOAL_MUST_CHECK enum shoal_err rest_settings_tell(struct call *call,
+                                                   const struct collection_settings *s,
+                                                   struct arena *arena);
 
 #endif

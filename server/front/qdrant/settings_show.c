@@ -5,6 +5,7 @@
 #include "server/catalog/zones_json.h"
 #include "server/collection/resolve.h"
 #include "server/front/qdrant/settings_tables.h"
+#include "server/service/call.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -235,4 +236,15 @@ done:
     json_free(doc);
     buf_release(&text);
     return rc;
+}
+
+enum shoal_err rest_settings_tell(struct call *call, const struct collection_settings *s,
+                                  struct arena *arena)
+{
+    struct warning warning;
+    /* The caller's own checks refuse settings that do not resolve, and say why. */
+    if (rest_settings_warn(s, 0, arena, &warning) == SHOAL_ENOMEM) {
+        return SHOAL_ENOMEM;
+    }
+    return warning.text[0] == '\0' ? SHOAL_OK : call_warn(call, "%s", warning.text);
 }

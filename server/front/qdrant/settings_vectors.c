@@ -84,6 +84,7 @@ enum shoal_err rest_add_vector(void *arg, struct collection_settings *s, struct 
         return rc;
     }
     rc = settings_resolve(&alone, &new, NULL, why);
+    rc = rc == SHOAL_OK ? rest_settings_tell(wanted->call, &alone, arena) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }

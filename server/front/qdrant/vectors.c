@@ -38,7 +38,7 @@ static enum shoal_err answer(struct rest_call *call)
 
 enum shoal_err rest_create_vector(struct rest_call *call)
 {
-    struct rest_vector wanted = { .name = call->base.names[1] };
+    struct rest_vector wanted = { .call = &call->base, .name = call->base.names[1] };
     enum shoal_err rc = rest_body(call, &wanted.body);
     if (rc != SHOAL_OK) {
         return rc;

@@ -105,6 +105,7 @@ enum shoal_err rest_create_documents(struct rest_call *call)
     }
     rc = call_zones_settle_new(&call->base, &settings);
     rc = rc == SHOAL_OK ? models_warn_of_alias(&call->base, call_collection_name(&call->base)) : rc;
+    rc = rc == SHOAL_OK ? rest_settings_tell(&call->base, &settings, call->base.arena) : rc;
     rc = rc == SHOAL_OK ? keep_prefixes(&call->base, &model, &settings) : rc;
     if (rc != SHOAL_OK) {
         return rc;

@@ -3,6 +3,8 @@ newest, and in one between: what frameworks do with it, and what only some of th
 
 import asyncio
 import importlib.metadata
+import io
+import urllib.request
 import uuid
 
 import pytest
@@ -162,6 +164,47 @@ def test_points_change_and_go(filled):
     filled.delete(NAME, [identity(5)])
     left = {record.id for record in filled.scroll(NAME, limit=100)[0]}
     assert left == {identity(i) for i in range(ALL) if i not in (0, 3, 5)}
+
+
+def test_one_shard_of_several_is_restored(client, url):
+    client.create_collection(NAME, **settings(), shard_number=2)
+    client.upsert(NAME, points())
+    made = [client.create_shard_snapshot(NAME, shard) for shard in (0, 1)]
+    assert [client.list_shard_snapshots(NAME, shard) for shard in (0, 1)] == [made[:1], made[1:]]
+    client.delete(NAME, [identity(i) for i in range(ALL)])
+    assert client.recover_shard_snapshot(NAME, 0, made[0].name)
+    assert 0 < client.count(NAME).count < ALL
+    address = f"{url}/collections/{NAME}/shards/1/snapshots/{made[1].name}"
+    with urllib.request.urlopen(address) as download:
+        file = io.BytesIO(download.read())
+    assert client.http.snapshots_api.recover_shard_from_uploaded_snapshot(
+        NAME, 1, wait=True, checksum=made[1].checksum, snapshot=file).result
+    assert client.count(NAME).count == ALL
+    assert client.delete_shard_snapshot(NAME, 0, made[0].name)
+    assert client.list_shard_snapshots(NAME, 0) == []
+    client.delete_collection(NAME)
+
+
+@pytest.mark.skipif(not hasattr(models, "InitFrom"), reason="this client has no init_from")
+def test_a_collection_begins_with_the_points_of_another(filled):
+    filled.create_collection("copy", **settings(), init_from=models.InitFrom(collection=NAME))
+    assert filled.scroll("copy", limit=ALL) == filled.scroll(NAME, limit=ALL)
+    filled.delete_collection("copy")
+
+
+@pytest.mark.skipif(not hasattr(models, "QuotaConfig"), reason="this client has no quotas")
+def test_a_quota_of_the_node_refuses_points(filled):
+    quotas = filled.http.quotas_api
+    config = models.QuotaConfig(enabled=True, max_disk_usage_percent=1, release_margin_percent=0)
+    assert quotas.update_quotas(wait=True, quota_config=config).result
+    try:
+        assert quotas.get_quotas().result.config == config
+        assert filled.http.service_api.telemetry().result.quota.exceeded.disk_usage
+        with pytest.raises(Exception, match="max_disk_usage_percent"):
+            filled.upsert(NAME, points())
+    finally:
+        quotas.update_quotas(quota_config=models.QuotaConfig())
+    filled.upsert(NAME, points())
 
 
 def test_the_asynchronous_client_does_the_same(url):

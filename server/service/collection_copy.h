@@ -1,0 +1,18 @@
+/* Collection copy: a new collection that begins with the points and payload indexes of another.
+ *
+ * The points are read and written page by page as the caller, so the copy has only what the caller
+ * may read, and may have other shards, distances and indexes than its source.
+ *
+ * Threads: the call's. */
+#ifndef SHOAL_SERVER_SERVICE_COLLECTION_COPY_H
+#define SHOAL_SERVER_SERVICE_COLLECTION_COPY_H
+
+#include "server/service/call.h"
+
+/* Creates the call's collection and returns when it is filled; after a failure it is deleted again.
+ * SHOAL_EINVAL: the settings do not suit the source. SHOAL_EUNSUPPORTED: there are documents or
+ * shard keys. Other errors are those of gateway_create_collection, of reads and of writes. */
+SHOAL_MUST_CHECK enum shoal_err collection_copy_create(struct call *call, struct slice source,
+                                                       const struct collection_settings *settings);
+
+#endif
