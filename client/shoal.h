@@ -62,7 +62,7 @@ struct shoal_options {
     const char *api_key; /* of a server, whichever port; NULL: none; copied */
 };
 
-/* "libshoal 0.1.0". */
+/* Returns the name and the version, such as "libshoal 0.4.0". */
 const char *shoal_version(void);
 /* A short sentence for a code. */
 const char *shoal_status_text(int status);

@@ -1,10 +1,11 @@
 /* Snapshots: the files of collections and single shards that this process keeps, taken and
  * recovered.
  *
- *     <data>/snapshots/<collection>/<name>          of one collection; "shard-2.<name>": of its
- * shard 2 <data>/snapshots/<name>                       of all of them
- *     <data>/snapshots/<collection>/<name>.sha256   its sum, told with it
- *     <data>/snapshots/.tmp/                        being written or uploaded; emptied at start
+ *     <data>/snapshots/<name>                        of all collections
+ *     <data>/snapshots/<collection>/<name>           of one collection
+ *     <data>/snapshots/<collection>/shard-2.<name>   of its shard 2
+ *     <data>/snapshots/<collection>/<name>.sha256    a file's sum, told with it
+ *     <data>/snapshots/.tmp/                         being written or uploaded; emptied at start
  *
  * Names are given here, never taken from a client; those that clients send are compared with a
  * narrow pattern before they become part of a path. Nothing is ever fetched from elsewhere.

@@ -35,10 +35,9 @@ static enum shoal_err take_repeat_last_n(struct json_reader *r, struct json_valu
 static const struct json_key options_keys[] = {
     OPENAI_SAMPLING_KEYS,
     { OPENAI_INTEGER("num_predict", take_num_predict),
-      .description =
-          "The most tokens to write. By default, and if negative, it is 512 at a worker "
-          "and unbounded at a provider; a collection has 96 from a worker and 512 from a "
-          "provider." },
+      .description = "The most tokens to write. By default, and if negative, it is 512 at a worker "
+                     "and unbounded at a provider; a collection has 96 from a worker, 512 from a "
+                     "provider and 2,048 from a capable model." },
     { OPENAI_INTEGER("seed", take_seed),
       .description = "The seed of the sampling; random by default, and if negative." },
     { OPENAI_INTEGER("repeat_last_n", take_repeat_last_n),

@@ -317,8 +317,8 @@ static const struct json_key request_keys[] = {
       .description = "The system message." },
     { OPENAI_INTEGER("max_output_tokens", openai_take_max_tokens),
       .description = "The most tokens to write, up to 1,000,000. By default it is 512 at a worker "
-                     "and unbounded at a provider; a collection has 96 from a worker and 512 from "
-                     "a provider." },
+                     "and unbounded at a provider; a collection has 96 from a worker, 512 from a "
+                     "provider and 2,048 from a capable model." },
     { JSON_BY("reasoning", take_reasoning), .type = &object_type,
       .description = "A provider gets its `effort`. Elsewhere it has no effect." },
     OPENAI_SAMPLING_KEYS,
