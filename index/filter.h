@@ -38,12 +38,12 @@ static inline uint64_t filter_word(const uint8_t *allowed, size_t at, size_t end
 {
     uint64_t word = 0;
     size_t left = end - at;
-    size_t bytes = left >= 64 ? 8 : (left + 7) / 8;
-    memcpy(&word, allowed + at / 8, bytes);
-    if (left < 64) {
-        word &= (UINT64_C(1) << left) - 1;
+    if (left >= 64) { /* A copy of a known length is one load. */
+        memcpy(&word, allowed + at / 8, sizeof(word));
+        return word;
     }
-    return word;
+    memcpy(&word, allowed + at / 8, (left + 7) / 8);
+    return word & ((UINT64_C(1) << left) - 1);
 }
 
 /* Goes through the allowed rows. */

@@ -181,6 +181,7 @@ struct ivf_work {
     size_t places; /* of lists */
     size_t passed; /* those of them whose codes were compared */
     size_t linked; /* rows that links have led to */
+    size_t swept;  /* searches that ended with a sweep (ivf_sweep.h) */
 };
 
 /* As ivf__search, but it adds to `work`, and follows links even if a row is left out. */

@@ -4,8 +4,8 @@
  * allowed rows as these hold on average: the rows that answer a filtered query lie farther out, by
  * the same factor by which the filter thins the lists, so recall does not fall with the share that
  * is allowed. Lists with guests read fewer (FEWER_ROWS_POWER), and leave small shares to a scan.
- * So does a search that meets them so rarely that it would take longer than that scan. Its allowed
- * rows lie far from the query, where the order of the lists says little about them.
+ * A search may meet them so rarely that it would take longer than that scan. Its allowed rows then
+ * lie far from the query, where the order of the lists says little, and it sweeps (ivf_sweep.h).
  *
  * A filter may also exclude just the nearest rows. The hits then lie behind all these, so each row
  * that the first lists lack of the filter's share counts as one more hit that is wanted. Such
@@ -26,6 +26,7 @@
 #include "index/filter.h"
 #include "index/ivf/ivf_order.h"
 #include "index/ivf/ivf_sift.h"
+#include "index/ivf/ivf_sweep.h"
 #include "index/ivf/ivf_walk.h"
 
 #include <math.h>
@@ -234,7 +235,7 @@ static bool takes_too_long(const struct probing *p, double passed, size_t read)
     return passed > p->passed_max || (knows_rate && passed * wanted > p->passed_max * (double)read);
 }
 
-/* Returns false if it gave up, because a scan of the allowed rows is better. */
+/* Returns false if it gave up, because a sweep over the allowed rows is better. */
 static bool sift_lists(struct probing *p, struct ivf_sift *sift)
 {
     struct near next;
@@ -284,22 +285,23 @@ static void follow_links(struct probing *p, float share)
 static enum shoal_err probe_by_sketches(struct probing *p, struct errbuf *why)
 {
     struct ivf_sift sift;
-    const enum shoal_err rc = ivf_sift_init(&sift, p->ivf, p->space, p->q, p->met, p->best, why);
+    enum shoal_err rc = ivf_sift_init(&sift, p->ivf, p->space, p->q, p->met, p->best, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     list_order_init(&p->order, p->ivf, p->space, &sift.query, p->room);
     const bool is_done = sift_lists(p, &sift);
+    if (!is_done) {
+        rc = ivf_sweep(&sift, why);
+        p->work->swept++;
+    }
     ivf_sift_finish(&sift);
     p->work->places += (size_t)p->passed;
     p->work->passed += sift.passed_len;
-    if (!is_done) {
-        shortlist_clear(p->best);
-        space_scan(p->space, p->q->filter, p->best);
-    } else if (p->linked_lists > 0) {
+    if (is_done && p->linked_lists > 0) {
         follow_links(p, effort_share(p, &sift));
     }
-    return SHOAL_OK;
+    return rc;
 }
 
 /* --- the search ------------------------------------------------------------------------------- */

@@ -11,8 +11,6 @@
 #include <math.h>
 #include <string.h>
 
-/* A code that lies anywhere takes as long as so many sketches in a row. */
-#define SKETCHES_PER_CODE 12
 /* Fewer rows wait for more. */
 #define COMPARED_MIN 8
 /* For so many the best of each two places of a block are enough to begin with. */
@@ -21,6 +19,13 @@
 #define AHEAD_BYTES 2048
 /* Of a stretch; a power of two. */
 #define STRETCH_BLOCKS 32u
+
+static struct ivf_places places_of(const struct ivf_sift *s, const struct near *list)
+{
+    struct ivf_places p = ivf_places_of(s->ivf, list->row);
+    p.len = s->skips_guests ? p.own_len : p.len;
+    return p;
+}
 
 /* --- fetching ahead --------------------------------------------------------------------------- */
 
@@ -36,7 +41,7 @@ static struct sift_blocks announce(const struct ivf_sift *s, const struct near *
     if (list == NULL) {
         return (struct sift_blocks){ 0 };
     }
-    const struct ivf_places p = ivf_places_of(s->ivf, list->row);
+    const struct ivf_places p = places_of(s, list);
     const size_t blocks = s->by_sketches ? ((size_t)p.len + PQ_BLOCK - 1) / PQ_BLOCK : 0;
     run_prefetch((const char *)p.guests, (p.len - p.own_len) * sizeof(*p.guests));
     line_prefetch(p.blocks);
@@ -90,7 +95,7 @@ static void compare_passed(struct ivf_sift *s)
     s->len = 0;
 }
 
-static void pass(struct ivf_sift *s, uint32_t row)
+void ivf_sift_row(struct ivf_sift *s, uint32_t row)
 {
     const struct codes *codes = s->space->codes;
     if (row >= s->space->rows->rows || !visited_add(&s->passed, row)) {
@@ -199,7 +204,7 @@ static void compare_best(struct ivf_sift *s, const struct ivf_places *p,
         const uint32_t second = (first + len) % PQ_BLOCK;
         const uint32_t i = best[second] < best[first] ? second : first;
         if (best[i] != UINT32_MAX) {
-            pass(s, ivf_row_at(p, t->first + best[i] % STRETCH_BLOCKS * PQ_BLOCK + i));
+            ivf_sift_row(s, ivf_row_at(p, t->first + best[i] % STRETCH_BLOCKS * PQ_BLOCK + i));
         }
     }
     compare_passed(s);
@@ -212,7 +217,7 @@ static void pass_stretch(struct ivf_sift *s, const struct ivf_places *p,
         for (uint32_t near = t->near[b]; near != 0; near &= near - 1) {
             const uint32_t i = (uint32_t)__builtin_ctz(near);
             if (!(t->least[b][i] > s->bound)) {
-                pass(s, ivf_row_at(p, t->first + b * PQ_BLOCK + i));
+                ivf_sift_row(s, ivf_row_at(p, t->first + b * PQ_BLOCK + i));
             }
         }
     }
@@ -261,13 +266,13 @@ void ivf_sift_begin(struct ivf_sift *s, const struct near *first)
 
 size_t ivf_sift_len(const struct ivf_sift *s, const struct near *list)
 {
-    const size_t len = ivf_places_of(s->ivf, list->row).len;
+    const size_t len = places_of(s, list).len;
     return s->filter == NULL ? len : len * s->filter->allowed_len / s->space->rows->rows;
 }
 
 size_t ivf_sift_list(struct ivf_sift *s, const struct near *list, const struct near *next)
 {
-    const struct ivf_places p = ivf_places_of(s->ivf, list->row);
+    const struct ivf_places p = places_of(s, list);
     const struct sketch_lists_terms terms = sketch_lists_terms(&s->query, list->key);
     const struct sift_blocks ahead = announce(s, next);
     struct sift_stretch t;

@@ -16,6 +16,8 @@
 
 /* When so many rows have passed they are compared. */
 #define SIFT_ROWS 64
+/* A code that lies anywhere takes as long as so many sketches in a row. */
+#define SKETCHES_PER_CODE 12
 
 struct ivf_sift {
     const struct ivf *ivf;
@@ -23,7 +25,8 @@ struct ivf_sift {
     const struct index_filter *filter; /* NULL: all rows */
     bool by_sketches;                  /* else so few rows are allowed that all of them pass */
     bool reads_ahead;                  /* The disk is asked for the sketches of the next list. */
-    bool needs_seeds; /* The caller sets it to have the first list's best rows, however bad. */
+    bool needs_seeds;  /* The caller sets it to have the first list's best rows, however bad. */
+    bool skips_guests; /* The caller sets it to read only the own rows of lists. */
     size_t blocks_ahead;
     struct shortlist *best;
     size_t k;
@@ -52,6 +55,8 @@ size_t ivf_sift_len(const struct ivf_sift *s, const struct near *list);
 /* Reads a list, and fetches the next meanwhile, which may be NULL. Returns how many of its rows and
  * guests are allowed. */
 size_t ivf_sift_list(struct ivf_sift *s, const struct near *list, const struct near *next);
+/* Compares a row by its code, unless that was done before. */
+void ivf_sift_row(struct ivf_sift *s, uint32_t row);
 /* Feeds `best` what is left, and releases the sift. */
 void ivf_sift_finish(struct ivf_sift *s);
 
