@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#define SAMPLED_BYTES 64
+
 static void clear(struct cached_filter *e)
 {
     bits_unref(e->by_ordinal);
@@ -42,12 +44,27 @@ static bool fill(struct cached_filter *e, const struct index_filter *f, uint32_t
     return true;
 }
 
+/* Filters often have equally many matches, so some bytes from all over the bitmap choose too. */
+static struct cached_filter *entry_of(struct filter_cache *c, const struct index_filter *f)
+{
+    uint8_t sample[SAMPLED_BYTES];
+    const size_t step = f->bits_len / 8 / SAMPLED_BYTES;
+    for (size_t i = 0; i < SAMPLED_BYTES; i++) {
+        sample[i] = f->allowed[i * step];
+    }
+    return &c->entries[hash64_seeded(sample, sizeof(sample), f->allowed_len) %
+                       FILTER_CACHE_ENTRIES];
+}
+
 struct bits *filter_cache_reorder(struct filter_cache *c, struct index_filter *f, uint32_t rows)
 {
-    struct cached_filter *e = &c->entries[f->allowed_len % FILTER_CACHE_ENTRIES];
     const size_t bytes = (f->bits_len + 7) / 8;
     if (f->listed != NULL || f->row_of == NULL || rows < FILTER_CACHE_ROWS_MIN ||
-        f->allowed_len == f->bits_len || atomic_exchange(&e->is_locked, true)) {
+        f->allowed_len == f->bits_len) {
+        return NULL;
+    }
+    struct cached_filter *e = entry_of(c, f);
+    if (atomic_exchange(&e->is_locked, true)) {
         return NULL;
     }
     bool is_kept = e->by_row != NULL && memcmp(e->by_ordinal->bytes, f->allowed, bytes) == 0;
