@@ -1,6 +1,5 @@
 #include "server/collection/collection_keys.h"
 
-#include "base/log.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/refusals.h"
 #include "server/catalog/settings.h"
@@ -8,7 +7,7 @@
 #include <string.h>
 
 /* Shards that are lost must not hold up the restore of another one for longer. */
-#define OTHERS_WAIT_NS UINT64_C(10000000000)
+#define INDEXES_WAIT_NS UINT64_C(10000000000)
 
 /* How many shards the collection wants for each key. */
 static enum shoal_err read_shards(const struct catalog_collection *c, size_t *out,
@@ -125,72 +124,118 @@ enum shoal_err collection_index_all(const struct collection *c, const struct col
     return SHOAL_OK;
 }
 
-/* Shows the shards of the group, which are counted in `shards`, as a collection that lives as long
- * as `c`. It is good only for requests that go to all shards. */
-static void view_shards(const struct collection *c, struct collection_shard *shards,
-                        struct collection_group *group, struct collection *view)
+/* --- the indexes of a shard that is replaced -------------------------------------------------- */
+
+/* Shows one shard as a collection that lives as long as `c`. It is good only for requests that go
+ * to all shards. Returns false if `c` has no shard with this id. */
+static bool view_shard(const struct collection *c, uint64_t id, struct collection *view)
 {
+    static struct collection_group one = { .len = 1 };
     memcpy(view, c, offsetof(struct collection, refs)); /* Other threads change the count. */
     atomic_init(&view->refs, 0);
-    view->shards = shards;
-    view->shards_len = group->len;
-    view->groups = group;
-    view->groups_len = 1;
+    view->shards_len = view->groups_len = 1;
+    view->groups = &one;
     view->source = (struct collection_source){ .renew = NULL };
+    while (view->shards < c->shards + c->shards_len && view->shards->id != id) {
+        view->shards++;
+    }
+    return view->shards < c->shards + c->shards_len;
 }
 
-/* Writes an operation for each index of `of` that `besides` has not with the same definition. */
-static enum shoal_err write_difference(const struct collection *c, const struct query_context *ctx,
-                                       enum op_kind kind, const struct query_info *of,
-                                       const struct query_info *besides, struct errbuf *why)
+static bool ask_briefly(const struct collection *c, const struct query_context *ctx,
+                        struct query_info *out)
 {
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < of->fields_len && rc == SHOAL_OK; i++) {
-        const struct shard_field *f = &of->fields[i];
+    struct query_context brief = *ctx;
+    struct errbuf why = { 0 };
+    const uint64_t soon_ns = clock_mono_ns(ctx->clock) + INDEXES_WAIT_NS;
+    brief.deadline_ns = soon_ns < ctx->deadline_ns ? soon_ns : ctx->deadline_ns;
+    return query_info(c, &brief, out, &why) == SHOAL_OK;
+}
+
+static bool ask_shard(const struct collection *c, uint64_t id, const struct query_context *ctx,
+                      struct query_info *out)
+{
+    struct collection view;
+    return view_shard(c, id, &view) && ask_briefly(&view, ctx, out);
+}
+
+/* Returns the next index of `of`, from *at on, that `besides` has not with the same definition. */
+static const struct shard_field *next_difference(const struct query_info *of,
+                                                 const struct query_info *besides, size_t *at)
+{
+    while (*at < of->fields_len) {
+        const struct shard_field *f = &of->fields[(*at)++];
         bool is_there = false;
         for (size_t k = 0; k < besides->fields_len && !is_there; k++) {
             is_there = slice_equal(f->name, besides->fields[k].name) &&
                        slice_equal(f->schema, besides->fields[k].schema);
         }
-        rc = is_there ? SHOAL_OK : write_index(c, ctx, kind, f, why);
+        if (!is_there) {
+            return f;
+        }
     }
-    return rc;
+    return NULL;
 }
 
-enum shoal_err collection_index_like_others(const struct collection *c, uint64_t shard,
-                                            const struct query_context *ctx, struct errbuf *why)
+void collection_indexes_read(const struct collection *c, uint64_t shard,
+                             const struct query_context *ctx, struct collection_indexes *out)
 {
-    struct collection_shard shards[COLLECTION_SHARDS_MAX + 1]; /* That shard stands first. */
-    struct collection_group groups[2] = { { .len = 0 }, { .len = 0 } };
-    for (size_t i = 0; i < c->shards_len; i++) {
-        const bool is_other = c->shards[i].id != shard;
-        shards[is_other + groups[is_other].len++] = c->shards[i];
+    struct query_info all;
+    struct query_info one;
+    *out = (struct collection_indexes){ .is_known = ask_briefly(c, ctx, &all), .info = all };
+    for (size_t i = 0; out->is_known && i < c->shards_len; i++) {
+        if (all.shards[i].answered && all.shards[i].id == shard && ask_shard(c, shard, ctx, &one)) {
+            out->info = one;
+        }
     }
-    if (groups[0].len == 0 || groups[1].len == 0) {
-        return err_set(why, SHOAL_ECONFLICT, "the collection has other shards by now");
+    for (size_t i = 0; out->is_known && i < c->shards_len && out->witness == 0; i++) {
+        const uint64_t id = all.shards[i].id;
+        if (all.shards[i].answered && id != shard && ask_shard(c, id, ctx, &one) &&
+            one.fields_len == out->info.fields_len &&
+            next_difference(&one, &out->info, &(size_t){ 0 }) == NULL) {
+            out->witness = id;
+        }
     }
+}
+
+enum shoal_err collection_indexes_give(const struct collection *c, uint64_t shard,
+                                       const struct collection_indexes *before,
+                                       const struct query_context *ctx, struct warning *warning,
+                                       struct errbuf *why)
+{
     struct collection own;
-    struct collection others;
-    view_shards(c, shards, &groups[0], &own);
-    view_shards(c, shards + 1, &groups[1], &others);
     struct query_info has;
-    struct query_info wanted;
+    struct query_info now;
     uint64_t points = 0;
+    if (!view_shard(c, shard, &own)) {
+        return err_set(why, SHOAL_ECONFLICT, "it was replaced again meanwhile");
+    }
     enum shoal_err rc = query_count(&own, ctx, NULL, &points, why); /* It waits for the shard. */
     rc = rc == SHOAL_OK ? query_info(&own, ctx, &has, why) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct query_context brief = *ctx;
-    const uint64_t soon_ns = clock_mono_ns(ctx->clock) + OTHERS_WAIT_NS;
-    brief.deadline_ns = soon_ns < ctx->deadline_ns ? soon_ns : ctx->deadline_ns;
-    rc = query_info(&others, &brief, &wanted, why);
-    if (rc == SHOAL_EUNAVAILABLE || (rc == SHOAL_ETIMEOUT && soon_ns < ctx->deadline_ns)) {
-        log_warn("a shard keeps its payload indexes, since no other shard answers",
-                 LOG_U64("shard", shard), LOG_ERR(rc, why));
-        err_clear(why);
+    if (!before->is_known) {
+        warning_set(warning, "the shard has the payload indexes of the snapshot, since no shard "
+                             "of the collection told the present ones");
         return SHOAL_OK;
     }
-    rc = rc == SHOAL_OK ? write_difference(&own, ctx, OP_DELETE_INDEX, &has, &wanted, why) : rc;
-    return rc == SHOAL_OK ? write_difference(&own, ctx, OP_CREATE_INDEX, &wanted, &has, why) : rc;
+    const struct query_info *wanted = ask_shard(c, before->witness, ctx, &now) ? &now
+                                                                               : &before->info;
+    struct warning names = { .text = "" };
+    const struct shard_field *f = NULL;
+    for (size_t at = 0; rc == SHOAL_OK && (f = next_difference(&has, wanted, &at)) != NULL;) {
+        warning_set(&names, "`%.*s`", (int)f->name.len, f->name.data);
+        rc = write_index(&own, ctx, OP_DELETE_INDEX, f, why);
+    }
+    for (size_t at = 0; rc == SHOAL_OK && (f = next_difference(wanted, &has, &at)) != NULL;) {
+        rc = write_index(&own, ctx, OP_CREATE_INDEX, f, why);
+    }
+    if (names.text[0] != '\0') {
+        warning_set(warning,
+                    "payload indexes of the snapshot are not restored, since the collection lacks "
+                    "them or defines them otherwise: %s",
+                    names.text);
+    }
+    return rc;
 }

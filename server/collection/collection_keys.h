@@ -8,6 +8,7 @@
 #ifndef SHOAL_SERVER_COLLECTION_KEYS_H
 #define SHOAL_SERVER_COLLECTION_KEYS_H
 
+#include "base/warning.h"
 #include "query/query.h"
 #include "server/catalog/catalog_keys.h"
 #include "server/directory/directory.h"
@@ -35,11 +36,24 @@ SHOAL_MUST_CHECK enum shoal_err collection_index_all(const struct collection *c,
                                                      const struct collection *part,
                                                      const struct query_context *ctx,
                                                      struct errbuf *why);
-/* Gives the shard with this id the payload indexes of the other shards, and no others. If none of
- * them answers, it keeps its own. Returns when the shard answers. */
-SHOAL_MUST_CHECK enum shoal_err collection_index_like_others(const struct collection *c,
-                                                             uint64_t shard,
-                                                             const struct query_context *ctx,
-                                                             struct errbuf *why);
+
+/* The payload indexes of a collection before one of its shards is replaced. */
+struct collection_indexes {
+    bool is_known;          /* A shard has answered. */
+    struct query_info info; /* in the context's arena */
+    uint64_t witness;       /* another shard that had the same, and tells of later changes; or 0 */
+};
+/* Asks the shard with this id, which is about to go. The others count only if it does not answer,
+ * since one that was just restored still has the indexes of its file. Blocks. */
+void collection_indexes_read(const struct collection *c, uint64_t shard,
+                             const struct query_context *ctx, struct collection_indexes *out);
+/* Gives the new shard with this id those indexes and no others; if they are not known, it keeps its
+ * own. The warning tells of that, or names the indexes that it lost. Returns when the shard
+ * answers. SHOAL_ECONFLICT: it is gone. */
+SHOAL_MUST_CHECK enum shoal_err collection_indexes_give(const struct collection *c, uint64_t shard,
+                                                        const struct collection_indexes *before,
+                                                        const struct query_context *ctx,
+                                                        struct warning *warning,
+                                                        struct errbuf *why);
 
 #endif

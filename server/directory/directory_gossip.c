@@ -270,30 +270,48 @@ bool directory_is_alone(struct directory *d)
     return is_alone;
 }
 
-static uint64_t ask_level(struct directory *d, const struct catalog_node *n)
+/* Returns why the node does not count as one of this level, or NULL. */
+static const char *ask_level(struct directory *d, const struct catalog_node *n, uint64_t level)
 {
     const uint64_t deadline_ns = clock_mono_ns(d->config.clock) + GOSSIP_MS * UINT64_C(1000000);
     struct json_doc *doc = NULL;
     struct buf reply;
-    uint64_t level = 0;
+    uint64_t told = 0;
     buf_init(&reply, GOSSIP_BYTES_MAX);
-    if (directory_call(d, directory_address(d, n->url, n->identity).text, "catalog.gossip",
-                       SLICE_LIT("{}"), deadline_ns, &reply, NULL) == SHOAL_OK &&
-        json_parse(buf_slice(&reply), &doc, NULL) == SHOAL_OK) {
-        (void)json_get_u64(json_root(doc), "level", &level);
+    const enum shoal_err rc = directory_call(d, directory_address(d, n->url, n->identity).text,
+                                             "catalog.gossip", SLICE_LIT("{}"), deadline_ns, &reply,
+                                             NULL);
+    if (rc == SHOAL_OK && json_parse(buf_slice(&reply), &doc, NULL) == SHOAL_OK) {
+        (void)json_get_u64(json_root(doc), "level", &told);
     }
     json_free(doc);
     buf_release(&reply);
-    return level;
+    if (told >= level) {
+        return NULL;
+    }
+    return rc == SHOAL_OK || rc == SHOAL_EPROTO ? "runs an earlier version"
+                                                : "does not answer, and does not count as lost yet";
+}
+
+enum shoal_err directory_check_level(struct directory *d, uint64_t level, const char *what,
+                                     struct errbuf *why)
+{
+    struct catalog_map *m = directory_map(d);
+    enum shoal_err rc = SHOAL_OK;
+    for (const struct catalog_node *n = m->nodes; rc == SHOAL_OK && n < m->nodes + m->nodes_len;
+         n++) {
+        const char *cause = n->is_lost || directory_is_self(d, n) ? NULL : ask_level(d, n, level);
+        if (cause != NULL) {
+            rc = err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,
+                               "%s only while all nodes answer and are upgraded: node %s %s", what,
+                               n->name, cause);
+        }
+    }
+    catalog_map_unref(m);
+    return rc;
 }
 
 bool directory_nodes_have_level(struct directory *d, uint64_t level)
 {
-    struct catalog_map *m = directory_map(d);
-    bool all_have = true;
-    for (const struct catalog_node *n = m->nodes; all_have && n < m->nodes + m->nodes_len; n++) {
-        all_have = n->is_lost || directory_is_self(d, n) || ask_level(d, n) >= level;
-    }
-    catalog_map_unref(m);
-    return all_have;
+    return directory_check_level(d, level, "", NULL) == SHOAL_OK;
 }

@@ -13,6 +13,9 @@
 /* Asks every node that is not lost, and returns whether all answer with at least this level. Blocks
  * for up to half a second a node. */
 bool directory_nodes_have_level(struct directory *d, uint64_t level);
+/* Asks likewise. SHOAL_EUNAVAILABLE: the text begins with `what`, and names the node and cause. */
+SHOAL_MUST_CHECK enum shoal_err directory_check_level(struct directory *d, uint64_t level,
+                                                      const char *what, struct errbuf *why);
 /* Returns whether this process is the only node, and no other has asked it for the map. */
 bool directory_is_alone(struct directory *d);
 

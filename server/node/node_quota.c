@@ -7,9 +7,8 @@
 #include "server/node/node_private.h"
 #include "shard/upkeep/build_budget.h"
 
-#define REFUSAL(limit)                                                                  \
-    "the node has reached the quota " limit "; delete something, or raise it with PUT " \
-    "/quotas"
+#define REFUSAL(limit) \
+    "the node has reached the quota " limit "; delete whole points, or raise it with PUT /quotas"
 
 static const struct {
     const char *limit;

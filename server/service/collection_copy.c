@@ -71,6 +71,20 @@ static enum shoal_err check_settings(struct call *call, struct collection_copy *
     return match_spaces(c, &create.schema);
 }
 
+/* A scroll would name the shard by its id, which clients do not know. */
+static enum shoal_err check_shards(struct call *call, const struct collection *from)
+{
+    struct query_info info;
+    const enum shoal_err rc = query_info(collection_whole(from), &call->ctx, &info, &call->why);
+    for (size_t i = 0; info.shards != NULL && rc != SHOAL_ENOMEM && i < from->shards_len; i++) {
+        if (!info.shards[i].answered) {
+            return err_set(&call->why, SHOAL_EUNAVAILABLE, "shard %zu of `%s` does not answer", i,
+                           from->name);
+        }
+    }
+    return rc;
+}
+
 /* A collection without an embedder may have documents too, and so originals. */
 static enum shoal_err copy_attachments(const struct collection_copy *c, const struct point_id *ids,
                                        size_t len)
@@ -133,6 +147,7 @@ static enum shoal_err copy_points(const struct collection_copy *c)
         struct query_records page;
         arena_reset(c->ctx.arena);
         enum shoal_err rc = query_scroll(c->from, &c->ctx, &q, &page, c->why);
+        rc = rc == SHOAL_OK ? rc : err_prefix(c->why, rc, "cannot read `%s`", c->from->name);
         rc = rc == SHOAL_OK && page.len > 0 ? write_page(c, &page) : rc;
         if ((rc == SHOAL_ENOMEM || rc == SHOAL_ETOOBIG) && q.limit > 1) {
             err_clear(c->why);
@@ -179,6 +194,7 @@ enum shoal_err collection_copy_create(struct call *call, struct slice source,
         read.collection = c.from;
         rc = strict_hold_read(read, &(struct strict_read){ .cost = 1 });
     }
+    rc = rc == SHOAL_OK ? check_shards(call, c.from) : rc;
     if (rc != SHOAL_OK) {
         return err_prefix(c.why, rc, "init_from");
     }

@@ -27,6 +27,7 @@
 #include "base/digest.h"
 #include "base/disk.h"
 #include "base/rand.h"
+#include "base/warning.h"
 #include "server/directory/directory.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/peers.h"
@@ -97,11 +98,12 @@ SHOAL_MUST_CHECK enum shoal_err snapshots_locate(struct snapshots *s, struct sli
  * or the only one. SHOAL_EINVAL (the sum differs; made for other vectors), SHOAL_ECORRUPT,
  * SHOAL_ECONFLICT (made anew or deleted meanwhile), SHOAL_EFULL, SHOAL_ETIMEOUT. It returns when
  * each shard has one replica and the others are ordered. One shard needs a file of that shard of
- * this collection (else SHOAL_EINVAL), and all nodes (else SHOAL_EUNAVAILABLE). */
+ * this collection (else SHOAL_EINVAL), and all nodes (else SHOAL_EUNAVAILABLE). `warning` may be
+ * NULL; it tells what became of that shard's payload indexes. */
 SHOAL_MUST_CHECK enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection,
                                                   size_t shard, const char *path,
                                                   struct slice sha256, uint64_t deadline_ns,
-                                                  struct errbuf *why);
+                                                  struct warning *warning, struct errbuf *why);
 /* Restores a collection that sleeps from its snapshot, and does not wait for its shards.
  * SHOAL_ECONFLICT: it was woken, replaced or deleted meanwhile. */
 SHOAL_MUST_CHECK enum shoal_err snapshots_wake(struct snapshots *s,

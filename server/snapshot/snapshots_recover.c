@@ -36,6 +36,8 @@ struct recovering {
     uint32_t slots_ends[COLLECTION_SHARDS_MAX];
     uint64_t others[CATALOG_NODES_MAX]; /* the nodes without a replica of the one shard */
     size_t others_len;
+    struct query_context ctx; /* of the questions about that shard's payload indexes */
+    struct collection_indexes indexes;
 };
 
 /* --- the catalog's steps ---------------------------------------------------------------------- */
@@ -77,16 +79,38 @@ static enum shoal_err step_prepare(struct recovering *r, struct catalog_create *
     return rc;
 }
 
+/* The collection's payload indexes are read first, since all its shards may go at once. */
+static enum shoal_err step_install_shard(struct recovering *r, struct errbuf *why)
+{
+    struct collection *c = NULL;
+    enum shoal_err rc = gateway_collection(r->s->config.gateway, r->name, &c, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    collection_indexes_read(c, r->replaces, &r->ctx, &r->indexes);
+    collection_unref(c);
+    struct buf command;
+    uint64_t first = 0;
+    buf_init(&command, SNAPSHOTS_COMMAND_MAX);
+    const struct slice pending = slice_from_str(r->pending.name);
+    (void)catalog_command_install_shard(&command, pending, r->name, r->replaces);
+    rc = directory_propose_printed(r->s->config.directory, &command, r->deadline_ns, &first, why);
+    struct catalog_map *m = directory_map(r->s->config.directory);
+    if (rc == SHOAL_ENOTFOUND && catalog_map_pending(m, pending) != NULL) {
+        rc = err_set(why, SHOAL_ECONFLICT,
+                     "shard %zu was replaced or deleted meanwhile; nothing is restored", r->shard);
+    }
+    catalog_map_unref(m);
+    return rc;
+}
+
 static enum shoal_err step_install(struct recovering *r, struct errbuf *why)
 {
     struct buf command;
     uint64_t first = 0;
     buf_init(&command, SNAPSHOTS_COMMAND_MAX);
     const struct slice pending = slice_from_str(r->pending.name);
-    enum shoal_err rc = r->shard == SNAPSHOT_WHOLE
-                            ? catalog_command_install(&command, pending, r->name, r->replaces)
-                            : catalog_command_install_shard(&command, pending, r->name,
-                                                            r->replaces);
+    enum shoal_err rc = catalog_command_install(&command, pending, r->name, r->replaces);
     rc = rc == SHOAL_OK && r->wakes /* It places the other replicas too. */
              ? gateway_place(r->s->config.gateway, buf_slice(&command), r->deadline_ns, &first, why)
              : propose(r->s, rc, &command, r->deadline_ns, &first, why);
@@ -252,13 +276,11 @@ static enum shoal_err plan_shard(struct recovering *r, const struct catalog_map 
     }
     enum shoal_err rc = snapshots__check_shard(r->from, c, r->shard, why);
     rc = rc == SHOAL_OK ? gateway_check_zones(r->s->config.gateway, &c->zones, why) : rc;
+    rc = rc == SHOAL_OK ? directory_check_level(r->s->config.directory, SHARD_RESTORE_LEVEL,
+                                                "one shard is restored", why)
+                        : rc;
     if (rc != SHOAL_OK) {
         return rc;
-    }
-    if (!directory_nodes_have_level(r->s->config.directory, SHARD_RESTORE_LEVEL)) {
-        return err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,
-                             "one shard is restored only while all nodes answer or are lost, and "
-                             "none runs an earlier version");
     }
     const struct catalog_shard *old = &c->shards[r->shard];
     r->replaces = old->id;
@@ -275,18 +297,13 @@ static enum shoal_err plan_shard(struct recovering *r, const struct catalog_map 
 }
 
 /* Returns when the restored shard answers. Other shards may still be lost. */
-static enum shoal_err finish_shard(const struct recovering *r, struct errbuf *why)
+static enum shoal_err finish_shard(const struct recovering *r, struct warning *warning,
+                                   struct errbuf *why)
 {
     struct collection *c = NULL;
     enum shoal_err rc = gateway_collection(r->s->config.gateway, r->name, &c, why);
     if (rc == SHOAL_OK) {
-        struct arena arena;
-        arena_init(&arena, SCRATCH_BYTES_MAX);
-        const struct query_context ctx = { .clock = r->s->config.clock,
-                                           .deadline_ns = r->deadline_ns,
-                                           .arena = &arena };
-        rc = collection_index_like_others(c, r->made, &ctx, why);
-        arena_release(&arena);
+        rc = collection_indexes_give(c, r->made, &r->indexes, &r->ctx, warning, why);
         collection_unref(c);
     }
     return rc == SHOAL_OK
@@ -353,7 +370,7 @@ static enum shoal_err install(struct recovering *r, struct errbuf *why)
     if (rc != SHOAL_OK) {
         goto give_up;
     }
-    rc = step_install(r, why);
+    rc = r->shard == SNAPSHOT_WHOLE ? step_install(r, why) : step_install_shard(r, why);
     if (rc == SHOAL_OK || rc == SHOAL_ETIMEOUT || rc == SHOAL_EUNAVAILABLE) {
         return rc; /* A step without an answer may still come to pass, before the cleaner does. */
     }
@@ -410,27 +427,33 @@ enum shoal_err snapshots_wake(struct snapshots *s, const struct catalog_collecti
 
 enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection, size_t shard,
                                  const char *path, struct slice sha256, uint64_t deadline_ns,
-                                 struct errbuf *why)
+                                 struct warning *warning, struct errbuf *why)
 {
+    struct arena arena;
     struct recovering r = {
-        .s = s, .name = collection, .shard = shard, .deadline_ns = deadline_ns
+        .s = s,
+        .name = collection,
+        .shard = shard,
+        .deadline_ns = deadline_ns,
+        .ctx = { .clock = s->config.clock, .deadline_ns = deadline_ns, .arena = &arena },
     };
-    buf_init(&r.settings, SETTINGS_TEXT_MAX);
-    enum shoal_err rc = recover(&r, path, sha256, why);
-    buf_release(&r.settings);
-    if (rc != SHOAL_OK) {
-        /* A file that is no good is the asker's, not the server's trouble. */
-        return rc == SHOAL_ECORRUPT ? err_set(why, SHOAL_EINVAL, "%s", err_why(why, rc)) : rc;
-    }
     char text[CATALOG_NAME_MAX + 1];
     (void)snprintf(text, sizeof(text), "%.*s", (int)collection.len, collection.data);
-    if (shard != SNAPSHOT_WHOLE) {
+    arena_init(&arena, SCRATCH_BYTES_MAX);
+    buf_init(&r.settings, SETTINGS_TEXT_MAX);
+    enum shoal_err rc = recover(&r, path, sha256, why);
+    if (rc == SHOAL_ECORRUPT) { /* A file that is no good is the asker's trouble. */
+        rc = err_set(why, SHOAL_EINVAL, "%s", err_why(why, rc));
+    } else if (rc == SHOAL_OK && shard != SNAPSHOT_WHOLE) {
         log_info("shard recovered from a snapshot", LOG_STR("collection", text),
                  LOG_U64("shard", r.made));
-        return finish_shard(&r, why);
+        rc = finish_shard(&r, warning, why);
+    } else if (rc == SHOAL_OK) {
+        log_info("collection recovered from a snapshot", LOG_STR("collection", text));
+        rc = gateway_await_collection(s->config.gateway, collection, deadline_ns, why);
+        snapshots__replicate(s, collection, deadline_ns);
     }
-    log_info("collection recovered from a snapshot", LOG_STR("collection", text));
-    rc = gateway_await_collection(s->config.gateway, collection, deadline_ns, why);
-    snapshots__replicate(s, collection, deadline_ns);
+    buf_release(&r.settings);
+    arena_release(&arena);
     return rc;
 }

@@ -25,7 +25,9 @@ def test_a_node_over_a_quota_takes_only_deletes(tmp_path: pathlib.Path) -> None:
         assert upsert(server)[0] == 200
         assert server.ok("GET", "/quotas")["usage"]["disk_usage_percent"] >= 1
         config: dict[str, Any] = {"enabled": False, "max_disk_usage_percent": 1}
-        server.ok("PUT", "/quotas", config)
+        status, told = server.call("PUT", "/quotas", {"max_disk_usage_percent": 1})
+        assert status == 200 and "quotas are off" in told["warning"]
+        assert "warning" not in server.call("PUT", "/quotas", config)[1]
         assert server.ok("GET", "/quotas")["config"] == config and upsert(server)[0] == 200
 
         server.ok("PUT", "/quotas", {**config, "enabled": True})
@@ -36,6 +38,10 @@ def test_a_node_over_a_quota_takes_only_deletes(tmp_path: pathlib.Path) -> None:
             assert server.ok("GET", f"{C}/points/1")["id"] == 1
             server.stop()
             server.start()
+        status, told = server.call("POST", f"{C}/points/vectors/delete?wait=true",
+                                   {"points": [1], "vector": [""]})
+        assert status == 507 and "delete whole points" in told["status"]["error"]
+        server.ok("POST", f"{C}/points/payload/clear?wait=true", {"points": [1]})
         server.ok("POST", f"{C}/points/delete?wait=true", {"points": [1]})
 
         wrong = {"max_disk_usage_percent": 101}
@@ -98,7 +104,9 @@ def test_every_node_of_a_cluster_is_held(tmp_path: pathlib.Path) -> None:
         assert [upsert(node)[0] for node in nodes] == [507] * 3
         until(lambda: all(node.times_logged("short of room") for node in nodes), nodes)
         nodes[2].kill()
-        status, answer = nodes[0].call("PUT", "/quotas", {})
+        status, answer = nodes[0].call("PUT", "/quotas", {"max_disk_usage_percent": 1})
         assert status == 200 and "node c does not answer" in answer["warning"]
+        assert "quotas are off" in answer["warning"]
         until(lambda: upsert(nodes[0])[0] == 200, nodes)
-        assert nodes[0].call("PUT", "/quotas", {"enabled": True})[0] == 503
+        status, answer = nodes[0].call("PUT", "/quotas", {"enabled": True})
+        assert status == 503 and "node c does not answer" in answer["status"]["error"]

@@ -109,6 +109,7 @@ def test_init_from_copies_points_and_indexes_by_the_names_of_vectors(server):
     for change, status, cause in [({"vectors": {"d": dense}}, 400, 'vector "m"'),
                                   ({"init_from": {"collection": "none"}}, 404, "none"),
                                   ({"init_from": "c"}, 400, "collection"),
+                                  ({"init_from": {"collection": "c", "filter": {}}}, 400, "filter"),
                                   ({"sharding_method": "custom"}, 501, "shard keys"),
                                   ({"vectors": halves}, 422, "is not created")]:
         told, answer = server.call("PUT", "/collections/no", {**copy, **change})
@@ -116,6 +117,12 @@ def test_init_from_copies_points_and_indexes_by_the_names_of_vectors(server):
         assert not server.ok("GET", "/collections/no/exists")["exists"]
     server.ok("PATCH", C, {"local_only": True})
     assert "local_only" in str(server.call("PUT", "/collections/no", copy)[1])
+
+
+def test_an_empty_init_from_is_taken_as_released_versions_do_but_with_a_warning(server):
+    status, answer = server.call("PUT", C, {"init_from": {}, "id_tracker": {"memory": "cold"}})
+    assert status == 200 and "nothing is copied" in answer["warning"]
+    assert "id_tracker" in answer["warning"]
 
 
 def test_init_from_needs_the_right_to_read_the_source(server):

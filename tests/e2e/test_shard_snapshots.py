@@ -11,6 +11,7 @@ import pathlib
 import subprocess
 import tarfile
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
@@ -89,6 +90,7 @@ def test_a_shard_is_restored_alone_and_gets_the_present_indexes(server: Shoald) 
     status, answer = server.call("PUT", f"{shard}/recover",
                                  {"location": made["name"], "priority": "replica"})
     assert status == 200 and "priority: has no effect" in answer["warning"]
+    assert "are not restored" in answer["warning"] and "`old`" in answer["warning"]
     restored = having(server, 1)
     assert 0 < len(restored) == saved["points"] < LEN
     assert having(server, 2) == set(range(LEN)) - restored
@@ -100,6 +102,31 @@ def test_a_shard_is_restored_alone_and_gets_the_present_indexes(server: Shoald) 
     write(server, 3)
     assert server.ok("POST", f"{C}/points/count", {})["count"] == len(having(server, 3)) == LEN
     assert server.ok("DELETE", f"{shard}/{made['name']}") is True
+
+
+def test_shards_that_are_restored_at_once_keep_the_present_indexes(server: Shoald) -> None:
+    server.ok("PUT", C, {**VECTORS, "shard_number": 3})
+    server.ok("PUT", f"{C}/index?wait=true", {"field_name": "old", "field_schema": "keyword"})
+    write(server, 1)
+    files = [stream(server, shard) for shard in range(3)]
+    server.ok("DELETE", f"{C}/index/old?wait=true")
+    server.ok("PUT", f"{C}/index?wait=true", {"field_name": "v", "field_schema": "integer"})
+
+    def restore(*shards: int) -> list[tuple[int, str]]:
+        with ThreadPoolExecutor(len(shards)) as pool:
+            return list(pool.map(lambda n: upload(server, f"{C}/shards/{n}", files[n]), shards))
+
+    for _ in range(3):
+        assert all(status == 200 and "`old`" in answer for status, answer in restore(0, 1, 2))
+        indexes = server.ok("GET", C)["payload_schema"]
+        assert {name: index["points"] for name, index in indexes.items()} == {"v": LEN}
+
+    def one_loses() -> bool:
+        refused = [(status, answer) for status, answer in restore(1, 1) if status != 200]
+        assert all(status == 409 for status, _ in refused), refused
+        return any("shard 1 was replaced" in answer for _, answer in refused)
+
+    until(one_loses, [server])
 
 
 def test_the_file_of_another_shard_or_collection_is_refused(server: Shoald) -> None:
@@ -197,10 +224,13 @@ def test_a_shard_stays_on_its_nodes_and_a_lost_one_comes_back(tmp_path: pathlib.
         shard = shard_elsewhere()
         data = stream(a, shard)
         by_id[dict(places())[shard]].kill()
+        status, told = a.call("PUT", "/collections/copy?timeout=2",
+                              {**VECTORS, "init_from": {"collection": "c"}})
+        assert status == 503 and f"shard {shard} of `c`" in told["status"]["error"], told
 
         def is_restored() -> bool:
             status, answer = upload(a, f"{C}/shards/{shard}", data)
-            assert status == 200 or (status == 503 and "all nodes answer" in answer), answer
+            assert status == 200 or (status == 503 and "does not answer" in answer), answer
             return status == 200
 
         until(is_restored, nodes)

@@ -42,13 +42,22 @@ enum shoal_err rest_create_collection(struct rest_call *call)
     }
     rc = rest_settings_read(body, call->base.arena, &settings, &call->base.why);
     rc = rc == SHOAL_OK ? call_zones_settle_new(&call->base, &settings) : rc;
-    rc = rc == SHOAL_OK ? rest_settings_tell(&call->base, &settings, call->base.arena) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
+    struct warning warning;
     struct json_value from;
     struct slice source;
-    rc = json_given(body, "init_from", &from) && json_get_string(from, "collection", &source)
+    const bool has_from = json_given(body, "init_from", &from);
+    rc = rest_settings_warn(&settings, 0, call->base.arena, &warning);
+    if (has_from && json_len(from) == 0) {
+        warning_set(&warning, "init_from: names no collection, so nothing is copied");
+    }
+    if (rc == SHOAL_ENOMEM || /* The creation refuses settings that do not resolve. */
+        (warning.text[0] != '\0' && call_warn(&call->base, "%s", warning.text) != SHOAL_OK)) {
+        return SHOAL_ENOMEM;
+    }
+    rc = has_from && json_get_string(from, "collection", &source)
              ? collection_copy_create(&call->base, source, &settings)
              : gateway_create_collection(call->base.gateway, call->base.names[0], &settings,
                                          call->base.ctx.deadline_ns, &call->base.why);

@@ -59,35 +59,37 @@ static bool ask_node(struct call *call, const struct catalog_map *m, const struc
 }
 
 /* Writes what each node answers as a member of the open object, unless `w` is NULL. A node that
- * does not answer is named in a warning. */
-static enum shoal_err ask_nodes(struct call *call, const struct catalog_map *m,
-                                struct json_writer *w)
+ * does not answer is named in the warning. */
+static void ask_nodes(struct call *call, const struct catalog_map *m, struct json_writer *w,
+                      struct warning *warning)
 {
-    enum shoal_err rc = SHOAL_OK;
     struct buf answer;
     buf_init(&answer, TEXT_BYTES_MAX);
-    for (const struct catalog_node *n = m->nodes; n < m->nodes + m->nodes_len && rc == SHOAL_OK;
-         n++) {
+    for (const struct catalog_node *n = m->nodes; n < m->nodes + m->nodes_len; n++) {
         struct json_doc *doc = NULL;
         char id[24];
         (void)snprintf(id, sizeof(id), "%" PRIu64, n->id);
         if (n->is_lost || !ask_node(call, m, n, &answer) ||
             json_parse(buf_slice(&answer), &doc, NULL) != SHOAL_OK) {
-            rc = call_warn(call, "node %s does not answer, or runs an earlier version", n->name);
+            warning_set(warning, "node %s does not answer, or runs an earlier version", n->name);
         } else if (w != NULL) {
             json_member_value(w, id, json_root(doc));
         }
         json_free(doc);
     }
     buf_release(&answer);
-    return rc;
+}
+
+static enum shoal_err tell(struct call *call, const struct warning *warning)
+{
+    return warning->text[0] == '\0' ? SHOAL_OK : call_warn(call, "%s", warning->text);
 }
 
 enum shoal_err rest_get_quotas(struct rest_call *call)
 {
     struct json_writer *w = &call->w;
     struct node_quota_state state;
-    enum shoal_err rc = SHOAL_OK;
+    struct warning warning = { .text = "" };
     const struct catalog_map *m = call_map(&call->base);
     if (m == NULL) {
         return SHOAL_ENOMEM;
@@ -101,11 +103,11 @@ enum shoal_err rest_get_quotas(struct rest_call *call)
     if (m->nodes_len > 1 || node == NULL) {
         json_key(w, "peers");
         json_begin_object(w);
-        rc = ask_nodes(&call->base, m, w);
+        ask_nodes(&call->base, m, w, &warning);
         json_end_object(w);
     }
     json_end_object(w);
-    return rc;
+    return tell(&call->base, &warning);
 }
 
 void rest_put_quota_telemetry(struct rest_call *call, const struct catalog_map *m)
@@ -132,7 +134,8 @@ void rest_put_quota_telemetry(struct rest_call *call, const struct catalog_map *
 /* --- changing --------------------------------------------------------------------------------- */
 
 /* Released versions took any body that left quotas off, so a wrong one only gets a warning then. */
-static enum shoal_err read_config(struct rest_call *call, struct json_value body, struct slice *out)
+static enum shoal_err read_config(struct rest_call *call, struct json_value body, struct slice *out,
+                                  struct warning *warning)
 {
     struct quota_config config = { .is_enabled = false };
     struct errbuf why = { 0 };
@@ -144,11 +147,15 @@ static enum shoal_err read_config(struct rest_call *call, struct json_value body
         return rc;
     }
     if (rc != SHOAL_OK) {
-        return call_warn(&call->base, "quotas are off, and no limit is kept: %s", why.text);
+        warning_set(warning, "quotas are off, and no limit is kept: %s", why.text);
+        return SHOAL_OK;
+    }
+    struct json_value v;
+    if (config.memory_percent + config.disk_percent > 0 && !json_given(body, "enabled", &v)) {
+        warning_set(warning, "quotas are off: the limits hold only with \"enabled\": true");
     }
     struct buf text;
     struct json_writer w;
-    struct json_value v;
     buf_init(&text, TEXT_BYTES_MAX);
     json_writer_init(&w, &text);
     json_begin_object(&w);
@@ -174,8 +181,9 @@ enum shoal_err rest_put_quotas(struct rest_call *call)
     struct directory *d = gateway_parts(base->gateway)->directory;
     struct json_value body;
     struct slice config;
+    struct warning warning = { .text = "" };
     enum shoal_err rc = rest_body(call, &body);
-    rc = rc == SHOAL_OK ? read_config(call, body, &config) : rc;
+    rc = rc == SHOAL_OK ? read_config(call, body, &config, &warning) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -184,10 +192,8 @@ enum shoal_err rest_put_quotas(struct rest_call *call)
         return SHOAL_ENOMEM;
     }
     if (is_enabled(config) && !is_enabled(config_of(m)) &&
-        !directory_nodes_have_level(d, QUOTAS_LEVEL)) {
-        return err_set_about(&base->why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,
-                             "quotas are turned on only while all nodes answer or are lost, and "
-                             "none runs an earlier version");
+        directory_check_level(d, QUOTAS_LEVEL, "quotas are turned on", &base->why) != SHOAL_OK) {
+        return SHOAL_EUNAVAILABLE;
     }
     json_put_bool(&call->w, true);
     rc = slice_equal(config, NO_QUOTAS)
@@ -198,11 +204,15 @@ enum shoal_err rest_put_quotas(struct rest_call *call)
     /* There were none to turn off. A catalog that keeps no records has none either. */
     if (rc == SHOAL_ENOTFOUND || (rc == SHOAL_EUNSUPPORTED && slice_equal(config, config_of(m)))) {
         err_clear(&base->why);
-        return SHOAL_OK;
+        return tell(base, &warning);
     }
     if (rc != SHOAL_OK) {
         return rc;
     }
     m = call_map(base);
-    return m == NULL ? SHOAL_ENOMEM : ask_nodes(base, m, NULL);
+    if (m == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    ask_nodes(base, m, NULL, &warning);
+    return tell(base, &warning);
 }

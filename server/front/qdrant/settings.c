@@ -315,12 +315,13 @@ static enum shoal_err take_zones(struct json_reader *r, struct json_value v, voi
     return reading->is_stored ? SHOAL_OK : zones_json_take(r, v, slice_out);
 }
 
-/* The source is no setting, so it is only checked here. An empty object names none. */
-static enum shoal_err take_source(struct json_reader *r, struct json_value v, void *unused)
+/* The source is no setting, so it is only checked here. Released versions took an empty object,
+ * so that only gets a warning. */
+static enum shoal_err take_source(struct json_reader *r, struct json_value v, void *out)
 {
     const struct settings_reading *reading = r->context;
+    static const struct json_key source = { JSON_BY("collection", json_take_seen) };
     struct slice name;
-    (void)unused;
     if (json_kind(v) == JSON_OBJECT && json_len(v) == 0) {
         return SHOAL_OK;
     }
@@ -329,7 +330,7 @@ static enum shoal_err take_source(struct json_reader *r, struct json_value v, vo
                              "init_from does not copy documents; restore a snapshot under the new "
                              "name");
     }
-    return json_get_string(v, "collection", &name) ? SHOAL_OK
+    return json_get_string(v, "collection", &name) ? json_read_closed(r, v, &source, 1, out)
                                                    : json_wrong(r, v, "{\"collection\": NAME}");
 }
 

@@ -148,17 +148,21 @@ static void run_later(struct snapshots_job *job)
 {
     struct later *l = (struct later *)job;
     struct errbuf why = { 0 };
+    struct warning warning = { .text = "" };
     struct snapshot_file file;
     const struct slice collection = slice_from_str(l->collection);
     const uint64_t deadline_ns = clock_mono_ns(l->clock) + WAIT_NS;
-    const enum shoal_err rc = l->path == NULL
-                                  ? snapshots_create(l->snapshots, collection, l->shard,
-                                                     deadline_ns, &file, &why)
-                                  : snapshots_recover(l->snapshots, collection, l->shard, l->path,
-                                                      slice_from_str(l->sha256), deadline_ns, &why);
+    const enum shoal_err rc =
+        l->path == NULL
+            ? snapshots_create(l->snapshots, collection, l->shard, deadline_ns, &file, &why)
+            : snapshots_recover(l->snapshots, collection, l->shard, l->path,
+                                slice_from_str(l->sha256), deadline_ns, &warning, &why);
     if (rc != SHOAL_OK) {
         log_error("a snapshot's work in the background failed",
                   LOG_STR("collection", l->collection), LOG_ERR(rc, &why));
+    } else if (warning.text[0] != '\0') {
+        log_warn("a restore in the background has a warning", LOG_STR("collection", l->collection),
+                 LOG_STR("warning", warning.text));
     }
     later_free(l);
 }
@@ -335,10 +339,9 @@ enum shoal_err rest_stream_snapshot(struct rest_call *call)
 static enum shoal_err recover(struct rest_call *call, const struct snapshot_subject *of,
                               const char *path, struct slice sha256, struct slice priority)
 {
-    if (priority.len > 0 && !slice_is(priority, "snapshot") &&
-        call_warn(&call->base, "priority: has no effect: the snapshot replaces every replica") !=
-            SHOAL_OK) {
-        return SHOAL_ENOMEM;
+    struct warning warning = { .text = "" };
+    if (priority.len > 0 && !slice_is(priority, "snapshot")) {
+        warning_set(&warning, "priority: has no effect: the snapshot replaces every replica");
     }
     /* A tenant's zones reach a restore through the collection that it replaces. */
     if (call->base.caller->zones != NULL) {
@@ -348,14 +351,15 @@ static enum shoal_err recover(struct rest_call *call, const struct snapshot_subj
                               "a tenant with zones restores only into a collection within them");
         }
     }
-    if (call->base.options.no_wait) {
-        return accept_later(call, of, path, sha256);
-    }
+    const bool waits = !call->base.options.no_wait;
     const uint64_t deadline_ns = call_patient_deadline(&call->base);
-    const enum shoal_err rc = snapshots_recover(of->snapshots, of->collection, of->shard, path,
-                                                sha256, deadline_ns, &call->base.why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    enum shoal_err rc = waits ? snapshots_recover(of->snapshots, of->collection, of->shard, path,
+                                                  sha256, deadline_ns, &warning, &call->base.why)
+                              : SHOAL_OK;
+    rc = rc == SHOAL_OK && warning.text[0] != '\0' ? call_warn(&call->base, "%s", warning.text)
+                                                   : rc;
+    if (rc != SHOAL_OK || !waits) {
+        return rc == SHOAL_OK ? accept_later(call, of, path, sha256) : rc;
     }
     const size_t short_of_copies = snapshots_await_replicas(of->snapshots, &of->collection, 1,
                                                             deadline_ns);
