@@ -237,8 +237,12 @@ enum shoal_err rlog_core_receive(struct rlog_core *c, struct slice message)
     /* A leader tells each member no more of the commit index than that member has acknowledged. So
      * a heartbeat that raft refuses shows a log that is older than the member once had. */
     const bool is_heartbeat = is_read && m.type == RAFT_HEARTBEAT && m.to == c->config.node;
-    if (!is_busy && !raft_node_step(c->node, message) && is_heartbeat) {
+    const bool is_taken = !is_busy && raft_node_step(c->node, message);
+    if (!is_busy && !is_taken && is_heartbeat) {
         rlog__note_forgotten(c, &m);
+    }
+    if (is_taken && is_read && m.type == RAFT_APPEND) {
+        rlog__note_append(c, &m);
     }
     if (lacks_room(c) && is_heartbeat) {
         return SHOAL_EFULL;

@@ -214,7 +214,8 @@ struct rlog_rivals {
     bool is_outvoted;               /* That rival has a majority. */
     uint64_t agreed_index;          /* with its log */
     struct rlog_leader accuser; /* It says that this member has acknowledged more than it has, */
-    uint64_t accused_tick;      /* since then. */
+    uint64_t accused_tick;      /* and has led without its answers since then. */
+    uint64_t accused_last_tick; /* of the accuser's last heartbeat */
     uint64_t quiet_tick;        /* From then on no rival was heard lately. */
 };
 

@@ -142,16 +142,27 @@ static void hear_rival_leader(struct rlog_core *c, const struct raft_envelope *m
 }
 
 /* The member is replaced only if that leader keeps a majority without it. Otherwise the group may
- * need its vote, and the next leader sends it what it lacks. */
+ * need its vote, and the next leader sends it what it lacks. A leader that has paused may not have
+ * counted its majority meanwhile, so the wait begins again. */
 void rlog__note_forgotten(struct rlog_core *c, const struct raft_envelope *m)
 {
     struct rlog_rivals *r = &c->rivals;
-    if (!is_sender(r->accuser, m)) {
+    if (!is_sender(r->accuser, m) || c->ticks - r->accused_last_tick > ELECTION_TICKS) {
         r->accuser = (struct rlog_leader){ .member = m->from, .term = m->term };
         r->accused_tick = c->ticks;
     }
+    r->accused_last_tick = c->ticks;
     if (c->ticks - r->accused_tick >= OUTVOTED_TICKS && m->commit > c->once_had) {
         c->once_had = m->commit;
+    }
+}
+
+/* The leader counts each answer towards its majority, also a rejection. The append cannot be
+ * dropped instead, since the member catches up by rejecting it. */
+void rlog__note_append(struct rlog_core *c, const struct raft_envelope *m)
+{
+    if (is_sender(c->rivals.accuser, m)) {
+        c->rivals.accused_tick = c->ticks;
     }
 }
 

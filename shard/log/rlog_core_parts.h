@@ -129,6 +129,8 @@ void rlog__history_add(struct rlog_core *c, struct rlog_applying *a);
 bool rlog__agrees(struct rlog_core *c, struct slice message, const struct raft_envelope *m);
 /* Takes a heartbeat that counts on entries which this member lacks. */
 void rlog__note_forgotten(struct rlog_core *c, const struct raft_envelope *m);
+/* Takes an append that this member answers. */
+void rlog__note_append(struct rlog_core *c, const struct raft_envelope *m);
 
 /* --- rlog_core_force.c ------------------------------------------------------------------------ */
 

@@ -2,6 +2,8 @@
  * and beside former members that still live. */
 #include "tests/shard/test_rlog_calm.h"
 
+#include "shard/log/raft_envelope.h"
+
 #define ROUNDS 60
 
 /* What the others have applied beyond the survivor's log is lost, and so is their say. */
@@ -185,6 +187,14 @@ static struct sim *group_with_an_older_disk(bool has_all_members)
     return s;
 }
 
+static void run_without_giving_up(struct sim *s, uint64_t ms)
+{
+    for (uint64_t i = 0; i < ms / 100; i++) {
+        run_beside(s, NULL, 100);
+        assert_false(status_of(&s->members[2]).has_forgotten);
+    }
+}
+
 static void test_a_forgetful_member_is_given_up_only_if_the_others_can_go_on(void **state)
 {
     (void)state;
@@ -194,10 +204,49 @@ static void test_a_forgetful_member_is_given_up_only_if_the_others_can_go_on(voi
     sim_free(s);
 
     s = group_with_an_older_disk(false);
-    for (int i = 0; i < 100; i++) {
-        run_beside(s, NULL, 100);
-        assert_false(status_of(&s->members[2]).has_forgotten);
+    run_without_giving_up(s, 10000);
+    assert_true(takes_write(s, 500));
+    sim_free(s);
+}
+
+/* The network repeats an append. The member rejects it each time, and the leader takes those
+ * answers for its majority. */
+static void test_a_forgetful_member_is_kept_if_its_leader_counts_on_it(void **state)
+{
+    (void)state;
+    struct sim *s = group_with_an_older_disk(false);
+    run_without_giving_up(s, 300);
+    propose(&s->members[0], RLOG_COMMITTED);
+    while (do_next(&s->members[0])) {
     }
+    size_t at = 0;
+    struct raft_envelope m = { .type = 0 };
+    for (; m.type != RAFT_APPEND || m.to != 3; at++) {
+        assert_true(at < s->letters_len);
+        assert_true(raft_envelope_read(slice_make(s->letters[at].bytes, s->letters[at].len), &m));
+    }
+    char append[256];
+    const size_t len = s->letters[at - 1].len;
+    assert_true(len <= sizeof(append));
+    memcpy(append, s->letters[at - 1].bytes, len);
+    for (int i = 0; i < 10; i++) {
+        assert_int_equal(rlog_core_receive(&s->members[2].core, slice_make(append, len)), SHOAL_OK);
+        run_without_giving_up(s, 500);
+        assert_ptr_equal(leader_of(s), &s->members[0]);
+    }
+    run_without_giving_up(s, 10000);
+    assert_true(takes_write(s, 500));
+    sim_free(s);
+}
+
+/* The leader's process is stopped, and so it notices late that it has no majority. */
+static void test_a_forgetful_member_is_kept_if_its_leader_was_held_up(void **state)
+{
+    (void)state;
+    struct sim *s = group_with_an_older_disk(false);
+    run_without_giving_up(s, 500);
+    s->members[0].core.tick_due_ns = s->now_ns + (4000 * MS);
+    run_without_giving_up(s, 15000);
     assert_true(takes_write(s, 500));
     sim_free(s);
 }
@@ -224,6 +273,8 @@ int main(void)
         cmocka_unit_test(test_former_members_do_not_disturb_the_new_group),
         cmocka_unit_test(test_a_second_call_changes_nothing),
         cmocka_unit_test(test_a_forgetful_member_is_given_up_only_if_the_others_can_go_on),
+        cmocka_unit_test(test_a_forgetful_member_is_kept_if_its_leader_counts_on_it),
+        cmocka_unit_test(test_a_forgetful_member_is_kept_if_its_leader_was_held_up),
         cmocka_unit_test(test_an_outvoted_member_is_part_of_no_majority),
     };
     return cmocka_run_group_tests_name("rlog_force", tests, NULL, NULL);
