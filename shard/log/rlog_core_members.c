@@ -116,6 +116,12 @@ static bool same_members(const struct raft_members *a, const struct raft_members
     return same_ids(&a->voters, &b->voters) && same_ids(&a->learners, &b->learners);
 }
 
+/* Raft counts the answers that a member gave before it was found to differ. */
+static bool follows(const struct rlog_core *c, uint64_t id)
+{
+    return raft_node_keeps_up(c->node, id) && !raft_ids_have(&c->rivals.differing, id);
+}
+
 /* The next members on the way: new voters only follow until they have caught up, and nobody leaves
  * before they vote. Several new ones vote at the same time, since two of three to be would need
  * each other; but not for ever, or one that is away would keep the rest from holding what is
@@ -130,7 +136,7 @@ static void step_members(const struct rlog_core *c, const struct raft_members *w
     *out = (struct raft_members){ .index = 0 };
     for (size_t i = 0; i < wanted->voters.len; i++) {
         const uint64_t id = wanted->voters.ids[i];
-        const bool keeps_up = id == c->config.node || raft_node_keeps_up(c->node, id);
+        const bool keeps_up = id == c->config.node || follows(c, id);
         keeping_up += keeps_up;
         if (raft_ids_have(now, id) || keeps_up) {
             (void)raft_ids_add(&out->voters, id);

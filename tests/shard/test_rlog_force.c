@@ -251,6 +251,21 @@ static void test_a_forgetful_member_is_kept_if_its_leader_was_held_up(void **sta
     sim_free(s);
 }
 
+static void test_no_voter_leaves_in_favour_of_one_that_differs(void **state)
+{
+    (void)state;
+    struct sim *s = group_new(3);
+    struct rlog_core *leader = &s->members[0].core;
+    s->wanted.voters = ids_of(2 | 4);
+    leader->rivals.differing = ids_of(4);
+    for (int i = 0; i < 50; i++) {
+        assert_false(move_members(s));
+        assert_true(takes_write(s, 100));
+    }
+    assert_int_equal(leader->members.voters.len, 3);
+    sim_free(s);
+}
+
 static void test_an_outvoted_member_is_part_of_no_majority(void **state)
 {
     (void)state;
@@ -275,6 +290,7 @@ int main(void)
         cmocka_unit_test(test_a_forgetful_member_is_given_up_only_if_the_others_can_go_on),
         cmocka_unit_test(test_a_forgetful_member_is_kept_if_its_leader_counts_on_it),
         cmocka_unit_test(test_a_forgetful_member_is_kept_if_its_leader_was_held_up),
+        cmocka_unit_test(test_no_voter_leaves_in_favour_of_one_that_differs),
         cmocka_unit_test(test_an_outvoted_member_is_part_of_no_majority),
     };
     return cmocka_run_group_tests_name("rlog_force", tests, NULL, NULL);
