@@ -129,6 +129,9 @@ struct index_query {
     size_t k;               /* 1..SEARCH_K_MAX */
     uint32_t ef;            /* HNSW: k..INDEX_EF_MAX; less is raised to k; 0: the default */
     uint32_t nprobe;        /* IVF: 1..nlist; 0: the default */
+    /* IVF: nprobe may be too few. The search reads on until twice the rows have brought at most
+     * this share of its hits. 0: nprobe is trusted. */
+    float late_hits_max;
     const struct index_filter *filter; /* NULL: all rows */
     bool exact;                        /* compare every allowed row by its vector */
     /* To measure recall: the search enters a graph as if this row were not in it, and follows no

@@ -213,6 +213,13 @@ static enum shoal_err search_rows(struct search *s, const struct segment_view *v
     return search_kind(s, v->segment, iq, n_out, why);
 }
 
+/* Hits beyond the curves may lie in other clusters than the first, and need any effort. Twice the
+ * rows bring about as many hits as are still missing, so lists check themselves by that. */
+static float late_hits_max(const struct search *s, float recall)
+{
+    return recall_is_extrapolated(s->k) ? 1 - recall : 0;
+}
+
 /* The least effort that was measured to find as much, or a scan. */
 static void choose_effort(struct search *s, const struct segment *segment, float wanted,
                           struct index_query *iq)
@@ -226,6 +233,7 @@ static void choose_effort(struct search *s, const struct segment *segment, float
         space->index.kind, segment_recall(segment, s->q->space), s->q->k, wanted, &expected);
     iq->ef = effort;
     iq->nprobe = effort;
+    iq->late_hits_max = late_hits_max(s, wanted);
     iq->exact = effort == 0;
     if (effort > 0) {
         struct shard_plan *p = s->plan;
@@ -411,6 +419,7 @@ static enum shoal_err search_index(struct search *s, const struct segment_view *
     const enum index_kind kind = kind_of(s, v->segment);
     if (kind == INDEX_IVF_FLAT && iq.nprobe == 0) {
         iq.nprobe = lists_effort(s, v->segment, iq.ef);
+        iq.late_hits_max = late_hits_max(s, RECALL_DEFAULT);
     }
     if (kind == INDEX_IVF_FLAT && s->space.kind == VECTOR_DENSE && s->top.len == s->top.k) {
         iq.has_worst = true;

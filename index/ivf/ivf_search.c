@@ -9,7 +9,8 @@
  *
  * A filter may also exclude just the nearest rows. The hits then lie behind all these, so each row
  * that the first lists lack of the filter's share counts as one more hit that is wanted. Such
- * a search also goes on for as long as twice the rows still bring new hits.
+ * a search also goes on for as long as twice the rows still bring new hits. So does one whose
+ * caller does not trust nprobe. Only sketches count these hits; other lists then read ROWS_PER_HIT.
  *
  * Queries differ in what they need. One whose k-th hit or first centroid is much nearer than the
  * next centroid will find little more, and one in empty space much. So by cosine lists with guests
@@ -206,8 +207,9 @@ static float rows_wanted(const struct probing *p, const struct ivf_sift *sift)
 static bool wants(const struct probing *p, const struct ivf_sift *sift, size_t at,
                   const struct near *list, size_t read)
 {
+    const bool must_settle = p->lacking > 0 || p->q->late_hits_max > 0;
     return at < p->lists || (double)read < p->lacking * ROWS_PER_HIT ||
-           (p->lacking > 0 && !p->is_settled) || (sift->passed_len < p->q->k && !p->q->has_worst) ||
+           (must_settle && !p->is_settled) || (sift->passed_len < p->q->k && !p->q->has_worst) ||
            (float)read * weight_before(p, list->key, sift->bound) < rows_wanted(p, sift);
 }
 
@@ -221,7 +223,10 @@ static void note_lacking(struct probing *p, double passed, size_t read)
 static void note_gains(struct probing *p, const struct ivf_sift *sift, size_t read)
 {
     if (read >= 2 * p->doubled_rows && 2 * read >= p->rows) {
-        p->is_settled = sift->gains - p->doubled_gains <= p->q->k / HITS_PER_GAIN;
+        const size_t few = p->q->late_hits_max > 0
+                               ? (size_t)(p->q->late_hits_max * (float)sift->nearest_len)
+                               : p->q->k / HITS_PER_GAIN;
+        p->is_settled = sift->gains - p->doubled_gains <= few;
         p->doubled_rows = read;
         p->doubled_gains = sift->gains;
     }
@@ -261,9 +266,9 @@ static bool sift_lists(struct probing *p, struct ivf_sift *sift)
         const bool goes_on = has_next &&
                              wants(p, sift, at + 1, &next, read + ivf_sift_len(sift, &list));
         read += ivf_sift_list(sift, &list, goes_on ? &next : NULL);
+        note_gains(p, sift, read);
         if (p->q->filter != NULL) {
             note_lacking(p, p->passed, read);
-            note_gains(p, sift, read);
             sift->query.errors_away = p->lacking > 0 ? errors_away : sift->query.errors_away;
         }
     }
@@ -337,6 +342,9 @@ static bool plan(struct probing *p, bool sifts)
     const double average = rows / (double)ivf->lists;
     const bool has_guests = ivf->guests != NULL;
     size_t nprobe = q->nprobe == 0 ? nprobe_default(ivf, q->k, average) : q->nprobe;
+    if (q->late_hits_max > 0 && !sifts) {
+        nprobe = (size_t)fmax((double)nprobe, ceil((double)(q->k * ROWS_PER_HIT) / average));
+    }
     /* Short lists owe much to the weights, which only sketches have: without, more must be read. */
     nprobe *= has_guests && !sifts ? ivf->hosts : 1;
     nprobe = nprobe < ivf->lists ? nprobe : ivf->lists;

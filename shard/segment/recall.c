@@ -257,6 +257,11 @@ static size_t depth_for(uint32_t k)
     return depth;
 }
 
+bool recall_is_extrapolated(uint32_t k)
+{
+    return k > DEPTH_MAX;
+}
+
 static float share_at(const uint16_t *found, size_t step)
 {
     return (float)found[step] / 65535.0f;
@@ -276,7 +281,7 @@ static size_t step_for(const uint16_t *found, float recall)
  * more as there are hits. Lists need less, since each further one has many of them. */
 static float growth_for(enum index_kind kind, uint32_t k)
 {
-    const float times = k > DEPTH_MAX ? (float)k / (float)DEPTH_MAX : 1;
+    const float times = recall_is_extrapolated(k) ? (float)k / (float)DEPTH_MAX : 1;
     return kind == INDEX_HNSW ? times : sqrtf(times);
 }
 

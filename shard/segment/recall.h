@@ -20,6 +20,8 @@
 /* Effort of a step. */
 uint32_t recall_effort(enum index_kind kind, size_t step);
 bool recall_is_measured(const struct recall_curve *c);
+/* Whether k hits are more than curves are measured with. */
+bool recall_is_extrapolated(uint32_t k);
 
 /* The curve of one dense space; others have none. Reads the vectors once, in order, for all its
  * questions. SHOAL_ECANCELED, SHOAL_ENOMEM. */

@@ -135,3 +135,27 @@ def test_the_info_says_which_index_was_chosen_and_why(tmp_path):
                   if trial[f"{kind}_us"] == min(trial.values())]
         assert len(rows) in [own["vectors_by_index"][kind] for kind in faster]
         assert sum(own["vectors_by_index"].values()) == len(rows)
+
+
+@pytest.mark.parametrize("distance", ["Cosine", "Euclid", "Manhattan"])
+def test_more_hits_than_a_cluster_has_keep_their_recall(filled, distance):
+    """The curves see only hits of a row's own cluster, which few lists find."""
+    server, _ = filled
+    r = np.random.default_rng(SEED)
+    rows = r.normal(size=(40, 64))[r.integers(40, size=POINTS + 5)]
+    rows = (rows + 0.8 * r.normal(size=rows.shape)).round(3).tolist()
+    path = f"/collections/{distance}"
+    server.ok("PUT", path, {"vectors": {"size": 64, "distance": distance},
+                            "shoal": {"index": "ivf_flat"}})
+    server.ok("PUT", f"{path}/points?wait=true",
+              {"batch": {"ids": list(range(POINTS)), "vectors": rows[:POINTS]}})
+    server.ok("POST", f"/v1{path}/optimize")
+
+    def hits(**params):
+        return {(i, hit["id"]) for i, vector in enumerate(rows[POINTS:]) for hit in server.ok(
+            "POST", f"{path}/points/query", {"query": vector, "limit": 500, "params": params}
+        )["points"]}
+
+    exact = hits(exact=True)
+    assert len(hits() & exact) >= 0.95 * len(exact)
+    assert len(hits(min_recall=0.99) & exact) >= 0.98 * len(exact)
