@@ -4,6 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+/* It stands for the warnings that have no room. */
+#define MORE "and further warnings"
+
 void warning_set(struct warning *w, const char *fmt, ...)
 {
     if (w == NULL) {
@@ -15,7 +18,9 @@ void warning_set(struct warning *w, const char *fmt, ...)
     (void)vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
     const size_t len = strlen(w->text);
-    if (strstr(w->text, text) == NULL) {
-        (void)snprintf(w->text + len, sizeof(w->text) - len, "%s%s", len > 0 ? "; " : "", text);
+    const bool fits = len == 0 || len + strlen(text) + sizeof("; ; " MORE) <= sizeof(w->text);
+    if (strstr(w->text, text) == NULL && strstr(w->text, MORE) == NULL) {
+        (void)snprintf(w->text + len, sizeof(w->text) - len, "%s%s", len > 0 ? "; " : "",
+                       fits ? text : MORE);
     }
 }

@@ -84,6 +84,9 @@ static void test_each_of_several_warnings_is_told_once(void **state)
     warning_set(&w, "another");
     warning_set(&w, "another");
     assert_string_equal(w.text, "1 replica; another");
+    warning_set(&w, "%*s", ERRBUF_TEXT_MAX - 30, "too long");
+    warning_set(&w, "a third");
+    assert_string_equal(w.text, "1 replica; another; and further warnings");
     warning_set(NULL, "to nobody");
 }
 

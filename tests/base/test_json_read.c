@@ -179,7 +179,8 @@ static void test_an_unknown_key_is_told_or_refused(void **state)
     assert_string_equal(f->why.text, "unknown key \"a\"");
     assert_int_equal(read(f, JSON_OF_SETTINGS, false, "{\"small\":1,\"inner\":{\"b\":1},\"a\":1}"),
                      SHOAL_OK);
-    assert_string_equal(f->warning.text, "inner: \"b\" is not known here and has no effect");
+    assert_string_equal(f->warning.text, "inner: \"b\" is not known here and has no effect; "
+                                         "body: \"a\" is not known here and has no effect");
     assert_int_equal(read(f, JSON_OF_SETTINGS, false, "{\"small\":1,\"a\":1}"), SHOAL_OK);
     assert_string_equal(f->warning.text, "body: \"a\" is not known here and has no effect");
 }
