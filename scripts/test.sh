@@ -23,7 +23,7 @@ IN_ONE_PROCESS='^(unit|sim|fuzz-smoke)$'
 PLAIN='^plain$'
 # These spend minutes on arithmetic under TSan. The threads of an index's build and search also run
 # in test_index_concurrent and in the tests of shards.
-ARITHMETIC='^test_index_(choose|codec|codec_bytes|faults|hnsw|order|packed|recall|sketch)$'
+ARITHMETIC='^test_index_(choose|codec|codec_bytes|faults|hnsw|links|order|packed|recall|sketch)$'
 
 passed=0
 failed=0

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "base/thread.h"
+#include "index/ivf/ivf_links.h"
 #include "index/team.h"
 #include "tests/index/vectors.h"
 
@@ -147,6 +148,35 @@ static void test_a_team_builds_without_races(void **state)
     free(v);
 }
 
+/* The same for lists, and for their links. */
+static void test_a_team_assigns_and_links_rows_without_races(void **state)
+{
+    static uint32_t links[2][ROWS * IVF_LINKS];
+    const struct index_config config = { .kind = INDEX_IVF_FLAT,
+                                         .distance = DISTANCE_COSINE,
+                                         .dim = 64,
+                                         .codec = INDEX_CODEC_RABITQ4,
+                                         .threads = THREADS,
+                                         .seed = test_seed() };
+    const struct index_rows rows = { .rows = ROWS / 4 };
+    float *v = test_vectors(rows.rows, config.dim, 30, DISTANCE_COSINE, test_seed());
+    struct index_built b;
+    struct codes codes;
+    void *ivf = NULL;
+    (void)state;
+    assert_int_equal(index_build(&config, v, rows.rows, NULL, &b, NULL), SHOAL_OK);
+    assert_int_equal(codes_open(&codes, &config, rows.rows, slice_make(b.codes, b.codes_len), NULL),
+                     SHOAL_OK);
+    assert_int_equal(index__ivf.open(&config, &rows, slice_make(b.bytes, b.bytes_len), &ivf, NULL),
+                     SHOAL_OK);
+    assert_int_equal(ivf__find_links(ivf, &codes, 1, NULL, links[0], NULL), SHOAL_OK);
+    assert_int_equal(ivf__find_links(ivf, &codes, THREADS, NULL, links[1], NULL), SHOAL_OK);
+    assert_memory_equal(links[0], links[1], sizeof(links[0]));
+    index__ivf.close(ivf);
+    index_built_release(&b);
+    free(v);
+}
+
 struct count {
     size_t ran[THREADS];
     size_t rounds;
@@ -186,6 +216,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_searches_together_equal_searches_alone),
         cmocka_unit_test(test_a_team_builds_without_races),
+        cmocka_unit_test(test_a_team_assigns_and_links_rows_without_races),
         cmocka_unit_test(test_team_runs_each_worker_once_a_phase),
     };
     return cmocka_run_group_tests_name("concurrent", tests, test_group_setup, test_group_teardown);
