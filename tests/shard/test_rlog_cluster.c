@@ -1,6 +1,7 @@
 /* A group of three in one process: each member with a log store and a state machine of its own,
  * messages handed from one rlog to the next, and a network that can be cut. */
 #include "tests/shard/test_rlog_support.h"
+#include "tests/support/until.h"
 
 #define MEMBERS 3
 #define SLOTS 4 /* the last one is for a member that comes later */
@@ -336,6 +337,14 @@ static void test_a_member_that_is_lost_is_replaced(void **state)
     check_reads(c, MEMBERS, 1);
 }
 
+/* A slow sync leaves the outcome unknown, and the caller then has to repeat the call. */
+static void force_alone(struct rlog *log, uint64_t former_max)
+{
+    enum shoal_err rc = SHOAL_OK;
+    until((rc = rlog_force_alone(log, former_max, test_deadline_ns(), NULL)) != SHOAL_EUNAVAILABLE);
+    assert_int_equal(rc, SHOAL_OK);
+}
+
 static void test_the_last_of_two_members_goes_on_alone(void **state)
 {
     struct cluster *c = *state;
@@ -349,7 +358,7 @@ static void test_the_last_of_two_members_goes_on_alone(void **state)
     for (size_t i = 0; i < MEMBERS; i++) {
         set_apart(c, i, true);
     }
-    assert_int_equal(rlog_force_alone(last->log, 2, test_deadline_ns(), &why), SHOAL_OK);
+    force_alone(last->log, 2);
     const uint64_t before = last->machine.entries;
     assert_true(before > 0);
     assert_int_equal(rlog_propose_wait(last->log, SLICE_LIT("alone"), RLOG_APPLIED,
@@ -375,7 +384,7 @@ static void test_a_survivor_is_forced_to_go_on_alone_and_gets_a_new_member(void 
     rlog_status(last->log, &before);
     assert_true(before.stored_index >= 2 && before.stored_term > 0);
     assert_int_equal(rlog_force_alone(last->log, 1, test_deadline_ns(), NULL), SHOAL_EINVAL);
-    assert_int_equal(rlog_force_alone(last->log, 3, test_deadline_ns(), NULL), SHOAL_OK);
+    force_alone(last->log, 3);
     assert_int_equal(last->machine.hash, c->members[0].machine.hash);
     member_close(last);
     member_open(last);
