@@ -286,6 +286,7 @@ static void hear(struct directory *d)
     struct catalog_map *m = NULL;
     struct errbuf why = { 0 };
     enum shoal_err rc = d->watch_rc;
+    const bool was_answered = rc == SHOAL_OK;
     enum catalog_news news = CATALOG_OLDER;
     d->watch_reply = NULL;
     mutex_unlock(&d->mutex);
@@ -304,7 +305,7 @@ static void hear(struct directory *d)
     d->line = NULL;
     d->watch = WATCH_NONE;
     mutex_unlock(&d->mutex);
-    directory__hang_up(d, line);
+    directory__hang_up(d, line, was_answered);
     mutex_lock(&d->mutex);
 }
 

@@ -108,7 +108,7 @@ static void begin_call(struct directory *d, struct partner *p, struct slice mess
     p->line = directory__line(d, p->address.text);
     if (p->line != NULL &&
         transport_call_begin(p->line->peer, message, timeout_ms, &p->call, NULL) != SHOAL_OK) {
-        directory__hang_up(d, p->line);
+        directory__hang_up(d, p->line, false);
         p->line = NULL;
     }
 }
@@ -119,7 +119,7 @@ static struct transport_reply *end_call(struct directory *d, struct partner *p)
     struct transport_reply *reply = NULL;
     if (p->line != NULL) {
         (void)transport_call_end(&p->call, &reply, NULL);
-        directory__hang_up(d, p->line);
+        directory__hang_up(d, p->line, reply != NULL);
     }
     return reply;
 }

@@ -1,4 +1,9 @@
-/* The directory's connections to other processes, which all who call one share. */
+/* The directory's connections to other processes, which all who call one share.
+ *
+ * TCP doubles its pauses while a link is cut, so a connection can stay dead after a partition for
+ * as long as the partition has lasted. A line whose calls go unanswered is therefore retired, and
+ * the next call dials anew. The breaker (wire/breaker.h) is not used for that: it refuses calls for
+ * a while after a process has come back, and here that would pass for the process's absence. */
 #include "base/mem.h"
 #include "server/directory/directory_private.h"
 #include "wire/json_call.h"
@@ -8,6 +13,9 @@
 
 /* A process has so long to say that it is there. */
 #define PING_MS 500u
+/* A line has so long for an answer. A new one needs several round trips before its first. */
+#define SILENT_NS UINT64_C(2000000000)
+#define NEVER UINT64_MAX
 
 static void free_line(struct directory_line *l)
 {
@@ -18,14 +26,15 @@ static void free_line(struct directory_line *l)
     }
 }
 
-/* Mutex held. Takes one out that nobody uses, when there are many. */
+/* Mutex held. Takes one out that nobody uses, if it is retired or there are many. */
 static struct directory_line *take_idle(struct directory *d)
 {
+    const bool are_many = d->lines_len > DIRECTORY_LINES_MAX;
     struct directory_line **at = &d->lines;
-    while (*at != NULL && (*at)->users > 0) {
+    while (*at != NULL && ((*at)->users > 0 || !(are_many || (*at)->is_retired))) {
         at = &(*at)->next;
     }
-    struct directory_line *found = d->lines_len > DIRECTORY_LINES_MAX ? *at : NULL;
+    struct directory_line *found = *at;
     if (found != NULL) {
         *at = found->next;
         d->lines_len--;
@@ -37,7 +46,7 @@ struct directory_line *directory__line(struct directory *d, const char *url)
 {
     mutex_lock(&d->mutex);
     struct directory_line *l = d->lines;
-    while (l != NULL && strcmp(l->url, url) != 0) {
+    while (l != NULL && (l->is_retired || strcmp(l->url, url) != 0)) {
         l = l->next;
     }
     if (l != NULL || d->stopping) {
@@ -53,18 +62,20 @@ struct directory_line *directory__line(struct directory *d, const char *url)
         l = NULL;
         goto done;
     }
+    l->asked_ns = NEVER;
     l->next = d->lines;
     d->lines = l;
     d->lines_len++;
 done:
     if (l != NULL) {
         l->users++;
+        l->asked_ns = l->asked_ns == NEVER ? clock_mono_ns(d->config.clock) : l->asked_ns;
     }
     mutex_unlock(&d->mutex);
     return l;
 }
 
-void directory__hang_up(struct directory *d, struct directory_line *line)
+void directory__hang_up(struct directory *d, struct directory_line *line, bool was_answered)
 {
     if (line == NULL) {
         return;
@@ -72,6 +83,12 @@ void directory__hang_up(struct directory *d, struct directory_line *line)
     mutex_lock(&d->mutex);
     assert(line->users > 0);
     line->users--;
+    if (was_answered) {
+        line->asked_ns = NEVER;
+    } else if (line->asked_ns != NEVER &&
+               clock_mono_ns(d->config.clock) - line->asked_ns >= SILENT_NS) {
+        line->is_retired = true;
+    }
     struct directory_line *idle = take_idle(d);
     mutex_unlock(&d->mutex);
     free_line(idle);
@@ -99,7 +116,7 @@ static enum shoal_err send(struct directory *d, const char *address, const struc
     }
     const enum shoal_err rc = transport_call_wait(line->peer, buf_slice(message), timeout_ms, reply,
                                                   why);
-    directory__hang_up(d, line);
+    directory__hang_up(d, line, rc == SHOAL_OK);
     return rc;
 }
 

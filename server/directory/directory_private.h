@@ -34,6 +34,8 @@ struct directory_line {
     char *url;
     struct transport_peer *peer;
     unsigned users;
+    bool is_retired;   /* It gets no further calls, and goes with its last user. */
+    uint64_t asked_ns; /* when the first call since the last answer began; UINT64_MAX: none has */
     struct directory_line *next;
 };
 
@@ -151,7 +153,7 @@ enum shoal_err directory__lend(struct directory *d, struct catalog *c, struct sl
 /* directory_lines.c: */
 /* A connection to be given back; NULL: out of memory, or it is no address. */
 struct directory_line *directory__line(struct directory *d, const char *url);
-void directory__hang_up(struct directory *d, struct directory_line *line);
+void directory__hang_up(struct directory *d, struct directory_line *line, bool was_answered);
 void directory__free_lines(struct directory *d); /* nobody uses any */
 
 /* directory_propose.c: */

@@ -29,7 +29,8 @@ struct reply {
 
 struct peer {
     struct transport_peer base;
-    char name; /* of the process: a, b or c */
+    char name;           /* of the process: a, b or c */
+    unsigned partitions; /* of the world, when it was dialled */
 };
 
 /* The processes, and what they agree on. */
@@ -39,6 +40,8 @@ static struct world {
     struct catalog_map *map;
     char leader; /* 0: none */
     char dead;
+    /* Each is over, but no connection from before it carries a call any more. */
+    atomic_uint partitions;
     bool is_upgraded;  /* they take gossip */
     bool loses_answer; /* the next change is made, and its leader dies before it answers */
     struct {
@@ -215,8 +218,8 @@ static enum shoal_err on_call(struct transport_peer *peer, struct slice message,
     const bool is_dead = p->name == world.dead;
     const bool is_upgraded = world.is_upgraded;
     mutex_unlock(&world.mutex);
-    if (is_dead) {
-        on_reply(arg, SHOAL_EUNAVAILABLE, NULL);
+    if (is_dead || p->partitions != atomic_load(&world.partitions)) {
+        on_reply(arg, is_dead ? SHOAL_EUNAVAILABLE : SHOAL_ETIMEOUT, NULL);
         return SHOAL_OK;
     }
     arena_init(&arena, 1u << 20);
@@ -254,6 +257,7 @@ static enum shoal_err on_dial(struct transport *t, const char *url, struct trans
     (void)why;
     assert_non_null(p);
     *p = (struct peer){ .base = { .transport = t, .url = url }, .name = url[strlen("tcp://")] };
+    p->partitions = atomic_load(&world.partitions);
     *out = &p->base;
     return SHOAL_OK;
 }
@@ -429,6 +433,17 @@ static void test_without_a_leader_a_change_fails_in_time(void **state)
     directory_close(d);
 }
 
+static void test_a_change_is_made_after_a_partition_has_left_connections_dead(void **state)
+{
+    (void)state;
+    struct directory *d = open_directory("tcp://a", NULL);
+    assert_int_equal(directory_wait(d, 0, in(60 * SECONDS)), SHOAL_OK);
+    atomic_fetch_add(&world.partitions, 1);
+    assert_int_equal(propose_create(d, "c", in(60 * SECONDS)), SHOAL_OK);
+    assert_knows(d, "c");
+    directory_close(d);
+}
+
 static void test_the_next_start_knows_the_copies(void **state)
 {
     (void)state;
@@ -510,6 +525,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_change_whose_answer_was_lost_is_made_once, begin,
                                         end),
         cmocka_unit_test_setup_teardown(test_without_a_leader_a_change_fails_in_time, begin, end),
+        cmocka_unit_test_setup_teardown(
+            test_a_change_is_made_after_a_partition_has_left_connections_dead, begin, end),
         cmocka_unit_test_setup_teardown(test_the_next_start_knows_the_copies, begin, end),
         cmocka_unit_test_setup_teardown(test_earlier_nodes_are_known_until_the_last_is_upgraded,
                                         begin, end),
