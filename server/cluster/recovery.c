@@ -2,7 +2,7 @@
 
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_group.h"
-#include "server/collection/collection_keys.h"
+#include "server/collection/collection_indexes.h"
 #include "server/directory/catalog_seat.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/gateway_config.h"

@@ -9,6 +9,7 @@
 #include "server/catalog/catalog_zones.h"
 #include "server/catalog/refusals.h"
 #include "server/catalog/replica_placement.h"
+#include "server/collection/collection_indexes.h"
 #include "server/collection/collection_keys.h"
 #include "server/collection/resolve.h"
 #include "server/gateway/collection_cache.h"

@@ -2,7 +2,7 @@
 
 #include "base/mem.h"
 #include "base/thread.h"
-#include "server/collection/collection_keys.h"
+#include "server/collection/collection_indexes.h"
 #include "shard/filter/filter.h"
 #include "shard/state/state.h"
 

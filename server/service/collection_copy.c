@@ -2,7 +2,7 @@
 
 #include "query/own.h"
 #include "server/catalog/refusals.h"
-#include "server/collection/collection_keys.h"
+#include "server/collection/collection_indexes.h"
 #include "server/collection/resolve.h"
 
 /* Points of a page, unless they are large. */

@@ -5,7 +5,7 @@
 #include "server/catalog/catalog_zones.h"
 #include "server/catalog/refusals.h"
 #include "server/collection/collection_change.h"
-#include "server/collection/collection_keys.h"
+#include "server/collection/collection_indexes.h"
 #include "server/collection/resolve.h"
 #include "server/directory/directory_level.h"
 #include "server/snapshot/archive.h"
