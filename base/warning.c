@@ -7,6 +7,15 @@
 /* It stands for the warnings that have no room. */
 #define MORE "and further warnings"
 
+void warning_join(char *all, size_t size, const char *text)
+{
+    const size_t len = strlen(all);
+    const bool fits = len == 0 || len + strlen(text) + sizeof("; ; " MORE) <= size;
+    if (strstr(all, text) == NULL && strstr(all, MORE) == NULL) {
+        (void)snprintf(all + len, size - len, "%s%s", len > 0 ? "; " : "", fits ? text : MORE);
+    }
+}
+
 void warning_set(struct warning *w, const char *fmt, ...)
 {
     if (w == NULL) {
@@ -17,10 +26,5 @@ void warning_set(struct warning *w, const char *fmt, ...)
     va_start(args, fmt);
     (void)vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
-    const size_t len = strlen(w->text);
-    const bool fits = len == 0 || len + strlen(text) + sizeof("; ; " MORE) <= sizeof(w->text);
-    if (strstr(w->text, text) == NULL && strstr(w->text, MORE) == NULL) {
-        (void)snprintf(w->text + len, sizeof(w->text) - len, "%s%s", len > 0 ? "; " : "",
-                       fits ? text : MORE);
-    }
+    warning_join(w->text, sizeof(w->text), text);
 }

@@ -13,5 +13,7 @@ struct warning {
 
 /* Adds the warning, unless it is there already or `w` is NULL. */
 void warning_set(struct warning *w, const char *fmt, ...) SHOAL_PRINTF(2, 3);
+/* Does the same for the warnings in the string `all`, which has room for `size` bytes. */
+void warning_join(char *all, size_t size, const char *text);
 
 #endif

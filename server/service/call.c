@@ -1,6 +1,7 @@
 #include "server/service/call.h"
 
 #include "base/digest.h"
+#include "base/warning.h"
 #include "server/service/operation_id.h"
 
 #include <assert.h>
@@ -118,13 +119,9 @@ enum shoal_err call_warn(struct call *call, const char *fmt, ...)
     va_start(args, fmt);
     (void)vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
-    const char *first = call->warning == NULL ? "" : call->warning;
-    if (first[0] != '\0' &&
-        ((call->operation->flags & OPERATION_READS) == 0 || strstr(first, text) != NULL)) {
-        return SHOAL_OK;
-    }
     char all[4 * ERRBUF_TEXT_MAX];
-    (void)snprintf(all, sizeof(all), "%s%s%s", first, first[0] == '\0' ? "" : "; ", text);
+    (void)snprintf(all, sizeof(all), "%s", call->warning == NULL ? "" : call->warning);
+    warning_join(all, sizeof(all), text);
     call->warning = arena_strndup(call->arena, all, strlen(all));
     return call->warning == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }

@@ -131,8 +131,8 @@ void call_release(struct call *call);
 /* Makes this the call's coverage if fewer shards have answered than before. */
 void call_cover(struct call *call, const struct query_coverage *coverage);
 
-/* Tells of something that was done as asked, but is likely a mistake. The warnings of a read are
- * joined; elsewhere the first one stays. SHOAL_ENOMEM. */
+/* Tells of something that was done as asked, but is likely a mistake. Several warnings are joined
+ * (base/warning.h). SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err call_warn(struct call *call, const char *fmt, ...)
     SHOAL_PRINTF(2, 3);
 

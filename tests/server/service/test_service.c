@@ -59,6 +59,16 @@ static void test_a_read_that_meets_a_split_is_run_again(void **state)
     assert_int_equal(call.runs, 2);
 }
 
+static void test_a_write_tells_all_its_warnings(void **state)
+{
+    struct test_call call;
+    begin(*state, &call, "put_documents");
+    assert_int_equal(call_warn(&call.base, "one"), SHOAL_OK);
+    assert_int_equal(call_warn(&call.base, "another"), SHOAL_OK);
+    assert_string_equal(call.base.warning, "one; another");
+    arena_release(&call.arena);
+}
+
 static void test_a_repeatable_write_is_run_again_under_its_id(void **state)
 {
     static const uint8_t none[OP_ID_LEN];
@@ -167,6 +177,7 @@ int main(void)
 #define WITH(test, up) cmocka_unit_test_setup_teardown(test, up, rest_teardown)
     const struct CMUnitTest tests[] = {
         WITH(test_a_read_that_meets_a_split_is_run_again, setup),
+        WITH(test_a_write_tells_all_its_warnings, setup),
         WITH(test_a_repeatable_write_is_run_again_under_its_id, setup),
         WITH(test_other_writes_and_begun_streams_are_not_run_again, setup),
         WITH(test_vectors_of_another_schema_are_made_again_or_unavailable, setup),
