@@ -11,8 +11,6 @@
 #include <assert.h>
 #include <string.h>
 
-/* A process has so long to say that it is there. */
-#define PING_MS 500u
 /* A line has so long for an answer. A new one needs several round trips before its first. */
 #define SILENT_NS UINT64_C(2000000000)
 #define NEVER UINT64_MAX
@@ -156,12 +154,12 @@ done:
 
 bool directory_reaches(struct directory *d, const char *address)
 {
-    const struct frame ping = { .kind = WIRE_PING, .timeout_ms = PING_MS };
+    const struct frame ping = { .kind = WIRE_PING, .timeout_ms = DIRECTORY_PING_MS };
     struct transport_reply *reply = NULL;
     struct buf message;
     buf_init(&message, WIRE_FRAME_HEADER_LEN);
     const bool answers = frame_encode(&message, &ping) == SHOAL_OK &&
-                         send(d, address, &message, PING_MS, &reply, NULL) == SHOAL_OK;
+                         send(d, address, &message, DIRECTORY_PING_MS, &reply, NULL) == SHOAL_OK;
     transport_reply_free(reply);
     buf_release(&message);
     return answers;

@@ -151,6 +151,8 @@ enum shoal_err directory__lend(struct directory *d, struct catalog *c, struct sl
                                struct errbuf *why);
 
 /* directory_lines.c: */
+/* A process has so long to say that it is there. */
+#define DIRECTORY_PING_MS 500u
 /* A connection to be given back; NULL: out of memory, or it is no address. */
 struct directory_line *directory__line(struct directory *d, const char *url);
 void directory__hang_up(struct directory *d, struct directory_line *line, bool was_answered);

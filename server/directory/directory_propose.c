@@ -186,7 +186,7 @@ static const struct catalog_replica *choose_seat(const struct catalog_map *m, ui
 
 static enum shoal_err try_seat(struct directory *d, const struct catalog_map *m,
                                const struct catalog_replica *seat, struct slice command,
-                               uint64_t deadline_ns, struct directory_answer *out,
+                               bool pings_first, uint64_t deadline_ns, struct directory_answer *out,
                                struct errbuf *why)
 {
     const char *identity = catalog_group_identity(m, seat);
@@ -196,10 +196,16 @@ static enum shoal_err try_seat(struct directory *d, const struct catalog_map *m,
     if (identity == NULL || url == NULL) {
         return SHOAL_ENOTLEADER;
     }
-    const bool is_here = d->config.identity != NULL && strcmp(identity, d->config.identity) == 0;
-    return is_here ? directory__append(d, command, try_until_ns, out, why)
-                   : send_change(d, directory_address(d, url, identity).text, "catalog.append",
-                                 command, try_until_ns, out, why);
+    if (d->config.identity != NULL && strcmp(identity, d->config.identity) == 0) {
+        return directory__append(d, command, try_until_ns, out, why);
+    }
+    const struct address address = directory_address(d, url, identity);
+    /* A ping takes no deadline, so none is sent shortly before the end. */
+    if (pings_first && directory__after_ms(d, DIRECTORY_PING_MS) < deadline_ns &&
+        !directory_reaches(d, address.text)) {
+        return SHOAL_EUNAVAILABLE;
+    }
+    return send_change(d, address.text, "catalog.append", command, try_until_ns, out, why);
 }
 
 /* Another copy may have an answer, or the same one later. The others are the catalog's own. */
@@ -230,6 +236,8 @@ static enum shoal_err change_group(struct directory *d, struct slice command, ui
     enum shoal_err rc = SHOAL_ENOTLEADER;
     /* The first try that found no room: others may lead, and have some. */
     size_t full_from = SIZE_MAX;
+    /* Three silent copies would use up the patience, so after the first each must answer a ping. */
+    bool pings_first = false;
     for (size_t tries = 0; clock_mono_ns(d->config.clock) < until_ns; tries++) {
         struct catalog_map *m = directory_map(d);
         const struct catalog_replica *seat = choose_seat(m, leader, tries);
@@ -237,7 +245,8 @@ static enum shoal_err change_group(struct directory *d, struct slice command, ui
         const size_t seats = m->group.seats.replicas_len;
         const bool ends_round = (tries + 1) % seats == 0;
         err_clear(why);
-        rc = try_seat(d, m, seat, command, deadline_ns, out, why);
+        rc = try_seat(d, m, seat, command, pings_first, deadline_ns, out, why);
+        pings_first = pings_first || (rc == SHOAL_ETIMEOUT && !is_read(command));
         catalog_map_unref(m);
         full_from = rc == SHOAL_EFULL && tries < full_from ? tries : full_from;
         if (rc == SHOAL_EFULL ? tries >= full_from + seats : !is_no_answer(rc)) {

@@ -42,8 +42,9 @@ static struct world {
     char dead;
     /* Each is over, but no connection from before it carries a call any more. */
     atomic_uint partitions;
-    bool is_upgraded;  /* they take gossip */
-    bool loses_answer; /* the next change is made, and its leader dies before it answers */
+    atomic_uint changes_lost; /* on such connections */
+    bool is_upgraded;         /* they take gossip */
+    bool loses_answer;        /* the next change is made, and its leader dies before it answers */
     struct {
         struct peer *peer; /* NULL: free */
         uint64_t trace_id;
@@ -219,11 +220,20 @@ static enum shoal_err on_call(struct transport_peer *peer, struct slice message,
     const bool is_upgraded = world.is_upgraded;
     mutex_unlock(&world.mutex);
     if (is_dead || p->partitions != atomic_load(&world.partitions)) {
+        const struct slice op = SLICE_LIT("catalog.append");
+        const struct slice read = SLICE_LIT("\"read\"");
+        atomic_fetch_add(&world.changes_lost,
+                         !is_dead && memmem(message.data, message.len, op.data, op.len) != NULL &&
+                             memmem(message.data, message.len, read.data, read.len) == NULL);
         on_reply(arg, is_dead ? SHOAL_EUNAVAILABLE : SHOAL_ETIMEOUT, NULL);
         return SHOAL_OK;
     }
-    arena_init(&arena, 1u << 20);
     assert_int_equal(frame_decode(message, &f, NULL), SHOAL_OK);
+    if (f.kind == WIRE_PING) {
+        on_reply(arg, SHOAL_OK, &reply_new()->base);
+        return SHOAL_OK;
+    }
+    arena_init(&arena, 1u << 20);
     assert_int_equal(wire_decode_call(&f, &arena, &call, NULL), SHOAL_OK);
     if (slice_is(call.op, "catalog.gossip")) {
         on_reply(arg, SHOAL_OK,
@@ -440,6 +450,8 @@ static void test_a_change_is_made_after_a_partition_has_left_connections_dead(vo
     assert_int_equal(directory_wait(d, 0, in(60 * SECONDS)), SHOAL_OK);
     atomic_fetch_add(&world.partitions, 1);
     assert_int_equal(propose_create(d, "c", in(60 * SECONDS)), SHOAL_OK);
+    /* On a real network each of these would have waited for three seconds. */
+    assert_in_range(atomic_load(&world.changes_lost), 0, 1);
     assert_knows(d, "c");
     directory_close(d);
 }
