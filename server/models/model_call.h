@@ -29,6 +29,9 @@ struct model_wait {
 
 /* The flow of texts whose vectors nobody waits for. A worker embeds them at a low priority. */
 #define EMBED_FLOW_BACKGROUND UINT64_MAX
+/* An image counts as so many bytes of text until its provider has told the tokens. The size of its
+ * file says nothing about them. */
+#define EMBED_IMAGE_BYTES 4096u
 
 struct embed_request {
     struct slice model; /* empty: the default */
@@ -36,7 +39,8 @@ struct embed_request {
     size_t len;
     struct model_wait wait;
     const char *fingerprint; /* which the embedder must have; NULL or empty: any */
-    bool is_stored; /* The vectors will be kept, so the fingerprint is checked more often. */
+    bool is_stored;  /* The vectors will be kept, so the fingerprint is checked more often. */
+    bool are_images; /* The texts are the URLs of images, which only a provider can embed. */
     /* A client's request in OpenAI's API, which a provider gets in the place of the texts. The
      * result then has only `reply` and `tokens`. May be empty. */
     struct slice body;

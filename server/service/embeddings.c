@@ -20,12 +20,14 @@
 
 /* The vectors have model->dim floats each. */
 static enum shoal_err embed_batch(struct call *call, const struct served_model *model,
-                                  const struct slice *list, size_t len, struct embed_result *got)
+                                  const struct slice *list, size_t len, bool are_images,
+                                  struct embed_result *got)
 {
     const struct metered_texts texts = { .collection = call->collection,
                                          .use = call->operation->flags & OPERATION_READS
                                                     ? TEXT_QUERY
                                                     : TEXT_PASSAGE,
+                                         .are_images = are_images,
                                          .model = slice_from_str(model->name),
                                          .list = list,
                                          .len = len };
@@ -224,7 +226,7 @@ enum shoal_err embeddings_create(struct call *call, const struct embeddings_requ
     for (size_t at = 0; at < out->len; at += CREATE_BATCH_LEN) {
         const size_t len = out->len - at < CREATE_BATCH_LEN ? out->len - at : CREATE_BATCH_LEN;
         struct embed_result got;
-        rc = embed_batch(call, &asked, request->inputs + at, len, &got);
+        rc = embed_batch(call, &asked, request->inputs + at, len, false, &got);
         out->tokens += got.tokens;
         out->cost = call->ctx.used->money;
         rc = rc == SHOAL_OK && request->refuses_cuts ? refuse_cuts(call, &out->model, &got, at)
@@ -309,6 +311,7 @@ static enum shoal_err fill_batch(struct call *call, const struct text_vector **l
     struct embed_result got;
     size_t len = 0;
     for (; t != NULL && len < FILL_BATCH_LEN && slice_equal(t->model, (*list)->model) &&
+           t->is_image == (*list)->is_image &&
            is_document_space(call->collection, t->space) ==
                is_document_space(call->collection, (*list)->space);
          t = t->next) {
@@ -318,9 +321,12 @@ static enum shoal_err fill_batch(struct call *call, const struct text_vector **l
         }
         texts[len++] = t->text;
     }
-    const enum shoal_err rc = embed_batch(call, &model, texts, len, &got);
+    const enum shoal_err rc = embed_batch(call, &model, texts, len, (*list)->is_image, &got);
     if (rc != SHOAL_OK) {
-        return rc;
+        return (*list)->is_image && rc == SHOAL_EINVAL
+                   ? err_prefix(&call->why, rc, "an image cannot be read, or %s takes none",
+                                model.name)
+                   : rc;
     }
     for (size_t i = 0; *list != t; *list = (*list)->next, i++) {
         memcpy((*list)->row, got.vectors + i * model.dim, model.dim * sizeof(*got.vectors));

@@ -56,7 +56,8 @@ struct text_vector {
     struct slice text;
     struct slice model;
     uint32_t space;
-    float *row; /* has room for the space's dimension */
+    bool is_image; /* The text is the URL of an image. */
+    float *row;    /* has room for the space's dimension */
     struct text_vector *next;
 };
 

@@ -1,9 +1,8 @@
 #include "server/front/openai/pictures.h"
 
+#include "base/image_url.h"
 #include "base/json/json_members.h"
 #include "wire/frame.h"
-
-#include <string.h>
 
 static void put_text(struct json_writer *w, struct slice text)
 {
@@ -62,21 +61,6 @@ static bool put_part(struct json_writer *w, struct json_value part, bool *has_ot
     return true;
 }
 
-/* Ollama's clients send no media type, so it is told by the file's first bytes. */
-static const char *media_type_of(struct slice base64)
-{
-    static const char *const types[][2] = { { "iVBOR", "png" },
-                                            { "R0lG", "gif" },
-                                            { "UklG", "webp" } };
-    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
-        const size_t len = strlen(types[i][0]);
-        if (base64.len >= len && memcmp(base64.data, types[i][0], len) == 0) {
-            return types[i][1];
-        }
-    }
-    return "jpeg";
-}
-
 static enum shoal_err put_images(struct json_writer *w, struct json_value images)
 {
     struct json_value image;
@@ -90,8 +74,8 @@ static enum shoal_err put_images(struct json_writer *w, struct json_value images
             break;
         }
         buf_reset(&url);
-        (void)buf_printf(&url, "data:image/%s;base64,", media_type_of(base64));
-        rc = buf_append_slice(&url, base64);
+        image_url_from_base64(base64, &url);
+        rc = url.failed;
         begin_part(w, "image_url");
         json_member_string(w, "url", buf_slice(&url));
         end_part(w);

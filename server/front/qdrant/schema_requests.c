@@ -40,9 +40,10 @@ static const struct json_type sparse_vector_type = {
 };
 const struct json_type qdrant_vector_type = {
     .name = "Vector",
-    .description = "A dense vector, a multivector or a sparse vector. A request may give a text.",
+    .description = "A dense vector, a multivector or a sparse vector. A request may give a text "
+                   "or an image.",
     JSON_CHOICES(&numbers_type, JSON_ARRAY_OF(&numbers_type), &sparse_vector_type,
-                 &qdrant_text_vector_type),
+                 &qdrant_text_vector_type, &qdrant_image_vector_type),
 };
 const struct json_type qdrant_vectors_type = {
     .name = "Vectors",

@@ -26,7 +26,8 @@ extern const struct json_type qdrant_facet_type, qdrant_index_type, qdrant_matri
     qdrant_count_type, qdrant_upsert_type, qdrant_update_vectors_type, qdrant_selector_type,
     qdrant_delete_vectors_type, qdrant_set_payload_type, qdrant_delete_payload_type,
     qdrant_resharding_type, qdrant_shard_key_body_type, qdrant_text_vector_type,
-    qdrant_transfer_type, qdrant_drop_replica_type, qdrant_shared_indexing_type;
+    qdrant_image_vector_type, qdrant_transfer_type, qdrant_drop_replica_type,
+    qdrant_shared_indexing_type;
 
 /* Made of the tables of settings. */
 extern const struct json_type qdrant_dense_type, qdrant_dense_change_type, qdrant_sparse_type,

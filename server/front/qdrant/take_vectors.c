@@ -1,10 +1,12 @@
 /* Vectors in bodies: an array of numbers; {"indices": [..], "values": [..]}; an array of arrays; or
  * a map of names to such. What a vector must look like its space says. */
+#include "base/image_url.h"
 #include "base/mem.h"
 #include "base/point/distance.h"
 #include "index/sparse/sparse.h"
 #include "server/front/qdrant/bm25.h"
 #include "server/front/qdrant/take.h"
+#include "wire/frame.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -24,12 +26,18 @@ static bool is_document(struct json_value v)
     return has(v, "model", JSON_STRING) && has(v, "text", JSON_STRING);
 }
 
+static bool is_image(struct json_value v)
+{
+    struct json_value image;
+    return has(v, "model", JSON_STRING) && json_get(v, "image", &image) && !is_document(v);
+}
+
 static enum shoal_err refuse_objects(struct json_reader *r, struct json_value v)
 {
     return has(v, "model", JSON_STRING)
                ? err_set(r->why, SHOAL_EUNSUPPORTED,
-                         "vectors made from an image or an object are not supported; send the "
-                         "vector itself")
+                         "vectors made from an object are not supported; send a text, an image or "
+                         "the vector itself")
                : SHOAL_OK;
 }
 
@@ -74,6 +82,40 @@ const struct json_type qdrant_text_vector_type = {
     JSON_KEYS(document_keys),
 };
 
+/* No path is passed on, since some providers would read a file of their own machine. */
+static enum shoal_err take_image(struct json_reader *r, struct json_value v, void *url_out)
+{
+    struct slice *url = url_out;
+    if (!json_string(v, url) || !(image_is_url(*url) || image_is_base64(*url))) {
+        return json_wrong(r, v, "a URL (data, http, https), or a PNG, JPEG, GIF or WebP in base64");
+    }
+    if (image_is_url(*url)) {
+        return SHOAL_OK;
+    }
+    struct buf text;
+    buf_init(&text, WIRE_MESSAGE_MAX);
+    image_url_from_base64(*url, &text);
+    return buf_keep(&text, r->arena, url);
+}
+
+static const struct json_key image_keys[] = {
+    { .name = "image",
+      .take = take_image,
+      .at = offsetof(struct text_vector, text),
+      .type = &json_slice_type,
+      .required = true,
+      .description = "A file in base64, a data URL, or a URL that the provider fetches." },
+    { JSON_TO_TEXT("model", struct text_vector, model), .required = true,
+      .description = "A provider's model that embeds images and texts, such as CLIP." },
+    { JSON_BY("options", rest_take_ignored), .type = &json_object_type,
+      .description = "Has no effect." },
+};
+const struct json_type qdrant_image_vector_type = {
+    .name = "ImageVector",
+    .description = "An image that a provider turns into a dense vector.",
+    JSON_KEYS(image_keys),
+};
+
 /* Its row is filled when the whole body is understood. The text lives as long as the body. An
  * embedder makes one vector of a text: a multivector is that one alone. */
 static enum shoal_err keep_document(struct json_reader *r, struct json_value v, uint32_t space,
@@ -91,6 +133,7 @@ static enum shoal_err keep_document(struct json_reader *r, struct json_value v, 
     }
     d->space = space;
     d->row = row;
+    d->is_image = is_image(v);
     if (all->last == NULL) {
         all->first = d;
     } else {
@@ -99,7 +142,7 @@ static enum shoal_err keep_document(struct json_reader *r, struct json_value v, 
     all->last = d;
     *out = row;
     *len = of->kind == VECTOR_MULTI ? of->dim : 0;
-    return JSON_READ(r, v, document_keys, d);
+    return d->is_image ? JSON_READ(r, v, image_keys, d) : JSON_READ(r, v, document_keys, d);
 }
 
 static enum shoal_err report_no_number(struct json_reader *r, struct json_value array)
@@ -282,6 +325,11 @@ static enum shoal_err keep_vector(struct json_reader *r, struct json_value v, ui
 {
     const struct space *of = &rest_scope(r)->schema->spaces[space];
     *len = 0;
+    if (is_image(v)) {
+        return of->kind == VECTOR_SPARSE
+                   ? err_set(r->why, SHOAL_EINVAL, "an image makes no sparse vector")
+                   : keep_document(r, v, space, out, len);
+    }
     if (is_document(v)) {
         return of->kind == VECTOR_SPARSE ? keep_bm25(r, v, query, out, len)
                                          : keep_document(r, v, space, out, len);
@@ -381,7 +429,8 @@ static enum shoal_err keep_named(struct json_reader *r, struct slice name, struc
 /* A vector by itself, which is the one without a name. */
 static bool is_vector(struct json_value v)
 {
-    return json_kind(v) == JSON_ARRAY || has(v, "indices", JSON_ARRAY) || is_document(v);
+    return json_kind(v) == JSON_ARRAY || has(v, "indices", JSON_ARRAY) || is_document(v) ||
+           is_image(v);
 }
 
 static enum shoal_err keep_vectors(struct json_reader *r, struct json_value v, bool query,

@@ -5,6 +5,7 @@
  *     provider_http.c        sends a request, repeats it, and keeps the key out of errors
  *     provider_models.c      finds out which models there are, and of which kind
  *     provider_encode.c      embeds and reranks
+ *     provider_images.c      prints the images of a request to embed
  *     provider_chat.c        prints a request to generate
  *     provider_members.h     tells which member of ours a provider has refused
  *     provider_generate.c    reads the stream that answers it
@@ -31,7 +32,13 @@
 struct provider;
 
 /* These servers have members of their own beside OpenAI's. */
-enum provider_dialect { DIALECT_OPENAI, DIALECT_OLLAMA, DIALECT_LLAMA_CPP, DIALECT_VLLM };
+enum provider_dialect {
+    DIALECT_OPENAI,
+    DIALECT_OLLAMA,
+    DIALECT_LLAMA_CPP,
+    DIALECT_VLLM,
+    DIALECT_INFINITY
+};
 
 enum provider_scores { SCORES_UNKNOWN, SCORES_LOGITS, SCORES_PROBABILITIES };
 
@@ -91,7 +98,7 @@ struct provider_call {
  * has unit length. `truncated` stays empty unless the provider says that it has cut a text.
  * SHOAL_EINVAL also stands for a failure that these texts cause, and others do not. */
 SHOAL_MUST_CHECK enum shoal_err provider_embed(struct provider_call *call,
-                                               const struct slice *texts, size_t len,
+                                               const struct embed_request *request,
                                                struct arena *arena, struct embed_result *out,
                                                struct errbuf *why);
 /* Sends a client's request with this model's name, and sets the reply in *out. */

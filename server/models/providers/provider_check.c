@@ -297,7 +297,8 @@ static enum shoal_err embed(struct check_run *run, struct slice text, size_t cop
         texts[i] = text;
     }
     arena_init(&arena, ARENA_BYTES_MAX);
-    const enum shoal_err rc = provider_embed(&call, texts, copies, &arena, &got, &run->why);
+    const struct embed_request request = { .texts = texts, .len = copies };
+    const enum shoal_err rc = provider_embed(&call, &request, &arena, &got, &run->why);
     arena_release(&arena);
     return rc;
 }

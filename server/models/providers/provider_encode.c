@@ -16,6 +16,7 @@ struct text_batch {
     const struct slice *texts;
     size_t len;
     bool *truncated; /* a flag for each text that is ranked, or NULL */
+    bool are_images;
     bool is_probe;
     bool ends_at_500; /* as in struct provider_exchange */
     bool must_fit;    /* It goes to Ollama's own API, which is told to cut no text. */
@@ -35,9 +36,21 @@ static uint64_t tokens_of(const struct text_batch *b, struct json_value reply)
         return tokens;
     }
     for (size_t i = 0; i < b->len; i++) {
-        tokens += provider__estimate_tokens(b->question.len + b->texts[i].len);
+        tokens += provider__estimate_tokens(b->are_images ? EMBED_IMAGE_BYTES
+                                                          : b->question.len + b->texts[i].len);
     }
     return tokens;
+}
+
+static void put_texts(struct json_writer *w, const char *key, const struct text_batch *b)
+{
+    json_key(w, key);
+    json_begin_array(w);
+    for (size_t i = 0; i < b->len; i++) {
+        /* Providers refuse an empty text, which a worker takes. */
+        json_put_string(w, b->texts[i].len > 0 ? b->texts[i] : SLICE_LIT(" "));
+    }
+    json_end_array(w);
 }
 
 static enum shoal_err send_batch(struct provider_call *call, struct text_batch *b,
@@ -62,13 +75,11 @@ static enum shoal_err send_batch(struct provider_call *call, struct text_batch *
     if (b->must_fit) {
         json_member_bool(&w, "truncate", false);
     }
-    json_key(&w, is_tei ? "texts" : ranks ? "documents" : "input");
-    json_begin_array(&w);
-    for (size_t i = 0; i < b->len; i++) {
-        /* Providers refuse an empty text, which a worker takes. */
-        json_put_string(&w, b->texts[i].len > 0 ? b->texts[i] : SLICE_LIT(" "));
+    if (b->are_images) {
+        provider__put_images(&w, call->model->dialect, b->texts, b->len);
+    } else {
+        put_texts(&w, is_tei ? "texts" : ranks ? "documents" : "input", b);
     }
-    json_end_array(&w);
     json_end_object(&w);
     const char *embed_route = b->must_fit ? "/api/embed" : "/embeddings";
     struct provider_exchange x = { .route = ranks ? "/rerank" : embed_route,
@@ -241,21 +252,26 @@ static enum shoal_err embed_at_ollama(struct provider_call *call, struct text_ba
     return embed_batch(call, b, reply, why);
 }
 
-enum shoal_err provider_embed(struct provider_call *call, const struct slice *texts, size_t len,
+enum shoal_err provider_embed(struct provider_call *call, const struct embed_request *request,
                               struct arena *arena, struct embed_result *out, struct errbuf *why)
 {
+    const enum provider_dialect dialect = call->model->dialect;
+    const size_t len = request->len;
     char *truncated = arena_alloc(arena, len);
     if (truncated == NULL) {
         return SHOAL_ENOMEM;
     }
     float *rows = NULL;
     uint32_t dim = 0;
-    size_t singles_end = 0; /* The rest of a batch that has shrunk goes text by text. */
+    /* The rest of a batch that has shrunk goes one by one, and so do images at vLLM. */
+    size_t singles_end = request->are_images && dialect == DIALECT_VLLM ? len : 0;
     for (size_t at = 0; at < len;) {
         const size_t wanted = at < singles_end ? 1 : batch_len(call, len - at);
-        struct text_batch b = { .texts = texts + at, .len = wanted };
+        struct text_batch b = { .texts = request->texts + at,
+                                .len = wanted,
+                                .are_images = request->are_images };
         struct json_doc *reply = NULL;
-        const enum shoal_err rc = call->model->dialect == DIALECT_OLLAMA
+        const enum shoal_err rc = dialect == DIALECT_OLLAMA && !b.are_images
                                       ? embed_at_ollama(call, &b, &reply, why)
                                       : embed_batch(call, &b, &reply, why);
         if (rc != SHOAL_OK) {

@@ -263,6 +263,8 @@ static void take_listed(struct json_value entry, struct provider_model *m)
         m->dialect = DIALECT_LLAMA_CPP;
     } else if (json_has_string(entry, "owned_by", "vllm")) {
         m->dialect = DIALECT_VLLM;
+    } else if (json_has_string(entry, "owned_by", "infinity")) {
+        m->dialect = DIALECT_INFINITY;
     }
 }
 
@@ -286,7 +288,8 @@ static enum shoal_err examine(struct model_survey *s, struct json_value entry,
                             (json_copy_string(entry, "type", told, sizeof(told)) &&
                              strcmp(told, "model") != 0 && strcmp(told, "base") != 0);
     enum shoal_err rc = SHOAL_OK;
-    m->served.kind = kind_by_words(tells_kind ? told : m->served.name);
+    m->served.kind = can(entry, "image_embed") ? MODEL_EMBEDDER
+                                               : kind_by_words(tells_kind ? told : m->served.name);
     s->is_ollama = s->is_ollama || json_has_string(entry, "owned_by", "library");
     s->lacks_show = s->lacks_show && !s->is_ollama;
     if (!tells_kind && m->dialect == DIALECT_OPENAI && !s->lacks_show) {

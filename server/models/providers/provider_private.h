@@ -83,4 +83,8 @@ static inline uint64_t provider__estimate_tokens(uint64_t bytes)
     return (bytes + 3) / 4;
 }
 
+/* Prints the members that carry the images. vLLM takes only one in a request. */
+void provider__put_images(struct json_writer *w, enum provider_dialect dialect,
+                          const struct slice *urls, size_t len);
+
 #endif

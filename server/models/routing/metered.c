@@ -69,7 +69,8 @@ static enum shoal_err add_prefix(const struct metered_texts *texts, struct arena
 {
     const struct collection *c = texts->collection;
     *out = texts->list;
-    if (c == NULL || (c->embedder[0] != '\0' && !is_own_embedder(c, texts->model))) {
+    if (c == NULL || texts->are_images ||
+        (c->embedder[0] != '\0' && !is_own_embedder(c, texts->model))) {
         return SHOAL_OK;
     }
     const struct slice prefix = slice_from_str(texts->use == TEXT_QUERY ? c->query_prefix
@@ -102,6 +103,7 @@ enum shoal_err metered_embed(struct model_router *router, const struct query_con
         .wait = { ctx->deadline_ns, ctx->flow },
         .fingerprint = c != NULL && is_own_embedder(c, texts->model) ? c->fingerprint : NULL,
         .is_stored = texts->use == TEXT_PASSAGE,
+        .are_images = texts->are_images,
         .body = texts->body,
     };
     struct limit_reservation guess;
@@ -113,7 +115,9 @@ enum shoal_err metered_embed(struct model_router *router, const struct query_con
     struct model_bill bill = { .router = model_router_for(router, ctx, c),
                                .ctx = ctx,
                                .kind = MODEL_EMBEDDER };
-    rc = reserve_texts(&bill, request.model, bytes_of(request.texts, texts->len), &guess, why);
+    const uint64_t bytes = texts->are_images ? texts->len * EMBED_IMAGE_BYTES
+                                             : bytes_of(request.texts, texts->len);
+    rc = reserve_texts(&bill, request.model, bytes, &guess, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

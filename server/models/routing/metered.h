@@ -18,6 +18,7 @@ enum text_use {
 struct metered_texts {
     const struct collection *collection; /* whose texts they are; NULL: of none */
     enum text_use use;
+    bool are_images;    /* as in struct embed_request */
     struct slice model; /* empty: the collection's embedder, or else the default */
     const struct slice *list;
     size_t len;

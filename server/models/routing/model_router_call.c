@@ -187,7 +187,8 @@ enum shoal_err model_router_rank(struct model_router *router, const struct rank_
 bool model_router_can_forward(struct slice op)
 {
     enum model_kind kind = MODEL_GENERATOR;
-    return slice_is(op, EMBED_VERBATIM_CALL) || worker_call_kind(op, &kind);
+    return slice_is(op, EMBED_VERBATIM_CALL) || slice_is(op, EMBED_IMAGES_CALL) ||
+           worker_call_kind(op, &kind);
 }
 
 static enum shoal_err forward_read(struct model_router *router, struct json_value v,
@@ -270,6 +271,8 @@ enum shoal_err model_router_forward(struct model_router *router, struct slice op
         rc = (slice_is(op, "read") ? forward_read : forward_rank)(router, json_root(doc), wait, &w,
                                                                   why);
         json_end_object(&w);
+    } else if (slice_is(op, EMBED_IMAGES_CALL)) {
+        rc = model_router__forward_images(router, json_root(doc), wait, out, why);
     } else if (slice_is(op, EMBED_VERBATIM_CALL)) {
         rc = model_router__forward_verbatim(router, json_root(doc), wait, out, why);
     } else {

@@ -56,8 +56,10 @@ static enum shoal_err embed_on(struct model_route *route, const struct embed_req
     if (call != NULL) {
         call->tokens = 0;
         call->deadline_ns = route->deadline_ns;
-        rc = provider_embed(call, r->texts, r->len, arena, out, why);
+        rc = provider_embed(call, r, arena, out, why);
         out->tokens += call->tokens;
+    } else if (r->are_images) {
+        rc = model_route__embed_images(route, r, arena, out, why);
     } else {
         rc = embed_at_worker(route, r, arena, out, why);
     }

@@ -186,6 +186,18 @@ SHOAL_MUST_CHECK enum shoal_err model_router__call_worker(struct model_router *r
                                                           struct model_wait wait,
                                                           struct json_doc **reply,
                                                           struct errbuf *why);
+/* These are the two ends of a request with images between gateways (model_router_images.c). The
+ * first refuses a route to a worker. */
+#define EMBED_IMAGES_CALL "embed.images"
+SHOAL_MUST_CHECK enum shoal_err model_route__embed_images(struct model_route *route,
+                                                          const struct embed_request *request,
+                                                          struct arena *arena,
+                                                          struct embed_result *out,
+                                                          struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err model_router__forward_images(struct model_router *router,
+                                                             struct json_value arg,
+                                                             struct model_wait wait,
+                                                             struct buf *out, struct errbuf *why);
 /* These are the two ends of a request to embed that has a body (model_router_verbatim.c). */
 #define EMBED_VERBATIM_CALL "embed.verbatim"
 SHOAL_MUST_CHECK enum shoal_err model_route__embed_verbatim(struct model_route *route,

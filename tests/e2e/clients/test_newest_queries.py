@@ -207,7 +207,7 @@ REQUESTS = {
 
 
 def test_each_field_of_the_clients_requests_is_read(server: Shoald) -> None:
-    """The schemas are made of the parsers' tables. Images and objects get 501, and the schemas do
+    """The schemas are made of the parsers' tables. Objects get 501, and the schemas do
     not look into the options of ACORN and BM25."""
     request = urllib.request.Request(f"http://{server.http}/openapi.json", headers=OPERATOR)
     with urllib.request.urlopen(request, timeout=scaled(60)) as reply:
@@ -215,7 +215,7 @@ def test_each_field_of_the_clients_requests_is_read(server: Shoald) -> None:
     operations = {one["operationId"]: one for path in document["paths"].values()
                   for one in path.values() if "operationId" in one}
     for operation, model in REQUESTS.items():
-        seen = {models.Image, models.InferenceObject, models.AcornSearchParams, models.Bm25Config}
+        seen = {models.InferenceObject, models.AcornSearchParams, models.Bm25Config}
         sent = words_of_model(getattr(models, model), seen)
         read = words_of_schema(operations[operation]["requestBody"],
                                dict(document["components"]["schemas"]))
