@@ -279,7 +279,9 @@ static enum shoal_err find_embedder(struct call *call, const struct text_vector 
         return err_set(&call->why, SHOAL_EINVAL,
                        "no embedder \"%.*s\" is served here (GET /v1/models lists those that are): "
                        "%s",
-                       quoted, t->model.data, err_why(&why, rc));
+                       quoted, t->model.data,
+                       t->is_image ? "images need a model at a provider (--provider)"
+                                   : err_why(&why, rc));
     }
     if (rc != SHOAL_OK) {
         return err_set(&call->why, rc, "%s", err_why(&why, rc));
@@ -324,8 +326,7 @@ static enum shoal_err fill_batch(struct call *call, const struct text_vector **l
     const enum shoal_err rc = embed_batch(call, &model, texts, len, (*list)->is_image, &got);
     if (rc != SHOAL_OK) {
         return (*list)->is_image && rc == SHOAL_EINVAL
-                   ? err_prefix(&call->why, rc, "an image cannot be read, or %s takes none",
-                                model.name)
+                   ? err_prefix(&call->why, rc, "%s embeds texts, but not these images", model.name)
                    : rc;
     }
     for (size_t i = 0; *list != t; *list = (*list)->next, i++) {

@@ -110,7 +110,9 @@ def test_a_refused_image_names_the_cause_and_stores_nothing(running):
     for image in ("/srv/private.png", "file:///srv/private.png", "", [1, 2]):
         refused(store(server, "wrong", good, {**good, "image": image}), 400, "in base64")
     assert not provider.has_seen("private.png")
-    refused(store(server, "wrong", good, {**good, "model": "word-embed"}), 400, "takes none")
+    refused(store(server, "wrong", good, {**good, "model": "word-embed"}), 400, "not these images")
+    refused(store(server, "wrong", {**good, "model": "absent"}), 400, "--provider")
+    refused(store(server, "wrong", {"image": picture("boat")}), 400, "model")
     refused(store(server, "wrong", {"words": good}), 400, "no sparse vector")
     refused(store(server, "wrong", {"object": {}, "model": "clip"}), 501, "an object")
     assert server.ok("POST", "/collections/wrong/points/count", {})["count"] == 0

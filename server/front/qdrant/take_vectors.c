@@ -26,10 +26,12 @@ static bool is_document(struct json_value v)
     return has(v, "model", JSON_STRING) && has(v, "text", JSON_STRING);
 }
 
+/* Tells {"image", "model"} from a map in which a vector has the name "image". */
 static bool is_image(struct json_value v)
 {
     struct json_value image;
-    return has(v, "model", JSON_STRING) && json_get(v, "image", &image) && !is_document(v);
+    return json_get(v, "image", &image) && !is_document(v) &&
+           (json_kind(image) == JSON_STRING || has(v, "model", JSON_STRING));
 }
 
 static enum shoal_err refuse_objects(struct json_reader *r, struct json_value v)
@@ -87,7 +89,9 @@ static enum shoal_err take_image(struct json_reader *r, struct json_value v, voi
 {
     struct slice *url = url_out;
     if (!json_string(v, url) || !(image_is_url(*url) || image_is_base64(*url))) {
-        return json_wrong(r, v, "a URL (data, http, https), or a PNG, JPEG, GIF or WebP in base64");
+        return err_set(r->why, SHOAL_EINVAL,
+                       "this is neither a URL (data, http, https) nor a PNG, JPEG, GIF or WebP "
+                       "file in base64");
     }
     if (image_is_url(*url)) {
         return SHOAL_OK;

@@ -129,7 +129,7 @@ def check_answers(server, place):
     embedder = next(name for name, (kind, _) in models_of(server).items() if kind == "embedder")
     query = {"query": {"image": "iVBORw0KGgo=", "model": embedder}}
     status, reply = server.call("POST", "/collections/notes/points/query", query)
-    assert status == 400 and "takes none" in json.dumps(reply), reply
+    assert status == 400 and "not these images" in json.dumps(reply), reply
 
     question = {"question": "When does the harbour open?", "effort": "thorough", "max_tokens": 4000}
     answer = server.ok("POST", "/v1/collections/notes/ask", question)
