@@ -84,7 +84,8 @@ def test_the_clients_documents_are_understood(server):
     ({"text": "x", "model": "nobody/knows"}, 400, 'no embedder "nobody/knows" is served here'),
     ({"text": "x", "model": ""}, 400, "no embedder"),
     ({"text": "x", "model": "qdrant/bm25"}, 400, "makes sparse vectors"),
-    ({"image": "x", "model": "y"}, 501, "made from an image"),
+    ({"image": "x", "model": "y"}, 400, "neither a URL"),
+    ({"object": "x", "model": "y"}, 501, "made from an object"),
 ])
 def test_what_cannot_be_embedded_is_refused_whole(server, vector, status, text):
     points = [{"id": 50, "vector": document(server, "good")}, {"id": 51, "vector": vector}]

@@ -274,9 +274,9 @@ static void test_bad_queries_are_refused(void **state)
           "query: Conversion between sparse and regular vectors failed" },
         { query, "{\"query\":{\"text\":\"x\",\"model\":\"m\"}}", SHOAL_EUNSUPPORTED,
           "query: documents are not supported yet" },
-        { query, "{\"query\":{\"image\":\"x\",\"model\":\"m\"}}", SHOAL_EUNSUPPORTED,
-          "query: vectors made from an image or an object are not supported; send the vector "
-          "itself" },
+        { query, "{\"query\":{\"object\":\"x\",\"model\":\"m\"}}", SHOAL_EUNSUPPORTED,
+          "query: vectors made from an object are not supported; send a text, an image or the "
+          "vector itself" },
         { query, "{\"query\":{\"text\":\"x\"}}", SHOAL_EINVAL,
           "Bad request: A text query needs the field that has the texts: name it with 'using'." },
         { query, "{\"query\":{\"text\":7},\"using\":\"a\"}", SHOAL_EPARSE,
