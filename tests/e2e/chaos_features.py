@@ -150,6 +150,10 @@ class World:
         found = next(c for c in self.status(node)["collections"] if c["name"] == name)
         return found.get("trouble") or found["status"] == "red"
 
+    def replicas_agree(self, name, node):
+        found = next(c for c in self.status(node)["collections"] if c["name"] == name)
+        return found.get("asleep") or ask(node, "POST", f"/v1/collections/{name}/verify")[0] == 200
+
     def await_trouble(self, of):
         until(of, self.site.running())
 
@@ -371,6 +375,9 @@ class World:
 
         until(lambda: has_stopped() or list(nodes[witness].data.glob("diverged/*/diverged.txt")),
               nodes)
+        # The logs of other shards may differ as well, and each is put aside in its own time.
+        for name in ("open", "eu1"):
+            until(lambda c=name: has_stopped() or self.replicas_agree(c, nodes[absent]), nodes)
         until(lambda: has_stopped() or self.site.is_whole(), nodes)
         if has_stopped():
             self.replace(witness)
