@@ -17,6 +17,7 @@ import shutil
 import time
 
 import pytest
+from disk import holders
 from machines import Site, ask, cli, until
 from test_embedder_change import DIMS, Embedders, vector_of
 
@@ -486,7 +487,7 @@ class World:
             self.providers[other].requests.clear()
             for folder in [self.site.folder / f"{other}.store",
                            *(n.data for n in self.site.nodes if n.zone == other)]:
-                assert not files_with(folder, mark(zone).encode())
+                assert not holders(folder, mark(zone))
 
     def check(self):
         self.site.await_whole()
@@ -520,18 +521,6 @@ class World:
 
 def time_of(text):
     return datetime.datetime.strptime(text, "%Y-%m-%dT%H:%M:%S%z").timestamp()
-
-
-def files_with(folder, word):
-    found = []
-    for parent, _, names in os.walk(folder):
-        for name in names:
-            try:
-                with open(os.path.join(parent, name), "rb") as file:
-                    found += [file.name] * (word in file.read())
-            except FileNotFoundError:  # Backups are pruned, and segments merged, meanwhile.
-                continue
-    return found
 
 
 def point_store(folder, zone, target):

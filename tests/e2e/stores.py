@@ -2,6 +2,7 @@
 
 import subprocess
 
+from disk import holders
 from shoald import BIN, scaled
 
 
@@ -52,4 +53,4 @@ def shoal(server, *words):
 
 def holds(folder, name):
     """Tells whether a file below the folder has a payload of the collection."""
-    return any(f"of-{name}".encode() in p.read_bytes() for p in folder.rglob("*") if p.is_file())
+    return bool(holders(folder, f"of-{name}"))

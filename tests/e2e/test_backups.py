@@ -8,6 +8,7 @@ import threading
 import time
 
 import pytest
+from disk import contents
 from s3 import Bucket
 from shoald import BIN, Shoald, scaled
 
@@ -41,7 +42,7 @@ def store(request, tmp_path):
     if request.param == "directory":
         place = tmp_path / "elsewhere"
         yield (["--backup-to", str(place)], {},
-               lambda: {str(p): p.stat().st_size for p in place.rglob("*") if p.is_file()})
+               lambda: {str(path): len(content) for path, content in contents(place)})
         return
     with Bucket() as bucket:
         yield (["--backup-to", "s3://bucket/some/prefix"], bucket.environment(),

@@ -8,6 +8,7 @@ import threading
 import zlib
 
 import pytest
+from disk import find_file
 from provider import Provider, whole, words_of
 from shoald import BIN, Beside, Shoald, link_models, rounds, until
 from shoald import MODELS as REAL_MODELS
@@ -349,7 +350,7 @@ def test_a_change_goes_on_after_a_kill_and_in_a_snapshot(server, provider):
     notes.do("start", model="new-embed")
     until(has_come.is_set)
     name = server.ok("POST", "/collections/killed/snapshots")["name"]
-    location = f"file://{next(server.data.rglob(name))}"
+    location = f"file://{find_file(server.data, name)}"
     server.kill()
     may_go.set()
     server.start()

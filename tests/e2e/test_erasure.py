@@ -8,26 +8,13 @@ import subprocess
 import threading
 
 import pytest
+from disk import holders
 from machines import cli, create
 from provider import Provider
 from shoald import Shoald, processes, rounds, until, wait_for_copies
 from test_folder import User
 
 EARLIER = sorted((pathlib.Path(__file__).parent / "earlier" / "documents").glob("*.tar.xz"))
-
-
-def holders(folder, *marks):
-    """The files below the folder that have one of the marks, which are texts or bytes."""
-    marks = [mark.encode() if isinstance(mark, str) else mark for mark in marks]
-    found = []
-    for path in pathlib.Path(folder).rglob("*"):
-        try:
-            content = path.read_bytes()
-        except (FileNotFoundError, IsADirectoryError):
-            continue
-        if any(mark in content for mark in marks):
-            found.append(str(path.relative_to(folder)))
-    return found
 
 
 @pytest.fixture(scope="module")

@@ -1,6 +1,5 @@
 """The one process of a user's folders, and which index a command gets. A mock provider embeds."""
 
-import contextlib
 import hashlib
 import json
 import os
@@ -10,6 +9,7 @@ import urllib.error
 import urllib.request
 
 import pytest
+from disk import holders
 from shoald import Shoald, until
 from test_backlog import DOWN, MODEL, embedded
 from test_embedder_change import Embedders, text_of
@@ -44,12 +44,7 @@ class Owner(User):
         return [f for f in listed if f["paths"][0].startswith(str(self.home / within))]
 
     def holds(self, text):
-        for folder, _, names in os.walk(self.index()):
-            for file in (self.index() / folder / name for name in names):
-                with contextlib.suppress(FileNotFoundError):  # The process goes on working.
-                    if file.is_file() and text.encode() in file.read_bytes():
-                        return True
-        return False
+        return bool(holders(self.index(), text))
 
 
 def make_owner(home):

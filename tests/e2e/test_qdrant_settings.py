@@ -4,6 +4,7 @@ import datetime
 import time
 
 import pytest
+from disk import find_file
 from shoald import Shoald, processes, until
 
 C = "/collections/c"
@@ -54,7 +55,7 @@ def test_settings_and_the_time_of_creation_survive(server):
     server.stop()
     server.start()
     check(C)
-    [file] = server.data.rglob(snapshot)
+    file = find_file(server.data, snapshot)
     server.ok("PUT", "/collections/copy/snapshots/recover", {"location": file.as_uri()})
     check("/collections/copy")
     server.ok("DELETE", C)

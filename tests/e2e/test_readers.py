@@ -5,6 +5,7 @@ import random
 import uuid
 
 import pytest
+from disk import find_file
 from grpc_calls import Grpc
 from provider import Provider
 from shoald import Shoald, processes, rounds
@@ -239,7 +240,7 @@ def test_a_snapshot_keeps_the_readers(points):
     name = points.ok("POST", "/snapshots?wait=true")["name"]
     copy = Client(points.server)
     copy.ok("PUT", "/snapshots/recover?wait=true",
-            {"location": next(points.server.data.rglob(name)).as_uri()})
+            {"location": find_file(points.server.data, name).as_uri()})
     assert copy.person(SALES).ids() == [0]
 
 

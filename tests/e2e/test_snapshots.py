@@ -14,6 +14,7 @@ import threading
 import time
 
 import pytest
+from disk import paths_below
 from qdrant_client import QdrantClient
 from shoald import Shoald, processes, scaled, until
 
@@ -94,8 +95,7 @@ def rubbish(server):
     """Files that belong to nothing: of restores, of scratch, half written."""
     found = []
     for folder in ("restores", "scratch", "snapshots/.tmp"):
-        root = server.data / folder
-        found += [str(p) for p in root.rglob("*")] if root.is_dir() else []
+        found += [str(p) for p in paths_below(server.data / folder)]
     return found
 
 

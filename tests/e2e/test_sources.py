@@ -9,6 +9,7 @@ import types
 from urllib.parse import quote
 
 import pytest
+from disk import holders
 from followed import Followed, fill, options
 from provider import Provider, whole
 from s3 import SECRET, Bucket
@@ -54,16 +55,6 @@ def drive(rig, request):
 def person(c, *readers):
     claims = {"access": [{"collection": "c", "access": "r"}], "readers": list(readers)}
     return Followed(c.server, "c", token(claims, KEY))
-
-
-def holds(folder, word):
-    def has(path):
-        try:
-            return word.encode() in path.read_bytes()
-        except (FileNotFoundError, IsADirectoryError):
-            return False
-
-    return any(has(path) for path in folder.rglob("*"))
 
 
 def test_the_next_read_follows_a_folder(c, drive):
@@ -254,7 +245,7 @@ def test_a_bucket_is_fetched_where_it_has_changed(rig, c, monkeypatch):
         assert "incomplete" in c.sync()["problem"] and c.ids() == names
     bucket.listing = intact
     assert c.sync()["state"] == "current" and c.ids() == names - {"b.txt"}
-    assert not holds(rig.server.data, SECRET) and not rig.server.times_logged(SECRET)
+    assert not holders(rig.server.data, SECRET) and not rig.server.times_logged(SECRET)
 
 
 def test_rclone_fetches_in_batches_and_shows_no_secret(rig, c):
@@ -341,7 +332,7 @@ def test_a_mirror_on_demand_rests_moves_and_erases(rig, tmp_path):
     with Shoald(tmp_path / "data", args=options(rig.provider, tmp_path)) as server:
         c = Followed(server, "c").create()
         c.put(tmp_path / "old", **mirror)
-        assert c.sync("all") and holds(server.data, "quokka7731")
+        assert c.sync("all") and holders(server.data, "quokka7731")
         told = [c.ok("POST", "sources/s/sync", {"unseen": True})["source"] for _ in range(2)]
         assert [source["stored"] for source in told] == [3, 0]
         server.kill()
@@ -349,7 +340,7 @@ def test_a_mirror_on_demand_rests_moves_and_erases(rig, tmp_path):
         server.start()
         assert c.status()["state"] == "waiting"
         assert c.ids() == {"hr/pay.txt", "top.txt"}
-        until(lambda: not holds(server.data, "quokka7731"))
+        until(lambda: not holders(server.data, "quokka7731"))
         rig.provider.requests.clear()
         c.put((tmp_path / "old").rename(tmp_path / "new"), **mirror)
         c.sync("all")

@@ -22,6 +22,7 @@ from typing import Any
 import numpy as np
 import pytest
 import test_word_segments as words
+from disk import contents
 from machines import until
 from shoald import ALL_ROLES, BIN, MODELS, Beside, Shoald, wait_for_copies
 from workload import Client, Documents, Points, Repeats
@@ -331,9 +332,8 @@ def test_words_and_originals_are_converted_through_kills(tmp_path: Path) -> None
 def index_versions(data: Path) -> set[int]:
     """They are read from the headers that index/format.h describes."""
     versions = set()
-    for path in data.glob("shards/**/*"):
-        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
-            versions |= {v[0] for v in re.findall(rb"SHOALIDX(.)", path.read_bytes(), re.DOTALL)}
+    for _, content in contents(data / "shards"):
+        versions |= {v[0] for v in re.findall(rb"SHOALIDX(.)", content, re.DOTALL)}
     return versions
 
 

@@ -10,6 +10,7 @@ import time
 
 import openai
 import pytest
+from disk import holders
 from followed import fill
 from provider import Provider, chunk, stream, whole
 from shoald import Shoald, until
@@ -143,16 +144,6 @@ def is_withheld_without(server, owner, response, document):
     finally:
         operate(server, "POST", path, {**body, "readers": "everybody"})
     return False
-
-
-def on_disk(server, word):
-    def has(path):
-        try:
-            return word.encode() in path.read_bytes()
-        except OSError:  # It is a folder, or was deleted meanwhile.
-            return False
-
-    return any(has(path) for path in server.data.rglob("*"))
 
 
 @pytest.fixture(scope="module")
@@ -532,7 +523,7 @@ def test_nothing_is_kept_where_an_earlier_gateway_would_show_it(tmp_path, provid
                 response = respond(ai)
                 assert response.output_text and "earlier version" in response.warning
             until(lambda: respond(ai).store, [server])
-            assert on_disk(server, "takes_readers")
+            assert holders(server.data, "takes_readers")
 
 
 @pytest.mark.parametrize("op", ["catalog.propose", "catalog.append"])
@@ -583,12 +574,12 @@ def test_erasure_and_backups_take_uploads_and_responses_along(tmp_path, provider
         ada = tenant(server, "ada")
         upload(ada, "a.txt", "Timbuktu")
         respond(ada, "Timbuktu")
-        assert on_disk(server, "Zanzibar") and on_disk(server, "Timbuktu")
+        assert holders(server.data, "Zanzibar") and holders(server.data, "Timbuktu")
         path = f"/v1/collections/{store}/documents/erase"
         operate(server, "POST", path, {"documents": [f"{secret}/a.txt"]})
-        assert not on_disk(server, "Zanzibar")
+        assert not holders(server.data, "Zanzibar")
         operate(server, "POST", "/v1/tenants/ada/erase", {"from_disks": True})
-        assert not on_disk(server, "Timbuktu")
+        assert not holders(server.data, "Timbuktu")
 
         backup = operate(server, "POST", "/v1/snapshots", {})["name"]
         for name in (store, ".openai"):

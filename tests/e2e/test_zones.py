@@ -8,6 +8,7 @@ import sys
 import types
 
 import pytest
+from disk import find_file
 from provider import Provider
 from shoald import BIN, MODELS, Shoald, link_models, rounds, scaled, until
 
@@ -190,7 +191,7 @@ def test_a_restore_never_lifts_zones_and_a_backup_keeps_to_them(site):
 
     def snapshot():
         name = a.ok("POST", "/collections/saved/snapshots")["name"]
-        return {"location": f"file://{next(a.data.rglob(name))}"}
+        return {"location": f"file://{find_file(a.data, name)}"}
 
     without = snapshot()
     a.ok("PATCH", "/collections/saved", {"zones": ["home"]})
