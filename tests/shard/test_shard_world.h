@@ -45,7 +45,7 @@ struct world {
 
 static inline uint64_t world_seconds_from_now(uint64_t s)
 {
-    return clock_mono_ns(clock_real()) + s * 1000000000u;
+    return clock_mono_ns(clock_real()) + s * test_slowdown() * 1000000000u;
 }
 
 static inline struct point_id world_id(uint32_t n)

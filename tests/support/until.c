@@ -18,12 +18,17 @@ uint64_t until_now_ns(void)
     return clock_mono_ns(clock_real());
 }
 
+uint64_t test_slowdown(void)
+{
+    const char *given = getenv("SHOAL_TEST_SLOWDOWN");
+    return given == NULL ? 1 : strtoull(given, NULL, 10);
+}
+
 void until_pause(uint64_t began_ns, const char *condition, const char *file, int line)
 {
-    const char *slowdown = getenv("SHOAL_TEST_SLOWDOWN");
     const uint64_t now_ns = until_now_ns();
     const uint64_t waited_ns = now_ns - began_ns;
-    if (waited_ns > BOUND_NS * (slowdown == NULL ? 1 : strtoull(slowdown, NULL, 10))) {
+    if (waited_ns > BOUND_NS * test_slowdown()) {
         fail_msg("%s:%d: waited in vain until %s", file, line, condition);
     }
     /* Pauses grow with the wait: a short wait ends soon, and a long one leaves the processor to the

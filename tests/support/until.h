@@ -20,6 +20,9 @@
         }                                                                \
     } while (0)
 
+/* Returns the factor for each bound on time, which is above 1 under a sanitizer. */
+uint64_t test_slowdown(void);
+
 /* The parts of the macro. */
 uint64_t until_now_ns(void);
 void until_pause(uint64_t began_ns, const char *condition, const char *file, int line);
