@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "server/rag/tables/sql_sandbox.h"
 #include "server/rag/tables/table_cache.h"
+#include "tests/support/clock_manual.h"
 
 static bool is_kept(size_t bytes_max)
 {
@@ -40,7 +41,9 @@ static void test_a_table_is_kept_only_if_it_fits(void **state)
 static void test_a_query_is_bounded_without_the_counting_allocator(void **state)
 {
     (void)state;
-    struct sql_sandbox s = { .clock = clock_real(), .deadline_ns = UINT64_MAX };
+    struct clock_manual stopped; /* The bound on time must not come first. */
+    clock_manual_init(&stopped, 0);
+    struct sql_sandbox s = { .clock = &stopped.clock, .deadline_ns = UINT64_MAX };
     assert_int_equal(sql_sandbox_open(&s), SQLITE_OK);
     const int code = sqlite3_exec(
         s.db,
