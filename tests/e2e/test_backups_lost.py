@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import machines
 import pytest
+from disk import paths_below
 from s3 import Bucket
 from shoald import BIN, Shoald, processes, scaled, wait_for_copies
 
@@ -281,7 +282,7 @@ def test_a_collection_that_is_dropped_while_it_is_read_costs_no_backup(tmp_path,
             a.ok("PUT", "/collections/keep/snapshots/recover", {"location": name})
         else:
             assert restore(a)["collections"] == made.result()["collections"]
-            assert not any(p.is_file() for p in (a.data / "snapshots").rglob("*"))
+            assert not any(p.is_file() for p in paths_below(a.data / "snapshots"))
         assert count(a, "keep") == 3
 
 

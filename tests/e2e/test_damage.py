@@ -20,6 +20,7 @@ import subprocess
 import time
 
 import pytest
+from disk import paths_below
 from shoald import SLOWDOWN, Shoald, scaled
 
 DAMAGES = int(os.environ.get("SHOAL_TEST_DAMAGES", "5"))
@@ -314,7 +315,7 @@ def test_a_fault_leaves_a_mark_and_the_next_start_checks_all_files(whole, tmp_pa
     with server:
         assert all(check_collection(server, name) for name in NAMES)
         assert not (data / "crashed").exists()
-        assert not list(data.rglob("*-doubt"))
+        assert not [path for path in paths_below(data) if path.match("*-doubt")]
         assert "all files are checked" in server.tail()
 
 

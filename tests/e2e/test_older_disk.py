@@ -1,10 +1,10 @@
 """Replicas that differ, as after an older copy of a disk was put back: the difference is told and
 mended, and the losing copy is kept aside."""
 
-import contextlib
 import shutil
 
 import pytest
+from disk import holders
 from machines import Site, ask, cli, create, metric, put, turns
 from shoald import rounds, until
 
@@ -105,8 +105,7 @@ def test_an_older_copy_of_the_catalog_catches_up_in_an_idle_cluster(tmp_path):
         return ask(node, "POST", "/collections/aliases", {"actions": [action]})[0] == 200
 
     def has_alias(node):
-        with contextlib.suppress(FileNotFoundError):  # The copy is being replaced.
-            return any(b"forgotten" in f.read_bytes() for f in node.data.glob("**/catalog.mdb"))
+        return "catalog.mdb" in (name.split("/")[-1] for name in holders(node.data, "forgotten"))
 
     with Site(tmp_path) as site:
         a, _, c = site.start(3)
