@@ -142,3 +142,15 @@ def test_a_model_of_a_worker_does_not_take_an_image_for_a_text(tmp_path):
         create(server, "own", 384)
         image = {"image": picture("boat"), "model": "sentence-transformers/all-MiniLM-L6-v2"}
         refused(store(server, "own", image), 501, "reads only text")
+
+
+def test_no_image_leaves_the_zones_of_its_collection(tmp_path):
+    with Viewer() as provider:
+        args = ["--zone", "home", "--provider", f"{provider.url},zone=cloud"]
+        with Shoald(tmp_path / "a", args=args) as server:
+            image = {"image": picture("secret"), "model": "clip"}
+            create(server, "narrow", zones=["home"])
+            refused(store(server, "narrow", image), 503, "in the zones [home]")
+            assert not provider.has_seen(picture("secret"))
+            create(server, "wide", zones=["home", "cloud"])
+            assert store(server, "wide", image)[0] == 200
