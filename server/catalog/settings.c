@@ -589,6 +589,15 @@ enum shoal_err settings_set_embedder(struct collection_settings *s, struct slice
     return config != NULL ? json_record_add(s, at, arena) : SHOAL_OK;
 }
 
+enum shoal_err settings_inherit(struct collection_settings *s,
+                                const struct collection_settings *from, size_t at,
+                                struct arena *arena)
+{
+    return json_record_has(from, at) && !json_record_has(s, at)
+               ? json_record_copy(&collection_table, s, from, at, arena)
+               : SHOAL_OK;
+}
+
 void settings_drop_standby(struct collection_settings *s)
 {
     if (s->standby != NULL) {

@@ -284,6 +284,10 @@ SHOAL_MUST_CHECK enum shoal_err settings_set_embedder(struct collection_settings
                                                       struct slice embedder,
                                                       struct embedder_settings *config,
                                                       struct arena *arena);
+/* Gives `s` the member of `from` at this offset, unless `s` has its own. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err settings_inherit(struct collection_settings *s,
+                                                 const struct collection_settings *from, size_t at,
+                                                 struct arena *arena);
 /* Removes the standby embedder and its vectors, if there is one. */
 void settings_drop_standby(struct collection_settings *s);
 /* One fewer, if it is there. */

@@ -1,21 +1,30 @@
 #include "server/service/collection_copy.h"
 
+#include "base/hash.h"
 #include "query/own.h"
 #include "server/catalog/refusals.h"
 #include "server/collection/collection_indexes.h"
+#include "server/collection/copy_settings.h"
 #include "server/collection/resolve.h"
+#include "server/rag/backlog.h"
 
 /* Points of a page, unless they are large. */
 #define PAGE_LEN 512u
 #define PAGE_BYTES_MAX ((size_t)256 << 20)
+#define ADD_KEY_NS UINT64_C(60000000000)
 #define DELETE_NS UINT64_C(10000000000)
 
 struct collection_copy {
+    struct call *call;
+    struct collection_settings *settings; /* of `to` */
     const struct collection *from, *to;
     struct query_context ctx; /* with the arena of one page */
     struct errbuf *why;
-    uint32_t spaces[SPACES_MAX]; /* the number in `to` of each space of `from` */
+    uint32_t spaces[SPACES_MAX];      /* the number in `to` of each space of `from` */
+    bool has_originals, lacks_writes; /* The reply may warn of these. */
 };
+
+/* --- checks ----------------------------------------------------------------------------------- */
 
 static enum shoal_err match_spaces(struct collection_copy *c, const struct schema *to)
 {
@@ -32,43 +41,39 @@ static enum shoal_err match_spaces(struct collection_copy *c, const struct schem
     return SHOAL_OK;
 }
 
-/* Only the collection that has signed the tickets of a backlog embeds its passages. */
-static enum shoal_err find_backlog(struct call *call, const struct collection *from, bool *out)
+static enum shoal_err resolve_settings(struct collection_copy *c)
 {
-    struct collection_settings s = { .shards = 0 };
-    struct catalog_map *m = gateway_map(call->gateway);
-    const struct catalog_collection *c = catalog_map_find(m, slice_from_str(from->name));
-    const enum shoal_err rc = c == NULL
-                                  ? refuse_no_collection(&call->why, slice_from_str(from->name))
-                                  : settings_parse(slice_from_str(c->settings), call->arena, &s,
-                                                   &call->why);
-    *out = s.backlog_key.len > 0;
-    catalog_map_unref(m);
-    return rc;
-}
-
-static enum shoal_err check_settings(struct call *call, struct collection_copy *c,
-                                     const struct collection_settings *settings)
-{
-    const struct zone_set zones = zone_set_parse(settings->zones);
+    const struct slice name = slice_from_str(c->from->name);
+    struct arena *arena = c->call->arena;
+    struct collection_settings source = { .shards = 0 };
     struct catalog_create create;
-    bool has_backlog = false;
-    enum shoal_err rc = settings_resolve(settings, &create, NULL, c->why);
-    rc = rc == SHOAL_OK ? find_backlog(call, c->from, &has_backlog) : rc;
+    struct catalog_map *m = gateway_map(c->call->gateway);
+    const struct catalog_collection *found = catalog_map_find(m, name);
+    enum shoal_err rc = found == NULL ? refuse_no_collection(c->why, name)
+                                      : settings_parse(slice_from_str(found->settings), arena,
+                                                       &source, c->why);
+    catalog_map_unref(m);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (c->from->embedder[0] != '\0' || has_backlog || c->from->wants_key || create.keyed) {
-        return err_set(c->why, SHOAL_EUNSUPPORTED,
-                       "collections of documents and those with shard keys are not copied; restore "
-                       "a snapshot under the new name");
+    rc = copy_settings_inherit(c->settings, &source, c->from->name, arena, c->why);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
-    if (!zone_set_is_within(&zones, &c->from->zones) ||
-        (c->from->local_only && !settings->local_only)) {
-        return err_set(c->why, SHOAL_EINVAL, "the copy must keep the zones and local_only of `%s`",
-                       c->from->name);
-    }
-    return match_spaces(c, &create.schema);
+    rc = settings_resolve(c->settings, &create, NULL, c->why);
+    return rc == SHOAL_OK ? match_spaces(c, &create.schema) : rc;
+}
+
+/* Only the collection that has signed the tickets of a backlog embeds its passages. */
+static enum shoal_err check_backlog(const struct collection_copy *c)
+{
+    struct backlog_status backlog;
+    char note[BACKLOG_NOTE_MAX];
+    const enum shoal_err rc = backlog_status(c->call->gateway, c->from, &c->ctx, &backlog);
+    return rc == SHOAL_OK && backlog_note(&backlog, note)
+               ? err_set(c->why, SHOAL_ECONFLICT, "`%s` can be copied when its backlog is done. %s",
+                         c->from->name, note)
+               : rc;
 }
 
 /* A scroll would name the shard by its id, which clients do not know. */
@@ -85,26 +90,47 @@ static enum shoal_err check_shards(struct call *call, const struct collection *f
     return rc;
 }
 
-/* A collection without an embedder may have documents too, and so originals. */
-static enum shoal_err copy_attachments(const struct collection_copy *c, const struct point_id *ids,
-                                       size_t len)
+static enum shoal_err check_source(const struct collection_copy *c)
+{
+    struct strict_request read = call_strict(c->call);
+    read.collection = c->from; /* Its strict mode may demand that reads name a tenant. */
+    enum shoal_err rc = strict_hold_read(read, &(struct strict_read){ .cost = 1 });
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = check_shards(c->call, c->from);
+    return rc == SHOAL_OK ? check_backlog(c) : rc;
+}
+
+/* --- points ----------------------------------------------------------------------------------- */
+
+/* These are the shards of one key, or all shards of collections without keys. */
+struct copy_part {
+    const struct collection *from, *to;
+};
+
+static enum shoal_err copy_attachments(struct collection_copy *c, struct copy_part part,
+                                       const struct point_id *ids, size_t len)
 {
     const struct shard_fetch what = { .attachment = true };
     struct query_records found;
     struct query_written written;
-    enum shoal_err rc = query_fetch(c->from, &c->ctx, ids, len, &what, &found, c->why);
+    enum shoal_err rc = query_fetch(part.from, &c->ctx, ids, len, &what, &found, c->why);
     for (size_t i = 0; rc == SHOAL_OK && i < found.len; i++) {
         const struct shard_record *r = &found.records[i];
         const struct op op = {
             .kind = OP_ATTACH, .points_len = 1, .points = &r->id, .payloads = &r->payload
         };
-        rc = r->payload.len > 0 ? query_write(c->to, &c->ctx, &op, SHARD_VISIBLE, &written, c->why)
-                                : rc;
+        c->has_originals = c->has_originals || r->payload.len > 0;
+        rc = r->payload.len > 0
+                 ? query_write(part.to, &c->ctx, &op, SHARD_VISIBLE, &written, c->why)
+                 : rc;
     }
     return rc;
 }
 
-static enum shoal_err write_page(const struct collection_copy *c, const struct query_records *page)
+static enum shoal_err write_page(struct collection_copy *c, struct copy_part part,
+                                 const struct query_records *page)
 {
     struct point_id *ids = arena_array(c->ctx.arena, page->len, sizeof(*ids));
     struct vectors *rows = arena_array(c->ctx.arena, page->len, sizeof(*rows));
@@ -131,70 +157,191 @@ static enum shoal_err write_page(const struct collection_copy *c, const struct q
         }
     }
     struct query_written written;
-    enum shoal_err rc = query_write(c->to, &c->ctx, &op, SHARD_VISIBLE, &written, c->why);
-    rc = rc == SHOAL_OK ? copy_attachments(c, ids, page->len) : rc;
+    enum shoal_err rc = query_write(part.to, &c->ctx, &op, SHARD_VISIBLE, &written, c->why);
+    rc = rc == SHOAL_OK ? copy_attachments(c, part, ids, page->len) : rc;
     return rc == SHOAL_OK ? budget_spend(c->ctx.budget, LIMIT_POINTS_WRITTEN, page->len, c->why)
                           : rc;
 }
 
-static enum shoal_err copy_points(const struct collection_copy *c)
+/* Adds the id and version of each point to *digest. The points are copied unless `to` is NULL. */
+static enum shoal_err scan_points(struct collection_copy *c, struct copy_part part,
+                                  uint64_t *digest)
 {
     struct point_id next;
-    struct shard_scroll q = { .limit = PAGE_LEN,
-                              .what = { .with_payload = true,
-                                        .spaces = schema_spaces(&c->from->schema) } };
+    struct shard_scroll q = { .limit = PAGE_LEN };
+    if (part.to != NULL) {
+        q.what.with_payload = true;
+        q.what.spaces = schema_spaces(&c->from->schema);
+    }
     for (;;) {
         struct query_records page;
         arena_reset(c->ctx.arena);
-        enum shoal_err rc = query_scroll(c->from, &c->ctx, &q, &page, c->why);
-        rc = rc == SHOAL_OK ? rc : err_prefix(c->why, rc, "cannot read `%s`", c->from->name);
-        rc = rc == SHOAL_OK && page.len > 0 ? write_page(c, &page) : rc;
+        enum shoal_err rc = query_scroll(part.from, &c->ctx, &q, &page, c->why);
+        if (rc != SHOAL_OK) {
+            (void)err_prefix(c->why, rc, "cannot read `%s`", c->from->name);
+        } else if (part.to != NULL && page.len > 0) {
+            rc = write_page(c, part, &page);
+        }
         if ((rc == SHOAL_ENOMEM || rc == SHOAL_ETOOBIG) && q.limit > 1) {
             err_clear(c->why);
             q.limit /= 2;
             continue;
         }
-        if (rc != SHOAL_OK || !page.has_next) {
+        if (rc != SHOAL_OK) {
             return rc;
+        }
+        for (size_t i = 0; i < page.len; i++) {
+            const struct shard_record *r = &page.records[i];
+            const uint64_t pair[] = { point_id_hash(&r->id), r->version };
+            *digest += hash64(pair, sizeof(pair));
+        }
+        if (!page.has_next) {
+            return SHOAL_OK;
         }
         next = page.next;
         q.offset = &next;
     }
 }
 
-static enum shoal_err fill(struct call *call, struct collection_copy *c)
+/* The passages of a document lie on many pages, so a write during the copy could leave a mix of two
+ * versions. A second scan notices such a write. The backlog is checked between the scans: a passage
+ * that was copied without its vector is still pending then, or has a new version afterwards. */
+static enum shoal_err copy_part(struct collection_copy *c, struct copy_part part)
+{
+    uint64_t copied = 0;
+    uint64_t present = 0;
+    enum shoal_err rc = scan_points(c, part, &copied);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = check_backlog(c);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = scan_points(c, (struct copy_part){ .from = part.from }, &present);
+    if (rc != SHOAL_OK || present == copied) {
+        return rc;
+    }
+    c->lacks_writes = true;
+    return c->from->embedder[0] == '\0'
+               ? SHOAL_OK
+               : err_set(
+                     c->why, SHOAL_ECONFLICT,
+                     "`%s` has changed during the copy; pause its writers, or restore a snapshot "
+                     "under the new name",
+                     c->from->name);
+}
+
+/* --- shard keys ------------------------------------------------------------------------------- */
+
+static struct slice key_of(const struct collection *c, size_t group)
+{
+    return slice_from_str(c->shards[c->groups[group].first].key);
+}
+
+static enum shoal_err choose_key(const struct collection_copy *c, const struct collection *whole,
+                                 struct slice key, const struct collection **out)
+{
+    const struct collection_keys keys = { .list = &key, .len = 1 };
+    return collection_choose(whole, &keys, c->call->arena, out, c->why);
+}
+
+/* A caller who reads only some points must not learn the keys of the others. */
+static enum shoal_err is_key_visible(const struct collection_copy *c, struct slice key, bool *out)
+{
+    const struct collection *part = NULL;
+    uint64_t points = 0;
+    *out = !collection_is_confined(c->from);
+    if (*out) {
+        return SHOAL_OK;
+    }
+    enum shoal_err rc = choose_key(c, c->from, key, &part);
+    rc = rc == SHOAL_OK ? query_count(part, &c->ctx, NULL, &points, c->why) : rc;
+    *out = points > 0;
+    return rc;
+}
+
+static enum shoal_err add_keys(const struct collection_copy *c)
+{
+    for (size_t g = 0; c->from->wants_key && g < c->from->groups_len; g++) {
+        const struct catalog_key key = {
+            .collection = c->call->names[0],
+            .key = key_of(c->from, g),
+            .shards_len = c->settings->shards > 0 ? c->settings->shards : c->from->groups[g].len,
+        };
+        bool is_visible = false;
+        enum shoal_err rc = is_key_visible(c, key.key, &is_visible);
+        if (rc == SHOAL_OK && is_visible) {
+            const uint64_t deadline_ns = clock_mono_ns(c->ctx.clock) + ADD_KEY_NS;
+            rc = gateway_add_key(
+                c->call->gateway, &key,
+                deadline_ns < c->ctx.deadline_ns ? deadline_ns : c->ctx.deadline_ns, c->why);
+        }
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err copy_parts(struct collection_copy *c)
+{
+    if (!c->from->wants_key) {
+        return copy_part(c, (struct copy_part){ c->from, c->to });
+    }
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t g = 0; rc == SHOAL_OK && c->to->wants_key && g < c->to->groups_len; g++) {
+        struct copy_part part = { NULL, NULL };
+        rc = choose_key(c, c->from, key_of(c->to, g), &part.from);
+        rc = rc == SHOAL_OK ? choose_key(c, c->to, key_of(c->to, g), &part.to) : rc;
+        rc = rc == SHOAL_OK ? copy_part(c, part) : rc;
+    }
+    return rc;
+}
+
+/* --- the collection --------------------------------------------------------------------------- */
+
+static enum shoal_err warn(const struct collection_copy *c)
+{
+    if (c->lacks_writes &&
+        call_warn(c->call,
+                  "init_from: `%s` has changed during the copy, which lacks some of those writes",
+                  c->from->name) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    return c->has_originals && c->to->drops_originals
+               ? call_warn(
+                     c->call,
+                     "init_from: originals are copied; keep_originals holds for later uploads")
+               : SHOAL_OK;
+}
+
+static enum shoal_err fill(struct collection_copy *c)
 {
     struct collection *to = NULL;
-    enum shoal_err rc = call_collection(call, &to);
+    enum shoal_err rc = add_keys(c);
+    rc = rc == SHOAL_OK ? call_collection(c->call, &to) : rc;
     rc = rc == SHOAL_OK ? match_spaces(c, &to->schema) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct arena arena;
-    arena_init(&arena, PAGE_BYTES_MAX);
     c->to = to;
-    c->ctx = call->ctx;
-    c->ctx.arena = &arena;
-    c->ctx.deadline_ns = call_patient_deadline(call);
-    c->ctx.latest = true;
     rc = collection_index_all(collection_whole(c->from), to, &c->ctx, c->why);
-    rc = rc == SHOAL_OK ? copy_points(c) : rc;
-    arena_release(&arena);
-    return rc;
+    rc = rc == SHOAL_OK ? copy_parts(c) : rc;
+    return rc == SHOAL_OK ? warn(c) : rc;
 }
 
 enum shoal_err collection_copy_create(struct call *call, struct slice source,
-                                      const struct collection_settings *settings)
+                                      struct collection_settings *settings)
 {
-    struct collection_copy c = { .why = &call->why };
+    struct collection_copy c = {
+        .call = call, .settings = settings, .ctx = call->ctx, .why = &call->why
+    };
+    c.ctx.deadline_ns = call_patient_deadline(call);
+    c.ctx.latest = true;
     enum shoal_err rc = call_other_collection(call, source, &c.from, c.why);
-    rc = rc == SHOAL_OK ? check_settings(call, &c, settings) : rc;
-    if (rc == SHOAL_OK) { /* Its strict mode may demand that reads name a tenant. */
-        struct strict_request read = call_strict(call);
-        read.collection = c.from;
-        rc = strict_hold_read(read, &(struct strict_read){ .cost = 1 });
-    }
-    rc = rc == SHOAL_OK ? check_shards(call, c.from) : rc;
+    rc = rc == SHOAL_OK ? resolve_settings(&c) : rc;
+    rc = rc == SHOAL_OK ? check_source(&c) : rc;
     if (rc != SHOAL_OK) {
         return err_prefix(c.why, rc, "init_from");
     }
@@ -203,7 +350,11 @@ enum shoal_err collection_copy_create(struct call *call, struct slice source,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = fill(call, &c);
+    struct arena arena;
+    arena_init(&arena, PAGE_BYTES_MAX);
+    c.ctx.arena = &arena;
+    rc = fill(&c);
+    arena_release(&arena);
     if (rc == SHOAL_OK) {
         return SHOAL_OK;
     }

@@ -10,9 +10,10 @@
 #include "server/service/call.h"
 
 /* Creates the call's collection and returns when it is filled; after a failure it is deleted again.
- * SHOAL_EINVAL: the settings do not suit the source. SHOAL_EUNSUPPORTED: there are documents or
- * shard keys. Other errors are those of gateway_create_collection, of reads and of writes. */
+ * The settings are completed as server/collection/copy_settings.h says. SHOAL_EINVAL: they do not
+ * suit the source. SHOAL_ECONFLICT: its documents are being written or embedded. Other errors are
+ * those of gateway_create_collection, gateway_add_key, reads and writes. */
 SHOAL_MUST_CHECK enum shoal_err collection_copy_create(struct call *call, struct slice source,
-                                                       const struct collection_settings *settings);
+                                                       struct collection_settings *settings);
 
 #endif

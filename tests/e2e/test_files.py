@@ -208,10 +208,9 @@ def test_an_original_is_a_download_and_never_a_page(server: Shoald) -> None:
     assert get(server, name, "/pages/1")[0] == 400
 
 
-def test_init_from_copies_originals_or_refuses(server: Shoald) -> None:
+def test_init_from_copies_originals_without_an_embedder(server: Shoald) -> None:
     vectors = {"vectors": {"size": 384, "distance": "Cosine"}}
     copy = {**vectors, "init_from": {"collection": "c"}}
-    assert server.call("PUT", "/collections/copy", copy)[0] == 501  # It has an embedder.
     server.ok("DELETE", "/collections/c")
     server.ok("PUT", "/collections/c", vectors)
     put(server, "lease.pdf", LEASE)

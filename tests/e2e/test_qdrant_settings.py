@@ -111,7 +111,7 @@ def test_init_from_copies_points_and_indexes_by_the_names_of_vectors(server):
                                   ({"init_from": {"collection": "none"}}, 404, "none"),
                                   ({"init_from": "c"}, 400, "collection"),
                                   ({"init_from": {"collection": "c", "filter": {}}}, 400, "filter"),
-                                  ({"sharding_method": "custom"}, 501, "shard keys"),
+                                  ({"sharding_method": "custom"}, 400, "shard keys"),
                                   ({"vectors": halves}, 422, "is not created")]:
         told, answer = server.call("PUT", "/collections/no", {**copy, **change})
         assert told == status and cause in answer["status"]["error"], answer

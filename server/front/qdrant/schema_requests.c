@@ -344,7 +344,7 @@ const struct json_type qdrant_cluster_change_type = { .description = "It has one
                                                       JSON_KEYS(cluster_change_keys) };
 
 const struct json_type qdrant_source_type = {
-    .description = "Copies the points and payload indexes of another collection, but no documents.",
+    .description = "Copies the points, documents, shard keys and indexes of another collection.",
     JSON_MEMBERS({ JSON_MAY_HAVE("collection", &json_slice_type),
                    .description = "The name of that collection, or an alias." }),
 };

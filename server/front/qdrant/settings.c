@@ -319,16 +319,10 @@ static enum shoal_err take_zones(struct json_reader *r, struct json_value v, voi
  * so that only gets a warning. */
 static enum shoal_err take_source(struct json_reader *r, struct json_value v, void *out)
 {
-    const struct settings_reading *reading = r->context;
     static const struct json_key source = { JSON_BY("collection", json_take_seen) };
     struct slice name;
     if (json_kind(v) == JSON_OBJECT && json_len(v) == 0) {
         return SHOAL_OK;
-    }
-    if (reading->has_embedder) {
-        return err_set_about(r->why, ERR_ABOUT_NAMED, SHOAL_EUNSUPPORTED,
-                             "init_from does not copy documents; restore a snapshot under the new "
-                             "name");
     }
     return json_get_string(v, "collection", &name) ? json_read_closed(r, v, &source, 1, out)
                                                    : json_wrong(r, v, "{\"collection\": NAME}");

@@ -89,6 +89,9 @@ enum shoal_err rest_create_documents(struct rest_call *call)
     if (json_given(body, "embedder", &v) && !json_string(v, &name)) {
         return err_set(why, SHOAL_EINVAL, "embedder: must be the name of a model");
     }
+    if (json_given(body, "init_from", &v) && json_len(v) > 0) {
+        return rest_create_collection(call); /* The embedder is the source's, and need not run. */
+    }
     rc = find_embedder(&call->base, body, name, &model, &fingerprint);
     if (rc != SHOAL_OK) {
         return rc;

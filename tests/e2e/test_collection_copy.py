@@ -1,0 +1,164 @@
+"""`init_from` with shard keys and with documents. The embedders are those of a mock provider."""
+
+import itertools
+import threading
+
+import pytest
+from issuer import Issuer
+from shoald import Beside, Shoald, until
+from test_backlog import DOWN, Deferred, tenant
+from test_embedder_change import Embedders, Notes, refused, text_of
+
+VECTORS = {"vectors": {"size": 2, "distance": "Dot"}}
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory):
+    with Embedders() as provider:
+        args = ["--provider", provider.url]
+        with Shoald(tmp_path_factory.mktemp("copies") / "a", args=args) as server:
+            yield provider, server
+
+
+@pytest.fixture
+def provider(running):
+    yield running[0]
+    running[0].before = lambda _: None
+
+
+@pytest.fixture
+def server(running):
+    """Each test has the collection `source`, and copies it to `copy`."""
+    yield running[1]
+    for name in "source", "copy":
+        running[1].ok("DELETE", f"/collections/{name}")
+
+
+def copy(server, root="", **settings):
+    body = {"init_from": {"collection": "source"}, **settings}
+    reply = server.call("PUT", f"{root}/collections/copy", body)
+    assert server.ok("GET", "/collections/copy/exists")["exists"] == (reply[0] == 200), reply
+    return reply
+
+
+def make_keyed(server):
+    server.ok("PUT", "/collections/source", {**VECTORS, "sharding_method": "custom"})
+    server.ok("PUT", "/collections/source/index?wait=true",
+              {"field_name": "key", "field_schema": "integer"})
+    for key, shards in ("7", 1), (7, 2), ("empty", 1):
+        server.ok("PUT", "/collections/source/shards", {"shard_key": key, "shards_number": shards})
+    for key in "7", 7:
+        points = [{"id": n, "vector": [n, 1], "payload": {"key": key}} for n in range(600)]
+        server.ok("PUT", "/collections/source/points?wait=true",
+                  {"shard_key": key, "points": points})
+
+
+def keys_of_shards(server):
+    return [s["shard_key"] for s in server.ok("GET", "/collections/copy/cluster")["local_shards"]]
+
+
+@pytest.mark.parametrize(("settings", "shards"), [({}, ["7", 7, 7, "empty"]),
+                                                  ({"shard_number": 1}, ["7", 7, "empty"])])
+def test_points_with_one_id_stay_apart_under_their_keys(server, settings, shards):
+    make_keyed(server)
+    refused(copy(server, **VECTORS, sharding_method="auto"), 400, "has shard keys")
+    assert "warning" not in copy(server, **VECTORS, **settings)[1]
+    assert keys_of_shards(server) == shards
+    for key in shards:
+        everything = {"shard_key": key, "limit": 1000, "with_vector": True}
+        assert (server.ok("POST", "/collections/copy/points/scroll", everything)
+                == server.ok("POST", "/collections/source/points/scroll", everything))
+    assert server.ok("GET", "/collections/copy")["payload_schema"]["key"]["points"] == 600
+
+
+def test_readers_hold_in_the_copy_and_hide_the_keys_of_others(tmp_path):
+    args = ["--api-key", "root", "--oidc-grant", "manage *"]
+    with Issuer(tmp_path) as issuer, Shoald(tmp_path / "a", args=[*issuer.args, *args]) as server:
+        def ok(user, method, path, body=None):
+            key = user if user == "root" else issuer.token(sub=user)
+            return server.ok(method, f"/collections/{path}", body,
+                             headers={"Authorization": f"Bearer {key}"})
+
+        ok("root", "PUT", "source", {"sharding_method": "custom"})
+        for user in "ada", "eve":
+            point = {"id": 1, "vector": {}, "payload": {"_readers": [f"user:{user}"]}}
+            ok("root", "PUT", "source/shards", {"shard_key": user})
+            ok("root", "PUT", "source/points?wait=true", {"shard_key": user, "points": [point]})
+        ok("ada", "PUT", "copy", {"init_from": {"collection": "source"}})
+        assert ok("root", "GET", "copy/shards")["shard_keys"] == [{"key": "ada"}]
+        for user, count in ("root", 1), ("ada", 1), ("eve", 0):
+            assert ok(user, "POST", "copy/points/count", {})["count"] == count
+
+
+@pytest.mark.parametrize("root", ["", "/v1"])
+def test_documents_are_copied_without_a_model_and_live_on_their_own(server, provider, root):
+    source = Notes(server, "source").make(600, embedder_config={"query_prefix": "asked: "})
+    long = "\n\n".join(text_of(n) for n in range(1000, 1400))
+    server.ok("PUT", source.path + "/files/long.txt", long.encode())
+    ada = tenant(server, f"ada{len(root)}")
+    source.put({"7": text_of(7, 1)}, **ada)
+    provider.requests.clear()
+    assert "warning" not in copy(server, root, shard_number=3)[1]
+    assert not provider.has_seen("lies near")
+    notes = Notes(server, "copy")
+    assert notes.points(True) == source.points(True)
+
+    server.ok("DELETE", "/collections/source")
+    assert notes.best(text_of(8))["document"] == "8"
+    assert provider.has_seen("asked: " + text_of(8))
+    assert notes.best(text_of(8), **ada)["text"] == text_of(7, 1)
+    notes.put({"long.txt": text_of(1000)})
+    notes.put({"7": text_of(7, 2)}, **ada)
+    assert len(notes.points(False)) == 602
+
+
+def test_a_copy_that_keeps_no_originals_says_that_it_has_some(server):
+    server.ok("PUT", Notes(server, "source").make(1).path + "/files/a.txt", b"a boat")
+    assert "originals are copied" in copy(server, keep_originals=False)[1]["warning"]
+
+
+def test_vectors_are_not_passed_off_as_those_of_another_embedder(server):
+    source = Notes(server, "source").make(3)
+    for other in {"embedder": "twin-embed"}, {"embedder_config": {"passage_prefix": "p: "}}:
+        refused(copy(server, **other), 400, "as old-embed has made them")
+    source.do("start", model="new-embed")
+    source.wait()
+    refused(copy(server), 409, "is changing its embedder")
+    source.do("switch")
+    source.do("finish")
+    assert copy(server, embedder="new-embed")[0] == 200
+    assert Notes(server, "copy").best(text_of(2))["score"] > 0.999
+
+
+def test_a_source_is_copied_once_its_backlog_is_done(server, provider):
+    provider.before = lambda body: "lies near" in str(body) and DOWN
+    source = Deferred(server, "source").make(range(3))
+    refused(copy(server), 409, "3 of 3 passages")
+    provider.before = lambda _: None
+    source.drain()
+    assert copy(server)[0] == 200
+    notes = Deferred(server, "copy")
+    notes.defer({"3": text_of(3)})
+    notes.drain()
+    notes.check({str(n): text_of(n) for n in range(4)})
+
+
+@pytest.mark.parametrize(("settings", "status"), [({"embedder": "old-embed"}, 409), ({}, 200)])
+def test_a_write_during_the_copy_is_noticed(server, settings, status):
+    server.ok("PUT", "/collections/source", {**VECTORS, **settings})
+    points = [{"id": n, "vector": [n, 1]} for n in range(3000)]
+    server.ok("PUT", "/collections/source/points?wait=true", {"points": points})
+
+    def write():
+        for n in itertools.takewhile(lambda _: not writer.stop.is_set(), itertools.count()):
+            server.ok("POST", "/collections/source/points/payload?wait=true",
+                      {"points": [0], "payload": {"edition": n}})
+
+    def is_noticed():
+        told, reply = copy(server, **VECTORS)
+        server.ok("DELETE", "/collections/copy")
+        return told == status and "has changed during the copy" in str(reply)
+
+    writer = Beside(threading.Thread(target=write))
+    with writer:
+        until(is_noticed, [server])
