@@ -164,9 +164,9 @@ enum shoal_err gateway_await_collection(struct gateway *g, struct slice name, ui
     return with_collection(g, name, deadline_ns, ask_all_shards, NULL, why);
 }
 
-/* first_shard as catalog_command_delete takes it. */
-static enum shoal_err propose_delete(struct gateway *g, struct slice name, uint64_t first_shard,
-                                     uint64_t deadline_ns, struct errbuf *why)
+enum shoal_err gateway_delete_collection_if(struct gateway *g, struct slice name,
+                                            uint64_t first_shard, uint64_t deadline_ns,
+                                            struct errbuf *why)
 {
     struct buf command;
     buf_init(&command, CATALOG_COMMAND_MAX);
@@ -181,7 +181,7 @@ static bool take_back(struct gateway *g, struct slice name, uint64_t first_shard
                       uint64_t deadline_ns)
 {
     struct errbuf why = { 0 };
-    enum shoal_err rc = propose_delete(g, name, first_shard, deadline_ns, &why);
+    enum shoal_err rc = gateway_delete_collection_if(g, name, first_shard, deadline_ns, &why);
     if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
         char text[CATALOG_NAME_MAX + 1];
         snprintf(text, sizeof(text), "%.*s", (int)name.len, name.data);
@@ -292,17 +292,27 @@ static void await_winner(struct gateway *g, struct slice name, uint64_t deadline
     }
 }
 
+enum shoal_err gateway_propose_collection(struct gateway *g, struct slice name,
+                                          const struct collection_settings *settings,
+                                          uint64_t deadline_ns, uint64_t *first_shard,
+                                          struct errbuf *why)
+{
+    uint64_t epoch = 0;
+    const bool was_known = has_collection(g, name, &epoch);
+    const enum shoal_err rc = propose_create(g, name, settings, deadline_ns, first_shard, why);
+    if (rc == SHOAL_EEXISTS && !was_known) {
+        await_winner(g, name, deadline_ns);
+    }
+    return rc;
+}
+
 enum shoal_err gateway_create_collection(struct gateway *g, struct slice name,
                                          const struct collection_settings *settings,
                                          uint64_t deadline_ns, struct errbuf *why)
 {
     uint64_t first_shard = 0;
-    uint64_t epoch = 0;
-    const bool was_known = has_collection(g, name, &epoch);
-    const enum shoal_err rc = propose_create(g, name, settings, deadline_ns, &first_shard, why);
-    if (rc == SHOAL_EEXISTS && !was_known) {
-        await_winner(g, name, deadline_ns);
-    }
+    const enum shoal_err rc = gateway_propose_collection(g, name, settings, deadline_ns,
+                                                         &first_shard, why);
     return rc == SHOAL_OK ? await_or_take_back(g, name, first_shard, deadline_ns, why) : rc;
 }
 
@@ -368,7 +378,7 @@ enum shoal_err gateway_change_tenant(struct gateway *g, struct slice name, tenan
 enum shoal_err gateway_delete_collection(struct gateway *g, struct slice name, uint64_t deadline_ns,
                                          struct errbuf *why)
 {
-    return propose_delete(g, name, 0, deadline_ns, why);
+    return gateway_delete_collection_if(g, name, 0, deadline_ns, why);
 }
 
 enum shoal_err gateway_change_aliases(struct gateway *g, struct json_value actions,

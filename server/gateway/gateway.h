@@ -39,6 +39,11 @@ struct model_router;
 SHOAL_MUST_CHECK enum shoal_err gateway_create_collection(
     struct gateway *g, struct slice name, const struct collection_settings *settings,
     uint64_t deadline_ns, struct errbuf *why);
+/* Creates a collection without waiting for its shards (gateway_await_collection). The id of its
+ * first shard tells it from a later collection of that name. */
+SHOAL_MUST_CHECK enum shoal_err gateway_propose_collection(
+    struct gateway *g, struct slice name, const struct collection_settings *settings,
+    uint64_t deadline_ns, uint64_t *first_shard, struct errbuf *why);
 /* Returns when the catalog has the change, as collection_change does; the shards follow, and
  * gateway_collection_info tells when they have. They take other vectors by an OP_SET_SCHEMA, or
  * from their nodes. */
@@ -47,6 +52,12 @@ SHOAL_MUST_CHECK enum shoal_err gateway_change_collection(struct gateway *g, str
                                                           uint64_t deadline_ns, struct errbuf *why);
 SHOAL_MUST_CHECK enum shoal_err gateway_delete_collection(struct gateway *g, struct slice name,
                                                           uint64_t deadline_ns, struct errbuf *why);
+/* Deletes the collection only if it begins with this shard; 0 fits any. SHOAL_ENOTFOUND otherwise.
+ */
+SHOAL_MUST_CHECK enum shoal_err gateway_delete_collection_if(struct gateway *g, struct slice name,
+                                                             uint64_t first_shard,
+                                                             uint64_t deadline_ns,
+                                                             struct errbuf *why);
 /* A shard key more, with shards of its own and the payload indexes of the others; returns when they
  * answer. Or fewer, with all that lies there. Keys as collection_keys.h takes them. SHOAL_EINVAL:
  * the key is there, or is not; or the collection has none. */

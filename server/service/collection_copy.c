@@ -11,6 +11,7 @@
 /* Points of a page, unless they are large. */
 #define PAGE_LEN 512u
 #define PAGE_BYTES_MAX ((size_t)256 << 20)
+#define GONE "was deleted, replaced or split meanwhile"
 #define ADD_KEY_NS UINT64_C(60000000000)
 #define DELETE_NS UINT64_C(10000000000)
 
@@ -18,6 +19,7 @@ struct collection_copy {
     struct call *call;
     struct collection_settings *settings; /* of `to` */
     const struct collection *from, *to;
+    uint64_t first_shard;     /* It tells `to` from a later collection of that name. */
     struct query_context ctx; /* with the arena of one page */
     struct errbuf *why;
     uint32_t spaces[SPACES_MAX];      /* the number in `to` of each space of `from` */
@@ -25,6 +27,16 @@ struct collection_copy {
 };
 
 /* --- checks ----------------------------------------------------------------------------------- */
+
+/* Returns false if the collection was deleted or replaced, or its first shard was split. */
+static bool still_exists(const struct collection_copy *c, struct slice name, uint64_t first_shard)
+{
+    struct catalog_map *m = gateway_map(c->call->gateway);
+    const struct catalog_collection *found = catalog_map_find(m, name);
+    const bool exists = found != NULL && found->shards[0].id == first_shard;
+    catalog_map_unref(m);
+    return exists;
+}
 
 static enum shoal_err match_spaces(struct collection_copy *c, const struct schema *to)
 {
@@ -271,6 +283,9 @@ static enum shoal_err add_keys(const struct collection_copy *c)
         };
         bool is_visible = false;
         enum shoal_err rc = is_key_visible(c, key.key, &is_visible);
+        if (!still_exists(c, key.collection, c->first_shard)) {
+            return SHOAL_ECONFLICT;
+        }
         if (rc == SHOAL_OK && is_visible) {
             const uint64_t deadline_ns = clock_mono_ns(c->ctx.clock) + ADD_KEY_NS;
             rc = gateway_add_key(
@@ -319,16 +334,45 @@ static enum shoal_err warn(const struct collection_copy *c)
 static enum shoal_err fill(struct collection_copy *c)
 {
     struct collection *to = NULL;
-    enum shoal_err rc = add_keys(c);
+    enum shoal_err rc = gateway_await_collection(c->call->gateway, c->call->names[0],
+                                                 c->call->ctx.deadline_ns, c->why);
+    rc = rc == SHOAL_OK ? add_keys(c) : rc;
     rc = rc == SHOAL_OK ? call_collection(c->call, &to) : rc;
     rc = rc == SHOAL_OK ? match_spaces(c, &to->schema) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
+    if (to->shards[0].id != c->first_shard) {
+        return SHOAL_ECONFLICT;
+    }
     c->to = to;
     rc = collection_index_all(collection_whole(c->from), to, &c->ctx, c->why);
     rc = rc == SHOAL_OK ? copy_parts(c) : rc;
     return rc == SHOAL_OK ? warn(c) : rc;
+}
+
+/* Deletes the unfinished copy, but never a collection that has taken its name since. The errors of
+ * single reads and writes are replaced where they would hide the cause. */
+static enum shoal_err roll_back(const struct collection_copy *c, enum shoal_err rc)
+{
+    struct errbuf why = { 0 };
+    const uint64_t deadline_ns = clock_mono_ns(c->ctx.clock) + DELETE_NS;
+    const enum shoal_err deleted = gateway_delete_collection_if(c->call->gateway, c->call->names[0],
+                                                                c->first_shard, deadline_ns, &why);
+    if (deleted == SHOAL_ENOTFOUND) {
+        err_clear(c->why);
+        return err_set(c->why, SHOAL_ECONFLICT,
+                       "init_from: the copy is not finished; the new collection " GONE);
+    }
+    if (!still_exists(c, slice_from_str(c->from->name), c->from->shards[0].id)) {
+        err_clear(c->why);
+        rc = err_set(c->why, SHOAL_ECONFLICT, "`%s` " GONE, c->from->name);
+    } else if (rc == SHOAL_ETIMEOUT && clock_mono_ns(c->ctx.clock) >= c->ctx.deadline_ns) {
+        err_clear(c->why);
+        (void)err_set(c->why, rc, "the copy takes longer than the request's timeout");
+    }
+    return err_prefix(c->why, rc, "init_from: the collection %s",
+                      deleted == SHOAL_OK ? "is not created" : "lacks points; delete it");
 }
 
 enum shoal_err collection_copy_create(struct call *call, struct slice source,
@@ -345,8 +389,8 @@ enum shoal_err collection_copy_create(struct call *call, struct slice source,
     if (rc != SHOAL_OK) {
         return err_prefix(c.why, rc, "init_from");
     }
-    const struct slice name = call->names[0];
-    rc = gateway_create_collection(call->gateway, name, settings, call->ctx.deadline_ns, c.why);
+    rc = gateway_propose_collection(call->gateway, call->names[0], settings, call->ctx.deadline_ns,
+                                    &c.first_shard, c.why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -355,12 +399,5 @@ enum shoal_err collection_copy_create(struct call *call, struct slice source,
     c.ctx.arena = &arena;
     rc = fill(&c);
     arena_release(&arena);
-    if (rc == SHOAL_OK) {
-        return SHOAL_OK;
-    }
-    struct errbuf why = { 0 };
-    const uint64_t deadline_ns = clock_mono_ns(call->ctx.clock) + DELETE_NS;
-    return gateway_delete_collection(call->gateway, name, deadline_ns, &why) == SHOAL_OK
-               ? err_prefix(c.why, rc, "init_from: the collection is not created")
-               : err_prefix(c.why, rc, "init_from: the collection lacks points; delete it");
+    return rc == SHOAL_OK ? SHOAL_OK : roll_back(&c, rc);
 }

@@ -2,6 +2,7 @@
 
 import itertools
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from issuer import Issuer
@@ -162,3 +163,25 @@ def test_a_write_during_the_copy_is_noticed(server, settings, status):
     writer = Beside(threading.Thread(target=write))
     with writer:
         until(is_noticed, [server])
+
+
+@pytest.mark.parametrize("name", ["copy", "source"])
+def test_a_failed_copy_leaves_a_newer_collection_of_the_same_name_alone(tmp_path, name):
+    """The first readers of a collection hold the copy up for some seconds in a cluster."""
+    path = f"/collections/{name}"
+    points = [{"id": n, "vector": {}, "payload": {"_readers": ["user:ada"]}} for n in range(2)]
+    with Shoald(tmp_path / "a", name="a") as a:
+        a.ok("PUT", "/collections/source", {})
+        a.ok("PUT", "/collections/source/points?wait=true", {"points": points})
+        with (Shoald(tmp_path / "b", name="b", roles="gateway", join=a.nng) as b,
+              ThreadPoolExecutor() as pool):
+            copying = pool.submit(b.call, "PUT", "/collections/copy",
+                                  {"init_from": {"collection": "source"}})
+            until(lambda: "_readers" in str(a.call("GET", "/collections/copy")), [a, b])
+            a.ok("DELETE", path)
+            a.ok("PUT", path, {})
+            a.ok("PUT", f"{path}/points?wait=true", {"points": [{"id": 9, "vector": {}}]})
+            reply = copying.result()
+            assert [p["id"] for p in a.ok("POST", f"{path}/points/scroll", {})["points"]] == [9]
+            refused(reply, 409, "deleted, replaced or split meanwhile")
+            assert a.ok("GET", "/collections")["collections"][0]["name"] == name
