@@ -32,9 +32,12 @@ static enum shoal_err check(const struct collection_settings *copy,
 {
     const struct zone_set zones = zone_set_parse(copy->zones);
     const struct zone_set source_zones = zone_set_parse(source->zones);
-    if (!zone_set_is_within(&zones, &source_zones) || (source->local_only && !copy->local_only)) {
-        return err_set(why, SHOAL_EINVAL, "the copy must keep the zones and local_only of `%s`",
-                       name);
+    if (!zone_set_is_within(&zones, &source_zones)) {
+        return err_set(why, SHOAL_EINVAL, "the body needs zones within those of `%s`, [%s]", name,
+                       source_zones.list);
+    }
+    if (source->local_only && !copy->local_only) {
+        return err_set(why, SHOAL_EINVAL, "the body needs \"local_only\": true, as `%s` has", name);
     }
     if (json_record_has(copy, AT(sharding)) && copy->sharding != source->sharding) {
         return err_set(why, SHOAL_EINVAL, "`%s` has %s; leave sharding_method out", name,
@@ -65,6 +68,7 @@ enum shoal_err copy_settings_inherit(struct collection_settings *copy,
         return rc;
     }
     rc = settings_inherit(copy, source, AT(sharding), arena);
+    rc = rc == SHOAL_OK ? settings_inherit(copy, source, AT(keep_originals), arena) : rc;
     if (rc != SHOAL_OK || source->embedder.len == 0) {
         return rc;
     }

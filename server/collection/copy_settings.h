@@ -1,7 +1,8 @@
 /* Copy settings: what a collection must have in common with the one whose points it begins with.
  *
  * Settings that give the points their meaning are inherited: the sharding method, and the embedder
- * with its vectors. The zones and local_only must be repeated, or be narrower.
+ * with its vectors. So is keep_originals. The zones and local_only must be repeated, or be
+ * narrower.
  *
  * Threads: pure functions. */
 #ifndef SHOAL_SERVER_COLLECTION_COPY_SETTINGS_H

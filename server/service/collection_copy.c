@@ -7,6 +7,7 @@
 #include "server/collection/copy_settings.h"
 #include "server/collection/resolve.h"
 #include "server/rag/backlog.h"
+#include "server/rag/retrieve/passages.h"
 
 /* Points of a page, unless they are large. */
 #define PAGE_LEN 512u
@@ -45,12 +46,33 @@ static enum shoal_err match_spaces(struct collection_copy *c, const struct schem
         if (!space_is_gone(s) &&
             (!schema_find(to, slice_from_str(s->name), &c->spaces[i]) ||
              to->spaces[c->spaces[i]].kind != s->kind || to->spaces[c->spaces[i]].dim != s->dim)) {
-            return err_set(c->why, SHOAL_EINVAL,
-                           "the vector \"%s\" of `%s` needs one of the same name, kind and size",
-                           s->name, c->from->name);
+            return err_set(
+                c->why, SHOAL_EINVAL,
+                "the vector \"%s\" of `%s` needs one of the same name, kind and size in the body",
+                s->name, c->from->name);
         }
     }
     return SHOAL_OK;
+}
+
+/* Documents that can be searched in the source must stay so. */
+static enum shoal_err check_documents(const struct collection_copy *c, const struct schema *to)
+{
+    uint32_t space = 0;
+    return c->from->embedder[0] != '\0' && passages_space(c->from, &space, NULL) == SHOAL_OK
+               ? passages_space(&(struct collection){ .schema = *to }, &space, c->why)
+               : SHOAL_OK;
+}
+
+static enum shoal_err check_shard_count(const struct collection_copy *c)
+{
+    const size_t most = (COLLECTION_SHARDS_MAX - 1) /
+                        (c->from->groups_len > 0 ? c->from->groups_len : 1);
+    return c->from->wants_key && c->settings->shards > most
+               ? err_set(c->why, SHOAL_EINVAL,
+                         "shard_number: at most %zu, since it counts for each shard key of `%s`",
+                         most, c->from->name)
+               : SHOAL_OK;
 }
 
 static enum shoal_err resolve_settings(struct collection_copy *c)
@@ -73,7 +95,15 @@ static enum shoal_err resolve_settings(struct collection_copy *c)
         return rc;
     }
     rc = settings_resolve(c->settings, &create, NULL, c->why);
-    return rc == SHOAL_OK ? match_spaces(c, &create.schema) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = match_spaces(c, &create.schema);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = check_documents(c, &create.schema);
+    return rc == SHOAL_OK ? check_shard_count(c) : rc;
 }
 
 /* Only the collection that has signed the tickets of a backlog embeds its passages. */
@@ -108,7 +138,8 @@ static enum shoal_err check_source(const struct collection_copy *c)
     read.collection = c->from; /* Its strict mode may demand that reads name a tenant. */
     enum shoal_err rc = strict_hold_read(read, &(struct strict_read){ .cost = 1 });
     if (rc != SHOAL_OK) {
-        return rc;
+        return err_prefix(c->why, rc, "a copy reads all of `%s`, so lift its strict mode meanwhile",
+                          c->from->name);
     }
     rc = check_shards(c->call, c->from);
     return rc == SHOAL_OK ? check_backlog(c) : rc;

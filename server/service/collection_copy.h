@@ -9,10 +9,14 @@
 
 #include "server/service/call.h"
 
+/* This warning is for an `init_from` without a member, which released versions have accepted. */
+#define COLLECTION_COPY_NO_SOURCE "init_from: names no collection, so nothing is copied"
+
 /* Creates the call's collection and returns when it is filled; after a failure it is deleted again.
  * The settings are completed as server/collection/copy_settings.h says. SHOAL_EINVAL: they do not
- * suit the source. SHOAL_ECONFLICT: its documents are being written or embedded. Other errors are
- * those of gateway_create_collection, gateway_add_key, reads and writes. */
+ * suit the source. SHOAL_ECONFLICT: its documents are being written or embedded, or either
+ * collection is gone. Other errors are those of gateway_propose_collection, gateway_add_key, reads
+ * and writes. */
 SHOAL_MUST_CHECK enum shoal_err collection_copy_create(struct call *call, struct slice source,
                                                        struct collection_settings *settings);
 

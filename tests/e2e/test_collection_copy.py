@@ -63,6 +63,7 @@ def keys_of_shards(server):
 def test_points_with_one_id_stay_apart_under_their_keys(server, settings, shards):
     make_keyed(server)
     refused(copy(server, **VECTORS, sharding_method="auto"), 400, "has shard keys")
+    refused(copy(server, **VECTORS, shard_number=86), 400, "at most 85")
     assert "warning" not in copy(server, **VECTORS, **settings)[1]
     assert keys_of_shards(server) == shards
     for key in shards:
@@ -116,6 +117,32 @@ def test_documents_are_copied_without_a_model_and_live_on_their_own(server, prov
 def test_a_copy_that_keeps_no_originals_says_that_it_has_some(server):
     server.ok("PUT", Notes(server, "source").make(1).path + "/files/a.txt", b"a boat")
     assert "originals are copied" in copy(server, keep_originals=False)[1]["warning"]
+
+
+def test_a_copy_keeps_no_originals_if_its_source_keeps_none(server):
+    Notes(server, "source").make(1, keep_originals=False)
+    assert copy(server)[0] == 200
+    server.ok("PUT", "/v1/collections/copy/files/a.txt", b"a boat")
+    assert server.call("GET", "/v1/collections/copy/files/a.txt")[0] == 404
+
+
+def test_documents_are_not_copied_to_where_they_cannot_be_searched(server):
+    Notes(server, "source").make(1)
+    refused(copy(server, vectors={"size": 96, "distance": "Euclid"}), 400, "Cosine or Dot")
+    assert copy(server, vectors={"size": 96, "distance": "Dot"})[0] == 200
+
+
+def test_a_source_that_demands_a_tenant_says_how_it_can_be_copied(server):
+    strict = {"enabled": True, "require_tenant_filter": True}
+    server.ok("PUT", "/collections/source", {"strict_mode_config": strict})
+    server.ok("PUT", "/collections/source/index?wait=true",
+              {"field_name": "shop", "field_schema": {"type": "keyword", "is_tenant": True}})
+    refused(copy(server), 400, "lift its strict mode")
+
+
+def test_an_empty_init_from_warns_on_the_route_of_documents(server):
+    _, reply = copy(server, "/v1", embedder="old-embed", init_from={})
+    assert "nothing is copied" in reply["warning"]
 
 
 def test_vectors_are_not_passed_off_as_those_of_another_embedder(server):

@@ -7,6 +7,7 @@
 #include "server/gateway/gateway_config.h"
 #include "server/models/routing/document_embedder.h"
 #include "server/service/call_zones.h"
+#include "server/service/collection_copy.h"
 #include "server/service/models.h"
 
 /* A worker may still be fetching or unable to load its embedder. That has never kept a collection
@@ -91,6 +92,10 @@ enum shoal_err rest_create_documents(struct rest_call *call)
     }
     if (json_given(body, "init_from", &v) && json_len(v) > 0) {
         return rest_create_collection(call); /* The embedder is the source's, and need not run. */
+    }
+    if (json_given(body, "init_from", &v) &&
+        call_warn(&call->base, COLLECTION_COPY_NO_SOURCE) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
     }
     rc = find_embedder(&call->base, body, name, &model, &fingerprint);
     if (rc != SHOAL_OK) {
