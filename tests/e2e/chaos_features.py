@@ -101,6 +101,8 @@ class World:
             status, answer = ask(node, method, path, body, headers=key and {"api-key": key["key"]})
             refusals.append(answer)
             assert status in (0, 408, 503, *statuses), f"{method} {path}: {status} {answer}"
+            if status == 403 and path.endswith("/erase"):  # It names what is left to do.
+                print(f"    {node.name} refuses {method} {path}: {answer}", flush=True)
             return status in statuses and (status, answer.get("result") if status == 200 else None)
 
         refusals = []
