@@ -403,3 +403,19 @@ def test_a_passage_too_long_for_the_new_embedder_gets_the_vector_of_an_ingest(tm
         assert vectors and notes.status()["truncated"] == 0
         for filled, ingested in vectors.values():
             assert filled == pytest.approx(ingested, abs=0.01)
+
+
+def test_a_gateway_outside_the_zones_records_no_problem(tmp_path, provider):
+    def process(zone, **more):
+        args = ["--zone", zone, "--provider", f"{provider.url},name={zone},zone={zone}"]
+        return Shoald(tmp_path / zone, name=zone, args=args, **more)
+
+    with process("eu") as eu, process("us", roles="gateway,node", join=eu.nng) as us:
+        near = Notes(eu, "near").make(1, zones=["eu"])
+        near.do("start", model="new-embed")
+        for number in range(5):  # Each of these takes a round of the other gateway.
+            far = Notes(us, f"far{number}").make(1, zones=["us"])
+            far.do("start", model="new-embed")
+            far.wait()
+            catalog = find_file(eu.data, "catalog.mdb").read_bytes()
+            assert catalog.count(b"must stay in the zones") == 0

@@ -98,7 +98,9 @@ static enum shoal_err add_collection(struct backfill_round *r, const struct cata
 {
     uint32_t spaces[2];
     struct slice key = { NULL, 0 };
+    /* Outside the zones a pass would only record its refusal as the collection's problem. */
     if (schema_find_standby(&c->schema, &spaces[0], &spaces[1]) &&
+        gateway_check_zones(r->gateway, &c->zones, NULL) == SHOAL_OK &&
         add_pass(r, c->name, key, NULL) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
