@@ -454,6 +454,7 @@ class World:
         assert {key["id"] for key in self.saved_keys} <= revived
         for key in [key for key in self.dead_keys if key["id"] in revived]:
             self.call(None, "DELETE", f"/v1/tenants/{key['tenant']}/keys/{key['id']}")
+            self.dead_keys.remove(key)  # Otherwise the next restore would revoke it twice.
             self.bury(key)
         there = [t["name"] for t in self.call("eu", "GET", "/v1/tenants")["tenants"]]
         for tenant in TENANTS:
