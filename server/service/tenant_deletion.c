@@ -163,6 +163,24 @@ static enum shoal_err warn_of_unmarked_points(struct call *call, const struct ca
                                         names.text, more_than(&names));
 }
 
+/* `recorded` is the outcome of writing the tombstone. Without that record, the gateways of other
+ * zones cannot know which collections are done. */
+static enum shoal_err refuse_unfinished(struct call *call, const struct tenant_sweep *sweep,
+                                        enum shoal_err recorded)
+{
+    if (recorded != SHOAL_OK) {
+        log_warn("the progress of a tenant's erasure was not recorded",
+                 LOG_ERR(recorded, &call->why));
+    }
+    err_clear(&call->why);
+    return err_set(&call->why, sweep->trouble.code,
+                   "the tenant's keys and %" PRIu64 " points are gone, but it may have more; "
+                   "repeat the request %swhere these answer: %s%s (%s)",
+                   sweep->points,
+                   recorded == SHOAL_OK ? "" : "here, since its progress was not recorded, and ",
+                   sweep->missed.text, more_than(&sweep->missed), sweep->trouble.text);
+}
+
 static enum shoal_err erase_tenant(struct call *call, const void *request, void *reply)
 {
     struct tenant_erasure *out = reply;
@@ -191,11 +209,7 @@ static enum shoal_err erase_tenant(struct call *call, const void *request, void 
         return rc == SHOAL_OK && r->from_disks ? erasure_run(call, SLICE_LIT(""), &out->receipt)
                                                : rc;
     }
-    err_clear(&call->why);
-    return err_set(&call->why, out->sweep.trouble.code,
-                   "the tenant's keys and %" PRIu64 " points are gone, but it may have more; "
-                   "repeat the request where these answer: %s%s (%s)",
-                   out->sweep.points, missed->text, more_than(missed), out->sweep.trouble.text);
+    return refuse_unfinished(call, &out->sweep, rc);
 }
 
 const struct handler erase_tenant_handler = {

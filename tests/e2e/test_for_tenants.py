@@ -231,7 +231,15 @@ def test_gateways_in_different_zones_each_delete_their_part(server, tmp_path):
         put_point(server, key, "near", 1)
         put_point(other, key, "far", 2)
         said = cli(server, "tenant", "delete", "lou", "--with-data", code=1)
-        assert "1 points are gone" in said and "answer: far (" in said
+        assert "1 points are gone" in said and "request where these answer: far (" in said
+
+        def erase(_):
+            return server.call("POST", "/v1/tenants/lou/erase")
+
+        # Of erasures that overlap, only one is recorded.
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            until(lambda: "progress was not recorded" in str(list(pool.map(erase, range(8)))),
+                  [server])
         assert "far" in cli(server, "tenant", "create", "lou", code=1)
         assert "deleted 1 point in far" in cli(other, "tenant", "delete", "lou", "--with-data")
         cli(server, "tenant", "create", "lou")
