@@ -290,7 +290,7 @@ static const struct collection *choose_again(const struct collection *was,
     const struct collection *part = NULL;
     struct slice *list = arena_array(arena, was->groups_len, sizeof(*list));
     for (size_t g = 0; list != NULL && g < was->groups_len; g++) {
-        list[g] = slice_from_str(was->shards[was->groups[g].first].key);
+        list[g] = collection_group_key(was, g);
     }
     const struct collection_keys keys = { .list = list, .len = was->groups_len };
     return list != NULL && collection_choose(now, &keys, arena, &part, NULL) == SHOAL_OK ? part

@@ -127,6 +127,12 @@ static inline uint32_t collection_even_end(size_t i, size_t len)
     return (uint32_t)(((i + 1) * COLLECTION_SLOTS + len - 1) / len);
 }
 
+/* Returns the shard key of a group as JSON, which is empty in a collection without keys. */
+static inline struct slice collection_group_key(const struct collection *c, size_t group)
+{
+    return slice_from_str(c->shards[c->groups[group].first].key);
+}
+
 /* One reference for the caller. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err collection_new(const struct collection_config *config,
                                                struct collection **out);

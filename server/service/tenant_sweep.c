@@ -25,9 +25,9 @@ static enum shoal_err choose_all_keys(const struct collection *c, struct arena *
         return SHOAL_ENOMEM;
     }
     for (size_t g = 0; g < c->groups_len; g++) {
-        const char *key = c->shards[c->groups[g].first].key;
-        if (key != NULL) {
-            list[keys.len++] = slice_from_str(key);
+        const struct slice key = collection_group_key(c, g);
+        if (key.len > 0) {
+            list[keys.len++] = key;
         }
     }
     return collection_choose(c, &keys, arena, out, why);

@@ -23,7 +23,7 @@ enum shoal_err rest_list_shard_keys(struct rest_call *call)
         json_begin_array(w);
         for (size_t g = 0; g < c->groups_len; g++) {
             json_begin_object(w);
-            json_member_raw(w, "key", slice_from_str(c->shards[c->groups[g].first].key));
+            json_member_raw(w, "key", collection_group_key(c, g));
             json_end_object(w);
         }
         json_end_array(w);

@@ -292,7 +292,7 @@ static enum shoal_err step(struct backfill_pass *p, const struct collection *c, 
     scroll.what.spaces = 1U << spaces[0] | (has_standby ? 1U << spaces[1] : 0);
     rc = rc == SHOAL_OK ? make_filter(p, &scroll.filter) : rc;
     if (rc == SHOAL_OK && c->wants_key) {
-        const struct slice key = slice_from_str(c->shards[c->groups[p->group].first].key);
+        const struct slice key = collection_group_key(c, p->group);
         const struct collection_keys keys = { .list = &key, .len = 1 };
         rc = collection_choose(c, &keys, p->ctx.arena, &c, why);
     }

@@ -227,7 +227,7 @@ enum shoal_err documents_store(struct documents_batch *b, struct errbuf *why)
     for (size_t g = 0; g < all->groups_len && rc == SHOAL_OK; g++) {
         const struct collection *c = all;
         if (all->groups_len > 1) {
-            const struct slice key = slice_from_str(all->shards[all->groups[g].first].key);
+            const struct slice key = collection_group_key(all, g);
             const struct collection_keys keys = { .list = &key, .len = 1 };
             rc = collection_choose(all, &keys, b->ctx->arena, &c, why);
         }

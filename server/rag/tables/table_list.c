@@ -239,7 +239,7 @@ static enum shoal_err read_list(struct table_lister *r)
     arena_init(&r->scratch, SCRATCH_BYTES_MAX);
     buf_init(&r->tables, TABLE_LIST_MAX * sizeof(struct stored_table));
     for (size_t g = 0; g < c->groups_len && rc == SHOAL_OK; g++) {
-        const struct slice key = slice_from_str(c->shards[c->groups[g].first].key);
+        const struct slice key = collection_group_key(c, g);
         if (key.len > 0) {
             rc = collection_choose(c, &(struct collection_keys){ .list = &key, .len = 1 },
                                    r->scope->ctx->arena, &r->group, r->why);
