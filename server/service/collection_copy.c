@@ -23,6 +23,8 @@ struct collection_copy {
     uint64_t first_shard;     /* It tells `to` from a later collection of that name. */
     struct query_context ctx; /* with the arena of one page */
     struct errbuf *why;
+    struct catalog_key *keys; /* These are the shard keys that the copy gets. */
+    size_t keys_len;
     uint32_t spaces[SPACES_MAX];      /* the number in `to` of each space of `from` */
     bool has_originals, lacks_writes; /* The reply may warn of these. */
 };
@@ -64,17 +66,6 @@ static enum shoal_err check_documents(const struct collection_copy *c, const str
                : SHOAL_OK;
 }
 
-static enum shoal_err check_shard_count(const struct collection_copy *c)
-{
-    const size_t most = (COLLECTION_SHARDS_MAX - 1) /
-                        (c->from->groups_len > 0 ? c->from->groups_len : 1);
-    return c->from->wants_key && c->settings->shards > most
-               ? err_set(c->why, SHOAL_EINVAL,
-                         "shard_number: at most %zu, since it counts for each shard key of `%s`",
-                         most, c->from->name)
-               : SHOAL_OK;
-}
-
 static enum shoal_err resolve_settings(struct collection_copy *c)
 {
     const struct slice name = slice_from_str(c->from->name);
@@ -99,19 +90,15 @@ static enum shoal_err resolve_settings(struct collection_copy *c)
         return rc;
     }
     rc = match_spaces(c, &create.schema);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = check_documents(c, &create.schema);
-    return rc == SHOAL_OK ? check_shard_count(c) : rc;
+    return rc == SHOAL_OK ? check_documents(c, &create.schema) : rc;
 }
 
 /* Only the collection that has signed the tickets of a backlog embeds its passages. */
-static enum shoal_err check_backlog(const struct collection_copy *c)
+static enum shoal_err check_backlog(const struct collection_copy *c, const struct collection *part)
 {
     struct backlog_status backlog;
     char note[BACKLOG_NOTE_MAX];
-    const enum shoal_err rc = backlog_status(c->call->gateway, c->from, &c->ctx, &backlog);
+    const enum shoal_err rc = backlog_status(c->call->gateway, part, &c->ctx, &backlog);
     return rc == SHOAL_OK && backlog_note(&backlog, note)
                ? err_set(c->why, SHOAL_ECONFLICT, "`%s` can be copied when its backlog is done. %s",
                          c->from->name, note)
@@ -137,12 +124,15 @@ static enum shoal_err check_source(const struct collection_copy *c)
     struct strict_request read = call_strict(c->call);
     read.collection = c->from; /* Its strict mode may demand that reads name a tenant. */
     enum shoal_err rc = strict_hold_read(read, &(struct strict_read){ .cost = 1 });
+    if (rc == SHOAL_ELIMITED) {
+        return err_prefix(c->why, rc, "cannot read `%s`", c->from->name);
+    }
     if (rc != SHOAL_OK) {
         return err_prefix(c->why, rc, "a copy reads all of `%s`, so lift its strict mode meanwhile",
                           c->from->name);
     }
     rc = check_shards(c->call, c->from);
-    return rc == SHOAL_OK ? check_backlog(c) : rc;
+    return rc == SHOAL_OK ? check_backlog(c, c->from) : rc;
 }
 
 /* --- points ----------------------------------------------------------------------------------- */
@@ -257,7 +247,7 @@ static enum shoal_err copy_part(struct collection_copy *c, struct copy_part part
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = check_backlog(c);
+    rc = check_backlog(c, part.from);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -276,11 +266,6 @@ static enum shoal_err copy_part(struct collection_copy *c, struct copy_part part
 }
 
 /* --- shard keys ------------------------------------------------------------------------------- */
-
-static struct slice key_of(const struct collection *c, size_t group)
-{
-    return slice_from_str(c->shards[c->groups[group].first].key);
-}
 
 static enum shoal_err choose_key(const struct collection_copy *c, const struct collection *whole,
                                  struct slice key, const struct collection **out)
@@ -304,30 +289,64 @@ static enum shoal_err is_key_visible(const struct collection_copy *c, struct sli
     return rc;
 }
 
-static enum shoal_err add_keys(const struct collection_copy *c)
+static enum shoal_err plan_keys(struct collection_copy *c)
 {
-    for (size_t g = 0; c->from->wants_key && g < c->from->groups_len; g++) {
+    if (!c->from->wants_key || c->from->groups_len == 0) {
+        return SHOAL_OK;
+    }
+    c->keys = arena_array(c->call->arena, c->from->groups_len, sizeof(*c->keys));
+    if (c->keys == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t g = 0; g < c->from->groups_len; g++) {
         const struct catalog_key key = {
             .collection = c->call->names[0],
-            .key = key_of(c->from, g),
+            .key = collection_group_key(c->from, g),
             .shards_len = c->settings->shards > 0 ? c->settings->shards : c->from->groups[g].len,
         };
         bool is_visible = false;
-        enum shoal_err rc = is_key_visible(c, key.key, &is_visible);
-        if (!still_exists(c, key.collection, c->first_shard)) {
+        const enum shoal_err rc = is_key_visible(c, key.key, &is_visible);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        if (is_visible) {
+            c->keys[c->keys_len++] = key;
+        }
+    }
+    const size_t room = COLLECTION_SHARDS_MAX - 1; /* The first shard has no key. */
+    return c->keys_len > 0 && c->settings->shards > room / c->keys_len
+               ? err_set(c->why, SHOAL_EINVAL,
+                         "shard_number: at most %zu, since it counts for each shard key of `%s`",
+                         room / c->keys_len, c->from->name)
+               : SHOAL_OK;
+}
+
+static enum shoal_err add_keys(const struct collection_copy *c)
+{
+    for (size_t i = 0; i < c->keys_len; i++) {
+        if (!still_exists(c, c->keys[i].collection, c->first_shard)) {
             return SHOAL_ECONFLICT;
         }
-        if (rc == SHOAL_OK && is_visible) {
-            const uint64_t deadline_ns = clock_mono_ns(c->ctx.clock) + ADD_KEY_NS;
-            rc = gateway_add_key(
-                c->call->gateway, &key,
-                deadline_ns < c->ctx.deadline_ns ? deadline_ns : c->ctx.deadline_ns, c->why);
-        }
+        const uint64_t deadline_ns = clock_mono_ns(c->ctx.clock) + ADD_KEY_NS;
+        const enum shoal_err rc = gateway_add_key(
+            c->call->gateway, &c->keys[i],
+            deadline_ns < c->ctx.deadline_ns ? deadline_ns : c->ctx.deadline_ns, c->why);
         if (rc != SHOAL_OK) {
             return rc;
         }
     }
     return SHOAL_OK;
+}
+
+static enum shoal_err copy_key(struct collection_copy *c, struct slice key)
+{
+    struct copy_part part = { NULL, NULL };
+    enum shoal_err rc = choose_key(c, c->from, key, &part.from);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = choose_key(c, c->to, key, &part.to);
+    return rc == SHOAL_OK ? copy_part(c, part) : rc;
 }
 
 static enum shoal_err copy_parts(struct collection_copy *c)
@@ -336,11 +355,8 @@ static enum shoal_err copy_parts(struct collection_copy *c)
         return copy_part(c, (struct copy_part){ c->from, c->to });
     }
     enum shoal_err rc = SHOAL_OK;
-    for (size_t g = 0; rc == SHOAL_OK && c->to->wants_key && g < c->to->groups_len; g++) {
-        struct copy_part part = { NULL, NULL };
-        rc = choose_key(c, c->from, key_of(c->to, g), &part.from);
-        rc = rc == SHOAL_OK ? choose_key(c, c->to, key_of(c->to, g), &part.to) : rc;
-        rc = rc == SHOAL_OK ? copy_part(c, part) : rc;
+    for (size_t i = 0; rc == SHOAL_OK && i < c->keys_len; i++) {
+        rc = copy_key(c, c->keys[i].key);
     }
     return rc;
 }
@@ -362,23 +378,53 @@ static enum shoal_err warn(const struct collection_copy *c)
                : SHOAL_OK;
 }
 
-static enum shoal_err fill(struct collection_copy *c)
+/* Refuses what it can before anything is created. */
+static enum shoal_err plan(struct collection_copy *c, struct slice source)
+{
+    enum shoal_err rc = call_other_collection(c->call, source, &c->from, c->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = resolve_settings(c);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = check_source(c);
+    return rc == SHOAL_OK ? plan_keys(c) : rc;
+}
+
+/* Sets c->to to the new collection, once it has all its shards. */
+static enum shoal_err open_target(struct collection_copy *c)
 {
     struct collection *to = NULL;
     enum shoal_err rc = gateway_await_collection(c->call->gateway, c->call->names[0],
                                                  c->call->ctx.deadline_ns, c->why);
-    rc = rc == SHOAL_OK ? add_keys(c) : rc;
-    rc = rc == SHOAL_OK ? call_collection(c->call, &to) : rc;
-    rc = rc == SHOAL_OK ? match_spaces(c, &to->schema) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (to->shards[0].id != c->first_shard) {
-        return SHOAL_ECONFLICT;
+    rc = add_keys(c);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = call_collection(c->call, &to);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     c->to = to;
-    rc = collection_index_all(collection_whole(c->from), to, &c->ctx, c->why);
-    rc = rc == SHOAL_OK ? copy_parts(c) : rc;
+    return to->shards[0].id == c->first_shard ? match_spaces(c, &to->schema) : SHOAL_ECONFLICT;
+}
+
+static enum shoal_err fill(struct collection_copy *c)
+{
+    enum shoal_err rc = open_target(c);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = collection_index_all(collection_whole(c->from), c->to, &c->ctx, c->why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = copy_parts(c);
     return rc == SHOAL_OK ? warn(c) : rc;
 }
 
@@ -414,9 +460,7 @@ enum shoal_err collection_copy_create(struct call *call, struct slice source,
     };
     c.ctx.deadline_ns = call_patient_deadline(call);
     c.ctx.latest = true;
-    enum shoal_err rc = call_other_collection(call, source, &c.from, c.why);
-    rc = rc == SHOAL_OK ? resolve_settings(&c) : rc;
-    rc = rc == SHOAL_OK ? check_source(&c) : rc;
+    enum shoal_err rc = plan(&c, source);
     if (rc != SHOAL_OK) {
         return err_prefix(c.why, rc, "init_from");
     }

@@ -8,23 +8,11 @@ import pytest
 from issuer import Issuer
 from shoald import Beside, Shoald, until
 from test_backlog import DOWN, Deferred, tenant
-from test_embedder_change import Embedders, Notes, refused, text_of
+from test_embedder_change import Notes, provider, refused, running, text_of  # noqa: F401
+
+# ruff: noqa: F811
 
 VECTORS = {"vectors": {"size": 2, "distance": "Dot"}}
-
-
-@pytest.fixture(scope="module")
-def running(tmp_path_factory):
-    with Embedders() as provider:
-        args = ["--provider", provider.url]
-        with Shoald(tmp_path_factory.mktemp("copies") / "a", args=args) as server:
-            yield provider, server
-
-
-@pytest.fixture
-def provider(running):
-    yield running[0]
-    running[0].before = lambda _: None
 
 
 @pytest.fixture
@@ -86,6 +74,10 @@ def test_readers_hold_in_the_copy_and_hide_the_keys_of_others(tmp_path):
             point = {"id": 1, "vector": {}, "payload": {"_readers": [f"user:{user}"]}}
             ok("root", "PUT", "source/shards", {"shard_key": user})
             ok("root", "PUT", "source/points?wait=true", {"shard_key": user, "points": [point]})
+        too_many = {"init_from": {"collection": "source"}, "shard_number": 256}
+        refused(server.call("PUT", "/collections/copy", too_many,
+                            headers={"Authorization": f"Bearer {issuer.token(sub='ada')}"}),
+                400, "at most 255")
         ok("ada", "PUT", "copy", {"init_from": {"collection": "source"}})
         assert ok("root", "GET", "copy/shards")["shard_keys"] == [{"key": "ada"}]
         for user, count in ("root", 1), ("ada", 1), ("eve", 0):
@@ -140,6 +132,30 @@ def test_a_source_that_demands_a_tenant_says_how_it_can_be_copied(server):
     refused(copy(server), 400, "lift its strict mode")
 
 
+def test_a_source_at_its_rate_limit_says_to_wait(server):
+    strict = {"enabled": True, "read_rate_limit": 1}
+    server.ok("PUT", "/collections/source", {"strict_mode_config": strict})
+    server.ok("POST", "/collections/source/points/count", {})
+    reply = copy(server)
+    refused(reply, 429, "Retry after")
+    assert "lift" not in str(reply)
+
+
+def test_a_source_without_keys_so_far_is_copied(server):
+    server.ok("PUT", "/collections/source", {"sharding_method": "custom"})
+    assert copy(server, shard_number=2)[0] == 200
+    server.ok("PUT", "/collections/copy/shards", {"shard_key": "a"})
+    assert keys_of_shards(server) == ["a", "a"]
+
+
+def test_a_copy_stays_in_the_zones_of_its_source(tmp_path):
+    with Shoald(tmp_path / "a", args=["--zone", "eu"]) as server:
+        server.ok("PUT", "/collections/source", {"zones": ["eu"]})
+        for wider in {}, {"zones": ["eu", "us"]}:
+            refused(copy(server, **wider), 400, "zones within those of `source`, [eu]")
+        assert copy(server, zones=["eu"])[0] == 200
+
+
 def test_an_empty_init_from_warns_on_the_route_of_documents(server):
     _, reply = copy(server, "/v1", embedder="old-embed", init_from={})
     assert "nothing is copied" in reply["warning"]
@@ -192,23 +208,36 @@ def test_a_write_during_the_copy_is_noticed(server, settings, status):
         until(is_noticed, [server])
 
 
-@pytest.mark.parametrize("name", ["copy", "source"])
-def test_a_failed_copy_leaves_a_newer_collection_of_the_same_name_alone(tmp_path, name):
-    """The first readers of a collection hold the copy up for some seconds in a cluster."""
-    path = f"/collections/{name}"
+@pytest.fixture
+def cluster(tmp_path):
+    """The source has readers, and the first of those hold a copy up for 10 s in a cluster."""
     points = [{"id": n, "vector": {}, "payload": {"_readers": ["user:ada"]}} for n in range(2)]
     with Shoald(tmp_path / "a", name="a") as a:
         a.ok("PUT", "/collections/source", {})
         a.ok("PUT", "/collections/source/points?wait=true", {"points": points})
-        with (Shoald(tmp_path / "b", name="b", roles="gateway", join=a.nng) as b,
-              ThreadPoolExecutor() as pool):
-            copying = pool.submit(b.call, "PUT", "/collections/copy",
-                                  {"init_from": {"collection": "source"}})
-            until(lambda: "_readers" in str(a.call("GET", "/collections/copy")), [a, b])
-            a.ok("DELETE", path)
-            a.ok("PUT", path, {})
-            a.ok("PUT", f"{path}/points?wait=true", {"points": [{"id": 9, "vector": {}}]})
-            reply = copying.result()
-            assert [p["id"] for p in a.ok("POST", f"{path}/points/scroll", {})["points"]] == [9]
-            refused(reply, 409, "deleted, replaced or split meanwhile")
-            assert a.ok("GET", "/collections")["collections"][0]["name"] == name
+        with Shoald(tmp_path / "b", name="b", roles="gateway", join=a.nng) as b:
+            yield a, b
+
+
+def test_a_copy_that_runs_out_of_time_is_deleted(cluster):
+    a, b = cluster
+    reply = b.call("PUT", "/collections/copy?timeout=8", {"init_from": {"collection": "source"}})
+    assert "the copy takes longer than the request's timeout" in str(reply)
+    assert not a.ok("GET", "/collections/copy/exists")["exists"]
+
+
+@pytest.mark.parametrize("name", ["copy", "source"])
+def test_a_failed_copy_leaves_a_newer_collection_of_the_same_name_alone(cluster, name):
+    a, b = cluster
+    path = f"/collections/{name}"
+    with ThreadPoolExecutor() as pool:
+        copying = pool.submit(b.call, "PUT", "/collections/copy",
+                              {"init_from": {"collection": "source"}})
+        until(lambda: "_readers" in str(a.call("GET", "/collections/copy")), [a, b])
+        a.ok("DELETE", path)
+        a.ok("PUT", path, {})
+        a.ok("PUT", f"{path}/points?wait=true", {"points": [{"id": 9, "vector": {}}]})
+        reply = copying.result()
+        assert [p["id"] for p in a.ok("POST", f"{path}/points/scroll", {})["points"]] == [9]
+        refused(reply, 409, "deleted, replaced or split meanwhile")
+        assert a.ok("GET", "/collections")["collections"][0]["name"] == name
