@@ -205,9 +205,10 @@ struct rlog_leader {
 
 /* What a member knows of others whose logs differ from its own. */
 struct rlog_rivals {
-    struct raft_ids differing;  /* by the last history of each */
-    struct rlog_leader banned;  /* Its entries have contradicted what is committed here. */
-    struct log_term_hash claim; /* a leader's hash, to be checked when this member gets there */
+    struct raft_ids differing; /* by the last history of each */
+    struct rlog_leader banned; /* Its entries have contradicted what is committed here. */
+    struct log_history claim;  /* a leader's, to be checked when this member gets there */
+    bool adopts_claim;         /* It replaces the own history if it passes. */
     struct rlog_leader claimant;
     struct rlog_leader leader;      /* the rival whose heartbeats came last */
     uint64_t first_tick, last_tick; /* of its heartbeats, since their last long pause */
@@ -269,11 +270,11 @@ struct rlog_core {
     uint64_t first_index;               /* of what is stored, as are the next three */
     uint64_t stored_index, stored_term; /* of the last entry */
     uint64_t log_bytes;
-    uint64_t cut_bytes;   /* the log is cut when it holds more */
-    uint64_t cut_through; /* with others in the group: up to where the last cut could have gone */
-    bool must_cut;        /* once, for a member that is to come */
+    uint64_t cut_bytes;     /* the log is cut when it holds more */
+    uint64_t cut_through;   /* with others in the group: up to where the last cut could have gone */
+    bool must_cut;          /* once, for a member that is to come */
     uint64_t erase_through; /* The next cut takes these entries, whoever misses them. 0: none. */
-    uint64_t once_had;    /* a leader says that this member has acknowledged so many entries */
+    uint64_t once_had;      /* a leader says that this member has acknowledged so many entries */
     uint64_t tick_due_ns;
     uint64_t ticks;       /* since it started */
     uint64_t grows_until; /* so many ticks new members wait for each other; 0: none is to come */

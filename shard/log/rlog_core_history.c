@@ -37,22 +37,28 @@ void rlog__history_init(struct rlog_core *c, const struct rlog_stored *stored)
 static void ban(struct rlog_core *c, struct rlog_leader leader)
 {
     c->rivals.banned = leader;
-    c->rivals.claim.last = 0;
+    c->rivals.claim.index = 0;
 }
 
-/* A claim was made for an entry that this member had not come to yet. */
+/* A claim is judged when this member has come to its last entry. It is not adopted sooner: after an
+ * older disk other entries may arrive instead, and a member whose history belies its log can form a
+ * majority with nobody. */
 static void check_claim(struct rlog_core *c)
 {
-    const struct log_term_hash *own = log_history_head(&c->history);
-    struct rlog_rivals *r = &c->rivals;
-    if (own != NULL && own->first == r->claim.first && own->last == r->claim.last &&
-        own->hash != r->claim.hash) {
+    const struct rlog_rivals *r = &c->rivals;
+    if (r->claim.index != c->history.index) {
+        return;
+    }
+    if (log_history_differs(&c->history, &r->claim)) {
         ban(c, r->claimant);
+    } else if (r->adopts_claim && r->claim.term == c->history.term) {
+        c->history = r->claim;
+        c->unsaved_bytes = UNSAVED_BYTES_MAX;
     }
 }
 
-/* A member that is alone has nobody to compare with. It also forgets its hashes: those that it took
- * from a leader may be of entries that were lost with the majority. */
+/* A member that is alone has nobody to compare with. It also forgets its hashes: those that an
+ * earlier version took from a leader may be of entries that were lost with the majority. */
 static void skip_entries(struct rlog_core *c, const struct log_entry *last)
 {
     c->unsaved_bytes = c->history.len > 0 ? UNSAVED_BYTES_MAX : c->unsaved_bytes;
@@ -105,9 +111,8 @@ static void note_verdict(struct rlog_core *c, uint64_t member, bool differs)
     }
 }
 
-/* A member whose hashing was interrupted, as by a snapshot, takes over its leader's history, so
- * that the two can be compared from now on. Others keep the leader's latest hash, to check it when
- * they get there. */
+/* Keeps the leader's history as a claim. A member whose hashing was interrupted, as by a snapshot,
+ * is to adopt it, so that the two can be compared from then on. */
 static void learn_from_leader(struct rlog_core *c, const struct raft_envelope *m,
                               const struct log_history *theirs)
 {
@@ -116,12 +121,14 @@ static void learn_from_leader(struct rlog_core *c, const struct raft_envelope *m
         return;
     }
     const struct log_term_hash *own = log_history_head(&c->history);
-    if (own == NULL ? c->history.index > 0 : own->is_partial != 0 && own->first != head->first) {
-        c->history = *theirs;
-        c->unsaved_bytes = UNSAVED_BYTES_MAX;
-    } else if (c->rivals.claim.last <= c->history.index) {
-        c->rivals.claim = *head;
-        c->rivals.claimant = (struct rlog_leader){ .member = m->from, .term = m->term };
+    const bool is_interrupted = own == NULL ? c->history.index > 0
+                                            : own->is_partial != 0 && own->first != head->first;
+    struct rlog_rivals *r = &c->rivals;
+    if (theirs->index == c->history.index ? is_interrupted : r->claim.index <= c->history.index) {
+        r->claim = *theirs;
+        r->claimant = (struct rlog_leader){ .member = m->from, .term = m->term };
+        r->adopts_claim = is_interrupted;
+        check_claim(c);
     }
 }
 

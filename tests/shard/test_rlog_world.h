@@ -100,6 +100,7 @@ struct sim {
     bool disk_full, short_of_memory, healed;
     uint64_t acknowledged, kills, sent;
     bool is_idle;   /* nobody proposes or reads */
+    bool may_fork;  /* Members exchange their histories, and may apply different entries. */
     uint64_t trace; /* hash of all that happened */
 };
 
@@ -115,6 +116,14 @@ static inline void note(struct sim *s, uint64_t what)
 
 /* --- a member's disk -------------------------------------------------------------------------- */
 
+static inline struct log_entry entry_at(const struct member *m, uint64_t i)
+{
+    return (struct log_entry){ .index = i,
+                               .term = m->entries[i].term,
+                               .type = m->entries[i].type,
+                               .data = slice_make(m->entries[i].data, m->entries[i].len) };
+}
+
 static inline bool read_entries(void *arg, uint64_t lo, uint64_t hi, uint64_t bytes_max,
                                 struct raft_sink *sink)
 {
@@ -122,10 +131,7 @@ static inline bool read_entries(void *arg, uint64_t lo, uint64_t hi, uint64_t by
     (void)bytes_max;
     for (uint64_t i = lo; i < hi; i++) {
         assert_in_range(i, m->log.first_index, m->log.last_index);
-        const struct log_entry e = { .index = i,
-                                     .term = m->entries[i].term,
-                                     .type = m->entries[i].type,
-                                     .data = slice_make(m->entries[i].data, m->entries[i].len) };
+        const struct log_entry e = entry_at(m, i);
         if (!raft_sink_push(sink, &e)) {
             return false;
         }
@@ -137,10 +143,15 @@ static inline bool read_entries(void *arg, uint64_t lo, uint64_t hi, uint64_t by
 static inline struct rlog_stored stored_of(const struct member *m, struct log_term_run *runs)
 {
     struct rlog_stored out = { .state = m->log, .runs = runs };
+    log_history_skip(&out.history, m->log.first_index - 1, m->log.cut_term);
     for (uint64_t i = m->log.first_index; i <= m->log.last_index; i++) {
         if (out.runs_len == 0 || runs[out.runs_len - 1].term != m->entries[i].term) {
             runs[out.runs_len++] = (struct log_term_run){ .first_index = i,
                                                           .term = m->entries[i].term };
+        }
+        if (m->sim->may_fork && i <= m->applied) {
+            const struct log_entry e = entry_at(m, i);
+            log_history_add(&out.history, &e);
         }
     }
     return out;
@@ -200,9 +211,11 @@ static inline void apply_entries(struct member *m)
                 memcpy(truth->data, e->data.data, e->data.len);
             }
         }
-        assert_int_equal(e->term, truth->term);
-        assert_int_equal(e->data.len, truth->len);
-        assert_memory_equal(e->data.data, truth->data, truth->len);
+        if (!s->may_fork) {
+            assert_int_equal(e->term, truth->term);
+            assert_int_equal(e->data.len, truth->len);
+            assert_memory_equal(e->data.data, truth->data, truth->len);
+        }
         m->applied = e->index;
         m->applying.results[i].value = e->index;
     }
@@ -344,16 +357,20 @@ static inline void take_answers(struct sim *s, struct rlog_proposal *p)
     }
 }
 
-static inline void take_letters(struct sim *s, const struct rlog_todo *todo)
+static inline void take_letters(const struct member *from, const struct rlog_todo *todo)
 {
+    struct sim *s = from->sim;
     for (size_t i = 0; i < todo->messages_len && s->letters_len < LETTERS_MAX; i++) {
         const struct raft_message *m = &todo->messages[i];
-        char *copy = malloc(m->bytes.len);
+        char *copy = malloc(m->bytes.len + RAFT_HISTORY_FIELD_MAX);
         assert_non_null(copy);
         s->sent++;
         memcpy(copy, m->bytes.data, m->bytes.len);
+        const size_t trailer = s->may_fork
+                                   ? rlog_core_trailer(&from->core, m->bytes, copy + m->bytes.len)
+                                   : 0;
         s->letters[s->letters_len++] =
-            (struct letter){ .to = m->to, .bytes = copy, .len = m->bytes.len };
+            (struct letter){ .to = m->to, .bytes = copy, .len = m->bytes.len + trailer };
     }
 }
 
@@ -369,7 +386,7 @@ static inline bool do_next(struct member *m)
     case RLOG_ANSWER: take_answers(m->sim, todo.answered); break;
     case RLOG_SEND:
         if (!m->is_cut_off) {
-            take_letters(m->sim, &todo);
+            take_letters(m, &todo);
         }
         break;
     case RLOG_WRITE:
