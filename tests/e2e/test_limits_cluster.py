@@ -84,8 +84,14 @@ def use_up(nodes: list[Shoald], key: dict[str, str]) -> int:
 
 def key_of(node: Shoald, tenant: str, limits: str) -> dict[str, str]:
     """Makes a tenant with these limits, and a key for it."""
-    node.ok("PUT", f"/v1/tenants/{tenant}", {"limits": limits})
-    made = node.ok("POST", f"/v1/tenants/{tenant}/keys", {"all_points": True})
+    def admitted(method, path, body):
+        """The operator's own budget begins empty whenever it gets a new owner."""
+        status, answer = node.call(method, f"/v1/tenants/{tenant}{path}", body)
+        assert status in (200, 429), answer
+        return status == 200 and answer
+
+    until(lambda: admitted("PUT", "", {"limits": limits}), [node])
+    made = until(lambda: admitted("POST", "/keys", {"all_points": True}), [node])["result"]
     return {"api-key": made["key"]}
 
 
