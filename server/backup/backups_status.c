@@ -162,8 +162,10 @@ static void judge_troubles(struct store_verdict *v)
 }
 
 /* Returns why the collection is not saved as it should be, or NULL. Zones are judged as they are
- * now, so a new collection that no store takes is told before the next backup. */
-static const char *find_lack(const struct store_verdict *v, const struct catalog_collection *c)
+ * now, so a new collection that no store takes is told before the next backup. If an earlier copy
+ * of it is accepted for now, *saved_s is lowered to the time of that. */
+static const char *find_lack(const struct store_verdict *v, const struct catalog_collection *c,
+                             uint64_t *saved_s)
 {
     const struct backup_site *site = v->site;
     struct backups *b = site->backups;
@@ -180,6 +182,9 @@ static const char *find_lack(const struct store_verdict *v, const struct catalog
             /* A gateway in its zones saves it, a little before or after the rest. */
             const bool is_in_time = site->gaps[i].is_denied && b->config.every_ms > 0 &&
                                     !is_overdue(b, site->kept_s[i]);
+            if (is_in_time && site->kept_s[i] < *saved_s) {
+                *saved_s = site->kept_s[i];
+            }
             return is_in_time ? NULL : site->gaps[i].reason;
         }
     }
@@ -203,7 +208,7 @@ static void judge_backups(struct store_verdict *v)
                          backups__now_s(b) - (site->last_s > 0 ? site->last_s : b->started_s));
     }
     for (size_t i = 0; i < v->m->collections_len; i++) {
-        const char *reason = find_lack(v, v->m->collections[i]);
+        const char *reason = find_lack(v, v->m->collections[i], &out->last_s);
         if (reason != NULL) {
             first_reason = first_reason == NULL ? reason : first_reason;
             out->missing[out->missing_len++] = v->m->collections[i]->name;

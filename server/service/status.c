@@ -122,7 +122,10 @@ static const struct json_key backup_keys[] = {
       .description = "Another gateway, which tells only its `state` and `trouble`." },
     { JSON_OUT_AS("state", struct backup_status, state, backup_state_type) },
     { JSON_OUT_AS("last_backup", struct backup_status, last_s, json_time_type),
-      .if_empty = JSON_LEFT_OUT, .description = "When the last backup of everything was begun." },
+      .if_empty = JSON_LEFT_OUT,
+      .description =
+          "When the last backup of everything was begun. While a gateway in another zone has yet "
+          "to add a collection, it is the time of that collection's last copy." },
     { JSON_OUT("late", struct backup_status, is_late),
       .description = "Whether a scheduled backup is overdue." },
     { JSON_OUT_LIST("missing", struct backup_status, missing, missing_len, json_str_type),

@@ -1,6 +1,7 @@
 """Backups that cannot save everything, stores for zones, and what the status tells of them."""
 
 import json
+import time
 
 from s3 import Bucket
 from shoald import Shoald, until
@@ -123,6 +124,20 @@ def test_a_gateway_in_the_zone_completes_the_backup_of_one_outside(tmp_path):
                 a.ok("DELETE", "/collections/secret")
                 restore(a, collection="secret")
                 assert count(a, "secret") == 3
+
+
+def test_the_status_has_the_time_of_a_copy_that_waits_for_its_zone(tmp_path):
+    store = ["--backup-to", tmp_path / "store", "--backup-zone", "home"]
+    with Shoald(tmp_path / "a", args=["--zone", "home", *store]) as a:
+        make(a, "secret", 3, zones=["home"])
+        a.ok("POST", "/v1/snapshots")
+        time.sleep(1)  # Times are told in whole seconds.
+        with Shoald(tmp_path / "out", name="out", roles="gateway", join=a.nng,
+                    args=[*store, "--backup-every", "1h"]) as out:
+            until(lambda: out.times_logged("backup made"), [out])
+            out.ok("GET", "/v1/snapshots")  # The gateway looks at the store.
+            status = health(out)[0]
+            assert (status["state"], status["last_backup"]) == ("ok", last(a)["missing"][0]["kept"])
 
 
 def test_failed_and_late_backups_show_until_one_is_made(tmp_path):
