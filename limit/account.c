@@ -219,8 +219,7 @@ static bool wants_more(const struct asked *asked, size_t len, const struct limit
     for (size_t i = 0; i < len; i++) {
         const struct asked *a = &asked[i];
         if (a->algorithm->wants != NULL) {
-            is_pending |= a->algorithm->wants(a->rule, a->state, a->amount, cost->least > 0,
-                                              now_ns);
+            is_pending |= a->algorithm->wants(a->rule, a->state, a->amount, cost, now_ns);
         }
     }
     return is_pending;

@@ -40,9 +40,9 @@ struct limit_algorithm {
      * LIMIT_AT_NEVER when that lies beyond what 64 bits hold. */
     uint64_t (*full_at_ns)(const struct limit_rule *rule, const void *state);
     /* Where others know more (lease.h): true if they have to be asked before `amount` is refused,
-     * and remembers it; `some`: less will do. NULL: nobody does. */
-    bool (*wants)(const struct limit_rule *rule, void *state, uint64_t amount, bool some,
-                  uint64_t now_ns);
+     * and remembers it; it is the rule's part of `cost`. NULL: nobody does. */
+    bool (*wants)(const struct limit_rule *rule, void *state, uint64_t amount,
+                  const struct limit_cost *cost, uint64_t now_ns);
     /* About what is left, for people; NULL: exactly left(). */
     uint64_t (*told)(const struct limit_rule *rule, const void *state, uint64_t now_ns);
     /* When everything will be there again, of what others know more about. NULL: as full_at_ns. */

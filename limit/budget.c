@@ -59,6 +59,7 @@ enum shoal_err budget_ask(struct limiter *l, const struct limit_who *who,
                           struct limit_decision *out)
 {
     uint64_t now_ns = clock_mono_ns(clock);
+    const uint64_t begun_ns = now_ns;
     const uint64_t until_ns = now_ns + ASK_NS;
     uint64_t seen = limiter_answers(l); /* the next one may come before the check has ended */
     enum shoal_err rc = limiter_check(l, who, cost, now_ns, out);
@@ -66,7 +67,9 @@ enum shoal_err budget_ask(struct limiter *l, const struct limit_who *who,
         limiter_await(l, clock, seen, until_ns);
         now_ns = clock_mono_ns(clock);
         seen = limiter_answers(l);
-        rc = limiter_check(l, who, cost, now_ns, out);
+        struct limit_cost again = *cost;
+        again.waited_ns = now_ns - begun_ns;
+        rc = limiter_check(l, who, &again, now_ns, out);
     }
     return rc == SHOAL_OK && out->is_pending ? SHOAL_EUNAVAILABLE : rc;
 }

@@ -32,7 +32,7 @@ struct calendar {
     uint64_t asked_ns;
     uint64_t none_from; /* so much is not there before none_before_ns */
     uint64_t none_before_ns;
-    uint64_t last_ns; /* of any use */
+    uint64_t last_ns;   /* of any use */
     uint64_t estimated; /* taken by requests under way, which may give it back */
     uint64_t estimated_until_ns;
     bool some;
@@ -174,18 +174,18 @@ static uint64_t calendar_full_at_ns(const struct limit_rule *rule, const void *s
     return c->last_ns == 0 ? 0 : limit__most(c->last_ns + FORGET_NS, c->none_before_ns);
 }
 
-static bool calendar_wants(const struct limit_rule *rule, void *state, uint64_t amount, bool some,
-                           uint64_t now_ns)
+static bool calendar_wants(const struct limit_rule *rule, void *state, uint64_t amount,
+                           const struct limit_cost *cost, uint64_t now_ns)
 {
     struct calendar *c = state;
-    amount = some ? limit__least(amount, rule->quota) : amount;
+    amount = cost->least > 0 ? limit__least(amount, rule->quota) : amount;
     if (amount > rule->quota || amount <= calendar_left(rule, state, now_ns) ||
         is_refused(c, amount, now_ns)) {
         return false;
     }
     c->need = limit__most(c->need, amount);
     c->need_of_all = limit__least(c->need_of_all + amount, rule->quota);
-    c->some = some;
+    c->some = cost->least > 0;
     c->last_ns = now_ns;
     return true;
 }

@@ -25,8 +25,9 @@ struct leased {
     uint64_t owed, back; /* to be told (lease.h) */
     uint64_t need;       /* the most that one of the requests needs that wait */
     uint64_t need_of_all;
-    uint64_t back_taken_ns; /* when the earliest of `back` was taken */
-    uint64_t asked_need;    /* if is_asked */
+    uint64_t answered_ask_ns; /* when the last ask that has its answer was made */
+    uint64_t back_taken_ns;   /* when the earliest of `back` was taken */
+    uint64_t asked_need;      /* if is_asked */
     bool some;
     bool is_asked;
     bool is_away;       /* the owner did not answer the last time */
@@ -184,8 +185,8 @@ static uint64_t leased_full_at_ns(const struct limit_rule *rule, const void *sta
 }
 
 /* True when the owner may have it: it has to be asked first. */
-static bool leased_wants(const struct limit_rule *rule, void *state, uint64_t amount, bool some,
-                         uint64_t now_ns)
+static bool leased_wants(const struct limit_rule *rule, void *state, uint64_t amount,
+                         const struct limit_cost *cost, uint64_t now_ns)
 {
     struct leased *s = state;
     if (amount > rule->burst || amount <= leased_left(rule, state, now_ns)) {
@@ -194,8 +195,12 @@ static bool leased_wants(const struct limit_rule *rule, void *state, uint64_t am
     const bool is_known = amount >= s->none_from && now_ns < s->none_before_ns;
     if (!is_known || s->is_away) {
         s->need = limit__most(s->need, amount);
-        s->need_of_all = limit__least(s->need_of_all + amount, rule->burst);
-        s->some = some;
+        /* Every answer wakes all that wait. If a request were counted again before its own has
+         * come, a queue would lend turns that nobody takes. */
+        if (cost->waited_ns == 0 || s->answered_ask_ns + cost->waited_ns >= now_ns) {
+            s->need_of_all = limit__least(s->need_of_all + amount, rule->burst);
+        }
+        s->some = cost->least > 0;
         s->last_ns = now_ns;
     }
     return !is_known && !s->is_away;
@@ -309,7 +314,7 @@ bool leased_ask(const struct limit_rule *rule, void *state, uint64_t now_ns, str
     take_returns(s, now_ns, out);
     if (has_place(s) && (s->need > 0 || is_low(s, out, now_ns))) {
         out->need = s->need;
-        out->want = limit__most(s->need_of_all, portion_of(rule));
+        out->want = limit__most(limit__most(s->need, s->need_of_all), portion_of(rule));
     }
     out->owed = s->owed;
     out->back = s->back;
@@ -357,6 +362,7 @@ void leased_answer(const struct limit_rule *rule, void *state, uint64_t asked_ns
     }
     s->is_asked = false;
     s->is_away = false;
+    s->answered_ask_ns = asked_ns;
     s->owner_left = reply->left;
     s->none_before_ns = 0;
     if (reply->retry_after_ms > 0) {

@@ -106,11 +106,11 @@ static uint64_t holds_full_at_ns(const struct limit_rule *rule, const void *stat
     return h->last_ns == 0 ? 0 : h->last_ns + IDLE_NS;
 }
 
-static bool holds_wants(const struct limit_rule *rule, void *state, uint64_t amount, bool some,
-                        uint64_t now_ns)
+static bool holds_wants(const struct limit_rule *rule, void *state, uint64_t amount,
+                        const struct limit_cost *cost, uint64_t now_ns)
 {
     struct leased_holds *h = state;
-    (void)some; /* places are not cut */
+    (void)cost; /* places are not cut */
     if (amount > rule->quota || amount <= holds_left(rule, state, now_ns)) {
         return false;
     }

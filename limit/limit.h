@@ -132,6 +132,7 @@ struct limit_cost {
     uint64_t least;
     enum limit_unit some;
     uint64_t money; /* the exact cost by prices (limit/money.h), which the limiter does not read */
+    uint64_t waited_ns; /* since the first check, if a pending one is repeated */
 };
 
 /* One rule's answer. Times count from the check's now_ns and are rounded up. */

@@ -577,6 +577,28 @@ static void test_a_window_that_is_used_up_says_when_there_is_more(void **state)
     limiter_free(l);
 }
 
+static void test_a_request_that_is_woken_early_asks_for_one_turn_of_a_queue(void **state)
+{
+    (void)state;
+    struct limiter *l = limiter_of("a=requests:1/s,burst=9,algorithm=leaky_queue", 10);
+    const struct limit_who who = limit_who_tenant(SLICE_LIT("t"));
+    struct limit_cost cost = { .amount = { [LIMIT_REQUESTS] = 1 } };
+    struct limit_decision d;
+    struct lease_place place;
+    struct lease_ask asked;
+    limiter_set_gateways(l, GATEWAYS);
+    for (; cost.waited_ns < 3 * NS_PER_MS; cost.waited_ns += NS_PER_MS) {
+        for (int request = 0; request < 2; request++) {
+            assert_int_equal(limiter_check(l, &who, &cost, NS_PER_S + cost.waited_ns, &d),
+                             SHOAL_OK);
+            assert_true(d.is_pending);
+        }
+    }
+    assert_int_equal(limiter_lease_asks(l, NS_PER_S + cost.waited_ns, &place, &asked, 1), 1);
+    assert_int_equal(asked.want, 2);
+    limiter_free(l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -588,6 +610,8 @@ int main(void)
         cmocka_unit_test_teardown(test_under_steady_demand_no_request_waits_for_the_owner,
                                   teardown),
         cmocka_unit_test_teardown(test_a_window_that_is_used_up_says_when_there_is_more, teardown),
+        cmocka_unit_test_teardown(test_a_request_that_is_woken_early_asks_for_one_turn_of_a_queue,
+                                  teardown),
     };
     return cmocka_run_group_tests_name("leases", tests, NULL, NULL);
 }
