@@ -54,24 +54,36 @@ static void tell(struct budget *b, const struct limit_decision *d)
 
 /* --- steps ------------------------------------------------------------------------------------ */
 
+/* `begun_ns` is the time of the request's first check, which may be this one. */
+static enum shoal_err check_until_answered(struct limiter *l, const struct limit_who *who,
+                                           const struct limit_cost *cost, const struct clock *clock,
+                                           uint64_t begun_ns, uint64_t now_ns,
+                                           struct limit_decision *out)
+{
+    const uint64_t until_ns = now_ns + ASK_NS;
+    struct limit_cost asked = *cost;
+    for (;;) {
+        /* The next answer may come before the check has ended. */
+        const uint64_t seen = limiter_answers(l);
+        asked.waited_ns = now_ns - begun_ns;
+        const enum shoal_err rc = limiter_check(l, who, &asked, now_ns, out);
+        if (rc != SHOAL_OK || !out->is_pending) {
+            return rc;
+        }
+        if (now_ns >= until_ns) {
+            return SHOAL_EUNAVAILABLE;
+        }
+        limiter_await(l, clock, seen, until_ns);
+        now_ns = clock_mono_ns(clock);
+    }
+}
+
 enum shoal_err budget_ask(struct limiter *l, const struct limit_who *who,
                           const struct limit_cost *cost, const struct clock *clock,
                           struct limit_decision *out)
 {
-    uint64_t now_ns = clock_mono_ns(clock);
-    const uint64_t begun_ns = now_ns;
-    const uint64_t until_ns = now_ns + ASK_NS;
-    uint64_t seen = limiter_answers(l); /* the next one may come before the check has ended */
-    enum shoal_err rc = limiter_check(l, who, cost, now_ns, out);
-    while (rc == SHOAL_OK && out->is_pending && now_ns < until_ns) {
-        limiter_await(l, clock, seen, until_ns);
-        now_ns = clock_mono_ns(clock);
-        seen = limiter_answers(l);
-        struct limit_cost again = *cost;
-        again.waited_ns = now_ns - begun_ns;
-        rc = limiter_check(l, who, &again, now_ns, out);
-    }
-    return rc == SHOAL_OK && out->is_pending ? SHOAL_EUNAVAILABLE : rc;
+    const uint64_t now_ns = clock_mono_ns(clock);
+    return check_until_answered(l, who, cost, clock, now_ns, now_ns, out);
 }
 
 static enum shoal_err judge(struct budget *b, enum shoal_err rc, const struct limit_decision *d,
@@ -99,8 +111,8 @@ enum shoal_err budget_begin(struct budget *b, uint64_t *wait_ns, struct errbuf *
     if (b == NULL) {
         return SHOAL_OK;
     }
-    const enum shoal_err rc = limiter_check(b->limiter, b->who, &one_request,
-                                            clock_mono_ns(b->clock), &d);
+    b->begun_ns = clock_mono_ns(b->clock);
+    const enum shoal_err rc = limiter_check(b->limiter, b->who, &one_request, b->begun_ns, &d);
     if (rc == SHOAL_OK && d.is_pending) {
         b->is_late = true;
         return SHOAL_OK;
@@ -116,7 +128,9 @@ enum shoal_err budget_begin(struct budget *b, uint64_t *wait_ns, struct errbuf *
 static enum shoal_err begin_late(struct budget *b, struct errbuf *why)
 {
     struct limit_decision d;
-    const enum shoal_err rc = check(b, &one_request, &d, why);
+    enum shoal_err rc = check_until_answered(b->limiter, b->who, &one_request, b->clock,
+                                             b->begun_ns, clock_mono_ns(b->clock), &d);
+    rc = judge(b, rc, &d, why);
     if (rc == SHOAL_OK && d.wait_ns > 0) {
         clock_pause_until(b->clock, clock_mono_ns(b->clock) + d.wait_ns);
     }

@@ -24,6 +24,7 @@ struct budget {
     struct limit_reservation request, points; /* the last that were counted, for budget_add_work */
     bool is_nested; /* It works for another request, whose place among concurrent ones it has. */
     bool is_late;   /* the request itself is still to be counted: another process has to be asked */
+    uint64_t begun_ns; /* If is_late, this is when budget_begin checked. */
     /* The latest status of every rule that was asked, and who refused last: for the fields of the
      * answer. */
     struct limit_decision told;

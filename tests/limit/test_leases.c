@@ -4,6 +4,8 @@
 #include "tests/limit/limiter_support.h"
 
 #include "base/mem.h"
+#include "base/thread.h"
+#include "limit/budget.h"
 #include "limit/lease.h"
 #include "tests/support/rounds.h"
 #include "tests/support/seed.h"
@@ -599,6 +601,54 @@ static void test_a_request_that_is_woken_early_asks_for_one_turn_of_a_queue(void
     limiter_free(l);
 }
 
+/* A clock whose waits end after a millisecond. The owner is asked during the third. */
+struct restless_clock {
+    struct limiter *limiter;
+    uint64_t now_ns;
+    unsigned waits;
+    struct lease_ask asked;
+};
+
+static uint64_t restless_now_ns(void *arg)
+{
+    struct restless_clock *c = arg;
+    return c->now_ns++;
+}
+
+static bool restless_wait(void *arg, struct cond *cond, struct mutex *mutex, uint64_t until_ns)
+{
+    struct restless_clock *c = arg;
+    struct lease_place place;
+    (void)cond;
+    c->now_ns += NS_PER_MS;
+    if (++c->waits == 3) {
+        mutex_unlock(mutex);
+        assert_int_equal(limiter_lease_asks(c->limiter, c->now_ns, &place, &c->asked, 1), 1);
+        mutex_lock(mutex);
+        c->now_ns = until_ns;
+    }
+    return false;
+}
+
+static void test_a_request_that_begins_late_asks_for_one_turn_of_a_queue(void **state)
+{
+    (void)state;
+    struct limiter *l = limiter_of("a=requests:1/s,burst=9,algorithm=leaky_queue", 10);
+    struct restless_clock restless = { .limiter = l, .now_ns = NS_PER_S };
+    const struct clock clock = { restless_now_ns, restless_now_ns, restless_wait, &restless };
+    const struct limit_who who = limit_who_tenant(SLICE_LIT("t"));
+    struct budget b;
+    struct errbuf why;
+    uint64_t wait_ns = 0;
+    limiter_set_gateways(l, GATEWAYS);
+    budget_init(&b, l, &who, &clock);
+    assert_int_equal(budget_begin(&b, &wait_ns, &why), SHOAL_OK);
+    assert_int_equal(budget_enter(&b, 0, &why), SHOAL_EUNAVAILABLE);
+    assert_int_equal(restless.asked.want, 1);
+    budget_leave(&b, 0, true);
+    limiter_free(l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -611,6 +661,8 @@ int main(void)
                                   teardown),
         cmocka_unit_test_teardown(test_a_window_that_is_used_up_says_when_there_is_more, teardown),
         cmocka_unit_test_teardown(test_a_request_that_is_woken_early_asks_for_one_turn_of_a_queue,
+                                  teardown),
+        cmocka_unit_test_teardown(test_a_request_that_begins_late_asks_for_one_turn_of_a_queue,
                                   teardown),
     };
     return cmocka_run_group_tests_name("leases", tests, NULL, NULL);
