@@ -163,9 +163,8 @@ static void judge_troubles(struct store_verdict *v)
 
 /* Returns why the collection is not saved as it should be, or NULL. Zones are judged as they are
  * now, so a new collection that no store takes is told before the next backup. If an earlier copy
- * of it is accepted for now, *saved_s is lowered to the time of that. */
-static const char *find_lack(const struct store_verdict *v, const struct catalog_collection *c,
-                             uint64_t *saved_s)
+ * of it is accepted for now, the time of the last backup is lowered to that of the copy. */
+static const char *find_lack(struct store_verdict *v, const struct catalog_collection *c)
 {
     const struct backup_site *site = v->site;
     struct backups *b = site->backups;
@@ -182,8 +181,8 @@ static const char *find_lack(const struct store_verdict *v, const struct catalog
             /* A gateway in its zones saves it, a little before or after the rest. */
             const bool is_in_time = site->gaps[i].is_denied && b->config.every_ms > 0 &&
                                     !is_overdue(b, site->kept_s[i]);
-            if (is_in_time && site->kept_s[i] < *saved_s) {
-                *saved_s = site->kept_s[i];
+            if (is_in_time && site->kept_s[i] < v->out->last_s) {
+                v->out->last_s = site->kept_s[i];
             }
             return is_in_time ? NULL : site->gaps[i].reason;
         }
@@ -208,7 +207,7 @@ static void judge_backups(struct store_verdict *v)
                          backups__now_s(b) - (site->last_s > 0 ? site->last_s : b->started_s));
     }
     for (size_t i = 0; i < v->m->collections_len; i++) {
-        const char *reason = find_lack(v, v->m->collections[i], &out->last_s);
+        const char *reason = find_lack(v, v->m->collections[i]);
         if (reason != NULL) {
             first_reason = first_reason == NULL ? reason : first_reason;
             out->missing[out->missing_len++] = v->m->collections[i]->name;
@@ -348,7 +347,9 @@ void backups_observe(struct backups *b)
                   "Collections that the backups do not save.", list[i].missing_len);
         if (b->config.every_ms > 0) {
             set_gauge(site, "shoal_backup_timestamp_seconds",
-                      "When the last backup was made; 0 without one.", list[i].last_s);
+                      "When the last backup was made, or an older copy that waits for its zone; 0 "
+                      "without one.",
+                      list[i].last_s);
             set_gauge(site, "shoal_backup_detached",
                       "1 while the store of the backups belongs to another cluster.",
                       list[i].is_detached);
