@@ -173,7 +173,11 @@ def test_a_tenant_has_a_share_of_the_store(redis: Redis, tmp_path: pathlib.Path)
         server.ok("PUT", "/v1/tenants/bob")
         bob = {"api-key": server.ok("POST", "/v1/tenants/bob/keys", {})["key"]}
         assert check(server, "first", rule)["allowed"]
-        assert not check(server, "second", rule)["allowed"]
+        # While the store answers late, the server lets new keys pass by itself.
+        deadline = time.monotonic() + scaled(20)
+        while check(server, f"new-{time.monotonic()}", rule)["allowed"]:
+            assert time.monotonic() < deadline
+        assert redis.run("ZCARD", "shoal:limit:guests:default") == b":250000"
         assert check(server, "first", rule)["allowed"]
         assert check(server, "second", rule, **bob)["allowed"]
 
