@@ -13,6 +13,7 @@ import pytest
 from shoald import Shoald, scaled
 
 BURST = 20
+LEASE_ASK_SECONDS = 0.2  # A server waits this long for the store (limit/lease.h).
 # Debian's redis-tools have the program under the second name. It does what it is called for.
 PROGRAM = shutil.which("redis-server") or shutil.which("redis-check-rdb")
 
@@ -172,11 +173,11 @@ def test_a_tenant_has_a_share_of_the_store(redis: Redis, tmp_path: pathlib.Path)
     with Shoald(tmp_path / "a", args=("--limits-store", redis.url)) as server:
         server.ok("PUT", "/v1/tenants/bob")
         bob = {"api-key": server.ok("POST", "/v1/tenants/bob/keys", {})["key"]}
+        begun = time.monotonic()
         assert check(server, "first", rule)["allowed"]
-        # While the store answers late, the server lets new keys pass by itself.
-        deadline = time.monotonic() + scaled(20)
+        # The server lets new keys pass by itself only after it has waited for the store in vain.
         while check(server, f"new-{time.monotonic()}", rule)["allowed"]:
-            assert time.monotonic() < deadline
+            assert LEASE_ASK_SECONDS <= time.monotonic() - begun < scaled(20)
         assert redis.run("ZCARD", "shoal:limit:guests:default") == b":250000"
         assert check(server, "first", rule)["allowed"]
         assert check(server, "second", rule, **bob)["allowed"]
