@@ -503,7 +503,9 @@ static void test_search_survives_each_failed_allocation(void **state)
             failed = test_heap_fail_never();
             assert_true(rc == SHOAL_OK || (failed && rc == SHOAL_ENOMEM));
             assert_true(rc == SHOAL_OK || n == 0);
-            assert_true(mem_live() <= live); /* the log's thread may free */
+            /* The log's writer may free blocks meanwhile, and its check of pages holds some for a
+             * moment. A block that the search leaked would stay. */
+            until(mem_live() <= live);
         }
     }
 }
