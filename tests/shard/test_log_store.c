@@ -244,7 +244,7 @@ static void test_open_and_load_survive_each_failed_allocation(void **state)
         struct log_term_run *runs = NULL;
         char *members = NULL;
         size_t len = 0;
-        test_heap_fail_at(nth);
+        test_heap_fail_thread_at(nth);
         enum shoal_err rc = log_store_open(&f->config, &log, NULL);
         rc = rc != SHOAL_OK ? rc : log_store_load(log, GROUP, 0, &g, NULL);
         rc = rc != SHOAL_OK ? rc : log_store_runs(log, GROUP, &runs, &len, NULL);

@@ -566,6 +566,15 @@ static void test_close_waits_for_a_call_inside(void **state)
 
 /* --- out of memory ---------------------------------------------------------------------------- */
 
+/* Blocks are counted while the log is closed, since an open one may be checking its pages. */
+static size_t live_without_log(struct rig *r)
+{
+    rig_lower_close(r);
+    const size_t live = mem_live();
+    rig_lower_open(r);
+    return live;
+}
+
 static void test_open_survives_each_failed_allocation(void **state)
 {
     struct rig *r = *state;
@@ -574,7 +583,7 @@ static void test_open_survives_each_failed_allocation(void **state)
     rig_optimize(r);
     rig_upsert_many(r, 25, 30); /* some die in the segment, some grow */
     rig_close(r);
-    const size_t live = mem_live();
+    const size_t live = live_without_log(r);
     bool finished = false;
     long nth = 0;
     for (; !finished; nth++) {
@@ -591,7 +600,7 @@ static void test_open_survives_each_failed_allocation(void **state)
             assert_int_equal(rc, SHOAL_ENOMEM);
             assert_null(r->shard);
         }
-        assert_int_equal(mem_live(), live);
+        assert_int_equal(live_without_log(r), live);
     }
     assert_true(nth > 20);
     rig_open(r);

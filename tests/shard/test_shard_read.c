@@ -283,7 +283,7 @@ static void test_reads_survive_each_failed_allocation(void **state)
     for (; failed; nth++) {
         struct page p;
         arena_init(&p.arena, 1u << 20);
-        test_heap_fail_at(nth);
+        test_heap_fail_thread_at(nth);
         enum shoal_err rc = shard_scroll(r->shard, &q, &p.arena, p.records, &p.len, &p.next, &why);
         failed = test_heap_fail_never();
         assert_int_equal(rc, failed ? SHOAL_ENOMEM : SHOAL_OK);

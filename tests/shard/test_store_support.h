@@ -46,11 +46,16 @@ static inline void test_dir_remove(struct test_dir *d)
 
 /* Refuses one allocation, counted from the call on over all threads. */
 static _Atomic long test_heap_left = -1;
+/* This counts the allocations of one thread in the same way. */
+static _Thread_local long test_heap_thread_left = -1;
 
 static inline bool test_heap_may(void *arg, size_t size)
 {
     (void)arg;
     (void)size;
+    if (test_heap_thread_left >= 0) {
+        return test_heap_thread_left-- != 0;
+    }
     return atomic_load(&test_heap_left) < 0 || atomic_fetch_sub(&test_heap_left, 1) != 0;
 }
 
@@ -67,10 +72,18 @@ static inline void test_heap_fail_at(long nth)
     atomic_store(&test_heap_left, nth);
 }
 
+/* Only the calling thread is counted, so that no work in the background gets the failure. */
+static inline void test_heap_fail_thread_at(long nth)
+{
+    test_heap_thread_left = nth;
+}
+
 /* Whether the failure asked for has happened. */
 static inline bool test_heap_fail_never(void)
 {
-    return atomic_exchange(&test_heap_left, -1) < 0;
+    const long thread_left = test_heap_thread_left;
+    test_heap_thread_left = -1;
+    return atomic_exchange(&test_heap_left, -1) < 0 && thread_left < 0;
 }
 
 #endif
