@@ -85,6 +85,10 @@ def values_that_are_there(payload, key):
     return [v for v in payload_filters.value_by_key(payload, key) or [] if v is not None]
 
 
+def first_defaults(defaults):
+    return formula.parse_defaults(dict(reversed(defaults.items())))
+
+
 def both_filters(outer, inner):
     there = [f for f in (outer, inner) if f is not None]
     return models.Filter(must=there) if there else None
@@ -155,6 +159,12 @@ KNOWN = [
         values_that_are_there,
         "A null in a payload is no value for a formula, with an index or without one: its default "
         "stands there. For local mode it is one of the wrong type.",
+    ),
+    (
+        (local_collection, "parse_defaults"),
+        first_defaults,
+        "`$score` and `$score[0]` are one score. Of a default for each, Shoal takes the first and "
+        "local mode the last. Qdrant's server keeps them in a map that has no order.",
     ),
     (
         (LocalCollection, "create_payload_index"),

@@ -142,6 +142,16 @@ def test_queries_answer_the_same(twins, r):
         fail_shortly(queries.request(), ask)
 
 
+@pytest.mark.parametrize("first, second", [("$score", "$score[0]"), ("$score[0]", "$score")])
+def test_the_first_of_two_defaults_for_one_score_counts(twins, first, second):
+    body = {
+        "prefetch": [{"filter": {"must": [{"has_id": [id]}]}} for id in (POINTS, 1)],
+        "query": {"formula": "$score", "defaults": {first: 2, second: 3}},
+    }
+    assert [hit["score"] for hit in twins.post("growing", "points/query", body)["points"]] == [2]
+    assert twins.difference("points/query", body, query, unlike_hits) is None
+
+
 def matrix(kind):
     def ask(local, body):
         search = getattr(local, f"search_matrix_{kind}")
