@@ -4,9 +4,9 @@
 #include "tests/limit/limiter_support.h"
 
 #include "base/mem.h"
-#include "base/thread.h"
 #include "limit/budget.h"
 #include "limit/lease.h"
+#include "tests/support/clock_manual.h"
 #include "tests/support/rounds.h"
 #include "tests/support/seed.h"
 
@@ -601,32 +601,27 @@ static void test_a_request_that_is_woken_early_asks_for_one_turn_of_a_queue(void
     limiter_free(l);
 }
 
-/* A clock whose waits end after a millisecond. The owner is asked during the third. */
-struct restless_clock {
+struct early_wakeups {
+    struct clock_manual time;
     struct limiter *limiter;
-    uint64_t now_ns;
     unsigned waits;
     struct lease_ask asked;
 };
 
-static uint64_t restless_now_ns(void *arg)
+/* Answers for an account that is gone end two waits, so that the request is checked again. During
+ * the third the owner is asked, and does not answer. */
+static bool wake_twice_then_ask(void *arg, uint64_t until_ns)
 {
-    struct restless_clock *c = arg;
-    return c->now_ns++;
-}
-
-static bool restless_wait(void *arg, struct cond *cond, struct mutex *mutex, uint64_t until_ns)
-{
-    struct restless_clock *c = arg;
+    struct early_wakeups *w = arg;
     struct lease_place place;
-    (void)cond;
-    c->now_ns += NS_PER_MS;
-    if (++c->waits == 3) {
-        mutex_unlock(mutex);
-        assert_int_equal(limiter_lease_asks(c->limiter, c->now_ns, &place, &c->asked, 1), 1);
-        mutex_lock(mutex);
-        c->now_ns = until_ns;
+    (void)until_ns;
+    clock_manual_advance_ns(&w->time, NS_PER_MS);
+    if (++w->waits < 3) {
+        const struct lease_place gone = { .serial = UINT64_MAX };
+        limiter_lease_answer(w->limiter, &gone, NULL, w->time.now_ns);
+        return true;
     }
+    assert_int_equal(limiter_lease_asks(w->limiter, w->time.now_ns, &place, &w->asked, 1), 1);
     return false;
 }
 
@@ -634,17 +629,20 @@ static void test_a_request_that_begins_late_asks_for_one_turn_of_a_queue(void **
 {
     (void)state;
     struct limiter *l = limiter_of("a=requests:1/s,burst=9,algorithm=leaky_queue", 10);
-    struct restless_clock restless = { .limiter = l, .now_ns = NS_PER_S };
-    const struct clock clock = { restless_now_ns, restless_now_ns, restless_wait, &restless };
+    struct early_wakeups w = { .limiter = l };
     const struct limit_who who = limit_who_tenant(SLICE_LIT("t"));
     struct budget b;
     struct errbuf why;
     uint64_t wait_ns = 0;
     limiter_set_gateways(l, GATEWAYS);
-    budget_init(&b, l, &who, &clock);
+    clock_manual_init(&w.time, NS_PER_S);
+    w.time.meanwhile = wake_twice_then_ask;
+    w.time.arg = &w;
+    budget_init(&b, l, &who, &w.time.clock);
     assert_int_equal(budget_begin(&b, &wait_ns, &why), SHOAL_OK);
+    clock_manual_advance_ns(&w.time, 1);
     assert_int_equal(budget_enter(&b, 0, &why), SHOAL_EUNAVAILABLE);
-    assert_int_equal(restless.asked.want, 1);
+    assert_int_equal(w.asked.want, 1);
     budget_leave(&b, 0, true);
     limiter_free(l);
 }
