@@ -144,8 +144,10 @@ def test_queries_answer_the_same(twins, r):
 
 @pytest.mark.parametrize("first, second", [("$score", "$score[0]"), ("$score[0]", "$score")])
 def test_the_first_of_two_defaults_for_one_score_counts(twins, first, second):
+    """The first prefetch finds nothing, so the hit of the second lacks its score."""
+    absent, present = POINTS, 1
     body = {
-        "prefetch": [{"filter": {"must": [{"has_id": [id]}]}} for id in (POINTS, 1)],
+        "prefetch": [{"filter": {"must": [{"has_id": [id]}]}} for id in (absent, present)],
         "query": {"formula": "$score", "defaults": {first: 2, second: 3}},
     }
     assert [hit["score"] for hit in twins.post("growing", "points/query", body)["points"]] == [2]
