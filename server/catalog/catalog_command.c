@@ -542,7 +542,7 @@ static enum shoal_err apply_one(struct catalog_map *m, struct slice what, struct
         return apply_update(m, v, value, why);
     }
     if (slice_is(what, "cancel")) {
-        return catalog_plan_apply_cancel(m);
+        return catalog_plan_apply_cancel(m, why);
     }
     if (slice_is(what, "add_key")) {
         return catalog_keys_add(m, v, value, why);

@@ -196,7 +196,17 @@ static void turn_back(struct catalog_shard *shard)
     }
 }
 
-enum shoal_err catalog_plan_apply_cancel(struct catalog_map *m)
+static bool keeps_a_replica(const struct catalog_shard *shard)
+{
+    for (size_t i = 0; i < shard->replicas_len; i++) {
+        if (!shard->replicas[i].leaves) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum shoal_err catalog_plan_apply_cancel(struct catalog_map *m, struct errbuf *why)
 {
     const enum shoal_err rc = catalog_plan_set(m, NULL, 0);
     if (rc != SHOAL_OK) {
@@ -224,6 +234,13 @@ enum shoal_err catalog_plan_apply_cancel(struct catalog_map *m)
         for (s = 0; s < c->shards_len; s++) {
             if (catalog_zones_outside(m, &c->shards[s]) == 0) { /* Such a move has to happen. */
                 turn_back(&c->shards[s]);
+            }
+            /* The shard cannot be passed over: a copy of 0.3.0 refuses here, and all must agree. */
+            if (!keeps_a_replica(&c->shards[s])) {
+                return err_set(why, SHOAL_EINVAL,
+                               "nothing was cancelled: shard %zu of `%s` has lost the replica that "
+                               "it would go back to; repeat when its transfer has ended",
+                               s, c->name);
             }
         }
         catalog_map_revise(m, c);

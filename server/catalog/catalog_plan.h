@@ -13,7 +13,8 @@
 
 /* The steps take the place of those that are left of an earlier plan. SHOAL_EFULL: too many. */
 enum shoal_err catalog_command_plan(struct buf *out, const struct catalog_step *steps, size_t len);
-/* Nothing is planned any more, no node drains or leaves, and replicas under way go back. */
+/* Nothing is planned any more, no node drains or leaves, and replicas under way go back.
+ * SHOAL_EINVAL: a shard has no replica to go back to. */
 enum shoal_err catalog_command_cancel(struct buf *out);
 
 enum catalog_mark { CATALOG_MARK_LOST, CATALOG_MARK_FULL, CATALOG_MARK_DRAINS };
@@ -24,7 +25,7 @@ enum shoal_err catalog_command_mark(struct buf *out, uint64_t node, enum catalog
 /* The catalog's own: */
 enum shoal_err catalog_plan_apply(struct catalog_map *m, struct json_value command,
                                   struct errbuf *why);
-enum shoal_err catalog_plan_apply_cancel(struct catalog_map *m);
+enum shoal_err catalog_plan_apply_cancel(struct catalog_map *m, struct errbuf *why);
 enum shoal_err catalog_plan_apply_mark(struct catalog_map *m, struct json_value command,
                                        struct errbuf *why);
 /* Copies the steps. SHOAL_ENOMEM. */

@@ -314,6 +314,49 @@ static void test_a_plan_goes_step_by_step_and_can_be_given_up(void **state)
     assert_replicas(f, "r", 1);
 }
 
+static enum shoal_err cancel(struct fixture *f)
+{
+    struct buf command;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    (void)catalog_command_cancel(&command);
+    return apply(f, &command);
+}
+
+static void move_first_shard(struct fixture *f, uint64_t from, uint64_t to)
+{
+    const struct catalog_move move = {
+        .collection = SLICE_LIT("r"), .shard = get(f, "r")->shards[0].id, .from = from, .to = to
+    };
+    struct buf command;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    (void)catalog_command_move(&command, &move);
+    assert_int_equal(apply(f, &command), SHOAL_OK);
+}
+
+static void test_cancel_names_a_shard_that_has_no_replica_to_go_back_to(void **state)
+{
+    struct fixture *f = *state;
+    struct buf command;
+    join_others(f, 2);
+    assert_int_equal(create_with(f, "r", 2), SHOAL_OK);
+    const struct catalog_shard before = get(f, "r")->shards[0];
+    const struct catalog_replica *kept = &before.replicas[0];
+    const struct catalog_replica *lost = &before.replicas[1];
+    move_first_shard(f, lost->node, 6 - kept->node - lost->node);
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    (void)catalog_command_lose(&command, SLICE_LIT("r"), before.id, lost->member);
+    assert_int_equal(apply(f, &command), SHOAL_OK);
+    /* A replica that is dropped and called back counts as one that comes. */
+    move_first_shard(f, kept->node, 0);
+    move_first_shard(f, 0, kept->node);
+
+    assert_int_equal(cancel(f), SHOAL_EINVAL);
+    assert_non_null(strstr(f->why.text, "shard 0 of `r` has lost the replica"));
+    assert_int_equal(mend_all(f), 1);
+    assert_replicas(f, "r", 2);
+    assert_int_equal(cancel(f), SHOAL_OK);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -328,6 +371,7 @@ int main(void)
         CASE(test_a_full_node_gets_nothing),
         CASE(test_a_node_drains_and_comes_back),
         CASE(test_a_plan_goes_step_by_step_and_can_be_given_up),
+        CASE(test_cancel_names_a_shard_that_has_no_replica_to_go_back_to),
     };
 #undef CASE
     return cmocka_run_group_tests_name("catalog mending", tests, NULL, NULL);
