@@ -101,9 +101,13 @@ def test_refusals_do_not_fill_the_disk(server: Shoald) -> None:
         assert server.call("GET", "/collections")[0] == 401
     seconds = int(time.monotonic() - begun) + 2  # that it touched
     time.sleep(1)  # the next second has room again
-    assert server.call("GET", "/collections")[0] == 401
+    assert server.call("GET", "/aliases")[0] == 401
     lines = audit.new(1)
-    assert len(lines) <= 100 * seconds
+    while lines[-1]["path"] != "/aliases":
+        more = audit.new(1)
+        assert more, "the last refusal got no line"
+        lines += more
+    assert len(lines[:-1]) <= 100 * seconds
     assert len(lines) + sum(line.get("left_out", 0) for line in lines) == 401
 
 
