@@ -52,6 +52,18 @@ static size_t block_mark_at(struct slice line)
     return begins_block ? 0 : line.len;
 }
 
+/* Our own reader also knows "[[Target|label]]", of which it keeps only the label. */
+static bool opens_wiki_link(struct slice text, size_t at, size_t end)
+{
+    if (end != at + 2 || byte_at(text, end) <= ' ' || (at > 0 && isalnum(byte_at(text, at - 1)))) {
+        return false;
+    }
+    while (end < text.len && text.data[end] != '[' && text.data[end] != ']') {
+        end++;
+    }
+    return line_begins(line_from(text, end), "]]");
+}
+
 /* Returns whether the run [at, end) of one byte could open a span. `last` has the last place of
  * each byte in the text, so a span that nothing could close is left alone. */
 static bool opens_span(struct slice text, size_t at, size_t end, const size_t last[256])
@@ -66,7 +78,9 @@ static bool opens_span(struct slice text, size_t at, size_t end, const size_t la
     case '*':
     case '~': return last[c] >= end && !isspace(next);
     case '<': return last['>'] >= end && !isspace(next);
-    case '[': return (at == 0 || isspace(byte_at(text, at - 1))) && last[']'] > at;
+    case '[':
+        return ((at == 0 || isspace(byte_at(text, at - 1))) && last[']'] > at) ||
+               opens_wiki_link(text, at, end);
     case ']': return next == '(';
     case '&':
         end += next == '#';

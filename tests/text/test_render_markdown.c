@@ -32,6 +32,7 @@ static void test_markdown_comes_back_as_it_was_written(void **state)
     static const char *const sources[] = {
         "# C#\n\nUse max_len_now if 2 * 3 * 4 < 5 > 1, as R&D do in C:\\temp [1] | *.c.\n",
         "\\# This is \\*not* bold, \\<b>, \\&amp; or [a\\](link).\n\n1\\. Nor is this an item.\n",
+        "Type \\[\\[Tern|boat]] for a link, but x[[1]] or [[1, 2], [3]] for a list.\n",
         "9. Call.\n   - by day\n     - at six\n   - by night\n10. Pay.\n\n    Then moor.\n",
         "````py\n\tif a:  \n\n        b('```')\n````\n",
         "- Run this.\n\n  ```\n  if a:\n      b\n  ```\n- Wait.\n",
@@ -50,7 +51,8 @@ static void test_no_text_becomes_markup(void **state)
 {
     (void)state;
     static const char signs[] = "*_`~[]()<>&;#\\|-+=:.!/";
-    static const char *const words[] = { "a", "1", " b ", "amp", "c ", "\\]\\(", "\\]\\: d" };
+    static const char *const words[] = { "a",      "1",        " b ",    "amp",   "c ",
+                                         "\\]\\(", "\\]\\: d", "\\[\\[", "\\]\\]" };
     static const char *const openings[] = { "", "- ", "## ", "Line.\\\n",
                                             "|Name|Note|\n|-|-|\n|a|" };
     struct rand_seeded rand;
