@@ -27,9 +27,10 @@ static const struct {
     enum distance distance;
     uint32_t dim;
     uint32_t lists;
-} shapes[SHAPES] = { { DISTANCE_COSINE, 384, 8 },
-                     { DISTANCE_DOT, 641, 128 },
-                     { DISTANCE_EUCLID, 641, 128 } };
+    size_t batches; /* So many times QUERIES tell the lead of links from chance. */
+} shapes[SHAPES] = { { DISTANCE_COSINE, 384, 8, 2 },
+                     { DISTANCE_DOT, 641, 128, 16 },
+                     { DISTANCE_EUCLID, 641, 128, 1 } };
 
 struct linked {
     float *vectors;
@@ -121,7 +122,8 @@ static int setup(void **state)
     static struct linked all[SHAPES];
     for (size_t s = 0; s < SHAPES; s++) {
         const struct index_config config = config_for(s);
-        all[s].vectors = mixed_vectors(ROWS + QUERIES, config.dim, config.distance);
+        all[s].vectors = mixed_vectors(ROWS + shapes[s].batches * QUERIES, config.dim,
+                                       config.distance);
         all[s].queries = all[s].vectors + ROWS * config.dim;
         test_index_init(&all[s].t, &config, all[s].vectors, ROWS);
         if (config.no_links) {
@@ -223,7 +225,13 @@ static void test_an_effort_finds_more_in_fewer_lists(void **state)
     const struct linked *all = *state;
     for (size_t s = 0; s < SHAPES; s++) {
         const struct index_query q = { .nprobe = NPROBE };
-        assert_true(recall(&all[s], q, K) > recall(&all[s], without_links(q), K));
+        struct linked batch = all[s];
+        double lead = 0;
+        for (size_t i = 0; i < shapes[s].batches; i++) {
+            lead += recall(&batch, q, K) - recall(&batch, without_links(q), K);
+            batch.queries += QUERIES * shapes[s].dim;
+        }
+        assert_true(lead > 0);
         struct ivf bare = *all[s].ivf;
         bare.links = NULL;
         assert_true(places_read(&all[s], all[s].ivf) < places_read(&all[s], &bare) * 19 / 20);
