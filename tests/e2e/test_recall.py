@@ -85,7 +85,9 @@ def test_a_query_over_lists_reads_as_many_as_it_says(filled):
     server.ok("POST", "/v1/collections/lists/optimize")
     exact = [query(server, "lists", q, exact=True) for q in queries]
     few, many, all_of_them = (recall(server, "lists", queries, exact, nprobe=n) for n in (1, 8, 64))
-    assert few < many < all_of_them == 1
+    assert few < many < all_of_them
+    assert all_of_them >= 0.998  # Codes may rank a hit behind the rows that are rescored.
+    assert recall(server, "lists", queries, exact, nprobe=64, quantization={"ignore": True}) == 1
 
 
 def counted(server, name, what):
