@@ -257,10 +257,17 @@ static void test_a_full_node_gets_nothing(void **state)
     assert_replicas(f, "r", 2);
 }
 
+static enum shoal_err cancel(struct fixture *f)
+{
+    struct buf command;
+    buf_init(&command, CATALOG_COMMAND_MAX);
+    (void)catalog_command_cancel(&command);
+    return apply(f, &command);
+}
+
 static void test_a_node_drains_and_comes_back(void **state)
 {
     struct fixture *f = *state;
-    struct buf command;
     const char *name = NULL;
     assert_int_equal(mark(f, 1, CATALOG_MARK_DRAINS, true), SHOAL_EINVAL);
     join_others(f, 1);
@@ -270,9 +277,7 @@ static void test_a_node_drains_and_comes_back(void **state)
     assert_int_equal(mend_all(f), 3);
     assert_nothing_on(f, 1);
     assert_non_null(catalog_map_node(f->map, 1));
-    buf_init(&command, CATALOG_COMMAND_MAX);
-    (void)catalog_command_cancel(&command);
-    assert_int_equal(apply(f, &command), SHOAL_OK);
+    assert_int_equal(cancel(f), SHOAL_OK);
     assert_non_null(moving(f, &name));
     assert_string_equal(name, "two");
     assert_int_equal(mend_all(f), 2);
@@ -301,9 +306,7 @@ static void test_a_plan_goes_step_by_step_and_can_be_given_up(void **state)
         assert_int_equal(f->map->steps_len, 1);
         assert_kept(f);
         if (i == 0) {
-            buf_init(&command, CATALOG_COMMAND_MAX);
-            (void)catalog_command_cancel(&command);
-            assert_int_equal(apply(f, &command), SHOAL_OK);
+            assert_int_equal(cancel(f), SHOAL_OK);
             assert_int_equal(mend_all(f), 1); /* back */
             assert_int_equal(get(f, "r")->shards[0].replicas[0].node, from[0]);
         }
@@ -312,14 +315,6 @@ static void test_a_plan_goes_step_by_step_and_can_be_given_up(void **state)
     assert_int_equal(get(f, "r")->shards[0].replicas[0].node, steps[1].to);
     assert_int_equal(get(f, "r")->shards[1].replicas[0].node, steps[2].to);
     assert_replicas(f, "r", 1);
-}
-
-static enum shoal_err cancel(struct fixture *f)
-{
-    struct buf command;
-    buf_init(&command, CATALOG_COMMAND_MAX);
-    (void)catalog_command_cancel(&command);
-    return apply(f, &command);
 }
 
 static void move_first_shard(struct fixture *f, uint64_t from, uint64_t to)
