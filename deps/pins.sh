@@ -10,7 +10,7 @@ trap 'rm -rf "$SCRATCH"' EXIT
 run_logged "pip-tools" "$SCRATCH/install.log" \
     "$SCRATCH/venv/bin/pip" install --disable-pip-version-check --no-input pip-tools
 CLIENTS=tests/e2e/clients
-for name in deps/tools python/wheel scripts/linters tests/requirements \
+for name in deps/tools python/wheel scripts/linters tests/{requirements,e2e/hub_client} \
     bench/{requirements,optional,publishers} \
     $CLIENTS/{browser,client_1_9,client_1_21,frameworks,model_clients,openapi,ray,js/node}; do
     (

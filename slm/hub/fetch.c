@@ -1,6 +1,7 @@
-/* Each file takes two requests. The first asks for its head alone, which tells commit, size and
- * SHA-256; the hub then sends large files from elsewhere, so the second may be led to another host,
- * where libcurl takes the token off. */
+/* Each file takes two requests. The first asks for its head alone, which has the commit, the size
+ * and a checksum. The hub redirects both: for a small file to a path of its own, and for a large
+ * one to another host, to which libcurl does not pass the token. The Content-Length of a redirect
+ * is that of its own text, and the other host's ETag is no SHA-256. */
 #include "slm/hub/fetch.h"
 
 #include "base/certificates.h"
@@ -31,13 +32,17 @@
 #define PAUSE_MAX_S 330
 #define LISTING_BYTES_MAX (16u << 20)
 
+/* What the hub says of a file in any response on the way to it. */
+struct fetch_link {
+    char commit[64];
+    char etag[128]; /* of a large file: its SHA-256 */
+    uint64_t size;  /* 0: unknown, as of a small file */
+};
+
 /* What the head of an answer told. */
 struct fetch_head {
-    char commit[64];
     char etag[128];
-    char linked_etag[128]; /* of a large file: its SHA-256 */
     uint64_t size;
-    uint64_t linked_size;
     uint64_t whole_size; /* of which a part came */
     uint64_t status;
     uint64_t wait_s; /* before it is asked again; 0: it does not say */
@@ -53,6 +58,7 @@ struct fetch {
     long silence_s;
 
     /* of the request under way */
+    struct fetch_link link;
     struct fetch_head told;
     char said[CURL_ERROR_SIZE];
     const char *file;
@@ -76,6 +82,9 @@ static const char *value_of(const char *line, size_t len, const char *name, size
     const char *end = line + len;
     while (value < end && (*value == ' ' || *value == '"')) {
         value++;
+    }
+    if (end - value >= 3 && memcmp(value, "W/\"", 3) == 0) {
+        value += 3; /* a weak ETag */
     }
     while (end > value &&
            (end[-1] == '\r' || end[-1] == '\n' || end[-1] == ' ' || end[-1] == '"')) {
@@ -105,6 +114,7 @@ static void take_number(const char *line, size_t len, const char *name, uint64_t
 
 static size_t on_field(char *line, size_t size, size_t n, void *arg)
 {
+    struct fetch_link *link = &((struct fetch *)arg)->link;
     struct fetch_head *told = &((struct fetch *)arg)->told;
     const size_t len = size * n;
     char range[64] = "";
@@ -119,11 +129,11 @@ static size_t on_field(char *line, size_t size, size_t n, void *arg)
     if (told->status == 429 && told->wait_s == 0 && strstr(limit, ";t=") != NULL) {
         told->wait_s = strtoull(strstr(limit, ";t=") + strlen(";t="), NULL, 10);
     }
-    take_text(line, len, "x-repo-commit", told->commit, sizeof(told->commit));
+    take_text(line, len, "x-repo-commit", link->commit, sizeof(link->commit));
     take_text(line, len, "etag", told->etag, sizeof(told->etag));
-    take_text(line, len, "x-linked-etag", told->linked_etag, sizeof(told->linked_etag));
+    take_text(line, len, "x-linked-etag", link->etag, sizeof(link->etag));
     take_number(line, len, "content-length", &told->size);
-    take_number(line, len, "x-linked-size", &told->linked_size);
+    take_number(line, len, "x-linked-size", &link->size);
     take_text(line, len, "content-range", range, sizeof(range));
     if (strchr(range, '/') != NULL) {
         told->whole_size = strtoull(strchr(range, '/') + 1, NULL, 10);
@@ -301,43 +311,43 @@ static enum shoal_err ask_first_byte(struct fetch *f, const char *url, long *sta
     return rc;
 }
 
-/* Asks for the head alone. A renamed repository leads on within the hub; what leads elsewhere is
- * the file itself, of which the hub has told all there is to know. */
+static bool is_redirect(long status)
+{
+    return status >= 300 && status < 400;
+}
+
+/* Asks for the head alone, and follows redirects within the hub until one has the file's size.
+ * Another host gets no HEAD, since its addresses may be signed for GET alone. */
 static enum shoal_err ask_head(struct fetch *f, const char *file, struct errbuf *why)
 {
     char url[URL_MAX];
     long status = 0;
+    const size_t len = strlen(f->endpoint);
     enum shoal_err rc = print_url(f, file, url);
+    f->link = (struct fetch_link){ .size = 0 };
     (void)curl_easy_setopt(f->curl, CURLOPT_NOBODY, 1L);
     (void)curl_easy_setopt(f->curl, CURLOPT_FOLLOWLOCATION, 0L);
     for (int i = 0; rc == SHOAL_OK && i < REDIRECTS_MAX; i++) {
         const char *next = NULL;
         rc = perform_patiently(f, url, &status, why);
-        if (rc != SHOAL_OK || status < 300 || status >= 400) {
-            break;
-        }
         (void)curl_easy_getinfo(f->curl, CURLINFO_REDIRECT_URL, &next);
-        const size_t len = strlen(f->endpoint);
-        if (f->told.linked_etag[0] != '\0' || next == NULL ||
-            strncmp(next, f->endpoint, len) != 0 || next[len] != '/') {
-            status = 200;
+        if (!is_redirect(status) || f->link.size > 0 || next == NULL ||
+            strlen(next) >= sizeof(url) || strncmp(next, f->endpoint, len) != 0 ||
+            next[len] != '/') {
             break;
         }
-        (void)snprintf(url, sizeof(url), "%s", next);
+        memcpy(url, next, strlen(next) + 1);
     }
     (void)curl_easy_setopt(f->curl, CURLOPT_NOBODY, 0L);
     (void)curl_easy_setopt(f->curl, CURLOPT_HTTPGET, 1L);
     (void)curl_easy_setopt(f->curl, CURLOPT_FOLLOWLOCATION, 1L);
-    if (rc != SHOAL_OK) {
+    if (rc != SHOAL_OK || (is_redirect(status) && f->link.size > 0)) {
         return rc;
     }
-    if (status == 404 || status == 405 || status == 501) {
+    if (is_redirect(status) || status == 404 || status == 405 || status == 501) {
         rc = ask_first_byte(f, url, &status, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
     }
-    return judge_status(f, status, file, why);
+    return rc == SHOAL_OK ? judge_status(f, status, file, why) : rc;
 }
 
 /* --- one file --------------------------------------------------------------------------------- */
@@ -431,18 +441,17 @@ struct remote_file {
 static enum shoal_err look_up(struct fetch *f, const char *file, const char *path,
                               struct remote_file *out, struct errbuf *why)
 {
-    const struct fetch_head *told = &f->told;
+    const struct fetch_link *link = &f->link;
     const enum shoal_err rc = ask_head(f, file, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (!f->has_commit && told->commit[0] != '\0') {
-        (void)snprintf(f->revision, sizeof(f->revision), "%s", told->commit);
+    if (!f->has_commit && link->commit[0] != '\0') {
+        (void)snprintf(f->revision, sizeof(f->revision), "%s", link->commit);
         f->has_commit = true;
     }
-    out->size = told->linked_size > 0 ? told->linked_size : told->size;
-    memcpy(out->etag, told->linked_etag[0] != '\0' ? told->linked_etag : told->etag,
-           sizeof(out->etag));
+    out->size = link->size > 0 ? link->size : f->told.size;
+    memcpy(out->etag, link->etag[0] != '\0' ? link->etag : f->told.etag, sizeof(out->etag));
     (void)snprintf(out->partial, sizeof(out->partial), "%s.%.8s.partial", path, out->etag);
     return SHOAL_OK;
 }
@@ -534,6 +543,7 @@ static enum shoal_err set_up(struct fetch *f)
     (void)curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, "http,https");
     (void)curl_easy_setopt(c, CURLOPT_REDIR_PROTOCOLS_STR,
                            strncmp(f->endpoint, "https:", 6) == 0 ? "https" : "http,https");
+    (void)curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, 1L);
     (void)curl_easy_setopt(c, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
     (void)curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_TIMEOUT_S);
     (void)curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);

@@ -1,6 +1,7 @@
-"""A model hub for tests: the two routes of huggingface.co that fetching uses, over files in memory.
-It can break a transfer off, and keeps what it was asked. And tiny models to hand out: their
-weights are random, so what they say means nothing."""
+"""A model hub for tests, over files in memory. It answers as public logs of huggingface.co show: a
+small file gets 307 to another path of the hub, and weights get 302 to another host. It can break a
+transfer off, and keeps what it was asked. And tiny models to hand out: their weights are random,
+so what they say means nothing."""
 
 import contextlib
 import hashlib
@@ -9,8 +10,10 @@ import json
 import random
 import struct
 import threading
+import urllib.parse
 
 COMMIT = "0123456789abcdef0123456789abcdef01234567"
+LARGE = (".safetensors", ".gguf")
 
 
 class Hub:
@@ -19,86 +22,151 @@ class Hub:
     def __init__(self, files, token=None):
         self.files = files
         self.token = token
+        self.redirects = True  # False: a mirror that has all files itself
         self.knows_head = True  # False: a mirror that answers GET alone
         self.knows_ranges = True
+        self.knows_sizes = True  # False: a mirror that redirects without X-Linked-Size
+        self.gone = set()  # revisions
+        self.renamed = {}  # {former name: name}
         self.refusals = []  # (end of a path, status, fields): each answers one request
         self.break_after = None  # bytes of the next large file that are sent before it breaks off
-        self.asked = []  # (method, path, value of Range)
+        self.asked = []  # (method, path, value of Range), before any redirect
+        self.storage_asked = []  # (method, value of Authorization) at the other host
         self.weights_asked = threading.Event()
         self.weights_given = threading.Event()  # cleared: they are held back
         self.weights_given.set()
-        hub = self
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            protocol_version = "HTTP/1.1"
-
-            def log_message(self, *args):
-                pass
-
-            def do_HEAD(self):
-                hub.answer(self, with_body=False)
-
-            def do_GET(self):
-                hub.answer(self, with_body=True)
-
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.server, self.storage = serve(self.answer), serve(self.answer_from_storage)
         self.url = f"http://127.0.0.1:{self.server.server_port}"
 
     def __enter__(self):
-        threading.Thread(target=self.server.serve_forever, args=[0.01], daemon=True).start()
+        for server in (self.server, self.storage):
+            threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
         return self
 
     def __exit__(self, *_):
-        self.server.shutdown()
-        self.server.server_close()
+        for server in (self.server, self.storage):
+            server.shutdown()
+            server.server_close()
 
-    def find(self, path):
-        """The file, None when there is none, or the list of a repository's files."""
-        parts = path.strip("/").split("/")
-        if parts[:2] == ["api", "models"]:
-            files = self.files.get("/".join(parts[2:4]))
-            listing = {"siblings": [{"rfilename": name} for name in files or ()]}
-            return None if files is None else json.dumps(listing).encode()
-        return self.files.get("/".join(parts[:2]), {}).get("/".join(parts[4:]))
+    def find(self, repository, revision, name):
+        return self.files.get(repository, {}).get(name)
 
-    def answer(self, request, with_body):
-        wanted = request.headers.get("Range")
-        self.asked.append((request.command, request.path, wanted))
-        wanted = wanted if self.knows_ranges else None
+    def commit(self, repository, revision):
+        return revision if len(revision) == len(COMMIT) else COMMIT
+
+    def checksum(self, name, data):
+        """Git's for a small file, and SHA-256 for a large one."""
+        if name.endswith(LARGE):
+            return hashlib.sha256(data).hexdigest()
+        return hashlib.sha1(b"blob %d\0" % len(data) + data).hexdigest()
+
+    def answer(self, request):
+        parts = parts_of(request)
+        is_cache = parts[:2] == ["api", "resolve-cache"]
+        if not is_cache:
+            self.asked.append((request.command, request.path, request.headers.get("Range")))
         if self.refusals and request.path.endswith(self.refusals[0][0]):
             _, status, fields = self.refusals.pop(0)
-            return self.send(request, status, b"not now", with_body, fields)
+            return self.send(request, status, b"not now", fields)
         if self.token and request.headers.get("Authorization") != f"Bearer {self.token}":
-            return self.send(request, 401, b"", with_body)
-        if with_body and request.path.endswith("model.safetensors"):
+            return self.refuse(request, 401, "GatedRepo")
+        if request.command == "HEAD" and not self.knows_head:
+            return self.send(request, 404, b"")
+        if is_cache:  # api/resolve-cache/models/ORG/NAME/COMMIT/FILE
+            parts = [*parts[3:5], "resolve", *parts[5:]]
+        elif parts[0] == "api":  # api/models/ORG/NAME/revision/REVISION
+            parts = parts[2:]
+        repository, revision, name = "/".join(parts[:2]), "".join(parts[3:4]), "/".join(parts[4:])
+        if repository in self.renamed:
+            to = request.path.replace(repository, self.renamed[repository], 1)
+            return self.redirect(request, 307, to, {})
+        if repository not in self.files:
+            # The hub does not reveal to strangers whether a private repository exists.
+            return self.refuse(request, 404 if self.token else 401, "RepoNotFound")
+        if revision in self.gone:
+            return self.refuse(request, 404, "RevisionNotFound")
+        commit = self.commit(repository, revision)
+        if not name:
+            siblings = [{"rfilename": file} for file in self.files[repository]]
+            listing = {"id": repository, "sha": commit, "siblings": siblings}
+            return self.send(request, 200, json.dumps(listing).encode())
+        data = self.find(repository, revision, name)
+        if data is None:
+            return self.refuse(request, 404, "EntryNotFound", {"X-Repo-Commit": commit})
+        if request.command == "GET" and name.endswith("model.safetensors"):
             self.weights_asked.set()
             self.weights_given.wait()
-        data = self.find(request.path)
-        if data is None or not (with_body or self.knows_head):
-            return self.send(request, 404, b"", with_body)
-        etag = hashlib.sha256(data).hexdigest()
-        first, last = 0, len(data) - 1
+        etag = f'"{self.checksum(name, data)}"'
+        if is_cache or not self.redirects:
+            return self.send_file(request, data, {"ETag": etag, "X-Repo-Commit": commit})
+        fields = {"X-Linked-ETag": etag, "X-Repo-Commit": commit, "Accept-Ranges": "bytes"}
+        place = urllib.parse.quote(f"{repository}/{commit}/{name}")
+        if not name.endswith(LARGE):
+            query = urllib.parse.urlencode({request.path: "", "etag": etag})
+            return self.redirect(request, 307, f"/api/resolve-cache/models/{place}?{query}", fields)
+        if self.knows_sizes:
+            fields["X-Linked-Size"] = str(len(data))
+        to = f"http://localhost:{self.storage.server_port}/{place}?Signature={'x' * 2500}"
+        return self.redirect(request, 302, to, fields)
+
+    def answer_from_storage(self, request):
+        """Its ETag looks like a SHA-256, but is Xet's hash."""
+        parts = parts_of(request)
+        self.storage_asked.append((request.command, request.headers.get("Authorization")))
+        data = self.find("/".join(parts[:2]), parts[2], "/".join(parts[3:]))
+        self.send_file(request, data, {"ETag": f'"{"5e" * 32}"'})
+
+    def refuse(self, request, status, code, fields=None):
+        self.send(request, status, code.encode(), {"X-Error-Code": code, **(fields or {})})
+
+    def redirect(self, request, status, to, fields):
+        text = f"{http.HTTPStatus(status).phrase}. Redirecting to {to}"
+        self.send(request, status, text.encode(), {"Location": to, **fields})
+
+    def send_file(self, request, data, fields):
+        wanted = request.headers.get("Range") if self.knows_ranges else None
+        data = memoryview(data)
         if wanted:
             begin, end = wanted.removeprefix("bytes=").split("-")
-            first, last = int(begin), min(int(end or last), last)
-        return self.send(request, 206 if wanted else 200, data[first:last + 1], with_body,
-                         {"ETag": f'"{etag}"', "X-Repo-Commit": COMMIT,
-                          **({"Content-Range": f"bytes {first}-{last}/{len(data)}"}
-                             if wanted else {})})
-
-    def send(self, request, status, data, with_body, fields=None):
-        request.send_response(status)
-        request.send_header("Content-Length", str(len(data)))
-        for name, value in (fields or {}).items():
-            request.send_header(name, value)
-        request.end_headers()
-        if not with_body:
-            return
-        if self.break_after is not None and len(data) > self.break_after:
-            data, self.break_after = data[: self.break_after], None
+            first, last = int(begin), min(int(end or len(data)), len(data) - 1)
+            fields = {**fields, "Content-Range": f"bytes {first}-{last}/{len(data)}"}
+            data = data[first:last + 1]
+        sent = len(data)
+        if request.command == "GET" and self.break_after is not None and sent > self.break_after:
+            sent, self.break_after = self.break_after, None
             request.close_connection = True
+        self.send(request, 206 if wanted else 200, data, fields, sent)
+
+    def send(self, request, status, data, fields=None, sent=None):
         with contextlib.suppress(ConnectionError):  # The client may want only a range.
-            request.wfile.write(data)
+            request.send_response(status)
+            request.send_header("Content-Length", str(len(data)))
+            for name, value in (fields or {}).items():
+                request.send_header(name, value)
+            request.end_headers()
+            if request.command == "GET":
+                request.wfile.write(data[:sent])
+
+
+def parts_of(request):
+    path = urllib.parse.urlsplit(request.path).path
+    return [urllib.parse.unquote(part) for part in path.strip("/").split("/")]
+
+
+def serve(answer):
+    class Handler(http.server.BaseHTTPRequestHandler):
+        protocol_version = "HTTP/1.1"
+        disable_nagle_algorithm = True
+
+        def log_message(self, *args):
+            pass
+
+        def do_GET(self):
+            answer(self)
+
+        do_HEAD = do_GET
+
+    return http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
 
 
 def safetensors(shapes, seed, lively=False):
