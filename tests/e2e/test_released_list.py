@@ -1,0 +1,72 @@
+"""How scripts/test_released.sh judges the tests of a release by tests/released.txt."""
+
+import pathlib
+import subprocess
+import sys
+
+import pytest
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
+import released
+import released_list
+
+LIST = """# a comment
+[for people]
+all test_a.py::test_help  the help is shorter
+49a14de0 test_a.py::test_old  the hits have context
+b66db40e test_a.py::test_rank[*-fast]  another order
+[real breaks]
+all test_b.sh:7  a field is gone
+"""
+
+
+def judge(results, whole_files=()):
+    entries = released_list.parse(LIST, "b66db40e")
+    verdict = released_list.judge(entries, results, set(whole_files))
+    return dict(verdict.counts), verdict.lines
+
+
+@pytest.mark.parametrize("test", ["test_a.py::test_help", "test_a.py::test_help[a b]",
+                                  "test_a.py::test_rank[x-fast]"])
+def test_a_listed_failure_counts_as_skipped(test):
+    assert judge({test: "failed"}) == ({"skipped": 1, "allowed": 1}, [])
+
+
+@pytest.mark.parametrize("test", ["test_a.py::test_helper", "test_a.py::test_old", "test_a.py",
+                                  "test_a.py::test_rank[x-slow]", "test_b.sh:70", "test_b.sh"])
+def test_any_other_failure_fails(test):
+    assert judge({test: "failed"}) == ({"failed": 1}, [f"FAILED, and not listed: {test}"])
+
+
+def test_a_real_break_is_reported_apart():
+    assert judge({"test_b.sh:7": "failed"}) == (
+        {"skipped": 1, "breaks": 1}, ["known break: test_b.sh:7: a field is gone"])
+
+
+def test_an_entry_that_no_longer_fails_is_reported_if_its_whole_file_ran():
+    results = {"test_a.py::test_help": "passed", "test_a.py::test_rank[x-fast]": "passed",
+               "test_a.py::test_rank[y-fast]": "failed"}
+    assert judge(results)[1] == []
+    assert judge(results, ["test_a.py"])[1] == ["listed, but no longer fails: test_a.py::test_help"]
+
+
+@pytest.mark.parametrize("text", ["[flaky]", "all test_a.py::test_b  no section",
+                                  "[internals]\nall test_a.py::test_without_reason",
+                                  "[internals]\n1234567 test_a.py::test_b  no such release"])
+def test_an_entry_needs_a_release_and_a_reason_that_counts(text):
+    with pytest.raises(ValueError):
+        released_list.parse(text, "b66db40e")
+
+
+@pytest.mark.parametrize("release", released_list.RELEASES)
+def test_the_list_is_well_formed(release):
+    assert released_list.load(release)
+
+
+def test_a_shell_test_goes_on_after_a_failed_check(tmp_path):
+    script, results = tmp_path / "test_b.sh", tmp_path / "results"
+    script.write_text('set -eu\nfail() { exit 1; }\nexpect() { "$1" || fail; }\n'
+                      "expect false\nexpect true\nfalse || fail\nexit 3\n")
+    done = subprocess.run(["bash", "-c", released.SHELL, script], check=False,
+                          env={"PATH": "/usr/bin:/bin", "SHOAL_RELEASE_RESULTS": results})
+    assert (done.returncode, results.read_text()) == (3, "failed test_b.sh:4\nfailed test_b.sh:6\n")
