@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "server/models/providers/provider_check.h"
+#include "server/models/workers/models.h"
 
 struct finding_receiver {
     const char *provider;
@@ -44,6 +45,39 @@ enum shoal_err embedded_check_providers(const char *specs, const struct clock *c
                                              .arg = &to };
         rc = provider_check(&config, why);
     }
+    mem_free(list);
+    return rc;
+}
+
+enum shoal_err embedded_check_specs(const char *specs, struct errbuf *why)
+{
+    size_t len = 0;
+    struct provider_spec *list = mem_calloc(PROVIDER_SPECS_MAX, sizeof(*list));
+    const enum shoal_err rc = list == NULL ? SHOAL_ENOMEM
+                                           : provider_specs_parse(specs, list, &len, why);
+    mem_free(list);
+    return rc;
+}
+
+/* Only a worker knows which model is the best. Until one has been pulled, it counts as missing. */
+static bool lacks_best(struct models *room)
+{
+    char own[DISK_PATH_MAX];
+    room->len = 0;
+    return store_own_dir(own, NULL) != SHOAL_OK || store_read(own, room, NULL) != SHOAL_OK ||
+           store_find(room, MODEL_GENERATOR, SLICE_LIT("")) == NULL;
+}
+
+enum shoal_err embedded_check_models(const char *dir, const char *model,
+                                     struct embedded_models_count *out, struct errbuf *why)
+{
+    struct models *list = mem_alloc(sizeof(*list));
+    const enum shoal_err rc = list == NULL ? SHOAL_ENOMEM : models_load(dir, model, list, why);
+    *out = (struct embedded_models_count){ .listed = rc == SHOAL_OK ? list->len : 0 };
+    for (size_t i = 0; i < out->listed; i++) {
+        out->missing += list->files[i].path[0] == '\0';
+    }
+    out->missing += rc == SHOAL_OK && models_wants_best(model) && lacks_best(list);
     mem_free(list);
     return rc;
 }

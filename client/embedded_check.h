@@ -1,5 +1,5 @@
-/* Embedded check: tries providers from the caller's own process, where the user's key is. It needs
- * no server and no data directory.
+/* Embedded check: tries providers from the caller's own process, where the user's key is, and reads
+ * the settings of models as a server would. It needs no server and no data directory.
  *
  * Threads: any; it blocks. */
 #ifndef SHOAL_CLIENT_EMBEDDED_CHECK_H
@@ -7,6 +7,8 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+
+#include <stddef.h>
 
 /* The texts are valid during the callback. */
 struct embedded_finding {
@@ -26,5 +28,19 @@ SHOAL_MUST_CHECK enum shoal_err embedded_check_providers(const char *specs,
                                                          uint32_t timeout_ms,
                                                          embedded_finding_fn *on_finding, void *arg,
                                                          struct errbuf *why);
+
+/* Checks only the form of that text, and contacts nobody. SHOAL_EINVAL, SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err embedded_check_specs(const char *specs, struct errbuf *why);
+
+struct embedded_models_count {
+    size_t listed;
+    size_t missing; /* Those have still to be downloaded. */
+};
+
+/* `dir` and `model` are shoald's --models and --model, or NULL. It fails as a server's start would.
+ */
+SHOAL_MUST_CHECK enum shoal_err embedded_check_models(const char *dir, const char *model,
+                                                      struct embedded_models_count *out,
+                                                      struct errbuf *why);
 
 #endif

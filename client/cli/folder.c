@@ -1,5 +1,6 @@
 #include "client/cli/folder.h"
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/scan.h"
 #include "base/thread.h"
@@ -24,7 +25,9 @@ struct folder {
 
     struct mutex mutex; /* guards all below */
     struct arena arena;
-    struct folder_server server;
+    struct folder_joiner joiner;
+    struct folder_server servers[FOLDER_SERVERS_MAX];
+    struct folder_server *server; /* the one of them that was joined last */
     struct folder_index *index;
     int index_fd;                 /* holds the lock of its directory; -1: none is chosen */
     struct folder_session shared; /* The sessions are copies of it. */
@@ -177,6 +180,16 @@ static const char *patterns_of(const struct cli *cli, const char *option)
     return config_is_set(cli->options, option) ? config_string(cli->options, option) : "";
 }
 
+static uint64_t hash_files(const struct folder_files *files)
+{
+    uint64_t hash = hash64(files->include, strlen(files->include));
+    hash = hash64_seeded(files->exclude, strlen(files->exclude), hash);
+    for (size_t i = 0; i < files->len; i++) {
+        hash = hash64_seeded(files->paths[i], strlen(files->paths[i]), hash);
+    }
+    return hash;
+}
+
 enum shoal_err folder_new(const struct cli *cli, const char *const *paths, size_t len,
                           struct folder **out, struct errbuf *why)
 {
@@ -190,7 +203,8 @@ enum shoal_err folder_new(const struct cli *cli, const char *const *paths, size_
     f->index_fd = -1;
     mutex_init(&f->mutex);
     arena_init(&f->arena, FOLDER_ARENA_MAX);
-    folder_server_init(&f->server, dir, cli->clock);
+    folder_servers_init(f->servers, dir, cli->clock);
+    f->server = f->servers;
     f->named = (struct folder_files){ .paths = arena_array(&f->arena, len + 1, sizeof(*paths)),
                                       .include = patterns_of(cli, "include"),
                                       .exclude = patterns_of(cli, "exclude") };
@@ -200,7 +214,16 @@ enum shoal_err folder_new(const struct cli *cli, const char *const *paths, size_
     for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
         rc = add_path(f, paths[i], why);
     }
-    return rc == SHOAL_OK && len > 0 ? settle_paths(&f->named, why) : rc;
+    if (rc == SHOAL_OK && len > 0) {
+        rc = settle_paths(&f->named, why);
+    }
+    f->joiner.files = rc == SHOAL_OK ? hash_files(&f->named) : 0;
+    return rc;
+}
+
+void folder_serve_assistant(struct folder *f)
+{
+    f->joiner.is_assistant = true;
 }
 
 static void close_handles(struct folder_session *s)
@@ -225,7 +248,9 @@ void folder_free(struct folder *f)
     }
     close_handles(&f->shared);
     leave_index(f);
-    folder_server_release(&f->server);
+    for (size_t i = 0; i < FOLDER_SERVERS_MAX; i++) {
+        folder_server_release(&f->servers[i]);
+    }
     arena_release(&f->arena);
     mutex_release(&f->mutex);
     mem_free(f);
@@ -237,7 +262,7 @@ void folder_free(struct folder *f)
 static enum shoal_err choose_index(struct folder *f, struct errbuf *why)
 {
     struct folder_indexes all = {
-        .arena = &f->arena, .server = &f->server, .db = f->shared.admin, .named = &f->named
+        .arena = &f->arena, .server = f->server, .db = f->shared.admin, .named = &f->named
     };
     if (f->index_fd >= 0 && folder_lock_is_at(f->index_fd, f->index->dir)) {
         return SHOAL_OK;
@@ -317,11 +342,11 @@ static enum shoal_err put_source(const struct folder *f, struct errbuf *why)
 static enum shoal_err open_index(struct folder *f, struct errbuf *why)
 {
     struct folder_session *s = &f->shared;
-    enum shoal_err rc = folder_server_lock(&f->server, LOCK_INDEXES, F_WRLCK, why);
+    enum shoal_err rc = folder_server_lock(f->server, LOCK_INDEXES, F_WRLCK, why);
     if (rc == SHOAL_OK && (rc = choose_index(f, why)) == SHOAL_OK) {
         rc = put_source(f, why);
     }
-    folder_lock_drop(f->server.lock_fd, LOCK_INDEXES);
+    folder_lock_drop(f->server->lock_fd, LOCK_INDEXES);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -331,23 +356,57 @@ static enum shoal_err open_index(struct folder *f, struct errbuf *why)
     rc = folder_token_sign(f->index, &f->named, s->address.key, s->token);
     return rc != SHOAL_OK || folder_files_equal(&f->index->files, &f->named)
                ? rc
-               : folder_server_connect(&f->server, s->token, &s->db, why);
+               : folder_server_connect(f->server, s->token, &s->db, why);
 }
 
 /* --- sessions --------------------------------------------------------------------------------- */
 
+/* Joins the first server that no command with other models or providers is using. A command that is
+ * busy tries its own server first, so that its console stays open. */
+static enum shoal_err join_server(struct folder *f, bool is_busy, struct errbuf *why)
+{
+    const size_t first = is_busy ? (size_t)(f->server - f->servers) : 0;
+    struct errbuf conflict = { 0 };
+    for (size_t i = 0; i < FOLDER_SERVERS_MAX; i++) {
+        struct folder_server *server = &f->servers[(first + i) % FOLDER_SERVERS_MAX];
+        struct errbuf cause = { 0 };
+        f->joiner.is_patient = server == f->servers && !folder_server_is_running(server + 1);
+        const enum shoal_err rc = folder_server_join(server, &f->joiner, &cause);
+        if (rc == SHOAL_ECONFLICT) {
+            conflict = cause;
+            continue;
+        }
+        if (rc != SHOAL_OK) {
+            return err_set(why, rc, "%s", err_why(&cause, rc));
+        }
+        if (server != f->server) {
+            folder_server_leave(f->server);
+            leave_index(f);
+            f->server = server;
+            if (i > 0) {
+                cli_notef("%s, so this one gets a process and an index of its own; with `shoal "
+                          "config` all commands have the same settings",
+                          conflict.text);
+            }
+        }
+        return SHOAL_OK;
+    }
+    return err_set(why, SHOAL_ECONFLICT, "%s, and all %d processes are in use: end a command",
+                   conflict.text, FOLDER_SERVERS_MAX);
+}
+
 /* shared.db stays NULL if the whole index is named, which saves a connection. */
-static enum shoal_err join(struct folder *f, struct errbuf *why)
+static enum shoal_err join(struct folder *f, bool is_busy, struct errbuf *why)
 {
     struct folder_session *s = &f->shared;
-    enum shoal_err rc = folder_server_join(&f->server, why);
+    enum shoal_err rc = join_server(f, is_busy, why);
     if (rc != SHOAL_OK ||
-        (s->admin != NULL && strcmp(s->address.key, f->server.address.key) == 0)) {
+        (s->admin != NULL && strcmp(s->address.key, f->server->address.key) == 0)) {
         return rc;
     }
     close_handles(s);
-    s->address = f->server.address;
-    rc = folder_server_connect(&f->server, s->address.key, &s->admin, why);
+    s->address = f->server->address;
+    rc = folder_server_connect(f->server, s->address.key, &s->admin, why);
     if (rc == SHOAL_OK && (rc = model_check_give_to_folder(s->admin, why)) == SHOAL_OK &&
         f->named.len > 0) {
         rc = open_index(f, why);
@@ -362,7 +421,7 @@ static void end_session(struct folder *f, struct folder_session *session)
 {
     close_handles(session);
     if (--f->sessions == 0) {
-        folder_lock_drop(f->server.lock_fd, LOCK_BUSY);
+        folder_server_leave(f->server);
     }
 }
 
@@ -370,10 +429,13 @@ enum shoal_err folder_begin(struct folder *f, struct folder_session *session, st
 {
     const struct folder_session *s = &f->shared;
     mutex_lock(&f->mutex);
+    const bool is_busy = f->sessions > 0;
     f->sessions += session->db == NULL;
     close_handles(session);
-    enum shoal_err rc = join(f, why);
+    enum shoal_err rc = join(f, is_busy, why);
     if (rc == SHOAL_OK) {
+        /* Only now is there an index without other files, which a further command will find. */
+        folder_server_grant(f->server, f->joiner.files);
         *session = *s;
         session->admin = NULL;
         if (shoal_share(s->db != NULL ? s->db : s->admin, f->cli->timeout_ms, &session->db, NULL) !=

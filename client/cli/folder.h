@@ -12,7 +12,7 @@
 /* The route of an index's one source, below its collection's. */
 #define FOLDER_SOURCE "/sources/folder"
 
-/* While a command has a session, the server keeps that command's settings. */
+/* While a command has a session, the server keeps that command's models and providers. */
 struct folder_session {
     struct shoal *db;    /* sees the named files; NULL: the session is not open */
     struct shoal *admin; /* may do everything */
@@ -37,6 +37,8 @@ SHOAL_MUST_CHECK enum shoal_err folder_resolve(const char *given, char out[DISK_
  * the folder. Free *out also after a failure. */
 SHOAL_MUST_CHECK enum shoal_err folder_new(const struct cli *cli, const char *const *paths,
                                            size_t len, struct folder **out, struct errbuf *why);
+/* Says that the environment is a host's, and not the user's. Call it before the first session. */
+void folder_serve_assistant(struct folder *f);
 /* End its sessions first. NULL is fine. */
 void folder_free(struct folder *f);
 const struct folder_files *folder_named(const struct folder *f);

@@ -1,10 +1,12 @@
 #include "client/cli/folder_server.h"
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/sibling.h"
 #include "client/cli/cli.h"
 #include "client/cli/folder_settings.h"
+#include "client/cli/settings_file.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -16,6 +18,11 @@
 #define LOOK_NS UINT64_C(5000000)
 /* A server may take so long to start, or to end. */
 #define WAIT_NS UINT64_C(300000000000)
+/* A command waits so long for busy ones, before it replaces their server or goes to another. */
+#define PATIENCE_NS UINT64_C(5000000000)
+#define PATIENT_LOOK_NS UINT64_C(50000000)
+/* The bytes of the lock file from here on are grants (folder_server_grant). */
+#define GRANTS_BEGIN (INT64_C(1) << 62)
 #define REQUEST_TIMEOUT_MS 3600000
 #define LINE_BYTES_MAX 512
 #define ANY_PORT "127.0.0.1:0"
@@ -47,10 +54,10 @@ static void read_end(const struct folder_server *s, const char *name, char *out,
 }
 
 /* Each start writes its files anew, so they need not be durable. After a failure errno says why. */
-static bool write_file(const struct folder_server *s, const char *name, const char *text)
+static bool write_file(const struct folder_server *s, const char *name, struct slice text)
 {
     const int fd = open_file(s, name, O_WRONLY | O_CREAT | O_TRUNC);
-    const bool is_written = fd >= 0 && dprintf(fd, "%s", text) >= 0;
+    const bool is_written = fd >= 0 && write(fd, text.data, text.len) == (ssize_t)text.len;
     return fd >= 0 && close(fd) == 0 && is_written;
 }
 
@@ -90,6 +97,18 @@ enum shoal_err folder_server_lock(const struct folder_server *s, enum folder_loc
 static bool is_running(const struct folder_server *s)
 {
     return folder_lock_held(s->lock_fd, LOCK_SERVER) == F_WRLCK;
+}
+
+/* Sets a lock or, with F_OFD_GETLK, returns whether another holds it. A grant ends with the server,
+ * since the key goes into it. */
+static bool lock_grant(const struct folder_server *s, int command, short type, uint64_t files)
+{
+    const uint64_t hash = hash64_seeded(s->address.key, strlen(s->address.key), files);
+    struct flock lock = { .l_type = type,
+                          .l_whence = SEEK_SET,
+                          .l_start = GRANTS_BEGIN + (off_t)(hash >> 3),
+                          .l_len = 1 };
+    return fcntl(s->lock_fd, command, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
 static enum shoal_err end_server(struct folder_server *s, struct errbuf *why)
@@ -154,7 +173,8 @@ static enum shoal_err enter(struct folder_server *s, struct errbuf *why)
 struct folder_launch {
     char program[DISK_PATH_MAX];
     char version[LINE_BYTES_MAX]; /* with the program's time; strverscmp() orders these */
-    char settings[FOLDER_SETTINGS_MAX];
+    char hash[FOLDER_SETTINGS_MAX];
+    const struct folder_settings *settings; /* NULL: it is a bare server */
     char http[FOLDER_ADDRESS_MAX];
 };
 
@@ -164,7 +184,7 @@ static enum shoal_err plan_launch(struct folder_launch *l, struct errbuf *why)
                                            .does = "keeps a folder's index",
                                            .variable = SIBLING_SHOALD_VARIABLE };
     struct stat st;
-    *l = (struct folder_launch){ .settings = "bare", .http = ANY_PORT };
+    *l = (struct folder_launch){ .hash = "bare", .http = ANY_PORT };
     const enum shoal_err rc = sibling_find(&shoald, l->program, sizeof(l->program), why);
     (void)snprintf(l->version, sizeof(l->version), "%s %lld", shoal_version(),
                    rc == SHOAL_OK && stat(l->program, &st) == 0 ? (long long)st.st_mtime : 0);
@@ -223,12 +243,13 @@ static int spawn(struct folder_server *s, struct folder_launch *l, const char *k
                            "--source-roots=/",
                            s->is_bare ? "--exit-after=1ms" : NULL,
                            NULL };
-    char **envp = folder_settings_environment((char *[]){ own[0], own[1], own[2], own[3], NULL },
-                                              s->is_bare);
+    char **envp = folder_settings_environment(l->settings,
+                                              (char *[]){ own[0], own[1], own[2], own[3], NULL });
     if (envp == NULL) {
         return ENOMEM;
     }
-    const bool keeps_cwd = strchr(l->settings, ' ') != NULL || l->program[0] != '/';
+    const bool keeps_cwd = (!s->is_bare && folder_settings_may_be_relative()) ||
+                           l->program[0] != '/';
     const pid_t pid = fork(); /* posix_spawn() of glibc 2.28 cannot change the directory. */
     const int error = pid < 0 ? errno : 0;
     if (pid == 0) {
@@ -266,6 +287,21 @@ static enum shoal_err await_address(struct folder_server *s, struct errbuf *why)
     return SHOAL_OK;
 }
 
+static bool write_record(const struct folder_server *s, const struct folder_launch *l,
+                         const char *key)
+{
+    struct buf text;
+    buf_init(&text, SETTINGS_BYTES_MAX);
+    (void)buf_append_str(&text, key);
+    if (l->settings != NULL) {
+        (void)buf_append_slice(&text, buf_slice(&l->settings->record));
+    }
+    errno = ENOMEM;
+    const bool ok = text.failed == SHOAL_OK && write_file(s, "started", buf_slice(&text));
+    buf_release(&text);
+    return ok;
+}
+
 /* Starts a server in the place of any that runs, and waits until it is ready. The directory may lie
  * inside a folder, and must not become a part of its index. */
 static enum shoal_err start(struct folder_server *s, struct folder_launch *l, struct errbuf *why)
@@ -281,8 +317,10 @@ static enum shoal_err start(struct folder_server *s, struct folder_launch *l, st
     }
     source->fill(source->arg, bytes, sizeof(bytes));
     digest_of(bytes, sizeof(bytes), key);
-    bool ok = write_file(s, ".shoalignore", "*\n") && write_file(s, "key", key) &&
-              write_file(s, "program", l->version) && write_file(s, "settings", l->settings);
+    bool ok = write_file(s, ".shoalignore", SLICE_LIT("*\n")) &&
+              write_file(s, "key", slice_from_str(key)) &&
+              write_file(s, "program", slice_from_str(l->version)) &&
+              write_file(s, "settings", slice_from_str(l->hash)) && write_record(s, l, key);
     for (size_t i = 0; i < 3 && ok; i++) {
         fds[i] = open_file(s, names[i], O_WRONLY | O_CREAT | O_TRUNC | O_APPEND);
         ok = fds[i] >= 0;
@@ -308,36 +346,144 @@ static enum shoal_err start_at_last_port(struct folder_server *s, struct folder_
     err_clear(why);
     memcpy(l->http, ANY_PORT, sizeof(ANY_PORT));
     rc = start(s, l, why);
-    return rc != SHOAL_OK || write_file(s, "http", s->address.http)
+    return rc != SHOAL_OK || write_file(s, "http", slice_from_str(s->address.http))
                ? rc
                : err_errno(why, errno, "%s/http", s->dir);
 }
 
-static enum shoal_err find_or_start(struct folder_server *s, struct errbuf *why)
+/* --- sharing ---------------------------------------------------------------------------------- */
+
+/* Returns the record of the server at s->address, which lies in `room`, or an empty one. */
+static struct slice read_record(const struct folder_server *s, struct buf *room)
+{
+    const struct disk *disk = disk_real();
+    char path[DISK_PATH_MAX + 16];
+    (void)snprintf(path, sizeof(path), "%s/started", s->dir);
+    buf_reset(room);
+    const bool is_its = disk->read_whole(disk->arg, path, room, NULL) == SHOAL_OK &&
+                        room->len > DIGEST_HEX_LEN &&
+                        memcmp(room->data, s->address.key, DIGEST_HEX_LEN) == 0;
+    return is_its ? buf_part(room, DIGEST_HEX_LEN, room->len - DIGEST_HEX_LEN) : SLICE_LIT("");
+}
+
+/* A server that a command of version 0.4 has started has only the hash of all its settings, so any
+ * difference may be one of providers. `room` holds the names of the result. */
+static struct settings_difference compare(const struct folder_server *s,
+                                          const struct folder_launch *l, struct buf *room)
+{
+    char text[LINE_BYTES_MAX + FOLDER_SETTINGS_MAX];
+    struct settings_difference d = { .is_outdated = false };
+    const struct slice record = read_record(s, room);
+    if (record.len > 0) {
+        d = folder_settings_compare(l->settings, record);
+    } else {
+        read_end(s, "settings", text, FOLDER_SETTINGS_MAX);
+        if (strncmp(text, l->hash, strcspn(l->hash, " ")) != 0) {
+            d.lacked[SETTING_PROVIDER] = SLICE_LIT("the settings");
+            return d; /* Its commands would replace a newer server again. */
+        }
+    }
+    read_end(s, "program", text, LINE_BYTES_MAX);
+    d.is_outdated |= strverscmp(l->version, text) > 0;
+    return d;
+}
+
+/* Returns a variable that keeps the command from using the server, or an empty name. */
+static struct slice find_obstacle(const struct folder_server *s, const struct folder_joiner *joiner,
+                                  const struct settings_difference *d)
+{
+    if (d->lacked[SETTING_PROVIDER].len > 0) {
+        return d->lacked[SETTING_PROVIDER];
+    }
+    if (d->surplus[SETTING_PROVIDER].len > 0 &&
+        !lock_grant(s, F_OFD_GETLK, F_WRLCK, joiner->files)) {
+        return d->surplus[SETTING_PROVIDER];
+    }
+    return d->lacked[SETTING_MODEL];
+}
+
+/* A new command gets exactly its own settings if that disturbs nobody. Otherwise it is told. */
+static bool prefers_own(const struct folder_server *s, const struct folder_joiner *joiner,
+                        const struct settings_difference *d, bool is_busy)
+{
+    const struct slice model = d->surplus[SETTING_MODEL];
+    const struct slice tuning = d->lacked[SETTING_TUNING];
+    const bool minds_model = model.len > 0 && !joiner->is_assistant;
+    const bool minds_tuning = tuning.len > 0 ||
+                              (d->surplus[SETTING_TUNING].len > 0 && !joiner->is_assistant);
+    if (!is_busy &&
+        (minds_model || (minds_tuning && folder_lock_held(s->lock_fd, LOCK_USERS) == F_UNLCK))) {
+        return true;
+    }
+    const struct slice shared = d->surplus[SETTING_PROVIDER].len > 0 ? d->surplus[SETTING_PROVIDER]
+                                                                     : model;
+    if (d->surplus[SETTING_PROVIDER].len > 0 || minds_model) {
+        cli_notef("a running command has set %.*s, which applies to this one too", (int)shared.len,
+                  shared.data);
+    }
+    if (tuning.len > 0) {
+        cli_notef("%.*s does not apply, since other commands share the process; see `shoal config`",
+                  (int)tuning.len, tuning.data);
+    }
+    return false;
+}
+
+/* SHOAL_EBUSY: the command waits for busy ones, and should try again. */
+static enum shoal_err share_or_start(struct folder_server *s, const struct folder_joiner *joiner,
+                                     struct folder_launch *l, bool may_wait, struct errbuf *why)
+{
+    const struct folder_address before = s->address;
+    const bool was_joined = s->has_joined;
+    s->has_joined = false;
+    s->has_its_providers = true;
+    if (!is_running(s) || await_address(s, NULL) != SHOAL_OK) {
+        return start_at_last_port(s, l, why);
+    }
+    struct buf record;
+    buf_init(&record, SETTINGS_BYTES_MAX);
+    const struct settings_difference d = compare(s, l, &record);
+    const struct slice obstacle = find_obstacle(s, joiner, &d);
+    const bool is_busy = folder_lock_held(s->lock_fd, LOCK_BUSY) != F_UNLCK;
+    const bool is_new = !was_joined || strcmp(before.key, s->address.key) != 0;
+    enum shoal_err rc = SHOAL_OK;
+    if (is_busy && may_wait && (d.is_outdated || (obstacle.len > 0 && joiner->is_patient))) {
+        rc = SHOAL_EBUSY;
+    } else if (is_busy && !d.is_outdated && obstacle.len > 0) {
+        rc = err_set(why, SHOAL_ECONFLICT, "a running command on folders differs in %.*s",
+                     (int)obstacle.len, obstacle.data);
+    } else if (d.is_outdated || obstacle.len > 0 ||
+               (is_new && prefers_own(s, joiner, &d, is_busy))) {
+        rc = start_at_last_port(s, l, why);
+    } else {
+        s->has_its_providers = d.surplus[SETTING_PROVIDER].len == 0;
+    }
+    buf_release(&record);
+    return rc;
+}
+
+/* The settings are read behind the door, so no command starts a server with older ones than those
+ * of the server that it replaces. */
+static enum shoal_err try_join(struct folder_server *s, const struct folder_joiner *joiner,
+                               bool may_wait, struct errbuf *why)
 {
     struct folder_launch l;
-    char version[LINE_BYTES_MAX];
-    char settings[FOLDER_SETTINGS_MAX];
-    const enum shoal_err rc = plan_launch(&l, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    struct folder_settings settings = { .environment = NULL };
+    enum shoal_err rc = enter(s, why);
+    if (rc == SHOAL_OK && (rc = plan_launch(&l, why)) == SHOAL_OK &&
+        (rc = folder_settings_load(l.program, &settings, why)) == SHOAL_OK) {
+        l.settings = &settings;
+        folder_settings_print(&settings, l.hash);
+        rc = share_or_start(s, joiner, &l, may_wait, why);
     }
-    folder_settings_print(l.settings);
-    read_end(s, "program", version, sizeof(version));
-    read_end(s, "settings", settings, sizeof(settings));
-    const bool is_alike = strncmp(settings, l.settings, strcspn(l.settings, " ")) == 0;
-    if (is_running(s) && is_alike && strverscmp(l.version, version) <= 0) {
-        return await_address(s, why);
+    if (rc == SHOAL_OK) {
+        rc = folder_server_lock(s, LOCK_BUSY, F_RDLCK, why);
+    } else {
+        folder_server_leave(s); /* Two commands must not wait for each other. */
     }
-    if (is_running(s) && !is_alike && folder_lock_held(s->lock_fd, LOCK_BUSY) != F_UNLCK) {
-        const char *theirs = strchr(settings, ' ');
-        const char *ours = strchr(l.settings, ' ');
-        return err_set(why, SHOAL_ECONFLICT,
-                       "another command uses your folders with other settings or another --model: "
-                       "end it, or give the same. It sets%s, and this one%s",
-                       theirs != NULL ? theirs : " none", ours != NULL ? ours : " none");
-    }
-    return start_at_last_port(s, &l, why);
+    s->has_joined = rc == SHOAL_OK;
+    folder_lock_drop(s->lock_fd, LOCK_DOOR);
+    folder_settings_release(&settings);
+    return rc;
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
@@ -348,14 +494,53 @@ void folder_server_init(struct folder_server *s, const char *dir, const struct c
     (void)snprintf(s->dir, sizeof(s->dir), "%s", dir);
 }
 
-enum shoal_err folder_server_join(struct folder_server *s, struct errbuf *why)
+void folder_servers_init(struct folder_server all[FOLDER_SERVERS_MAX], const char *dir,
+                         const struct clock *clock)
 {
-    enum shoal_err rc = enter(s, why);
-    if (rc == SHOAL_OK && (rc = find_or_start(s, why)) == SHOAL_OK) {
-        rc = folder_server_lock(s, LOCK_BUSY, F_RDLCK, why);
+    folder_server_init(&all[0], dir, clock);
+    for (int i = 1; i < FOLDER_SERVERS_MAX; i++) {
+        char further[DISK_PATH_MAX]; /* If it is cut, the path of its lock is too long anyway. */
+        (void)disk_join(further, sizeof(further), dir, (char[]){ (char)('1' + i), '\0' });
+        folder_server_init(&all[i], further, clock);
     }
-    folder_lock_drop(s->lock_fd, LOCK_DOOR);
-    return rc;
+}
+
+bool folder_server_is_running(const struct folder_server *s)
+{
+    const int fd = open_file(s, "lock", O_RDONLY);
+    if (fd < 0) {
+        return false;
+    }
+    const bool is_held = folder_lock_held(fd, LOCK_SERVER) == F_WRLCK;
+    (void)close(fd);
+    return is_held;
+}
+
+enum shoal_err folder_server_join(struct folder_server *s, const struct folder_joiner *joiner,
+                                  struct errbuf *why)
+{
+    const uint64_t deadline_ns = clock_mono_ns(s->clock) + PATIENCE_NS;
+    for (;;) {
+        const bool may_wait = clock_mono_ns(s->clock) < deadline_ns;
+        const enum shoal_err rc = try_join(s, joiner, may_wait, why);
+        if (rc != SHOAL_EBUSY || !may_wait) {
+            return rc;
+        }
+        clock_pause_until(s->clock, clock_mono_ns(s->clock) + PATIENT_LOOK_NS);
+    }
+}
+
+/* Without the lock, other commands only go to a further server. */
+void folder_server_grant(const struct folder_server *s, uint64_t files)
+{
+    (void)lock_grant(s, F_OFD_SETLK, s->has_its_providers ? F_RDLCK : F_UNLCK, files);
+}
+
+void folder_server_leave(const struct folder_server *s)
+{
+    struct flock grants = { .l_type = F_UNLCK, .l_whence = SEEK_SET, .l_start = GRANTS_BEGIN };
+    (void)fcntl(s->lock_fd, F_OFD_SETLK, &grants);
+    folder_lock_drop(s->lock_fd, LOCK_BUSY);
 }
 
 /* A visitor keeps the door, so that nobody replaces the server or joins a bare one. */
@@ -376,6 +561,26 @@ enum shoal_err folder_server_stop(struct folder_server *s, struct errbuf *why)
 {
     const enum shoal_err rc = enter(s, why);
     return rc == SHOAL_OK ? end_server(s, why) : rc;
+}
+
+enum shoal_err folder_server_stop_outdated(struct folder_server *s, struct errbuf *why)
+{
+    const uint64_t deadline_ns = clock_mono_ns(s->clock) + PATIENCE_NS;
+    enum shoal_err rc = SHOAL_OK;
+    struct buf room;
+    buf_init(&room, SETTINGS_BYTES_MAX);
+    while (folder_server_is_running(s) && (rc = enter(s, why)) == SHOAL_OK && read_address(s) &&
+           folder_settings_are_outdated(read_record(s, &room))) {
+        if (folder_lock_held(s->lock_fd, LOCK_BUSY) == F_UNLCK ||
+            clock_mono_ns(s->clock) >= deadline_ns) {
+            rc = end_server(s, why);
+            break;
+        }
+        folder_lock_drop(s->lock_fd, LOCK_DOOR);
+        clock_pause_until(s->clock, clock_mono_ns(s->clock) + PATIENT_LOOK_NS);
+    }
+    buf_release(&room);
+    return rc;
 }
 
 enum shoal_err folder_server_connect(const struct folder_server *s, const char *key,

@@ -12,9 +12,9 @@ static const struct buf no_body;
 /* What the commands that are about all indexes work with. */
 struct folders_visit {
     struct arena arena;
-    struct folder_server server;
     struct folder_files named;
-    struct folder_indexes all; /* empty, and without a handle, if no folder was ever asked */
+    struct folder_server servers[FOLDER_SERVERS_MAX];
+    struct folder_indexes all[FOLDER_SERVERS_MAX]; /* without a handle if that server never ran */
 };
 
 static int visit(struct cli *cli, enum shoal_err (*work)(const struct cli *, struct folders_visit *,
@@ -24,15 +24,21 @@ static int visit(struct cli *cli, enum shoal_err (*work)(const struct cli *, str
     struct errbuf why = { 0 };
     struct folders_visit v = { .named = { .include = "", .exclude = "" } };
     enum shoal_err rc = folder_data_path("folders", dir, &why);
-    v.all = (struct folder_indexes){ .arena = &v.arena, .server = &v.server, .named = &v.named };
     arena_init(&v.arena, FOLDER_ARENA_MAX);
-    folder_server_init(&v.server, dir, cli->clock);
+    folder_servers_init(v.servers, dir, cli->clock);
+    for (size_t i = 0; i < FOLDER_SERVERS_MAX; i++) {
+        v.all[i] = (struct folder_indexes){ .arena = &v.arena,
+                                            .server = &v.servers[i],
+                                            .named = &v.named };
+    }
     if (rc == SHOAL_OK) {
         rc = work(cli, &v, &why);
     }
     (void)fflush(stdout);
-    shoal_close(v.all.db);
-    folder_server_release(&v.server);
+    for (size_t i = 0; i < FOLDER_SERVERS_MAX; i++) {
+        shoal_close(v.all[i].db);
+        folder_server_release(&v.servers[i]);
+    }
     arena_release(&v.arena);
     return rc == SHOAL_OK ? CLI_OK : cli_fail(err_why(&why, rc));
 }
@@ -40,12 +46,15 @@ static int visit(struct cli *cli, enum shoal_err (*work)(const struct cli *, str
 static enum shoal_err read_indexes(struct folders_visit *v, struct errbuf *why)
 {
     enum shoal_err rc = SHOAL_OK;
-    if (access(v->server.dir, F_OK) != 0 ||
-        (rc = folder_server_visit(&v->server, &v->all.db, why)) != SHOAL_OK) {
-        return rc;
+    for (size_t i = 0; rc == SHOAL_OK && i < FOLDER_SERVERS_MAX; i++) {
+        struct folder_server *server = &v->servers[i];
+        if (access(server->dir, F_OK) == 0 &&
+            (rc = folder_server_visit(server, &v->all[i].db, why)) == SHOAL_OK &&
+            (rc = folder_server_lock(server, LOCK_INDEXES, F_WRLCK, why)) == SHOAL_OK) {
+            rc = folder_indexes_read(&v->all[i], why);
+        }
     }
-    rc = folder_server_lock(&v->server, LOCK_INDEXES, F_WRLCK, why);
-    return rc == SHOAL_OK ? folder_indexes_read(&v->all, why) : rc;
+    return rc;
 }
 
 /* --- the list --------------------------------------------------------------------------------- */
@@ -73,6 +82,7 @@ static bool add_size(void *arg, const char *name)
 
 struct folder_row {
     const char *state;
+    size_t process; /* counts from 1 */
     uint64_t bytes, passages, pending, unread, scans;
     char problem[ERRBUF_TEXT_MAX];
 };
@@ -141,6 +151,9 @@ static void put_json(struct json_writer *w, const struct folder_index *index,
     folder_files_put(w, &index->files, false);
     json_member_str(w, "state", row->state);
     json_member_u64(w, "bytes", row->bytes);
+    if (row->process > 1) {
+        json_member_u64(w, "process", row->process);
+    }
     if (index->name[0] != '\0') {
         json_member_str(w, "collection", index->name);
         json_member_u64(w, "passages", row->passages);
@@ -161,6 +174,9 @@ static void put_cells(struct cli_table *t, const struct folder_index *index,
     (void)buf_printf(&text, f->len > 1 ? "%s and %zu more" : "%s", f->paths[0], f->len - 1);
     (void)buf_printf(&text, "%s%s%s%s", f->include[0] != '\0' ? ", only " : "", f->include,
                      f->exclude[0] != '\0' ? ", without " : "", f->exclude);
+    if (row->process > 1) {
+        (void)buf_printf(&text, ", in process %zu", row->process);
+    }
     table_put(t, buf_slice(&text));
     table_put_bytes(t, (double)row->bytes);
     table_printf(t, index->name[0] != '\0' ? "%.0f of %.0f" : "-",
@@ -173,46 +189,64 @@ static void put_cells(struct cli_table *t, const struct folder_index *index,
     buf_release(&text);
 }
 
+static enum shoal_err put_rows(const struct folder_indexes *all, size_t process,
+                               struct json_writer *w, struct cli_table *table, struct errbuf *why)
+{
+    struct json_doc *doc = NULL;
+    struct json_value sources;
+    enum shoal_err rc = handle__call_path(all->db, "GET", "/v1/sources", &no_body, &doc, &sources,
+                                          why);
+    if (rc == SHOAL_OK && !json_get(sources, "sources", &sources)) {
+        rc = SHOAL_EPROTO;
+    }
+    for (const struct folder_index *x = all->first; rc == SHOAL_OK && x != NULL; x = x->next) {
+        struct folder_row row = describe(all->db, x, sources);
+        row.process = process;
+        put_json(w, x, &row);
+        put_cells(table, x, &row);
+    }
+    json_free(doc);
+    return rc;
+}
+
 static enum shoal_err list(const struct cli *cli, struct folders_visit *v, struct errbuf *why)
 {
     static const struct table_column columns[] = { { "FOLDER", TABLE_CUT_BEGINNING },
                                                    { "SIZE", TABLE_WHOLE },
                                                    { "PASSAGES EMBEDDED", TABLE_WHOLE },
                                                    { "STATE", TABLE_CUT_END } };
-    struct json_doc *doc = NULL;
-    struct json_value sources = { 0 };
     enum shoal_err rc = read_indexes(v, why);
-    if (rc == SHOAL_OK && v->all.first != NULL) {
-        rc = handle__call_path(v->all.db, "GET", "/v1/sources", &no_body, &doc, &sources, why);
-    }
-    if (rc != SHOAL_OK || (doc != NULL && !json_get(sources, "sources", &sources))) {
-        json_free(doc);
-        return rc != SHOAL_OK ? rc : SHOAL_EPROTO;
-    }
+    bool is_running = false;
+    bool has_rows = false;
     struct cli_table table;
     struct json_writer w;
     struct buf json;
     table_init(&table, columns, sizeof(columns) / sizeof(columns[0]));
     json_begin_body(&w, &json, HANDLE_BODY_MAX);
-    json_member_bool(&w, "running", v->all.db != NULL && !v->server.is_bare);
+    for (size_t i = 0; i < FOLDER_SERVERS_MAX; i++) {
+        is_running |= v->all[i].db != NULL && !v->servers[i].is_bare;
+    }
+    json_member_bool(&w, "running", is_running);
     json_open_array(&w, "folders");
-    for (const struct folder_index *x = v->all.first; x != NULL; x = x->next) {
-        const struct folder_row row = describe(v->all.db, x, sources);
-        put_json(&w, x, &row);
-        put_cells(&table, x, &row);
+    for (size_t i = 0; rc == SHOAL_OK && i < FOLDER_SERVERS_MAX; i++) {
+        if (v->all[i].first != NULL) {
+            has_rows = true;
+            rc = put_rows(&v->all[i], i + 1, &w, &table, why);
+        }
     }
     json_end_array(&w);
     json_end_object(&w);
     const char *text = config_bool(cli->options, "json") ? buf_cstr(&json) : NULL;
-    rc = json.failed;
-    if (text != NULL || v->all.first == NULL) {
-        puts(text != NULL ? text : "No folder has an index.");
+    rc = rc == SHOAL_OK ? json.failed : rc;
+    if (rc == SHOAL_OK && text == NULL && has_rows) {
+        rc = table_print(&table) == CLI_OK ? SHOAL_OK : SHOAL_ENOMEM;
+    } else {
         table_release(&table);
-    } else if (table_print(&table) != CLI_OK) {
-        rc = SHOAL_ENOMEM;
+    }
+    if (rc == SHOAL_OK && (text != NULL || !has_rows)) {
+        puts(text != NULL ? text : "No folder has an index.");
     }
     buf_release(&json);
-    json_free(doc);
     return rc;
 }
 
@@ -221,9 +255,15 @@ static enum shoal_err list(const struct cli *cli, struct folders_visit *v, struc
 static enum shoal_err stop(const struct cli *cli, struct folders_visit *v, struct errbuf *why)
 {
     (void)cli;
-    const enum shoal_err rc = access(v->server.dir, F_OK) == 0 ? folder_server_stop(&v->server, why)
-                                                               : SHOAL_OK;
-    if (rc == SHOAL_OK && folder_lock_held(v->server.lock_fd, LOCK_USERS) != F_UNLCK) {
+    enum shoal_err rc = SHOAL_OK;
+    bool is_used = false;
+    for (size_t i = 0; rc == SHOAL_OK && i < FOLDER_SERVERS_MAX; i++) {
+        if (access(v->servers[i].dir, F_OK) == 0) {
+            rc = folder_server_stop(&v->servers[i], why);
+            is_used |= folder_lock_held(v->servers[i].lock_fd, LOCK_USERS) != F_UNLCK;
+        }
+    }
+    if (rc == SHOAL_OK && is_used) {
         cli_note("a command on a folder is still running, and will start the process again");
     }
     return rc;
@@ -322,15 +362,14 @@ static enum shoal_err erase_index(struct shoal *db, const struct folder_index *i
     return rc;
 }
 
-/* Erases each index that has the path, or one below it. One of a folder above it stays. */
+/* Erases each index that has the path, or one below it. One of a folder above it stays, and sets
+ * *above. */
 static enum shoal_err forget_path(const struct folder_indexes *all, const char *path,
-                                  struct errbuf *why)
+                                  bool *is_found, const char **above, struct errbuf *why)
 {
-    const char *above = NULL;
-    bool is_found = false;
     for (const struct folder_index *x = all->first; x != NULL; x = x->next) {
         bool is_meant = folder_index_has_moved_to(x, path);
-        const char *outer = above;
+        const char *outer = *above;
         for (size_t i = 0; i < x->files.len; i++) {
             is_meant |= folder_contains(path, x->files.paths[i]);
             outer = folder_reaches(x->files.paths[i], path) ? x->files.paths[i] : outer;
@@ -339,29 +378,33 @@ static enum shoal_err forget_path(const struct folder_indexes *all, const char *
         if (rc != SHOAL_OK) {
             return rc;
         }
-        is_found |= is_meant;
-        above = is_meant ? above : outer;
+        *is_found |= is_meant;
+        *above = is_meant ? *above : outer;
     }
-    if (above != NULL) {
-        return err_set(why, SHOAL_ECONFLICT,
-                       "%s is a part of the index of %s: forget that, or name it in a .shoalignore",
-                       path, above);
-    }
-    return is_found ? SHOAL_OK
-                    : err_set(why, SHOAL_ENOTFOUND, "%s has no index; see `shoal folders`", path);
+    return SHOAL_OK;
 }
 
 static enum shoal_err forget(const struct cli *cli, struct folders_visit *v, struct errbuf *why)
 {
     char path[DISK_PATH_MAX];
-    const struct folder_files named = { (const char *[]){ path }, 1, "", "" };
-    v->all.named = &named;
+    const char *paths[] = { path };
+    const char *above = NULL;
+    bool is_found = false;
+    v->named = (struct folder_files){ paths, 1, "", "" };
     enum shoal_err rc = folder_resolve(cli->words[0], path, why);
-    if (rc == SHOAL_OK && (rc = read_indexes(v, why)) == SHOAL_OK) {
-        rc = forget_path(&v->all, path, why);
+    rc = rc == SHOAL_OK ? read_indexes(v, why) : rc;
+    for (size_t i = 0; rc == SHOAL_OK && i < FOLDER_SERVERS_MAX; i++) {
+        rc = forget_path(&v->all[i], path, &is_found, &above, why);
     }
-    v->all.named = &v->named;
-    return rc;
+    v->named.paths = NULL;
+    if (rc == SHOAL_OK && above != NULL) {
+        return err_set(why, SHOAL_ECONFLICT,
+                       "%s is a part of the index of %s: forget that, or name it in a .shoalignore",
+                       path, above);
+    }
+    return rc != SHOAL_OK || is_found
+               ? rc
+               : err_set(why, SHOAL_ENOTFOUND, "%s has no index; see `shoal folders`", path);
 }
 
 /* A path that fails costs no other. */

@@ -7,6 +7,7 @@
 #include "client/cli/folder.h"
 #include "client/cli/help.h"
 #include "client/cli/progress.h"
+#include "client/cli/settings_file.h"
 #include "client/cli/terminal.h"
 #include "client/handle.h"
 #include "sync/shard_key.h"
@@ -222,7 +223,7 @@ extern const struct cli_command cli_examples_command, cli_embedder_command, cli_
 extern const struct cli_command cli_erase_command, cli_grep_command, cli_source_command;
 extern const struct cli_command cli_tables_command, cli_sql_command;
 extern const struct cli_command cli_outline_command, cli_read_command;
-extern const struct cli_command cli_folders_command, cli_forget_command;
+extern const struct cli_command cli_folders_command, cli_forget_command, cli_config_command;
 
 const struct cli_command *const cli_commands[] = {
     &cli_ask_command,        &cli_chat_command,      &cli_ui_command,       &cli_mcp_command,
@@ -232,7 +233,7 @@ const struct cli_command *const cli_commands[] = {
     &cli_collection_command, &cli_export_command,    &cli_import_command,   &cli_snapshot_command,
     &cli_model_command,      &cli_status_command,    &cli_cluster_command,  &cli_limits_command,
     &cli_tenant_command,     &cli_key_command,       &cli_embedder_command, &cli_provider_command,
-    &cli_erase_command,      &cli_source_command,
+    &cli_erase_command,      &cli_source_command,    &cli_config_command,
 };
 const size_t cli_commands_len = sizeof(cli_commands) / sizeof(cli_commands[0]);
 
@@ -496,6 +497,22 @@ static bool takes_tenant(const struct cli_command *command)
            command == &cli_sql_command || command == &cli_source_command;
 }
 
+/* A command on a folder reads the settings file at each request, and reports its faults then. */
+static int export_settings(const struct cli *cli, const struct cli_command *command)
+{
+    struct errbuf why = { 0 };
+    const bool is_local = (command == &cli_provider_command && cli->words_len == 1) ||
+                          (command == &cli_model_command && !cli_model_asks_server(cli) &&
+                           !config_bool(cli->options, "folders"));
+    const enum shoal_err rc = command == &cli_config_command
+                                  ? SHOAL_OK
+                                  : settings_file_export(is_local ? "" : "XDG_DATA_HOME", &why);
+    if (rc != SHOAL_OK && (command == &cli_folders_command || command == &cli_forget_command)) {
+        cli_note(err_why(&why, rc));
+    }
+    return rc != SHOAL_OK && is_local ? cli_fail(err_why(&why, rc)) : CLI_OK;
+}
+
 static int run_command(const struct config *options)
 {
     const char *const *words = NULL;
@@ -525,11 +542,14 @@ static int run_command(const struct config *options)
     if (command->timeout_ms != 0 && !config_is_set(options, "timeout")) {
         cli.timeout_ms = command->timeout_ms;
     }
+    if (export_settings(&cli, command) != CLI_OK) {
+        return CLI_FAILED;
+    }
     if (command == &cli_model_command && !cli_model_asks_server(&cli)) { /* files, and no server */
         return command->run(&cli);
     }
     if (command == &cli_provider_command || command == &cli_folders_command ||
-        command == &cli_forget_command) {
+        command == &cli_forget_command || command == &cli_config_command) {
         return command->run(&cli);
     }
     if (!take_consistency(&cli)) {

@@ -319,6 +319,7 @@ static int run_mcp(struct cli *cli)
         return cli_fail("the collection's name is too long");
     }
     if (cli->folder != NULL) { /* It is read from now on. A request will tell of a failure too. */
+        folder_serve_assistant(cli->folder);
         if (folder_begin(cli->folder, cli->session, &why) != SHOAL_OK) {
             cli_note(why.text);
         }

@@ -93,7 +93,7 @@ static int run_provider(struct cli *cli)
 
 static const struct command_usage usages[] = {
     { "provider check PROVIDER", "tries a provider, named as for shoald, and says what to set" },
-    { "provider check", "tries those in SHOALD_PROVIDER" },
+    { "provider check", "tries those in SHOALD_PROVIDER, or those of your settings" },
 };
 
 const struct cli_command cli_provider_command = {

@@ -218,11 +218,10 @@ def test_no_text_goes_to_the_provider_of_another_command(owner):
         assert "a.txt" in json.dumps(call(assistant, "search", text="thing0x"))
         with owner.running("folders", "open", "--wait", "./mine/public", env=env) as script:
             assert script.stdout.readline()
-            assert "SHOALD_PROVIDER" in owner.run("documents", "./mine", code=1)[1]
-            assert "--model" in owner.run("ask", "./mine", "why", "--model=m", code=1, env=env)[1]
-            assert call(assistant, "search", text="thing0x")["isError"]
             states = [(f["state"], f["pending"]) for f in owner.folders()]
             assert states == [("closed", 2), ("current", 0)]
+            assert "a.txt" in json.dumps(call(assistant, "search", text="thing0x"))
+            assert len(owner.servers()) == 2
         assert "a.txt" in json.dumps(call(assistant, "search", text="thing0x"))
         assert list(embedded(other)) == [text_of(1)]
 
