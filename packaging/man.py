@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the manual page of a program from what it prints with --help.
+"""Writes the manual page of a program from its complete help.
 
     man.py PROGRAM SECTION PAGE.gz [EMULATOR...]
 
@@ -15,6 +15,7 @@ from pathlib import Path
 HEADING = re.compile(r"([A-Z][\w ]*):")
 ENTRY = re.compile(r"  (\S.*?)(?:  +(\S.*))?")
 SEE_ALSO = {"shoal": "shoald", "shoald": "shoal"}
+ALL_HELP = {"shoal": "help", "shoald": "--help"}
 SECTIONS = {"shoal": 1, "shoald": 8}
 
 
@@ -57,7 +58,7 @@ def manual(program: Path, section: int, emulator: list[str]) -> str:
     name = program.name
     told = [subprocess.run([*emulator, program, option], capture_output=True, text=True,
                            check=True).stdout
-            for option in ("--help", "--version")]
+            for option in (ALL_HELP[name], "--version")]
     usage, _, *lines = told[0].splitlines()
     synopsis = usage.removeprefix(f"Usage: {name} ")
     # The first sentence says what the program is.

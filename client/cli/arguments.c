@@ -19,11 +19,8 @@ static bool is_one_of(const char *word, const char *const *list)
 
 static int check_flag(const struct config_option *option, const char *const *words, size_t len)
 {
-    bool takes_folder = false;
-    for (size_t i = 0; i < cli_commands_len; i++) {
-        takes_folder |= cli_commands[i]->takes_folder &&
-                        strcmp(cli_commands[i]->name, words[0]) == 0;
-    }
+    const struct cli_command *command = cli_find_command(words[0]);
+    const bool takes_folder = command != NULL && command->takes_folder;
     const bool is_on_folder = IS_ONE_OF(words[0], "folders", "forget") ||
                               (takes_folder && len > 1 && folder_is_path(words[1]));
     const bool is_allowed = help_allows(option, words, len);
@@ -61,6 +58,63 @@ int arguments_check(const struct config_option *table, size_t table_len, int arg
 static bool is_further_path(const char *word)
 {
     return folder_is_path(word) && (strchr("./~", word[0]) != NULL || access(word, F_OK) == 0);
+}
+
+size_t arguments_count_text(const char *const *words, size_t len)
+{
+    size_t at = 2;
+    while (at < len && folder_is_path(words[1]) && is_further_path(words[at])) {
+        at++;
+    }
+    return at < len ? len - at : 0;
+}
+
+/* Returns how many words stand before the files and folders at the end. */
+static size_t count_before_paths(const struct cli *cli)
+{
+    size_t len = cli->words_len;
+    while (len > 1 && access(cli->words[len - 1], F_OK) == 0) {
+        len--;
+    }
+    return len;
+}
+
+bool arguments_have_paths_last(const struct cli *cli, const struct cli_command *command)
+{
+    return command->takes_folder && command->takes_text &&
+           count_before_paths(cli) < cli->words_len && access(cli->words[0], F_OK) != 0;
+}
+
+static void append_quoted(struct buf *out, const char *word)
+{
+    const bool is_plain = word[0] != '\0' && strpbrk(word, " \t\n!\"#$&'()*;<>?[\\]^`{|}~") == NULL;
+    (void)buf_append_str(out, is_plain ? "" : "'");
+    for (const char *c = word; *c != '\0'; c++) {
+        (void)(*c == '\'' ? buf_append_str(out, "'\\''") : buf_append_char(out, *c));
+    }
+    (void)buf_append_str(out, is_plain ? "" : "'");
+}
+
+int arguments_refuse_order(const struct cli *cli, const struct cli_command *command,
+                           const char *cause)
+{
+    const size_t text_len = count_before_paths(cli);
+    struct buf line;
+    buf_init(&line, TEXT_BYTES_MAX);
+    for (size_t i = text_len; i < cli->words_len; i++) {
+        (void)buf_append_str(&line, folder_is_path(cli->words[i]) ? " " : " ./");
+        append_quoted(&line, cli->words[i]);
+    }
+    for (size_t i = 0; i < text_len; i++) {
+        (void)buf_append_str(&line, i == 0 && cli->words[0][0] == '-' ? " -- " : " ");
+        append_quoted(&line, cli->words[i]);
+    }
+    cli_notef("\"%s\" was taken as a collection, but %s. To search files, name them first: "
+              "shoal %s%s",
+              cli->words[0], cause, command->name,
+              buf_cstr(&line) != NULL ? line.data : " PATH TEXT");
+    buf_release(&line);
+    return CLI_FAILED;
 }
 
 /* The last word is the text, the document or the file of questions, whatever it looks like. */

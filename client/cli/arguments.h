@@ -1,5 +1,5 @@
 /* Arguments: which words of a command are paths and which are its text, and which flags it takes.
- * Both functions give the exit code. Threads: one. */
+ * Threads: one. */
 #ifndef SHOAL_CLIENT_CLI_ARGUMENTS_H
 #define SHOAL_CLIENT_CLI_ARGUMENTS_H
 
@@ -7,10 +7,19 @@
 
 /* Refuses a flag that a command on folders would pass over, and a choice of files that one on a
  * collection would. Variables of the environment are defaults for all commands, and may stay
- * unused.
+ * unused. This call and the next give the exit code.
  */
 int arguments_check(const struct config_option *table, size_t table_len, int argc, char **argv);
 /* Runs the command with its paths as one word, and its text as one. */
 int arguments_run(struct cli *cli, const struct cli_command *command, bool has_paths);
+
+/* Returns how many of the words, which begin with a command's name, are its text. */
+size_t arguments_count_text(const char *const *words, size_t len);
+/* Returns whether the text comes first and paths follow, as for grep(1). That is also how a
+ * collection is searched for a path. */
+bool arguments_have_paths_last(const struct cli *cli, const struct cli_command *command);
+/* Says why that has failed, and what to type instead. Gives CLI_FAILED. */
+int arguments_refuse_order(const struct cli *cli, const struct cli_command *command,
+                           const char *cause);
 
 #endif

@@ -58,6 +58,8 @@ struct cli_command {
 /* All commands, in the order of --help. The list is in main_shoal.c. */
 extern const struct cli_command *const cli_commands[];
 extern const size_t cli_commands_len;
+/* Returns NULL if there is none of this name. */
+const struct cli_command *cli_find_command(const char *name);
 
 /* Returns whether this subcommand of `shoal model` needs a server. */
 bool cli_model_asks_server(const struct cli *cli);

@@ -1,6 +1,8 @@
 #include "client/cli/help.h"
 
+#include "base/scan.h"
 #include "client/cli/cli.h"
+#include "client/cli/short_options.h"
 #include "client/cli/terminal.h"
 
 #include <string.h>
@@ -9,7 +11,7 @@
 /* Of --help: where the second column begins, and how long a line may be. */
 #define HELP_COLUMN 34
 #define HELP_WIDTH 80
-#define HELP_BYTES_MAX (64u << 10)
+#define HELP_ENTRY_MAX 1024
 /* Whoever presses a key does not wait for a server that is slow. */
 #define COMPLETE_TIMEOUT_MS 500
 
@@ -64,7 +66,79 @@ void help_print_first_screen(FILE *to)
         fprintf(to, "\n%s:\n  %sshoal %s%s\n", examples[i].help, terminal_style(to, STYLE_BOLD),
                 examples[i].words, terminal_style(to, STYLE_PLAIN));
     }
-    fputs("\n`shoal help` lists all commands, and `shoal help ask` explains one.\n", to);
+    fputs("\n`shoal --help` lists the commands, and `shoal ask --help` explains one.\n", to);
+}
+
+void help_print_summary(FILE *to)
+{
+    fputs("Usage: shoal [OPTIONS] COMMAND\n"
+          "\n"
+          "Shoal answers questions from your documents, and cites them. A FOLDER is a path\n"
+          "with a slash, such as ./notes; a word without one names a server's collection.\n"
+          "\n"
+          "Ask and search:\n"
+          "  ask FOLDER QUESTION       answers with citations\n"
+          "  search FOLDER TEXT        finds the best passages\n"
+          "  grep FOLDER PATTERN       prints the lines that have a text\n"
+          "  chat FOLDER               holds a conversation\n"
+          "  ui FOLDER                 opens the console in a browser\n"
+          "  mcp FOLDER                serves an assistant\n"
+          "\n"
+          "Look into documents:\n"
+          "  documents FOLDER          lists them\n"
+          "  outline, read             show the headings of one, and print a part of it\n"
+          "  tables, sql               list their tables, and query those\n"
+          "\n"
+          "Set up:\n"
+          "  config                    shows and changes your model, provider and threads\n"
+          "  folders, forget           list and erase the indexes of your folders\n"
+          "  model, provider           manage models, and try a server of models\n"
+          "  eval, examples            measure answers, and print them for fine-tuning\n"
+          "\n"
+          "Work with a server:\n"
+          "  status, cluster           show it, and move its shards\n"
+          "  collection, embedder      manage collections, and change their embedders\n"
+          "  ingest, source, erase     store, follow and erase documents\n"
+          "  import, export, snapshot  copy points, and make backups\n"
+          "  tenant, key, limits       manage access\n"
+          "\n"
+          "Options:\n"
+          "  --json                    prints JSON\n"
+          "  --url URL, --key KEY      name a server and its access key\n"
+          "  -h, --help, -V, --version\n"
+          "\n"
+          "`shoal COMMAND --help` explains a command. `shoal help` prints everything.\n",
+          to);
+}
+
+static void print_short_option(FILE *to, const struct short_option *o, bool names_commands)
+{
+    char words[HELP_COLUMN];
+    char help[HELP_ENTRY_MAX] = "";
+    size_t len = 0;
+    (void)snprintf(words, sizeof(words), "-%c%s%s", o->letter, o->value != NULL ? " " : "",
+                   o->value != NULL ? o->value : "");
+    for (const char *at = names_commands ? o->commands : NULL; at != NULL && at[1] != '\0';) {
+        const char *end = strchr(at + 1, ' ');
+        len += (size_t)snprintf(help + len, sizeof(help) - len, "%.*s%c ", (int)(end - at - 1),
+                                at + 1, end[1] != '\0' ? ',' : ':');
+        at = end;
+    }
+    if (o->help != NULL) {
+        (void)snprintf(help + len, sizeof(help) - len, "%s", o->help);
+    } else {
+        (void)snprintf(help + len, sizeof(help) - len, "as %.*s.", (int)strcspn(o->flag, "="),
+                       o->flag);
+    }
+    print_usage(to, &(struct command_usage){ words, help });
+}
+
+void help_print_short_options(FILE *to)
+{
+    fputs("\nShort options:\n", to);
+    for (const struct short_option *o = short_options; o->letter != '\0'; o++) {
+        print_short_option(to, o, true);
+    }
 }
 
 void help_print_commands(FILE *to)
@@ -125,35 +199,81 @@ static bool is_about(const char *text, const char *end, const char *const *topic
 
 static bool takes_folder(const char *const *topic, size_t topic_len)
 {
-    for (size_t i = 0; i < cli_commands_len; i++) {
-        if (cli_commands[i]->takes_folder && strcmp(cli_commands[i]->name, topic[0]) == 0) {
-            return true;
-        }
-    }
-    return topic_len > 1 && strcmp(topic[0], "folders") == 0 && strcmp(topic[1], "open") == 0;
+    const struct cli_command *command = cli_find_command(topic[0]);
+    return (command != NULL && command->takes_folder) ||
+           (topic_len > 1 && strcmp(topic[0], "folders") == 0 && strcmp(topic[1], "open") == 0);
 }
 
-/* The help of an option begins with the commands that take it: "search, ask: how many ..". FOLDER
- * stands for all that take one. */
+/* Returns the end of the list of commands that a sentence begins with, or NULL. */
+static const char *find_list_end(const char *sentence)
+{
+    char name[HELP_COLUMN];
+    const char *colon = strchr(sentence, ':');
+    const char *stop = strstr(sentence, ". ");
+    (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(sentence, " ,:"), sentence);
+    const bool names_command = cli_find_command(name) != NULL || strcmp(name, "FOLDER") == 0;
+    return names_command && colon != NULL && (stop == NULL || colon < stop) ? colon : NULL;
+}
+
+/* Returns the next sentence that begins with such a list, or the end of the text. */
+static const char *find_next_part(const char *help)
+{
+    const char *at = strstr(help, ". ");
+    while (at != NULL && find_list_end(at + 2) == NULL) {
+        at = strstr(at + 2, ". ");
+    }
+    return at != NULL ? at + 2 : help + strlen(help);
+}
+
+/* Each part of an option's help begins with the commands that it is about: "search, ask: how many
+ * ..". FOLDER stands for all that take one. Returns the part about the topic, or an empty one. It
+ * keeps its list only where that tells subcommands apart. */
+static struct slice find_part(const char *help, const char *const *topic, size_t topic_len)
+{
+    for (const char *part = help; *part != '\0'; part = find_next_part(part)) {
+        const char *colon = find_list_end(part);
+        for (const char *at = part; colon != NULL && at < colon;) {
+            const size_t len = strcspn(at, ",:");
+            if (slice_is(slice_make(at, len), "FOLDER")
+                    ? takes_folder(topic, topic_len)
+                    : is_about(at, at + len, topic, topic_len)) {
+                at = topic_len == 1 && memchr(at, ' ', len) != NULL ? part : colon + 2;
+                return line_trim(slice_make(at, (size_t)(find_next_part(part) - at)));
+            }
+            at += len + strspn(at + len, ", ");
+        }
+    }
+    return (struct slice){ 0 };
+}
+
 static bool takes_option(const char *help, const char *const *topic, size_t topic_len)
 {
-    const char *colon = strchr(help, ':');
-    while (colon != NULL && help < colon) {
-        const size_t len = strcspn(help, ",:");
-        if (slice_is(slice_make(help, len), "FOLDER")
-                ? takes_folder(topic, topic_len)
-                : is_about(help, help + len, topic, topic_len)) {
-            return true;
-        }
-        help += len + strspn(help + len, ", ");
-    }
-    return false;
+    return find_part(help, topic, topic_len).len > 0;
 }
 
-bool help_print_topic(FILE *to, const struct config *c, const struct config_option *options,
-                      size_t options_len, const char *const *words, size_t words_len)
+static void print_option(FILE *to, const struct config_option *o, struct slice part,
+                         const char *command)
 {
-    struct buf text;
+    char letter[sizeof("-x, ")] = "";
+    char words[HELP_WIDTH];
+    char help[HELP_ENTRY_MAX];
+    for (const struct short_option *s = short_options; s->letter != '\0'; s++) {
+        if (s->help == NULL && short_option_is_for(s, command) &&
+            slice_is(slice_make(s->flag + 2, strcspn(s->flag + 2, "=")), o->key)) {
+            (void)snprintf(letter, sizeof(letter), "-%c, ", s->letter);
+        }
+    }
+    (void)snprintf(words, sizeof(words), "%s--%s%s%s", letter, o->key, o->value != NULL ? " " : "",
+                   o->value != NULL ? o->value : "");
+    const bool has_default = o->fallback != NULL && o->kind != CONFIG_BOOL;
+    (void)snprintf(help, sizeof(help), "%.*s%s%s", (int)part.len, part.data,
+                   has_default ? " Default: " : "", has_default ? o->fallback : "");
+    print_usage(to, &(struct command_usage){ words, help });
+}
+
+bool help_print_topic(FILE *to, const struct config_option *options, size_t options_len,
+                      const char *const *words, size_t words_len)
+{
     const size_t topic_len = topic_length(words, words_len);
     if (topic_len == 0) {
         return false;
@@ -165,17 +285,21 @@ bool help_print_topic(FILE *to, const struct config *c, const struct config_opti
             print_usage(to, usage_at(i));
         }
     }
-    buf_init(&text, HELP_BYTES_MAX);
+    const char *heading = "\nOptions:\n";
     for (size_t i = 0; i < options_len; i++) {
-        if (takes_option(options[i].help, words, topic_len)) {
-            config_print_option(c, i, &text);
+        const struct slice part = find_part(options[i].help, words, topic_len);
+        if (part.len > 0) {
+            fputs(heading, to);
+            heading = "";
+            print_option(to, &options[i], part, words[0]);
         }
     }
-    if (text.len > 0) {
-        fprintf(to, "\nOptions:\n%.*s", (int)text.len, text.data);
+    for (const struct short_option *s = short_options; s->letter != '\0'; s++) {
+        if (s->help != NULL && short_option_is_for(s, words[0])) {
+            print_short_option(to, s, false);
+        }
     }
-    fputs("\n`shoal --help` has the options of all commands, as --url, --key and --json.\n", to);
-    buf_release(&text);
+    fputs("\n`shoal help` also has the options of all commands, as --url, --key and --json.\n", to);
     return true;
 }
 
@@ -196,6 +320,31 @@ static struct slice word_behind(const struct command_usage *u, const char *const
         word = repeats ? word : next_word(rest);
     }
     return word;
+}
+
+/* Of the forms that the words fit, the one with the most literal words counts: that is
+ * "documents NAME show ID..." for "documents notes show". */
+bool help_lacks_word(const char *const *words, size_t words_len)
+{
+    size_t best = 0;
+    bool lacks = false;
+    for (size_t i = 0; usage_at(i) != NULL; i++) {
+        const char *at = usage_at(i)->words;
+        struct slice word = next_word(&at);
+        size_t literals = 0;
+        size_t n = 0;
+        while (n < words_len && word.len > 0 && (!is_literal(word) || slice_is(word, words[n]))) {
+            literals += is_literal(word);
+            word = next_word(&at);
+            n++;
+        }
+        const bool is_complete = word.len == 0 || word.data[0] == '[';
+        if (!is_literal(word) && literals > 0 && literals >= best) {
+            lacks = !is_complete && (lacks || literals > best);
+            best = literals;
+        }
+    }
+    return lacks;
 }
 
 static void print_collections(const struct config *c)
@@ -249,12 +398,7 @@ static void print_words(const struct config *c, const char *const *words, size_t
 /* Whether the option is of all commands, as --url is. */
 static bool is_general(const char *help)
 {
-    for (size_t i = 0; i < cli_commands_len; i++) {
-        if (takes_option(help, &cli_commands[i]->name, 1)) {
-            return false;
-        }
-    }
-    return true;
+    return find_list_end(help) == NULL;
 }
 
 bool help_allows(const struct config_option *option, const char *const *words, size_t words_len)

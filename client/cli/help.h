@@ -1,5 +1,5 @@
 /* Help and completion, both from the usages of the commands (cli.h). The manual page is made from
- * `--help`.
+ * `shoal help`.
  *
  * Threads: one. */
 #ifndef SHOAL_CLIENT_CLI_HELP_H
@@ -11,13 +11,19 @@
 
 /* What `shoal` alone shows: the five things that most people want, with examples. */
 void help_print_first_screen(FILE *to);
-/* What the program does, and its commands: the part of --help above the options. */
+/* What --help shows: one screen with the commands, by task. */
+void help_print_summary(FILE *to);
+/* What the program does, and every form of each command: the part of `shoal help` above the
+ * options.
+ */
 void help_print_commands(FILE *to);
+/* The part below them. */
+void help_print_short_options(FILE *to);
 
 /* The help of one command, which the first words name: "key", or "key create". What stands behind
  * them does not matter. false: there is no such command, and nothing was printed. */
-bool help_print_topic(FILE *to, const struct config *c, const struct config_option *options,
-                      size_t options_len, const char *const *words, size_t words_len);
+bool help_print_topic(FILE *to, const struct config_option *options, size_t options_len,
+                      const char *const *words, size_t words_len);
 
 /* `shoal complete WORD...`: prints what may stand in the place of the last word, which may be empty
  * or begun: one candidate a line, with a tab and its help where it has one. Nothing where a file's
@@ -29,5 +35,7 @@ int help_complete(const struct config_option *options, size_t options_len, const
 
 /* Returns whether the option is for the command that the words begin with. */
 bool help_allows(const struct config_option *option, const char *const *words, size_t words_len);
+/* Returns whether the words begin a form of a command, and complete none. */
+bool help_lacks_word(const char *const *words, size_t words_len);
 
 #endif

@@ -8,6 +8,7 @@
 #include "client/cli/help.h"
 #include "client/cli/progress.h"
 #include "client/cli/settings_file.h"
+#include "client/cli/short_options.h"
 #include "client/cli/terminal.h"
 #include "client/handle.h"
 #include "sync/shard_key.h"
@@ -24,6 +25,7 @@
 
 #define ENV_PREFIX "SHOALC_"
 #define SHOWN_BYTES_MAX (64u << 20)
+#define ARGUMENTS_BYTES_MAX (256u << 20)
 
 #define OPTION(name, type, value_name, default_text)                                  \
     .key = (name), .kind = (type), .value = (value_name), .fallback = (default_text), \
@@ -31,7 +33,7 @@
 #define FLAG(name) OPTION(name, CONFIG_BOOL, NULL, "false")
 
 static const struct config_option table[] = {
-    { FLAG("help"), .help = "Prints this text." },
+    { FLAG("help"), .help = "Prints a summary, or the forms and options of one command." },
     { FLAG("version"), .help = "Prints the version." },
     { OPTION("url", CONFIG_STRING, "URL", "shoal://127.0.0.1:6334"),
       .help = "The server: shoal://HOST:PORT of its --nng address, or http://HOST:PORT; or "
@@ -79,7 +81,7 @@ static const struct config_option table[] = {
     { FLAG("yes"), .help = "cluster recover: does not ask first." },
     { OPTION("limit", CONFIG_U64, "N", "5"), .min = 1, .max = 1000,
       .help = "search, ask, chat, eval, grep, tables, sql: how many results, passages, lines, "
-              "tables or rows; grep prints all unless given." },
+              "tables or rows. The default does not apply to grep and sql." },
     { OPTION("effort", CONFIG_STRING, "NAME", "auto"),
       .help =
           "ask, chat, eval, examples: quick, auto or thorough; how much work an answer may take." },
@@ -377,7 +379,7 @@ double cli_number(struct json_value v, const char *key)
     return d;
 }
 
-static const struct cli_command *find_command(const char *name)
+const struct cli_command *cli_find_command(const char *name)
 {
     for (size_t i = 0; i < cli_commands_len; i++) {
         if (strcmp(name, cli_commands[i]->name) == 0) {
@@ -468,6 +470,27 @@ static int run_on_url(struct cli *cli, const struct cli_command *command)
     return code;
 }
 
+/* Returns why the first word is no collection that can be searched, or NULL. */
+static const char *find_no_collection(const struct cli *cli)
+{
+    const char *url = config_string(cli->options, "url");
+    const struct shoal_options settings = { .timeout_ms = cli->timeout_ms,
+                                            .api_key = cli_api_key(cli->options) };
+    struct shoal *db = NULL;
+    char *json = NULL;
+    if (!has_database(url)) {
+        return "there is none";
+    }
+    int status = shoal_open(url, &settings, &db, NULL);
+    status = status == SHOAL_E_OK ? shoal_collection_info(db, cli->words[0], &json, NULL) : status;
+    shoal_text_free(json);
+    shoal_close(db);
+    if (status == SHOAL_E_NOT_FOUND || status == SHOAL_E_INVALID) {
+        return "there is none";
+    }
+    return status == SHOAL_E_UNAVAILABLE ? "no server answers" : NULL;
+}
+
 static void hint_at_folder(const char *name)
 {
     struct stat st;
@@ -513,6 +536,24 @@ static int export_settings(const struct cli *cli, const struct cli_command *comm
     return rc != SHOAL_OK && is_local ? cli_fail(err_why(&why, rc)) : CLI_OK;
 }
 
+/* Runs a command on a folder, or on a collection. */
+static int run_on_source(struct cli *cli, const struct cli_command *command)
+{
+    const bool may_be_folder = command->takes_folder && cli->words_len > 0;
+    if (may_be_folder && folder_is_path(cli->words[0])) {
+        return arguments_run(cli, command, true);
+    }
+    const char *cause = arguments_have_paths_last(cli, command) ? find_no_collection(cli) : NULL;
+    if (cause != NULL) {
+        return arguments_refuse_order(cli, command, cause);
+    }
+    const int code = run_on_url(cli, command);
+    if (code == CLI_FAILED && may_be_folder && (cli->words_len == 1 || command->takes_text)) {
+        hint_at_folder(cli->words[0]);
+    }
+    return code;
+}
+
 static int run_command(const struct config *options)
 {
     const char *const *words = NULL;
@@ -521,7 +562,7 @@ static int run_command(const struct config *options)
         help_print_first_screen(stderr);
         return CLI_USAGE;
     }
-    const struct cli_command *command = find_command(words[0]);
+    const struct cli_command *command = cli_find_command(words[0]);
     if (command == NULL) {
         return refuse_command(words[0]);
     }
@@ -567,15 +608,7 @@ static int run_command(const struct config *options)
                         "`read`, `ask`, "
                         "`tables`, `sql`, `chat` and `eval`");
     }
-    const bool may_be_folder = command->takes_folder && n > 1;
-    if (may_be_folder && folder_is_path(words[1])) {
-        return arguments_run(&cli, command, true);
-    }
-    const int code = run_on_url(&cli, command);
-    if (code == CLI_FAILED && may_be_folder && (n == 2 || command->takes_text)) {
-        hint_at_folder(words[1]);
-    }
-    return code;
+    return run_on_source(&cli, command);
 }
 
 static int print_help(const struct config *options)
@@ -583,12 +616,16 @@ static int print_help(const struct config *options)
     struct buf text;
     const char *const *words = NULL;
     size_t n = config_args(options, &words);
-    if (n > 0 && strcmp(words[0], "help") == 0) {
+    if (n == 0) {
+        help_print_summary(stdout);
+        return CLI_OK;
+    }
+    if (strcmp(words[0], "help") == 0) {
         words++;
         n--;
     }
     if (n > 0) {
-        return help_print_topic(stdout, options, table, sizeof(table) / sizeof(table[0]), words, n)
+        return help_print_topic(stdout, table, sizeof(table) / sizeof(table[0]), words, n)
                    ? CLI_OK
                    : refuse_command(words[0]);
     }
@@ -599,6 +636,7 @@ static int print_help(const struct config *options)
         goto done;
     }
     fwrite(text.data, 1, text.len, stdout);
+    help_print_short_options(stdout);
 done:
     buf_release(&text);
     return rc == SHOAL_OK ? CLI_OK : CLI_FAILED;
@@ -611,15 +649,11 @@ static bool asks_for_help(const struct config *options)
     return config_args(options, &words) > 0 && strcmp(words[0], "help") == 0;
 }
 
-int main(int argc, char **argv)
+static int run(int argc, char **argv)
 {
     const size_t table_len = sizeof(table) / sizeof(table[0]);
     struct config *options = NULL;
     struct errbuf why = { 0 };
-    (void)setlocale(LC_CTYPE, "C.UTF-8"); /* for the widths of characters in tables */
-    if (argc > 1 && strcmp(argv[1], "complete") == 0) {
-        return help_complete(table, table_len, ENV_PREFIX, argc - 2, argv + 2);
-    }
     int code = CLI_OK;
     enum shoal_err rc = config_new(table, table_len, ENV_PREFIX, &options);
     if (rc != SHOAL_OK) {
@@ -647,4 +681,19 @@ fail:
     (void)cli_fail(err_why(&why, rc));
     config_free(options);
     return CLI_USAGE;
+}
+
+int main(int argc, char **argv)
+{
+    const size_t table_len = sizeof(table) / sizeof(table[0]);
+    struct arena arena;
+    (void)setlocale(LC_CTYPE, "C.UTF-8"); /* for the widths of characters in tables */
+    if (argc > 1 && strcmp(argv[1], "complete") == 0) {
+        return help_complete(table, table_len, ENV_PREFIX, argc - 2, argv + 2);
+    }
+    arena_init(&arena, ARGUMENTS_BYTES_MAX);
+    int code = short_options_expand(table, table_len, &arena, &argc, &argv);
+    code = code == CLI_OK ? run(argc, argv) : code;
+    arena_release(&arena);
+    return code;
 }

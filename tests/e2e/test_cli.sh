@@ -34,8 +34,8 @@ expect 0 '^  key create TENANT ' help key
 expect 0 '^  --expires TIME ' key create ada --help
 expect 2 'did you mean "tenant"' help tenants
 [[ $(shoal help key create) != *revoke* ]] || fail "the help of a command has others"
-expect 0 '^  cluster split NAME/SHARD \[PARTS\]$' --help # two blanks, or a line, before its text
-expect 0 '^  cluster move NAME/SHARD FROM TO$' --help
+expect 0 '^  cluster split NAME/SHARD \[PARTS\]$' help # two blanks, or a line, before its text
+expect 0 '^  cluster move NAME/SHARD FROM TO$' cluster --help
 expect 2 '^shoal: unknown command "dance"; see --help' dance
 expect 2 '^shoal: unknown command "serach"; did you mean "search"[?]' serach notes text
 expect 2 'name is empty' collection create ''

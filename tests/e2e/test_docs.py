@@ -183,9 +183,10 @@ def test_the_guide_to_vector_search_shows_the_hits_of_its_queries(tmp_path):
     assert hits is None and compared >= 12
 
 
-@pytest.mark.parametrize("program, page", [("shoald", "configuration"), ("shoal", "commands")])
-def test_each_option_has_its_line(program, page):
-    told = subprocess.run([BIN / program, "--help"], capture_output=True, text=True, check=True)
+@pytest.mark.parametrize("program, word, page",
+                         [("shoald", "--help", "configuration"), ("shoal", "help", "commands")])
+def test_each_option_has_its_line(program, word, page):
+    told = subprocess.run([BIN / program, word], capture_output=True, text=True, check=True)
     rows = dict(ROW.findall((ROOT / f"docs/reference/{page}.md").read_text()))
     options = {name: default or rows.get(name) for name, default in HELP.findall(told.stdout)}
     assert options == rows and len(rows) > 9
