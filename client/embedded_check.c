@@ -72,7 +72,10 @@ enum shoal_err embedded_check_models(const char *dir, const char *model,
                                      struct embedded_models_count *out, struct errbuf *why)
 {
     struct models *list = mem_alloc(sizeof(*list));
-    const enum shoal_err rc = list == NULL ? SHOAL_ENOMEM : models_load(dir, model, list, why);
+    if (list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    const enum shoal_err rc = models_load(dir, model, list, why);
     *out = (struct embedded_models_count){ .listed = rc == SHOAL_OK ? list->len : 0 };
     for (size_t i = 0; i < out->listed; i++) {
         out->missing += list->files[i].path[0] == '\0';

@@ -79,10 +79,12 @@ static size_t count_before_paths(const struct cli *cli)
     return len;
 }
 
+/* In "grep notes docs" with two folders of these names, the first has only lost its slash. */
 bool arguments_have_paths_last(const struct cli *cli, const struct cli_command *command)
 {
     return command->takes_folder && command->takes_text &&
-           count_before_paths(cli) < cli->words_len && access(cli->words[0], F_OK) != 0;
+           count_before_paths(cli) < cli->words_len &&
+           (folder_is_path(cli->words[cli->words_len - 1]) || access(cli->words[0], F_OK) != 0);
 }
 
 static void append_quoted(struct buf *out, const char *word)

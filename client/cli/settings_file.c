@@ -74,7 +74,7 @@ enum shoal_err settings_file_load(struct config **out, struct errbuf *why)
 const char *settings_find(char *const *environment, struct slice name)
 {
     for (char *const *e = environment; *e != NULL; e++) {
-        if (strncmp(*e, name.data, name.len) == 0 && (*e)[name.len] == '=') {
+        if (slice_equal(name, slice_make(*e, strcspn(*e, "="))) && (*e)[name.len] == '=') {
             return *e + name.len + 1;
         }
     }

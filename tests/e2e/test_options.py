@@ -65,7 +65,7 @@ def test_the_order_of_grep_gets_the_command_to_type(owner):
             assert "45 euros" in owner.run(*shlex.split(told.rpartition(": shoal ")[2]))[0]
     owner.run("ingest", "paths", "-", text="It lies in ./notes now.")
     assert "It lies in" in owner.run("grep", "paths", "./notes")[0]
-    assert "shoal grep ./notes rent" in owner.run("grep", "rent", "./notes", code=1)[1]
+    assert "shoal grep . notes" in owner.run("grep", "notes", ".", code=1)[1]
 
 
 def test_help_has_one_screen_and_each_command_has_its_own(tmp_path):
