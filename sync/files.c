@@ -1,6 +1,7 @@
 #include "sync/files.h"
 
 #include "base/disk.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "sync/address.h"
 
@@ -60,6 +61,13 @@ static bool keep_file(struct ingest_files *f, struct ingest_file file)
 int64_t files_changed_ns(const struct stat *st)
 {
     return (int64_t)st->st_ctim.tv_sec * 1000000000 + st->st_ctim.tv_nsec;
+}
+
+uint64_t files_version(const struct stat *st)
+{
+    const int64_t parts[] = { files_changed_ns(st), st->st_mtime, st->st_size,
+                              (int64_t)st->st_ino };
+    return hash64(parts, sizeof(parts));
 }
 
 static bool add_file(struct ingest_files *f, const char *path, const struct stat *st, bool is_named)

@@ -83,6 +83,8 @@ static inline bool files_awaits_ocr(const struct ingest_file *f)
 
 /* When anything about the file changed, as in changed_ns. */
 int64_t files_changed_ns(const struct stat *st);
+/* A hash of the size, the times and the inode. */
+uint64_t files_version(const struct stat *st);
 /* Tells whether a folder is empty, but not because the files that were stored from it at this time
  * were deleted: it has never held anything, or has not changed since before then. */
 bool files_is_unmounted(const char *folder, int64_t stored_s);

@@ -189,6 +189,21 @@ void follower_get_state(struct follower *f, struct follower_state *out)
     mutex_unlock(&f->mutex);
 }
 
+void follower_left_out(struct follower *f, struct left_out_entries out[SELECTION_RULES])
+{
+    mutex_lock(&f->mutex);
+    for (size_t rule = 0; rule < SELECTION_RULES; rule++) {
+        const struct tree_entry *e = LIST_FIRST(&f->tree.left_out[rule].entries);
+        out[rule] = (struct left_out_entries){ .count = f->tree.left_out[rule].len };
+        for (size_t i = 0; e != NULL && i < LEFT_OUT_NAMES_MAX; i++, e = LIST_NEXT(e, omitted)) {
+            if (strlen(e->id) < LEFT_OUT_NAME_BYTES) {
+                memcpy(out[rule].names[i], e->id, strlen(e->id));
+            }
+        }
+    }
+    mutex_unlock(&f->mutex);
+}
+
 bool follower_lacks_path(struct follower *f, struct slice path)
 {
     char id[PATH_MAX];
@@ -201,7 +216,7 @@ bool follower_lacks_path(struct follower *f, struct slice path)
                        root[0] == '\0' || path.len == 0 ? "" : "/", (int)path.len, path.data);
         const struct tree_entry *top = tree_find(&f->tree, slice_from_str(id));
         for (const struct tree_entry *e = top; lacks && e != NULL; e = tree_next(top, e)) {
-            lacks = e->seen == 0;
+            lacks = e->seen == 0 || e->left_out != BY_NO_RULE;
         }
     }
     mutex_unlock(&f->mutex);
@@ -220,7 +235,8 @@ static bool is_current(const struct follower *f, uint64_t turn)
 bool follower_is_current(struct follower *f)
 {
     const bool is_local = f->config.origin == NULL;
-    if (is_local && (!f->is_watching || file_watch_has_news(&f->watch))) {
+    if (is_local && (!f->is_watching || file_watch_has_news(&f->watch) ||
+                     work_trees_are_stale(&f->work_trees))) {
         return false;
     }
     for (size_t i = 0; is_local && i < f->config.roots_len; i++) {
@@ -312,7 +328,7 @@ static uint64_t stamps_key(const struct follower_config *c)
 {
     struct stat program;
     const char *ocr = extract_ocr(c->ocr);
-    const uint64_t built = stat("/proc/self/exe", &program) == 0 ? follower__version(&program) : 0;
+    const uint64_t built = stat("/proc/self/exe", &program) == 0 ? files_version(&program) : 0;
     return hash64_seeded(ocr, strlen(ocr), built + c->file_bytes_max);
 }
 
@@ -418,6 +434,7 @@ enum shoal_err follower_start(const struct follower_config *config, struct follo
     buf_init(&f->unlisted, FOLLOWER_BYTES_MAX);
     ingest_init(&f->in, config->store, &f->what, on_selection_event, f);
     f->in.ocr = config->ocr;
+    work_trees_init(&f->work_trees, &f->in.report);
     for (size_t i = 0; i < f->workers_len; i++) {
         struct follower_worker *w = &f->workers[i];
         w->follower = f;
@@ -464,6 +481,7 @@ void follower_free(struct follower *f)
     for (size_t i = 0; i < FOLLOWER_NOTES_MAX; i++) {
         mem_free((char *)f->notes[i].path);
     }
+    work_trees_release(&f->work_trees);
     ingest_release(&f->in);
     buf_release(&f->unlisted);
     file_watch_release(&f->watch);

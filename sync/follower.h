@@ -12,6 +12,7 @@
 #ifndef SHOAL_SYNC_FOLLOWER_H
 #define SHOAL_SYNC_FOLLOWER_H
 
+#include "sync/left_out.h"
 #include "sync/origin.h"
 #include "sync/report.h"
 #include "sync/store.h"
@@ -42,6 +43,7 @@ struct follower_config {
     uint64_t file_bytes_max;       /* A larger file is a failure. 0: no limit. */
     uint64_t interval_ms;          /* between looks at everything; 0: it grows with their cost */
     bool keep_originals;
+    bool reads_tracked; /* as selection_read_tracked() */
     /* Every other document of the collection is removed, after a file with the same bytes has
      * reused its vectors. Otherwise a document is the follower's own only if both its id and its
      * `source` lie below a root. */
@@ -113,6 +115,8 @@ bool follower_lacks_events(struct follower *f);
 void follower_look(struct follower *f);
 
 void follower_get_state(struct follower *f, struct follower_state *out);
+/* Tells what the rules of the selection leave out of the local folders now. */
+void follower_left_out(struct follower *f, struct left_out_entries out[SELECTION_RULES]);
 /* Returns whether the last look has listed all roots, and has found nothing at this path below any
  * of them. */
 bool follower_lacks_path(struct follower *f, struct slice path);

@@ -29,13 +29,6 @@ void follower__path(const struct follower_root *root, const char *id, char out[P
     (void)snprintf(out + len, PATH_MAX - len, "%s%s", needs_slash ? "/" : "", below);
 }
 
-uint64_t follower__version(const struct stat *st)
-{
-    const int64_t parts[] = { files_changed_ns(st), st->st_mtime, st->st_size,
-                              (int64_t)st->st_ino };
-    return hash64(parts, sizeof(parts));
-}
-
 static uint64_t identity_of(const struct stat *st)
 {
     return hash64_seeded(&st->st_ino, sizeof(st->st_ino), st->st_dev);
@@ -50,15 +43,17 @@ uint64_t follower__root_state(const struct follower_root *root)
         return 0;
     }
     if (!S_ISDIR(st.st_mode)) {
-        return follower__version(&st);
+        return files_version(&st);
     }
     uint64_t state = identity_of(&st);
     for (const char *at = strchr(root->path, '/'); at != NULL; at = strchr(at + 1, '/')) {
         for (size_t i = 0; i < 2; i++) {
             (void)snprintf(path, sizeof(path), "%.*s/%s", (int)(at - root->path), root->path,
                            names[i]);
-            state += stat(path, &st) == 0 ? follower__version(&st) : 0;
+            state += stat(path, &st) == 0 ? files_version(&st) : 0;
         }
+        (void)snprintf(path, sizeof(path), "%.*s/.git", (int)(at - root->path), root->path);
+        state += stat(path, &st) == 0 ? identity_of(&st) : 0;
     }
     return state;
 }
@@ -77,6 +72,7 @@ static struct tree_entry *mark(struct follower_look *l, bool is_file)
     e->seen = f->looks;
     e->is_file = is_file;
     e->is_unlisted = false;
+    tree_set_left_out(&f->tree, e, BY_NO_RULE);
     return e;
 }
 
@@ -124,12 +120,28 @@ static void mark_refused(struct follower_look *l, enum ingest_event_kind kind, c
 {
     struct follower *f = l->follower;
     mutex_lock(&f->mutex);
-    const bool is_new = tree_find(&f->tree, slice_from_str(l->id)) == NULL;
+    const struct tree_entry *known = tree_find(&f->tree, slice_from_str(l->id));
+    const bool is_new = known == NULL || known->left_out != BY_NO_RULE;
     struct tree_entry *e = mark(l, false);
     if (e != NULL && kind == INGEST_FAILED) {
         follower__fail(f, e, text);
     } else if (is_new) {
         follower__note(f, kind, l->id, text);
+    }
+    mutex_unlock(&f->mutex);
+}
+
+/* Marks what the selection has just refused, so that results can tell of it. */
+static void mark_left_out(struct follower_look *l)
+{
+    struct follower *f = l->follower;
+    const enum selection_rule rule = selection_last_rule(l->selection);
+    mutex_lock(&f->mutex);
+    struct tree_entry *e = rule == BY_NO_RULE ? NULL : mark(l, false);
+    if (e != NULL) {
+        e->identity = 0;
+        (void)tree_set_failure(&f->tree, e, NULL);
+        tree_set_left_out(&f->tree, e, rule);
     }
     mutex_unlock(&f->mutex);
 }
@@ -193,6 +205,7 @@ static void sweep(struct follower *f, struct tree_entry *e, uint64_t since)
         e->seen = e->identity = 0;
         e->is_file = e->is_unlisted = false;
         (void)tree_set_failure(&f->tree, e, NULL);
+        tree_set_left_out(&f->tree, e, BY_NO_RULE);
     }
     if (e->is_unlisted) {
         return;
@@ -343,9 +356,11 @@ static void visit_link(struct follower_look *l, const char *path)
                               strstr(real + len, "/.") == NULL;
     if (S_ISDIR(st.st_mode)) {
         mark_refused(l, INGEST_NOTE, FILES_LINK_TO_FOLDER);
+    } else if (!has_own_name && !selection_takes_link(l->selection, l->id, real)) {
+        mark_left_out(l);
     } else if (S_ISREG(st.st_mode) && !has_own_name) {
         file_watch_add(&l->follower->watch, path, l->id);
-        mark_file(l, follower__version(&st), (uint64_t)st.st_size, st.st_mtime);
+        mark_file(l, files_version(&st), (uint64_t)st.st_size, st.st_mtime);
     }
 }
 
@@ -388,7 +403,7 @@ static void visit(struct follower_look *l, struct slice rest)
     } else if (is_root && !l->follower->config.follows_links && has_link(path)) {
         mark_failed(l, err_set(&why, SHOAL_EDENIED, "a link is not followed"), &why);
     } else if (!is_root && !selection_takes(l->selection, l->id, S_ISDIR(st.st_mode))) {
-        return;
+        mark_left_out(l);
     } else if (strlen(l->id) > TREE_ID_MAX) {
         mark_refused(l, INGEST_FAILED, TOO_LONG);
     } else if (S_ISDIR(st.st_mode)) {
@@ -396,7 +411,7 @@ static void visit(struct follower_look *l, struct slice rest)
     } else if (S_ISLNK(st.st_mode)) {
         visit_link(l, path);
     } else if (S_ISREG(st.st_mode)) {
-        mark_file(l, follower__version(&st), (uint64_t)st.st_size, st.st_mtime);
+        mark_file(l, files_version(&st), (uint64_t)st.st_size, st.st_mtime);
     } else if (is_root) {
         mark_refused(l, INGEST_FAILED, "neither a file nor a folder");
     }
@@ -451,7 +466,7 @@ static bool is_selected(const struct follower_config *c, const char *name)
     const struct slice path = slice_from_str(name);
     const struct slice include = slice_from_str(c->include);
     const char *slash = strrchr(name, '/');
-    if (name[0] == '.' || strstr(name, "/.") != NULL ||
+    if (selection_hides(c->include, name) ||
         (c->exclude != NULL && glob_selects(slice_from_str(c->exclude), path))) {
         return false;
     }

@@ -18,6 +18,7 @@
 #include "sync/ingest.h"
 #include "sync/tree.h"
 #include "sync/watch.h"
+#include "sync/work_trees.h"
 
 #include <limits.h>
 
@@ -60,6 +61,7 @@ struct follower {
     struct thread scheduler;
     struct follower_worker workers[FOLLOWER_WORKERS_MAX];
     struct file_watch watch;
+    struct work_trees work_trees;
     atomic_bool is_stopped, is_watching;
     atomic_bool is_awaited;        /* A caller waits for the next turn. */
     _Atomic uint64_t *root_states; /* as follower__root_state() last gave them */
@@ -70,7 +72,8 @@ struct follower {
     uint64_t rule_changes; /* Each ends a periodic look, whose patterns are old then. */
     uint64_t next_look_ms; /* at everything */
     uint64_t look_cost_ms;
-    uint64_t listed_ns; /* wall time of the last look; others read it between turns */
+    uint64_t listed_ns;     /* wall time of the last look; others read it between turns */
+    uint64_t told_left_out; /* as in selection_report_news() */
     bool has_told_gap;
     struct buf unlisted;    /* ids for the next turn to try again, with their NULs */
     struct errbuf listing;  /* why the first of them, or the origin, cannot be listed */
@@ -133,8 +136,8 @@ void follower__turn(struct follower *f);
 /* Returns the part of an id that lies below its root. */
 const char *follower__below(const struct follower_root *root, const char *id);
 void follower__path(const struct follower_root *root, const char *id, char out[PATH_MAX]);
-uint64_t follower__version(const struct stat *st);
-/* Hashes what no event tells of: which file or folder the root is, and the ignore files above. */
+/* Hashes what no event tells of: which file or folder the root is, and the ignore files and
+ * repositories above. */
 uint64_t follower__root_state(const struct follower_root *root);
 /* Looks at a local path with all below it, and fills QUEUE_FOUND and QUEUE_GONE. */
 void follower__look_at(struct follower_look *l, struct slice id);

@@ -25,7 +25,9 @@ static void begin_look(struct follower *f, struct follower_look *l)
                                  .looks_before = f->looks,
                                  .rule_changes = f->rule_changes };
     l->rc = selection_new(f->config.include, f->config.exclude, &f->in.report, &l->selection);
-    if (l->rc == SHOAL_OK) {
+    if (l->rc == SHOAL_OK && f->config.reads_tracked) {
+        selection_read_tracked(l->selection, &f->work_trees);
+    } else if (l->rc == SHOAL_OK) {
         selection_obey_ignore_files(l->selection);
     }
 }
@@ -45,12 +47,13 @@ static void look_at_all(struct follower_look *l, bool retries_all)
     f->next_look_ms = now_ms() + interval_ms;
 }
 
-/* Returns what has to be looked at after a change: an ignore file stands for its folder. */
+/* Returns what has to be looked at after a change: rules and a .git stand for their folder. */
 static struct slice scope_of(struct follower *f, const char *id)
 {
     const char *slash = strrchr(id, '/');
     const char *name = slash == NULL ? id : slash + 1;
-    if (strcmp(name, ".shoalignore") != 0 && strcmp(name, ".gitignore") != 0) {
+    if (strcmp(name, ".shoalignore") != 0 && strcmp(name, ".gitignore") != 0 &&
+        strcmp(name, ".git") != 0) {
         return slice_from_str(id);
     }
     f->rule_changes++;
@@ -111,7 +114,8 @@ static void look(struct follower_look *l, bool at_all, bool retries_all)
                     "too much has changed at once, so all files are looked at");
     }
     for_each_change(f, &changes, note_change);
-    if (at_all || changes.failed != SHOAL_OK || again.failed != SHOAL_OK) {
+    const bool tracks_others = work_trees_refresh(&f->work_trees);
+    if (at_all || tracks_others || changes.failed != SHOAL_OK || again.failed != SHOAL_OK) {
         f->rule_changes++;
         err_clear(&f->watch.gap);
         look_at_all(l, retries_all);
@@ -267,7 +271,7 @@ static enum shoal_err apply(struct follower_look *l, struct errbuf *why)
     const enum shoal_err rc = schedule(f);
     mutex_unlock(&f->mutex);
     if (has_news && l->rule_changes != f->rule_changes) {
-        selection_report(l->selection);
+        selection_report_news(l->selection, &f->told_left_out);
     }
     return rc == SHOAL_OK ? follower__remove(f, why) : rc;
 }

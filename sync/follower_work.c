@@ -105,7 +105,7 @@ static bool store_file(struct follower_worker *w, struct storing *s, struct foll
     const bool is_local = w->follower->config.origin == NULL;
     file->changed_ns = files_changed_ns(st);
     file->bytes = (uint64_t)st->st_size;
-    if (is_local && (file->hash[0] == '\0' || follower__version(st) != job->version) &&
+    if (is_local && (file->hash[0] == '\0' || files_version(st) != job->version) &&
         !read_hash(file, &w->in.report)) {
         return true;
     }

@@ -2,10 +2,7 @@
 
 #include "base/glob.h"
 #include "base/scan.h"
-
-#include <errno.h>
-#include <stdio.h>
-#include <sys/stat.h>
+#include "sync/regular_file.h"
 
 void ignore_init(struct ignore_list *list)
 {
@@ -33,23 +30,12 @@ enum shoal_err ignore_add(struct ignore_list *list, struct slice lines)
 
 enum shoal_err ignore_add_file(struct ignore_list *list, const char *path, struct errbuf *why)
 {
-    struct stat st;
-    if (stat(path, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size == 0) {
-        return SHOAL_OK;
-    }
-    FILE *file = fopen(path, "rbe");
-    if (file == NULL) {
-        return err_errno(why, errno, "cannot read it");
-    }
     struct buf text;
     buf_init(&text, IGNORE_BYTES_MAX);
-    enum shoal_err rc = buf_reserve(&text, (size_t)st.st_size);
-    if (rc == SHOAL_OK) {
-        text.len = fread(text.data, 1, (size_t)st.st_size, file);
-        rc = ferror(file) != 0 ? err_errno(why, errno, "cannot read it")
-                               : ignore_add(list, buf_slice(&text));
+    enum shoal_err rc = regular_file_read(path, &text, why);
+    if (rc == SHOAL_OK && text.len > 0) {
+        rc = ignore_add(list, buf_slice(&text));
     }
-    (void)fclose(file);
     buf_release(&text);
     return rc == SHOAL_ETOOBIG
                ? err_set(why, rc, "it has more than %u MiB of patterns", IGNORE_BYTES_MAX >> 20)
@@ -80,6 +66,23 @@ bool ignore_leads_into(const struct ignore_list *list, const char *folder)
         at += pattern.len + 1;
         if (glob_leads_into(pattern, slice_from_str(folder), list->ignores_case)) {
             return true;
+        }
+    }
+    return false;
+}
+
+bool ignore_spells_hidden(const char *lines, struct slice name)
+{
+    for (struct text_lines l = lines_of(slice_from_str(lines)); lines_next(&l);) {
+        for (struct slice rest = glob_of_line(l.line); rest.len > 0 && l.line.data[0] != '!';) {
+            const char *slash = memchr(rest.data, '/', rest.len);
+            const struct slice part = slice_make(
+                rest.data, slash == NULL ? rest.len : (size_t)(slash - rest.data));
+            if (line_begins(part, ".") && !line_has_only(part, ".") &&
+                (name.len == 0 || glob_matches(part, name, false, true))) {
+                return true;
+            }
+            rest = line_from(rest, part.len + 1);
         }
     }
     return false;

@@ -39,5 +39,9 @@ SHOAL_MUST_CHECK enum shoal_err ignore_add_file(struct ignore_list *list, const 
 enum ignore_verdict ignore_match(const struct ignore_list *list, const char *path, bool is_folder);
 /* Does a pattern with slashes begin with this folder, as "dist/app.js" begins with "dist"? */
 bool ignore_leads_into(const struct ignore_list *list, const char *folder);
+/* Returns whether a pattern among the lines has a part with a leading dot that matches the name, as
+ * ".git*" does for ".github" and "*" does not. An empty name stands for any. `lines` may be NULL.
+ */
+bool ignore_spells_hidden(const char *lines, struct slice name);
 
 #endif

@@ -1,9 +1,12 @@
 #include "sync/selection.h"
 
+#include "base/glob.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/scan.h"
 #include "extract/leftover.h"
 #include "sync/ignore.h"
+#include "sync/work_trees.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -16,17 +19,29 @@
 #define NAMES_MAX 5 /* that a line lists */
 #define LINE_BYTES_MAX ((NAMES_MAX + 1) * (size_t)PATH_MAX)
 #define INCLUDE_HINT "; --include '*' takes all files, --include PATTERN only those that match"
+#define NEGATION_HINT "; a line !NAME in .shoalignore takes one in"
 
-enum selection_rule { BY_EXCLUDE, BY_INCLUDE, BY_SHOALIGNORE, BY_GITIGNORE, BY_EDITOR, RULES };
+/* These are the conventional names of files with passwords, tokens or private keys, as lines of a
+ * .gitignore. docs/documents.md lists them too. */
+static const char secret_patterns[] =
+    "*.env\n.env[._-]*\n.envrc\n.flaskenv\n.dev.vars\n"
+    ".secret\n.secrets\nsecrets.json\nsecrets.toml\nsecrets.yaml\nsecrets.yml\n"
+    ".credentials*\ncredentials.json\n.git-credentials\n.htpasswd\n.vault[_-]*\n"
+    ".netrc\n.npmrc\n.pypirc\n.pgpass\n.my.cnf\n.s3cfg\n.*_history\n*.tfstate\n"
+    ".ssh/\n.gnupg/\n.aws/\n.kube/\n**/.docker/config.json\n"
+    "id_rsa\nid_dsa\nid_ecdsa\nid_ed25519\n*.pem\n*.key\n*.p12\n*.pfx\n"
+    "!*.example\n!*.sample\n!*.template\n";
 
 static const struct {
     const char *by;
     const char *remedy;
-} wordings[RULES] = {
+} wordings[SELECTION_RULES] = {
     [BY_EXCLUDE] = { "by --exclude", "" },
     [BY_INCLUDE] = { "for not matching --include", "" },
     [BY_SHOALIGNORE] = { "by .shoalignore", INCLUDE_HINT },
     [BY_GITIGNORE] = { "by .gitignore", INCLUDE_HINT },
+    [BY_HIDDEN] = { "as hidden", NEGATION_HINT },
+    [BY_SECRET] = { "as files of secrets", NEGATION_HINT },
     [BY_EDITOR] = { "as editors' copies or system files", INCLUDE_HINT },
 };
 
@@ -35,15 +50,22 @@ struct selection_folder {
     struct ignore_list own; /* .shoalignore */
     struct ignore_list git;
     size_t len;               /* of its real path, which `place` begins with */
+    size_t work_tree_len;     /* of the path of the innermost work tree; 0: it lies in none */
     bool is_included;         /* it, or a folder above it */
-    enum selection_rule rule; /* that leaves out all in it but what is included; RULES: none */
+    bool is_spelt;            /* It or a folder above it is hidden, and a pattern has its name. */
+    enum selection_rule rule; /* that leaves out all in it but what is included */
+    enum selection_rule untracked_rule; /* that leaves out all in it but what is tracked */
 };
 
 struct file_selection {
     struct ingest_report *report;
+    char *include_lines;
     struct ignore_list include;
     struct ignore_list exclude;
+    struct ignore_list secrets;
     bool obeys_ignore_files;
+    struct work_trees *work_trees; /* NULL: what Git tracks does not count */
+    enum selection_rule last_rule;
     struct selection_folder *folder; /* the innermost */
     struct selection_folder *named;  /* those further out lie above it in its repository */
     struct selection_folder next;    /* what selection_takes() found of the last folder */
@@ -51,7 +73,7 @@ struct file_selection {
     struct {
         size_t count;
         struct buf names;
-    } left_out[RULES];
+    } left_out[SELECTION_RULES];
     uint64_t reported; /* a hash of the last lines */
 };
 
@@ -66,14 +88,20 @@ enum shoal_err selection_new(const char *include, const char *exclude, struct in
     s->report = report;
     ignore_init(&s->include);
     ignore_init(&s->exclude);
-    s->include.ignores_case = true;
-    s->exclude.ignores_case = true;
-    for (size_t i = 0; i < RULES; i++) {
+    ignore_init(&s->secrets);
+    s->include.ignores_case = s->exclude.ignores_case = s->secrets.ignores_case = true;
+    for (size_t i = 0; i < SELECTION_RULES; i++) {
         buf_init(&s->left_out[i].names, LINE_BYTES_MAX);
     }
-    enum shoal_err rc = ignore_add(&s->include, slice_from_str(include == NULL ? "" : include));
+    s->include_lines = mem_strdup(include == NULL ? "" : include);
+    enum shoal_err rc = s->include_lines == NULL
+                            ? SHOAL_ENOMEM
+                            : ignore_add(&s->include, slice_from_str(s->include_lines));
     if (rc == SHOAL_OK) {
         rc = ignore_add(&s->exclude, slice_from_str(exclude == NULL ? "" : exclude));
+    }
+    if (rc == SHOAL_OK) {
+        rc = ignore_add(&s->secrets, SLICE_LIT(secret_patterns));
     }
     if (rc != SHOAL_OK) {
         selection_free(s);
@@ -89,9 +117,11 @@ void selection_free(struct file_selection *s)
         return;
     }
     assert(s->folder == NULL);
+    mem_free(s->include_lines);
     ignore_release(&s->include);
     ignore_release(&s->exclude);
-    for (size_t i = 0; i < RULES; i++) {
+    ignore_release(&s->secrets);
+    for (size_t i = 0; i < SELECTION_RULES; i++) {
         buf_release(&s->left_out[i].names);
     }
     mem_free(s);
@@ -100,6 +130,12 @@ void selection_free(struct file_selection *s)
 void selection_obey_ignore_files(struct file_selection *s)
 {
     s->obeys_ignore_files = true;
+}
+
+void selection_read_tracked(struct file_selection *s, struct work_trees *trees)
+{
+    s->obeys_ignore_files = true;
+    s->work_trees = trees;
 }
 
 /* --- folders -------------------------------------------------------------------------------- */
@@ -157,6 +193,9 @@ static bool push(struct file_selection *s, size_t len)
     *folder = s->next;
     folder->outer = s->folder;
     folder->len = len;
+    if (s->work_trees != NULL && holds(s, len, ".git")) {
+        folder->work_tree_len = len;
+    }
     ignore_init(&folder->own);
     ignore_init(&folder->git);
     s->folder = folder;
@@ -193,6 +232,7 @@ static bool enter_repository(struct file_selection *s)
     while (top > 0 && !holds(s, top, ".git")) {
         top = (size_t)((const char *)memrchr(s->place, '/', top) - s->place);
     }
+    s->next.work_tree_len = top;
     while (top > 0 && top < len) {
         if (!push(s, top)) {
             return false;
@@ -219,7 +259,7 @@ bool selection_enter(struct file_selection *s, const char *path)
         return false;
     }
     s->place[strcmp(s->place, "/") == 0 ? 0 : strlen(s->place)] = '\0';
-    s->next = (struct selection_folder){ .rule = RULES };
+    s->next = (struct selection_folder){ .rule = BY_NO_RULE };
     if (!enter_repository(s) || !push(s, strlen(s->place))) {
         pop_all(s);
         return false;
@@ -264,6 +304,7 @@ static bool leave_out(struct file_selection *s, enum selection_rule rule, const 
                       bool is_folder)
 {
     const size_t before = s->left_out[rule].count++;
+    s->last_rule = rule;
     if (before < NAMES_MAX) {
         buf_printf(&s->left_out[rule].names, "%s%s%s", before == 0 ? "" : ", ", path,
                    is_folder ? "/" : "");
@@ -271,70 +312,193 @@ static bool leave_out(struct file_selection *s, enum selection_rule rule, const 
     return false;
 }
 
-bool selection_takes(struct file_selection *s, const char *path, bool is_folder)
+/* The entry that is being decided. Its real path is `place`. */
+struct selection_entry {
+    const char *path, *name;
+    bool is_folder;
+    enum ignore_verdict verdict; /* of the ignore files */
+    enum selection_rule by;      /* the kind of file that has given the verdict */
+    bool is_wanted;              /* A .shoalignore has it behind "!". */
+};
+
+/* A folder is tracked if any file below it is. */
+static bool is_tracked(const struct file_selection *s, const struct selection_entry *e)
 {
-    const char *slash = strrchr(path, '/');
-    const char *name = slash == NULL ? path : slash + 1;
-    const size_t room = sizeof(s->place) - s->folder->len;
-    if ((size_t)snprintf(s->place + s->folder->len, room, "/%s", name) >= room) {
-        report_failed(s->report, path, "its path is too long");
+    char path[PATH_MAX + 1];
+    const size_t top = s->folder->work_tree_len;
+    if (s->work_trees == NULL || top == 0) {
         return false;
     }
-    enum selection_rule rule;
-    const enum ignore_verdict verdict = ask_files(s, is_folder, &rule);
-    if (name[0] == '.' && !(verdict == IGNORE_NEGATED && rule == BY_SHOALIGNORE)) {
-        return false;
+    (void)snprintf(path, sizeof(path), "%s%s", s->place + top + 1, e->is_folder ? "/" : "");
+    return work_trees_track(s->work_trees, slice_make(s->place, top), slice_from_str(path));
+}
+
+static bool is_secret(const struct file_selection *s, const struct selection_entry *e)
+{
+    return !e->is_wanted && (s->work_trees != NULL || e->name[0] == '.' || s->next.is_spelt) &&
+           ignore_match(&s->secrets, s->place + 1, e->is_folder) == IGNORE_MATCHED;
+}
+
+/* An entry that the user's own patterns name counts for those. It is not listed, since the remedy
+ * of that line would not take it in. */
+static bool leave_hidden_out(struct file_selection *s, const struct selection_entry *e)
+{
+    if (is_matched(s, &s->exclude, e->path, e->is_folder)) {
+        s->last_rule = BY_EXCLUDE;
+    } else if (e->verdict == IGNORE_MATCHED) {
+        s->last_rule = e->by;
+    } else if (s->include.patterns.len > 0 && !s->folder->is_included &&
+               !is_matched(s, &s->include, e->path, e->is_folder)) {
+        s->last_rule = BY_INCLUDE;
+    } else if (strcmp(e->name, ".gitignore") != 0 && strcmp(e->name, ".DS_Store") != 0) {
+        return leave_out(s, is_secret(s, e) ? BY_SECRET : BY_HIDDEN, e->path, e->is_folder);
     }
-    if (is_matched(s, &s->exclude, path, is_folder)) {
-        return leave_out(s, BY_EXCLUDE, path, is_folder);
+    return false;
+}
+
+/* Applies the caller's patterns and the rules that follow them. */
+static bool passes_patterns(struct file_selection *s, const struct selection_entry *e)
+{
+    const char *path = e->path;
+    if (is_matched(s, &s->exclude, path, e->is_folder)) {
+        return leave_out(s, BY_EXCLUDE, path, e->is_folder);
     }
-    if (s->obeys_ignore_files && verdict == IGNORE_MATCHED) {
-        return leave_out(s, rule, path, is_folder);
+    if (s->obeys_ignore_files && e->verdict == IGNORE_MATCHED) {
+        return leave_out(s, e->by, path, e->is_folder);
     }
-    s->next = (struct selection_folder){ .is_included = true, .rule = RULES };
-    if (is_matched(s, &s->include, path, is_folder)) {
+    if (is_matched(s, &s->include, path, e->is_folder)) {
+        s->next.is_included = true;
         return true;
     }
     s->next.is_included = s->folder->is_included;
-    s->next.rule = verdict == IGNORE_MATCHED ? rule : s->folder->rule;
-    if (s->next.rule != RULES) {
-        return (is_folder && (ignore_leads_into(&s->include, s->place + s->named->len + 1) ||
-                              ignore_leads_into(&s->include, path + (path[0] == '/')))) ||
-               leave_out(s, s->next.rule, path, is_folder);
+    s->next.rule = e->verdict == IGNORE_MATCHED ? e->by : s->folder->rule;
+    if (s->next.rule != BY_NO_RULE) {
+        return (e->is_folder && (ignore_leads_into(&s->include, s->place + s->named->len + 1) ||
+                                 ignore_leads_into(&s->include, path + (path[0] == '/')))) ||
+               leave_out(s, s->next.rule, path, e->is_folder);
     }
-    if (is_folder) {
+    if (e->is_folder) {
         return true;
     }
-    if (verdict == IGNORE_UNMATCHED && is_leftover(s, name)) {
+    if (e->verdict == IGNORE_UNMATCHED && is_leftover(s, e->name) && !is_tracked(s, e)) {
         return leave_out(s, BY_EDITOR, path, false);
     }
     return s->include.patterns.len == 0 || s->folder->is_included ||
            leave_out(s, BY_INCLUDE, path, false);
 }
 
-void selection_report(struct file_selection *s)
+/* Returns the rule that leaves the entry out unless Git tracks it. */
+static enum selection_rule rule_if_untracked(struct file_selection *s,
+                                             const struct selection_entry *e)
+{
+    if (e->is_wanted) {
+        return BY_NO_RULE;
+    }
+    if (e->name[0] == '.') {
+        if (!ignore_spells_hidden(s->include_lines, slice_from_str(e->name))) {
+            return s->folder->untracked_rule == BY_GITIGNORE ? BY_GITIGNORE : BY_HIDDEN;
+        }
+        s->next.is_spelt = true;
+    }
+    return s->work_trees != NULL && e->verdict == IGNORE_MATCHED && e->by == BY_GITIGNORE
+               ? BY_GITIGNORE
+               : s->folder->untracked_rule;
+}
+
+bool selection_takes(struct file_selection *s, const char *path, bool is_folder)
+{
+    const char *slash = strrchr(path, '/');
+    struct selection_entry e = { path, slash == NULL ? path : slash + 1, .is_folder = is_folder };
+    const size_t room = sizeof(s->place) - s->folder->len;
+    s->last_rule = BY_NO_RULE;
+    if ((size_t)snprintf(s->place + s->folder->len, room, "/%s", e.name) >= room) {
+        report_failed(s->report, path, "its path is too long");
+        return false;
+    }
+    e.verdict = ask_files(s, is_folder, &e.by);
+    e.is_wanted = e.verdict == IGNORE_NEGATED && e.by == BY_SHOALIGNORE;
+    /* A .shoalignore would show the names that it keeps from readers. */
+    if (!e.is_wanted && (strcmp(e.name, ".git") == 0 || strcmp(e.name, ".shoalignore") == 0)) {
+        return false;
+    }
+    s->next = (struct selection_folder){ .work_tree_len = s->folder->work_tree_len,
+                                         .is_spelt = s->folder->is_spelt };
+    const enum selection_rule rule = s->next.untracked_rule = rule_if_untracked(s, &e);
+    if (rule != BY_NO_RULE && !is_tracked(s, &e)) {
+        return rule == BY_HIDDEN || (e.verdict == IGNORE_MATCHED && e.by != rule)
+                   ? leave_hidden_out(s, &e)
+                   : leave_out(s, rule, path, is_folder);
+    }
+    if (rule != BY_NO_RULE && e.verdict == IGNORE_MATCHED && e.by == BY_GITIGNORE) {
+        e.verdict = IGNORE_UNMATCHED;
+        s->next.untracked_rule = BY_GITIGNORE;
+    }
+    return passes_patterns(s, &e) &&
+           (!is_secret(s, &e) || leave_out(s, BY_SECRET, path, is_folder));
+}
+
+bool selection_takes_link(struct file_selection *s, const char *path, const char *target)
+{
+    enum selection_rule by;
+    const bool is_wanted = ask_files(s, false, &by) == IGNORE_NEGATED && by == BY_SHOALIGNORE;
+    return s->work_trees == NULL || is_wanted ||
+           !glob_selects(SLICE_LIT(secret_patterns), slice_from_str(target)) ||
+           leave_out(s, BY_SECRET, path, false);
+}
+
+enum selection_rule selection_last_rule(const struct file_selection *s)
+{
+    return s->last_rule;
+}
+
+bool selection_took_part(const struct file_selection *s)
+{
+    return s->next.untracked_rule != BY_NO_RULE;
+}
+
+bool selection_hides(const char *include, const char *path)
+{
+    bool is_spelt = false;
+    for (struct slice rest = slice_from_str(path); rest.len > 0;) {
+        const struct slice name = slice_make(rest.data, strcspn(rest.data, "/"));
+        if (name.data[0] == '.' && !ignore_spells_hidden(include, name)) {
+            return true;
+        }
+        is_spelt |= name.data[0] == '.';
+        rest = line_from(rest, name.len + 1);
+    }
+    return is_spelt && glob_selects(SLICE_LIT(secret_patterns), slice_from_str(path));
+}
+
+void selection_report_news(struct file_selection *s, uint64_t *reported)
 {
     uint64_t hash = 0;
-    for (size_t i = 0; i < RULES; i++) {
+    for (size_t i = 0; i < SELECTION_RULES; i++) {
         const struct buf *names = &s->left_out[i].names;
         hash = hash64_seeded(names->data, names->len, hash + s->left_out[i].count);
     }
-    for (size_t i = 0; i < RULES; i++) {
+    for (size_t i = 0; i < SELECTION_RULES; i++) {
         char more[48] = "";
         char line[LINE_BYTES_MAX];
         const size_t count = s->left_out[i].count;
         struct buf *names = &s->left_out[i].names;
+        const bool is_remedy = !s->obeys_ignore_files || i == BY_HIDDEN || i == BY_SECRET;
         if (count > NAMES_MAX) {
             (void)snprintf(more, sizeof(more), " and %zu more", count - NAMES_MAX);
         }
-        if (count > 0 && hash != s->reported) {
+        if (count > 0 && hash != *reported) {
             (void)snprintf(line, sizeof(line), "left out %s: %.*s%s%s", wordings[i].by,
                            (int)names->len, names->len == 0 ? "" : names->data, more,
-                           s->obeys_ignore_files ? "" : wordings[i].remedy);
+                           is_remedy ? wordings[i].remedy : "");
             report_note(s->report, NULL, line);
         }
         buf_reset(names);
         s->left_out[i].count = 0;
     }
-    s->reported = hash;
+    *reported = hash;
+}
+
+void selection_report(struct file_selection *s)
+{
+    selection_report_news(s, &s->reported);
 }

@@ -1,24 +1,32 @@
 /* Selection: which of the files and folders below a named folder are ingested.
  *
- * The first of these rules that applies decides:
- *     1. a hidden name is left out, unless a .shoalignore has it behind "!"
- *     2. what the caller excludes is left out
- *     3. what the caller includes is taken
- *     4. .shoalignore and .gitignore decide, in this order, from the entry's own folder up to the
- *        top of its git repository, or to the named folder if it lies in none
- *     5. editors' copies and system files are left out
- *     6. if the caller includes anything, files outside the included folders are left out
+ * The first of these rules that applies decides. A "!" in a .shoalignore overrules 1, 2 and 6.
+ *     1. a hidden name is left out, unless Git tracks it or one of the caller's patterns spells it
+ *     2. a name of secrets is left out, if it is hidden, lies in a folder that was spelt, or if
+ *        tracked files are read
+ *     3. what the caller excludes is left out
+ *     4. what the caller includes is taken
+ *     5. .shoalignore and .gitignore decide, in this order, from the entry's own folder up to the
+ *        top of its git repository, or to the named folder if it lies in none. As in Git, a
+ *        .gitignore does not apply to what is tracked
+ *     6. editors' copies and system files are left out, unless Git tracks them
+ *     7. if the caller includes anything, files outside the included folders are left out
+ *
+ * Of a hidden or ignored folder with tracked files, only those are taken. What Git tracks counts
+ * only after selection_read_tracked().
  *
  * Threads: one. */
 #ifndef SHOAL_SYNC_SELECTION_H
 #define SHOAL_SYNC_SELECTION_H
 
 #include "base/err.h"
+#include "sync/left_out.h"
 #include "sync/report.h"
 
 #include <stdbool.h>
 
 struct file_selection;
+struct work_trees;
 
 /* The patterns are lines of a .gitignore, or NULL; they are copied, and ignore case. `report` is
  * borrowed, and is told of ignore files that cannot be read. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
@@ -28,6 +36,8 @@ SHOAL_MUST_CHECK enum shoal_err selection_new(const char *include, const char *e
 void selection_free(struct file_selection *s);
 /* From now on, what an ignore file names is left out even if the caller includes it. */
 void selection_obey_ignore_files(struct file_selection *s);
+/* From now on, ignore files are obeyed and what Git tracks counts. `trees` is borrowed. */
+void selection_read_tracked(struct file_selection *s, struct work_trees *trees);
 
 /* Reads the ignore files of a folder, until selection_leave(). The outermost folder is a named one;
  * each other is one that selection_takes() has just taken. False: the folder must not be read,
@@ -37,9 +47,21 @@ void selection_leave(struct file_selection *s);
 
 /* Decides about an entry of the innermost folder. `path` is that folder's, a slash and a name. */
 bool selection_takes(struct file_selection *s, const char *path, bool is_folder);
+/* Decides about the file at the real path `target`, to which the entry that was just taken links.
+ */
+bool selection_takes_link(struct file_selection *s, const char *path, const char *target);
+/* Returns the rule that has left the last entry out. */
+enum selection_rule selection_last_rule(const struct file_selection *s);
+/* Returns whether the last entry is a folder of which only the tracked files are taken. */
+bool selection_took_part(const struct file_selection *s);
+
+/* Applies rules 1 and 2 to a relative path in a place without ignore files or Git. */
+bool selection_hides(const char *include, const char *path);
 
 /* Reports a line for each rule that has left something out since the last call, unless the lines
  * are those of the last call. */
 void selection_report(struct file_selection *s);
+/* Does the same across selections: *reported is a hash of the last lines, and 0 at first. */
+void selection_report_news(struct file_selection *s, uint64_t *reported);
 
 #endif

@@ -146,6 +146,19 @@ void tree_set_document(struct file_tree *t, struct tree_entry *e, bool has_docum
     e->has_document = has_document;
 }
 
+void tree_set_left_out(struct file_tree *t, struct tree_entry *e, enum selection_rule rule)
+{
+    if (e->left_out != BY_NO_RULE) {
+        LIST_REMOVE(e, omitted);
+        t->left_out[e->left_out].len--;
+    }
+    e->left_out = rule;
+    if (rule != BY_NO_RULE) {
+        LIST_INSERT_HEAD(&t->left_out[rule].entries, e, omitted);
+        t->left_out[rule].len++;
+    }
+}
+
 bool tree_set_failure(struct file_tree *t, struct tree_entry *e, const char *text)
 {
     if (e->failure != NULL) {

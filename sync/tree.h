@@ -6,6 +6,7 @@
 #define SHOAL_SYNC_TREE_H
 
 #include "base/buf.h"
+#include "sync/left_out.h"
 
 #include <sys/queue.h>
 
@@ -34,9 +35,10 @@ struct file_stamp {
 struct tree_entry {
     struct tree_entry *parent, *next_in_bucket;
     LIST_HEAD(, tree_entry) children;
-    LIST_ENTRY(tree_entry) sibling, failing;
+    LIST_ENTRY(tree_entry) sibling, failing, omitted;
     TAILQ_ENTRY(tree_entry) queued;
     enum tree_queue queue;
+    enum selection_rule left_out;
     const struct follower_root *root; /* NULL: it lies below none */
     struct follower_job *job;         /* NULL: no worker has it */
     char *failure;                    /* NULL: none */
@@ -66,6 +68,10 @@ struct file_tree {
     } queues[QUEUES];
     LIST_HEAD(, tree_entry) failing;
     uint64_t failures, documents;
+    struct {
+        LIST_HEAD(, tree_entry) entries;
+        uint64_t len;
+    } left_out[SELECTION_RULES];
 };
 
 void tree_init(struct file_tree *t);
@@ -84,6 +90,7 @@ void tree_enqueue(struct file_tree *t, struct tree_entry *e, enum tree_queue que
 struct tree_entry *tree_first(const struct file_tree *t, enum tree_queue queue);
 void tree_set_bytes(struct file_tree *t, struct tree_entry *e, uint64_t bytes);
 void tree_set_document(struct file_tree *t, struct tree_entry *e, bool has_document);
+void tree_set_left_out(struct file_tree *t, struct tree_entry *e, enum selection_rule rule);
 /* NULL clears the failure. Returns whether it is a new one. */
 bool tree_set_failure(struct file_tree *t, struct tree_entry *e, const char *text);
 

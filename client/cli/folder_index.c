@@ -5,7 +5,9 @@
 #include "client/cli/folder_settings.h"
 #include "client/cli/folder_token.h"
 #include "sync/address.h"
+#include "sync/ignore.h"
 #include "sync/selection.h"
+#include "sync/work_trees.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -27,31 +29,44 @@ bool folder_contains(const char *folder, const char *path)
     return strncmp(folder, path, len) == 0 && (path[len] == '\0' || path[len] == '/' || len == 1);
 }
 
-bool folder_reaches(const char *folder, const char *path)
+/* With `is_part_enough` the path may be a folder of which only the tracked files are read. */
+static bool reaches(const char *folder, const char *path, bool is_part_enough)
 {
     char part[PATH_MAX];
     struct ingest_report report;
+    struct work_trees trees;
     struct file_selection *selection = NULL;
     struct stat st;
     size_t depth = 0;
     report_init(&report, NULL, NULL);
-    bool reaches = folder_contains(folder, path) &&
-                   selection_new(NULL, NULL, &report, &selection) == SHOAL_OK;
+    work_trees_init(&trees, &report);
+    bool is_so = folder_contains(folder, path) &&
+                 selection_new(NULL, NULL, &report, &selection) == SHOAL_OK;
+    if (is_so) {
+        selection_read_tracked(selection, &trees);
+    }
     (void)snprintf(part, sizeof(part), "%s", folder);
-    for (size_t len = strlen(folder); reaches && path[len] != '\0';) {
-        reaches = selection_enter(selection, part);
-        depth += reaches;
+    for (size_t len = strlen(folder); is_so && path[len] != '\0';) {
+        is_so = selection_enter(selection, part);
+        depth += is_so;
         len += 1 + strcspn(path + len + 1, "/");
         (void)snprintf(part, sizeof(part), "%.*s", (int)len, path);
-        reaches = reaches &&
-                  selection_takes(selection, part, stat(part, &st) == 0 && S_ISDIR(st.st_mode));
+        const bool is_folder = stat(part, &st) == 0 && S_ISDIR(st.st_mode);
+        is_so = is_so && selection_takes(selection, part, is_folder) &&
+                (is_part_enough || !is_folder || !selection_took_part(selection));
     }
     for (; depth > 0; depth--) {
         selection_leave(selection);
     }
     selection_free(selection);
+    work_trees_release(&trees);
     report_release(&report);
-    return reaches;
+    return is_so;
+}
+
+bool folder_reaches(const char *folder, const char *path)
+{
+    return reaches(folder, path, true);
 }
 
 size_t folder_base_len(const struct folder_files *files)
@@ -412,13 +427,15 @@ static enum shoal_err take_over(struct folder_indexes *all, struct errbuf *why)
     return SHOAL_OK;
 }
 
+/* A pattern with a hidden name asks for files that the index may lack. */
 static bool covers(const struct folder_files *indexed, const struct folder_files *named)
 {
-    bool reaches = indexed->len == 1;
-    for (size_t i = 0; reaches && i < named->len; i++) {
-        reaches = folder_reaches(indexed->paths[0], named->paths[i]);
+    bool has_all = indexed->len == 1;
+    for (size_t i = 0; has_all && i < named->len; i++) {
+        has_all = reaches(indexed->paths[0], named->paths[i], false);
     }
-    return is_whole(indexed) && (reaches || has_same_paths(indexed, named)) &&
+    return is_whole(indexed) && (has_all || has_same_paths(indexed, named)) &&
+           !ignore_spells_hidden(named->include, SLICE_LIT("")) &&
            folder_token_fits(indexed, named);
 }
 

@@ -45,7 +45,7 @@ struct folder_indexes {
 
 /* Returns whether the path is the folder's, or lies below it. */
 bool folder_contains(const char *folder, const char *path);
-/* Returns whether reading the folder reads the path too, which is so unless it is ignored. */
+/* Returns whether reading the folder reads the path too, or the tracked files in it. */
 bool folder_reaches(const char *folder, const char *path);
 /* Returns how many bytes of the paths, up to a slash, are no part of the documents' ids. */
 size_t folder_base_len(const struct folder_files *files);

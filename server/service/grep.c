@@ -3,6 +3,7 @@
 
 #include "server/collection/strict_hold.h"
 #include "server/service/request.h"
+#include "server/service/source_left_out.h"
 
 #include <inttypes.h>
 
@@ -73,6 +74,9 @@ static enum shoal_err grep(struct call *call, const void *request, void *reply)
     const struct grep_page *page = reply;
     enum shoal_err rc = strict_hold_read(call_strict(call), &read);
     rc = rc == SHOAL_OK ? grep_documents(call->part, &call->ctx, q, reply, &call->why) : rc;
+    if (rc == SHOAL_OK && q->offset.len == 0) {
+        rc = source_left_out_warn(call, page->len == 0 ? LEFT_OUT_ALL : LEFT_OUT_UNASKED);
+    }
     if (rc != SHOAL_OK || page->awaiting == 0) {
         return rc;
     }

@@ -7,9 +7,12 @@
 #include "server/service/models.h"
 #include "server/service/request.h"
 #include "server/service/service.h"
+#include "server/service/source_left_out.h"
 #include "server/service/tool_run.h"
 
 #define ANSWER_TOKENS_MAX 100000u
+/* A search whose best hit has less relevance tells which files it has not seen. */
+#define MISS_RELEVANCE 0.25F
 
 static enum shoal_err hold_to_strict_mode(struct call *call, uint32_t limit,
                                           const struct filter *filter)
@@ -106,6 +109,9 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
     backlog_enter(call->gateway);
     rc = passages_find(call->gateway, call->part, &call->ctx, q, found, &call->why);
     backlog_leave(call->gateway);
+    if (rc == SHOAL_OK && (found->len == 0 || found->list[0].relevance < MISS_RELEVANCE)) {
+        rc = source_left_out_warn(call, LEFT_OUT_ALL);
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -133,12 +139,16 @@ struct relay {
     struct call *call;
     service_answer_fn *on_event;
     void *arg;
+    enum shoal_err rc;
     bool is_gone;
 };
 
 static bool relay_event(void *arg, const struct answer_event *event)
 {
-    const struct relay *r = arg;
+    struct relay *r = arg;
+    if (event->kind == ANSWER_DONE && event->answer->abstained) {
+        r->rc = source_left_out_warn(r->call, LEFT_OUT_ALL);
+    }
     return r->on_event == NULL || r->on_event(r->arg, event);
 }
 
@@ -245,6 +255,7 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
                  &granted, &listener, out, &call->why);
     backlog_leave(call->gateway);
     call_settle_tokens(call, out->generation.generated_tokens);
+    rc = rc == SHOAL_OK ? relay.rc : rc;
     if (rc == SHOAL_OK && granted.instructions.len > 0 && out->step != ANSWER_STEP_WRITE &&
         !out->abstained) {
         rc = call_warn(call, "%s", ASK_UNINSTRUCTED_TEXT);

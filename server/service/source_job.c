@@ -95,6 +95,7 @@ static enum shoal_err configure(struct source_job *job, struct service *service,
                                             .scratch_dir = job->scratch_dir,
                                             .interval_ms = s->interval_s * UINT64_C(1000),
                                             .keep_originals = s->originals,
+                                            .reads_tracked = s->reads_tracked,
                                             .owns_collection = s->mirror,
                                             .readers = s->has_rules ? put_readers : NULL,
                                             .readers_arg = s };

@@ -34,7 +34,7 @@ static bool concerns(const struct call *call, const struct collection *c,
 }
 
 /* Rules count before the collection's first readers are stored. */
-static bool sees_all_files(const struct call *call, struct slice name, const struct collection *c,
+bool source_reads_sees_all(const struct call *call, struct slice name, const struct collection *c,
                            const struct catalog_record *source)
 {
     const struct slice owner = collection_owner(c);
@@ -151,7 +151,7 @@ static enum shoal_err sum_up(struct call *call, struct slice name, bool catches_
         if (!concerns(call, c, records[i])) {
             continue;
         }
-        const bool sees_all = sees_all_files(call, name, c, records[i]);
+        const bool sees_all = source_reads_sees_all(call, name, c, records[i]);
         enum shoal_err outcome = SHOAL_OK;
         rc = catches_up ? catch_up(call, records[i], revision, deadline_ns, &outcome) : SHOAL_OK;
         if (rc != SHOAL_OK || (rc = sources_status(call, m, records[i], 0, &s)) != SHOAL_OK ||

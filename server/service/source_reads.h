@@ -25,5 +25,8 @@ extern const struct json_type source_summary_type;
 SHOAL_MUST_CHECK enum shoal_err source_reads_prepare(struct call *call, struct slice collection);
 /* Tells of the collection of the call's path, without waiting. */
 SHOAL_MUST_CHECK enum shoal_err source_reads_summary(struct call *call, struct source_summary *out);
+/* Returns whether the caller may read all files of a source. `c` is its part of the collection. */
+bool source_reads_sees_all(const struct call *call, struct slice name, const struct collection *c,
+                           const struct catalog_record *source);
 
 #endif

@@ -517,6 +517,15 @@ void source_runner_status(struct source_runner *r, size_t failures_max, struct s
     mutex_unlock(&r->mutex);
 }
 
+void source_runner_left_out(struct source_runner *r, struct left_out_entries out[SELECTION_RULES])
+{
+    mutex_lock(&r->mutex);
+    if (r->job != NULL) {
+        follower_left_out(r->job->follower, out);
+    }
+    mutex_unlock(&r->mutex);
+}
+
 static void reduce(uint64_t *sum, uint64_t *told)
 {
     *sum = *sum > *told ? *sum - *told : 0;

@@ -41,6 +41,8 @@ void source_runner_await_erasure(struct source_runner *r);
 /* Adds what this gateway knows to the result of source_status_read. The rules are checked only if
  * failures are asked for. Never blocks. */
 void source_runner_status(struct source_runner *r, size_t failures_max, struct source_status *s);
+/* As follower_left_out. `out` stays as it is if the source does not run here. */
+void source_runner_left_out(struct source_runner *r, struct left_out_entries out[SELECTION_RULES]);
 /* As follower_notes. With `unseen`, the runner's own cursor is used, and those sums are reduced by
  * what earlier such calls have told. */
 uint64_t source_runner_notes(struct source_runner *r, uint64_t cursor, struct ingest_sums *unseen,

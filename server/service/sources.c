@@ -298,6 +298,17 @@ enum shoal_err sources_list(struct call *call, size_t failures_max, struct sourc
     return rc;
 }
 
+void sources_left_out(struct source_registry *s, const char *key,
+                      struct left_out_entries out[SELECTION_RULES])
+{
+    mutex_lock(&s->mutex);
+    const struct source_entry *e = find(s, key);
+    if (e != NULL) {
+        source_runner_left_out(e->runner, out);
+    }
+    mutex_unlock(&s->mutex);
+}
+
 enum shoal_err sources_delete(struct call *call, const char *key)
 {
     struct source_runner *runner = NULL;

@@ -28,6 +28,9 @@ SHOAL_MUST_CHECK enum shoal_err sources_status(struct call *call, const struct c
                                                size_t failures_max, struct source_status *out);
 SHOAL_MUST_CHECK enum shoal_err sources_list(struct call *call, size_t failures_max,
                                              struct source_status **out, size_t *len);
+/* As source_runner_left_out, for the record with this name. It starts no runner. */
+void sources_left_out(struct source_registry *s, const char *key,
+                      struct left_out_entries out[SELECTION_RULES]);
 /* Deletes a source, and waits until it has stopped here. Errors are those of record_delete. */
 SHOAL_MUST_CHECK enum shoal_err sources_delete(struct call *call, const char *key);
 /* Deletes the sources of a collection or a tenant that is being deleted, so that a new one of that

@@ -179,6 +179,9 @@ static const struct json_key settings_keys[] = {
       .description = "The languages of scans, `auto` or `off`." },
     { JSON_TO_BOOL("originals", struct source_settings, originals),
       .description = "The collection also keeps the files." },
+    { JSON_TO_BOOL("tracked", struct source_settings, reads_tracked),
+      .description = "The files of a folder that Git tracks are read even if they are hidden or a "
+                     ".gitignore matches them, and files of secrets are left out." },
     { JSON_TO_U32("interval_seconds", struct source_settings, interval_s, 1, INTERVAL_S_MAX),
       .description = "The time between two listings." },
     { JSON_TO_BOOL("mirror", struct source_settings, mirror),
@@ -197,12 +200,21 @@ static const struct json_key settings_keys[] = {
 static enum shoal_err take_settings(struct json_reader *r, struct json_value v, void *out)
 {
     struct source_settings *s = out;
+    struct json_value given;
     const enum shoal_err rc = JSON_READ_CLOSED(r, v, settings_keys, s);
     if (rc != SHOAL_OK) {
         return rc;
     }
     if (s->paths_len > 0 && (!s->mirror || s->address[0] != '/')) {
         return err_set(r->why, SHOAL_EINVAL, "paths: only for a mirror of a folder; use include");
+    }
+    if (s->reads_tracked && s->address[0] != '/') {
+        return err_set(r->why, SHOAL_EINVAL, "tracked: only for a folder");
+    }
+    /* Only the commands on folders send these three. They do not send `tracked`, so that commands
+     * of several releases agree on the record. */
+    if (s->mirror && s->on_demand && s->is_escaped && !json_given(v, "tracked", &given)) {
+        s->reads_tracked = true;
     }
     if (s->is_escaped) {
         if (s->paths_len == 0) {

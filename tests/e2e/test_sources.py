@@ -16,6 +16,7 @@ from s3 import SECRET, Bucket
 from shoald import Shoald, scaled, until
 from stores import shoal
 from test_access import token
+from test_repositories import git
 
 KEY = "the-key-of-the-operator"
 TEXTS = {"hr/pay.txt": "Pay rises in May.", "open/menu.txt": "Soup on Monday.", "top.txt": "Hello."}
@@ -123,6 +124,22 @@ def test_rules_give_the_readers(rig, c, drive):
     assert ada.ids() == set() and bob.ids() == {"top.txt", "open/menu.txt"}
     assert c.sync("all") and len(rig.provider.sent("embeddings")) == embedded
     assert c.call("PUT", "sources/s", {"address": str(drive)})[0] == 409
+
+
+def test_a_source_gains_hidden_files_only_if_asked_and_tells_no_reader_their_names(c, drive):
+    def warning(who):
+        return who.call("POST", "grep", {"pattern": "absent"})[1].get("warning", "")
+
+    fill(drive, dict.fromkeys([".ci/plan.yml", ".ci/.env", ".ci/key.pem", "kept.log"], "Text."))
+    git(fill(drive, {".gitignore": "*.log"}), "init -q", "add -f .")
+    for settings, more in [({"include": ["*"]}, set()), ({}, set()),
+                           ({"include": ["*.txt", ".ci/**"]}, {".ci/plan.yml"}),
+                           ({"tracked": True}, {".ci/plan.yml", ".gitignore", "kept.log"})]:
+        c.put(drive, **settings)
+        assert c.sync() and c.ids() == {*TEXTS, *more}
+    assert "2 of secrets;" in warning(person(c)) and "key.pem" not in warning(c)
+    c.put(drive, readers=[{"path": "open", "readers": "everybody"}])
+    assert c.sync() and "1 hidden" in warning(c) and not warning(person(c, "user:bob"))
 
 
 def test_a_rule_in_another_spelling_leaves_nothing_open(c, drive):

@@ -99,6 +99,7 @@ static void test_rules_decide_in_their_order(void **state)
         { "p/.shoalignore", "!kept.log\n!.plan\nsecret.md\n" },
         { "p/src/.gitignore", "!own.log\n" },
         { "p/.env", "" },
+        { "p/.notes", "" },
         { "p/.plan", "" },
         { "p/a.md", "" },
         { "p/a.md~", "" },
@@ -125,6 +126,10 @@ static void test_rules_decide_in_their_order(void **state)
     }
     check_taken("p", NULL, NULL, ".plan a.md b.bak kept.log own.log ",
                 "as editors' copies or system files: p/");
+    check_taken("p", NULL, NULL, ".plan a.md b.bak kept.log own.log ",
+                "as hidden: p/.notes; a line !NAME");
+    check_taken("p", "*", "*.*\n!.notes", "", "as hidden: p/.notes;");
+    check_taken("p", ".no*\n.env", NULL, ".notes ", "as files of secrets: p/.env;");
     check_taken("p/src", NULL, NULL, "own.log ", "by .gitignore: p/src/other.log; --include");
     check_taken("p/dist", NULL, NULL, "d.js d.md ", "");
     check_taken("p", "*.md", NULL, "a.md secret.md ", "for not matching --include");
