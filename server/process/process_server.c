@@ -205,7 +205,7 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
     }
     rc = source_roots_check(p->options->source_roots, why);
     if (rc == SHOAL_OK) {
-        rc = sources_new(p->options->data, &p->sources);
+        rc = sources_new(p->options->data, p->options->erase_within_ms, &p->sources);
     }
     if (rc != SHOAL_OK) {
         return rc;

@@ -4,7 +4,7 @@
 
 #include "server/rag/backlog.h"
 #include "server/rag/ingest/documents_readers.h"
-#include "server/service/service.h"
+#include "server/service/service_store.h"
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
@@ -67,6 +67,7 @@ static enum shoal_err put(struct call *call, const void *request, void *reply)
     uint8_t op_id[OP_ID_LEN];
     struct documents_request r = *(const struct documents_request *)request;
     r.caller = call->caller;
+    r.cache = service_store_cache(call);
     const enum shoal_err rc = find_others(call, &r);
     call_write_id(call, op_id);
     return rc == SHOAL_OK ? documents_put(call->gateway, &call->service->ingests, call_strict(call),
@@ -87,8 +88,10 @@ const struct handler put_documents_handler = {
 static enum shoal_err delete_documents(struct call *call, const void *request, void *reply)
 {
     uint8_t op_id[OP_ID_LEN];
+    struct documents_request r = *(const struct documents_request *)request;
+    r.cache = service_store_cache(call);
     call_write_id(call, op_id);
-    return documents_delete(call->gateway, call_strict(call), request, op_id, reply);
+    return documents_delete(call->gateway, call_strict(call), &r, op_id, reply);
 }
 
 const struct handler delete_documents_handler = {

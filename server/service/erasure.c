@@ -11,6 +11,7 @@
 #include "server/service/documents.h"
 #include "server/service/retention.h"
 #include "server/service/service.h"
+#include "server/service/sources.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -260,6 +261,10 @@ enum shoal_err erasure_run(struct call *call, struct slice collection,
     }
     if (gateway_parts(call->gateway)->tables != NULL) {
         table_cache_clear(gateway_parts(call->gateway)->tables);
+    }
+    const enum shoal_err rc = sources_erase_vectors(call, collection);
+    if (rc != SHOAL_OK) {
+        return rc;
     }
     /* The nodes end a little early, so that the client still gets its receipt. */
     const uint64_t end_ns = call->ctx.deadline_ns;

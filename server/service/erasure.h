@@ -11,7 +11,8 @@ struct erasure_receipt;
 extern const struct json_type erasure_receipt_type;
 
 /* Call it after the deletion. An empty collection means all, and the catalog. A node or a store
- * that fails is told of in the receipt. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
+ * that fails is told of in the receipt. SHOAL_ENOMEM, SHOAL_ETOOBIG, and the errors of
+ * sources_erase_vectors. */
 SHOAL_MUST_CHECK enum shoal_err erasure_run(struct call *call, struct slice collection,
                                             const struct erasure_receipt **out);
 

@@ -1,6 +1,6 @@
 /* The operations that have every shard of a collection do maintenance now. */
 #include "server/cluster/replica_comparison.h"
-#include "server/service/call.h"
+#include "server/service/sources.h"
 
 static enum shoal_err maintain(struct call *call, enum query_maintenance what, bool *reply)
 {
@@ -11,7 +11,8 @@ static enum shoal_err maintain(struct call *call, enum query_maintenance what, b
 static enum shoal_err optimize(struct call *call, const void *request, void *reply)
 {
     (void)request;
-    return maintain(call, QUERY_OPTIMIZE, reply);
+    const enum shoal_err rc = sources_erase_vectors(call, slice_from_str(call->part->name));
+    return rc == SHOAL_OK ? maintain(call, QUERY_OPTIMIZE, reply) : rc;
 }
 
 const struct handler optimize_collection_handler = {

@@ -12,7 +12,13 @@ struct store_call {
     struct call base;
     struct json_value request;
     struct buf reply;
+    struct vector_cache *cache;
 };
+
+struct vector_cache *service_store_cache(const struct call *call)
+{
+    return call->peer == service_store_peer ? ((const struct store_call *)call)->cache : NULL;
+}
 
 static enum shoal_err run_handler(struct call *base)
 {
@@ -67,7 +73,7 @@ static enum shoal_err run(const struct document_store *s, const char *operation,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct store_call call = { .request = json_root(body) };
+    struct store_call call = { .request = json_root(body), .cache = self->cache };
     struct arena arena;
     arena_init(&arena, ARENA_BYTES_MAX);
     buf_init(&call.reply, REPLY_BYTES_MAX);

@@ -15,12 +15,15 @@ struct service_store {
     const char *credential; /* NULL: the operator */
     /* If set, the operator acts on this tenant's documents, within its limits and zones. */
     const char *tenant;
+    struct vector_cache *cache; /* as in struct documents_request */
     /* If set, it is asked before each request, and may refuse it. */
     enum shoal_err (*guard)(const struct service_store *s, struct errbuf *why);
 };
 
 /* The calls of a store have this very pointer as their peer. */
 extern const char service_store_peer[];
+/* Returns the cache of the store that has made the call, or NULL. */
+struct vector_cache *service_store_cache(const struct call *call);
 
 /* The arguments outlive the store, which holds nothing. It makes no collection, since only a front
  * reads the settings of one. */

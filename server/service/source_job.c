@@ -131,9 +131,16 @@ enum shoal_err source_job_new(struct service *service, const char *key, struct s
 enum shoal_err source_job_start(struct source_job *job, const char *dir, struct errbuf *why)
 {
     const struct disk *disk = disk_real();
+    char vectors_dir[DISK_PATH_MAX];
     if (disk_join(job->stamps_path, DISK_PATH_MAX, dir, "stamps") != SHOAL_OK ||
+        disk_join(vectors_dir, DISK_PATH_MAX, dir, SOURCE_VECTORS_DIR) != SHOAL_OK ||
         disk_join(job->scratch_dir, DISK_PATH_MAX, dir, "scratch") != SHOAL_OK) {
         return err_set(why, SHOAL_ETOOBIG, "the path of the data directory is too long");
+    }
+    /* An erasure in a cluster would not reach the gateways, but this is a single server. */
+    if (job->settings.on_demand) {
+        vector_cache_init(&job->cache, vectors_dir, VECTOR_CACHE_BYTES_MAX);
+        job->to.cache = &job->cache;
     }
     enum shoal_err rc = disk->remove_tree(disk->arg, job->scratch_dir, why);
     if (rc == SHOAL_OK) {
@@ -174,6 +181,9 @@ void source_job_free(struct source_job *job)
         follower_free(job->follower);
         /* If this fails, the next start tells why. */
         (void)disk_real()->remove_tree(disk_real()->arg, job->scratch_dir, NULL);
+    }
+    if (job->to.cache != NULL) {
+        vector_cache_release(job->to.cache);
     }
     remote_close(&job->remote);
     arena_release(&job->arena);

@@ -7,9 +7,13 @@
 #define SHOAL_SERVER_SERVICE_SOURCE_JOB_H
 
 #include "base/disk.h"
+#include "server/rag/ingest/vector_cache.h"
 #include "server/service/service_store.h"
 #include "server/source/origin/remote.h"
 #include "server/source/source_status.h"
+
+/* A source on demand keeps replaced vectors here, within its directory. */
+#define SOURCE_VECTORS_DIR "vectors"
 
 struct source_job {
     struct service_store to; /* It comes first, so that its guard finds the job. */
@@ -20,6 +24,7 @@ struct source_job {
     struct follower *follower; /* NULL before the start */
     const char *key;           /* the record's name */
     char stamps_path[DISK_PATH_MAX], scratch_dir[DISK_PATH_MAX];
+    struct vector_cache cache; /* is initialised if `to` points to it */
     atomic_bool is_canceled;
     _Atomic uint64_t turn_until_ns; /* Later calls of the store wait for the next turn. */
 };
@@ -28,7 +33,8 @@ struct source_job {
 SHOAL_MUST_CHECK enum shoal_err source_job_new(struct service *service, const char *key,
                                                struct slice settings, struct source_job **out,
                                                struct errbuf *why);
-/* `dir` gets the stamps and what is fetched. Errors are those of the disk and of follower_start. */
+/* `dir` gets the stamps, replaced vectors and what is fetched. Errors are those of the disk and of
+ * follower_start. */
 SHOAL_MUST_CHECK enum shoal_err source_job_start(struct source_job *job, const char *dir,
                                                  struct errbuf *why);
 /* Returns whether the job still has these settings, and no link has redirected its folder. */

@@ -2,17 +2,20 @@
 
 #include "base/disk.h"
 #include "base/hash.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "server/directory/record_change.h"
 #include "server/gateway/background.h"
 #include "server/gateway/gateway_config.h"
 #include "server/rag/backlog.h"
+#include "server/service/source_job.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #define NS_PER_S UINT64_C(1000000000)
 #define ARENA_BYTES_MAX (16U << 20)
+#define EXPIRIES_A_LIFE 16 /* Replaced vectors are looked at so often while they are kept. */
 
 struct source_entry {
     char key[RECORD_NAME_MAX + 1];
@@ -25,10 +28,69 @@ struct source_registry {
     struct background background; /* It comes first, so that a round finds the sources. */
     struct service *service;
     char dir[DISK_PATH_MAX - 32];
+    uint64_t keep_vectors_ms;
+    uint64_t expiry_ns; /* when the background next removes old vectors */
     struct mutex mutex; /* It guards the rest, after the backlog's mutex and before a runner's. */
     struct source_entry *entries;
     bool is_stopping;
 };
+
+/* --- replaced vectors ------------------------------------------------------------------------- */
+
+static void dir_of(const struct source_registry *s, const char *key, char out[DISK_PATH_MAX])
+{
+    (void)snprintf(out, DISK_PATH_MAX, "%s/%016" PRIx64, s->dir, hash64(key, strlen(key)));
+}
+
+static bool expire_vectors(void *arg, const char *name)
+{
+    const struct source_registry *s = arg;
+    char dir[2 * DISK_PATH_MAX];
+    struct errbuf why = { 0 };
+    (void)snprintf(dir, sizeof(dir), "%s/%s/" SOURCE_VECTORS_DIR, s->dir, name);
+    const enum shoal_err rc = vector_cache_expire(dir, s->keep_vectors_ms / 1000, &why);
+    if (rc != SHOAL_OK) {
+        log_warn("deleted data is not erased yet; it is tried again", LOG_ERR(rc, &why));
+    }
+    return true;
+}
+
+/* It goes by the directories, since a source that rests has no runner. */
+static void expire_all_if_due(struct source_registry *s, uint64_t now_ns)
+{
+    const struct disk *disk = disk_real();
+    const uint64_t pause_ns = s->keep_vectors_ms / EXPIRIES_A_LIFE * (NS_PER_S / 1000);
+    struct errbuf why = { 0 };
+    if (now_ns < s->expiry_ns) {
+        return;
+    }
+    s->expiry_ns = now_ns + pause_ns;
+    const enum shoal_err rc = disk->list_dir(disk->arg, s->dir, expire_vectors, s, &why);
+    if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
+        log_warn("deleted data is not erased yet; it is tried again", LOG_ERR(rc, &why));
+    }
+}
+
+enum shoal_err sources_erase_vectors(struct call *call, struct slice collection)
+{
+    const struct source_registry *s = call->service->config.sources;
+    const struct disk *disk = disk_real();
+    struct catalog_map *m = gateway_map(call->gateway);
+    size_t len = 0;
+    struct catalog_record *const *records = catalog_records_list(m, SOURCE_KIND, &len);
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; s != NULL && i < len && rc == SHOAL_OK; i++) {
+        const char *key = records[i]->name;
+        char dir[DISK_PATH_MAX];
+        dir_of(s, key, dir);
+        (void)slice_put(dir, sizeof(dir), strlen(dir), SLICE_LIT("/" SOURCE_VECTORS_DIR));
+        if (collection.len == 0 || slice_equal(collection, slice_make(key, strcspn(key, "/")))) {
+            rc = disk->remove_tree(disk->arg, dir, &call->why);
+        }
+    }
+    catalog_map_unref(m);
+    return rc;
+}
 
 /* --- entries; the mutex is held --------------------------------------------------------------- */
 
@@ -49,7 +111,7 @@ static enum shoal_err find_or_add(struct source_registry *s, const char *key,
     if (*out != NULL || s->is_stopping) {
         return *out != NULL ? SHOAL_OK : SHOAL_ECANCELED;
     }
-    (void)snprintf(dir, sizeof(dir), "%s/%016" PRIx64, s->dir, hash64(key, strlen(key)));
+    dir_of(s, key, dir);
     struct source_entry *e = mem_calloc(1, sizeof(*e));
     const enum shoal_err rc = e == NULL ? SHOAL_ENOMEM
                                         : source_runner_new(s->service, key, dir, &e->runner);
@@ -115,7 +177,9 @@ static uint64_t run_round(struct background *b)
     mutex_unlock(&s->mutex);
     catalog_map_unref(m);
     free_entries(retired);
-    return is_done ? UINT64_MAX : clock_mono_ns(gateway_clock(b->gateway)) + NS_PER_S;
+    const uint64_t now_ns = clock_mono_ns(gateway_clock(b->gateway));
+    expire_all_if_due(s, now_ns);
+    return is_done ? s->expiry_ns : now_ns + NS_PER_S;
 }
 
 static bool is_open(void *arg, const char *key)
@@ -136,7 +200,8 @@ static void tell_backlog(struct gateway *g, struct source_registry *s)
     mutex_unlock(&b->mutex);
 }
 
-enum shoal_err sources_new(const char *data_dir, struct source_registry **out)
+enum shoal_err sources_new(const char *data_dir, uint64_t erase_within_ms,
+                           struct source_registry **out)
 {
     struct source_registry *s = mem_calloc(1, sizeof(*s));
     *out = NULL;
@@ -146,6 +211,7 @@ enum shoal_err sources_new(const char *data_dir, struct source_registry **out)
         mem_free(s);
         return rc;
     }
+    s->keep_vectors_ms = erase_within_ms / 2;
     mutex_init(&s->mutex);
     *out = s;
     return SHOAL_OK;

@@ -7,8 +7,9 @@
 
 #include "server/service/source_runner.h"
 
-/* SHOAL_ENOMEM, SHOAL_ETOOBIG. */
-SHOAL_MUST_CHECK enum shoal_err sources_new(const char *data_dir, struct source_registry **out);
+/* Replaced vectors are kept for half of `erase_within_ms`. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
+SHOAL_MUST_CHECK enum shoal_err sources_new(const char *data_dir, uint64_t erase_within_ms,
+                                            struct source_registry **out);
 /* The service has `s` in its configuration. Errors are those of thread_start. */
 SHOAL_MUST_CHECK enum shoal_err sources_start(struct source_registry *s, struct service *service,
                                               struct errbuf *why);
@@ -31,6 +32,9 @@ SHOAL_MUST_CHECK enum shoal_err sources_list(struct call *call, size_t failures_
 /* As source_runner_left_out, for the record with this name. It starts no runner. */
 void sources_left_out(struct source_registry *s, const char *key,
                       struct left_out_entries out[SELECTION_RULES]);
+/* Removes the replaced vectors that this process keeps for a collection (empty: for any). Errors
+ * are those of the disk. */
+SHOAL_MUST_CHECK enum shoal_err sources_erase_vectors(struct call *call, struct slice collection);
 /* Deletes a source, and waits until it has stopped here. Errors are those of record_delete. */
 SHOAL_MUST_CHECK enum shoal_err sources_delete(struct call *call, const char *key);
 /* Deletes the sources of a collection or a tenant that is being deleted, so that a new one of that

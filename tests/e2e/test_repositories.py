@@ -4,9 +4,14 @@ others, and what a change of branch costs. The commands have no `git` in their p
 import json
 import os
 import subprocess
+import time
 
 import pytest
+from disk import paths_below
 from followed import fill
+from shoald import until
+from test_backlog import embedded
+from test_embedder_change import text_of
 from test_folder import call
 from test_folders import make_owner
 
@@ -114,3 +119,67 @@ def test_results_say_what_is_left_out_without_nagging(user):
         assert "not searched" in text and ".notes" not in text and "1 hidden" not in text
     fill(folder, {".shoalignore": "pay.md\n.notes\n.env\n"})
     assert "not searched" not in user.run("grep", "./say", WORD)[1]
+
+
+def kept_vectors(user):
+    return [path for path in paths_below(user.index()) if path.parent.name == "vectors"]
+
+
+def embedded_by(user, folder, *commands):
+    user.provider.requests.clear()
+    git(user.home / folder, *commands)
+    user.ids(f"./{folder}")
+    return embedded(user.provider).total()
+
+
+def stop(user):
+    user.run("folders", "stop")
+    until(lambda: not user.servers())
+
+
+def branches(user, name):
+    """Three passages are only on `main`, and three others only on `other`."""
+    def sections(*editions):
+        return "".join(f"# Part {i}\n\n{text_of(f'{name}{i}', edition)}\n\n"
+                       for i, edition in enumerate(editions))
+
+    folder = repository(user.home / name, "", **{"both.md": sections(0, 0, 0),
+                                                 "only/main.txt": text_of(f"{name}main")})
+    git(folder, "checkout -b other", "rm -r only")
+    fill(folder, {"both.md": sections(1, 0, 1), ".ci/other.txt": text_of(f"{name}other")})
+    git(folder, "add .", "commit -m second")
+    assert embedded_by(user, name, "checkout main") == 4
+    assert embedded_by(user, name, "checkout other") == 3
+
+
+def test_switching_back_to_a_branch_embeds_nothing(user):
+    branches(user, "back")
+    until(lambda: not user.holds("thingbackmainx"))
+    assert [embedded_by(user, "back", f"checkout {name}") for name in ("main", "other")] == [0, 0]
+    stop(user)
+    assert embedded_by(user, "back", "checkout main") == 0
+    best = json.loads(user.run("--json", "search", "./back", text_of("backmain"))[0])["passages"][0]
+    assert (best["document"], best["score"] > 0.7) == ("back/only/main.txt", True)
+    stop(user)
+    assert embedded_by(user, "back", "checkout other") == 0
+    user.run("forget", "./back")
+
+
+@pytest.mark.parametrize("way", ["erase", "optimize", "forget", "time"])
+def test_replaced_vectors_leave_the_disk(user, way):
+    before = set(kept_vectors(user))
+    branches(user, way)
+    kept = set(kept_vectors(user)) - before
+    assert len(kept) == 3
+    server = ["--url", user.open(f"./{way}")["http"], "--key", (user.index() / "key").read_text()]
+    if way == "time":
+        stop(user)
+        for path in kept:
+            os.utime(path, (0, time.time() - (12 * 3600 + 60)))
+        user.ids("./notes")
+        until(lambda: not kept & set(kept_vectors(user)))
+    else:
+        user.run(*{"erase": [*server, "erase", way], "forget": ["forget", f"./{way}"],
+                   "optimize": [*server, "collection", "optimize", way]}[way])
+    assert not kept & set(kept_vectors(user))
+    assert embedded_by(user, way, "checkout main") == (4 if way == "forget" else 3)

@@ -20,6 +20,7 @@
 #include <stdio.h>
 
 static struct documents_batch batch_for(struct gateway *g, struct strict_request r,
+                                        const struct documents_request *request,
                                         const uint8_t *op_id)
 {
     const bool is_mixed = collection_owner(r.collection).len > 0 &&
@@ -29,6 +30,7 @@ static struct documents_batch batch_for(struct gateway *g, struct strict_request
                                      .ctx = r.ctx,
                                      .collection = r.collection,
                                      .op_id = op_id,
+                                     .cache = request->cache,
                                      .place = is_mixed ? DOCUMENTS_HEAD_FORMER
                                                        : DOCUMENTS_HEAD_PRESENT };
 }
@@ -143,7 +145,7 @@ static enum shoal_err put(struct gateway *g, struct document_progress *progress,
                           struct strict_request r, const struct documents_request *request,
                           const uint8_t op_id[OP_ID_LEN], struct documents_stored *out)
 {
-    struct documents_batch b = batch_for(g, r, op_id);
+    struct documents_batch b = batch_for(g, r, request, op_id);
     enum shoal_err rc = passages_space(b.collection, &b.space, r.why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -226,7 +228,7 @@ enum shoal_err documents_delete(struct gateway *g, struct strict_request r,
                                 const struct documents_request *request,
                                 const uint8_t op_id[OP_ID_LEN], uint64_t *deleted)
 {
-    struct documents_batch b = batch_for(g, r, op_id);
+    struct documents_batch b = batch_for(g, r, request, op_id);
     const enum shoal_err rc = documents_prepare_delete(request, b.ctx->arena, &b.in);
     return rc == SHOAL_OK ? documents_remove(&b, deleted, r.why) : rc;
 }

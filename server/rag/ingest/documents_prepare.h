@@ -88,6 +88,7 @@ struct document_in {
 };
 
 struct caller;
+struct vector_cache;
 
 struct documents_request {
     const struct document_in *list;
@@ -99,6 +100,7 @@ struct documents_request {
     struct slice readers;             /* for documents_set_readers, as in struct document_in */
     /* The service sets these. */
     const struct caller *caller;
+    struct vector_cache *cache; /* keeps and lends replaced vectors; NULL: none are kept */
     const struct collection *others[DOCUMENTS_OTHERS_MAX]; /* of `reuse_from`; NULL: none */
 };
 

@@ -6,6 +6,7 @@
 #include "query/own.h"
 #include "server/auth/caller.h"
 #include "server/models/embedder_fingerprint.h"
+#include "server/rag/ingest/documents_cache.h"
 #include "server/rag/ingest/documents_named.h"
 #include "server/rag/payload_index.h"
 #include "server/rag/retrieve/passages.h"
@@ -177,6 +178,16 @@ static enum shoal_err share_vector(const struct collection *c, const struct shar
     return SHOAL_OK;
 }
 
+static void drop_found(struct wanted_chunk *list, size_t *len)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < *len; i++) {
+        list[kept] = list[i];
+        kept += *vector_of(&list[i]) == NULL;
+    }
+    *len = kept;
+}
+
 /* Each page asks only for what is still wanted, so the many copies of a text are not all read. */
 static enum shoal_err take_vectors(const struct documents_batch *b, const struct collection *from,
                                    struct wanted_chunk *list, size_t *len, struct errbuf *why)
@@ -209,12 +220,7 @@ static enum shoal_err take_vectors(const struct documents_batch *b, const struct
         if (rc != SHOAL_OK) {
             return rc;
         }
-        size_t kept = 0;
-        for (size_t i = 0; i < *len; i++) {
-            list[kept] = list[i];
-            kept += *vector_of(&list[i]) == NULL;
-        }
-        *len = kept;
+        drop_found(list, len);
         offset = page.next;
         scroll.offset = &offset;
     }
@@ -259,6 +265,10 @@ enum shoal_err documents_reuse_vectors(struct documents_batch *b, struct wanted_
             rc = take_vectors(b, b->sources[i], list, len, why);
         }
     }
+    for (size_t i = 0; i < *len && rc == SHOAL_OK; i++) {
+        rc = documents_cache_load(b, list[i].document, list[i].chunk);
+    }
+    drop_found(list, len);
     for (size_t i = 1; i < *len; i++) {
         list[i].twin = are_twins(&list[i - 1], &list[i]) ? &list[i - 1] : NULL;
     }

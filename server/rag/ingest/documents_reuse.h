@@ -4,7 +4,8 @@
  * head of a document that OCR has read has that of its file there too. So the points are the cache:
  * it needs no upkeep, and what is erased is gone from it. A digest only finds candidates, which are
  * then compared. A lookup goes through the owner's part of a collection, and its digests are seeded
- * by the owner, so neither its result nor its time tells what others have.
+ * by the owner, so neither its result nor its time tells what others have. A folder's index also
+ * keeps the vectors of points that are gone, for some hours (documents_cache.h).
  *
  * Threads: as the request. Results lie in the context's arena. */
 #ifndef SHOAL_SERVER_RAG_INGEST_DOCUMENTS_REUSE_H

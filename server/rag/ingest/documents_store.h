@@ -32,6 +32,7 @@ struct documents_batch {
     struct documents_in in;
     /* To reuse from: the batch's own, and others. Each may be NULL. */
     const struct collection *sources[1 + DOCUMENTS_OTHERS_MAX];
+    struct vector_cache *cache; /* the request's; may be NULL */
     struct slice ticket;   /* of chunks that are left without a vector; empty: all are embedded */
     struct slice embedder; /* name of the model */
     uint64_t tokens;

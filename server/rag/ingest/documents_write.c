@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "query/readers.h"
+#include "server/rag/ingest/documents_cache.h"
 #include "server/rag/ingest/documents_payload.h"
 #include "shard/filter/filter_lookup.h"
 
@@ -265,6 +266,9 @@ enum shoal_err documents_plan(struct documents_writer *w, const struct document_
     };
     if (kept == NULL || out->near == NULL || out->far == NULL) {
         return SHOAL_ENOMEM;
+    }
+    if (!documents_is_unfinished(w, head)) {
+        documents_cache_save(w, head, next);
     }
     memcpy(kept, next != NULL ? next->points : &anchor, kept_len * sizeof(*kept));
     qsort(kept, kept_len, sizeof(*kept), filter_id_compare);

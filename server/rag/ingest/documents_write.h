@@ -59,7 +59,8 @@ SHOAL_MUST_CHECK enum shoal_err documents_read_heads(struct documents_writer *w,
                                                      const struct slice *keys, size_t len,
                                                      struct documents_head *out,
                                                      struct errbuf *why);
-/* Finds the guard and the old points. The near ones leave out the head. SHOAL_ENOMEM. */
+/* Finds the guard and the old points. The near ones leave out the head. Their vectors go to the
+ * batch's cache. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err documents_plan(struct documents_writer *w,
                                                const struct document_in *next,
                                                const struct documents_head *head,
