@@ -3,6 +3,7 @@
 #include "query/own.h"
 #include "server/service/service_store.h"
 #include "server/service/sources.h"
+#include "server/service/tool_run.h"
 
 #include <inttypes.h>
 
@@ -64,7 +65,8 @@ static enum shoal_err catch_up(struct call *call, const struct catalog_record *s
     return rc;
 }
 
-/* A shared server goes on answering while edits are read, so that one large file stops nobody. */
+/* A shared server goes on answering while edits are read, so that one large file stops nobody. So
+ * does a tool, whose host does not wait. */
 static enum shoal_err check_outcome(struct call *call, enum shoal_err outcome,
                                     const struct source_status *s, bool sees_all)
 {
@@ -77,7 +79,8 @@ static enum shoal_err check_outcome(struct call *call, enum shoal_err outcome,
     if (outcome == SHOAL_ETIMEOUT && !sees_all) {
         return SHOAL_OK;
     }
-    if (outcome == SHOAL_ETIMEOUT && (!s->is_on_demand || s->state == SOURCE_FAILING)) {
+    if (outcome == SHOAL_ETIMEOUT &&
+        (!s->is_on_demand || s->state == SOURCE_FAILING || tool_run_has_made(call))) {
         return call_warn(call, "edited files may still appear as they were");
     }
     return err_set(&call->why, SHOAL_EUNAVAILABLE,

@@ -73,6 +73,8 @@ static void describe_field(struct json_writer *w, const struct tool_field *f,
     json_open_object(w, f->name);
     if (f->own != TOOL_OWN_NONE) {
         json_member_str(w, "type", own_types[f->own]);
+    } else if (f->takes_zero) {
+        json_member_str(w, "type", "integer");
     } else if (f->members == NULL) {
         copy_schema(w, schema);
     } else if (json_get(schema, "items", &items)) {
@@ -100,7 +102,9 @@ void tool_fields_describe(struct json_writer *w, const struct tool_field *fields
     if (also != NULL) {
         json_open_object(w, also->name);
         json_member_str(w, "type", "string");
-        json_member_str(w, "description", also->description);
+        if (also->description != NULL) {
+            json_member_str(w, "description", also->description);
+        }
         json_end_object(w);
     }
     for (const struct tool_field *f = fields; f->name != NULL; f++) {
@@ -113,7 +117,7 @@ void tool_fields_describe(struct json_writer *w, const struct tool_field *fields
     }
     json_end_object(w);
     json_open_array(w, "required");
-    if (also != NULL) {
+    if (also != NULL && also->is_required) {
         json_put_str(w, also->name);
     }
     for (const struct tool_field *f = fields; f->name != NULL; f++) {
@@ -241,6 +245,18 @@ static enum shoal_err take_value(struct json_writer *w, const struct tool_field 
     return SHOAL_OK;
 }
 
+/* Under OpenAI's strict mode a model cannot omit an argument, and gives an empty value instead. */
+static bool is_given(struct json_value arguments, const struct tool_field *f, struct json_value *v)
+{
+    struct slice text;
+    double number = 0;
+    if (!json_given(arguments, f->name, v)) {
+        return false;
+    }
+    return f->is_required || !((json_string(*v, &text) && text.len == 0) ||
+                               (f->takes_zero && json_f64(*v, &number) && number == 0));
+}
+
 enum shoal_err tool_fields_take(struct json_writer *w, const struct tool_field *fields,
                                 struct json_value arguments, const struct tool_field *also,
                                 bool fills, struct errbuf *why)
@@ -252,7 +268,7 @@ enum shoal_err tool_fields_take(struct json_writer *w, const struct tool_field *
     }
     json_begin_object(w);
     for (const struct tool_field *f = fields; f->name != NULL; f++) {
-        if (f->own == TOOL_OWN_NONE && json_given(arguments, f->name, &v)) {
+        if (f->own == TOOL_OWN_NONE && is_given(arguments, f, &v)) {
             json_key(w, f->name);
             rc = take_value(w, f->members, v, why);
             if (rc != SHOAL_OK) {
@@ -262,7 +278,7 @@ enum shoal_err tool_fields_take(struct json_writer *w, const struct tool_field *
             return err_set(why, SHOAL_EINVAL, "the argument \"%s\" is missing", f->name);
         } else if (fills && f->preset != NULL) {
             json_member_raw(w, f->name, slice_from_str(f->preset));
-        } else if (fills && f->fallback > 0) {
+        } else if (fills && f->fallback > 0 && f->own == TOOL_OWN_NONE) {
             json_member_u64(w, f->name, f->fallback);
         }
     }

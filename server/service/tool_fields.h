@@ -19,13 +19,14 @@ struct tool_field {
     const char *description;          /* for the assistant; may be NULL */
     const struct tool_field *members; /* NULL: the whole value is shown */
     bool is_required;                 /* even if the operation's schema does not say so */
+    bool takes_zero;                  /* 0 counts as not given, for a model that must give all. */
     uint32_t fallback;                /* stands in for an argument that is not given; 0: nothing */
     const char *preset; /* If set, the argument is not offered, and always has this JSON. */
     enum tool_own own;
 };
 
 /* Writes the members of the schema of an object with these fields, into the object that is open.
- * `also` is a required text that the operation's schema does not have, or NULL. */
+ * `also` is a text that the operation's schema does not have, or NULL. */
 void tool_fields_describe(struct json_writer *w, const struct tool_field *fields,
                           struct json_value schema, const struct tool_field *also);
 
@@ -37,7 +38,8 @@ void tool_fields_write(struct json_writer *w, const struct tool_field *fields, s
 bool tool_is_whole_float(struct json_value v);
 
 /* Writes arguments as the body of a request, without `also`. A member that is null counts as not
- * given, and 5.0 becomes 5, since the operations take no other form of an integer.
+ * given, as does an optional one that is "". 5.0 becomes 5, since the operations take no other form
+ * of an integer.
  * With `fills` it adds fallbacks and presets.
  * SHOAL_EINVAL: a member is unknown, an own one has a wrong type, or a required one is missing. */
 SHOAL_MUST_CHECK enum shoal_err tool_fields_take(struct json_writer *w,

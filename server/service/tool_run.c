@@ -6,6 +6,7 @@
 #include "server/service/documents.h"
 #include "server/service/request.h"
 #include "server/service/service.h"
+#include "server/service/source_left_out.h"
 
 /* The JSON of one request or reply has at most so many bytes. */
 #define JSON_BYTES_MAX (64U << 20)
@@ -26,6 +27,31 @@ static enum shoal_err read_request(struct tool_run *c, struct json_value argumen
     return rc == SHOAL_OK ? request_read(&c->base, c->base.operation->handler, &v, out) : rc;
 }
 
+/* Adds the fallbacks of the tool's own arguments, which its text reads. */
+static enum shoal_err fill_own(struct tool_run *c, struct json_value *arguments, struct buf *text)
+{
+    struct json_writer w;
+    struct json_value v;
+    struct slice key;
+    buf_reset(text);
+    json_writer_init(&w, text);
+    json_begin_object(&w);
+    for (struct json_iter it = json_iter(*arguments); json_next(&it, &key, &v);) {
+        if (json_kind(v) != JSON_NULL) {
+            json_key_slice(&w, key);
+            json_put_value(&w, v);
+        }
+    }
+    for (const struct tool_field *f = c->tool->arguments; f->name != NULL; f++) {
+        if (f->own != TOOL_OWN_NONE && f->fallback > 0 && !json_given(*arguments, f->name, &v)) {
+            json_member_u64(&w, f->name, f->fallback);
+        }
+    }
+    json_end_object(&w);
+    return text->failed == SHOAL_OK ? request_parse(&c->base, buf_slice(text), arguments)
+                                    : text->failed;
+}
+
 static enum shoal_err write_result(struct tool_run *c, struct json_value arguments,
                                    struct buf *text)
 {
@@ -34,9 +60,8 @@ static enum shoal_err write_result(struct tool_run *c, struct json_value argumen
     buf_reset(text);
     json_writer_init(&w, text);
     json_type_write(&w, c->base.operation->handler->reply, c->reply);
-    const enum shoal_err rc = text->failed == SHOAL_OK
-                                  ? request_parse(&c->base, buf_slice(text), &v)
-                                  : text->failed;
+    enum shoal_err rc = text->failed == SHOAL_OK ? request_parse(&c->base, buf_slice(text), &v)
+                                                 : text->failed;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -45,6 +70,10 @@ static enum shoal_err write_result(struct tool_run *c, struct json_value argumen
                  (asks == NULL || json_is_true(arguments, asks) ||
                   json_f64_or(arguments, asks, 0) > 0);
     if (c->is_text) {
+        rc = fill_own(c, &arguments, text);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
         c->tool->text(&(struct tool_text){ arguments, c->reply, v, c->base.arena, &c->result });
     } else {
         json_writer_init(&w, &c->result);
@@ -130,7 +159,12 @@ static enum shoal_err operate(struct tool_run *c, struct buf *text)
         return rc;
     }
     c->reply = reply;
-    rc = h->run(&c->base, request, reply);
+    rc = c->tool->fallback != NULL && c->question == NULL
+             ? c->tool->fallback(&c->base, arguments, request, reply)
+             : h->run(&c->base, request, reply);
+    if (rc == SHOAL_OK && c->tool->tells_left_out) {
+        rc = source_left_out_warn(&c->base, LEFT_OUT_ALL);
+    }
     return rc == SHOAL_OK ? write_result(c, arguments, text) : rc;
 }
 
@@ -141,7 +175,7 @@ static enum shoal_err work(struct call *call)
     buf_reset(&c->result);
     buf_init(&text, JSON_BYTES_MAX);
     const enum shoal_err rc = operate(c, &text);
-    if (rc == SHOAL_OK && call->part != NULL) {
+    if (call->part != NULL) {
         (void)documents_progress(&call->service->ingests, call->part,
                                  clock_mono_ns(call->ctx.clock), &c->files_done, &c->files_total);
     }
@@ -162,9 +196,15 @@ static bool is_abandoned(struct call *call)
     return call_is_abandoned(((struct tool_run *)call)->request);
 }
 
+static const struct call_front front = { .emit = refuse_event, .is_abandoned = is_abandoned };
+
+bool tool_run_has_made(const struct call *call)
+{
+    return call->front == &front;
+}
+
 enum shoal_err tool_run(struct tool_run *c, const struct tool_scope *scope)
 {
-    static const struct call_front front = { .emit = refuse_event, .is_abandoned = is_abandoned };
     const struct call *request = c->request;
     struct call *call = &c->base;
     service_begin(request->service, call, operation_named(c->tool->operation), request->arena,

@@ -11,23 +11,36 @@
 #define FILTER .name = "filter"
 
 static const struct tool_field collection_field = { .name = "collection",
-                                                    .description = "See list_collections." };
+                                                    .description = "See list_collections.",
+                                                    .is_required = true };
+static const struct tool_field warning_field = { .name = TOOL_WARNING };
 static const struct tool_field no_fields[] = { { 0 } };
 
 /* --- search ----------------------------------------------------------------------------------- */
 
+#define SEARCH_TEXT .name = "text", .description = "A question or some words.", .is_required = true
+#define SEARCH_GLOB \
+    GLOB, .description = "Only these paths, in any folder: *.{c,h}, docs/api, !tests"
+#define SEARCH_FILTER                                                                          \
+    FILTER, .description =                                                                     \
+                "Qdrant's: {\"must\":[{\"key\":\"metadata.NAME\",\"match\":{\"value\":1}}]}; " \
+                "also any, prefix, substring"
+
 static const struct tool_field search_arguments[] = {
-    { .name = "text", .description = "A question or some words.", .is_required = true },
+    { SEARCH_TEXT },
     { .name = "max_tokens",
       .own = TOOL_OWN_INTEGER,
       .description = "Always give it, such as 200: you get the best lines of each hit. Without it, "
                      "whole passages come as JSON." },
     { .name = "limit" },
-    { GLOB, .description = "Only these paths, in any folder: *.{c,h}, docs/api, !tests" },
-    { FILTER,
-      .description = "Qdrant's: {\"must\":[{\"key\":\"metadata.NAME\",\"match\":{\"value\":1}}]}; "
-                     "also any, prefix, substring" },
+    { SEARCH_GLOB },
+    { SEARCH_FILTER },
     { 0 },
+};
+static const struct tool_field brief_search_arguments[] = {
+    { SEARCH_TEXT },     { .name = "max_tokens", .own = TOOL_OWN_INTEGER, .fallback = 300 },
+    { .name = "limit" }, { SEARCH_GLOB },
+    { SEARCH_FILTER },   { 0 },
 };
 static const struct tool_field passage_fields[] = {
     { .name = "document" },
@@ -88,10 +101,15 @@ static const struct tool_field sql_results[] = {
 
 /* --- ask -------------------------------------------------------------------------------------- */
 
+#define QUESTION                                                                               \
+    .name = "question", .description = "One question that is clear without the conversation.", \
+    .is_required = true
+
+static const struct tool_field brief_ask_arguments[] = {
+    { QUESTION }, { .name = "effort" }, { GLOB }, { FILTER }, { 0 },
+};
 static const struct tool_field ask_arguments[] = {
-    { .name = "question",
-      .description = "One question that is clear without the conversation.",
-      .is_required = true },
+    { QUESTION },
     { .name = "brief",
       .own = TOOL_OWN_BOOLEAN,
       .description = "Always give true; else you get longer JSON." },
@@ -140,12 +158,12 @@ static const struct tool_field outline_results[] = {
 static const struct tool_field read_arguments[] = {
     { .name = "document", .is_required = true },
     { .name = "section", .description = "A name, or a path as search gives it." },
-    { .name = "begin" },
-    { .name = "end" },
-    { .name = "page" },
-    { .name = "last_page" },
-    { .name = "line" },
-    { .name = "last_line" },
+    { .name = "begin", .takes_zero = true },
+    { .name = "end", .takes_zero = true },
+    { .name = "page", .takes_zero = true },
+    { .name = "last_page", .takes_zero = true },
+    { .name = "line", .takes_zero = true },
+    { .name = "last_line", .takes_zero = true },
     { .name = "expand",
       .description = "block: the whole list or table. section: the whole section or function." },
     { .name = "max_bytes", .fallback = 6000 },
@@ -224,30 +242,46 @@ static const struct tool_field delete_results[] = { { .name = "deleted" }, { 0 }
 
 /* --- the table -------------------------------------------------------------------------------- */
 
+#define SEARCH_TOOL                                                                             \
+    "search", "Search the documents",                                                           \
+        "Finds the passages of the user's documents that fit a text, by meaning and by words, " \
+        "best "                                                                                 \
+        "first.",                                                                               \
+        "search_passages"
+#define ASK_TOOL                                                                                \
+    "ask", "Ask the documents",                                                                 \
+        "Answers a factual question with citations. If the verdict is not \"verified\", check " \
+        "them "                                                                                 \
+        "or search.",                                                                           \
+        "ask"
+
+/* In a brief scope these take the places of their namesakes. */
+static const struct tool brief_tools[] = {
+    { SEARCH_TOOL, brief_search_arguments, no_fields, tool_text_hits,
+      .fallback = tool_fallback_search },
+    { ASK_TOOL, brief_ask_arguments, no_fields, tool_text_answer, .fallback = tool_fallback_ask },
+};
+
 static const struct tool tools[] = {
-    { "search", "Search the documents",
-      "Finds the passages of the user's documents that fit a text, by meaning and by words, best "
-      "first.",
-      "search_passages", search_arguments, search_results, tool_text_hits, "max_tokens",
-      EVIDENCE_PASSAGES, .size = { "limit", 0 } },
+    { SEARCH_TOOL, search_arguments, search_results, tool_text_hits, "max_tokens",
+      tool_fallback_search, .evidence = EVIDENCE_PASSAGES, .size = { "limit", 0 } },
     { "grep", "Find lines",
       "Finds every line that has a text, or with regex a regular expression. Use it for names and "
       "codes. With first_only it lists the files that have one.",
       "grep", grep_arguments, no_fields, tool_text_lines, .evidence = EVIDENCE_GREP_PAGE,
       .size = { "limit", 3 } },
-    { "ask", "Ask the documents",
-      "Answers a factual question with citations. If the verdict is not \"verified\", check them "
-      "or search.",
-      "ask", ask_arguments, ask_results, tool_text_answer, "brief", .evidence = EVIDENCE_NONE },
+    { ASK_TOOL, ask_arguments, ask_results, tool_text_answer, "brief", tool_fallback_ask,
+      .evidence = EVIDENCE_NONE },
     { "outline", "Outline a document",
       "Lists a document's headings, functions, classes and tables, with their places for read.",
       "outline", outline_arguments, outline_results, tool_text_outline, .evidence = EVIDENCE_JSON,
       .size = { "limit", 15 } },
     { "read", "Read a document",
       "Returns a document, or its section, function, pages or lines. The end of its path is "
-      "enough. For what surrounds a hit, give its line, or begin and end, with expand.",
-      "read", read_arguments, no_fields, tool_text_reading, .evidence = EVIDENCE_READING,
-      .size = { "max_bytes", 2000 } },
+      "enough. For what surrounds a hit, give its line, or begin and end, with expand. 0 means "
+      "none.",
+      "read", read_arguments, no_fields, tool_text_reading, .fallback = tool_fallback_read,
+      .evidence = EVIDENCE_READING, .size = { "max_bytes", 2000 } },
     { "list", "List the files",
       "Lists files with size and date: by name, the newest or the largest first.", "browse",
       browse_arguments, browse_results, tool_text_list, .evidence = EVIDENCE_JSON,
@@ -263,18 +297,18 @@ static const struct tool tools[] = {
       "sql", sql_arguments, sql_results, tool_text_rows, .evidence = EVIDENCE_SQL_RESULT,
       .size = { "limit", 30 } },
     { "status", "Show the status", "Tells what the index holds, and whether it is up to date.",
-      "browse", status_arguments, no_fields, tool_text_status, .evidence = EVIDENCE_NONE },
+      "browse", status_arguments, no_fields, tool_text_status, .tells_left_out = true },
     { "get_document", "Get a document's passages", "For programs: passages as JSON. Prefer read.",
-      "show_document", get_arguments, get_results, .evidence = EVIDENCE_NONE },
+      "show_document", get_arguments, get_results, .is_for_programs = true },
     { "list_documents", "List the documents",
       "For programs: titles and metadata as JSON. Prefer list.", "list_documents", list_arguments,
-      list_results, .evidence = EVIDENCE_NONE },
+      list_results, .is_for_programs = true },
     { "list_collections", "List the collections",
       "Lists the names of the collections, which the other tools need.", "list_collections",
       no_fields, collections_results, .evidence = EVIDENCE_NONE },
     { "put_documents", "Store documents",
       "Stores texts as documents. Each replaces the document that has its id.", "put_documents",
-      put_arguments, put_results, .evidence = EVIDENCE_NONE },
+      put_arguments, put_results, .fallback = tool_fallback_put },
     { "delete_documents", "Delete documents", "Deletes documents by their ids.", "delete_documents",
       delete_arguments, delete_results, .evidence = EVIDENCE_NONE },
 };
@@ -292,8 +326,18 @@ static bool is_in_collection(const struct tool *tool)
 
 static bool is_offered(const struct tool *tool, const struct tool_scope *scope)
 {
-    return (scope->may_write || only_reads(tool)) &&
+    return (scope->may_write || only_reads(tool)) && !(scope->is_brief && tool->is_for_programs) &&
            (scope->collection.len == 0 || is_in_collection(tool));
+}
+
+static const struct tool *in_form(const struct tool *tool, const struct tool_scope *scope)
+{
+    for (size_t i = 0; scope->is_brief && i < sizeof(brief_tools) / sizeof(brief_tools[0]); i++) {
+        if (strcmp(brief_tools[i].name, tool->name) == 0) {
+            return &brief_tools[i];
+        }
+    }
+    return tool;
 }
 
 enum shoal_err tool_find(struct slice name, const struct tool_scope *scope, const struct tool **out,
@@ -302,7 +346,7 @@ enum shoal_err tool_find(struct slice name, const struct tool_scope *scope, cons
     *out = NULL;
     for (const struct tool *tool = tools; tool < tools + TOOLS_LEN; tool++) {
         if (slice_is(name, tool->name) && is_offered(tool, scope)) {
-            *out = tool;
+            *out = in_form(tool, scope);
             return SHOAL_OK;
         }
         if (slice_is(name, tool->name) && !only_reads(tool)) {
@@ -367,7 +411,7 @@ static enum shoal_err write_tool(struct json_writer *w, const struct tool *tool,
     enum shoal_err rc = write_schema(w, "inputSchema", h->request, tool->arguments,
                                      tool_collection(tool, scope));
     if (rc == SHOAL_OK && tool->text == NULL) {
-        rc = write_schema(w, "outputSchema", h->reply, tool->results, NULL);
+        rc = write_schema(w, "outputSchema", h->reply, tool->results, &warning_field);
     }
     json_open_object(w, "annotations");
     json_member_bool(w, "readOnlyHint", only_reads(tool));
@@ -386,7 +430,8 @@ enum shoal_err tools_write(struct json_writer *w, const struct tool_scope *scope
     enum shoal_err rc = SHOAL_OK;
     json_begin_array(w);
     for (size_t i = 0; i < TOOLS_LEN && rc == SHOAL_OK; i++) {
-        rc = is_offered(&tools[i], scope) ? write_tool(w, &tools[i], scope) : SHOAL_OK;
+        rc = is_offered(&tools[i], scope) ? write_tool(w, in_form(&tools[i], scope), scope)
+                                          : SHOAL_OK;
     }
     json_end_array(w);
     return rc;

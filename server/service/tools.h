@@ -7,6 +7,7 @@
 
 #include "server/rag/ask/toolbox.h"
 #include "server/service/operation.h"
+#include "server/service/tool_fallback.h"
 #include "server/service/tool_fields.h"
 #include "server/service/tool_text.h"
 
@@ -14,7 +15,11 @@
 struct tool_scope {
     struct slice collection; /* empty: each call names one */
     bool may_write;
+    bool is_brief; /* Results are short texts unasked, and the tools for programs are missing. */
 };
+
+/* A result in JSON has its warnings in this member. */
+#define TOOL_WARNING "warning"
 
 struct tool {
     const char *name;
@@ -26,6 +31,9 @@ struct tool {
     tool_text_fn *text; /* NULL: MCP gets the results as JSON */
     /* If set, only this argument asks for the text. Programs parse the JSON of such a tool. */
     const char *text_argument;
+    tool_fallback_fn *fallback; /* NULL: the operation is run once */
+    bool tells_left_out;        /* Its result always tells what sources leave out. */
+    bool is_for_programs;       /* Another tool tells an assistant the same in less text. */
     /* The rest is for answers, which bound a result by this uint32_t of the request. */
     enum tool_evidence evidence;
     struct {

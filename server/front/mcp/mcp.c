@@ -23,6 +23,8 @@
 #define META_SERVER "io.modelcontextprotocol/serverInfo"
 /* Only a new version of the server has other tools. */
 #define CACHE_MS 3600000
+/* Hosts wait a minute, of which `shoal mcp` may have spent 12 seconds on a folder's new files. */
+#define REQUEST_NS UINT64_C(40000000000)
 
 /* The newest stands first, and is the only one without a handshake. */
 static const char *const versions[] = { "2026-07-28", "2025-11-25", "2025-06-18", "2025-03-26",
@@ -75,12 +77,14 @@ static enum shoal_err read_address(struct rpc_request *r)
             r->scope.collection = a->value;
         } else if (slice_is(a->name, "write") && is_flag) {
             r->scope.may_write = is_true;
+        } else if (slice_is(a->name, "brief") && is_flag) {
+            r->scope.is_brief = is_true;
         } else if (slice_is(a->name, "relay") && is_flag) {
             r->is_relayed = is_true;
         } else if (!slice_is(a->name, "timeout")) {
             return err_refuse(&r->call->base.why,
-                              "/mcp takes the query arguments collection=NAME, write=true and "
-                              "timeout=SECONDS");
+                              "/mcp takes the query arguments collection=NAME, write=true, "
+                              "brief=true and timeout=SECONDS");
         }
     }
     return SHOAL_OK;
@@ -411,6 +415,15 @@ static enum shoal_err write_result(struct rpc_request *r, const struct rpc_metho
     return rc;
 }
 
+static void limit_time(struct call *call)
+{
+    const uint64_t deadline_ns = call->start_ns + REQUEST_NS;
+    if (call->options.timeout_s == 0 && deadline_ns < call->ctx.deadline_ns) {
+        call->ctx.deadline_ns = deadline_ns;
+        call->deadline_is_given = true;
+    }
+}
+
 enum shoal_err rest_mcp(struct rest_call *call)
 {
     struct rpc_request r = { .call = call };
@@ -420,6 +433,7 @@ enum shoal_err rest_mcp(struct rest_call *call)
     if (rc != SHOAL_OK) {
         return rc;
     }
+    limit_time(&call->base);
     rc = rest_body(call, &message);
     if (rc != SHOAL_OK && rc != SHOAL_EPARSE) {
         return rc;
@@ -466,7 +480,8 @@ static const struct json_type response_type = {
 
 const struct handler mcp_handler = {
     .summary = "Answers a message of the Model Context Protocol. With `?collection=NAME` its tools "
-               "keep to one collection, and with `?write=true` they include those that write.",
+               "keep to one collection, with `?write=true` they include those that write, and "
+               "with `?brief=true` they give short texts by default.",
     .request = &request_type,
     .reply = &response_type,
     .example = "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"tools/list\"}",

@@ -24,40 +24,75 @@ static void write_text(struct json_writer *w, struct slice text)
     json_end_object(w);
 }
 
+struct result_gaps {
+    char shards[96], files[128];
+    const char *list[3];
+    size_t len;
+};
+
 /* An assistant would take a result for all that there is. */
-static void write_gaps(struct json_writer *w, const struct tool_run *c)
+static void find_gaps(const struct tool_run *c, struct result_gaps *out)
 {
     const struct call *call = &c->base;
-    char note[NOTE_MAX];
+    out->len = 0;
     if (call->coverage.answered < call->coverage.asked) {
-        (void)snprintf(note, sizeof(note), "Only %u of %u shards answered; more may lie in others.",
+        (void)snprintf(out->shards, sizeof(out->shards),
+                       "Only %u of %u shards answered; more may lie in others.",
                        call->coverage.answered, call->coverage.asked);
-        write_text(w, slice_from_str(note));
+        out->list[out->len++] = out->shards;
     }
     if (call->warning != NULL) {
-        write_text(w, slice_from_str(call->warning));
+        out->list[out->len++] = call->warning;
     }
     if (c->files_done < c->files_total) {
-        (void)snprintf(note, sizeof(note),
+        (void)snprintf(out->files, sizeof(out->files),
                        "Only %" PRIu64 " of %" PRIu64 " files are stored so far; more are coming.",
                        c->files_done, c->files_total);
-        write_text(w, slice_from_str(note));
+        out->list[out->len++] = out->files;
     }
+}
+
+/* Some hosts give their model nothing but the structured content. The warning becomes its first
+ * member, since they also cut long results. */
+static enum shoal_err add_warning(const struct result_gaps *gaps, struct buf *object)
+{
+    char all[5 * ERRBUF_TEXT_MAX];
+    size_t len = 0;
+    for (size_t i = 0; i < gaps->len; i++) {
+        len = slice_put(all, sizeof(all), len, slice_from_str(i > 0 ? "\n" : ""));
+        len = slice_put(all, sizeof(all), len, slice_from_str(gaps->list[i]));
+    }
+    struct buf rest = *object;
+    struct json_writer w;
+    assert(rest.len >= 2 && rest.data[0] == '{');
+    json_begin_body(&w, object, rest.max);
+    json_member_string(&w, TOOL_WARNING, slice_make(all, len));
+    (void)buf_append_str(object, rest.len > 2 ? "," : "");
+    (void)buf_append(object, rest.data + 1, rest.len - 1);
+    buf_release(&rest);
+    return object->failed;
 }
 
 void mcp_tool_call(struct call *request, const struct tool *tool, const struct tool_scope *scope,
                    const struct json_value *arguments, struct json_writer *w)
 {
     struct tool_run c = { .request = request, .tool = tool, .arguments = arguments };
-    const enum shoal_err rc = tool_run(&c, scope);
+    struct result_gaps gaps;
+    enum shoal_err rc = tool_run(&c, scope);
+    find_gaps(&c, &gaps);
+    if (rc == SHOAL_OK && !c.is_text && gaps.len > 0) {
+        rc = add_warning(&gaps, &c.result);
+    }
     json_open_array(w, "content");
     if (rc == SHOAL_OK) {
         write_text(w, buf_slice(&c.result));
-        write_gaps(w, &c);
     } else {
         char text[NOTE_MAX];
         (void)snprintf(text, sizeof(text), "%s: %s", err_word(rc), err_why(&c.base.why, rc));
         write_text(w, slice_from_str(text));
+    }
+    for (size_t i = 0; i < gaps.len; i++) {
+        write_text(w, slice_from_str(gaps.list[i]));
     }
     json_end_array(w);
     if (rc == SHOAL_OK && !c.is_text) {

@@ -448,6 +448,9 @@ static enum shoal_err search_all(struct gateway *g, struct hybrid_search *s,
 {
     enum shoal_err rc = backlog_status(g, s->collection, s->ctx, &out->backlog);
     const bool has_backlog = out->backlog.pending > 0 || out->backlog.problem.len > 0;
+    if (rc == SHOAL_OK && s->query->tuning.by_words) {
+        return search_words(s, worded, why);
+    }
     if (rc == SHOAL_OK && has_backlog) {
         rc = embed_candidates(g, s, worded, why);
         rc = rc == SHOAL_OK ? backlog_status(g, s->collection, s->ctx, &out->backlog) : rc;

@@ -104,6 +104,7 @@ enum passages_rerank {
 struct passages_tuning {
     const float *weights;  /* It has a factor for each signal's weight, or is NULL. */
     uint32_t rerank_depth; /* The reranker reads so many passages whole; up to PASSAGES_MAX. */
+    bool by_words;         /* No embedder and no reranker is asked. */
 };
 
 struct passages_query {

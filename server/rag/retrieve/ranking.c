@@ -590,7 +590,7 @@ enum shoal_err ranking_sort(struct model_router *models, const struct query_cont
     out->rerank_problem = SLICE_LIT("");
     out->is_scored = out->is_reranked = false;
     out->is_english = english_is(q->text) && (len == 0 || english_is(r.list[0].passage.text));
-    if (rc == SHOAL_OK && len > 0 && q->rerank != PASSAGES_RERANK_NOT) {
+    if (rc == SHOAL_OK && len > 0 && q->rerank != PASSAGES_RERANK_NOT && !q->tuning.by_words) {
         rc = rerank(&r, why);
     }
     out->len = len < q->limit ? len : q->limit;
