@@ -14,12 +14,18 @@ from test_folder import User
 from test_folders import earlier_place
 
 ARCHIVES = sorted((pathlib.Path(__file__).parent / "earlier" / "documents").glob("*.tar.xz"))
+# This release stored no blocks, and had an index for each folder.
+BEFORE_BLOCKS = ARCHIVES[0].with_name("49a14de.tar.xz")
 KINDS = ["embedder", "reranker", "reader"]
 
 
-@pytest.fixture(params=ARCHIVES, ids=lambda archive: archive.name.split(".")[0])
-def earlier(request, tmp_path):
-    subprocess.run(["tar", "-xf", request.param, "--no-same-owner", "-C", tmp_path], check=True)
+def commit_of(archive):
+    return archive.name.split(".")[0]
+
+
+@pytest.fixture
+def earlier(archive, tmp_path):
+    subprocess.run(["tar", "-xf", archive, "--no-same-owner", "-C", tmp_path], check=True)
     return tmp_path
 
 
@@ -60,7 +66,7 @@ def check_lines_and_stems(server, collection):
           [server])
 
 
-def check_structure(server, folder):
+def check_structure(server, folder, has_blocks):
     def post(route, **body):
         return server.ok("POST", f"/v1/collections/docs/{route}", body)
 
@@ -72,10 +78,11 @@ def check_structure(server, folder):
         assert "| Skua | 14 | 260 |" in post("read", document="notes/fees.csv")["text"]
 
     check_reading()
-    listed = post("tables")
-    assert not listed["tables"] and "earlier release has stored (3)" in listed["warnings"][0]
-    subprocess.run([BIN / "shoal", "--url", f"http://{server.http}", "ingest", "docs", "notes"],
-                   cwd=folder, check=True)
+    if not has_blocks:
+        listed = post("tables")
+        assert not listed["tables"] and "earlier release has stored (3)" in listed["warnings"][0]
+        subprocess.run([BIN / "shoal", "--url", f"http://{server.http}", "ingest", "docs", "notes"],
+                       cwd=folder, check=True)
     result = post("sql", query="SELECT sum(fee) FROM fees")
     assert (result["rows"], result["warnings"]) == ([[560]], [])
     check_reading()
@@ -91,7 +98,8 @@ def check_indexes(server):
 
 
 @pytest.mark.parametrize("source", ["data", "store"])
-def test_its_data_directory_and_its_backup_answer_as_before(earlier, source):
+@pytest.mark.parametrize("archive", ARCHIVES, ids=commit_of)
+def test_its_data_directory_and_its_backup_answer_as_before(earlier, archive, source):
     data = earlier / ("data" if source == "data" else "empty")
     with Shoald(data, roles=ALL_ROLES, kinds=KINDS,
                 args=["--backup-to", earlier / "store"]) as server:
@@ -101,9 +109,10 @@ def test_its_data_directory_and_its_backup_answer_as_before(earlier, source):
         check_answers(server, earlier)
         check_documents(server, "docs", earlier / "notes")
         check_indexes(server)
-        check_structure(server, earlier)
+        check_structure(server, earlier, has_blocks=archive != BEFORE_BLOCKS)
 
 
+@pytest.mark.parametrize("archive", [BEFORE_BLOCKS], ids=commit_of)
 def test_the_index_of_its_folder_has_all_and_goes_on(earlier):
     shutil.copytree(earlier / "index" / "data", earlier / "copy")
     with Shoald(earlier / "copy", roles=ALL_ROLES, kinds=KINDS) as server:

@@ -102,10 +102,10 @@ def write_data(server, routes):
     return [[*r, server.ok(*r)] for r in requests(routes)]
 
 
-def hide_paths(library: pathlib.Path) -> None:
-    """Messages of its libraries name the place where cargo has unpacked their sources."""
-    library.write_bytes(re.sub(rb"/[\w./-]*/registry/src/[\w.-]+", lambda m: b"/" * len(m[0]),
-                               library.read_bytes()))
+def hide_paths(library: pathlib.Path, checkout: pathlib.Path) -> None:
+    """Its messages name the checkout, and the place where cargo has unpacked sources."""
+    paths = rb"/[\w./-]*/registry/src/[\w.-]+|" + re.escape(bytes(checkout))
+    library.write_bytes(re.sub(paths, lambda m: b"/" * len(m[0]), library.read_bytes()))
 
 
 def build_client(checkout, build, folder):
@@ -116,7 +116,7 @@ def build_client(checkout, build, folder):
                     folder / "libshoal.so.0", "-Wl,-rpath,$ORIGIN", "-o", folder / "client"],
                    check=True)
     subprocess.run(["strip", "--strip-unneeded", folder / "libshoal.so.0"], check=True)
-    hide_paths(folder / "libshoal.so.0")
+    hide_paths(folder / "libshoal.so.0", checkout)
     shutil.copy(HERE / "client.c", folder)
 
 

@@ -5,7 +5,8 @@
 The outcome is earlier/documents/COMMIT.tar.xz:
 
     notes/        a folder with Markdown, a table and a PDF file
-    index/        the index that `shoal search` has made of that folder
+    index/        the index that `shoal search` has made of that folder, up to 0.3.0. Later
+                  releases have one index for all folders, which write_features.py keeps
     data/         the data directory of a server that was killed. "docs" has the same files with
                   their originals; "lists" and "graph" have indexes with sketches
     store/        a backup of that server
@@ -58,6 +59,15 @@ def requests():
         yield "POST", f"/collections/{name}/points/count", {"exact": True}
 
 
+def write_index(folder):
+    subprocess.run([BIN / "shoal", "search", folder / "notes", "harbour"], check=True,
+                   env={"HOME": folder, "SHOALD_MODELS": str(MODELS)})
+    [index] = folder.glob(".local/share/shoal/folders/*")
+    index.rename(folder / "index")
+    for of_that_run in "log", "key", "ready":
+        (folder / "index" / of_that_run).unlink()
+
+
 def main(commit):
     with tempfile.TemporaryDirectory() as made:
         folder = pathlib.Path(made)
@@ -76,15 +86,12 @@ def main(commit):
         (folder / "answers.json").write_text(json.dumps(answers))
 
         (notes / "erased.md").unlink()
-        subprocess.run([BIN / "shoal", "search", notes, "harbour"], check=True,
-                       env={"HOME": made, "SHOALD_MODELS": str(MODELS)})
-        [index] = folder.glob(".local/share/shoal/folders/*")
-        index.rename(folder / "index")
-        for of_that_run in "log", "key", "ready":
-            (folder / "index" / of_that_run).unlink()
+        names = ["notes", "data", "store", "answers.json"]
+        if commit == "49a14de":
+            write_index(folder)
+            names.append("index")
         (HERE / "documents").mkdir(exist_ok=True)
-        pack(folder, ["notes", "index", "data", "store", "answers.json"],
-             HERE / "documents" / f"{commit}.tar.xz")
+        pack(folder, names, HERE / "documents" / f"{commit}.tar.xz")
 
 
 if __name__ == "__main__":
