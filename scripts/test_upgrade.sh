@@ -2,24 +2,27 @@
 # Upgrades clusters of an earlier commit to this build, one process at a time, under load. The
 # programs of that commit are built from git into the cache, once, with the libraries that it pins.
 #
-#   test_upgrade.sh [COMMIT]    by default 49a14de0, the last release
+#   test_upgrade.sh [COMMIT]    by default b66db40e, the last release
 #
 # SHOAL_BIN_DIR has the programs of this build; by default build/bin, which `make` fills.
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 # shellcheck source=deps/lib.sh
 . deps/lib.sh
 
-COMMIT=$(git rev-parse -q --verify "${1:-49a14de0}^{commit}") ||
-    die "this clone lacks commit ${1:-49a14de0}; a shallow one needs \`git fetch --unshallow\`"
-export SHOAL_MARCH=native # Those commits would compile more for any other CPU.
+COMMIT=$(git rev-parse -q --verify "${1:-b66db40e}^{commit}") ||
+    die "this clone lacks commit ${1:-b66db40e}; a shallow one needs \`git fetch --unshallow\`"
+export SHOAL_MARCH=native # Commits up to 0.3.0 would compile more for any other CPU.
+# Later ones are built as `make` builds them, so the compiler cache often has their objects.
+PRESET=release WERROR=${SHOAL_WERROR:-OFF}
+! git merge-base --is-ancestor "$COMMIT" 49a14de0 || PRESET=debug WERROR=OFF
 KEY=$(key_of "$COMMIT" "$(host_instructions)" "$(compiler_version)")
 FINAL=$SHOAL_CACHE/earlier-$KEY
 TREE=$PWD/build/earlier
 
 compile() {
-    cmake -S "$TREE" --preset debug -DSHOAL_MARCH="$SHOAL_MARCH" -DSHOAL_PARQUET=OFF \
-        -DSHOAL_TESTS=OFF -DSHOAL_WERROR=OFF &&
-        cmake --build "$TREE/build/debug" -j "${JOBS:-$(nproc)}" --target shoald shoal-extract
+    cmake -S "$TREE" --preset "$PRESET" -DSHOAL_MARCH="$SHOAL_MARCH" -DSHOAL_PARQUET=OFF \
+        -DSHOAL_TESTS=OFF -DSHOAL_WERROR="$WERROR" -DSHOAL_OUTPUT_DIR="$TREE/build/$PRESET" &&
+        cmake --build "$TREE/build/$PRESET" -j "${JOBS:-$(nproc)}" --target shoald shoal-extract
 }
 
 build_earlier() {
@@ -29,7 +32,7 @@ build_earlier() {
     git archive "$COMMIT" | tar -x -C "$TREE"
     (cd "$TREE" && SHOAL_PARQUET=OFF deps/install.sh) # Its steps are found from the root.
     run_logged "Shoal of commit ${COMMIT:0:7}" "$SHOAL_CACHE/logs/earlier-$KEY.log" compile
-    mv "$TREE/build/debug/bin" "$FINAL.partial"
+    mv "$TREE/build/$PRESET/bin" "$FINAL.partial"
     publish "$FINAL.partial" "$FINAL"
     rm -rf "$TREE"
 }

@@ -11,6 +11,7 @@ import http.client
 import os
 import random
 import re
+import subprocess
 import threading
 import time
 import urllib.error
@@ -37,6 +38,11 @@ UNUSED_COPY = "the copy of the catalog in this process is not used"
 VECTORS = {"vectors": {"size": 2, "distance": "Euclid"}, "shard_number": 3}
 
 needs_earlier = pytest.mark.skipif(IS_SHORT, reason="scripts/test_upgrade.sh runs it")
+
+
+def is_before_0_4() -> bool:
+    """Those releases print 0.1.0. They compare no replicas, erase nothing and tune no lists."""
+    return subprocess.check_output([EARLIER, "--version"], text=True).split()[-1] == "0.1.0"
 
 
 def wait(condition: Callable[[], Any], nodes: list[Shoald]) -> None:
@@ -246,10 +252,12 @@ def upgrade(cluster: Cluster, order: str, end: Callable[[Shoald], None]) -> None
             start_documents(cluster, key)
     if not IS_SHORT:
         status, answer = first.call("POST", f"/v1/collections/{cluster.collections[-1]}/verify")
-        assert status == 200 and "not all compared" in answer["warning"], answer
+        is_old = is_before_0_4()
+        assert status == 200 and ("not all compared" in answer.get("warning", "")) == is_old, answer
         erased = first.ok("POST", "/v1/collections/docs/documents/erase", {"documents": ["none"]})
         assert {node["name"]: node["state"] for node in erased["receipt"]["nodes"]} == {
-            node.data.name: "clean" if node is first else "too_old" for node in cluster.nodes}
+            node.data.name: "too_old" if is_old and node is not first else "clean"
+            for node in cluster.nodes}
     for node in others:
         if node is others[-1]:
             cluster.finish(cluster.mixed_clients)
@@ -366,7 +374,7 @@ def test_an_index_of_long_vectors_is_searched_while_it_is_rebuilt(tmp_path: Path
                       {"batch": {"ids": ids.tolist(), "vectors": vectors[ids].tolist()}})
         server.ok("POST", "/v1/collections/c/optimize")
         wait(lambda: server.ok("GET", "/collections/c")["indexed_vectors_count"] == rows, [server])
-    assert max(index_versions(server.data)) < min(rebuilt)
+    assert (max(index_versions(server.data)) < min(rebuilt)) == is_before_0_4()
     server.command[0] = PRESENT
     for _ in range(3):
         server.start()
