@@ -149,7 +149,7 @@ class Run:
         recorded = self.tree / f"{log.stem}.results"
         recorded.touch()
         status = self.execute(batch, log, recorded)
-        results = {}
+        results: dict[str, str] = {}
         for line in recorded.read_text().splitlines():  # A failed teardown follows a passed call.
             outcome, test = line.split(" ", 1)
             if results.get(test) != "failed":
@@ -198,7 +198,9 @@ def check_release(release: str, words: list[str]) -> released_list.Verdict:
 
 
 def main(words: list[str]) -> int:
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    # A job in the background inherits an ignored SIGINT, and would pass that on to tests of Ctrl-C.
+    for number in signal.SIGINT, signal.SIGTERM:
+        signal.signal(number, signal.default_int_handler)
     releases = [r for r in released_list.RELEASES if not words or r[:7] == words[0][:7]]
     if not releases:
         sys.exit(f"usage: test_released.sh [{' | '.join(released_list.RELEASES)} [TEST]...]")

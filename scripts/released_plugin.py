@@ -17,6 +17,13 @@ def pytest_collection_modifyitems(items: list[Any]) -> None:
             item.add_marker("skip")
 
 
+def pytest_runtest_call(item: Any) -> None:
+    """Up to 0.3.0 the process of a folder ended with its last command, and every test of folders
+    waits for that. They get the setting that restores this, or each would fail after 90 seconds."""
+    if item.path.name == "test_folder.py" and "user" in item.funcargs:
+        item.funcargs["user"].env.setdefault("SHOALD_EXIT_AFTER", "1ms")
+
+
 def pytest_runtest_logreport(report: Any) -> None:
     if report.when == "call" or not report.passed:
         record(report)
