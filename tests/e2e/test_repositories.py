@@ -27,7 +27,7 @@ def user(tmp_path_factory):
 
 def git(folder, *commands):
     env = {"PATH": os.environ["PATH"], "GIT_CONFIG_NOSYSTEM": "1"}
-    options = "-c user.name=a -c user.email=a@b -c protocol.file.allow=always".split()
+    options = ["-c", "user.name=a", "-c", "user.email=a@b", "-c", "protocol.file.allow=always"]
     for command in commands:
         subprocess.run(["git", *options, *command.split()], cwd=folder, env=env, check=True,
                        capture_output=True)
