@@ -16,6 +16,8 @@ static const struct json_key query_keys[] = {
       .description = "Capitals and small letters match each other." },
     { JSON_TO_BOOL("first_only", struct grep_query, is_first_only),
       .description = "Each document gives only its first line that matches." },
+    { JSON_TO_BOOL("highlight", struct grep_query, highlights),
+      .description = "Gives each line its `matches` and its `source`." },
     { JSON_TO_U32("limit", struct grep_query, limit, 1, GREP_LINES_MAX),
       .description = "The most lines of a page; 100 by default." },
     { JSON_TO_U32("context", struct grep_query, context, 0, GREP_CONTEXT_MAX),
@@ -35,6 +37,13 @@ static const struct json_type query_type = {
     .defaults = &(const struct grep_query){ .limit = 100, .bytes_max = GREP_BYTES_MAX },
 };
 
+static const struct json_key match_keys[] = {
+    { JSON_OUT("begin", struct offset_range, begin),
+      .description = "The byte of `text` at which it begins." },
+    { JSON_OUT("end", struct offset_range, end), .description = "The byte behind its end." },
+};
+static const struct json_type match_type = { JSON_OBJECT_TYPE(struct offset_range, match_keys) };
+
 static const struct json_key line_keys[] = {
     { JSON_OUT("document", struct grep_line, in.document), .description = "The document's id." },
     { JSON_OUT("tenant", struct grep_line, in.tenant), .if_empty = JSON_LEFT_OUT,
@@ -50,6 +59,10 @@ static const struct json_key line_keys[] = {
       .description = "The line only stands near a match." },
     { JSON_OUT("approximate", struct grep_line, is_approximate), .if_empty = JSON_LEFT_OUT,
       .description = "An earlier version has stored the document, so `line` may be a little off." },
+    { JSON_OUT_LIST("matches", struct grep_line, matches, matches_len, match_type),
+      .if_empty = JSON_LEFT_OUT, .description = "With `highlight`, where the pattern matches." },
+    { JSON_OUT("source", struct grep_line, source), .if_empty = JSON_LEFT_OUT,
+      .description = "With `highlight`, the address of the document's file." },
 };
 static const struct json_type line_type = { JSON_OBJECT_TYPE(struct grep_line, line_keys) };
 

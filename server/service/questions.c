@@ -3,6 +3,7 @@
 
 #include "base/json/json_body.h"
 #include "server/rag/answer/prompt.h"
+#include "server/rag/retrieve/excerpt.h"
 #include "server/rag/retrieve/signals.h"
 #include "server/service/models.h"
 #include "server/service/request.h"
@@ -30,6 +31,8 @@ static enum shoal_err hold_to_strict_mode(struct call *call, uint32_t limit,
 #define DEPTH_KEY(s, depth)                                 \
     JSON_TO_U32("rerank_depth", s, depth, 1, PASSAGES_MAX), \
         .description = "The reranker reads so many of the best passages whole."
+#define HIGHLIGHT_KEY(s, member) \
+    JSON_TO_BOOL("highlight", s, member), .description = "Gives each passage its `excerpt`."
 
 /* --- search_passages -------------------------------------------------------------------------- */
 
@@ -78,6 +81,7 @@ static const struct json_key search_keys[] = {
     { WEIGHTS_KEY(struct passages_query, tuning) },
     { JSON_TO_BOOL("explain", struct passages_query, explains),
       .description = "Gives each passage its `signals`." },
+    { HIGHLIGHT_KEY(struct passages_query, highlights) },
     { REQUEST_SHARD_KEY },
 };
 
@@ -112,6 +116,7 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
     if (rc == SHOAL_OK && (found->len == 0 || found->list[0].relevance < MISS_RELEVANCE)) {
         rc = source_left_out_warn(call, LEFT_OUT_ALL);
     }
+    rc = rc == SHOAL_OK && q->highlights ? excerpt_choose_all(q->text, found, call->arena) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -119,6 +124,10 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
     call->coverage = found->coverage;
     const char *problem = found->rerank_problem.len > 0 ? found->rerank_problem.data : "";
     if (backlog_note(&found->backlog, note)) {
+        /* If the embedder has failed too, its cause is enough. */
+        if (found->len > 0 && found->list[0].is_by_words && found->backlog.problem.len > 0) {
+            problem = "";
+        }
         return call_warn(call, "%s%s%s", note, problem[0] != '\0' ? " " : "", problem);
     }
     return problem[0] != '\0' ? call_warn(call, "%s", problem) : SHOAL_OK;
@@ -393,6 +402,7 @@ static const struct json_key ask_keys[] = {
     { REQUEST_FILTER("filter", struct ask_body, ask.filter) },
     { DEPTH_KEY(struct ask_body, ask.tuning.rerank_depth) },
     { WEIGHTS_KEY(struct ask_body, ask.tuning) },
+    { HIGHLIGHT_KEY(struct ask_body, ask.highlights) },
     { JSON_TO(float, "temperature", struct ask_body, ask.temperature, take_temperature),
       .type = &json_f32_type,
       .description = "How freely the language model samples, from 0 to 2; 0 by default." },
@@ -424,6 +434,7 @@ static bool emit(void *arg, const struct answer_event *event)
     struct emitter *e = arg;
     if (event->kind == ANSWER_DONE) {
         e->answer->hint = models_take_hint(e->call);
+        e->answer->warning = e->call->warning;
     }
     e->rc = call_emit(e->call, event);
     return e->rc == SHOAL_OK;

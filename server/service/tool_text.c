@@ -5,20 +5,22 @@
 #include "server/rag/answer/answer.h"
 #include "server/rag/compute/grep.h"
 #include "server/rag/ingest/documents_read.h"
-#include "server/rag/retrieve/keywords.h"
+#include "server/rag/retrieve/excerpt.h"
 #include "server/rag/retrieve/spans.h"
 #include "server/service/browse.h"
 #include "text/clean.h"
-#include "text/heading_path.h"
+#include "text/hit_text.h"
 #include "text/utf8.h"
+#include "text/words.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #define TOKEN_BYTES 4        /* Nobody tells us the assistant's tokenizer. */
 #define NOTE_BYTES 50        /* of a budget are kept for the line that tells what is left out */
-#define HIT_BYTES_MIN 160    /* A shorter snippet takes in what follows it, up to this. */
 #define WEAK_SHARE 0.5F      /* A hit below this share of the best one's relevance is weak. */
 #define WEAK_RELEVANCE 0.05F /* So is any further hit below this. */
+#define REMARK_MAX 64
 #define OUTLINE_ENTRIES 60
 #define LABEL_WORDS_MAX 3
 #define LABEL_BYTES_MAX 24
@@ -55,56 +57,46 @@ static void put_places(struct place_range p, struct buf *out)
     put_range(" L", p.line, p.last_line, out);
 }
 
-/* Returns the line of a byte of the text. In a wrapped paragraph it is the first or the last. */
-static uint32_t line_at(const struct document *d, size_t at, bool is_last)
+struct printed_passage {
+    const struct passage *passage;
+    struct buf *out;
+    size_t head_end; /* in `out` */
+};
+
+static void put_head(void *arg, uint64_t line, uint64_t last_line, struct slice details)
 {
-    for (const struct block *b = d->blocks + d->blocks_len; b > d->blocks;) {
-        if ((--b)->begin > at || at >= b->end || b->line == 0) {
-            continue;
-        }
-        if (b->kind == BLOCK_CODE || b->kind == BLOCK_DEFINITION) {
-            return b->line +
-                   (uint32_t)lines_count_ends(slice_make(d->text.data + b->begin, at - b->begin));
-        }
-        return is_last ? b->last_line : b->line;
+    struct printed_passage *printed = arg;
+    const struct passage *p = printed->passage;
+    put_id(p->document, printed->out);
+    put_range(" p", p->page, 0, printed->out);
+    put_range(" L", line, last_line, printed->out);
+    if (p->line == 0 && p->end > 0) {
+        buf_printf(printed->out, " @%" PRIu64 "-%" PRIu64, p->begin, p->end);
     }
-    return 0;
+    buf_append_slice(printed->out, details);
+    printed->head_end = printed->out->len;
 }
 
-/* Writes where a piece of the passage stands, with the two innermost headings. */
-static void put_source(const struct tool_text *t, struct passage p, struct slice piece)
+static void put_indented(void *arg, const struct hit_line *line)
 {
-    struct document d;
-    if (passage_blocks(&p, t->arena, &d) != SHOAL_OK ||
-        spans_narrow(&p, &piece, 1, t->arena) != SHOAL_OK) {
+    const struct printed_passage *printed = arg;
+    buf_printf(printed->out, "\n %.*s", (int)line->text.len, line->text.data);
+}
+
+/* Writes hit.piece of the passage below its place, and returns where the line of the place ends. */
+static size_t put_passage(const struct tool_text *t, struct passage p, struct hit_text hit)
+{
+    struct printed_passage printed = { .passage = &p, .out = t->out, .head_end = t->out->len };
+    hit.section = p.section;
+    hit.line = p.line;
+    hit.is_ocr = p.is_ocr;
+    if (passage_blocks(&p, t->arena, &hit.blocks) != SHOAL_OK ||
+        spans_narrow(&p, &hit.piece, 1, t->arena) != SHOAL_OK ||
+        hit_text_print(&hit, &(struct hit_layout){ put_head, put_indented, &printed }) !=
+            SHOAL_OK) {
         t->out->failed = SHOAL_ENOMEM;
-        return;
     }
-    const size_t at = (uintptr_t)piece.data - (uintptr_t)p.text.data;
-    const uint32_t line = at < p.text.len ? line_at(&d, at, false) : 0;
-    put_id(p.document, t->out);
-    put_range(" p", p.page, 0, t->out);
-    put_range(" L", line > 0 ? line : p.line, line > 0 ? line_at(&d, at + piece.len - 1, true) : 0,
-              t->out);
-    if (p.line == 0 && p.end > 0) {
-        buf_printf(t->out, " @%" PRIu64 "-%" PRIu64, p.begin, p.end);
-    }
-    struct slice above;
-    const struct slice heading = passage_heading(&p, &above);
-    if (p.section.len > 0) {
-        buf_append_str(t->out, " § ");
-        clean_line(above, t->out);
-        buf_append_str(t->out, above.len > 0 ? HEADING_PATH_SEPARATOR : "");
-        clean_line(heading, t->out);
-    }
-    buf_append_str(t->out, p.is_ocr ? " (OCR)" : "");
-}
-
-static void put_indented(struct slice text, struct buf *out)
-{
-    for (struct text_lines l = lines_of(text); lines_next(&l);) {
-        buf_printf(out, "\n %.*s", (int)l.line.len, l.line.data);
-    }
+    return printed.head_end;
 }
 
 static void put_next(const struct tool_text *t)
@@ -118,35 +110,6 @@ static void put_next(const struct tool_text *t)
 }
 
 /* --- search, grep and ask --------------------------------------------------------------------- */
-
-/* Sets p->snippet to the reranker's choice, or else to what has the most of the question. */
-static enum shoal_err choose_snippet(struct slice question, struct passage *p, struct arena *arena)
-{
-    struct overlap_text texts[PASSAGE_PARTS_MAX] = { 0 };
-    float overlap[PASSAGE_PARTS_MAX];
-    const struct parts *parts = &p->parts;
-    enum shoal_err rc = passage_set_parts(p, arena);
-    if (rc != SHOAL_OK || parts->len == 0) {
-        p->snippet = p->text;
-        return rc;
-    }
-    for (size_t i = 0; i < parts->len; i++) {
-        texts[i].parts[0] = parts_text(parts, parts->list[i].is_repeated ? PART_NONE : i);
-    }
-    rc = keywords_overlap(question, texts, parts->len, arena, overlap);
-    size_t best = 0;
-    for (size_t i = 0; rc == SHOAL_OK && i < parts->len; i++) {
-        best = overlap[i] > overlap[best] ? i : best;
-    }
-    struct part_range r = parts_in(parts,
-                                   p->snippet.len > 0 ? p->snippet : snippet_of(parts, best).text);
-    r = r.first < r.end ? r : (struct part_range){ best, best + 1 };
-    while (r.end < parts->len && parts_bytes(parts, r.first, r.end) <= HIT_BYTES_MIN) {
-        r.end++;
-    }
-    p->snippet = parts_span(parts, r.first, r.end - 1);
-    return rc;
-}
 
 /* The first hit is cut to the budget, but keeps its place. A later one fits or is left out. */
 void tool_text_hits(const struct tool_text *t)
@@ -165,15 +128,17 @@ void tool_text_hits(const struct tool_text *t)
             buf_append_str(t->out, "[weaker hits are left out: set limit]\n");
             return;
         }
-        if (choose_snippet(json_string_or(t->arguments, "text", ""), &p, t->arena) != SHOAL_OK) {
+        if (excerpt_choose(json_string_or(t->arguments, "text", ""), &p, t->arena) != SHOAL_OK) {
             t->out->failed = SHOAL_ENOMEM;
             return;
         }
-        put_source(t, p, p.snippet);
-        buf_printf(t->out, " (%.2f%s)", (double)p.relevance,
-                   line_trim(p.snippet).len < line_trim(p.text).len ? ", excerpt" : "");
-        const size_t head = t->out->len;
-        put_indented(p.snippet, t->out);
+        const struct slice piece = slice_make(p.text.data + p.excerpt->begin,
+                                              p.excerpt->end - p.excerpt->begin);
+        char remark[REMARK_MAX];
+        (void)snprintf(remark, sizeof(remark), " (%.2f%s)", (double)p.relevance,
+                       line_trim(piece).len < line_trim(p.text).len ? ", excerpt" : "");
+        const size_t head = put_passage(t, p,
+                                        (struct hit_text){ .piece = piece, .remark = remark });
         if (t->out->len + NOTE_BYTES > budget) {
             const size_t kept = budget > head + NOTE_BYTES ? budget - NOTE_BYTES : head;
             t->out->len = i > 0 ? before : utf8_cut(buf_slice(t->out), kept);
@@ -218,16 +183,9 @@ void tool_text_lines(const struct tool_text *t)
     put_next(t);
 }
 
-/* A line of the quote is written only if the answer does not have it already. */
 static void put_citation(const struct tool_text *t, const struct passage *p, struct slice answer)
 {
-    put_source(t, *p, p->quote);
-    for (struct text_lines l = lines_of(p->quote); lines_next(&l);) {
-        const struct slice line = line_trim(l.line);
-        if (memmem(answer.data, answer.len, line.data, line.len) == NULL) {
-            put_indented(l.line, t->out);
-        }
-    }
+    (void)put_passage(t, *p, (struct hit_text){ .piece = p->quote, .said = answer, .remark = "" });
 }
 
 void tool_text_answer(const struct tool_text *t)

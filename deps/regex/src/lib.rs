@@ -1,7 +1,7 @@
 //! Regular expressions behind C functions, declared and documented in
 //! server/rag/compute/regex_face.h.
 
-use regex_automata::meta::Regex;
+use regex_automata::{meta::Regex, Input};
 use regex_syntax::hir::{Hir, HirKind};
 use std::ffi::c_char;
 use std::panic::catch_unwind;
@@ -61,12 +61,18 @@ pub unsafe extern "C" fn regex_face_new(
 }
 
 /// # Safety
-/// The text's pointer is not NULL.
+/// The text's pointer is not NULL, and the range lies in the text.
 #[no_mangle]
-pub unsafe extern "C" fn regex_face_find(regex: &Regex, text: Slice, at: &mut usize) -> bool {
-    let found = regex.find(slice::from_raw_parts(text.data, text.len));
-    *at = found.map_or(0, |m| m.start());
-    found.is_some()
+pub unsafe extern "C" fn regex_face_find(
+    regex: &Regex,
+    text: Slice,
+    begin: &mut usize,
+    end: &mut usize,
+) -> bool {
+    let input = Input::new(slice::from_raw_parts(text.data, text.len)).range(*begin..*end);
+    let Some(found) = regex.find(input) else { return false };
+    (*begin, *end) = (found.start(), found.end());
+    true
 }
 
 /// # Safety

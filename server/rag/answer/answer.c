@@ -174,6 +174,8 @@ static const struct json_key done_keys[] = {
       .description = "Reasons why the answer may be incomplete." },
     { JSON_OUT("hint", struct answer, hint), .if_empty = JSON_LEFT_OUT,
       .description = "Once, for the operator: what `--model best` has chosen, or would choose." },
+    { JSON_OUT("warning", struct answer, warning), .if_empty = JSON_LEFT_OUT,
+      .description = "In a stream, the `warning` that a whole reply has beside its `result`." },
     { JSON_OUT_AS("evidence", struct answer, evidence, evidence_type),
       .description = "What the best draft rests on." },
     { JSON_OUT("finish", struct answer, finish),

@@ -99,7 +99,8 @@ struct answer {
     /* A note says why the answer may be incomplete. The text ends with the notes as well. */
     struct slice notes[ANSWER_NOTES_MAX];
     size_t notes_len;
-    const char *hint; /* The service sets it; may be NULL. */
+    const char *hint;    /* The service sets it; may be NULL. */
+    const char *warning; /* the call's, which a stream has no envelope for; may be NULL */
     struct evidence evidence;
     const char *finish;               /* "stop", "length", "canceled" or "abstained" */
     struct generate_stats generation; /* zero if no language model was asked */

@@ -7,6 +7,7 @@
 #include "server/rag/ask/sources.h"
 #include "server/rag/calibration.h"
 #include "server/rag/ingest/documents.h"
+#include "server/rag/retrieve/excerpt.h"
 #include "server/rag/retrieve/spans.h"
 
 #include <assert.h>
@@ -15,6 +16,12 @@
 #include <string.h>
 
 /* --- the answer ----------------------------------------------------------------------------- */
+
+/* Returns whether the embedder has failed, so that only its words have found the best passage. */
+static bool is_by_words(const struct passages *found)
+{
+    return found->len > 0 && found->list[0].is_by_words && found->backlog.problem.len > 0;
+}
 
 static enum shoal_err say_draft(struct answer_run *a)
 {
@@ -32,6 +39,9 @@ static enum shoal_err say_draft(struct answer_run *a)
         if (a->model_trouble.code != SHOAL_OK || a->text_trouble.code != SHOAL_OK) {
             return answer__say(
                 a, SLICE_LIT("There is no answer, since the language model has failed."));
+        }
+        if (is_by_words(&out->passages) && !a->needs_calculation) {
+            return answer__say(a, SLICE_LIT(ASK_BY_WORDS_TEXT));
         }
         return answer__say(
             a, slice_from_str(a->needs_calculation ? ASK_UNCALCULATED_TEXT : ASK_ABSTAIN_TEXT));
@@ -283,14 +293,16 @@ static enum shoal_err add_notes(struct answer_run *a)
         rc = note(a, "(This is quoted. The language model's reply was withheld, since the check "
                      "could not confirm it.)");
     }
-    if (rc == SHOAL_OK && a->out->passages.rerank_problem.len > 0) {
+    /* The note on the backlog then has the cause, and the other models fail for the same one. */
+    const bool lacks_embedder = is_by_words(&a->out->passages);
+    if (rc == SHOAL_OK && a->out->passages.rerank_problem.len > 0 && !lacks_embedder) {
         (void)snprintf(text, sizeof(text), "(%s)", a->out->passages.rerank_problem.data);
         rc = note(a, text);
     }
     if (rc == SHOAL_OK && a->out->passages.truncated) {
         rc = note(a, "(The question is too long for the embedder, which has read its beginning.)");
     }
-    if (rc == SHOAL_OK && a->out->confidence < calibration.fitted.verified_min) {
+    if (rc == SHOAL_OK && a->out->confidence < calibration.fitted.verified_min && !lacks_embedder) {
         rc = note_download(a);
     }
     if (rc != SHOAL_OK) {
@@ -312,11 +324,11 @@ static enum shoal_err add_notes(struct answer_run *a)
             return rc;
         }
     }
-    if (documents_progress(a->ingests, a->collection, answer__now_ns(a), &done, &total)) {
+    if (documents_progress(a->ingests, a->collection, answer__now_ns(a), &done, &total) &&
+        done < total) { /* The counts are of one round, so only their difference is of interest. */
         snprintf(text, sizeof(text),
-                 "(Documents are still being stored, %" PRIu64 " of %" PRIu64
-                 " files so far; ask again later.)",
-                 done, total);
+                 "(Documents are still being stored: %" PRIu64 " more file%s not searched yet.)",
+                 total - done, total - done == 1 ? " is" : "s are");
         rc = note(a, text);
     }
     return rc;
@@ -359,11 +371,19 @@ static enum shoal_err list_citations(struct answer_run *a)
     return SHOAL_OK;
 }
 
+static enum shoal_err add_excerpts(struct answer_run *a)
+{
+    return a->request->highlights
+               ? excerpt_choose_all(a->question, &a->out->passages, a->ctx->arena)
+               : SHOAL_OK;
+}
+
 static enum shoal_err finish(struct answer_run *a)
 {
     struct answer *out = a->out;
     const struct generate_stats *g = &out->generation;
     enum shoal_err rc = list_citations(a);
+    rc = rc == SHOAL_OK ? add_excerpts(a) : rc; /* A capable model has read other passages. */
     rc = rc == SHOAL_OK ? buf_keep(&a->text, a->ctx->arena, &out->text) : rc;
     if (rc != SHOAL_OK) {
         return rc;
@@ -400,6 +420,9 @@ static enum shoal_err show_passages(struct answer_run *a)
     shown->len = shown->len < most ? shown->len : most;
     for (size_t i = 0; i < shown->len; i++) {
         shown->list[i].number = i + 1;
+    }
+    if (add_excerpts(a) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
     }
     /* Not every step searches, and those that do may have embedded some passages. */
     const enum shoal_err rc = backlog_status(a->gateway, a->collection, a->ctx, &shown->backlog);

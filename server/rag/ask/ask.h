@@ -28,6 +28,7 @@
 #define ASK_QUESTION_MAX 8192
 /* This is the text of an answer that abstains. */
 #define ASK_ABSTAIN_TEXT "The documents do not say."
+#define ASK_BY_WORDS_TEXT "There is no answer, since only a keyword search was possible."
 #define ASK_UNCALCULATED_TEXT                                                                \
     "I cannot calculate this from the table. Ask with the names of its columns and values, " \
     "or use `shoal sql`."
@@ -49,6 +50,7 @@ struct ask_request {
     struct slice model; /* a generator or an alias in place of the default one; may be empty */
     enum ask_effort effort;
     bool wants_trace;
+    bool highlights;             /* The passages that are shown get their excerpts. */
     bool has_limit;              /* `limit` is not the default. */
     uint32_t limit;              /* how many passages are retrieved */
     const struct filter *filter; /* NULL: none */

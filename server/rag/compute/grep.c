@@ -83,6 +83,31 @@ static bool may_go_on(struct grep *g)
     return !g->is_paused;
 }
 
+/* Lists the matches within the part of a line that is shown. Each search may read all the rest of
+ * that part, so together they have the bound of one line. */
+static enum shoal_err keep_matches(const struct grep *g, struct slice line, struct slice shown,
+                                   struct grep_line *out)
+{
+    struct offset_range list[GREP_WIDTH_MAX];
+    const size_t first = (size_t)(shown.data - line.data);
+    const size_t last = first + shown.len;
+    size_t len = 0;
+    for (size_t begin = first, end = last, steps = 0;
+         begin < last && steps < LINE_STEPS_MAX && regex_face_find(g->regex, line, &begin, &end);
+         end = last, steps += shown.len * g->regex_size) {
+        list[len] = (struct offset_range){ begin - first, end - first };
+        len += end > begin;
+        begin = end > begin ? end : end + 1;
+    }
+    out->matches = arena_array(g->ctx->arena, len + 1, sizeof(*list));
+    if (out->matches == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    memcpy(out->matches, list, len * sizeof(*list));
+    out->matches_len = len;
+    return SHOAL_OK;
+}
+
 static enum shoal_err keep_line(struct grep *g, const struct document_line *line, size_t match)
 {
     struct arena *arena = g->ctx->arena;
@@ -105,6 +130,11 @@ static enum shoal_err keep_line(struct grep *g, const struct document_line *line
     out->in.line = line->number;
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    out->source = g->query->highlights ? out->in.source : out->source;
+    if (g->query->highlights && shown.len > 0 &&
+        keep_matches(g, line->text, shown, out) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
     }
     /* A paragraph may go on in the next chunk, and then only its beginning is found in this one. */
     const struct slice beginning = slice_make(line->text.data,
@@ -137,6 +167,7 @@ static bool search_line(void *arg, const struct document_line *line)
 {
     struct grep *g = arg;
     size_t match = 0;
+    size_t match_end = line->text.len;
     if (g->lines_read++ < g->at.lines) {
         g->passed[g->passed_len++ % GREP_CONTEXT_MAX] = *line;
         return true;
@@ -156,7 +187,7 @@ static bool search_line(void *arg, const struct document_line *line)
         return false;
     }
     g->bytes += line->text.len + 1;
-    if (regex_face_find(g->regex, line->text, &match)) {
+    if (regex_face_find(g->regex, line->text, &match, &match_end)) {
         g->is_paused = g->out->len >= g->query->limit;
         g->is_skipped = g->query->is_first_only;
         g->rc = g->is_paused ? SHOAL_OK : keep_match(g, line, match);

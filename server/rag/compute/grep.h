@@ -9,6 +9,7 @@
 #define SHOAL_SERVER_RAG_COMPUTE_GREP_H
 
 #include "server/rag/retrieve/passages.h"
+#include "text/window.h"
 
 #define GREP_LINES_MAX 1000
 #define GREP_CONTEXT_MAX 20
@@ -19,6 +20,7 @@ struct grep_query {
     struct slice pattern;
     bool is_regex, ignores_case;
     bool is_first_only;          /* Each document gives its first line that matches. */
+    bool highlights;             /* Each line gets its matches and its source. */
     uint32_t limit;              /* lines: 1..GREP_LINES_MAX */
     uint32_t context;            /* lines before and behind a match: 0..GREP_CONTEXT_MAX */
     uint32_t width;              /* the most bytes that are kept of a line; 0: GREP_WIDTH_MAX */
@@ -31,9 +33,12 @@ struct grep_line {
     struct slice text;
     bool is_truncated; /* The text is only what stands around the first match. */
     bool is_cut_before, is_cut_after;
-    bool is_context;     /* It only stands near a match. */
-    bool is_approximate; /* as in struct document_line */
-    struct passage in;   /* the chunk, with the line's own number and page */
+    bool is_context;              /* It only stands near a match. */
+    bool is_approximate;          /* as in struct document_line */
+    struct passage in;            /* the chunk, with the line's own number and page */
+    struct slice source;          /* the document's address; empty unless the query highlights */
+    struct offset_range *matches; /* in the text; none unless the query highlights */
+    size_t matches_len;
 };
 
 struct grep_page {

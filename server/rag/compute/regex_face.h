@@ -11,8 +11,9 @@ struct regex_face;
  * all repetitions written out. Returns NULL if it is refused, and the reason in `error`. */
 struct regex_face *regex_face_new(struct slice pattern, bool is_regex, bool ignores_case,
                                   size_t *size, char *error, size_t error_len);
-/* *at gets the offset of the first match. text.data is not NULL. */
-bool regex_face_find(const struct regex_face *regex, struct slice text, size_t *at);
+/* Narrows the range to the first match in it. Anchors see the whole text, whose data is not NULL.
+ */
+bool regex_face_find(const struct regex_face *regex, struct slice text, size_t *begin, size_t *end);
 void regex_face_free(struct regex_face *regex);
 
 #endif

@@ -63,6 +63,7 @@ struct passage {
     struct slice asked_heading; /* It says what was asked (heading_match.h); empty: none does. */
     struct slice quote;         /* of the text, what the question is about; empty: not looked for */
     float signals[SIGNALS];     /* what each adds to its rank (signals.h) */
+    const struct passage_excerpt *excerpt; /* excerpt.h; NULL: none was asked for */
 };
 
 struct passages {
@@ -116,6 +117,7 @@ struct passages_query {
     enum passages_rerank rerank;
     struct passages_tuning tuning;
     bool explains;    /* The passages show their signals. */
+    bool highlights;  /* The service gives each passage its excerpt. */
     bool skips_parts; /* The caller only shows the passages, and needs no `parts`. */
     /* The text may only name a subject. Passages with an `asked_heading` then come first, and next
      * those that define the subject. */

@@ -1,5 +1,5 @@
 /* This file gives passages their form in JSON. */
-#include "server/rag/retrieve/passages.h"
+#include "server/rag/retrieve/excerpt.h"
 #include "server/rag/retrieve/signals.h"
 
 static void write_id(struct json_writer *w, const void *id)
@@ -71,6 +71,8 @@ static const struct json_key passage_keys[] = {
       .description = "With `explain`, what each signal adds to its rank." },
     { JSON_OUT("quote", struct passage, quote), .if_empty = JSON_LEFT_OUT,
       .description = "The part of its text that the question is about." },
+    { JSON_OUT_POINTER("excerpt", struct passage, excerpt, passage_excerpt_type),
+      .if_empty = JSON_LEFT_OUT, .description = "With `highlight`, the part to show as a hit." },
 };
 const struct json_type passage_type = { .name = "Passage",
                                         JSON_OBJECT_TYPE(struct passage, passage_keys) };
