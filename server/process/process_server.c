@@ -22,6 +22,7 @@
 #include "server/process/exposure.h"
 #include "server/process/oidc_setup.h"
 #include "server/process/process_private.h"
+#include "server/process/supervisor.h"
 #include "server/service/sources.h"
 #include "server/source/source_roots.h"
 #include "wire/activation.h"
@@ -98,6 +99,15 @@ static enum shoal_err open_foundations(struct process *p, struct errbuf *why)
     }
     model_router_set_metrics(p->model_router, p->metrics);
     document_embedder_set(p->model_router, o->document_embedder);
+    /* No worker joins the process of a user's folders, so it has only what it starts with. */
+    if (supervisor_has_users_lock() && o->providers == NULL &&
+        store_find(&p->models, MODEL_EMBEDDER, SLICE_LIT("")) == NULL) {
+        document_embedder_set_absent(p->model_router,
+                                     o->models != NULL
+                                         ? "SHOALD_MODELS names no embedding model"
+                                         : "no embedding model is installed; `make` or the package "
+                                           "shoal-models adds one, then run `shoal folders stop`");
+    }
     const struct model_scheduling scheduling = { o->scheduler, o->pins, o->worker_wait_ms,
                                                  &p->model_keys };
     rc = model_router_schedule(p->model_router, &scheduling, why);

@@ -24,6 +24,10 @@ static enum shoal_err find_embedder(struct call *call, struct json_value body, s
     }
     struct model_router *router = model_router_for(gateway_model_router(call->gateway), &call->ctx,
                                                    &future);
+    if (name.len == 0 && document_embedder_describe_absent(router, model)) {
+        *out = (struct embedder_fingerprint){ DOCUMENT_EMBEDDER_FINGERPRINT };
+        return SHOAL_OK;
+    }
     const uint64_t now_ns = clock_mono_ns(call->ctx.clock);
     const uint64_t left_ns = now_ns < call->ctx.deadline_ns ? call->ctx.deadline_ns - now_ns : 0;
     const struct model_wait wait = { now_ns + left_ns / 2, call->ctx.flow };

@@ -6,11 +6,29 @@
 
 #define HUB_WAIT_NS UINT64_C(10000000000)
 #define LOOK_NS UINT64_C(100000000)
+#define DOCUMENT_EMBEDDER_DIM 384
 
 void document_embedder_set(struct model_router *router, const char *name)
 {
     struct worker_registry *r = router->registry;
     (void)slice_put(r->document_embedder, sizeof(r->document_embedder), 0, slice_from_str(name));
+}
+
+void document_embedder_set_absent(struct model_router *router, const char *cause)
+{
+    router->registry->embedder_absence = cause;
+}
+
+bool document_embedder_describe_absent(const struct model_router *router, struct served_model *out)
+{
+    const struct worker_registry *r = router->registry;
+    if (r->embedder_absence == NULL || r->document_embedder[0] != '\0') {
+        return false;
+    }
+    *out = (struct served_model){ .name = DOCUMENT_EMBEDDER,
+                                  .kind = MODEL_EMBEDDER,
+                                  .dim = DOCUMENT_EMBEDDER_DIM };
+    return true;
 }
 
 static bool is_at_workers(struct model_router *router, struct slice name)

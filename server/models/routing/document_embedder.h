@@ -13,6 +13,12 @@
 
 /* Copies the operator's choice, which may be NULL. Call this before the first request. */
 void document_embedder_set(struct model_router *router, const char *name);
+/* Tells the router that no embedder will ever come, before the first request. Requests for one are
+ * refused with the cause, a constant text. */
+void document_embedder_set_absent(struct model_router *router, const char *cause);
+/* If no embedder will come, describes DOCUMENT_EMBEDDER and returns true. A collection for that
+ * model is searched by its words, and gets its vectors from a later process that has the model. */
+bool document_embedder_describe_absent(const struct model_router *router, struct served_model *out);
 
 /* *out lives as long as the router, and is empty for the default embedder. The call waits a few
  * seconds, but not past the deadline, for a download to begin. Errors are those of

@@ -19,7 +19,8 @@ static bool choose_worker(const struct model_router *router, struct placement_re
                             model_router__usable(router, now_ns), now_ns, out);
 }
 
-static enum shoal_err refuse(const struct placement_request *wanted, bool is_starting,
+static enum shoal_err refuse(const struct worker_registry *r,
+                             const struct placement_request *wanted, bool is_starting,
                              struct errbuf *why)
 {
     static const char *const kinds[] = {
@@ -28,6 +29,9 @@ static enum shoal_err refuse(const struct placement_request *wanted, bool is_sta
         [MODEL_ENTAILMENT] = "a model of entailment",
     };
     const struct slice name = wanted->model;
+    if (wanted->kind == MODEL_EMBEDDER && r->embedder_absence != NULL) {
+        return err_set(why, SHOAL_EUNAVAILABLE, "%s", r->embedder_absence);
+    }
     if (is_starting) {
         return err_set(why, SHOAL_EUNAVAILABLE,
                        "the models are still starting: try again in a moment; the log says what "
@@ -90,7 +94,7 @@ static bool await_worker(struct model_router *router, const struct model_call *c
             if (is_waited_out && until_ns <= call->deadline_ns && router->has_waited != NULL) {
                 atomic_store(router->has_waited, true);
             }
-            (void)refuse(&run->wanted, is_starting, why);
+            (void)refuse(r, &run->wanted, is_starting, why);
             /* A provider's model does not become the default because a worker is late. */
             run->is_over = is_starting && run->wanted.model.len == 0;
             return false;
