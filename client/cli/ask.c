@@ -3,20 +3,40 @@
 
 #include "base/mem.h"
 #include "base/scan.h"
+#include "client/cli/answer_display.h"
 #include "client/cli/cite.h"
+#include "client/cli/hit_display.h"
 #include "client/cli/search.h"
-#include "client/cli/terminal.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #define BODY_MAX (1u << 20)
-/* Less would show as 0 %. Such a passage is cited for another reason, as the rows of a sum are. */
-#define FIT_SHOWN_ABOVE 0.005
-#define QUOTE_LEAD "\n\nThe documents say: \"" /* The evidence behind an answer is not bold. */
+#define CITED_MAX 64 /* No answer has more passages. */
+#define LABEL_MAX 32
+#define VERDICT_MAX 128
+/* The process of the folders has this one worker, whose name tells a user nothing. */
+#define FOLDER_WORKER "folder-generator"
 
-enum shoal_err ask_send(const struct cli *cli, struct json_writer *request,
-                        bool (*event)(void *arg, const char *json), void *arg, struct errbuf *why)
+static enum shoal_err send_request(const struct cli *cli, const struct buf *request,
+                                   bool highlights, bool (*event)(void *arg, const char *json),
+                                   void *arg, struct errbuf *why)
+{
+    char text[SHOAL_WHY_MAX];
+    struct buf body;
+    buf_init(&body, request->max);
+    enum shoal_err rc = hit_display_make_request(request, highlights, &body);
+    if (rc == SHOAL_OK) {
+        const int status = (config_bool(cli->options, "trace") ? shoal_ask_traced : shoal_ask)(
+            cli->db, cli->words[0], body.data, event, arg, text);
+        rc = status == SHOAL_E_OK ? SHOAL_OK : err_set(why, (enum shoal_err)status, "%s", text);
+    }
+    buf_release(&body);
+    return rc;
+}
+
+static void end_request(const struct cli *cli, struct json_writer *request)
 {
     if (config_is_set(cli->options, "limit")) {
         json_member_u64(request, "limit", config_u64(cli->options, "limit"));
@@ -31,69 +51,59 @@ enum shoal_err ask_send(const struct cli *cli, struct json_writer *request,
     cli_put_shard_key(request, cli);
     cli_put_filter(request, cli);
     json_end_object(request);
-    const char *body = buf_cstr(request->out);
-    if (body == NULL) {
-        return request->out->failed;
-    }
-    char text[SHOAL_WHY_MAX];
-    const int status = config_bool(cli->options, "trace")
-                           ? shoal_ask_traced(cli->db, cli->words[0], body, event, arg, text)
-                           : shoal_ask(cli->db, cli->words[0], body, event, arg, text);
-    return status == SHOAL_E_OK ? SHOAL_OK : err_set(why, (enum shoal_err)status, "%s", text);
 }
 
-/* The title once: where it is also the first heading, the section's path begins with it. */
-static void print_place(struct slice title, struct slice section)
+enum shoal_err ask_send(const struct cli *cli, struct json_writer *request,
+                        bool (*event)(void *arg, const char *json), void *arg, struct errbuf *why)
 {
-    const bool said = section.len >= title.len &&
-                      slice_equal(title, slice_make(section.data, title.len));
-    if (!said) {
+    end_request(cli, request);
+    return send_request(cli, request->out, false, event, arg, why);
+}
+
+/* --- citations -------------------------------------------------------------------------------- */
+
+struct printed_answer {
+    struct ask_outcome *outcome;
+    bool json;
+    bool is_terminal;
+    bool is_verbose; /* as for scripts: with timings and confidence */
+    bool is_folder;
+    bool has_passages;
+    bool in_line;     /* In a pipe, the answer's text has not ended its line. */
+    bool is_by_words; /* The embedder has failed, so the passages are keyword hits. */
+    uint64_t cited;   /* a bit for each of the first passages that has been printed */
+    struct arena arena;
+    struct json_doc *found[2]; /* the events that have brought passages */
+    struct shown_hits passages;
+    struct answer_display screen;
+    struct buf said; /* the answer's text */
+    enum shoal_err rc;
+};
+
+static void keep_error(struct printed_answer *a, enum shoal_err rc)
+{
+    a->rc = a->rc == SHOAL_OK ? rc : a->rc;
+}
+
+/* Scripts read this form. The title stands once: the section's path may begin with it. */
+static void print_for_pipe(struct printed_answer *a, struct json_value v, struct slice quote)
+{
+    const struct slice title = cli_text(v, "title", "");
+    const struct slice section = cli_text(v, "section", "");
+    struct buf place;
+    printf("[%.0f] ", cli_number(v, "number"));
+    if (section.len < title.len || !slice_equal(title, slice_make(section.data, title.len))) {
         cli_put_line(title);
         printf("%s", section.len > 0 ? ", " : "");
     }
     cli_put_line(section);
-}
-
-static void set_style(enum terminal_style style)
-{
-    fputs(terminal_style(stdout, style), stdout);
-}
-
-/* People get the link first, and the measure of fit that `shoal search` has. */
-static void print_head(struct json_value v)
-{
-    struct slice title = cli_text(v, "title", "");
-    const struct slice section = cli_text(v, "section", "");
-    if (!terminal_is(stdout)) {
-        print_place(title, section);
-        printf("  (score %.3f)\n    ", cli_number(v, "score"));
-        cite_put(v);
-        return;
-    }
-    cite_put(v);
-    set_style(STYLE_DIM);
-    if (cli_number(v, "relevance") > FIT_SHOWN_ABOVE) {
-        printf("  (fits %.0f %%)", 100 * cli_number(v, "relevance"));
-    }
-    /* The link has the file's name already. */
-    const struct slice id = cli_text(v, "document", "");
-    title.len = title.len <= id.len && slice_equal(line_from(id, id.len - title.len), title)
-                    ? 0
-                    : title.len;
-    if (title.len + section.len > 0) {
-        printf("\n    ");
-        print_place(title, section);
-    }
-    set_style(STYLE_PLAIN);
-}
-
-/* As a citation: the number is what the answer's text refers to. */
-static void print_passage(struct json_value v)
-{
-    const struct slice quote = cli_text(v, "quote", "");
-    printf("[%.0f] ", cli_number(v, "number"));
-    print_head(v);
-    printf("\n");
+    buf_init(&place, BODY_MAX);
+    cite_append_place(v, &place);
+    cite_append_address(v, &place);
+    printf("  (score %.3f)\n    %s\n", cli_number(v, "score"),
+           buf_cstr(&place) != NULL ? place.data : "");
+    keep_error(a, place.failed);
+    buf_release(&place);
     if (quote.len > 0) {
         printf("    \"");
         cli_put_line(quote);
@@ -101,23 +111,32 @@ static void print_passage(struct json_value v)
     }
 }
 
-struct printed_answer {
-    struct ask_outcome *outcome;
-    bool json;
-    bool is_verbose; /* as for scripts: with timings and confidence */
-    bool has_passages;
-    bool in_line; /* the answer's text has not ended its line */
-};
-
-static void end_line(struct printed_answer *a)
+/* Prints a citation or a passage under the number that the answer's text refers to. With
+ * `is_hit`, one that has no quote shows its excerpt. */
+static void print_passage(struct printed_answer *a, struct json_value v, bool is_hit)
 {
-    if (a->in_line) {
-        printf("\n");
-        a->in_line = false;
+    const uint64_t number = json_u64_or(v, "number", 0);
+    const bool is_known = number > 0 && number <= a->passages.len;
+    struct shown_hit hit = is_known ? a->passages.list[number - 1] : (struct shown_hit){ 0 };
+    const struct slice quote = cli_text(v, "quote", "");
+    a->cited |= is_known && number <= CITED_MAX ? UINT64_C(1) << (number - 1) : 0;
+    if (!a->is_terminal) {
+        print_for_pipe(a, v, quote.len == 0 && a->is_by_words ? hit.text.piece : quote);
+        return;
     }
+    if (quote.len > 0 || !is_hit) {
+        hit.text.piece = quote;
+        hit.text.line = json_u64_or(v, "line", 0);
+        hit.page = json_u64_or(v, "page", 0);
+    }
+    char label[LABEL_MAX];
+    (void)snprintf(label, sizeof(label), "[%" PRIu64 "] ", number);
+    hit.place = v;
+    hit.text.said = is_hit ? SLICE_LIT("") : buf_slice(&a->said);
+    keep_error(a, hit_display_print(&hit, label, &a->arena));
 }
 
-static void print_citations(struct json_value v)
+static void print_citations(struct printed_answer *a, struct json_value v)
 {
     struct json_value list;
     struct json_value c;
@@ -125,29 +144,48 @@ static void print_citations(struct json_value v)
         printf("\n");
         for (struct json_iter it = json_iter(list); json_next(&it, NULL, &c);) {
             if (!json_is_true(c, "uncited")) {
-                print_passage(c);
+                print_passage(a, c, false);
             }
         }
     }
 }
 
+static void print_keyword_hits(struct printed_answer *a)
+{
+    const char *heading = a->cited == 0 ? "\nThe keyword hits:\n" : "\nFurther keyword hits:\n";
+    for (size_t i = 0; i < a->passages.len && i < CITED_MAX; i++) {
+        if ((a->cited >> i & 1) == 0) {
+            (void)fputs(heading, stdout);
+            heading = a->is_terminal ? "\n" : "";
+            print_passage(a, a->passages.list[i].place, true);
+        }
+    }
+}
+
+/* --- the end of an answer --------------------------------------------------------------------- */
+
 /* A verified answer needs no remark. */
-static void print_verdict(struct json_value v, bool is_verbose)
+static void print_verdict(struct printed_answer *a, struct json_value v)
 {
     struct json_value nearest;
-    const char *warning = terminal_style(stdout, STYLE_WARNING);
-    const char *plain = terminal_style(stdout, STYLE_PLAIN);
+    char text[VERDICT_MAX] = "";
     if (json_has_string(v, "verdict", "unverified")) {
-        printf("    %snot verified", warning);
-        if (is_verbose) {
-            printf(" (confidence %.2f)", cli_number(v, "confidence"));
-        }
-        printf(": check it against the documents%s\n", plain);
+        (void)snprintf(text, sizeof(text),
+                       a->is_verbose
+                           ? "not verified (confidence %.2f): check it against the documents"
+                           : "not verified: check it against the documents",
+                       cli_number(v, "confidence"));
     } else if (json_has_string(v, "verdict", "conflicting")) {
-        printf("    %sthe documents disagree%s\n", warning, plain);
-    } else if (json_get(v, "nearest", &nearest)) {
+        (void)snprintf(text, sizeof(text), "the documents disagree");
+    } else if (!a->is_by_words && json_get(v, "nearest", &nearest)) {
         printf("\nThe nearest passage:\n");
-        print_passage(nearest);
+        print_passage(a, nearest, true);
+    }
+    if (text[0] != '\0') {
+        printf("    ");
+        (void)display_wrap(
+            &(struct display_text){ .text = slice_from_str(text), .style = STYLE_WARNING }, 4, 4);
+        printf("\n");
     }
 }
 
@@ -172,19 +210,25 @@ static void print_trace(struct json_value v)
     printf(", confidence %.2f\n", cli_number(v, "confidence"));
 }
 
-static void print_writer(struct json_value v)
+/* People are told of a model that has not written the answer only if it has cost something. */
+static void print_writer(const struct printed_answer *a, struct json_value v)
 {
-    if (cli_text(v, "model", "").len == 0) {
+    if (cli_text(v, "model", "").len == 0 ||
+        (!a->is_verbose && !json_is_true(v, "generated") && cli_number(v, "cost") == 0)) {
         return;
     }
+    display_style(STYLE_DIM);
     printf(json_is_true(v, "generated") ? "    written by "
                                         : "    from the documents, after asking ");
     cli_put_line(cli_text(v, "model", ""));
-    printf(" at ");
-    cli_put_line(cli_text(v, "place", "?"));
+    if (!a->is_terminal || !a->is_folder || !json_has_string(v, "place", FOLDER_WORKER)) {
+        printf(" at ");
+        cli_put_line(cli_text(v, "place", "?"));
+    }
     if (cli_number(v, "cost") > 0) {
         printf(", for %.6f", cli_number(v, "cost"));
     }
+    display_style(STYLE_PLAIN);
     printf("\n");
 }
 
@@ -196,6 +240,7 @@ static void print_timings(struct json_value v)
     if (!json_get(v, "timings", &t)) {
         return;
     }
+    display_style(STYLE_DIM);
     printf("    embed %.1f ms, search %.1f ms", cli_number(t, "embed_ms"),
            cli_number(t, "search_ms"));
     if (json_get(t, "shards", &shards) && json_len(shards) > 0) {
@@ -212,6 +257,7 @@ static void print_timings(struct json_value v)
         printf(", %.0f token%s at %.1f/s", cli_number(t, "tokens"),
                terminal_plural(cli_number(t, "tokens")), cli_number(t, "tokens_per_second"));
     }
+    display_style(STYLE_PLAIN);
     printf("\n");
 }
 
@@ -225,37 +271,67 @@ static void print_note(struct slice label, struct slice text)
     buf_release(&line);
 }
 
+/* --- events ----------------------------------------------------------------------------------- */
+
+static void end_text(struct printed_answer *a)
+{
+    keep_error(a, answer_display_end(&a->screen));
+    (void)fputs(a->in_line ? "\n" : "", stdout);
+    a->in_line = false;
+}
+
+static void print_end(struct printed_answer *a, struct json_value v)
+{
+    const struct slice warning = cli_text(v, "warning", "");
+    end_text(a);
+    print_verdict(a, v);
+    print_writer(a, v);
+    if (a->is_by_words) {
+        print_keyword_hits(a);
+    }
+    if (a->is_verbose) {
+        print_timings(v);
+    }
+    print_trace(v);
+    if (warning.len > 0) {
+        (void)fflush(stdout);
+        cli_notef("%.*s", (int)warning.len, warning.data);
+    }
+    if (cli_text(v, "hint", "").len > 0) {
+        print_note(SLICE_LIT("hint"), cli_text(v, "hint", ""));
+    }
+}
+
 static void print_event(struct printed_answer *a, struct json_value v)
 {
     const struct slice type = cli_text(v, "type", "");
-    if (slice_is(type, "token")) {
-        const struct slice text = cli_text(v, "text", "");
-        const char *quote = memmem(text.data, text.len, QUOTE_LEAD, strlen(QUOTE_LEAD));
-        const size_t own_len = quote == NULL ? text.len : (size_t)(quote - text.data);
-        set_style(STYLE_BOLD);
-        cli_put(slice_make(text.data, own_len));
-        set_style(STYLE_PLAIN);
-        cli_put(line_from(text, own_len));
+    if (slice_is(type, "token") && a->is_terminal) {
+        keep_error(a, buf_append_slice(&a->said, cli_text(v, "text", "")));
+        answer_display_put(&a->screen, cli_text(v, "text", ""));
+    } else if (slice_is(type, "token")) {
+        cli_put(cli_text(v, "text", ""));
         a->in_line = true;
     } else if (slice_is(type, "step")) {
         print_note(cli_text(v, "tool", ""), cli_text(v, "detail", ""));
     } else if (slice_is(type, "citations")) {
-        end_line(a);
-        print_citations(v);
+        end_text(a);
+        print_citations(a, v);
     } else if (slice_is(type, "done")) {
-        end_line(a);
-        print_verdict(v, a->is_verbose);
-        set_style(STYLE_DIM);
-        print_writer(v);
-        if (a->is_verbose) {
-            print_timings(v);
-        }
-        set_style(STYLE_PLAIN);
-        print_trace(v);
-        if (cli_text(v, "hint", "").len > 0) {
-            print_note(SLICE_LIT("hint"), cli_text(v, "hint", ""));
-        }
+        print_end(a, v);
     }
+}
+
+/* The first event has passages, and that of the citations may have others in their place. */
+static void take_passages(struct printed_answer *a, struct json_value v, struct json_value passages)
+{
+    struct json_value backlog;
+    keep_error(a, hit_display_read(passages, slice_from_str(a->outcome->question), &a->arena,
+                                   &a->passages));
+    for (size_t i = 0; i < a->passages.len; i++) {
+        answer_display_learn(&a->screen, &a->passages.list[i].text.blocks);
+    }
+    a->is_by_words = a->passages.len > 0 && json_is_true(a->passages.list[0].place, "by_words") &&
+                     json_get(v, "backlog", &backlog) && cli_text(backlog, "problem", "").len > 0;
 }
 
 static bool on_event(void *arg, const char *json)
@@ -266,24 +342,31 @@ static bool on_event(void *arg, const char *json)
     if (a->outcome->is_canceled != NULL && a->outcome->is_canceled(NULL)) {
         return false;
     }
-    if (a->json) {
-        printf("%s\n", json);
+    keep_error(a, json_parse(slice_from_str(json), &doc, NULL));
+    if (doc == NULL) {
+        return false;
     }
-    if (json_parse(slice_from_str(json), &doc, NULL) == SHOAL_OK) {
-        const struct json_value v = json_root(doc);
-        if (json_get(v, "passages", &passages) && json_len(passages) > 0) {
-            a->has_passages = true;
-        }
-        if (json_has_string(v, "type", "done") && a->outcome->answer == NULL) {
-            const struct slice text = cli_text(v, "answer", "");
-            a->outcome->answer = mem_strndup(text.data, text.len);
-        }
-        if (!a->json) {
-            print_event(a, v);
-        }
+    const struct json_value v = json_root(doc);
+    const bool has_passages = json_get(v, "passages", &passages) && json_len(passages) > 0;
+    const bool is_kept = has_passages && !a->json && a->found[1] == NULL;
+    a->has_passages |= has_passages;
+    if (is_kept) {
+        a->found[a->found[0] != NULL] = doc;
+        take_passages(a, v, passages);
+    }
+    if (json_has_string(v, "type", "done") && a->outcome->answer == NULL) {
+        const struct slice text = cli_text(v, "answer", "");
+        a->outcome->answer = mem_strndup(text.data, text.len);
+    }
+    if (!a->json) {
+        print_event(a, v);
+    } else if (!a->is_terminal) {
+        printf("%s\n", json);
+    } else if (cli_print_json(v, HIT_DISPLAY_BYTES_MAX) != CLI_OK) {
+        keep_error(a, SHOAL_ENOMEM);
     }
     fflush(stdout);
-    json_free(doc);
+    json_free(is_kept ? NULL : doc);
     return true;
 }
 
@@ -293,13 +376,32 @@ int ask_print(const struct cli *cli, struct json_writer *request, struct ask_out
     struct printed_answer a = {
         .outcome = outcome,
         .json = config_bool(cli->options, "json"),
+        .is_terminal = terminal_is(stdout),
         .is_verbose = config_bool(cli->options, "verbose") || !terminal_is(stdout),
+        .is_folder = cli->folder != NULL,
     };
-    const enum shoal_err rc = ask_send(cli, request, on_event, &a, &why);
-    end_line(&a);
+    const bool highlights = a.is_terminal && !a.json;
+    arena_init(&a.arena, HIT_DISPLAY_BYTES_MAX);
+    buf_init(&a.said, HIT_DISPLAY_BYTES_MAX);
+    answer_display_init(&a.screen, &a.arena);
+    end_request(cli, request);
+    enum shoal_err rc = send_request(cli, request->out, highlights, on_event, &a, &why);
+    if (rc != SHOAL_OK && highlights && hit_display_key_is_refused(why.text)) {
+        err_clear(&why);
+        rc = send_request(cli, request->out, false, on_event, &a, &why);
+    }
+    end_text(&a);
+    if (a.rc != SHOAL_OK) {
+        rc = err_set(&why, a.rc, "the answer cannot be printed: %s", err_text(a.rc));
+    }
     if (rc == SHOAL_OK && !a.has_passages) {
         cli_hint_if_empty(cli);
     }
+    answer_display_release(&a.screen);
+    buf_release(&a.said);
+    arena_release(&a.arena);
+    json_free(a.found[0]);
+    json_free(a.found[1]);
     return rc == SHOAL_OK ? CLI_OK : cli_fail(err_why(&why, rc));
 }
 
@@ -310,7 +412,7 @@ static int run_ask(struct cli *cli)
     }
     struct json_writer w;
     struct buf body;
-    struct ask_outcome outcome = { .answer = NULL };
+    struct ask_outcome outcome = { .question = cli->words[1] };
     json_begin_body(&w, &body, BODY_MAX);
     json_member_str(&w, "question", cli->words[1]);
     int code = cli_refresh_to_ask(cli, cli->words[1], NULL);

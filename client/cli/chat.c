@@ -177,7 +177,7 @@ static void put_message(struct json_writer *w, const char *role, const char *con
 /* Takes the question over. */
 static int take_turn(struct chat_session *s, char *question)
 {
-    struct ask_outcome outcome = { .is_canceled = is_interrupted };
+    struct ask_outcome outcome = { .question = question, .is_canceled = is_interrupted };
     struct json_writer w;
     struct buf body;
     json_begin_body(&w, &body, BODY_MAX);

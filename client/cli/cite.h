@@ -3,15 +3,17 @@
 #define SHOAL_CLIENT_CLI_CITE_H
 
 #include "client/cli/cli.h"
-#include "client/cli/table.h"
 
-/* "notes/rules.pdf, page 3". On a terminal it is a link (OSC 8) that leads to the page or the line;
- * elsewhere the address comes behind it, where the passage has one. */
-void cite_put(struct json_value passage);
-/* Appends two blanks and the address, for the end of a row; nothing on a terminal, or when there is
- * none. */
+/* These two are for a pipe. They append "notes/rules.pdf, page 3", and two blanks with the address
+ * if the passage has one. */
+void cite_append_place(struct json_value passage, struct buf *out);
 void cite_append_address(struct json_value passage, struct buf *out);
-/* The same as a cell of a table, without the address. */
-void cite_cell(struct json_value passage, struct cli_table *t);
+
+/* Prints "rules.txt:12" or "rules.pdf, page 3" on the terminal, as a link (OSC 8), and returns its
+ * columns. A file of this machine is named by its path from the current directory, and any other
+ * document by its id. `page` and `line` may be 0. */
+size_t cite_show(struct json_value passage, uint64_t page, uint64_t line);
+/* Prints the label alone as such a link. */
+void cite_show_label(struct json_value passage, uint64_t page, uint64_t line, const char *label);
 
 #endif

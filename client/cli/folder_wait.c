@@ -18,6 +18,7 @@
 #define STUCK_SECONDS 60.0
 /* A folder may have thousands of photos. */
 #define LEFT_OUT_NAMED 3
+#define WORK_MAX 160
 
 static const struct {
     const char *key, *words;
@@ -97,6 +98,16 @@ static void show_reading(struct folder_waiter *w, struct json_value source)
     }
 }
 
+/* Appends "3 scans to read", unless there are none. */
+static void add_work(char work[WORK_MAX], double count, const char *noun, const char *verb)
+{
+    const size_t len = strlen(work);
+    if (count > 0) {
+        (void)snprintf(work + len, WORK_MAX - len, "%s%.0f %s%s to %s", len > 0 ? ", " : "", count,
+                       noun, plural(count), verb);
+    }
+}
+
 /* Decides whether to wait for what is left once the words are stored. */
 static enum shoal_err judge_rest(struct folder_waiter *w, struct json_value source,
                                  struct json_value backlog, struct errbuf *why)
@@ -125,10 +136,13 @@ static enum shoal_err judge_rest(struct folder_waiter *w, struct json_value sour
         progress_print_left(left, cli_number(backlog, "seconds_left") + scans * SCAN_SECONDS);
     }
     if (!w->is_over && !w->wait->shows_no_progress) {
+        char work[WORK_MAX] = "";
+        add_work(work, pending, "passage", "embed");
+        add_work(work, scans, "scan", "read");
+        add_work(work, originals, "file", "store");
         progress_show(&w->progress, (uint64_t)(passages - pending), (uint64_t)passages, false,
-                      "%.0f passage%s to embed, %.0f scan%s to read, %.0f original%s to keep%s%s%s",
-                      pending, plural(pending), scans, plural(scans), originals, plural(originals),
-                      left, has_problem ? ": " : "", problem);
+                      "%s%s%s%s", work[0] != '\0' ? work : "finishing", left,
+                      has_problem ? ": " : "", problem);
     }
     return SHOAL_OK;
 }

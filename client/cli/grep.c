@@ -1,11 +1,17 @@
 /* shoal grep: the lines of documents that have a text or match a regular expression. */
-#include "client/cli/cli.h"
+#include "base/hash.h"
+#include "client/cli/cite.h"
+#include "client/cli/display.h"
 #include "client/cli/folder_wait.h"
+#include "client/cli/search.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #define BODY_MAX (4u << 20)
 #define PAGE_LINES 1000
+#define MATCHES_MAX 1000 /* A line comes with no more bytes. */
+#define LABEL_MAX 48
 
 static void put_query(const struct cli *cli, uint64_t limit, struct slice offset, struct buf *body)
 {
@@ -24,11 +30,55 @@ static void put_query(const struct cli *cli, uint64_t limit, struct slice offset
     json_end_object(&w);
 }
 
-static int print_line(const struct cli *cli, struct json_value line)
+/* As ripgrep and MCP do, it names a file once, above its lines. *shown is a hash of the last one.
+ */
+static void show_line(struct json_value line, bool names_only, uint64_t *shown)
+{
+    const struct slice id = cli_text(line, "document", "");
+    const struct slice tenant = cli_text(line, "tenant", "");
+    const uint64_t file = hash64_seeded(id.data, id.len, hash64(tenant.data, tenant.len));
+    if (file != *shown) {
+        (void)fputs(*shown != 0 && !names_only ? "\n" : "", stdout);
+        (void)cite_show(line, 0, 0);
+        putchar('\n');
+        *shown = file;
+    }
+    if (names_only) {
+        return;
+    }
+    const uint64_t page = json_u64_or(line, "page", 0);
+    const uint64_t number = json_u64_or(line, "line", 0);
+    if (page + number > 0) {
+        char label[LABEL_MAX];
+        const char *before = json_is_true(line, "approximate") ? "~" : "";
+        (void)snprintf(label, sizeof(label), "%s%" PRIu64, page > 0 ? "page " : before,
+                       page > 0 ? page : number);
+        cite_show_label(line, page, number, label);
+        putchar(':');
+    }
+    struct offset_range marks[MATCHES_MAX];
+    struct display_text text = { .text = cli_text(line, "text", ""), .marks = marks };
+    struct json_value v;
+    if (json_get(line, "matches", &v)) {
+        for (struct json_iter it = json_iter(v);
+             text.marks_len < MATCHES_MAX && json_next(&it, NULL, &v);) {
+            marks[text.marks_len++] = (struct offset_range){ json_u64_or(v, "begin", 0),
+                                                             json_u64_or(v, "end", 0) };
+        }
+    }
+    display_put_code(&text);
+    puts(json_is_true(line, "truncated") ? " [truncated]" : "");
+}
+
+static int print_line(const struct cli *cli, struct json_value line, uint64_t *shown)
 {
     const struct slice tenant = cli_text(line, "tenant", "");
     if (config_bool(cli->options, "json")) {
         return cli_print_json(line, BODY_MAX);
+    }
+    if (terminal_is(stdout)) {
+        show_line(line, config_bool(cli->options, "files"), shown);
+        return CLI_OK;
     }
     cli_put_line(cli_text(line, "document", ""));
     if (tenant.len > 0) {
@@ -65,7 +115,10 @@ static int run_grep(struct cli *cli)
     const uint64_t limit = config_is_set(cli->options, "limit") ? config_u64(cli->options, "limit")
                                                                 : UINT64_MAX;
     uint64_t found = 0;
+    uint64_t shown = 0;
+    struct search_call call;
     struct buf body;
+    search_call_init(&call, cli, path);
     buf_init(&body, BODY_MAX);
     put_query(cli, limit, SLICE_LIT(""), &body);
     int code = CLI_OK;
@@ -73,14 +126,13 @@ static int run_grep(struct cli *cli)
         struct json_doc *doc = NULL;
         struct json_value page, lines, line;
         struct slice next;
-        const char *text = buf_cstr(&body);
-        code = text == NULL ? cli_fail(err_text(body.failed))
-                            : cli_call(cli, "POST", path, text, &doc, &page);
+        code = search_call_send(&call, &body, &doc, &page);
         if (code == CLI_OK && json_get(page, "lines", &lines)) {
             for (struct json_iter it = json_iter(lines);
                  code == CLI_OK && json_next(&it, NULL, &line); found++) {
-                code = print_line(cli, line);
+                code = print_line(cli, line, &shown);
             }
+            search_call_warn(&call, doc);
         }
         has_more = code == CLI_OK && found < limit && json_get_string(page, "next_offset", &next);
         if (has_more) {

@@ -224,6 +224,7 @@ static enum fetch_state show_fetch(const struct cli *cli, bool with_generators,
     struct json_value models;
     struct json_value v;
     enum fetch_state found = FETCH_OVER;
+    bool lacks_embedder = false;
     if (shoal_call(is_folder ? cli->session->admin : cli->db, "GET",
                    is_folder ? "/v1/fleet" : "/v1/status", NULL, &json, NULL) != SHOAL_E_OK ||
         json_parse(slice_from_str(json), &doc, NULL) != SHOAL_OK ||
@@ -243,6 +244,8 @@ static enum fetch_state show_fetch(const struct cli *cli, bool with_generators,
     for (struct json_iter it = json_iter(models); json_next(&it, NULL, &v);) {
         const struct slice name = cli_text(v, "name", "");
         const struct slice state = cli_text(v, "fetch", "");
+        lacks_embedder |= slice_is(state, PULL_GIVEN_UP) &&
+                          json_has_string(v, "kind", model_kind_word(MODEL_EMBEDDER));
         if (state.len == 0 || slice_is(state, PULL_GIVEN_UP)) {
             continue;
         }
@@ -257,7 +260,9 @@ static enum fetch_state show_fetch(const struct cli *cli, bool with_generators,
 done:
     json_free(doc);
     shoal_text_free(json);
-    return found;
+    /* The embedder is fetched first. If it fails, a question does not wait for each other model to
+     * fail too, since it gets keyword hits anyway. */
+    return lacks_embedder && !with_generators ? FETCH_OVER : found;
 }
 
 void cli_finish_fetch(const struct cli *cli)

@@ -1,5 +1,6 @@
 /* What the commands print: texts and JSON. */
 #include "client/cli/cli.h"
+#include "client/cli/terminal.h"
 
 #include <stdio.h>
 
@@ -104,7 +105,17 @@ int cli_print_json(struct json_value v, size_t bytes_max)
     if (rc != SHOAL_OK) {
         goto done;
     }
-    printf("%.*s\n", (int)text.len, text.data);
+    /* JSON escapes only the first 32 control characters, and a terminal obeys the others too. */
+    struct slice rest = buf_slice(&text);
+    for (const bool is_terminal = terminal_is(stdout); is_terminal && rest.len > 0;) {
+        const struct slice c = cli_take_char(&rest);
+        if (is_control(c)) {
+            printf("\\u%04x", (unsigned char)c.data[c.len - 1]);
+        } else {
+            fwrite(c.data, 1, c.len, stdout);
+        }
+    }
+    printf("%.*s\n", (int)rest.len, rest.data);
 done:
     buf_release(&text);
     return rc == SHOAL_OK ? CLI_OK : cli_fail(err_text(rc));

@@ -1,12 +1,14 @@
 #include "client/cli/progress.h"
 
-#include "client/cli/terminal.h"
+#include "client/cli/cli.h"
+#include "client/cli/display.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #define BAR 30
+#define TEXT_MAX 8192
 #define TTY_EVERY_NS 100000000u
 /* Elsewhere the next line takes half as long again as the one before, up to this. */
 #define LOG_FIRST_NS 2000000000u
@@ -50,18 +52,24 @@ void progress_show(struct progress *p, uint64_t done, uint64_t total, bool last,
         p->every_ns = p->every_ns * 3 / 2 < LOG_MOST_NS ? p->every_ns * 3 / 2 : LOG_MOST_NS;
     }
     p->shown_ns = now;
+    char text[TEXT_MAX];
+    va_list args;
+    va_start(args, fmt);
+    (void)vsnprintf(text, sizeof(text), fmt, args);
+    va_end(args);
+    /* A line that wraps cannot be written over. The bar gives way first. */
+    struct slice shown = slice_from_str(text);
+    const size_t room = p->tty && !last ? terminal_columns(stderr) - 1 : SIZE_MAX;
     fputs(p->tty ? "\r" : "", stderr);
-    if (total > 0) {
+    if (total > 0 && display_width(shown) + BAR + strlen("[] ") <= room) {
         char bar[BAR + 1] = { 0 };
         const uint64_t filled = done < total ? BAR * done / total : BAR;
         memset(bar, '.', BAR);
         memset(bar, '#', filled);
         fprintf(stderr, "[%s] ", bar);
     }
-    va_list args;
-    va_start(args, fmt);
-    vfprintf(stderr, fmt, args);
-    va_end(args);
+    shown.len = display_break(shown, 0, room, true);
+    cli_put_error(shown);
     fputs(p->tty && !last ? "\033[K" : p->tty ? "\033[K\n" : "\n", stderr);
 }
 

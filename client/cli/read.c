@@ -1,13 +1,15 @@
 /* shoal outline and shoal read: the structure of a stored document, and any part of it. */
 #include "base/mem.h"
+#include "base/scan.h"
+#include "client/cli/display.h"
 #include "client/cli/documents.h"
 #include "client/cli/folder.h"
+#include "client/cli/markdown_display.h"
 #include "client/cli/table.h"
 
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #define BODY_MAX (4u << 20)
 #define REPLY_BYTES_MAX (512u << 20)
@@ -82,17 +84,17 @@ static void put_entry(struct reading_run *r, struct json_value e)
 }
 
 /* A pipe gets every byte, and a terminal no control character but tabs and line ends. */
-static void print_text(struct slice text)
+static enum shoal_err print_text(struct slice text, bool is_plain)
 {
-    for (const bool is_terminal = isatty(STDOUT_FILENO); is_terminal && text.len > 0;) {
-        const struct slice c = cli_take_char(&text);
-        if (c.data[0] == '\t') {
-            putchar('\t');
-        } else {
-            cli_put(c);
-        }
+    if (!terminal_is(stdout)) {
+        (void)fwrite(text.data, 1, text.len, stdout);
+        return SHOAL_OK;
     }
-    (void)fwrite(text.data, 1, text.len, stdout);
+    for (struct text_lines l = lines_of(text); is_plain && lines_next(&l);) {
+        display_put_code(&(struct display_text){ .text = l.line });
+        (void)fputs(l.rest.len > 0 || line_ends_with_any(text, "\n") ? "\n" : "", stdout);
+    }
+    return is_plain ? SHOAL_OK : markdown_display_print(text);
 }
 
 static int print_page(struct reading_run *r, struct json_value page, bool has_more)
@@ -110,9 +112,9 @@ static int print_page(struct reading_run *r, struct json_value page, bool has_mo
     /* Pages of Markdown need an empty line between them, and plain text lacks its last line end. */
     const bool is_plain = slice_is(slice_from_str(config_string(r->cli->options, "format")),
                                    "text");
-    print_text(cli_text(page, "text", ""));
+    const enum shoal_err rc = print_text(cli_text(page, "text", ""), is_plain);
     (void)fputs(has_more != is_plain ? "\n" : "", stdout);
-    return CLI_OK;
+    return rc == SHOAL_OK ? CLI_OK : cli_fail(err_text(rc));
 }
 
 static int print_pages(struct reading_run *r, const char *id)

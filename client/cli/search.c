@@ -1,8 +1,12 @@
 /* shoal search: passages of documents by a text, or points by a vector. */
 #include "client/cli/search.h"
 
+#include "base/hash.h"
 #include "client/cli/cite.h"
 #include "client/cli/folder_wait.h"
+#include "client/cli/hit_display.h"
+#include "client/cli/table.h"
+#include "client/handle.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -43,6 +47,46 @@ void search_put_tuning(struct json_writer *w, const struct cli *cli)
         }
     }
     json_end_object(w);
+}
+
+void search_call_init(struct search_call *call, struct cli *cli, const char *path)
+{
+    *call = (struct search_call){
+        .cli = cli,
+        .path = path,
+        .highlights = terminal_is(stdout) && !config_bool(cli->options, "json"),
+    };
+}
+
+int search_call_send(struct search_call *call, const struct buf *body, struct json_doc **doc,
+                     struct json_value *result)
+{
+    struct errbuf why = { 0 };
+    struct buf sent;
+    *doc = NULL;
+    buf_init(&sent, BODY_MAX);
+    enum shoal_err rc = hit_display_make_request(body, call->highlights, &sent);
+    if (rc == SHOAL_OK) {
+        rc = handle__call_path(call->cli->db, "POST", call->path, &sent, doc, result, &why);
+    }
+    buf_release(&sent);
+    if (rc != SHOAL_OK && call->highlights && hit_display_key_is_refused(why.text)) {
+        call->highlights = false;
+        err_clear(&why);
+        rc = handle__call_path(call->cli->db, "POST", call->path, body, doc, result, &why);
+    }
+    return rc == SHOAL_OK ? CLI_OK : cli_fail(err_why(&why, rc));
+}
+
+void search_call_warn(struct search_call *call, const struct json_doc *doc)
+{
+    const struct slice warning = cli_text(json_root(doc), "warning", "");
+    const uint64_t hash = hash64(warning.data, warning.len);
+    if (warning.len > 0 && hash != call->warned) {
+        call->warned = hash;
+        (void)fflush(stdout);
+        cli_notef("%.*s", (int)warning.len, warning.data);
+    }
 }
 
 /* {"text": "<text>", "limit": n, "rerank"?: bool, "shard_key"?: key} */
@@ -102,28 +146,45 @@ static bool print_vector_query(struct cli *cli, struct json_writer *w)
     return true;
 }
 
+/* Scripts read this table. */
 static int print_passages(struct json_value list)
 {
     static const struct table_column columns[] = { { "FITS", TABLE_WHOLE },
-                                                   { "DOCUMENT", TABLE_CUT_BEGINNING },
-                                                   { "SECTION", TABLE_CUT_END },
-                                                   { "TEXT", TABLE_CUT_END } };
+                                                   { "DOCUMENT", TABLE_WHOLE },
+                                                   { "SECTION", TABLE_WHOLE },
+                                                   { "TEXT", TABLE_WHOLE } };
     struct json_value v;
     struct cli_table t;
-    struct buf address;
+    struct buf cited;
     table_init(&t, columns, 4);
-    buf_init(&address, ANSWER_BYTES_MAX);
+    buf_init(&cited, ANSWER_BYTES_MAX);
     for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
         /* How likely it answers, in the place of a score that means something to experts. */
         table_printf(&t, "%3.0f %%", 100 * cli_number(v, "relevance"));
-        cite_cell(v, &t);
+        buf_reset(&cited);
+        cite_append_place(v, &cited);
+        table_put(&t, buf_slice(&cited));
         table_put(&t, cli_text(v, "section", ""));
-        buf_reset(&address);
-        cite_append_address(v, &address);
-        table_put_with(&t, cli_text(v, "text", ""), buf_slice(&address));
+        buf_reset(&cited);
+        cite_append_address(v, &cited);
+        table_put_with(&t, cli_text(v, "text", ""), buf_slice(&cited));
     }
-    buf_release(&address);
+    buf_release(&cited);
     return table_print(&t);
+}
+
+static int show_passages(struct json_value list, struct slice question)
+{
+    struct arena arena;
+    struct shown_hits hits;
+    arena_init(&arena, HIT_DISPLAY_BYTES_MAX);
+    enum shoal_err rc = hit_display_read(list, question, &arena, &hits);
+    for (size_t i = 0; rc == SHOAL_OK && i < hits.len; i++) {
+        (void)fputs(i > 0 ? "\n" : "", stdout);
+        rc = hit_display_print(&hits.list[i], "", &arena);
+    }
+    arena_release(&arena);
+    return rc == SHOAL_OK ? CLI_OK : cli_fail(err_text(rc));
 }
 
 static void put_id(struct cli_table *t, struct json_value point)
@@ -175,6 +236,9 @@ static int print_answer(struct cli *cli, struct json_value result)
         printf("Nothing found.\n");
         cli_hint_if_empty(cli);
         return CLI_OK;
+    }
+    if (has_passages && terminal_is(stdout)) {
+        return show_passages(list, slice_from_str(cli->words[1]));
     }
     return has_passages ? print_passages(list) : print_points(list);
 }
@@ -236,17 +300,19 @@ static int run_search(struct cli *cli)
     }
     struct json_doc *doc = NULL;
     struct json_value result;
-    const char *text = buf_cstr(&body);
-    int code = text == NULL ? cli_fail(err_text(body.failed))
-                            : cli_call(cli, "POST", path, text, &doc, &result);
+    struct search_call call;
+    search_call_init(&call, cli, path);
+    call.highlights &= !by_vector;
+    int code = search_call_send(&call, &body, &doc, &result);
     if (code == CLI_OK && cli->folder != NULL && needs_vectors(result)) {
         json_free(doc);
         doc = NULL;
         code = cli_refresh(cli, &(struct folder_wait){ .wants_vectors = true });
-        code = code == CLI_OK ? cli_call(cli, "POST", path, text, &doc, &result) : code;
+        code = code == CLI_OK ? search_call_send(&call, &body, &doc, &result) : code;
     }
     if (code == CLI_OK) {
         code = print_answer(cli, result);
+        search_call_warn(&call, doc);
         tell_missing(json_root(doc));
         if (json_is_true(result, "truncated")) {
             fprintf(stderr, "shoal: the text is too long for the embedder, which has cut it\n");

@@ -1,16 +1,13 @@
 #include "client/cli/table.h"
 
 #include "client/cli/cli.h"
-#include "client/cli/terminal.h"
+#include "client/cli/display.h"
 
 #include <assert.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
-#include <unistd.h>
-#include <wchar.h>
 
 #define TABLE_BYTES_MAX (512u << 20)
 #define COLUMNS_MAX 12
@@ -18,49 +15,12 @@
 #define GAP 2
 /* "..." and a character. */
 #define NARROWEST 4
-#define USUAL_TERMINAL 80
 
 struct cli_cell {
-    size_t at; /* in the table's texts: the text, and behind it the address */
+    size_t at; /* in the table's texts */
     size_t len;
-    size_t address_len;
     size_t width; /* in columns of a terminal */
 };
-
-/* --- widths --------------------------------------------------------------------------------- */
-
-/* Columns that a character takes: two for those of East Asia, none for an accent that is put over
- * the one before. */
-static size_t char_width(struct slice c)
-{
-    static const unsigned char lead_bits[] = { 0, 0x7f, 0x1f, 0x0f, 0x07 };
-    uint32_t code = (unsigned char)c.data[0] & lead_bits[c.len];
-    for (size_t i = 1; i < c.len; i++) {
-        code = code << 6 | ((unsigned char)c.data[i] & 0x3f);
-    }
-    const int width = wcwidth((wchar_t)code);
-    return width < 0 ? 1 : (size_t)width;
-}
-
-static size_t text_width(struct slice text)
-{
-    size_t width = 0;
-    while (text.len > 0) {
-        width += char_width(cli_take_char(&text));
-    }
-    return width;
-}
-
-/* SIZE_MAX where nothing has to be cut. */
-static size_t terminal_width(void)
-{
-    struct winsize size;
-    if (isatty(STDOUT_FILENO) != 1) {
-        return SIZE_MAX;
-    }
-    return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col
-                                                                           : USUAL_TERMINAL;
-}
 
 /* --- filling -------------------------------------------------------------------------------- */
 
@@ -76,21 +36,20 @@ void table_init(struct cli_table *t, const struct table_column *columns, size_t 
     }
 }
 
-/* The text is there, from `at` on; `address` comes behind it. */
-static void end_cell(struct cli_table *t, size_t at, struct slice address)
+/* The text is there, from `at` on. */
+static void end_cell(struct cli_table *t, size_t at)
 {
-    struct cli_cell cell = { .at = at, .len = t->texts.len - at, .address_len = address.len };
-    (void)buf_append_slice(&t->texts, address);
+    struct cli_cell cell = { .at = at, .len = t->texts.len - at };
     if (t->texts.failed != SHOAL_OK) {
         return; /* table_print() tells of it */
     }
-    cell.width = text_width(buf_part(&t->texts, at, cell.len));
+    cell.width = display_width(buf_part(&t->texts, at, cell.len));
     (void)buf_append(&t->cells, &cell, sizeof(cell));
 }
 
 void table_put(struct cli_table *t, struct slice text)
 {
-    table_put_link(t, text, (struct slice){ 0 });
+    table_put_with(t, text, SLICE_LIT(""));
 }
 
 void table_put_bytes(struct cli_table *t, double bytes)
@@ -103,19 +62,12 @@ void table_put_bytes(struct cli_table *t, double bytes)
     table_printf(t, unit == 0 ? "%.0f %s" : "%.1f %s", bytes, units[unit]);
 }
 
-void table_put_link(struct cli_table *t, struct slice text, struct slice address)
-{
-    const size_t at = t->texts.len;
-    (void)cli_append_line(&t->texts, text);
-    end_cell(t, at, address);
-}
-
 void table_put_with(struct cli_table *t, struct slice text, struct slice behind)
 {
     const size_t at = t->texts.len;
     (void)cli_append_line(&t->texts, text);
     (void)buf_append_slice(&t->texts, behind);
-    end_cell(t, at, (struct slice){ 0 });
+    end_cell(t, at);
 }
 
 void table_printf(struct cli_table *t, const char *format, ...)
@@ -128,7 +80,7 @@ void table_printf(struct cli_table *t, const char *format, ...)
     va_end(args);
     assert(len >= 0 && len <= TABLE_SHORT_MAX);
     (void)buf_append(&t->texts, text, (size_t)len);
-    end_cell(t, at, (struct slice){ 0 });
+    end_cell(t, at);
 }
 
 /* --- printing ------------------------------------------------------------------------------- */
@@ -175,7 +127,7 @@ static void fit(const struct cli_table *t, size_t room, size_t *widths)
 static struct slice keep_end(struct slice text, size_t width, size_t room)
 {
     while (width > room) {
-        width -= char_width(cli_take_char(&text));
+        width -= display_width(cli_take_char(&text));
     }
     return text;
 }
@@ -186,7 +138,7 @@ static struct slice keep_beginning(struct slice text, size_t room)
     size_t width = 0;
     while (rest.len > 0) {
         struct slice behind = rest;
-        width += char_width(cli_take_char(&behind));
+        width += display_width(cli_take_char(&behind));
         if (width > room) {
             break;
         }
@@ -205,23 +157,14 @@ static size_t print_cut(struct slice text, size_t width, size_t room, enum table
     const bool at_end = cut == TABLE_CUT_END;
     text = at_end ? keep_beginning(text, room - 3) : keep_end(text, width, room - 3);
     printf("%s%.*s%s", at_end ? "" : "...", (int)text.len, text.data, at_end ? "..." : "");
-    return text_width(text) + 3;
+    return display_width(text) + 3;
 }
 
 static void print_cell(const struct cli_table *t, size_t column, const struct cli_cell *cell,
-                       size_t room, bool has_links)
+                       size_t room)
 {
-    const bool is_link = has_links && cell->address_len > 0;
-    if (is_link) {
-        const struct slice address = buf_part(&t->texts, cell->at + cell->len, cell->address_len);
-        printf("%s\033]8;;%.*s\033\\", terminal_style(stdout, STYLE_LINK), (int)address.len,
-               address.data);
-    }
     const size_t shown = print_cut(buf_part(&t->texts, cell->at, cell->len), cell->width, room,
                                    t->columns[column].cut);
-    if (is_link) {
-        printf("\033]8;;\033\\%s", terminal_style(stdout, STYLE_PLAIN));
-    }
     if (column + 1 == t->columns_len) {
         putchar('\n');
     } else {
@@ -239,8 +182,7 @@ int table_print(struct cli_table *t)
 {
     const enum shoal_err rc = t->texts.failed != SHOAL_OK ? t->texts.failed : t->cells.failed;
     const size_t cells_len = t->cells.len / sizeof(struct cli_cell);
-    const size_t room = terminal_width();
-    const bool has_links = terminal_has_escapes(stdout);
+    const size_t room = terminal_columns(stdout);
     size_t widths[COLUMNS_MAX] = { 0 };
     if (rc != SHOAL_OK) {
         goto done;
@@ -255,7 +197,7 @@ int table_print(struct cli_table *t)
     for (size_t i = 0; i < cells_len; i++) {
         const struct cli_cell cell = cell_at(t, i);
         const size_t column = i % t->columns_len;
-        print_cell(t, column, &cell, widths[column], has_links);
+        print_cell(t, column, &cell, widths[column]);
     }
 done:
     table_release(t);

@@ -44,8 +44,6 @@ void table_put_with(struct cli_table *t, struct slice text, struct slice behind)
 void table_printf(struct cli_table *t, const char *format, ...) SHOAL_PRINTF(2, 3);
 /* "1.5 MiB" */
 void table_put_bytes(struct cli_table *t, double bytes);
-/* As table_put(); on a terminal the text is a link (OSC 8) to the address, unless that is empty. */
-void table_put_link(struct cli_table *t, struct slice text, struct slice address);
 /* Prints the table to standard output and releases it. Gives the exit code. */
 int table_print(struct cli_table *t);
 /* Without printing it. */

@@ -173,7 +173,7 @@ def test_commands_share_the_server_of_an_assistant(user):
         assert "(score 0." in out and "    embed " in out and "\x1b" not in out and not err
 
         shown = on_terminal(user, "ask", "notes/", HARBOUR)
-        assert f"\x1b]8;;file://{user.notes}/harbour.txt#1\x1b\\notes/harbour.txt, line 1" in shown
+        assert f"\x1b]8;;file://{user.notes}/harbour.txt#1\x1b\\notes/harbour.txt:1" in shown
         assert COLOUR.search(shown) and "score" not in shown and "embed " not in shown
         plain = on_terminal(user, "--verbose", "ask", "notes/", HARBOUR, NO_COLOR="1")
         assert not COLOUR.search(plain) and "embed " in plain

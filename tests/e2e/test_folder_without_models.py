@@ -1,0 +1,90 @@
+"""A folder whose models cannot be had is searched by its words, and the cause is told once."""
+
+import contextlib
+import json
+import pathlib
+import shutil
+import socket
+
+import pytest
+from hub import Hub, tiny_bert
+from screen import Shell
+from shoald import BIN, MODELS, link_models
+
+LISTED = pathlib.Path(__file__).parents[2] / "python/models.json"
+QUESTION = "What must a long boat pay for a pilot?"
+
+
+@pytest.fixture(scope="module")
+def program(tmp_path_factory):
+    """A copy, beside which there is no directory of models."""
+    folder = tmp_path_factory.mktemp("installed") / "bin"
+    folder.mkdir()
+    for name in ("shoal", "shoald", "shoal-extract"):
+        shutil.copy(BIN / name, folder)
+    return folder / "shoal"
+
+
+@contextlib.contextmanager
+def shell_of(home, program, **env):
+    shell = Shell(home, program, **env)
+    shell.write("notes/harbour.txt", "Long boats need a pilot.\n")
+    shell.write("notes/fees.txt", "A pilot is booked at the office.\n")
+    try:
+        yield shell
+    finally:
+        shell.piped("folders", "stop")
+
+
+def check(shell, cause):
+    for run in (shell.shown, shell.piped):
+        for command in ("ask", "search"):
+            got = run(command, "./notes", QUESTION)
+            told = " ".join((got.text + got.notes).split())
+            assert "Long boats need a pilot." in got.text and "booked at the office" in got.text
+            assert told.count(cause) == 1, told
+            assert "do not say" not in told and "--roles" not in told and "Its download" not in told
+    found = shell.piped("grep", "./notes", "booked")
+    assert (found.raw, found.notes) == ("notes/fees.txt:1:A pilot is booked at the office.\n", "")
+
+
+@pytest.mark.parametrize("hub", ["offline", "refusing", "closed"])
+def test_a_failed_download_leaves_keyword_hits(tmp_path, program, hub):
+    (tmp_path / "models").mkdir()
+    shutil.copy(LISTED, tmp_path / "models")
+    with Hub({}, token="not given") as refusing, socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        env = {"HF_ENDPOINT": refusing.url if hub == "refusing"
+               else f"http://127.0.0.1:{closed.getsockname()[1]}",
+               "HF_HUB_OFFLINE": str(int(hub == "offline"))}
+        with shell_of(tmp_path, program, SHOALD_MODELS=str(tmp_path / "models"), **env) as shell:
+            check(shell, "cannot be fetched")
+
+
+def test_a_question_waits_for_no_other_model_once_the_embedder_has_failed(tmp_path, program):
+    """The hub lacks the embedder, and holds the reranker back until the question is answered."""
+    listed = [{"name": "gone", "kind": "embedder", "source": "someone/Gone", "dims": 64},
+              {"name": "late", "kind": "reranker", "source": "someone/Late", "dims": 64}]
+    (tmp_path / "models").mkdir()
+    (tmp_path / "models/models.json").write_text(json.dumps(listed))
+    with Hub({"someone/Late": tiny_bert()}) as hub, shell_of(
+            tmp_path, program, SHOALD_MODELS=str(tmp_path / "models"), HF_ENDPOINT=hub.url,
+            HF_HUB_DOWNLOAD_TIMEOUT="3600") as shell:
+        hub.weights_given.clear()
+        try:
+            assert "Long boats need a pilot." in shell.piped("ask", "./notes", QUESTION).text
+        finally:
+            hub.weights_given.set()
+
+
+def test_no_directory_of_models_leaves_keyword_hits(tmp_path, program):
+    with shell_of(tmp_path, program, HF_HUB_OFFLINE="1") as shell:
+        check(shell, "no embedding model is installed")
+        if not MODELS.is_dir():
+            return
+        # The same index gets its vectors when the model has come.
+        shell.piped("folders", "stop")
+        models = link_models(tmp_path / "models", ["embedder"], with_document_embedder=True)
+        shell.env |= {"SHOALD_MODELS": str(models), "SHOALD_MODEL_THREADS": "1"}
+        found = shell.piped("--wait", "search", "./notes", "vessel guide")
+        assert "Long boats" in found.text and "words" not in found.notes

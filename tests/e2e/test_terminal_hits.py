@@ -1,0 +1,203 @@
+"""Hits, lines, answers and tables on a terminal. No model runs: the folder is searched by its
+words, and a mock stands for the servers of other versions and for a language model."""
+
+import http.server
+import json
+import re
+import threading
+
+import pytest
+from screen import COLOUR, Shell, width
+
+HARBOUR = ("# Harbour\n\nThe harbour was rebuilt after the great storm, and has been run by the "
+           "town ever since that winter.\n\nThe mooring fee is 14 euros.\n\nDogs stay on a lead.\n")
+BOATS = ("Boat,Owner,Berth,Remark\nTern,Ada,7,Needs a new mast before the regatta in the autumn\n"
+         "海鸥,Bo,112,Sold\nPuffin,Cy,30,\n")
+CODE = ("package db\n\n// Wait so long between two runs.\nconst DefaultSyncInterval = 5\n\n"
+        "func run() {\n\tsleep(DefaultSyncInterval)\n}\n")
+CONTROLS = "\x1b]0;title\x07 \x1b[2J \x9b31m \u202e \x08"
+CONTROL = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202e]")
+
+
+@pytest.fixture(scope="module")
+def shell(tmp_path_factory):
+    made = Shell(tmp_path_factory.mktemp("hits"), SHOALD_MODELS="off")
+    made.write("notes/harbour.md", HARBOUR)
+    made.write("notes/boats/rent 1.txt",
+               "Garages are dear.\n\nThe Garage rent is 45 or 120 euros.\n")
+    made.write("notes/boats/list.csv", BOATS)
+    made.write("notes/db.go", CODE)
+    made.write("notes/lighthouse.txt", "灯塔每天晚上八点亮灯，" * 12 + "\n")
+    made.write("notes/odd\x1b[7m.py", f"walrus = '{CONTROLS}'\n")
+    made.write("letters/ada.txt", "Ada has paid the rent.\n")
+    yield made
+    made.piped("folders", "stop")
+
+
+def test_a_hit_shows_its_match_and_its_line(shell):
+    shown = shell.shown("search", "./notes", "What are the mooring fees?")
+    assert re.fullmatch(r"notes/harbour.md:5 § Harbour( +\(fits \d+ %\))?", shown.lines[0])
+    assert shown.lines[1:3] == ["    The mooring fee is 14 euros.", "    Dogs stay on a lead."]
+    assert shown.matches == ["mooring", "fee"]
+    assert shown.links[0] == f"file://{shell.home}/notes/harbour.md#5"
+
+
+def test_code_has_its_numbers_and_marks_parts_of_names(shell):
+    shown = shell.shown("search", "./notes", "sync interval")
+    assert "    4  const DefaultSyncInterval = 5" in shown.lines
+    assert "SyncInterval" in shown.matches
+
+
+@pytest.mark.parametrize(("cwd", "folders", "paths"), [
+    ("notes", ["."], ["boats/rent 1.txt"]),
+    ("notes/boats", [".."], ["rent 1.txt"]),
+    ("letters", ["../notes/boats"], ["../notes/boats/rent 1.txt"]),
+    ("notes", [".", "../letters"], ["../letters/ada.txt", "boats/rent 1.txt"])])
+def test_paths_open_from_the_current_directory(shell, cwd, folders, paths):
+    assert sorted(shell.shown("--files", "grep", *folders, "rent", cwd=cwd).lines) == paths
+    found = shell.shown("search", *folders, "rent", cwd=cwd).text
+    assert sorted(re.findall(r"^(\S.*):\d+", found, re.MULTILINE)) == paths
+    assert "rent" in shell.piped("read", *folders, paths[0], cwd=cwd).text
+
+
+def test_grep_names_a_file_once_and_marks_each_match(shell):
+    shown = shell.shown("--regex", "--ignore-case", "grep", "./notes",
+                        r"garage\w*|\d+ (or|euros\.$)", "--include", "*.txt")
+    assert shown.lines == ["notes/boats/rent 1.txt", "1:Garages are dear.",
+                           "3:The Garage rent is 45 or 120 euros."]
+    assert shown.matches == ["Garages", "Garage", "45 or", "120 euros."]
+    assert shown.links[-1].endswith("/rent%201.txt#3")
+    assert shell.shown("--regex", "grep", "./notes", "^Ga|^ra|x*").matches.count("ra") == 0
+
+
+def test_a_pipe_and_json_keep_their_form(shell):
+    assert shell.piped("grep", ".", "Garage r", cwd="notes").raw == (
+        "notes/boats/rent 1.txt:3:The Garage rent is 45 or 120 euros.\n")
+    rows = shell.piped("search", "./notes", "mooring").lines
+    assert rows[0].split() == ["FITS", "DOCUMENT", "SECTION", "TEXT"]
+    assert "notes/harbour.md, line 3" in rows[1] and "great storm" in rows[1]
+    assert set(json.loads(shell.shown("--json", "grep", "./notes", "Garage r").raw)) == {
+        "document", "line", "text"}
+    assert "excerpt" not in shell.shown("--json", "search", "./notes", "mooring").raw
+    assert "| Puffin | Cy | 30 | |" in shell.piped("read", "./notes/boats/list.csv").lines
+
+
+TABLE = ["Boat    Owner  Berth  Remark",
+         "------  -----  -----  ----------------------------",
+         "Tern    Ada        7  Needs a new mast before the",
+         "                      regatta in the autumn",
+         "海鸥    Bo       112  Sold",
+         "Puffin  Cy        30"]
+
+
+def test_tables_have_columns(shell):
+    assert shell.shown("read", "./notes", "boats/list.csv", columns=50).lines[-6:] == TABLE
+    found = shell.shown("search", "./notes", "Tern mast", columns=52)
+    assert [line[4:] for line in found.lines[1:]] == [line[:4] + line[6:] for line in TABLE[:4]] + [
+        "海鸥  Bo       112  Sold"]
+    assert found.matches == ["Tern", "mast"]
+    narrow = shell.shown("read", "./notes", "boats/list.csv", columns=24).lines
+    assert narrow[-3:] == ["Boat    Puffin", "Owner   Cy", "Berth   30"]
+
+
+@pytest.mark.parametrize("columns", [25, 41])
+def test_text_is_wrapped_and_never_cut(shell, columns):
+    for question, whole in [("灯塔", "灯塔每天晚上八点亮灯，" * 12), ("storm", "eversincethatwinter.")]:
+        shown = shell.shown("search", "./notes", question, columns=columns)
+        assert max(map(width, shown.lines)) <= columns
+        assert whole in "".join(shown.text.split()) and question in shown.matches
+
+
+def test_colours_and_links_can_be_turned_off(shell):
+    for command in ("search", "grep", "ask"):
+        plain = shell.shown(command, "./notes", "mooring fee", NO_COLOR="1")
+        assert not COLOUR.search(plain.raw) and plain.links and "14 euros" in plain.text
+        assert "\x1b" not in shell.shown(command, "./notes", "mooring fee", TERM="dumb").raw
+
+
+@pytest.mark.parametrize("words", [
+    ["search", "./notes", "walrus"], ["grep", "./notes", "walrus"], ["ask", "./notes", "walrus"],
+    ["read", "./notes", "odd\x1b[7m.py"], ["--format", "text", "read", "./notes", "odd\x1b[7m.py"]])
+def test_no_control_character_of_a_document_reaches_the_terminal(shell, words):
+    shown = shell.shown(*words, TERM="dumb")
+    assert "walrus" in shown.raw and not CONTROL.search(shown.raw)
+
+
+def test_json_on_a_terminal_escapes_all_control_characters(shell):
+    shown = shell.shown("--json", "grep", "./notes", "walrus").raw
+    assert "\x9b" not in shown and "\x9b" in json.loads(shown)["text"]
+
+
+def test_an_answer_of_rows_is_one_table(shell):
+    shown = shell.shown("ask", "./notes", "Which boats have a berth over 20?")
+    assert re.search(r"^    Puffin +Cy +30 +\[1\]$", shown.text, re.MULTILINE), shown.text
+    assert shown.text.count("Puffin") == 1 and "Owner: " not in shown.text
+
+
+PASSAGE = {"number": 1, "document": "rules", "title": "Rules", "section": "", "line": 3,
+           "relevance": 0.9, "score": 0.5, "begin": 0, "end": 0,
+           "text": "Swimming is not allowed anywhere in the basin. " * 5
+                   + "The gate opens\nat six. It closes at ten."}
+TOKENS = ["The gate opens at six. [1]", " It stays open for the whole day [1].",
+          "\n\n```\nopen --gate north --and-keep-it-open\n```"]
+
+
+class Server(http.server.BaseHTTPRequestHandler):
+    """It does not know `highlight`, as earlier releases do not."""
+
+    def log_message(self, *_):
+        pass
+
+    def do_POST(self):
+        request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        if "highlight" in request:
+            self.send(400, json.dumps({"status": {"error": 'unknown key "highlight"',
+                                                  "code": "parse_failed"}}))
+        elif self.path.endswith("/ask"):
+            cited = {**PASSAGE, "quote": "The gate opens\nat six. It closes at ten."}
+            events = [{"type": "passages", "passages": [PASSAGE]},
+                      *({"type": "token", "text": text} for text in TOKENS),
+                      {"type": "citations", "citations": [cited]},
+                      {"type": "done", "verdict": "verified", "model": "tiny", "place": "worker",
+                       "generated": False, "warning": "2 files were left out"}]
+            self.send(200, "".join(f"data: {json.dumps(e)}\n\n" for e in events),
+                      "text/event-stream")
+        else:
+            last = request.get("offset")
+            lines = [{"document": "rules", "line": 9 if last else 8, "text": "The gate opens"}]
+            result = {"passages": [PASSAGE], "lines": lines,
+                      "next_offset": None if last else "1"}
+            self.send(200, json.dumps({"result": result, "warning": "2 files were left out"}))
+
+    def send(self, status, body, kind="application/json"):
+        self.send_response(status)
+        self.send_header("Content-Type", kind)
+        self.send_header("Content-Length", len(body))
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+
+@pytest.fixture(scope="module")
+def earlier():
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Server) as server:
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        yield ["--url", f"http://127.0.0.1:{server.server_port}"]
+        server.shutdown()
+
+
+def test_an_earlier_server_gives_hits_and_lines(shell, earlier):
+    found = shell.shown(*earlier, "search", "town", "When does the gate open?")
+    assert found.lines[0] == "rules:3 § Rules  (fits 90 %)" and found.matches == ["gate", "opens"]
+    assert found.text.count("Swimming") < 5
+    lines = shell.shown(*earlier, "grep", "town", "gate")
+    assert lines.lines == ["rules", "8:The gate opens", "9:The gate opens"]
+    assert found.notes == lines.notes == "shoal: 2 files were left out\n"
+
+
+def test_an_answer_is_not_repeated_by_its_citation(shell, earlier):
+    shown = shell.shown(*earlier, "ask", "town", "When does the gate open?", columns=32)
+    assert shown.lines == ["The gate opens at six. [1] It", "stays open for the whole day",
+                           "[1].", "", "    open --gate north --and-keep-it-open", "",
+                           "[1] rules:3 § Rules  (fits 90 %)", "    at six. It closes at ten."]
+    assert shown.notes == "shoal: 2 files were left out\n"
+    assert "after asking tiny at worker" in shell.piped(*earlier, "ask", "town", "When?").text
