@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Checks, builds and tests. It ends with the time of each phase, and with one line
-# "N passed, N failed, N skipped" over all cases.
+# Checks, builds and tests. It ends with the most expensive tests, the time of each phase, and one
+# line "N passed, N failed, N skipped" over all cases. build/<preset>/test-times.txt has all tests.
 #
 #   test.sh                       the checks, and the tests with the optimised build and its wheel
+#   test.sh long                  the same in the tests' long form, and it builds the benchmarks
 #   test.sh sanitized             those that run in one process, but for the longest, under
 #                                 ASan + UBSan
 #   test.sh asan                  every test under ASan + UBSan
@@ -10,13 +11,14 @@
 #   test.sh clients               the clients that people have, fetched from their registries
 #
 # The tests draw the same random input in each run, so that a commit passes everywhere or nowhere:
-# the seed is SHOAL_TEST_SEED, or 1. `make chaos` and ctest by itself draw a new one. Tests
-# that repeat themselves run in their short form, unless SHOAL_TEST_LONG is 1.
+# the seed is SHOAL_TEST_SEED, or 1. PART=2/3 runs every third test, from the second on.
 # shellcheck disable=SC2317 # functions are called through must and begin_beside
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 JOBS=${JOBS:-$(nproc)}
 export SHOAL_TEST_SEED=${SHOAL_TEST_SEED:-1}
+# The runner forks the Python tests if it has their interpreter.
+python=python3
 # Labels of the tests that start no other process.
 IN_ONE_PROCESS='^(unit|sim|fuzz-smoke)$'
 # Those that a sanitizer is in the way of, or only makes slow; tests/CMakeLists.txt lists them.
@@ -31,14 +33,24 @@ skipped=0
 failures=()
 phase_name=
 phase_start=$SECONDS
+phase_cpu=0
 times=()
+test_times=
 beside=
+
+# The CPU time of all commands that have ended: the fields cutime and cstime.
+cpu_seconds() {
+    awk -v ticks="$(getconf CLK_TCK)" '{ print int(($16 + $17) / ticks) }' "/proc/$$/stat"
+}
 
 # phase [<name>]: ends the phase that runs, and begins this one.
 phase() {
-    local took=$((SECONDS - phase_start))
-    [ -z "$phase_name" ] || times+=("$(printf '%5d s  %s' "$took" "$phase_name")")
+    local took=$((SECONDS - phase_start)) cpu
+    cpu=$(cpu_seconds)
+    [ -z "$phase_name" ] ||
+        times+=("$(printf '%8d %8d  %s' $((cpu - phase_cpu)) "$took" "$phase_name")")
     phase_name=${1:-}
+    phase_cpu=$cpu
     phase_start=$SECONDS
     [ -z "$phase_name" ] || printf '\n== %s (%d s)\n' "$phase_name" "$SECONDS"
 }
@@ -77,9 +89,13 @@ check() {
 
 finish() {
     phase
-    printf '\n'
+    if [ -f "$test_times" ]; then
+        printf '\nThe most expensive tests, from %s:\n' "$test_times"
+        head -n 12 "$test_times"
+    fi
+    printf '\n%8s %8s\n' "CPU s" "wall s"
     printf '%s\n' "${times[@]}"
-    printf '%5d s  in all\n' "$SECONDS"
+    printf '%8d %8d  in all\n' "$phase_cpu" "$SECONDS"
     if [ "$failed" -gt 0 ]; then
         printf '\nfailed: %s\n' "${failures[*]}"
     fi
@@ -93,6 +109,7 @@ python_packages() {
     for file in tests/requirements.txt tests/e2e/clients/{client_1_21,browser}.txt "$@"; do
         deps/venv.sh build "$file" >/dev/null || return 1
     done
+    python=$(deps/venv.sh path tests/requirements.txt)/bin/python
 }
 
 # compile <preset> [<target>...]
@@ -124,9 +141,9 @@ pack_wheel() {
 run_tests() {
     local report="build/$1/tests.xml"
     phase "test: $1 ($2)"
-    rm -f "$report"
-    ctest --preset "$1" -L "$2" -j "$JOBS" --output-junit "$PWD/$report" --no-tests=error \
-        --test-output-size-passed 100000 --test-output-truncation head "${@:3}"
+    test_times="build/$1/test-times.txt"
+    rm -f "$report" "$test_times"
+    "$python" scripts/run_tests.py -j "$JOBS" --part "${PART:-1/1}" "build/$1" -L "$2" "${@:3}"
     local rc=$?
     local counts
     if ! counts=$(python3 scripts/test_counts.py "$report"); then
@@ -148,7 +165,7 @@ run_tests() {
 
 case ${1:-all} in
 all)
-    begin_beside compile_release programs_e2e programs_unit benches
+    begin_beside compile_release programs_e2e programs_unit
     phase "checks"
     check layers scripts/check_layers.py
     check style scripts/check_style.py
@@ -160,7 +177,14 @@ all)
     must "wheel" pack_wheel
     # Tests spend much of their time waiting, so two more run than there are cores.
     JOBS=$((JOBS + 2))
-    run_tests release "^(e2e|clients)$|$IN_ONE_PROCESS" -C batches -LE '^batched$'
+    run_tests release "^(e2e|clients)$|$IN_ONE_PROCESS"
+    ;;
+long)
+    export SHOAL_TEST_LONG=1
+    must "Python packages" python_packages
+    must "build" compile_release programs_e2e programs_unit benches
+    must "wheel" pack_wheel
+    run_tests release '.*'
     ;;
 sanitized)
     must "build: asan" compile asan programs_unit
@@ -189,7 +213,7 @@ clients)
     run_tests release '^clients$' -C clients
     ;;
 *)
-    echo "usage: test.sh [sanitized | asan | ubsan | tsan | clients]" >&2
+    echo "usage: test.sh [long | sanitized | asan | ubsan | tsan | clients]" >&2
     exit 2
     ;;
 esac

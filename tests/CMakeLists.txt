@@ -187,27 +187,7 @@ foreach(source IN LISTS tests)
         ENVIRONMENT "${SHOAL_TEST_ENVIRONMENT};PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
     if(name IN_LIST e2e_alone)
         set_tests_properties(${name} PROPERTIES RUN_SERIAL TRUE)
-    elseif(source MATCHES "\\.py$")
-        file(STRINGS "${source}" imports REGEX "^(from|import) (qdrant_client|qdrant_points|query_twins)")
-        if(imports)
-            list(APPEND with_qdrant_client "${source}")
-            set_property(TEST ${name} APPEND PROPERTY LABELS batched)
-        endif()
     endif()
-endforeach()
-
-# Importing Qdrant's client takes two seconds, so `make test` runs the files with the label batched six to a
-# process. Only `ctest -C batches` has these tests.
-list(LENGTH with_qdrant_client count)
-math(EXPR last "${count} - 1")
-foreach(first RANGE 0 ${last} 6)
-    list(SUBLIST with_qdrant_client ${first} 6 sources)
-    math(EXPR number "${first} / 6 + 1")
-    add_test(NAME e2e_batch_${number} CONFIGURATIONS batches
-        COMMAND "${SHOAL_TEST_VENV}/bin/python" -m pytest -q -rs -p no:cacheprovider ${sources})
-    set_tests_properties(e2e_batch_${number} PROPERTIES
-        LABELS e2e TIMEOUT ${e2e_timeout} COST 200
-        ENVIRONMENT "${SHOAL_TEST_ENVIRONMENT};PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
 endforeach()
 
 foreach(name IN LISTS plain_tests)
