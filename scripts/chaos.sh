@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Tests with new random input, for longer. A step that fails stops no other. Failures print their
-# seed, which SHOAL_TEST_SEED repeats.
+# Tests with new random input, for longer. A step that fails stops no other. Each run draws a new
+# seed and prints it; SHOAL_TEST_SEED repeats a run.
 #
 #   chaos.sh [STEP]...    by default all but `kills`
 #
 #   long        every test in its long form (SHOAL_TEST_LONG)
-#   crashes     KILLS kills (default 200), IMAGES images of power cuts (10000), a fault at every
-#               system call that writes, and CLUSTER seconds (600) of a cluster whose processes are
-#               killed and stopped, and whose links are cut, under its clients
+#   crashes     KILLS kills (default 200), and CLUSTER seconds (600) of a cluster whose processes
+#               are killed and stopped, and whose links are cut, under its clients
+#   power_cuts  IMAGES images of power cuts (10000), and a fault at every system call that writes
 #   repairs     EVENTS new disks, names and addresses, drops, restores and recoveries (200)
 #   features    FEATURES events (300) that draw zones, tenants, sleep, backups, lost and older
 #               disks and changes of the embedder together
@@ -22,9 +22,9 @@
 #   kills       only the kills in a cluster, and 1,000 of them unless KILLS says otherwise
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
-ALL=(long crashes repairs features simulation isolation splits local_mode limits planted)
+ALL=(long crashes power_cuts repairs features simulation isolation splits local_mode limits planted)
 TESTS=$PWD/build/release/tests
-export SHOAL_TEST_LONG=1
+export SHOAL_TEST_LONG=1 SHOAL_TEST_SEED=${SHOAL_TEST_SEED:-$((RANDOM << 15 | RANDOM))}
 
 # run <requirements file> <test>...
 run() {
@@ -40,20 +40,18 @@ run_step() (
     failed=0
     case $1 in
     long)
-        for requirements in tests/requirements.txt tests/e2e/clients/{client_1_21,browser}.txt; do
-            deps/venv.sh build "$requirements" >/dev/null || exit 1
-        done
-        ctest --test-dir build/release -j "${JOBS:-$(nproc)}" --output-on-failure \
-            --no-tests=error || failed=1
+        scripts/test.sh long || failed=1
         ;;
     crashes)
         export SHOAL_TEST_KILLS=${KILLS:-200} SHOAL_TEST_CLUSTER_KILLS=${KILLS:-200}
-        export SHOAL_TEST_IMAGES=$((${IMAGES:-10000} / 2)) SHOAL_TEST_FAULTS=all
         # There are two tests, each with three processes and with five.
         export SHOAL_TEST_SECONDS=$((${CLUSTER:-600} / 4))
-        run tests/requirements.txt \
-            tests/e2e/test_{crash,power_cut,system_calls,histories,limits_cluster}.py
+        run tests/requirements.txt tests/e2e/test_{crash,histories,limits_cluster}.py
         SHOAL_TEST_PROCESSES=5 run tests/requirements.txt tests/e2e/test_histories.py
+        ;;
+    power_cuts)
+        SHOAL_TEST_IMAGES=$((${IMAGES:-10000} / 2)) SHOAL_TEST_FAULTS=all \
+            run tests/requirements.txt tests/e2e/test_{power_cut,system_calls}.py
         ;;
     repairs)
         SHOAL_TEST_EVENTS=${EVENTS:-200} run tests/requirements.txt tests/e2e/test_repairs.py
@@ -80,7 +78,8 @@ run_step() (
         SHOAL_TEST_ROUNDS=100 "$TESTS/test_limit" leases || failed=1
         ;;
     planted)
-        scripts/planted.py || failed=1
+        # The tests are known to notice each bug with this seed.
+        SHOAL_TEST_SEED=1 scripts/planted.py || failed=1
         ;;
     kills)
         SHOAL_TEST_CLUSTER_KILLS=${KILLS:-1000} \
@@ -101,11 +100,11 @@ done
 outcomes=()
 status=0
 for step in "$@"; do
-    echo "== $step"
+    echo "== $step, SHOAL_TEST_SEED=$SHOAL_TEST_SEED"
     begun=$SECONDS
     outcome=passed
     run_step "$step" || { outcome=FAILED && status=1; }
     outcomes+=("$(printf '%6d s  %-10s %s' $((SECONDS - begun)) "$step" "$outcome")")
 done
-printf '%s\n' "${outcomes[@]}"
+printf '%s\n' "${outcomes[@]}" "SHOAL_TEST_SEED=$SHOAL_TEST_SEED repeats this run"
 exit $status

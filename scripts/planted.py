@@ -4,7 +4,7 @@
 A copy of the tree is built below build/planted. Each bug is a few characters there; the tests named
 with it are built and run, and at least one has to fail. A bug that no test notices, and one whose
 place is not in the code any more, fail this program. `planted.py WORD` takes those with the word in
-their name. `make chaos` runs it."""
+their name, and PART=2/3 every third from the second on. `make chaos` runs it."""
 
 from __future__ import annotations
 
@@ -201,6 +201,8 @@ def plant(bug: Bug, limits: dict[str, float]) -> str | None:
 
 def main() -> int:
     chosen = [bug for bug in BUGS if all(word in bug.name for word in sys.argv[1:])]
+    part, parts = map(int, os.environ.get("PART", "1/1").split("/"))
+    chosen = chosen[part - 1::parts]
     copy_tree()
     tests = tuple({test for bug in chosen for test in bug.tests})
     if build() != 0:

@@ -8,7 +8,6 @@ shown with none but the first of them."""
 import functools
 import gc
 import os
-import random
 import re
 import ssl
 
@@ -18,7 +17,7 @@ import pytest
 # Python does by default takes an eighth of the time.
 gc.set_threshold(100_000)
 # Before the tests are read, which draw from it.
-SEED = os.environ.setdefault("SHOAL_TEST_SEED", str(random.randrange(1, 1 << 31)))
+SEED = os.environ.setdefault("SHOAL_TEST_SEED", "1")
 # No test measures the machine, or gets a hint about it.
 os.environ.setdefault("SHOAL_MODEL_SPEED", "0,0")
 

@@ -1,7 +1,5 @@
 #include "tests/support/seed.h"
 
-#include "base/rand.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +10,7 @@ uint64_t test_seed(void)
     static int known;
     if (!known) {
         const char *text = getenv("SHOAL_TEST_SEED");
-        seed = text == NULL ? rand_u64(rand_system()) : strtoull(text, NULL, 10);
+        seed = text == NULL ? 1 : strtoull(text, NULL, 10);
         known = 1;
         printf("SHOAL_TEST_SEED=%" PRIu64 "\n", seed);
         fflush(stdout);

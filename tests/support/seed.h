@@ -3,8 +3,8 @@
 
 #include <stdint.h>
 
-/* The seed of all that a test draws: SHOAL_TEST_SEED, or a new one. Printed once, so that a failure
- * can be repeated. */
+/* The seed of all that a test draws: SHOAL_TEST_SEED, or 1. Printed once, so that a failure can be
+ * repeated. */
 uint64_t test_seed(void);
 
 #endif
