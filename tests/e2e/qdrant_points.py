@@ -1,6 +1,7 @@
 """What the tests by the official Python client share: a server, points of every kind, filters over
 them, and the client's own local mode (":memory:") beside the server."""
 
+import contextlib
 import os
 import random
 import uuid
@@ -8,7 +9,7 @@ import uuid
 import numpy as np
 import pytest
 from qdrant_client import QdrantClient, models
-from shoald import Shoald, scaled
+from shoald import Shoald, layouts, processes, scaled
 
 DIM = 16
 POINTS = 500
@@ -55,7 +56,25 @@ class Remembering:
         return ask
 
 
-@pytest.fixture(params=[1, 3], ids=["1shard", "3shards"])
+@pytest.fixture(scope="module", params=layouts("1shard", "3shards", "3processes"))
+def layout(request, tmp_path_factory):
+    """The processes that the tests of a file share, and the number of shards for a collection."""
+    count = 3 if request.param == "3processes" else 1
+    with processes(tmp_path_factory.mktemp("layout"), count) as nodes:
+        yield nodes, 1 if request.param == "1shard" else 3
+
+
+@contextlib.contextmanager
+def collection_in(layout, name, body):
+    """Yields the processes with this collection, and deletes all collections afterwards."""
+    nodes, shard_number = layout
+    nodes[0].ok("PUT", f"/collections/{name}", {**body, "shard_number": shard_number})
+    yield nodes
+    for collection in nodes[0].ok("GET", "/collections")["collections"]:
+        nodes[0].ok("DELETE", f"/collections/{collection['name']}")
+
+
+@pytest.fixture(params=layouts(1, 3), ids="{}shards".format)
 def shards(request):
     return request.param
 

@@ -33,7 +33,7 @@ def config():
     return {n: models.VectorParams(size=DIMS[n], distance=DISTANCES[n]) for n in DIMS}
 
 
-@pytest.fixture(scope="module", params=layouts(3))
+@pytest.fixture(scope="module", params=layouts("1shard", "3shards", "3processes"))
 def nodes(request, tmp_path_factory):
     print(f"seed {SEED} (repeat with SHOAL_TEST_SEED={SEED})")
     folder = tmp_path_factory.mktemp("query")

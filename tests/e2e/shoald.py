@@ -38,15 +38,15 @@ def scaled(seconds):
 
 
 def rounds(short_form, long_form):
-    """The two forms of a test that repeats itself: `make test` runs the short one, and `make chaos`
-    the long one, by SHOAL_TEST_LONG=1. Both forms make the same assertions."""
+    """The two forms of a test that repeats itself: `make test` runs the short one, and
+    `make release-check` the long one, by SHOAL_TEST_LONG=1. Both make the same assertions."""
     return long_form if IS_LONG else short_form
 
 
-def layouts(processes):
-    """Parameters for a fixture: one shard, three, and three in so many processes. The short form
-    does without the second, since the gateway of the third merges as many shards."""
-    return ["1shard", *rounds([], ["3shards"]), f"{processes}processes"]
+def layouts(*every):
+    """Parameters of a test that repeats on several layouts of shards and processes, with the most
+    general one last. The short form runs only that one."""
+    return rounds(every[-1:], every)
 
 
 def until(has_come, nodes=(), seconds=90):

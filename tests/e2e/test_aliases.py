@@ -7,10 +7,10 @@ import time
 import pytest
 from qdrant_client import QdrantClient, models
 from qdrant_client.http.exceptions import UnexpectedResponse
-from shoald import Shoald, processes, scaled
+from shoald import Shoald, layouts, processes, scaled
 
 
-@pytest.fixture(scope="module", params=[1, 3], ids=["one process", "three processes"])
+@pytest.fixture(scope="module", params=layouts(1, 3), ids="{}processes".format)
 def nodes(request, tmp_path_factory):
     with processes(tmp_path_factory.mktemp("aliases"), request.param) as nodes:
         yield nodes

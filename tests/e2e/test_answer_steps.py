@@ -9,7 +9,7 @@ import re
 import pytest
 from answer_files import FILES, QUESTIONS
 from provider import Provider, chunk, stream
-from shoald import ALL_ROLES, Shoald, until
+from shoald import ALL_ROLES, Shoald, rounds, until
 
 REFUSAL = "The documents do not say."
 IN_RUSSIAN = "Где найти пароль от принтера?"
@@ -102,6 +102,7 @@ def ask_of(running, request):
     return call
 
 
+@pytest.mark.skipif(rounds(True, False), reason="test_quality_floor.py has a floor on real files")
 def test_the_floor_of_quality(ask):
     answers = [(ask(question), wanted) for question, wanted in QUESTIONS]
     missed = [

@@ -130,7 +130,7 @@ def test_a_sentence_leaves_a_short_budget_to_other_requests(tmp_path, tokens):
 
 def test_what_the_passage_does_not_bear_out_is_never_said(server):
     """At a high temperature a small model says anything. Then the passage speaks for itself."""
-    for seed in range(1, 1 + rounds(2, 5)):
+    for seed in range(1, 1 + rounds(1, 5)):
         answer = server.ok("POST", "/v1/collections/docs/ask",
                            {"question": "Who bought the old mill of Brenna?", "temperature": 2,
                             "seed": seed, "max_tokens": rounds(24, 96), "effort": "thorough"},

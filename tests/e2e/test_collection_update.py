@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 from qdrant_client import QdrantClient, models
 from qdrant_client.http.exceptions import UnexpectedResponse
-from shoald import Beside, Shoald, processes, scaled
+from shoald import Beside, Shoald, layouts, processes, scaled
 
 DIM = 32
 POINTS = 3000
@@ -19,7 +19,7 @@ SCALAR = models.ScalarQuantization(
 BINARY = models.BinaryQuantization(binary=models.BinaryQuantizationConfig(always_ram=True))
 
 
-@pytest.fixture(scope="module", params=[1, 3], ids=["one process", "three processes"])
+@pytest.fixture(scope="module", params=layouts(1, 3), ids="{}processes".format)
 def nodes(request, tmp_path_factory):
     with processes(tmp_path_factory.mktemp("update"), request.param) as nodes:
         yield nodes

@@ -6,7 +6,7 @@ import random
 import threading
 
 import pytest
-from shoald import Shoald, rounds
+from shoald import Shoald, layouts, rounds
 
 SEED = int(os.environ["SHOAL_TEST_SEED"])
 C = "/collections/c"
@@ -29,7 +29,7 @@ def queries(only):
             {"prefetch": along, "query": [0, 1]}]
 
 
-@pytest.mark.parametrize("shards", [1, 3])
+@pytest.mark.parametrize("shards", layouts(1, 3))
 def test_no_answer_shows_what_its_filter_forbids(tmp_path, shards):
     print(f"SHOAL_TEST_SEED={SEED}")
     with Shoald(tmp_path / "data") as server:

@@ -6,7 +6,7 @@ import random
 import numpy as np
 import pytest
 from qdrant_client import QdrantClient, models
-from shoald import Shoald, rounds, scaled
+from shoald import Shoald, layouts, rounds, scaled
 
 DIM = 24
 POINTS = 700
@@ -63,7 +63,7 @@ def check_found(remote, query):
     return len(found & {p.id for p in ask(remote, query, search_params=EXACT)}) / 10
 
 
-@pytest.mark.parametrize("shards", [1, 3])
+@pytest.mark.parametrize("shards", layouts(1, 3))
 @pytest.mark.parametrize("distance", DISTANCES)
 def test_answers_are_those_of_a_scan(tmp_path, distance, shards):
     with Shoald(tmp_path / "data") as server:

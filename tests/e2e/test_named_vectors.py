@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 from qdrant_client import QdrantClient, models
 from qdrant_client.http.exceptions import UnexpectedResponse
-from shoald import layouts, processes
+from qdrant_points import collection_in, layout  # noqa: F401 (fixtures)
 
 SEED = int(os.environ["SHOAL_TEST_SEED"])
 POINTS = 700
@@ -27,16 +27,10 @@ def config():
     return {n: models.VectorParams(size=DIMS[n], distance=DISTANCES[n]) for n in DIMS}
 
 
-@pytest.fixture(params=layouts(3))
-def nodes(request, tmp_path):
-    print(f"seed {SEED} (repeat with SHOAL_TEST_SEED={SEED})")
-    with processes(tmp_path, 3 if request.param == "3processes" else 1) as nodes:
-        body = {
-            "vectors": {n: {"size": DIMS[n], "distance": DISTANCES[n].value} for n in DIMS},
-            "shard_number": 1 if request.param == "1shard" else 3,
-            "shoal": {"seal_rows": 150},
-        }
-        nodes[0].ok("PUT", f"/collections/{NAME}", body)
+@pytest.fixture
+def nodes(layout):
+    vectors = {n: {"size": DIMS[n], "distance": DISTANCES[n].value} for n in DIMS}
+    with collection_in(layout, NAME, {"vectors": vectors, "shoal": {"seal_rows": 150}}) as nodes:
         yield nodes
 
 

@@ -11,9 +11,10 @@ import time
 import openai
 import pytest
 from schemas import reply_faults
-from shoald import ALL_ROLES, MODELS, Shoald, scaled
+from shoald import ALL_ROLES, MODELS, Shoald, rounds, scaled
 
 SAY = [{"role": "user", "content": "Name three colours."}]
+TOKENS = rounds(4, 12)  # Each takes a tenth of a second of a core.
 
 
 @pytest.fixture(scope="module")
@@ -39,20 +40,20 @@ def test_models_are_listed(client, server):
 
 def test_a_chat_is_answered_and_counted(client, server):
     answer = client.chat.completions.create(model=server.names["generator"], messages=SAY,
-                                            max_tokens=12, temperature=0)
+                                            max_tokens=TOKENS, temperature=0)
     assert answer.object == "chat.completion"
     choice = answer.choices[0]
     assert choice.message.role == "assistant" and choice.message.content
     assert choice.finish_reason in ("stop", "length")
-    assert 1 <= answer.usage.completion_tokens <= 12
+    assert 1 <= answer.usage.completion_tokens <= TOKENS
     assert answer.usage.prompt_tokens > 5
     assert answer.usage.total_tokens == answer.usage.prompt_tokens + answer.usage.completion_tokens
     if choice.finish_reason == "length":
-        assert answer.usage.completion_tokens == 12
+        assert answer.usage.completion_tokens == TOKENS
 
 
 def test_a_stream_says_the_same_as_the_whole(client, server):
-    asked = dict(model=server.names["generator"], messages=SAY, max_tokens=12, temperature=0)
+    asked = dict(model=server.names["generator"], messages=SAY, max_tokens=TOKENS, temperature=0)
     whole = client.chat.completions.create(**asked)
     chunks = list(client.chat.completions.create(
         stream=True, stream_options={"include_usage": True}, **asked))
@@ -65,14 +66,15 @@ def test_a_stream_says_the_same_as_the_whole(client, server):
 
 
 def test_a_seed_repeats_the_answer(client, server):
-    asked = dict(model=server.names["generator"], messages=SAY, max_tokens=16, temperature=1,
-                 seed=11)
+    asked = dict(model=server.names["generator"], messages=SAY, max_tokens=rounds(8, 16),
+                 temperature=1, seed=11)
     texts = {client.chat.completions.create(**asked).choices[0].message.content for _ in range(2)}
     assert len(texts) == 1
 
 
 def test_a_stop_string_ends_the_answer(client, server):
-    asked = dict(model=server.names["generator"], messages=SAY, max_tokens=24, temperature=0)
+    asked = dict(model=server.names["generator"], messages=SAY, max_tokens=rounds(8, 24),
+                 temperature=0)
     whole = client.chat.completions.create(**asked).choices[0].message.content
     word = whole.split()[2]
     cut = client.chat.completions.create(stop=[word], **asked).choices[0]

@@ -15,6 +15,7 @@ from qdrant_points import (  # noqa: F401 (fixtures)
     server,
     shards,
 )
+from shoald import layouts
 
 # Of every type. The words that FILTERS look for are whole ones: a text index finds them, too.
 INDEXES = {
@@ -32,7 +33,7 @@ INDEXES = {
 }
 
 
-@pytest.fixture(scope="module", params=[1, 3], ids=["1shard", "3shards"])
+@pytest.fixture(scope="module", params=layouts(1, 3), ids="{}shards".format)
 def indexed(request, client):
     """The same, with indexes: half of them over points that are there, half before they come."""
     made, twin = f"indexed{request.param}", QdrantClient(":memory:")

@@ -7,20 +7,26 @@ import random
 import pytest
 from qdrant_client import QdrantClient, models
 from qdrant_client.http.exceptions import UnexpectedResponse
-from qdrant_points import FILTERS, POINTS, SEED, Remembering, payload, same_records
-from shoald import layouts, processes, restart
+from qdrant_points import (  # noqa: F401 (fixtures)
+    FILTERS,
+    POINTS,
+    SEED,
+    Remembering,
+    collection_in,
+    layout,
+    payload,
+    same_records,
+)
+from shoald import restart
 
 NAME = "plain"
 C = f"/collections/{NAME}"
 INDEXES = {"color": "keyword", "n": "integer", "weight": "float", "text": "text"}
 
 
-@pytest.fixture(params=layouts(3))
-def nodes(request, tmp_path):
-    print(f"seed {SEED} (repeat with SHOAL_TEST_SEED={SEED})")
-    with processes(tmp_path, 3 if request.param == "3processes" else 1) as nodes:
-        nodes[0].ok("PUT", C, {"shard_number": 1 if request.param == "1shard" else 3,
-                               "shoal": {"seal_rows": 100}})
+@pytest.fixture
+def nodes(layout):
+    with collection_in(layout, NAME, {"shoal": {"seal_rows": 100}}) as nodes:
         yield nodes
 
 

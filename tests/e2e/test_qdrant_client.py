@@ -28,12 +28,12 @@ from qdrant_points import (  # noqa: F401 (fixtures)
     server,
     shards,
 )
-from shoald import Shoald, processes, scaled
+from shoald import Shoald, layouts, processes, scaled
 
 U64_MAX = (1 << 64) - 1
 
 
-@pytest.fixture(scope="module", params=[1, 3], ids=["1shard", "3shards"])
+@pytest.fixture(scope="module", params=layouts(1, 3), ids="{}shards".format)
 def filled(request, client):
     """A collection that no test changes, and the local client that has the same."""
     made, twin = f"filled{request.param}", QdrantClient(":memory:")

@@ -69,7 +69,7 @@ def local_mode():
     return Remembering(made)
 
 
-@pytest.fixture(scope="module", params=layouts(2))
+@pytest.fixture(scope="module", params=layouts("1shard", "3shards", "2processes"))
 def trio(request, tmp_path_factory):
     print(f"seed {SEED} (repeat with SHOAL_TEST_SEED={SEED})")
     folder = tmp_path_factory.mktemp("kinds")

@@ -21,7 +21,7 @@ from qdrant_points import (  # noqa: F401 (fixtures)
     server,
     shards,
 )
-from shoald import rounds
+from shoald import layouts, rounds
 
 INDEXES = {
     "color": "keyword",
@@ -46,7 +46,7 @@ def local():
     return Remembering(made)
 
 
-@pytest.fixture(scope="module", params=[1, 3], ids=["1shard", "3shards"])
+@pytest.fixture(scope="module", params=layouts(1, 3), ids="{}shards".format)
 def read(request, client):
     """A collection that no test changes, and the local client that has the same."""
     client.create_collection(NAME, vectors_config=VECTORS, shard_number=request.param)

@@ -4,13 +4,13 @@ client, on one process and on three, over restarts and snapshots."""
 import pytest
 from qdrant_client import QdrantClient, models
 from qdrant_client.http.exceptions import UnexpectedResponse
-from shoald import processes
+from shoald import layouts, processes
 
 NAME = "keyed"
 CATS, DOGS = range(0, 40), range(20, 60)  # 20 ids are in both, as different points
 
 
-@pytest.fixture(params=[1, 3])
+@pytest.fixture(params=layouts(1, 3))
 def nodes(request, tmp_path):
     with processes(tmp_path, request.param) as nodes:
         yield nodes

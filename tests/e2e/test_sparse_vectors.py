@@ -6,7 +6,7 @@ import random
 import pytest
 from qdrant_client import QdrantClient, models
 
-from shoald import Shoald, rounds, scaled
+from shoald import Shoald, layouts, rounds, scaled
 
 DIM = 8
 POINTS = 900
@@ -45,7 +45,7 @@ def create(client, modifier=None, **more):
     )
 
 
-@pytest.fixture(params=[1, 3])
+@pytest.fixture(params=layouts(1, 3))
 def pair(request, tmp_path):
     with Shoald(tmp_path / "data") as server:
         remote = connect(server)
@@ -143,7 +143,7 @@ def test_vectors_come_back_and_survive_a_restart(pair):
     ).count == POINTS - len(range(0, POINTS, 7))
 
 
-@pytest.mark.parametrize("shards", [1, 3])
+@pytest.mark.parametrize("shards", layouts(1, 3))
 def test_rare_terms_count_more(tmp_path, shards):
     with Shoald(tmp_path / "data") as server:
         remote = connect(server)

@@ -6,7 +6,7 @@ import pytest
 from qdrant_client import QdrantClient, models
 from qdrant_client.common.client_exceptions import ResourceExhaustedResponse
 from qdrant_client.http.exceptions import UnexpectedResponse
-from shoald import Shoald, scaled
+from shoald import Shoald, layouts, scaled
 from wire import KINDS, Requester, floats, frame
 from wire import search as search_message
 
@@ -19,7 +19,7 @@ def server(tmp_path_factory):
         yield running
 
 
-@pytest.fixture(params=[1, 3], ids=["1 shard", "3 shards"])
+@pytest.fixture(params=layouts(1, 3), ids="{}shards".format)
 def client(request, server):
     made = QdrantClient(url=f"http://{server.http}", timeout=30)
     made.create_collection(

@@ -5,7 +5,7 @@ import random
 import time
 
 import pytest
-from shoald import Shoald
+from shoald import Shoald, layouts
 
 SEED = int(os.environ["SHOAL_TEST_SEED"])
 POINTS = 12
@@ -55,7 +55,7 @@ def draw(r, n):
     return {kind: {"points": ids}}
 
 
-@pytest.mark.parametrize("shards", [1, 3])
+@pytest.mark.parametrize("shards", layouts(1, 3))
 def test_a_batch_leaves_what_its_operations_leave(server, shards):
     r = random.Random(f"{SEED}{shards}")
     one, all_at_once = (create(server, f"{n}{shards}", shards) for n in ("one", "all"))

@@ -9,21 +9,18 @@ import numpy as np
 import pytest
 from qdrant_client import QdrantClient, models
 from qdrant_client.http.exceptions import UnexpectedResponse
-from shoald import Beside, layouts, processes, restart, scaled
+from qdrant_points import collection_in, layout  # noqa: F401 (fixtures)
+from shoald import Beside, restart, scaled
 
 POINTS = 600
 OLD, NEW = 6, 9
 NAME = "c"
 
 
-@pytest.fixture(params=layouts(3))
-def nodes(request, tmp_path):
-    with processes(tmp_path, 3 if request.param == "3processes" else 1) as nodes:
-        nodes[0].ok("PUT", f"/collections/{NAME}", {
-            "vectors": {"size": OLD, "distance": "Dot"},
-            "shard_number": 1 if request.param == "1shard" else 3,
-            "shoal": {"seal_rows": 150},
-        })
+@pytest.fixture
+def nodes(layout):
+    body = {"vectors": {"size": OLD, "distance": "Dot"}, "shoal": {"seal_rows": 150}}
+    with collection_in(layout, NAME, body) as nodes:
         yield nodes
 
 

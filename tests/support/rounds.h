@@ -1,5 +1,5 @@
-/* The two forms of a test that repeats itself: `make test` runs the short one, and `make chaos`
- * the long one, by SHOAL_TEST_LONG=1. Both forms make the same assertions. */
+/* The two forms of a test that repeats itself: `make test` runs the short one, and
+ * `make release-check` the long one, by SHOAL_TEST_LONG=1. Both make the same assertions. */
 #ifndef SHOAL_TESTS_SUPPORT_ROUNDS_H
 #define SHOAL_TESTS_SUPPORT_ROUNDS_H
 
