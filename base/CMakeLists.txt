@@ -1,2 +1,2 @@
-shoal_room(base HOT
-    LINKS Shoal::simdjson Shoal::mpack Shoal::xxhash Shoal::hogweed Shoal::nettle Threads::Threads m)
+shoal_room(base FIRST TESTED_HOT
+    LINKS Shoal::simdjson Shoal::xxhash Shoal::hogweed Shoal::nettle Threads::Threads m)
