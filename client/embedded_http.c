@@ -4,6 +4,7 @@
  * A connection is kept from one call to the next. Calls at the same time open more of them, of
  * which one is kept. */
 #include "base/certificates.h"
+#include "base/curl_compat.h"
 #include "base/json/json.h"
 #include "base/mem.h"
 #include "client/handle.h"
@@ -11,7 +12,6 @@
 #include "client/tls_files.h"
 #include "wire/session.h"
 
-#include <curl/curl.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -151,12 +151,13 @@ static struct curl_slist *make_fields(struct http *h, const struct curl_request 
     return field[len] == '\0' ? fields : curl_slist_append(fields, field);
 }
 
-static void take_session(struct http *h, CURL *c)
+static size_t on_field(char *line, size_t size, size_t n, void *arg)
 {
-    struct curl_header *field = NULL;
-    if (curl_easy_header(c, SESSION_FIELD, 0, CURLH_HEADER, -1, &field) == CURLHE_OK) {
-        session_go_on(&h->session, slice_from_str(field->value));
+    struct slice value;
+    if (curl_line_has(slice_make(line, size * n), SESSION_FIELD, &value)) {
+        session_go_on(arg, value);
     }
+    return size * n;
 }
 
 static enum shoal_err perform(struct http *h, struct curl_request *r, struct errbuf *why)
@@ -178,6 +179,7 @@ static enum shoal_err perform(struct http *h, struct curl_request *r, struct err
     (void)curl_easy_setopt(c, CURLOPT_TIMEOUT_MS, (long)r->timeout_ms);
     (void)curl_easy_setopt(c, CURLOPT_ERRORBUFFER, said);
     (void)curl_easy_setopt(c, CURLOPT_WRITEDATA, r);
+    (void)curl_easy_setopt(c, CURLOPT_HEADERDATA, &h->session);
     const CURLcode code = curl_easy_perform(c);
     (void)curl_easy_getinfo(c, CURLINFO_RESPONSE_CODE, &status);
     (void)curl_easy_setopt(c, CURLOPT_ERRORBUFFER, NULL);
@@ -188,7 +190,6 @@ static enum shoal_err perform(struct http *h, struct curl_request *r, struct err
     if (code != CURLE_OK) {
         return r->answer.failed != SHOAL_OK ? r->answer.failed : translate(h, code, said, why);
     }
-    take_session(h, c);
     return status >= 200 && status < 300 ? SHOAL_OK : refusal(r, status, why);
 }
 
@@ -197,9 +198,10 @@ static CURL *new_connection(const struct tls_files *tls)
     CURL *c = curl_easy_init();
     if (c != NULL) {
         (void)curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
-        (void)curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, "http,https");
+        curl_allow_http(c, false);
         (void)curl_easy_setopt(c, CURLOPT_USERAGENT, shoal_version());
         (void)curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_bytes);
+        (void)curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, on_field);
         const char *certificates = certificates_file(tls->ca);
         if (certificates != NULL) {
             (void)curl_easy_setopt(c, CURLOPT_CAINFO, certificates);

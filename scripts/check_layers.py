@@ -53,13 +53,11 @@ PARSERS = ("text/parse/", "extract/parser/worker.c", "extract/markup.", "extract
 # that are not listed are the C library's.
 THIRD_PARTY = {
     "simdjson": "base",
-    "mpack": "base",
     "xxh": "base",
     "faiss/": "index",
     "cblas.h": "index",
     "omp.h": "index",
     "lmdb.h": "shard",
-    "roaring/": "shard",
     "nng/": "wire",
     "hiredis/": "limit",
     "llama": "slm",
@@ -68,7 +66,7 @@ THIRD_PARTY = {
     "gguf": "slm",
     "utf8proc.h": ("shard", "text", "slm", "extract"),
     "libstemmer.h": ("shard", "text"),
-    "curl/": ("limit", "slm", "client", "server"),
+    "curl/": ("base", "limit", "slm", "client", "server"),
     "histedit.h": "client",
     "microhttpd.h": "server",
     "gnutls/": "server",

@@ -1,6 +1,7 @@
 #include "server/backup/s3_credentials.h"
 
 #include "base/certificates.h"
+#include "base/curl_compat.h"
 #include "base/json/json_members.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -92,7 +93,7 @@ void s3_set_common_options(CURL *c, const char *ca_bundle)
 {
     const char *certificates = certificates_file(ca_bundle);
     (void)curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
-    (void)curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, "http,https");
+    curl_allow_http(c, false);
     (void)curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
     if (certificates != NULL) {
         (void)curl_easy_setopt(c, CURLOPT_CAINFO, certificates);

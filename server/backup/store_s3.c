@@ -1,5 +1,4 @@
-/* A bucket of an S3-compatible server as a store of backups. libcurl signs the requests (AWS
- * Signature Version 4).
+/* A bucket of an S3-compatible server as a store of backups.
  *
  * A backup is thousands of requests, so one that fails for a passing reason is repeated, after
  * pauses that double. Some stores take only one write a second to a key. The index is the only
@@ -9,14 +8,13 @@
  * taken for "not there" only if a probe can be written and read back, and an index that was missed
  * in this way is written on the condition that there is none. */
 #include "base/certificates.h"
-#include "base/digest.h"
+#include "base/curl_compat.h"
 #include "base/mem.h"
 #include "base/scan.h"
 #include "base/thread.h"
 #include "server/backup/backup_store.h"
-#include "server/backup/s3_credentials.h"
+#include "server/backup/s3_signature.h"
 
-#include <curl/curl.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -38,7 +36,6 @@
 /* The caller's deadline shortens that silence to this. */
 #define LATE_SILENCE_MS 2000u
 #define OBJECT_NAME_MAX 256
-#define TOKEN_FIELD_MAX (1u << 20)
 
 struct s3_store {
     struct backup_store base;
@@ -47,8 +44,8 @@ struct s3_store {
     const atomic_bool *cancel;
     const _Atomic uint64_t *deadline_ns;
     char url[S3_URL_MAX];
-    char place[S3_URL_MAX];             /* BUCKET/PREFIX */
-    char signature[S3_REGION_MAX + 16]; /* libcurl's "aws:amz:REGION:s3" */
+    char place[S3_URL_MAX]; /* BUCKET/PREFIX */
+    char region[S3_REGION_MAX + 1];
     struct s3_credentials *credentials;
     char *ca_bundle; /* NULL: none */
     struct mutex mutex;
@@ -64,7 +61,7 @@ struct s3_request {
     const char *method;
     const char *name;
     struct slice body;
-    const char *field;  /* a further line of the head; may be NULL */
+    const char *field;  /* a further one, as s3_sign takes it; may be NULL */
     struct buf *answer; /* NULL: dropped */
     bool is_for_source;
     /* Of the last try: */
@@ -92,6 +89,16 @@ static size_t on_bytes(const char *data, size_t size, size_t len, void *arg)
         r->said[had + n] = '\0';
     }
     return r->answer == NULL || buf_append(r->answer, data, bytes) == SHOAL_OK ? bytes : 0;
+}
+
+static size_t on_field(const char *line, size_t size, size_t len, void *arg)
+{
+    struct s3_request *r = arg;
+    struct slice region;
+    if (curl_line_has(slice_make(line, size * len), "x-amz-bucket-region", &region)) {
+        (void)slice_put(r->region, sizeof(r->region), 0, region);
+    }
+    return size * len;
 }
 
 static int on_progress(void *arg, curl_off_t to_get, curl_off_t got, curl_off_t to_send,
@@ -164,37 +171,12 @@ static enum shoal_err translate(const struct s3_request *r, struct errbuf *why)
                    code.data, r->method, r->name, advice, is_elsewhere ? r->region : "");
 }
 
-/* The payload's sum goes along, so that the store refuses what was changed on the way. Returns
- * NULL when memory is out. */
-static struct curl_slist *make_fields(const struct s3_request *r, const char *token_field)
-{
-    char sum[DIGEST_HEX_LEN + 1];
-    char sum_field[DIGEST_HEX_LEN + 32];
-    digest_of(r->body.data, r->body.len, sum);
-    (void)snprintf(sum_field, sizeof(sum_field), "x-amz-content-sha256: %s", sum);
-    const char *const lines[] = { sum_field, "Content-Type: application/octet-stream", token_field,
-                                  r->field };
-    struct curl_slist *fields = NULL;
-    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
-        if (lines[i] == NULL) {
-            continue;
-        }
-        struct curl_slist *longer = curl_slist_append(fields, lines[i]);
-        if (longer == NULL) {
-            curl_slist_free_all(fields);
-            return NULL;
-        }
-        fields = longer;
-    }
-    return fields;
-}
-
 static void set_options(CURL *c, struct s3_store *s, struct s3_request *r)
 {
     s3_set_common_options(c, s->ca_bundle);
-    (void)curl_easy_setopt(c, CURLOPT_AWS_SIGV4, s->signature);
-    (void)curl_easy_setopt(c, CURLOPT_USERNAME, r->keys.key);
-    (void)curl_easy_setopt(c, CURLOPT_PASSWORD, r->keys.secret);
+    (void)curl_easy_setopt(c, CURLOPT_PATH_AS_IS, 1L); /* as it was signed */
+    (void)curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, on_field);
+    (void)curl_easy_setopt(c, CURLOPT_HEADERDATA, r);
     (void)curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, SILENCE_S);
     (void)curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);
     (void)curl_easy_setopt(c, CURLOPT_LOW_SPEED_TIME, SILENCE_S);
@@ -210,16 +192,6 @@ static void set_options(CURL *c, struct s3_store *s, struct s3_request *r)
     if (strcmp(r->method, "PUT") == 0) {
         (void)curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)r->body.len);
         (void)curl_easy_setopt(c, CURLOPT_POSTFIELDS, r->body.len == 0 ? "" : r->body.data);
-    }
-}
-
-static void read_head(CURL *c, struct s3_request *r)
-{
-    struct curl_header *region = NULL;
-    (void)curl_easy_getinfo(c, CURLINFO_RESPONSE_CODE, &r->status);
-    (void)curl_easy_getinfo(c, CURLINFO_RETRY_AFTER, &r->retry_after_s);
-    if (curl_easy_header(c, "x-amz-bucket-region", 0, CURLH_HEADER, -1, &region) == CURLHE_OK) {
-        (void)snprintf(r->region, sizeof(r->region), "%s", region->value);
     }
 }
 
@@ -250,21 +222,20 @@ static enum shoal_err ask_with_keys(struct s3_store *s, struct s3_request *r, st
 {
     char url[S3_URL_MAX + S3_TARGET_MAX + 1];
     char failure[CURL_ERROR_SIZE] = "";
-    struct buf token;
-    buf_init(&token, TOKEN_FIELD_MAX);
-    if (r->keys.token[0] != '\0') {
-        (void)buf_printf(&token, "x-amz-security-token: %s", r->keys.token);
-    }
-    struct curl_slist *fields = buf_cstr(&token) == NULL
-                                    ? NULL
-                                    : make_fields(r, token.len > 0 ? token.data : NULL);
-    buf_release(&token);
+    (void)snprintf(url, sizeof(url), "%s/%s", s->url, r->name);
+    const struct s3_signed request = { .method = r->method,
+                                       .url = url,
+                                       .body = r->body,
+                                       .field = r->field,
+                                       .region = s->region,
+                                       .keys = &r->keys,
+                                       .wall_ns = clock_wall_ns(s->clock) };
+    struct curl_slist *fields = s3_sign(&request);
     CURL *c = fields == NULL ? NULL : take_handle(s);
     if (c == NULL) {
         curl_slist_free_all(fields);
         return SHOAL_ENOMEM;
     }
-    (void)snprintf(url, sizeof(url), "%s/%s", s->url, r->name);
     r->store = s;
     r->moved_ns = clock_mono_ns(s->clock);
     set_options(c, s, r);
@@ -272,7 +243,8 @@ static enum shoal_err ask_with_keys(struct s3_store *s, struct s3_request *r, st
     (void)curl_easy_setopt(c, CURLOPT_HTTPHEADER, fields);
     (void)curl_easy_setopt(c, CURLOPT_ERRORBUFFER, failure);
     const CURLcode code = curl_easy_perform(c);
-    read_head(c, r);
+    (void)curl_easy_getinfo(c, CURLINFO_RESPONSE_CODE, &r->status);
+    (void)curl_easy_getinfo(c, CURLINFO_RETRY_AFTER, &r->retry_after_s);
     give_handle_back(s, c);
     curl_slist_free_all(fields);
     if (code == CURLE_ABORTED_BY_CALLBACK) {
@@ -378,10 +350,9 @@ static enum shoal_err s3_put(struct backup_store *base, const char *name, struct
     struct s3_store *s = (struct s3_store *)base;
     const bool was_missed = strcmp(name, BACKUP_INDEX) == 0 &&
                             atomic_load(&s->index_missed_ns) == atomic_load(&s->index_ready_ns);
-    struct s3_request r = { .method = "PUT",
-                            .name = name,
-                            .body = bytes,
-                            .field = was_missed ? "If-None-Match: *" : NULL };
+    struct s3_request r = {
+        .method = "PUT", .name = name, .body = bytes, .field = was_missed ? "if-none-match:*" : NULL
+    };
     return ask(s, &r, why);
 }
 
@@ -393,7 +364,7 @@ static enum shoal_err s3_copy(struct backup_store *base, const char *from, const
     char field[S3_URL_MAX + OBJECT_NAME_MAX];
     struct s3_request r = { .method = "PUT", .name = to, .field = field };
     (void)may_share;
-    (void)snprintf(field, sizeof(field), "x-amz-copy-source: /%s/%s", s->place, from);
+    (void)snprintf(field, sizeof(field), "x-amz-copy-source:/%s/%s", s->place, from);
     return ask(s, &r, why);
 }
 
@@ -499,7 +470,7 @@ enum shoal_err backup_store_s3(const char *place, const struct backup_store_conf
     memcpy(s->url, bucket.url, sizeof(s->url));
     (void)slice_put(s->place, sizeof(s->place), 0,
                     line_strip(slice_make(place, strcspn(place, ",")), "/"));
-    (void)snprintf(s->signature, sizeof(s->signature), "aws:amz:%s:s3", bucket.region);
+    memcpy(s->region, bucket.region, sizeof(s->region));
     s->ca_bundle = bucket.ca_bundle == NULL ? NULL : mem_strdup(bucket.ca_bundle);
     rc = bucket.ca_bundle != NULL && s->ca_bundle == NULL
              ? SHOAL_ENOMEM

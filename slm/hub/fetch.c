@@ -5,12 +5,12 @@
 #include "slm/hub/fetch.h"
 
 #include "base/certificates.h"
+#include "base/curl_compat.h"
 #include "base/digest.h"
 #include "base/disk.h"
 #include "base/mem.h"
 #include "slm/hub/hub_environment.h"
 
-#include <curl/curl.h>
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -71,35 +71,13 @@ struct fetch {
 
 /* --- libcurl's callbacks ---------------------------------------------------------------------- */
 
-/* The value of a field of this name; NULL for another field. */
-static const char *value_of(const char *line, size_t len, const char *name, size_t *value_len)
-{
-    const size_t name_len = strlen(name);
-    if (len <= name_len || strncasecmp(line, name, name_len) != 0 || line[name_len] != ':') {
-        return NULL;
-    }
-    const char *value = line + name_len + 1;
-    const char *end = line + len;
-    while (value < end && (*value == ' ' || *value == '"')) {
-        value++;
-    }
-    if (end - value >= 3 && memcmp(value, "W/\"", 3) == 0) {
-        value += 3; /* a weak ETag */
-    }
-    while (end > value &&
-           (end[-1] == '\r' || end[-1] == '\n' || end[-1] == ' ' || end[-1] == '"')) {
-        end--;
-    }
-    *value_len = (size_t)(end - value);
-    return value;
-}
-
+/* Takes the value without its quotes, and an ETag without the mark of a weak one. */
 static void take_text(const char *line, size_t len, const char *name, char *out, size_t out_len)
 {
-    size_t n = 0;
-    const char *value = value_of(line, len, name, &n);
-    if (value != NULL) {
-        (void)snprintf(out, out_len, "%.*s", (int)n, value);
+    struct slice value;
+    if (curl_line_has(slice_make(line, len), name, &value)) {
+        value = line_from(value, line_begins(value, "W/") ? strlen("W/") : 0);
+        (void)slice_put(out, out_len, 0, line_strip(value, "\""));
     }
 }
 
@@ -540,9 +518,7 @@ static enum shoal_err set_up(struct fetch *f)
     (void)curl_easy_setopt(c, CURLOPT_HTTPHEADER, f->fields);
     (void)curl_easy_setopt(c, CURLOPT_USERAGENT, "shoal");
     (void)curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
-    (void)curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, "http,https");
-    (void)curl_easy_setopt(c, CURLOPT_REDIR_PROTOCOLS_STR,
-                           strncmp(f->endpoint, "https:", 6) == 0 ? "https" : "http,https");
+    curl_allow_http(c, strncmp(f->endpoint, "https:", 6) == 0);
     (void)curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, 1L);
     (void)curl_easy_setopt(c, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
     (void)curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_TIMEOUT_S);

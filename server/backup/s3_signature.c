@@ -1,0 +1,139 @@
+#include "server/backup/s3_signature.h"
+
+#include "base/digest.h"
+#include "base/scan.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define ALGORITHM "AWS4-HMAC-SHA256"
+#define FIELDS_MAX 6
+#define TEXT_MAX (1u << 22) /* A session's token may have a megabyte. */
+#define DATE_LEN 8          /* of the day in "20130524T000000Z" */
+
+struct signer {
+    const struct s3_signed *request;
+    char time[sizeof("20130524T000000Z")];
+    char scope[S3_REGION_MAX + 32];
+    char body_sum[DIGEST_HEX_LEN + 1];
+    const char *path;
+    struct buf text;                /* holds the fields, each with a terminator */
+    const char *fields[FIELDS_MAX]; /* "name:value", sorted */
+    size_t len;
+};
+
+static int compare_fields(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static void add_field(struct signer *s, const char *name, struct slice value)
+{
+    (void)buf_append_str(&s->text, name);
+    (void)buf_append_slice(&s->text, line_trim(value));
+    (void)buf_append_char(&s->text, '\0');
+}
+
+static enum shoal_err list_fields(struct signer *s)
+{
+    const struct s3_signed *r = s->request;
+    const char *scheme_end = strstr(r->url, "://");
+    const char *host = scheme_end == NULL ? r->url : scheme_end + strlen("://");
+    s->path = host + strcspn(host, "/");
+    add_field(s, "content-type:", SLICE_LIT("application/octet-stream"));
+    add_field(s, "host:", slice_make(host, (size_t)(s->path - host)));
+    add_field(s, "x-amz-content-sha256:", slice_from_str(s->body_sum));
+    add_field(s, "x-amz-date:", slice_from_str(s->time));
+    if (r->keys->token[0] != '\0') {
+        add_field(s, "x-amz-security-token:", slice_from_str(r->keys->token));
+    }
+    if (r->field != NULL) {
+        add_field(s, "", slice_from_str(r->field));
+    }
+    if (s->text.failed != SHOAL_OK) {
+        return s->text.failed;
+    }
+    for (size_t at = 0; at < s->text.len; at += strlen(s->text.data + at) + 1) {
+        s->fields[s->len++] = s->text.data + at;
+    }
+    qsort((void *)s->fields, s->len, sizeof(s->fields[0]), compare_fields);
+    return SHOAL_OK;
+}
+
+static void put_names(const struct signer *s, struct buf *out)
+{
+    for (size_t i = 0; i < s->len; i++) {
+        (void)buf_printf(out, "%s%.*s", i == 0 ? "" : ";", (int)strcspn(s->fields[i], ":"),
+                         s->fields[i]);
+    }
+}
+
+/* Uses `room` for the canonical request, and for the secret. */
+static void compute_signature(const struct signer *s, struct buf *room, uint8_t out[DIGEST_LEN])
+{
+    const size_t path_len = strcspn(s->path, "?");
+    char sum[DIGEST_HEX_LEN + 1];
+    char text[sizeof(ALGORITHM) + sizeof(s->time) + sizeof(s->scope) + sizeof(sum)];
+    (void)buf_printf(room, "%s\n%.*s\n%s\n", s->request->method, (int)path_len, s->path,
+                     s->path + path_len + (s->path[path_len] == '?'));
+    for (size_t i = 0; i < s->len; i++) {
+        (void)buf_printf(room, "%s\n", s->fields[i]);
+    }
+    (void)buf_append_char(room, '\n');
+    put_names(s, room);
+    (void)buf_printf(room, "\n%s", s->body_sum);
+    digest_of(room->data, room->len, sum);
+    (void)snprintf(text, sizeof(text), ALGORITHM "\n%s\n%s\n%s", s->time, s->scope, sum);
+
+    room->len = 0;
+    (void)buf_printf(room, "AWS4%s", s->request->keys->secret);
+    digest_keyed(buf_slice(room), slice_make(s->time, DATE_LEN), out);
+    const char *const steps[] = { s->request->region, "s3", "aws4_request", text };
+    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+        uint8_t key[DIGEST_LEN];
+        memcpy(key, out, sizeof(key));
+        digest_keyed(slice_make(key, sizeof(key)), slice_from_str(steps[i]), out);
+    }
+    room->len = 0;
+}
+
+static struct curl_slist *make_list(const struct signer *s, struct buf *room)
+{
+    uint8_t signature[DIGEST_LEN];
+    compute_signature(s, room, signature);
+    (void)buf_printf(room, "Authorization: " ALGORITHM " Credential=%s/%s, SignedHeaders=",
+                     s->request->keys->key, s->scope);
+    put_names(s, room);
+    (void)buf_append_str(room, ", Signature=");
+    for (size_t i = 0; i < sizeof(signature); i++) {
+        (void)buf_printf(room, "%02x", signature[i]);
+    }
+    struct curl_slist *list = buf_cstr(room) == NULL ? NULL : curl_slist_append(NULL, room->data);
+    for (size_t i = 0; list != NULL && i < s->len; i++) {
+        if (curl_slist_append(list, s->fields[i]) == NULL) {
+            curl_slist_free_all(list);
+            return NULL;
+        }
+    }
+    return list;
+}
+
+struct curl_slist *s3_sign(const struct s3_signed *request)
+{
+    struct signer s = { .request = request };
+    struct buf room;
+    struct tm utc;
+    const time_t seconds = (time_t)(request->wall_ns / UINT64_C(1000000000));
+    (void)strftime(s.time, sizeof(s.time), "%Y%m%dT%H%M%SZ", gmtime_r(&seconds, &utc));
+    (void)snprintf(s.scope, sizeof(s.scope), "%.*s/%s/s3/aws4_request", DATE_LEN, s.time,
+                   request->region);
+    digest_of(request->body.data, request->body.len, s.body_sum);
+    buf_init(&s.text, TEXT_MAX);
+    buf_init(&room, TEXT_MAX);
+    struct curl_slist *list = list_fields(&s) == SHOAL_OK ? make_list(&s, &room) : NULL;
+    buf_release(&room);
+    buf_release(&s.text);
+    return list;
+}
