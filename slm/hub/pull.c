@@ -4,6 +4,7 @@
 
 #include "base/digest.h"
 #include "base/json/json.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "slm/hub/convert.h"
 #include "slm/hub/fetch.h"
@@ -31,6 +32,7 @@ struct pull {
     char fresh[DISK_PATH_MAX];   /* the new file */
     char fetched[DISK_PATH_MAX]; /* what is removed at the end; empty for none */
     int lock;                    /* on that directory; -1: none */
+    const char *sha256;          /* that the weights must have; NULL: none is asked for */
     bool checked;                /* the weights there have the sum that is asked for */
 };
 
@@ -59,7 +61,7 @@ static enum shoal_err check_weights(struct pull *p, struct errbuf *why)
 {
     char path[DISK_PATH_MAX];
     struct listed_model found = { .dim = 0 };
-    if (p->config->sha256 == NULL || p->checked) {
+    if (p->sha256 == NULL || p->checked) {
         return SHOAL_OK;
     }
     enum shoal_err rc = SHOAL_OK;
@@ -76,10 +78,10 @@ static enum shoal_err check_weights(struct pull *p, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    p->checked = strcasecmp(found.sha256, p->config->sha256) == 0;
+    p->checked = strcasecmp(found.sha256, p->sha256) == 0;
     return p->checked ? SHOAL_OK
                       : err_set(why, SHOAL_ECORRUPT, "SHA-256 of %s is %s, expected %s", file,
-                                found.sha256, p->config->sha256);
+                                found.sha256, p->sha256);
 }
 
 /* --- fetching --------------------------------------------------------------------------------- */
@@ -107,7 +109,7 @@ static enum shoal_err fetch_weights(struct pull *p, struct fetch *f)
     char path[DISK_PATH_MAX];
     struct buf index;
     void *both[2] = { f, p };
-    if (p->config->sha256 != NULL && check_weights(p, NULL) == SHOAL_OK) {
+    if (p->sha256 != NULL && check_weights(p, NULL) == SHOAL_OK) {
         return SHOAL_OK; /* fetched before: whatever the hub has now, these are wanted */
     }
     enum shoal_err rc = fetch_file(f, SAFETENSORS_NAME, p->from, p->why);
@@ -200,7 +202,7 @@ static enum shoal_err fetch_settings(struct pull *p, struct fetch *f)
 
 static enum shoal_err check_sum_applies(const struct pull *p, const char *file)
 {
-    return p->config->sha256 == NULL || gguf_parts_len(file) == 1
+    return p->sha256 == NULL || gguf_parts_len(file) == 1
                ? SHOAL_OK
                : err_set(p->why, SHOAL_EINVAL, "one SHA-256 cannot stand for a model in %u files",
                          gguf_parts_len(file));
@@ -212,8 +214,7 @@ static enum shoal_err fetch_gguf(struct pull *p, struct fetch *f, bool is_chosen
 {
     char *file = p->reference.file;
     enum shoal_err rc = gguf_source_check(f, file, p->from, &p->model->kind, p->why);
-    if (rc == SHOAL_OK && is_chosen && p->model->kind != MODEL_GENERATOR &&
-        p->config->sha256 == NULL) {
+    if (rc == SHOAL_OK && is_chosen && p->model->kind != MODEL_GENERATOR && p->sha256 == NULL) {
         rc = gguf_source_choose(f, p->model->kind, file, p->why);
         rc = rc == SHOAL_OK ? gguf_source_check(f, file, p->from, &p->model->kind, p->why) : rc;
     }
@@ -268,11 +269,12 @@ static enum shoal_err lock_fetched(struct pull *p)
     return store_lock_folder(p->fetched, &p->lock, p->why);
 }
 
-static enum shoal_err fetch_model(struct pull *p)
+/* Fetches the files of a revision, or with NULL those of the main branch. */
+static enum shoal_err fetch_revision(struct pull *p, const char *revision)
 {
     const struct fetch_config config = {
         .repository = p->reference.repository,
-        .revision = p->reference.revision[0] == '\0' ? NULL : p->reference.revision,
+        .revision = revision,
         .progress = on_progress,
         .arg = p,
         .clock = p->config->clock,
@@ -282,6 +284,27 @@ static enum shoal_err fetch_model(struct pull *p)
     rc = rc == SHOAL_OK ? fetch_all(p, f) : rc;
     fetch_close(f);
     return rc;
+}
+
+/* Publishers squash their history, and mirrors keep only the newest commit. */
+static enum shoal_err fetch_model(struct pull *p)
+{
+    const char *revision = p->reference.revision[0] == '\0' ? NULL : p->reference.revision;
+    const char *pinned = p->sha256 != NULL ? p->sha256 : p->config->main_sha256;
+    enum shoal_err rc = fetch_revision(p, revision);
+    if (rc != SHOAL_ENOTFOUND || revision == NULL || pinned == NULL) {
+        return rc;
+    }
+    err_clear(p->why);
+    p->sha256 = pinned;
+    rc = fetch_revision(p, NULL);
+    rc = rc == SHOAL_OK ? check_weights(p, p->why) : rc;
+    if (rc != SHOAL_OK) {
+        return err_prefix(p->why, rc, "the revision is gone, and on the main branch");
+    }
+    log_warn("the revision is gone; the main branch has the same weights, and is used",
+             LOG_STR("model", p->config->reference));
+    return SHOAL_OK;
 }
 
 /* --- the model -------------------------------------------------------------------------------- */
@@ -313,12 +336,19 @@ static enum shoal_err read_list(const struct pull *p, struct models **out)
     return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
 }
 
+/* The source of a model that is not here yet may name a revision. */
+static bool has_other_source(const struct listed_model *listed, const struct listed_model *fresh)
+{
+    const size_t len = strcspn(listed->source, "@");
+    return len != strlen(fresh->source) || strncasecmp(listed->source, fresh->source, len) != 0;
+}
+
 static enum shoal_err check_name(const struct pull *p)
 {
     struct models *list = NULL;
     enum shoal_err rc = read_list(p, &list);
     const struct listed_model *m = rc == SHOAL_OK ? store_find_name(list, p->model->name) : NULL;
-    if (m != NULL && strcasecmp(m->source, p->model->source) != 0) {
+    if (m != NULL && has_other_source(m, p->model)) {
         rc = err_set(p->why, SHOAL_EEXISTS, "%s is here already, from %s: remove it first", m->name,
                      m->source[0] == '\0' ? "this machine" : m->source);
     }
@@ -344,7 +374,7 @@ static enum shoal_err take_listed(const struct pull *p, bool *taken)
 static enum shoal_err must_stay(const struct pull *p, const struct listed_model *old, bool *stays)
 {
     const struct listed_model *fresh = p->model;
-    *stays = old != NULL && strcasecmp(old->source, fresh->source) != 0;
+    *stays = old != NULL && has_other_source(old, fresh);
     if (old == NULL || *stays || old->kind != MODEL_EMBEDDER || old->path[0] == '\0' ||
         strcasecmp(old->sha256, fresh->sha256) == 0) {
         return SHOAL_OK;
@@ -466,7 +496,9 @@ enum shoal_err pull_model(const struct pull_config *config, struct listed_model 
                           struct errbuf *why)
 {
     const struct disk *disk = disk_shared();
-    struct pull p = { .config = config, .why = why, .model = out, .lock = -1 };
+    struct pull p = {
+        .config = config, .why = why, .model = out, .lock = -1, .sha256 = config->sha256
+    };
     bool is_taken = false;
     *out = (struct listed_model){ .dim = 0 };
     enum shoal_err rc = disk->make_dir(disk->arg, config->dir, why);

@@ -5,9 +5,10 @@
  *     ORG/NAME/PATH.gguf        this file, with the other parts if it is one of several
  *     DIR, PATH.gguf            the same on this machine; needs no network
  *
- * "@REVISION" at the end of the first two names a branch, tag or commit. The model is opened once
- * before it is listed, so that what is listed works. What a broken pull has fetched is kept for the
- * next one.
+ * "@REVISION" at the end of the first two names a branch, tag or commit. If the hub no longer has
+ * it, the main branch is accepted if its weights have the checksum that the caller has pinned. The
+ * model is opened once before it is listed, so that what is listed works. What a broken pull has
+ * fetched is kept for the next one.
  *
  * A name belongs to one source: a model of another owner with the same name is refused until the
  * first is removed. A model that is pulled again takes the place of the former, but an embedder
@@ -37,9 +38,10 @@
 
 struct pull_config {
     const char *reference;
-    const char *dir;      /* the store; made when it is not there */
-    const char *sha256;   /* that the weights must have, 64 hex digits; NULL: what the hub tells */
-    bool only_if_missing; /* If the store has the model, that is the result. */
+    const char *dir;    /* the store; made when it is not there */
+    const char *sha256; /* that the weights must have, 64 hex digits; NULL: what the hub tells */
+    const char *main_sha256; /* the same, but only for weights from the main branch */
+    bool only_if_missing;    /* If the store has the model, that is the result. */
     /* Told now and then what is done: "fetching model.safetensors", and how far it is in bytes, 0
      * of 0 when that is not known. False gives up. May be NULL. */
     bool (*progress)(void *arg, const char *step, uint64_t done, uint64_t total);

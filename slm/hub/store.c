@@ -32,6 +32,8 @@ static bool take_model(struct json_value v, const char *dir, struct listed_model
         return false;
     }
     if (!json_get(v, "file", &any)) {
+        (void)json_copy_string(v, "weights_sha256", out->weights_sha256,
+                               sizeof(out->weights_sha256));
         return out->source[0] != '\0';
     }
     return json_copy_string(v, "file", file, sizeof(file)) && strchr(file, '/') == NULL &&
@@ -207,6 +209,11 @@ static void put_model(struct json_writer *w, const struct listed_model *m)
     if (m->path[0] != '\0') {
         json_member_str(w, "file", strrchr(m->path, '/') + 1);
         json_member_str(w, "sha256", m->sha256);
+    } else if (m->weights_sha256[0] != '\0') {
+        json_member_str(w, "weights_sha256", m->weights_sha256);
+    }
+    if (m->is_on_demand) {
+        json_member_bool(w, "on_demand", true);
     }
     json_member_u64(w, "dims", m->dim);
     json_member_u64(w, "context", m->context);

@@ -1,7 +1,7 @@
 /* Store: directories of models. Each has a list, models.json:
  *
  *     [{"name", "kind": "embedder" | "generator" | "reader", "file", "sha256", "dims", "context",
- *       "source", "signature"}]
+ *       "source", "signature", "on_demand", "weights_sha256"}]
  *
  * One without a file is not here yet: a generator fetches it from its source into the user's own
  * store. So a package need not carry gigabytes.
@@ -38,7 +38,8 @@ struct listed_model {
     uint32_t dim;
     char source[512];                        /* where it is from: "ORG/NAME"; may be empty */
     char signature[MODEL_SIGNATURE_MAX + 1]; /* as signature.h has it; "": it is not signed */
-    bool is_on_demand;                       /* It is fetched only when a request needs it. */
+    char weights_sha256[65]; /* of one that is not here yet, for pull.h; "": not known */
+    bool is_on_demand;       /* It is fetched only when a request needs it. */
 };
 
 struct models {

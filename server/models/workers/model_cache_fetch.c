@@ -124,6 +124,7 @@ static enum shoal_err pull(struct model_cache *cache, struct model_cache_slot *m
     const struct pull_config config = {
         .reference = m->file.source,
         .dir = dir,
+        .main_sha256 = m->file.weights_sha256[0] == '\0' ? NULL : m->file.weights_sha256,
         .only_if_missing = is_new,
         .progress = on_progress,
         .arg = &fetching,
