@@ -14,11 +14,13 @@ PREFIX ?= /usr/local
 GPU =
 export SHOAL_GPU_BACKEND = $(GPU)
 export JOBS
+# Tools that the system lacks are there (deps/tools.sh).
+export PATH := $(shell deps/install.sh cache)/tools/bin:$(PATH)
 
 configure = cmake --preset release --log-level=WARNING
 build = cmake --build --preset release -j $(JOBS) --target $(1)
 
-.PHONY: all ask deps test-deps release portable deb arm demo run test test-sanitized test-clients test-packages test-publishers test-arm test-vnni test-gpu release-check wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
+.PHONY: all ask deps test-deps release portable deb arm demo run test test-sanitized test-clients test-released test-packages test-publishers test-arm test-vnni test-gpu release-check wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
 
 all: release ## build/bin/shoald, build/bin/shoal, build/lib/libshoal.so (the default)
 
@@ -40,7 +42,7 @@ deb: portable ## Debian packages with it, in build/packages
 arm: ## all of Shoal for 64-bit ARM, with its Debian packages and its wheel: build/arm64/{bin,lib,packages}
 	@deps/arm.sh scripts/build_arm.sh
 
-# A first answer does not wait for the whole build, unless its libraries are there already.
+# The first answer comes before the rest of the build, unless its libraries are there already.
 ask demo: export SHOAL_QUICK = $(shell test -d "$$(deps/llama.sh extras path 2>/dev/null)" && echo OFF || echo ON)
 
 # What was typed reaches the script as it is, also with a dollar sign.
@@ -64,6 +66,9 @@ test-sanitized: test-deps ## the unit tests again, under AddressSanitizer and Un
 
 test-clients: test-deps ## the official clients and the frameworks' stores, from their registries, against a server
 	@scripts/test.sh clients
+
+test-released: test-deps release ## the end-to-end and Python tests of the last two releases, against these programs
+	@scripts/test_released.sh
 
 release-check: test-deps ## all that is too slow for CI, for hours; ONLY="upgrade tsan" for some parts
 	@scripts/release_check.sh $(ONLY)
@@ -129,7 +134,8 @@ format: ## rewrite the C and C++ sources as .clang-format says
 
 install: ## programs, libraries, headers and package files under DESTDIR and PREFIX
 	@test -e build/lib/libshoal.so || $(MAKE) release
-	@DESTDIR="$(DESTDIR)" cmake --install build/release --prefix "$(PREFIX)"
+	@DESTDIR="$(DESTDIR)" "$$(sed -n 's/^CMAKE_COMMAND:INTERNAL=//p' build/release/CMakeCache.txt)" \
+		--install build/release --prefix "$(PREFIX)"
 
 uninstall: ## removes what the last install of this build has put there
 	@test -f build/release/install_manifest.txt || { echo "Nothing was installed from here."; exit 1; }

@@ -38,11 +38,14 @@ class BuildNative(build_py):
         if not build:
             subprocess.run(["make", "portable"], cwd=ROOT, check=True)
             build = ROOT / "build/release"
+        # The build's CMake need not be in the path.
+        cache = Path(build, "CMakeCache.txt").read_text()
+        cmake = re.search(r"^CMAKE_COMMAND:INTERNAL=(.+)$", cache, re.MULTILINE)[1]
         native = Path(self.build_lib) / "shoal/native"
         shutil.rmtree(native, ignore_errors=True)
         with tempfile.TemporaryDirectory() as stage:
             # All but the models, which are fetched when they are first needed.
-            install = ["cmake", "--install", build, "--component", "Unspecified", "--strip"]
+            install = [cmake, "--install", build, "--component", "Unspecified", "--strip"]
             subprocess.run([*install, "--prefix", stage], check=True, stdout=subprocess.DEVNULL)
             for files, folder in NATIVE.items():
                 (native / folder).mkdir(parents=True)

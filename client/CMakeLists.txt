@@ -63,4 +63,5 @@ shoal_program(shoal
     SOURCES ${cli}
     ROOMS client extract
     LINKS ${parquet} Shoal::edit)
+shoal_optimise(shoal COLD)
 shoal_install(shoal "${CMAKE_INSTALL_BINDIR}")

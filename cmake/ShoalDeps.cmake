@@ -16,6 +16,12 @@ foreach(name native llama llama_extras pdfium qdrant models cache)
     set(SHOAL_${upper}_DIR "${CMAKE_MATCH_2}")
 endforeach()
 
+# The libraries are conda-forge's, if deps/tools.sh has installed them.
+if(IS_SYMLINK "${SHOAL_CACHE_DIR}/tools")
+    file(REAL_PATH "${SHOAL_CACHE_DIR}/tools" _conda)
+    list(PREPEND CMAKE_PREFIX_PATH "${_conda}")
+endif()
+
 # A build directory outlives a change of versions: what was found in an older cache directory is
 # forgotten, and a changed pin configures anew.
 foreach(variable ShoalFaiss_INCLUDE_DIR ShoalFaiss_LIBRARY ShoalFaiss_C_LIBRARY ShoalNng_INCLUDE_DIR
@@ -39,7 +45,8 @@ endforeach()
 find_program(SHOAL_CCACHE ccache)
 if(SHOAL_CCACHE AND NOT CMAKE_C_COMPILER_LAUNCHER)
     set(CMAKE_C_COMPILER_LAUNCHER env "CCACHE_DIR=${SHOAL_CACHE_DIR}/ccache"
-        "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_DEPEND=1 "${SHOAL_CCACHE}")
+        "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_DEPEND=1
+        CCACHE_SLOPPINESS=pch_defines,time_macros "${SHOAL_CCACHE}")
     set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_C_COMPILER_LAUNCHER})
     target_compile_options(shoal_flags INTERFACE "-fdebug-prefix-map=${PROJECT_SOURCE_DIR}=.")
 endif()
@@ -56,7 +63,7 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     set_target_properties(Shoal::gomp PROPERTIES
         INTERFACE_INCLUDE_DIRECTORIES "${PROJECT_SOURCE_DIR}/cmake/omp")
 endif()
-set(_libraries Lmdb OpenBlas Microhttpd Gnutls Deflate Zstd Simdjson Mpack Roaring Xxhash Utf8proc
+set(_libraries Lmdb OpenBlas Microhttpd Gnutls Deflate Zstd Simdjson Xxhash Utf8proc
     Stemmer Sqlite CmarkExtensions Cmark Gumbo Nettle Curl Hiredis Expat Minizip Pdfium Faiss Nng
     Llama Nghttp2 Edit Hogweed)
 if(SHOAL_TESTS)

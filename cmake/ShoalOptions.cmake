@@ -9,7 +9,7 @@ set(SHOAL_OUTPUT_DIR "${PROJECT_BINARY_DIR}" CACHE PATH "Where bin/ and lib/ are
 set(SHOAL_DEBUG_INFO 1 CACHE STRING "1 gives a debug build stack traces, 3 also variables")
 option(SHOAL_TESTS "Have targets for the tests and benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(SHOAL_PARQUET "Have shoal read and write .parquet, whose crate takes a minute to build" ON)
-option(SHOAL_QUICK "Only what a first answer needs, and hardly optimised" OFF)
+option(SHOAL_QUICK "Only what a first answer needs, with the search engine unoptimised" OFF)
 option(SHOAL_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(SHOAL_WERROR "Warnings are errors, as in CI" OFF)
 
@@ -28,10 +28,6 @@ set(CMAKE_LIBRARY_OUTPUT_DIRECTORY "${SHOAL_OUTPUT_DIR}/lib")
 # Debug information is that of stack traces; with all variables the build takes a quarter longer.
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O3 -g1 -pipe")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O3 -g1 -pipe")
-if(SHOAL_QUICK)
-    set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O0 -pipe")
-    set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O0 -pipe")
-endif()
 set(CMAKE_C_FLAGS_DEBUG "-Og -g${SHOAL_DEBUG_INFO} -pipe")
 set(CMAKE_CXX_FLAGS_DEBUG "${CMAKE_C_FLAGS_DEBUG}")
 
@@ -51,8 +47,8 @@ target_compile_definitions(shoal_flags INTERFACE
 target_include_directories(shoal_flags INTERFACE "${PROJECT_SOURCE_DIR}")
 if(SHOAL_WERROR)
     target_compile_options(shoal_flags INTERFACE -Werror)
-endif()
-if(SHOAL_QUICK AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
+elseif(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
+    # Users cannot act on warnings, and would wait for them.
     target_compile_options(shoal_flags INTERFACE -w -ftrack-macro-expansion=0)
 endif()
 # What is not shipped takes a fast linker. It is not mold, whose version 1.10 can begin RELRO on a
@@ -75,7 +71,7 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
     # data needs it.
     target_compile_options(shoal_flags INTERFACE -march=armv8-a -fsigned-char)
 else()
-    target_compile_options(shoal_flags INTERFACE -march=x86-64-v2)
+    target_compile_options(shoal_flags INTERFACE -msse4.2 -mpopcnt -mcx16 -msahf)
 endif()
 
 if(SHOAL_SANITIZE)
@@ -88,7 +84,7 @@ if(SHOAL_SANITIZE)
         # checks of UBSan take a fifth of the compiler's time.
         target_compile_options(shoal_flags INTERFACE -fno-sanitize=null,object-size)
     endif()
-elseif(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT SHOAL_QUICK)
+elseif(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
     target_compile_options(shoal_flags INTERFACE -fstack-protector-strong
         -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
     target_link_options(shoal_flags INTERFACE -Wl,-z,relro,-z,now,-z,noexecstack)

@@ -1,11 +1,34 @@
-# shoal_room(<name> [HOT] [DEPENDS <room>...] [LINKS <target>...] [EXCLUDE <file>...])
+# shoal_optimise(<target> COLD | HOT)
+#
+# Cold code, in which searches and models spend no time, has -O1. That halves the compiler's time,
+# and the same objects serve the quick build and the whole one. Hot code has -O3, and is the only
+# code that the quick build leaves unoptimised.
+function(shoal_optimise target temperature)
+    if(CMAKE_BUILD_TYPE STREQUAL "Debug")
+        return()
+    elseif(temperature STREQUAL "COLD")
+        target_compile_options(${target} PRIVATE -O1)
+    elseif(SHOAL_QUICK)
+        target_compile_options(${target} PRIVATE -O0 -g0 -w)
+    endif()
+    # A fifth of the time goes into reading these.
+    set(headers assert.h errno.h inttypes.h math.h pthread.h stdatomic.h stdio.h stdlib.h string.h
+        unistd.h)
+    list(TRANSFORM headers REPLACE ".+" "$<$<COMPILE_LANGUAGE:C>:<\\0$<ANGLE-R>>")
+    target_precompile_headers(${target} PRIVATE ${headers})
+endfunction()
+
+# shoal_room(<name> [HOT | FIRST] [TESTED_HOT] [DEPENDS <room>...] [LINKS <target>...]
+#            [EXCLUDE <file>...])
 #
 # One room, one static library: shoal_<name> from the *.c and *.cpp of the current directory, seeing
 # only the rooms and libraries named here. main_<program>.c is a program's entry, never a part of
 # the library. A room without sources is skipped, and whoever depends on it gets nothing from it.
-# HOT: optimised in debug builds, too, since tests spend most of their time in it.
+#
+# A room is cold unless it is HOT, or FIRST: hot code that the first answer needs optimised.
+# TESTED_HOT: optimised in debug builds, too, since tests spend most of their time in it.
 function(shoal_room name)
-    cmake_parse_arguments(ARG "HOT" "" "DEPENDS;LINKS;EXCLUDE" ${ARGN})
+    cmake_parse_arguments(ARG "HOT;FIRST;TESTED_HOT" "" "DEPENDS;LINKS;EXCLUDE" ${ARGN})
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c *.cpp)
     list(FILTER sources EXCLUDE REGEX "/main_[a-z0-9_]+\\.c$")
     if(ARG_EXCLUDE)
@@ -17,15 +40,13 @@ function(shoal_room name)
     endif()
     add_library(shoal_${name} STATIC ${sources})
     target_link_libraries(shoal_${name} PRIVATE shoal_flags)
-    if(ARG_HOT AND CMAKE_BUILD_TYPE STREQUAL "Debug")
-        target_compile_options(shoal_${name} PRIVATE -O2)
-    elseif(ARG_HOT AND SHOAL_QUICK AND name STREQUAL "base") # It hashes and parses the models.
-        target_compile_options(shoal_${name} PRIVATE -O1)
+    if(ARG_HOT)
+        shoal_optimise(shoal_${name} HOT)
+    elseif(NOT ARG_FIRST)
+        shoal_optimise(shoal_${name} COLD)
     endif()
-    if(SHOAL_QUICK) # a quarter of the time goes into reading these
-        set(headers inttypes.h math.h pthread.h stdio.h stdlib.h string.h)
-        list(TRANSFORM headers REPLACE ".+" "$<$<COMPILE_LANGUAGE:C>:<\\0$<ANGLE-R>>")
-        target_precompile_headers(shoal_${name} PRIVATE ${headers})
+    if(ARG_TESTED_HOT AND CMAKE_BUILD_TYPE STREQUAL "Debug")
+        target_compile_options(shoal_${name} PRIVATE -O2)
     endif()
     if(SHOAL_SANITIZE AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
         # Every other build has the warnings of a room, and they take a tenth of the time.

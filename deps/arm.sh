@@ -11,7 +11,6 @@
 [ -z "$SHOAL_CROSS" ] || exec "$@"
 
 "$DEPS_DIR/tools.sh"
-"$DEPS_DIR/apt.sh"
 "$DEPS_DIR/apt.sh" apt_arm.txt
 
 export SHOAL_CROSS=aarch64-linux-gnu

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Makes everything Shoal needs and this machine lacks; a fraction of a second when nothing is.
 #
-#   install.sh            Debian packages, the libraries that come as sources, PDFium. The models
-#                         come when there is a program to fetch them with (models.sh)
+#   install.sh            tools, libraries (tools.sh), those that come as sources, PDFium. The
+#                         models come when there is a program to fetch them with (models.sh)
 #   install.sh test       the same, and the Debian packages that tests need
 #   install.sh missing    prints the steps that it would take, and makes nothing
 #   install.sh paths      prints <name>=<directory> lines for CMake, and makes nothing
@@ -12,15 +12,13 @@
 # extras. deps/README.md describes SHOAL_CACHE, SHOAL_CC, SHOAL_CXX and SHOAL_PYTHON.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-# A step is missing when the directory that it fills is, or when there is no compiler yet to name
-# it. Those that take longest begin first.
+# A step is missing when the directory that it fills is. Those that take longest begin first.
 missing() {
     local step steps=("llama core" "face raft" native)
     if [ "$SHOAL_QUICK" = OFF ]; then
         steps+=("llama extras")
         [ "${SHOAL_PARQUET:-ON}" = OFF ] || steps+=("face parquet")
     fi
-    [ -z "$("$DEPS_DIR/apt.sh" missing)" ] || echo apt-install
     for step in "${steps[@]}" "face encoding" "face compound" "face regex" pdfium qdrant; do
         # shellcheck disable=SC2086 # a script and its word
         set -- $step
@@ -38,7 +36,6 @@ build_all() {
         plan "${steps[@]}"
         trap 'rm -rf "$SHOAL_PLAN"' EXIT
     fi
-    may_install_unasked || "$DEPS_DIR/apt.sh"
     # A job server of its own: that of a make around this one knows nothing of JOBS.
     env -u MAKEFLAGS -u MFLAGS make --no-print-directory -C "$DEPS_DIR/.." -f deps/steps.mk \
         -j "${JOBS:-$(nproc)}" "${steps[@]}"

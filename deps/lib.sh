@@ -17,9 +17,12 @@ SHOAL_CXX=${SHOAL_CXX:-c++}
 SHOAL_CROSS=${SHOAL_CROSS:-} # the target of a cross build, as arm.sh sets it
 # Everything is compiled for the oldest CPUs. Kernels for newer ones are chosen at the start.
 case ${SHOAL_CROSS:-$HOSTTYPE} in
-aarch64*) LOWEST_LEVEL=armv8-a ;;
-*) LOWEST_LEVEL=x86-64-v2 ;;
+aarch64*) LOWEST_LEVEL=-march=armv8-a ;;
+*) LOWEST_LEVEL="-msse4.2 -mpopcnt -mcx16 -msahf" ;; # x86-64-v2, a name that GCC 10 lacks
 esac
+# Tools that the system lacks (tools.sh). It is a link if the libraries are there as well.
+TOOLS_DIR=$SHOAL_CACHE/tools
+[[ :$PATH: == *":$TOOLS_DIR/bin:"* ]] || PATH=$TOOLS_DIR/bin:$PATH
 # rustup's own set-up of the path takes effect only in a new shell.
 [ ! -x "${HOME:-}/.cargo/bin/cargo" ] || command -v cargo >/dev/null || PATH+=:$HOME/.cargo/bin
 
@@ -38,6 +41,20 @@ die() {
 # Whether packages can be installed beside other steps: sudo will not ask for a password.
 may_install_unasked() {
     [ "$(id -u)" -eq 0 ] || sudo -n true 2>/dev/null
+}
+
+# Shells know micromamba and conda as functions, and export where the programs are.
+conda_program() {
+    type -P micromamba "${MAMBA_EXE:-mamba}" "${CONDA_EXE:-conda}" | head -n 1 || true
+}
+
+# link_tools <directory> <program>...
+link_tools() {
+    local program
+    mkdir -p "$TOOLS_DIR/bin"
+    for program in "${@:2}"; do
+        ln -sfn "$1/$program" "$TOOLS_DIR/bin/$program"
+    done
 }
 
 # key_of <text>...: the hash that names a cache entry.

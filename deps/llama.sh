@@ -23,7 +23,7 @@ make_source() {
 
 # The extras take the lowest level from the core, and unique names would stay global there.
 make_core() {
-    local flags=-march=$LOWEST_LEVEL
+    local flags=$LOWEST_LEVEL
     is_clang || flags+=" -fno-gnu-unique"
     cmake_build "$DEPS_DIR/llama" "$FINAL.work" "$FINAL.partial" "$flags" \
         "-DLLAMA_SOURCE=$(directory source)" "$@"

@@ -3,8 +3,12 @@
 # fetches and converts them, as it does for users.
 #
 #   models.sh path            prints their directory
+#   models.sh missing         prints the models that it lacks
 #   models.sh fetch           fetches the weights ahead, while there is no program yet
-#   models.sh build PROGRAM   makes it when it is not there; PROGRAM is a built `shoal`
+#   models.sh build PROGRAM   fetches what is missing; PROGRAM is a built `shoal`
+#
+# The directory begins with the wheel's list, which names the models without their files. So the
+# programs run after a failed download too, and fetch the model when they need it.
 #
 # SHOAL_QUICK=ON leaves out the language model, and SHOAL_ENGLISH=ON the second reranker, which is
 # for other languages. The next build without these adds them.
@@ -14,61 +18,55 @@ listed() {
     grep -v '^#' "$DEPS_DIR/models.txt"
 }
 
-# missing <directory>: the lines of the models that this build wants and that directory lacks.
+# The lines of the models that this build wants and the directory lacks.
 missing() {
-    local model sha256 mark
+    local model sha256 mark name
     while read -r model sha256 mark; do
         [[ $mark != chat || $SHOAL_QUICK != ON ]] || continue
         [[ $mark != second || ${SHOAL_ENGLISH:-} != ON ]] || continue
-        grep -qsF "\"${model%@*}" "$1/models.json" || echo "$model $sha256 $mark"
+        name=${model%@*}
+        grep -qsiF "\"${name#*/}.gguf\"" "$FINAL/models.json" || echo "$model $sha256"
     done < <(listed)
 }
 
-# pull_all <program> <directory>: converting takes one core a model, so they are pulled side by
-# side. The list has them in the order in which they end, so the second of a kind waits.
+# Converting takes one core a model, so they are pulled side by side. Each keeps its place in the
+# list.
 pull_all() {
-    local round model sha256 mark pull pulls failed=0
-    for round in first second; do
-        pulls=()
-        while read -r model sha256 mark; do
-            [[ $round == second || ($mark != second && $mark != documents) ]] || continue
-            "$1" --models "$2" --sha256 "$sha256" model pull "$model" &
-            pulls+=($!)
-        done < <(missing "$2")
-        for pull in "${pulls[@]}"; do
-            wait "$pull" || failed=1
-        done
-        [ "$failed" = 0 ] || return 1
+    local model sha256 pull pulls=() failed=0
+    while read -r model sha256; do
+        "$1" --models "$FINAL" --sha256 "$sha256" model pull "$model" &
+        pulls+=($!)
+    done < <(missing)
+    for pull in "${pulls[@]}"; do
+        wait "$pull" || failed=1
     done
+    return "$failed"
 }
 
 # The weights are nearly all that is fetched. The program checks them and goes on from there; what
-# is missing here it fetches itself.
+# is missing here it fetches itself, or reports why it cannot.
 fetch_ahead() {
-    [ ! -d "$FINAL" ] && command -v curl >/dev/null || return 0
+    [ -z "${HF_HUB_OFFLINE:-}" ] && command -v curl >/dev/null || return 0
     local hub=${HF_ENDPOINT:-https://huggingface.co} model revision fetched
     while read -r model _; do
-        revision=main
-        [[ $model != *@* ]] || revision=${model#*@}
+        revision=${model#*@}
         model=${model%@*}
-        fetched="$FINAL.partial/fetched-${model/\//_}"
+        fetched="$FINAL/fetched-${model/\//_}"
         mkdir -p "$fetched"
-        [ -f "$fetched/model.safetensors" ] ||
-            { curl -fsSL -C - -o "$fetched/ahead" \
-                "$hub/$model/resolve/$revision/model.safetensors" &&
-                mv "$fetched/ahead" "$fetched/model.safetensors"; } || return 0
-    done < <(missing "$FINAL.partial")
+        if [ ! -f "$fetched/model.safetensors" ] &&
+            curl -fsL -C - --connect-timeout 30 --speed-time 60 -o "$fetched/ahead" \
+                "${hub%/}/$model/resolve/$revision/model.safetensors"; then
+            mv "$fetched/ahead" "$fetched/model.safetensors"
+        fi
+    done < <(missing)
 }
 
 build_models() {
     local log="$SHOAL_CACHE/logs/models-$KEY.log"
-    if [ -d "$FINAL" ]; then
-        [ -z "$(missing "$FINAL")" ] || run_logged "further models" "$log" pull_all "$1" "$FINAL"
-        return
-    fi
-    # What an interrupted run has fetched is gone on with.
-    run_logged models "$log" pull_all "$1" "$FINAL.partial"
-    publish "$FINAL.partial" "$FINAL"
+    mkdir -p "$FINAL"
+    [ -f "$FINAL/models.json" ] || cp "$DEPS_DIR/../python/models.json" "$FINAL"
+    run_logged models "$log" pull_all "$1"
+    grep -F 'the revision is gone' "$log" >&2 || true
 }
 
 # The number changes when the converter writes something else (slm/hub/).
@@ -76,7 +74,8 @@ KEY=$(key_of 4 "$(listed)")
 FINAL="$SHOAL_CACHE/models-$KEY"
 case ${1:-} in
 path) echo "$FINAL" ;;
+missing) missing | cut -d@ -f1 ;;
 fetch) with_lock "models-$KEY" fetch_ahead ;;
-build) [ -z "$(missing "$FINAL")" ] || with_lock "models-$KEY" build_models "${2:?a built shoal}" ;;
-*) die "usage: models.sh path | fetch | build PROGRAM" ;;
+build) [ -z "$(missing)" ] || with_lock "models-$KEY" build_models "${2:?a built shoal}" ;;
+*) die "usage: models.sh path | missing | fetch | build PROGRAM" ;;
 esac

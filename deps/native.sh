@@ -20,7 +20,7 @@ compile() {
         --manifest-path "$DEPS_DIR/native/Cargo.toml")
     faiss=$(source_of faiss-sys)
     nng=$(source_of nng-c-sys)
-    cmake_build "$DEPS_DIR/native" "$work" "$FINAL.partial" "-march=$LOWEST_LEVEL" \
+    cmake_build "$DEPS_DIR/native" "$work" "$FINAL.partial" "$LOWEST_LEVEL" \
         "-DFAISS_SOURCE=$faiss/faiss" "-DNNG_SOURCE=$nng/nng" \
         "-DMBEDTLS_SOURCE=$(echo "$nng"/mbedtls-*)"
 }

@@ -9,7 +9,8 @@
 unpack() {
     local work=$1 venv=$2
     "$venv/bin/python" -m pip download --disable-pip-version-check --no-input --no-deps \
-        --only-binary :all: --require-hashes -r "$DEPS_DIR/qdrant.txt" -d "$work"
+        --ignore-requires-python --only-binary :all: --require-hashes \
+        -r "$DEPS_DIR/qdrant.txt" -d "$work"
     "$venv/bin/python" -m zipfile -e "$work"/*.whl "$work/wheel"
     mkdir -p "$FINAL.partial"
     cp "$work"/wheel/qdrant_client/proto/*.proto "$work"/wheel/*.dist-info/licenses/LICENSE \

@@ -1,9 +1,6 @@
 # The slow steps of install.sh side by side. They share one job server, so that every core has work
 # and none has too much.
-.PHONY: apt-install llama_core llama_extras native pdfium qdrant raft parquet encoding \
-	compound regex
-apt-install:
-	+@deps/apt.sh
+.PHONY: llama_core llama_extras native pdfium qdrant raft parquet encoding compound regex
 llama_core llama_extras:
 	+@deps/llama.sh $(@:llama_%=%) build
 native pdfium qdrant:
@@ -12,4 +9,3 @@ raft parquet encoding compound regex:
 	+@deps/face.sh $@ build
 
 llama_extras: llama_core
-parquet: apt-install # It links the system's Zstandard.

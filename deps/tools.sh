@@ -1,56 +1,106 @@
 #!/usr/bin/env bash
-# Sees to it that the compilers, CMake and cargo are there and new enough, before anything is built.
-# What is missing is installed. What is too old is somebody's own choice and is left alone: the
-# script ends with the line that brings a newer one.
+# Provides the tools and libraries of packages.txt, before anything is compiled. They come from apt
+# if this user may install packages. What is still missing or too old then comes from conda-forge
+# (conda.sh). If neither can help, one message names all that is missing.
 # shellcheck source=deps/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-CMAKE_MIN=3.24
 CARGO_MIN=1.85
-GET_CMAKE="pip install cmake"
-GET_RUSTUP="curl --proto '=https' -sSf https://sh.rustup.rs | sh"
+declare -rA OLDEST=([c++]=10.0 [cmake]=3.22 [cargo]=$CARGO_MIN [ninja]=1.10 [pkg-config]=0.29
+    [python3]=3.9)
 
-# version_of <program>: nothing if it is missing or does not run.
-version_of() {
-    "$1" --version 2>/dev/null | grep -m1 -oE '[0-9]+\.[0-9]+' | head -n 1 || true
+is_at_least() {
+    printf '%s\n' "$2" "$1" | sort -CV
 }
 
-# require <program> <least version> <the line that gets it>
-require() {
-    local has
-    has=$(version_of "$1")
-    [ -n "$has" ] || die "$1 is missing. Run: $3"
-    printf '%s\n' "$2" "$has" | sort -CV || die "$1 $has is too old, $2 is needed. Run: $3"
-}
-
-# The Debian package with a cargo that is new enough, if there is one. In Debian 12 that is the one
-# for building browsers.
-cargo_package() {
-    [ "${SHOAL_SKIP_APT:-0}" = 0 ] || return 0
-    case $(cat /etc/debian_version 2>/dev/null) in
-    12.*) echo cargo-web ;;
-    1[3-9].*) echo cargo ;;
-    esac
-}
-
-get_cargo() {
-    if command -v rustup >/dev/null; then
-        echo "rustup update stable && rustup default stable"
-    elif [ -n "$(cargo_package)" ]; then
-        echo "sudo apt-get install $(cargo_package)"
-    else
-        echo "$GET_RUSTUP"
+# lacking_program <program>: prints what is wrong with it, if anything is.
+lacking_program() {
+    local command=$1 has
+    [ "$1" != c++ ] || command=$SHOAL_CXX
+    [ "$1" != python3 ] || command=$SHOAL_PYTHON
+    has=$("$command" --version 2>/dev/null | grep -m1 -oE '[0-9]+\.[0-9]+' | head -n 1 || true)
+    if [ -z "$has" ]; then
+        echo "$1 ${OLDEST[$1]} or later"
+    elif ! is_at_least "$has" "${OLDEST[$1]}"; then
+        echo "$1 ${OLDEST[$1]} or later (this is $has)"
+    elif [ "$1" = python3 ] && ! "$command" -c 'import ensurepip' 2>/dev/null; then
+        echo "python3 with its module venv"
     fi
 }
 
-# What cannot be mended here is told before any package is installed.
-cargo=()
-if command -v cargo >/dev/null || [ -z "$(cargo_package)" ]; then
-    require cargo "$CARGO_MIN" "$(get_cargo)"
-else
-    cargo=("$(cargo_package)")
+# Asks the preprocessor for all headers at once. Fedora keeps OpenBLAS's in a directory.
+lacking_headers() {
+    local headers
+    headers=$(awk '!/^#/ && $2 ~ /\.h$/ { print $2 }' "$DEPS_DIR/packages.txt")
+    awk '{ print "#if !__has_include(<" $1 ">) && !__has_include(<openblas/" $1 ">)"
+           print $1 "\n#endif" }' <<<"$headers" |
+        "$SHOAL_CXX" -E -P -x c++ - 2>/dev/null || echo "$headers"
+}
+
+# One line for each program or header.
+lacking() {
+    local program
+    for program in "${!OLDEST[@]}"; do
+        lacking_program "$program"
+    done | sort
+    lacking_headers | grep . || true
+}
+
+# may_use_apt <what is lacking>: sudo asks for a password only if the build depends on it.
+may_use_apt() {
+    [ "${SHOAL_SKIP_APT:-0}" = 0 ] && command -v apt-get >/dev/null || return 1
+    may_install_unasked || { [ -n "$1" ] && command -v sudo >/dev/null && sudo -v; }
+}
+
+# Prints apt's package of a cargo that is new enough. Debian 12 has one for building browsers.
+# Ubuntu's have their version in the name, and only those leave an installed cargo alone.
+cargo_package() {
+    local package version packages
+    mapfile -t packages < <(apt-cache pkgnames cargo-1. | grep -xE 'cargo-[0-9.]+' | sort -V)
+    command -v cargo >/dev/null || packages=(cargo cargo-web "${packages[@]}")
+    for package in "${packages[@]}"; do
+        version=$(LC_ALL=C apt-cache policy "$package" | awk '$1 == "Candidate:" { print $2 }')
+        if [[ $version == [0-9]* ]] && is_at_least "$version" "$CARGO_MIN"; then
+            echo "$package"
+            return
+        fi
+    done
+}
+
+install_by_apt() {
+    local cargo=
+    if [ -n "$(lacking_program cargo)" ]; then
+        "$DEPS_DIR/apt.sh" update
+        cargo=$(cargo_package)
+    fi
+    "$DEPS_DIR/apt.sh" packages.txt ${cargo:+"$cargo"}
+    [[ $cargo != cargo-1.* ]] || link_tools "/usr/lib/rust-${cargo#cargo-}/bin" cargo rustc
+}
+
+refuse() {
+    say "error: Shoal cannot be built without:"
+    awk 'NR == FNR { package[$2] = $1; next }
+        { print "    " $0 ($1 ~ /\.h$/ ? " (Debian: " package[$1] ")" : "") }' \
+        "$DEPS_DIR/packages.txt" - <<<"$1" >&2
+    say "Install micromamba or conda, and the build takes these from conda-forge, without root."
+    say "Or install them yourself: a current cargo comes from rustup, and CMake from pip."
+    exit 1
+}
+
+# An environment that was made for another list of packages is made again.
+[ ! -L "$TOOLS_DIR" ] || "$DEPS_DIR/conda.sh" all
+lacks=$(lacking)
+if may_use_apt "$lacks" && [ ! -L "$TOOLS_DIR" ] &&
+    [ -n "$lacks$("$DEPS_DIR/apt.sh" missing)" ]; then
+    install_by_apt
+    lacks=$(lacking)
 fi
-! command -v cmake >/dev/null || require cmake "$CMAKE_MIN" "$GET_CMAKE"
-"$DEPS_DIR/apt.sh" apt_tools.txt "${cargo[@]}"
-require cargo "$CARGO_MIN" "$(get_cargo)"
-require cmake "$CMAKE_MIN" "$GET_CMAKE"
+if [ -n "$lacks" ] && [ -n "$(conda_program)" ]; then
+    if grep -qvE '^(cargo|cmake) ' <<<"$lacks"; then
+        "$DEPS_DIR/conda.sh" all
+    else
+        cut -d' ' -f1 <<<"$lacks" | xargs "$DEPS_DIR/conda.sh"
+    fi
+    lacks=$(lacking)
+fi
+[ -z "$lacks" ] || refuse "$lacks"

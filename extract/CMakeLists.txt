@@ -18,6 +18,7 @@ add_library(shoal_extract_pool STATIC ${pool})
 target_link_libraries(shoal_extract_pool PRIVATE shoal_flags PUBLIC shoal_extract shoal_text)
 
 add_library(shoal_extract_kinds STATIC ${converters})
+shoal_optimise(shoal_extract_kinds COLD)
 target_link_libraries(shoal_extract_kinds
     PRIVATE shoal_flags Shoal::encoding_face Shoal::deflate Shoal::expat Shoal::minizip Shoal::pdfium
         Shoal::compound_face Shoal::utf8proc ${CMAKE_DL_LIBS}

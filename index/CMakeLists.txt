@@ -1,3 +1,3 @@
-shoal_room(index HOT
+shoal_room(index HOT TESTED_HOT
     DEPENDS base
     LINKS Shoal::faiss)

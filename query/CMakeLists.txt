@@ -1,2 +1,2 @@
-shoal_room(query
+shoal_room(query HOT
     DEPENDS shard wire index base)

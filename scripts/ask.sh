@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# `make ask`: builds what is missing, and answers a question from a folder.
+# `make ask`: builds what a first answer needs, answers a question from a folder, and then builds
+# the rest.
 #
 #   ask.sh FOLDER QUESTION
 set -euo pipefail
@@ -17,4 +18,7 @@ elif [ ! -e "$folder" ]; then
 fi
 [[ $folder == /* || $folder == ./* ]] || folder=./$folder # A bare word would name a collection.
 "$root/scripts/build.sh" >&2
-exec "$root/build/bin/shoal" ask "$folder" -- "$2"
+status=0
+"$root/build/bin/shoal" ask "$folder" -- "$2" || status=$?
+"$root/scripts/build.sh" rest >&2
+exit "$status"

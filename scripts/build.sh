@@ -3,22 +3,33 @@
 #
 #   build.sh            makes what is missing
 #   build.sh programs   the same without the models
+#   build.sh rest       completes a quick build
 #   build.sh missing    prints the steps that this would take, for deps/plan.sh
 #
 # SHOAL_QUICK=ON makes only what a first answer needs: the programs without language models and
-# .parquet files. Their libraries are those of the whole build, but most of Shoal's own code is not
-# optimised, which would take two minutes more. The models are fetched while the compilers work.
+# .parquet files, and with the search engine unoptimised (cmake/ShoalRoom.cmake). The whole build
+# uses all its other objects. The models are fetched while the compilers work.
 #
 # SHOAL_GPU_BACKEND is vulkan, cuda or off. Without it the build keeps what it had, and so it does
 # with SHOAL_TESTS, which adds the targets of tests and benchmarks.
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 . deps/lib.sh
 
+if [ "${1:-}" = rest ]; then
+    [ "$SHOAL_QUICK" = ON ] || exit 0
+    echo >&2
+    say "Now building the rest: the language model and the optimised search engine."
+    say "build/bin/shoal works meanwhile. After Ctrl-C, the next make goes on from there."
+    SHOAL_QUICK=OFF scripts/build.sh
+    say "Shoal is complete, in build/bin."
+    exit
+fi
+
 missing() {
     deps/install.sh missing
     [ "$GPU" = off ] || [ -d "$(deps/gpu.sh "$GPU" path 2>/dev/null)" ] || echo "$GPU"
     is_built || echo shoal
-    [ "$WITH_MODELS" = no ] || [ -d "$(deps/models.sh path)" ] || echo models
+    [ "$WITH_MODELS" = no ] || [ -z "$(deps/models.sh missing)" ] || echo models
 }
 
 export SHOAL_PARQUET=${SHOAL_PARQUET:-ON}
@@ -70,14 +81,14 @@ build_all() {
         run_logged Shoal "$PWD/build/shoal.log" compile
     fi
     [ -z "$fetching" ] || wait "$fetching" || true
-    [ "$WITH_MODELS" = no ] || deps/models.sh build build/bin/shoal
-    [ "$SHOAL_QUICK" = OFF ] ||
-        say "These programs were built to be ready soon. \`make\` makes them fast and complete."
+    [ "$WITH_MODELS" = no ] || deps/models.sh build build/bin/shoal ||
+        say "Shoal is built, and tries again when it needs a missing model. Without its embedder," \
+            "it searches by keywords."
 }
 
 case ${1:-all} in
 missing) missing ;;
 all) build_all ;;
 programs) WITH_MODELS=no build_all ;;
-*) die "usage: build.sh [programs | missing]" ;;
+*) die "usage: build.sh [programs | rest | missing]" ;;
 esac

@@ -154,6 +154,8 @@ demo)
     kill_process c
     ask "$LAST_QUESTION"
     [ "$FAILED" -eq 0 ] || exit 1
+    stop_all
+    SHOAL_PLAN='' scripts/build.sh rest
     headline "All answers came with citations. \`make run\` keeps this cluster running (port 6333)."
     ;;
 run)

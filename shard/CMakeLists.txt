@@ -1,3 +1,3 @@
-shoal_room(shard
+shoal_room(shard HOT
     DEPENDS index base
-    LINKS Shoal::raft_face Shoal::lmdb Shoal::roaring Shoal::utf8proc Shoal::stemmer)
+    LINKS Shoal::raft_face Shoal::lmdb Shoal::utf8proc Shoal::stemmer)

@@ -4,17 +4,22 @@ if(SHOAL_QUICK)
     set(chat_library)
     set(left_out chat/llama_common.cpp)
 endif()
-shoal_room(slm
+# The first answer waits for these: the encoders' kernels, and the conversion of their weights.
+file(GLOB first CONFIGURE_DEPENDS kernel/*.c encoder/*.c backend/*.c hub/*.c)
+add_library(shoal_slm_first OBJECT ${first})
+target_link_libraries(shoal_slm_first PRIVATE shoal_flags Shoal::llama Shoal::utf8proc Shoal::curl)
+shoal_room(slm HOT
     DEPENDS text base
     LINKS ${chat_library} Shoal::llama Shoal::utf8proc Shoal::curl
-    EXCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/${left_out}")
+    EXCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/${left_out}" ${first})
+target_sources(shoal_slm PRIVATE $<TARGET_OBJECTS:shoal_slm_first>)
 # Every build compiles the stand-in, so that it keeps to its header.
 add_library(shoal_slm_stand_in OBJECT chat/no_llama_common.c)
 target_link_libraries(shoal_slm_stand_in PRIVATE shoal_flags Shoal::llama)
 
-if(SHOAL_QUICK OR CMAKE_BUILD_TYPE STREQUAL "Debug") # Models spend their time here.
+if(CMAKE_BUILD_TYPE STREQUAL "Debug") # Models spend their time here.
     file(GLOB kernels kernel/*.c encoder/*.c backend/*.c sampler.c)
-    set_source_files_properties(${kernels} PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
+    set_source_files_properties(${kernels} PROPERTIES COMPILE_OPTIONS -O2)
 endif()
 
 # The kernels keep no state, and under TSan a model has one thread for them (tests/slm/models.h).
@@ -26,12 +31,7 @@ endif()
 
 if(CMAKE_BUILD_TYPE STREQUAL "Debug") # These go through all weights, or all logits.
     set_source_files_properties(shrink/distill.c shrink/lora.c shrink/measure_generator.c
-        PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
-endif()
-
-if(SHOAL_QUICK) # converting a model goes through all its weights
-    file(GLOB hub hub/*.c)
-    set_source_files_properties(${hub} PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
+        PROPERTIES COMPILE_OPTIONS -O2)
 endif()
 
 # ggml's RPC back end must be of the same release as libllama, so another libllama goes without it.

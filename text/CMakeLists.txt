@@ -9,6 +9,7 @@ shoal_room(text
     EXCLUDE ${parsers})
 
 add_library(shoal_text_parse STATIC ${parsers})
+shoal_optimise(shoal_text_parse COLD)
 target_link_libraries(shoal_text_parse
     PRIVATE shoal_flags Shoal::gumbo Shoal::cmark_extensions Shoal::cmark
     PUBLIC shoal_text)

@@ -1,3 +1,3 @@
-shoal_room(wire
+shoal_room(wire HOT
     DEPENDS base
     LINKS Shoal::nng)

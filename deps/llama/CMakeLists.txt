@@ -2,7 +2,7 @@
 #
 #   without LLAMA_CORE   libllama, and ggml with its CPU backend for the oldest CPUs
 #   with it              the extras: the chat library, and the CPU backend for every level
-cmake_minimum_required(VERSION 3.24)
+cmake_minimum_required(VERSION 3.22)
 project(shoal_llama LANGUAGES C CXX)
 
 set(LLAMA_SOURCE "" CACHE PATH "The root of llama.cpp's source tree")
@@ -24,7 +24,7 @@ set(common_dir "${LLAMA_SOURCE}/common")
 # piece(<library> <name> <optimisation> <file>...) compiles the files as one, since most of the
 # compiler's time goes into their headers. Files that have static functions of the same names lie
 # in different pieces. What runs for each token has -O2, and what runs once for a model or a request
-# has -O1.
+# has -O1. The families of models only describe their graphs, and are not optimised.
 function(piece library name optimisation)
     add_library(piece_${name} OBJECT ${ARGN})
     set_target_properties(piece_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)

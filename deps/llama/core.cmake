@@ -7,14 +7,14 @@ list(FILTER files INCLUDE REGEX "\\.cpp$")
 list(REMOVE_ITEM files llama-quant.cpp)
 take(families files "/models/")
 list(TRANSFORM files PREPEND "${LLAMA_SOURCE}/src/")
-take(first_families families "/models/[a-f][^/]*$")
+take(clashing families "/models/deepseek[^/]*$")
 take(loading files
     "/(llama|llama-(adapter|arch|chat|mmap|model|model-loader|model-saver)|unicode-data)\\.cpp$")
 take(tokens files "/llama-(batch|context|graph|kv-cache|sampler|vocab)\\.cpp$")
 piece(llama tokens -O2 ${tokens})
 piece(llama memory -O2 ${files})
-piece(llama loading -O1 ${loading} ${first_families})
-piece(llama families -O1 ${families})
+piece(llama loading -O1 ${loading} ${clashing})
+piece(llama families -O0 ${families})
 
 # These train, split a model over several GPUs, and read the head of a file.
 set(cold ggml-opt.cpp ggml-backend-meta.cpp gguf.cpp)

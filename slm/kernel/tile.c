@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#if defined(__x86_64__)
+#if TILE_HAS_AVX_VNNI
 #include <cpuid.h>
 
 /* The CPU is asked directly, since clang 14 has no word for this feature. */
@@ -28,9 +28,11 @@ const struct tile_kernels *tile_kernels_at(size_t level)
     }
     if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma")) {
         levels[len++] = &tile__avx2;
+#if TILE_HAS_AVX_VNNI
         if (has_avx_vnni()) {
             levels[len++] = &tile__avx_vnni;
         }
+#endif
     }
     if (__builtin_cpu_supports("avx512bw")) {
         levels[len++] = &tile__avx512;

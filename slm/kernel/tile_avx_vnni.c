@@ -1,7 +1,7 @@
 /* The tile kernels for AVX2 with VNNI. */
 #include "slm/kernel/tile.h"
 
-#if defined(__x86_64__)
+#if TILE_HAS_AVX_VNNI
 #define LANES 8
 #define TARGET __attribute__((target("avx2,fma,f16c,avxvnni")))
 

@@ -38,7 +38,7 @@ flags=
 mkdir "$dir/consumer"
 cp "$here/../packages/consumer/ask.c" "$dir/consumer"
 cat >"$dir/consumer/CMakeLists.txt" <<'CMAKE'
-cmake_minimum_required(VERSION 3.24)
+cmake_minimum_required(VERSION 3.22)
 project(consumer LANGUAGES C)
 find_package(shoal 0.1 REQUIRED) # as a program for the first release asks
 add_executable(ask ask.c)

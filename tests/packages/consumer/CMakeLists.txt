@@ -1,5 +1,5 @@
 # A project of somebody who uses libshoal, and takes Shoal in with the rest of the build.
-cmake_minimum_required(VERSION 3.24)
+cmake_minimum_required(VERSION 3.22)
 project(consumer LANGUAGES C)
 
 include(FetchContent)

@@ -1,0 +1,87 @@
+"""The README's first command, from a clean clone of the last commit with an empty cache, and through
+the redirecting hub. Each case compiles everything, which takes about 15 minutes on two cores."""
+
+import json
+import os
+import re
+import shutil
+import ssl
+import subprocess
+from pathlib import Path
+
+import pytest
+import roots
+from hub_mirror import PINNED, Mirror
+from python_package import ROOT
+
+# Bash prints the CPU time of the whole command in the end. The second question meets the process
+# that the quick build has started.
+SCRIPT = """
+git -c safe.directory='*' clone -q "$1" shoal
+cd shoal
+make ask FOLDER=/usr/share/common-licenses Q="When was version 2.0 of the Apache License published?"
+times
+build/bin/shoal --json model list >../models.json
+build/bin/shoal ask /usr/share/common-licenses "Who publishes the GNU General Public License?" >&2
+make >../again.log 2>&1
+cp build/release/compile_commands.json ..
+"""
+AS_USER = ["setpriv", "--reuid=1000", "--regid=1000", "--clear-groups"]
+CERTIFICATES = "/srv/certificates.pem"
+TRUSTING = ("SSL_CERT_FILE", "CURL_CA_BUNDLE", "PIP_CERT", "CARGO_HTTP_CAINFO", "CONDA_SSL_VERIFY",
+            "MAMBA_SSL_VERIFY")  # fmt: skip
+
+
+def check(printed, home, hub):
+    print(printed)
+    assert re.search(r"January 2004.*\[1\] .*Apache-2\.0", printed, re.DOTALL)
+    listed = json.loads((home / "models.json").read_text())
+    assert {model["source"] for model in listed if model["path"]} == set(PINNED)
+    assert len(hub.storage_asked) >= len(PINNED)
+    assert (home / "again.log").read_text().endswith("ninja: no work to do.\n")
+    for command in json.loads((home / "compile_commands.json").read_text()):
+        if re.search(r"/(index|slm/kernel)/\w+\.c$", command["file"]):
+            assert re.findall(r" -O\d", command["command"])[-1] == " -O3"
+
+
+def in_debian(release, folder, hub, *prefix, with_micromamba):
+    """The system has git and make, and nothing else that the build needs."""
+    clone = folder / "given"
+    subprocess.run(["git", "clone", "-q", "--bare", ROOT, clone], check=True)
+    system = roots.System(roots.debian(release, "git", "make", "ca-certificates"), folder, clone)
+    system.write(CERTIFICATES, Path(ssl.get_default_verify_paths().cafile).read_bytes())
+    home = folder / "changes/srv"
+    if with_micromamba:
+        micromamba = shutil.which("micromamba") or pytest.skip("micromamba is not installed")
+        (folder / "changes/usr/bin").mkdir(parents=True)
+        shutil.copy(micromamba, folder / "changes/usr/bin")
+    if prefix:
+        for owned in home, clone:
+            os.chown(owned, 1000, 1000)
+    variables = dict.fromkeys(TRUSTING, CERTIFICATES) | {"HF_ENDPOINT": hub.url}
+    return system.run(*prefix, "bash", "-ec", SCRIPT, "-", "/given", **variables), home
+
+
+def test_this_system(tmp_path):
+    with Mirror() as hub:
+        env = {"HF_ENDPOINT": hub.url, "SHOAL_CACHE": str(tmp_path / "cache")}
+        env |= {"XDG_DATA_HOME": str(tmp_path / "data"), "SHOALD_EXIT_AFTER": "1ms"}
+        command = ["bash", "-ec", SCRIPT, "-", ROOT]
+        printed = subprocess.check_output(command, cwd=tmp_path, env=os.environ | env, text=True)
+        check(printed, tmp_path, hub)
+
+
+def test_debian_11_with_cargo_and_cmake_of_conda_forge(tmp_path):
+    with Mirror() as hub:
+        check(*in_debian("bullseye", tmp_path, hub, with_micromamba=True), hub)
+
+
+def test_debian_13_when_a_pinned_commit_is_gone(tmp_path):
+    with Mirror() as hub:
+        hub.gone = {PINNED["ibm-granite/granite-embedding-97m-multilingual-r2"]}
+        check(*in_debian("trixie", tmp_path, hub, with_micromamba=False), hub)
+
+
+def test_without_root(tmp_path):
+    with Mirror() as hub:
+        check(*in_debian("bullseye", tmp_path, hub, *AS_USER, with_micromamba=True), hub)
