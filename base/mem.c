@@ -2,6 +2,8 @@
  * counting does not make threads share a cache line. */
 #include "base/mem.h"
 
+#include "base/old_glibc.h"
+
 #include <malloc.h>
 #include <stdatomic.h>
 #include <stdlib.h>

@@ -10,22 +10,21 @@
 
 RUST=rust=1.89
 
-# PyStemmer's source distribution carries Snowball's C library.
-build_stemmer() {
-    local work=$FINAL/stemmer
-    "$FINAL/bin/python" -m pip download --disable-pip-version-check --no-input --no-deps \
-        --no-build-isolation --no-binary :all: --require-hashes -r "$DEPS_DIR/stemmer.txt" -d "$work"
-    tar -xf "$work"/*.tar.gz -C "$work" --strip-components=2 --wildcards '*/libstemmer_c*'
-    cd "$work"
-    "$FINAL/bin/cc" -O2 -fPIC -c src_c/*UTF_8*.c runtime/*.c libstemmer/libstemmer_utf8.c
-    "$FINAL/bin/ar" rcs "$FINAL/lib/libstemmer.a" ./*.o
-    cp include/libstemmer.h "$FINAL/include"
-    rm -rf "$work"
+# conda-forge has Snowball's C library only within PyStemmer's module, which exports its functions.
+# They never call Python, so empty symbols stand in for the interpreter.
+provide_stemmer() {
+    local module=("$FINAL"/lib/python*/site-packages/Stemmer.*.so) stubs=$FINAL/lib/libnopython.so
+    nm -Du "${module[0]}" | awk '$2 ~ /^_?Py/ { print "char " $2 "[8];" }' |
+        cc -shared -fPIC -x c - -o "$stubs"
+    echo "INPUT(\"${module[0]}\" \"$stubs\")" >"$FINAL/lib/libstemmer.so"
+    cp "$DEPS_DIR/libstemmer.h" "$FINAL/include"
 }
 
 fill() {
     "$(conda_program)" create -y -p "$FINAL" --override-channels -c conda-forge "${PACKAGES[@]}"
-    [ "$1" != all ] || PATH=$FINAL/bin:$PATH build_stemmer
+    [ "$1" = all ] || return 0
+    PATH=$FINAL/bin:$PATH provide_stemmer
+    echo '#include <stdbool.h>' >"$FINAL/include/config.h" # cmark-gfm's headers need this one.
 }
 
 # An environment cannot be moved, so a file marks the finished directory.
@@ -44,7 +43,7 @@ if [ "${1:?usage: conda.sh all | PROGRAM...}" = all ]; then
 else
     PACKAGES=("${@/#cargo/$RUST}")
 fi
-KEY=$(key_of 1 "${PACKAGES[@]}" "$(cat "$DEPS_DIR/stemmer.txt")")
+KEY=$(key_of 1 "${PACKAGES[@]}" "$(cat "$DEPS_DIR/libstemmer.h")")
 FINAL=$SHOAL_CACHE/conda-$KEY
 [ -f "$FINAL/ready" ] || with_lock "conda-$KEY" create "$1"
 if [ "$1" != all ]; then

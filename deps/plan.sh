@@ -5,9 +5,9 @@
 # own process, share a plan by SHOAL_PLAN. A step costs what it last cost this machine, or else what
 # stands here.
 
-declare -rA STEP_COSTS=([apt-install]=20 [native]=80 [llama_source]=10 [llama_core]=200
+declare -rA STEP_COSTS=([apt-install]=40 [conda]=90 [native]=80 [llama_source]=10 [llama_core]=200
     [llama_extras]=280 [raft]=30 [parquet]=95 [encoding]=14 [compound]=6 [regex]=26 [pdfium]=2
-    [qdrant]=2 [shoal]=400 [shoal-quick]=165 [models]=16 [answer]=14 [vulkan]=420 [cuda]=3000
+    [qdrant]=2 [shoal]=200 [shoal-quick]=250 [models]=16 [answer]=14 [vulkan]=420 [cuda]=3000
     [llama_server]=400)
 
 # How often a plan is told when it is written to a file or a pipe.
@@ -50,7 +50,8 @@ plan_go_on() {
         percent=$((100 * $4 / (cost + 1)))
         percent=$((percent < 90 ? percent : 90))
     fi
-    echo "$((cost * (100 - percent) / 100)) $2 $percent%" >"$SHOAL_PLAN/$1"
+    echo "$((cost * (100 - percent) / 100)) $2 $percent%" >"$SHOAL_PLAN/.$1"
+    mv "$SHOAL_PLAN/.$1" "$SHOAL_PLAN/$1" # Another step may be reading it.
 }
 
 # plan_done <step> <seconds of one core that it took>

@@ -23,7 +23,7 @@ lacking_program() {
         echo "$1 ${OLDEST[$1]} or later"
     elif ! is_at_least "$has" "${OLDEST[$1]}"; then
         echo "$1 ${OLDEST[$1]} or later (this is $has)"
-    elif [ "$1" = python3 ] && ! "$command" -c 'import ensurepip' 2>/dev/null; then
+    elif [ "$1" = python3 ] && ! "$command" -c 'import ensurepip' &>/dev/null; then
         echo "python3 with its module venv"
     fi
 }

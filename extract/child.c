@@ -2,6 +2,7 @@
 #include "extract/child.h"
 
 #include "base/log.h"
+#include "base/old_glibc.h"
 #include "base/sibling.h"
 #include "extract/extract.h"
 

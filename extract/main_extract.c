@@ -12,6 +12,7 @@
  * The file is mapped, not read: that needs no memory of our own, however large it is, and leaves no
  * descriptor of it. Then all rights go, and only then somebody looks at its bytes. */
 #include "base/err.h"
+#include "base/old_glibc.h"
 #include "base/scan.h"
 #include "base/slice.h"
 #include "extract/child.h"

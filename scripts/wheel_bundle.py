@@ -157,17 +157,19 @@ def add_licences(tree: Path, libraries: set[Path]) -> None:
     (to / "README.txt").write_text(INDEX_HEAD + "".join(f"{line}\n" for line in lines))
 
 
-def unique_name(name: str, content: Path) -> str:
+def unique_name(name: str, *files: Path) -> str:
     """A process loads one library of a name, and another package may bring another version."""
     stem, _, rest = name.partition(".")
-    return f"{stem}-{hashlib.sha256(content.read_bytes()).hexdigest()[:8]}.{rest}"
+    content = b"".join(file.read_bytes() for file in files)
+    return f"{stem}-{hashlib.sha256(content).hexdigest()[:8]}.{rest}"
 
 
 def build_compat(folder: Path) -> Path:
-    source = ROOT / "python/glibc_compat.c"
-    made = folder / unique_name("libshoalcompat.so", source)
-    output_of(*CC, "-std=c17", "-D_GNU_SOURCE", "-O2", "-fPIC", "-shared", "-s", "-o", made, source,
-              f"-Wl,-soname,{made.name}", "-Wl,--no-as-needed", *(LIBRARIES / n for n in OLD_PARTS))
+    sources = [ROOT / "python/glibc_compat.c", ROOT / "base/old_glibc.c"]
+    made = folder / unique_name("libshoalcompat.so", *sources)
+    output_of(*CC, "-std=c17", "-D_GNU_SOURCE", "-DSHOAL_FOR_WHEEL", f"-I{ROOT}", "-O2", "-fPIC",
+              "-shared", "-s", "-o", made, *sources, f"-Wl,-soname,{made.name}",
+              "-Wl,--no-as-needed", *(LIBRARIES / n for n in OLD_PARTS))
     return made
 
 

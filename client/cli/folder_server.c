@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/old_glibc.h"
 #include "base/rand.h"
 #include "base/sibling.h"
 #include "client/cli/cli.h"

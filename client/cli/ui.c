@@ -1,4 +1,5 @@
 /* shoal ui: opens the console in a browser. For a folder it stays, to keep the server running. */
+#include "base/old_glibc.h"
 #include "client/cli/folder_wait.h"
 #include "client/cli/progress.h"
 #include "client/cli/terminal.h"

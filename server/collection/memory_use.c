@@ -1,5 +1,6 @@
 #include "server/collection/memory_use.h"
 
+#include "base/old_glibc.h"
 #include "server/collection/memory_group.h"
 
 #include <fcntl.h>

@@ -3,6 +3,7 @@
 #include "base/disk.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/old_glibc.h"
 #include "base/thread.h"
 
 #include <assert.h>

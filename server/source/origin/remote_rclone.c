@@ -6,6 +6,7 @@
 #include "base/disk.h"
 #include "base/json/json_members.h"
 #include "base/log.h"
+#include "base/old_glibc.h"
 #include "base/scan.h"
 #include "server/source/origin/remote.h"
 #include "sync/files.h"
