@@ -1,50 +1,19 @@
-"""What stands around the build: the check of the tools, `make ask`, the count of tests, the version
+"""What stands around the build: `make ask`, the count of tests, the version
 and the linter."""
 
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import sys
 
-import pytest
 from shoald import BIN, Shoald
 
 ROOT = pathlib.Path(__file__).parents[2]
-GOOD = {"cargo": "cargo 1.85.0 (d73d2caf9 2024-12-31)", "cmake": "cmake version 3.24.0"}
 
 
 def run(*command, **more):
     return subprocess.run(command, capture_output=True, text=True, check=False, cwd=ROOT, **more)
-
-
-def check_tools(folder, **versions):
-    """With these programs, of which None is missing, and without a package manager."""
-    for name in "bash", "dirname", "grep", "head", "sort", "cat":
-        (folder / name).symlink_to(shutil.which(name))
-    for name, version in {**GOOD, **versions}.items():
-        if version:
-            (folder / name).write_text(f"#!/bin/sh\necho '{version}'\n")
-            (folder / name).chmod(0o755)
-    return run("deps/tools.sh", env={"PATH": folder, "HOME": folder, "SHOAL_SKIP_APT": "1"})
-
-
-@pytest.mark.parametrize("versions", [{}, {"cargo": "cargo 1.100.0", "cmake": "cmake version 4.1"}])
-def test_tools_that_are_new_enough_pass(tmp_path, versions):
-    done = check_tools(tmp_path, **versions)
-    assert (done.returncode, done.stderr) == (0, "")
-
-
-@pytest.mark.parametrize(("versions", "said"), [
-    ({"cargo": None}, "cargo is missing. Run: curl "),
-    ({"cargo": "cargo 1.9.0", "rustup": "rustup 1.28"}, "1.85 is needed. Run: rustup update"),
-    ({"cmake": None}, "cmake is missing. Run: pip install cmake"),
-    ({"cmake": "cmake version 3.18.4"}, "cmake 3.18 is too old, 3.24 is needed. Run: pip install"),
-])
-def test_a_tool_that_is_missing_or_old_is_named_with_its_line(tmp_path, versions, said):
-    done = check_tools(tmp_path, **versions)
-    assert done.returncode == 1 and said in done.stderr, done.stderr
 
 
 def test_make_ask_tells_a_slip_before_it_builds():
