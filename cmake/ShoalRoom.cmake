@@ -12,8 +12,7 @@ function(shoal_optimise target temperature)
         target_compile_options(${target} PRIVATE -O0 -g0 -w)
     endif()
     # A fifth of the time goes into reading these.
-    set(headers assert.h errno.h inttypes.h math.h pthread.h stdatomic.h stdio.h stdlib.h string.h
-        unistd.h)
+    set(headers assert.h errno.h inttypes.h math.h pthread.h stdatomic.h stdio.h stdlib.h string.h)
     list(TRANSFORM headers REPLACE ".+" "$<$<COMPILE_LANGUAGE:C>:<\\0$<ANGLE-R>>")
     target_precompile_headers(${target} PRIVATE ${headers})
 endfunction()

@@ -15,7 +15,6 @@ extern "C" {
 #include "base/json/json_number.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstring>
 #include <new>
 #include <simdjson.h>
@@ -202,10 +201,7 @@ void json_build_f64(struct json_builder *b, double v)
 
 void json_build_f32(struct json_builder *b, float v)
 {
-    char digits[JSON_NUMBER_MAX];
-    double wide = 0;
-    (void)std::from_chars(digits, digits + json_number_f32(v, digits), wide);
-    json_build_f64(b, wide);
+    json_build_f64(b, json_number_widen(v));
 }
 
 void json_build_floats(struct json_builder *b, struct slice floats)

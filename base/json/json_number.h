@@ -14,6 +14,8 @@ extern "C" {
 /* Finite values only. Writes no terminator and returns the length. */
 size_t json_number_f64(double v, char out[JSON_NUMBER_MAX]);
 size_t json_number_f32(float v, char out[JSON_NUMBER_MAX]);
+/* Returns the double that the shortest text of a finite float stands for. */
+double json_number_widen(float v);
 
 #ifdef __cplusplus
 }

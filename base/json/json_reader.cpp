@@ -265,7 +265,7 @@ enum json_kind json_kind(struct json_value v)
     element e = to_element(v);
     enum json_kind kind = kind_of(e.type());
     // simdjson reads a small non-negative integer as signed.
-    return kind == JSON_I64 && int64_t(e.get_int64().value_unsafe()) >= 0 ? JSON_U64 : kind;
+    return kind == JSON_I64 && e.is_uint64() ? JSON_U64 : kind;
 }
 
 bool json_is_utf8(struct slice text)

@@ -29,7 +29,7 @@ cp build/release/compile_commands.json ..
 AS_USER = ["setpriv", "--reuid=1000", "--regid=1000", "--clear-groups"]
 CERTIFICATES = "/srv/certificates.pem"
 TRUSTING = ("SSL_CERT_FILE", "CURL_CA_BUNDLE", "PIP_CERT", "CARGO_HTTP_CAINFO", "CONDA_SSL_VERIFY",
-            "MAMBA_SSL_VERIFY")  # fmt: skip
+            "MAMBA_SSL_VERIFY", "REQUESTS_CA_BUNDLE")  # fmt: skip
 
 
 def check(printed, home, hub):
