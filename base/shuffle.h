@@ -6,8 +6,9 @@
 #if defined(__clang__) || __GNUC__ >= 12
 #define SHUFFLE __builtin_shufflevector
 #else
-/* A comparison has the type of integers that the indices need. */
-#define SHUFFLE(a, b, ...) __builtin_shuffle(a, b, (__typeof__((a) < (b))){ __VA_ARGS__ })
+/* The lanes of a comparison have the type of integers that the indices need. */
+#define SHUFFLE_INDICES(a) __typeof__(((a) < (a))[0]) __attribute__((vector_size(sizeof(a))))
+#define SHUFFLE(a, b, ...) __builtin_shuffle(a, b, (SHUFFLE_INDICES(a)){ __VA_ARGS__ })
 #endif
 
 #endif
