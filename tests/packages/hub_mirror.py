@@ -27,6 +27,11 @@ class Mirror(Hub):
         self.lock = threading.Lock()
         self.checksums = {}
 
+    def serve(self, home):
+        """Leaves a home of python_package.py without models, and with this hub."""
+        home.env.pop("SHOALD_MODELS", None)
+        home.env["HF_ENDPOINT"] = self.url
+
     def find(self, repository, revision, name):
         revision = "main" if revision == COMMIT else revision
         path = CACHE / "hub" / repository / revision / name

@@ -3,6 +3,7 @@
 import pathlib
 import re
 
+from hub_mirror import Mirror
 from python_package import ROOT, Home, run
 
 OF_EVERY_SYSTEM = {"libc", "libm", "libdl", "libpthread", "librt", "libresolv", "libutil",
@@ -40,3 +41,12 @@ def test_the_wheel_stands_alone(wheel, tmp_path):
     for pattern in ("pdfium/pdfium.txt", "faiss/*", "nng/*", "mbedtls/*", "crates/raft-*/*",
                     "common/LGPL-2.1", "linked.txt"):
         assert list(licences.glob(pattern)), pattern
+
+
+def test_the_first_answer_fetches_its_models_through_the_redirecting_hub(wheel, tmp_path):
+    home = Home(tmp_path, wheel)
+    with Mirror() as hub:
+        hub.serve(home)
+        answer = home.run("venv/bin/shoal", "ask", "./notes", "When does the harbour open?")
+    assert "The harbour opens at six." in answer and "notes/harbour.txt" in answer
+    assert hub.storage_asked
