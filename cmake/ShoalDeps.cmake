@@ -42,7 +42,11 @@ endforeach()
 
 # The compiler cache outlives a checkout, and serves all checkouts alike: they compile with paths
 # relative to their root. The compiler's list of included files spares it a run of the preprocessor.
-find_program(SHOAL_CCACHE ccache)
+# It costs a first build a fifth more, so only tests install it. A build tree that began without it
+# stays so, or all would be compiled again.
+if(NOT DEFINED CACHE{SHOAL_CCACHE})
+    find_program(SHOAL_CCACHE ccache)
+endif()
 if(SHOAL_CCACHE AND NOT CMAKE_C_COMPILER_LAUNCHER)
     set(CMAKE_C_COMPILER_LAUNCHER env "CCACHE_DIR=${SHOAL_CACHE_DIR}/ccache"
         "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_DEPEND=1
