@@ -74,6 +74,7 @@ static const struct config_option table[] = {
     { OPTION("expand", CONFIG_STRING, "UNIT", NULL),
       .help = "read: widens the range to a whole block or section." },
     { FLAG("write"), .help = "mcp: also offers the tools that store and delete documents." },
+    { FLAG("brief"), .help = "mcp: search and ask give short texts by default." },
     { FLAG("dry-run"),
       .help = "cluster, model shrink, model adapt: shows what would happen, and changes nothing." },
     { FLAG("force"),

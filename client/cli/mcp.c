@@ -105,12 +105,19 @@ static char *relay(const struct relayed_request *q, struct shoal *db, const char
                    struct errbuf *why)
 {
     char name[CLI_PATH_MAX];
-    char target[CLI_PATH_MAX + 64];
+    char target[CLI_PATH_MAX + 96];
     char text[SHOAL_WHY_MAX];
     char *reply = NULL;
     const bool is_bound = collection != NULL && cli_escape(name, sizeof(name), collection);
-    (void)snprintf(target, sizeof(target), "/mcp?relay=true%s%s%s",
-                   config_bool(q->relay->cli->options, "write") ? "&write=true" : "",
+    const struct cli *cli = q->relay->cli;
+    char timeout[32] = "";
+    if (config_is_set(cli->options, "timeout") && cli->timeout_ms >= 2000) {
+        /* The server ends a second earlier, so that its result still arrives. */
+        (void)snprintf(timeout, sizeof(timeout), "&timeout=%u", (cli->timeout_ms / 1000) - 1);
+    }
+    (void)snprintf(target, sizeof(target), "/mcp?relay=true%s%s%s%s%s", timeout,
+                   config_bool(cli->options, "write") ? "&write=true" : "",
+                   config_bool(cli->options, "brief") ? "&brief=true" : "",
                    is_bound ? "&collection=" : "", is_bound ? name : "");
     const int status = shoal_call(db, "POST", target, q->line, &reply, text);
     if (status != SHOAL_E_OK) {

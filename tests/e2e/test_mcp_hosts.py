@@ -10,6 +10,7 @@ from mcp_messages import call_tool, message, post
 from provider import Provider, silence
 from schemas import faults
 from shoald import Shoald, rounds, scaled, until
+from test_mcp import relay
 from test_tools import GUIDE
 
 KEPT = "The key is kept in the blue drawer."
@@ -72,6 +73,9 @@ def test_a_brief_address_gives_short_texts_unasked(rig):
         rig, "search", text="pilot", max_tokens=300)
     asked = {"question": QUESTION, "effort": "quick"}
     assert use(rig, "ask", "&brief=true", **asked) == use(rig, "ask", **asked, brief=True)
+    (reply,) = relay(f"http://{rig.server.http}", [message("tools/list")], "c", "--write",
+                     "--brief", "--timeout=2m").values()
+    assert reply["result"]["tools"] == list(listed.values())
 
 
 def filled(tool, **given):
