@@ -30,7 +30,7 @@ fill() {
 # An environment cannot be moved, so a file marks the finished directory.
 create() {
     [ ! -f "$FINAL/ready" ] || return 0
-    [ -n "$(conda_program)" ] || die "the build's tools must be renewed: install micromamba or conda"
+    [ -n "$(conda_program)" ] || die "the tools must be renewed: install micromamba or conda"
     rm -rf "$FINAL"
     run_logged "conda-forge's packages" "$SHOAL_CACHE/logs/conda-$KEY.log" fill "$1"
     touch "$FINAL/ready"

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-enum token_type {
+enum mp_type {
     T_BAD,
     T_NIL,
     T_BOOL,
@@ -37,8 +37,8 @@ enum first_byte {
     NEGATIVE = 0xe0
 };
 
-struct token {
-    enum token_type type;
+struct mp_token {
+    enum mp_type type;
     uint64_t n;
 };
 
@@ -162,25 +162,25 @@ static size_t left(const struct mp_reader *r)
     return (size_t)(r->end - r->at);
 }
 
-static struct token fail(struct mp_reader *r)
+static struct mp_token fail(struct mp_reader *r)
 {
     r->failed = SHOAL_EPROTO;
-    return (struct token){ T_BAD, 0 };
+    return (struct mp_token){ T_BAD, 0 };
 }
 
-static struct token short_token(unsigned first)
+static struct mp_token short_token(unsigned first)
 {
     if (first < FIXMAP || first >= NEGATIVE) {
-        return (struct token){ first < FIXMAP ? T_UINT : T_INT, first };
+        return (struct mp_token){ first < FIXMAP ? T_UINT : T_INT, first };
     }
     if (first < FIXSTR) {
-        return (struct token){ first < FIXARRAY ? T_MAP : T_ARRAY, first & 0x0f };
+        return (struct mp_token){ first < FIXARRAY ? T_MAP : T_ARRAY, first & 0x0f };
     }
-    return (struct token){ T_STR, first - FIXSTR };
+    return (struct mp_token){ T_STR, first - FIXSTR };
 }
 
 /* Reads one token, and leaves the bytes of a string where they are. T_BAD has failed the reader. */
-static struct token get_token(struct mp_reader *r)
+static struct mp_token get_token(struct mp_reader *r)
 {
     if (r->failed != SHOAL_OK || r->at == r->end) {
         return fail(r);
@@ -190,7 +190,7 @@ static struct token get_token(struct mp_reader *r)
         return short_token(first);
     }
     const size_t width = forms[first - NIL].width;
-    struct token t = { forms[first - NIL].type, first == YES };
+    struct mp_token t = { forms[first - NIL].type, first == YES };
     if (t.type == T_BAD || width > left(r)) {
         return fail(r);
     }
@@ -206,14 +206,14 @@ static struct token get_token(struct mp_reader *r)
 }
 
 /* Returns the number of a token of this type. Any other fails the reader, and gives 0. */
-static uint64_t get_number(struct mp_reader *r, enum token_type type)
+static uint64_t get_number(struct mp_reader *r, enum mp_type type)
 {
-    const struct token t = get_token(r);
+    const struct mp_token t = get_token(r);
     return t.type == type ? t.n : fail(r).n;
 }
 
 /* Every byte or value that a length counts takes at least one byte. */
-static size_t get_length(struct mp_reader *r, enum token_type type, size_t len_max)
+static size_t get_length(struct mp_reader *r, enum mp_type type, size_t len_max)
 {
     const uint64_t len = get_number(r, type);
     return len <= len_max && len <= left(r) ? len : fail(r).n;
@@ -237,7 +237,7 @@ float mp_get_f32(struct mp_reader *r)
     return v;
 }
 
-static struct slice get_bytes(struct mp_reader *r, enum token_type type, size_t len_max)
+static struct slice get_bytes(struct mp_reader *r, enum mp_type type, size_t len_max)
 {
     const size_t len = get_length(r, type, len_max);
     if (r->failed != SHOAL_OK) {
@@ -288,7 +288,7 @@ void mp_skip(struct mp_reader *r)
             }
         }
         open[depth]--;
-        const struct token t = get_token(r);
+        const struct mp_token t = get_token(r);
         if (t.type == T_ARRAY || t.type == T_MAP) {
             uint64_t values = t.n * (t.type == T_MAP ? 2 : 1);
             if (depth + 1 == MP_DEPTH_MAX || values > left(r)) {

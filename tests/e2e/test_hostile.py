@@ -54,7 +54,7 @@ def attack(server):
     return tools
 
 
-@pytest.mark.skipif(TOOL is None, reason="slowhttptest is not installed (deps/apt.txt)")
+@pytest.mark.skipif(TOOL is None, reason="slowhttptest is not installed (deps/apt_test.txt)")
 @pytest.mark.skipif(SLOWDOWN > 1, reason="a sanitizer's memory says nothing of ours")
 def test_slow_clients_hold_up_nobody(server):
     body = b'{"query": [1, 0, 0, 1], "limit": 10}'

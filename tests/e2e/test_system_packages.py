@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[2]
-BASICS = """bash dirname grep head tail sort cat awk sed comm cut xargs mkdir mktemp ln rm touch date
-env flock sha256sum basename sleep nproc stat cp mv""".split()
+BASICS = """bash dirname grep head tail sort cat awk sed comm cut xargs mkdir mktemp ln rm touch
+date env flock sha256sum basename sleep nproc stat cp mv""".split()
 GOOD = {
     "cargo": "echo cargo 1.85.0",
     "cmake": "echo cmake version 3.22.1",

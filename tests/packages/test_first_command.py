@@ -1,4 +1,4 @@
-"""The README's first command, from a clean clone of the last commit with an empty cache, and through
+"""The README's first command, from a clean clone of the last commit with an empty cache, through
 the redirecting hub. Each case compiles everything, which takes about 15 minutes on two cores."""
 
 import json
