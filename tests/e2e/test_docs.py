@@ -4,6 +4,7 @@ messages that pages name exist.
 
 In what is printed, "..." stands for anything, and numbers with a point may differ."""
 
+import functools
 import json
 import os
 import pathlib
@@ -192,9 +193,10 @@ def test_each_option_has_its_line(program, word, page):
     assert options == rows and len(rows) > 9
 
 
+@functools.cache
 def anchors(page):
-    for heading in re.findall(r"^#+ (.*)$", page.read_text(), re.M):
-        yield re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
+            for heading in re.findall(r"^#+ (.*)$", page.read_text(), re.M)}
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))

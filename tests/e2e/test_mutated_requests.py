@@ -15,10 +15,10 @@ from every_route import MODEL_REQUESTS
 from mutate import mutated, unchanged
 from openapi import OpenApi
 from schemas import faults, reply_faults
-from shoald import ALL_ROLES, QUICK_VECTORS, Shoald, scaled
+from shoald import ALL_ROLES, QUICK_VECTORS, Shoald, rounds, scaled
 from victims import Victims
 
-ROUNDS = int(os.environ.get("SHOAL_TEST_ROUNDS", "5"))
+ROUNDS = int(os.environ.get("SHOAL_TEST_ROUNDS", rounds(2, 5)))
 SEED = int(os.environ["SHOAL_TEST_SEED"])
 SECONDS_MAX = 30
 PLACES = ["", ".", "..", "%00", "%ff", "%2f", "a%2Fb", "-1", "0", "1.5", "18446744073709551616",
