@@ -194,13 +194,14 @@ static struct mp_token get_token(struct mp_reader *r)
     if (t.type == T_BAD || width > left(r)) {
         return fail(r);
     }
+    if (t.type == T_INT && *r->at <= INT8_MAX) {
+        t.type = T_UINT;
+    }
     for (size_t i = 0; i < width; i++) {
         t.n = t.n << 8 | *r->at++;
     }
-    if (t.type == T_INT && t.n >> (8 * width - 1) == 0) {
-        t.type = T_UINT;
-    } else if (t.type == T_EXT) { /* Its length counts the byte that names the extension. */
-        t.n = 1 + (width > 0 ? t.n : 1u << (first - FIXEXT1));
+    if (t.type == T_EXT) { /* Its length counts the byte that names the extension. */
+        t.n = 1 + (first < FIXEXT1 ? t.n : 1u << (first - FIXEXT1));
     }
     return t;
 }

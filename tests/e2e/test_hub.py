@@ -145,9 +145,8 @@ def test_a_failed_download_does_not_fail_the_build(home, models, small_tree):
     def build():
         env = home | {"HF_ENDPOINT": hub.url, "SHOAL_CACHE": str(small_tree / "cache")}
         env["PATH"] = f"{small_tree}/fake:{env['PATH']}"
-        done = subprocess.run(
-            [small_tree / "scripts/build.sh"], env=env, capture_output=True, text=True
-        )
+        command = [small_tree / "scripts/build.sh"]
+        done = subprocess.run(command, env=env, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stderr
         (listing,) = small_tree.glob("cache/models-*/models.json")
         return done.stderr, json.loads(listing.read_text())

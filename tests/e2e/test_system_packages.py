@@ -9,7 +9,7 @@ import pytest
 
 ROOT = Path(__file__).parents[2]
 BASICS = """bash dirname grep head tail sort cat awk sed comm cut xargs mkdir mktemp ln rm touch
-date env flock sha256sum basename sleep nproc stat cp mv""".split()
+date env flock sha256sum basename sleep nproc stat cp mv"""
 GOOD = {
     "cargo": "echo cargo 1.85.0",
     "cmake": "echo cmake version 3.22.1",
@@ -44,10 +44,11 @@ def provide(home, programs, missing_headers=""):
     """Runs the script on a system with these programs, of which None is missing."""
     write_programs(home / "bin", GOOD | programs)
     write_programs(home / "new", {name: GOOD[name] for name in ("cargo", "cmake")})
-    for name in BASICS:
+    for name in BASICS.split():
         (home / "bin" / name).symlink_to(shutil.which(name))
     env = {"PATH": home / "bin", "HOME": home, "HEADERS": missing_headers}
-    return subprocess.run([ROOT / "deps/tools.sh"], env=env, capture_output=True, text=True)
+    command = [ROOT / "deps/tools.sh"]
+    return subprocess.run(command, env=env, capture_output=True, text=True, check=False)
 
 
 @pytest.mark.parametrize("programs", [{}, {"cargo": "echo cargo 1.100.0", "cmake": "echo 4.1"}])
