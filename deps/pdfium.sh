@@ -13,7 +13,7 @@ unpack() {
     local work=$1 venv=$2
     [ -z "$SHOAL_CROSS" ] || export PIP_PLATFORM="manylinux_2_17_aarch64 manylinux_2_28_aarch64"
     "$venv/bin/python" -m pip download --disable-pip-version-check --no-input --no-deps \
-        --ignore-requires-python --only-binary :all: --require-hashes \
+        --python-version 3.12 --only-binary :all: --require-hashes \
         -r "$DEPS_DIR/pdfium.txt" -d "$work"
     "$venv/bin/python" -m zipfile -e "$work"/*.whl "$work/wheel"
     mkdir -p "$FINAL.partial/lib" "$FINAL.partial/licenses"
