@@ -70,7 +70,7 @@ test-clients: test-deps ## the official clients and the frameworks' stores, from
 test-released: test-deps release ## the end-to-end and Python tests of the last two releases, against these programs
 	@scripts/test_released.sh
 
-release-check: test-deps ## all that is too slow for CI, for hours; ONLY="upgrade tsan" for some parts
+release-check: test-deps ## all that is too slow for CI, in parts with fixed seeds; ONLY="upgrade tsan-1" for some
 	@scripts/release_check.sh $(ONLY)
 
 wheel: portable ## the Python package, in build/dist

@@ -36,7 +36,11 @@ done
 parts long 3 "scripts/test.sh long"
 for file in tests/packages/test_*.{py,sh}; do
     name=${file#*/test_}
-    part "packages-${name%.*}" "make release && scripts/test_packages.sh ${name%.*}"
+    [ "$name" = first_command.py ] ||
+        part "packages-${name%.*}" "make release && scripts/test_packages.sh ${name%.*}"
+done
+for system in this_system debian_11 debian_13 without_root; do
+    part "first-$system" "PYTEST_ADDOPTS='-k $system' scripts/test_packages.sh first_command"
 done
 parts clients 3 "make test-clients"
 parts tsan 2 "make tsan"

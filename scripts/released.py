@@ -80,6 +80,7 @@ def environment(release: str, tree: Path) -> dict[str, str]:
         "SHOAL_TEST_SEED": "1", **os.environ, "SHOAL_RELEASE": release, "SHOAL_VERSION": version[0],
         "SHOAL_BIN_DIR": str(BUILD / "bin"), "SHOAL_LIB_DIR": str(BUILD / "lib"),
         "SHOAL_MODELS": str((BUILD / "models").resolve()), "SHOAL_TEST_FILES": str(tree / "tests"),
+        "SHOAL_SETTINGS": "/nonexistent",
         "SHOAL_TEST_DIR": str(BUILD / "release/tests"), "XDG_CONFIG_HOME": str(tree / "config"),
         "OMP_NUM_THREADS": "1", "GOMP_SPINCOUNT": "5000", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
         "PYTHONPATH": str(tree / "plugin"),

@@ -38,6 +38,7 @@ set(SHOAL_TEST_ENVIRONMENT
     "SHOAL_VERSION=${PROJECT_VERSION}"
     "SHOAL_TEST_FILES=${CMAKE_CURRENT_SOURCE_DIR}"
     "SHOAL_TEST_SLOWDOWN=${SHOAL_TEST_SLOWDOWN}"
+    "SHOAL_SETTINGS=/nonexistent" # A developer's own provider gets no text of the tests.
     "OMP_NUM_THREADS=1"
     "GOMP_SPINCOUNT=5000"
     "ASAN_OPTIONS=${asan_options}"
