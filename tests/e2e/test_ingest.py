@@ -236,7 +236,8 @@ def test_a_folder_that_has_come_back_empty_keeps_its_documents_but_an_emptied_on
     assert "disk/b: it is empty" in here.ingest("--sync", "disk", code=1)[1]
     assert set(here.stored()) == {"disk/b/c.txt"}
     (here.path / "disk/b/.keep").touch()
-    assert here.ingest("--sync", "disk")[1] == "" and not here.stored()
+    (note,) = here.ingest("--sync", "disk")[1].splitlines()
+    assert note.startswith("shoal: left out as hidden: disk/b/.keep;") and not here.stored()
 
 
 def test_readers_change_without_storing_again(here):
