@@ -57,6 +57,10 @@ class Test:
         for setting in self.environment:
             name, _, value = setting.partition("=")
             os.environ[name] = value
+        # A job in the background inherits these as ignored, and tests send them to their programs.
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        for number in (signal.SIGHUP, signal.SIGQUIT):
+            signal.signal(number, signal.SIG_DFL)
         if self.is_forked():
             return run_pytest(self.command[3:])
         for ignored_by_python in (signal.SIGPIPE, signal.SIGXFSZ):
