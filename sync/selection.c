@@ -19,7 +19,7 @@
 #define NAMES_MAX 5 /* that a line lists */
 #define LINE_BYTES_MAX ((NAMES_MAX + 1) * (size_t)PATH_MAX)
 #define INCLUDE_HINT "; --include '*' takes all files, --include PATTERN only those that match"
-#define NEGATION_HINT "; a line !NAME in .shoalignore takes one in"
+#define NEGATION_HINT "; a line !BASENAME in .shoalignore takes one in"
 
 /* These are the conventional names of files with passwords, tokens or private keys, as lines of a
  * .gitignore. docs/documents.md lists them too. */

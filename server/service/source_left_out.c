@@ -8,9 +8,9 @@
 
 #define TEXT_BYTES_MAX 4096
 /* With these, the phrase fits one warning. */
-#define NAMES_BYTES_MAX 100
+#define NAMES_BYTES_MAX 98
 #define LEAD "files or folders not searched: "
-#define REMEDY "; a line !NAME in .shoalignore takes one in"
+#define REMEDY "; a line !BASENAME in .shoalignore takes one in"
 /* This holds for every folder, and so tells nothing of the files that a filter hides. */
 #define RULES_ALONE LEAD "any that are hidden or ignored, or hold secrets"
 

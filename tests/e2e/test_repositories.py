@@ -103,7 +103,7 @@ def test_results_say_what_is_left_out_without_nagging(user):
     assert user.run("grep", "./say", WORD)[1] == ""
     fill(folder, {".env": WORD, ".notes/b.md": WORD})
     unasked = "1 hidden (say/.notes), 1 of secrets (say/.env)"
-    everything = unasked + ", 1 by .gitignore, 1 by .shoalignore; a line !NAME in .shoalignore"
+    everything = unasked + ", 1 by .gitignore, 1 by .shoalignore; a line !BASENAME in .shoalignore"
     assert unasked + ";" in user.run("grep", "./say", WORD)[1]
     out, err = user.run("grep", "./say", "absent", code=1)
     assert out == "" and everything in err

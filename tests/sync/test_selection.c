@@ -127,7 +127,7 @@ static void test_rules_decide_in_their_order(void **state)
     check_taken("p", NULL, NULL, ".plan a.md b.bak kept.log own.log ",
                 "as editors' copies or system files: p/");
     check_taken("p", NULL, NULL, ".plan a.md b.bak kept.log own.log ",
-                "as hidden: p/.notes; a line !NAME");
+                "as hidden: p/.notes; a line !BASENAME");
     check_taken("p", "*", "*.*\n!.notes", "", "as hidden: p/.notes;");
     check_taken("p", ".no*\n.env", NULL, ".notes ", "as files of secrets: p/.env;");
     check_taken("p/src", NULL, NULL, "own.log ", "by .gitignore: p/src/other.log; --include");
