@@ -67,7 +67,7 @@ test-sanitized: test-deps ## the unit tests again, under AddressSanitizer and Un
 test-clients: test-deps ## the official clients and the frameworks' stores, from their registries, against a server
 	@scripts/test.sh clients
 
-test-released: test-deps release ## the end-to-end and Python tests of the last two releases, against these programs
+test-released: test-deps release ## the end-to-end and Python tests of the last three releases, against these programs
 	@scripts/test_released.sh
 
 release-check: test-deps ## all that is too slow for CI, in parts with fixed seeds; ONLY="upgrade tsan-1" for some

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 FILE = Path(__file__).resolve().parents[1] / "tests/released.txt"
-RELEASES = ("49a14de0", "b66db40e")
+RELEASES = ("49a14de0", "b66db40e", "e6d6c667")
 NOT_RUN = "not run"
 BREAKS = "real breaks"
 SECTIONS = ("wrong result", "refusal succeeds", "internals", "for people", "contradictions",
@@ -33,6 +33,16 @@ class Verdict:
     lines: list[str] = field(default_factory=list)
 
 
+def releases_of(word: str) -> tuple[str, ...]:
+    """A line names "all", one release, or a range such as "..b66db40e" that includes its ends."""
+    first, dots, last = (".." if word == "all" else word).partition("..")
+    if not {first, last} <= {*RELEASES, ""}:
+        return ()
+    if not dots:
+        return (first,)
+    return RELEASES[RELEASES.index(first or RELEASES[0]) : RELEASES.index(last or RELEASES[-1]) + 1]
+
+
 def parse(text: str, release: str) -> list[Entry]:
     entries, section = [], None
     for line in text.splitlines():
@@ -44,9 +54,9 @@ def parse(text: str, release: str) -> list[Entry]:
                 raise ValueError(f"{line} is no reason that counts: {', '.join(SECTIONS)}")
             continue
         words = line.split(maxsplit=2)
-        if section is None or len(words) < 3 or words[0] not in (*RELEASES, "all"):
+        if section is None or len(words) < 3 or not releases_of(words[0]):
             raise ValueError(f"expected RELEASE TEST REASON below a [section]: {line}")
-        if words[0] in (release, "all"):
+        if release in releases_of(words[0]):
             entries.append(Entry(section, words[1], words[2]))
     return entries
 

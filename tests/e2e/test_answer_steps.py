@@ -499,6 +499,7 @@ def test_a_trusted_model_is_checked_too(trusted, ask, model_says, written):
     assert answer["answer"].startswith(written) and answer["verdict"] == "unverified"
     assert answer["sentences"][0]["mark"] == "contradicted"
     assert answer["answer"] == f"{written} [contradicted]"
+    assert answer["notes"] == [f'(Contradicted: "{written}")']
     assert answer["confidence"] < least_confidence(answer)
 
 
@@ -519,6 +520,7 @@ def test_a_trusted_reply_keeps_its_form_and_gets_marks(trusted, ask_of, model_sa
     marks = [s["mark"] for s in answer["sentences"]]
     assert [mark == "supported" for mark in marks] == [True, False] * 3 + [False]
     assert marks[-1] == "contradicted" and "35 + 59 is not 99" in answer["notes"][0]
+    assert len(answer["notes"][1].splitlines()) == 4
 
 
 def test_a_reply_with_more_sentences_than_are_checked_is_whole(trusted, ask, model_says):

@@ -26,6 +26,12 @@ def judge(results, whole_files=()):
     return dict(verdict.counts), verdict.lines
 
 
+def test_a_range_includes_its_ends_and_no_other_release():
+    text = "[internals]\n..b66db40e test_a.py::test_old  why\nb66db40e.. test_a.py::test_new  why"
+    found = {r: [e.test[-3:] for e in released_list.parse(text, r)] for r in released_list.RELEASES}
+    assert found == {"49a14de0": ["old"], "b66db40e": ["old", "new"], "e6d6c667": ["new"]}
+
+
 @pytest.mark.parametrize("test", ["test_a.py::test_help", "test_a.py::test_help[a b]",
                                   "test_a.py::test_rank[x-fast]"])
 def test_a_listed_failure_counts_as_skipped(test):

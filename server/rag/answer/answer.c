@@ -184,7 +184,7 @@ static const struct json_key done_keys[] = {
     { JSON_FIELD("abstained", struct answer, abstained),
       .description = "Whether no answer was found in the documents." },
     { JSON_FIELD("answer", struct answer, text),
-      .description = "The text, with the notes at its end." },
+      .description = "The text, with a mark behind each doubtful sentence and the other notes at its end." },
     { JSON_FIELD_AS("verdict", struct answer, verdict, verdict_type),
       .description = "`verified`: passages support each sentence, and the confidence is high. "
                      "`unverified`: read the citations. `conflicting`: documents disagree." },
@@ -198,7 +198,8 @@ static const struct json_key done_keys[] = {
     { JSON_FIELD_POINTER("nearest", struct answer, nearest, passage_citation_type),
       .if_empty = JSON_LEFT_OUT, .description = "The closest passage, if there is no answer." },
     { JSON_FIELD_ARRAY("notes", struct answer, notes, notes_len, json_slice_type),
-      .description = "Reasons why the answer may be incomplete." },
+      .description = "Reasons why the answer may be incomplete, and the sentences that are "
+                     "contradicted or not confirmed." },
     { JSON_FIELD("hint", struct answer, hint), .if_empty = JSON_LEFT_OUT,
       .description =
           "Shown once, to the operator: what `--model best` has chosen, or would choose." },

@@ -15,7 +15,7 @@
 
 #define ANSWER_SENTENCES_MAX 256
 #define ANSWER_SOURCES_MAX 3
-#define ANSWER_NOTES_MAX 18
+#define ANSWER_NOTES_MAX 19
 #define ANSWER_TRACE_MAX 64
 
 /* The steps of an answer, in their order. Those from "files" to "write" can give one. */
@@ -102,7 +102,8 @@ struct answer {
     struct slice understood;       /* the question as it was answered; empty: as it was asked */
     const struct passage *nearest; /* It came nearest, if there is no answer; may be NULL. */
     bool is_generated; /* A language model has written it. Otherwise it is taken from passages. */
-    /* A note says why the answer may be incomplete. The text ends with the notes as well. */
+    /* A note says why the answer may be incomplete. The text ends with the notes as well, but for
+     * the last one if that names the marked sentences. */
     struct slice notes[ANSWER_NOTES_MAX];
     size_t notes_len;
     const char *hint;    /* The service sets it; may be NULL. */

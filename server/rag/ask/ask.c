@@ -2,7 +2,7 @@
 
 #include "server/rag/answer/quote.h"
 #include "server/rag/answer/verify.h"
-#include "server/rag/ask/answer_run.h"
+#include "server/rag/ask/marking.h"
 #include "server/rag/ask/short_answer.h"
 #include "server/rag/ask/sources.h"
 #include "server/rag/calibration.h"
@@ -202,6 +202,16 @@ static enum shoal_err note_written(struct answer_run *a)
     return rc == SHOAL_OK && strcmp(a->out->generation.finish, "length") == 0
                ? note(a, "(The language model was stopped at its limit of tokens.)")
                : rc;
+}
+
+/* The text has a mark behind each of these sentences, so it does not repeat this note. */
+static enum shoal_err note_doubts(struct answer_run *a)
+{
+    struct answer *out = a->out;
+    assert(out->notes_len < ANSWER_NOTES_MAX);
+    const enum shoal_err rc = marking_name_doubts(a, &out->notes[out->notes_len]);
+    out->notes_len += rc == SHOAL_OK && out->notes[out->notes_len].len > 0;
+    return rc;
 }
 
 /* Tells what has kept a language model from its work. One cause is enough. */
@@ -469,6 +479,7 @@ static enum shoal_err answer_question(struct answer_run *a, bool *begun, struct 
     rc = rc == SHOAL_OK ? say_answer(a, why) : rc;
     rc = rc == SHOAL_OK ? doubt_unconfirmed(a) : rc;
     rc = rc == SHOAL_OK ? add_notes(a) : rc;
+    rc = rc == SHOAL_OK ? note_doubts(a) : rc;
     return rc == SHOAL_OK ? finish(a) : rc;
 }
 

@@ -2,12 +2,14 @@
 
 #include "base/scan.h"
 #include "text/sentence.h"
+#include "text/utf8.h"
 
 #include <ctype.h>
 #include <math.h>
 
 #define LEAD_BYTES_MAX 400 /* A longer one is not repeated for each item or row. */
 #define MARKER_BYTES_MAX 8 /* So much of a line shows whether it is an item or a rule. */
+#define SHOWN_BYTES_MAX 72 /* of a sentence, in a note */
 #define FENCE "```"
 
 const char *answer__opening_of(struct slice sentence)
@@ -319,4 +321,32 @@ enum shoal_err marking_note(struct answer_run *a)
     }
     note.len -= note.len > 0;
     return buf_keep(&note, a->ctx->arena, &a->check_note);
+}
+
+/* Quotes the beginning of a sentence or of a listing's code. */
+static void put_beginning(const struct answer_run *a, size_t sentence, struct buf *out)
+{
+    const struct answer_sentence *s = &a->out->sentences[sentence];
+    struct slice text = buf_part(&a->text, s->begin, s->end - s->begin);
+    text = line_begins(text, FENCE) ? line_strip(line_from(text, line_end(text, 0)), "` \n") : text;
+    size_t len = utf8_cut(slice_make(text.data, line_end(text, 0)), SHOWN_BYTES_MAX);
+    const char *blank = len < line_end(text, 0) ? memrchr(text.data, ' ', len) : NULL;
+    len = blank == NULL ? len : (size_t)(blank - text.data);
+    (void)buf_printf(out, "\"%.*s%s\"", (int)len, text.data, len < text.len ? " ..." : "");
+}
+
+enum shoal_err marking_name_doubts(const struct answer_run *a, struct slice *out)
+{
+    struct buf note = buf_make(ANSWER_BYTES_MAX);
+    for (size_t i = 0; i < a->out->sentences_len; i++) {
+        const enum sentence_mark mark = a->out->sentences[i].mark;
+        if (mark >= MARK_UNSUPPORTED) {
+            (void)buf_printf(&note, "%s(%s: ", note.len > 0 ? "\n" : "",
+                             mark == MARK_CONTRADICTED ? "Contradicted" : "Not confirmed");
+            put_beginning(a, i, &note);
+            (void)buf_append_str(&note,
+                                 i + 1 == ANSWER_SENTENCES_MAX ? " and all that follows)" : ")");
+        }
+    }
+    return buf_keep(&note, a->ctx->arena, out);
 }

@@ -39,5 +39,7 @@ SHOAL_MUST_CHECK enum shoal_err marking_add(struct answer_run *a, size_t begin, 
                                             const struct verification *v);
 /* Sets a->check_note to the calculations. */
 SHOAL_MUST_CHECK enum shoal_err marking_note(struct answer_run *a);
+/* Makes the note that names each marked sentence, on a line of its own. It may be empty. */
+SHOAL_MUST_CHECK enum shoal_err marking_name_doubts(const struct answer_run *a, struct slice *out);
 
 #endif
