@@ -14,7 +14,7 @@ import blind_answers
 from answer_documents import LISTED
 from answer_judge import first_sentence, is_right, judge_sentences, own_words, words_of
 from answer_set import QUESTIONS, Question, alternatives, check_question
-from common import read_json_lines
+from common import ROOT, read_json_lines
 
 RIGHT = [
     ("It happened on 18 May 1756.", "May 18, 1756"),
@@ -125,15 +125,40 @@ class BlindJudging(unittest.TestCase):
                    "beta": "The documents do not say."}
         for run, reply in replies.items():
             (work / f"runs/{run}.jsonl").write_text(json.dumps({"id": "code-1", "reply": reply}))
-        subprocess.check_call([*command, "sheet"])
+        subprocess.check_call([*command, "sheet", "--set", "tuning"])
         sheet = (work / "sheet.md").read_text()
         self.assertNotRegex(sheet, "alpha|beta")
         (work / "labels.txt").write_text("".join(
             f"{shown.split()[0]} {'right' if 'Three' in shown else 'misleading'}\n"
             for shown in sheet.split("### ")[1:]))
-        table = subprocess.check_output([*command, "score"], text=True)
+        table = subprocess.check_output([*command, "score", "--set", "tuning"], text=True)
         self.assertIn("| alpha | all | 1.00 of 1 | 1.00 of 1 | 0.00 of 1 | 0.00 of 1 |", table)
         self.assertIn("| beta | all | 0.00 of 1 | 0.00 of 1 | 1.00 of 1 | 1.00 of 1 |", table)
+
+    def test_a_finished_run_is_counted_without_a_server(self) -> None:
+        scratch = tempfile.TemporaryDirectory()
+        self.addCleanup(scratch.cleanup)
+        work = Path(scratch.name)
+        (work / "facts").mkdir()
+        texts = {"hits-1": "It needs Go.", "hits-3": "It **requires**\n `go` 1.11 now.",
+                 "context-1000": None}
+        (work / "facts/old.jsonl").write_text(json.dumps({"id": "code-1", "texts": texts}))
+        table = subprocess.check_output(
+            [sys.executable, blind_answers.__file__, str(work), "facts", "old", "--set", "tuning",
+             "--folders", "code", "--every", "100", "--columns", *texts], text=True)
+        self.assertEqual(table.splitlines()[2:], [
+            "| small | 1 | hits-1 | 0.00 | 3 |",
+            "| small | 1 | hits-3 | 1.00 | 8 |",
+            "| small | 0 | context-1000 | not in this build | |"])
+
+    def test_a_fifth_have_no_answer_and_the_others_have_a_fact(self) -> None:
+        for name, count in (("tuning", 120), ("blind", 150)):
+            questions = read_json_lines(ROOT / "bench/answers" / name / "questions.jsonl")
+            answerable = [q for q in questions if q["reference"]]
+            self.assertEqual(len({q["id"] for q in questions}), count)
+            self.assertEqual(len(answerable), count * 4 // 5)
+            for question in answerable:
+                self.assertFalse(blind_answers.has_fact(question, ""), question["id"])
 
 
 if __name__ == "__main__":
