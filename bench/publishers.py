@@ -4,7 +4,7 @@
 
 Each model is fetched from huggingface.co, converted by `shoal model pull`, and given the same texts
 as transformers or sentence-transformers in float32. The tokens must be equal, and the outputs near.
-It fetches about 9 GB. SmolLM3 is cut down to its first four layers, of which the last has no
+It fetches about 10 GB. SmolLM3 is cut down to its first four layers, of which the last has no
 rotary positions. Models marked "saved anew" are written again by the installed libraries, so that
 today's form of their settings is tried, too. ModernBERT's classifiers are seeded heads on the
 weights of an embedder.
@@ -144,6 +144,8 @@ MODELS = [
     Model("ibm-granite/granite-embedding-30m-english", "embedder"),
     Model("ibm-granite/granite-embedding-30m-english", "embedder", save_embedder),
     Model("ibm-granite/granite-embedding-97m-multilingual-r2", "embedder"),
+    Model("ibm-granite/granite-embedding-311m-multilingual-r2", "embedder"),
+    Model("ibm-granite/granite-embedding-english-r2", "embedder"),
     Model(MODERNBERT, "embedder"),
     Model(MODERNBERT, "reranker", partial(save_with_head, ["score"], "mean")),
     Model(MODERNBERT, "entailment", partial(save_with_head, LABELS, "cls")),

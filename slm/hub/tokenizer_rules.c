@@ -47,10 +47,11 @@ static bool is_type(struct json_value step, const char *type)
     return json_has_string(step, "type", type);
 }
 
-static bool has_pattern(struct json_value step, const char *expression)
+/* The kind is "Regex" or "String". */
+static bool has_pattern(struct json_value step, const char *kind, const char *text)
 {
     struct json_value pattern;
-    return json_given(step, "pattern", &pattern) && json_has_string(pattern, "Regex", expression);
+    return json_given(step, "pattern", &pattern) && json_has_string(pattern, kind, text);
 }
 
 static enum shoal_err refuse(const char *stage, struct errbuf *why)
@@ -61,7 +62,7 @@ static enum shoal_err refuse(const char *stage, struct errbuf *why)
                    stage);
 }
 
-/* --- byte-level BPE --------------------------------------------------------------------------- */
+/* --- BPE -------------------------------------------------------------------------------------- */
 
 static bool is_byte_level(struct json_value step, bool splits)
 {
@@ -71,7 +72,8 @@ static bool is_byte_level(struct json_value step, bool splits)
 
 static bool splits_by(const struct tokenizer_steps *s, const char *expression)
 {
-    return s->len == 2 && is_type(s->list[0], "Split") && has_pattern(s->list[0], expression) &&
+    return s->len == 2 && is_type(s->list[0], "Split") &&
+           has_pattern(s->list[0], "Regex", expression) &&
            json_has_string(s->list[0], "behavior", "Isolated") &&
            !json_is_true(s->list[0], "invert") && is_byte_level(s->list[1], false);
 }
@@ -92,21 +94,38 @@ static const char *split_rule(const struct tokenizer_steps *s, bool whole_words)
     return s->len == 1 && is_byte_level(s->list[0], true) ? "gpt-2" : NULL;
 }
 
+/* Gemma's tokenizer replaces each space, and then merges the characters of the whole text: its
+ * split at spaces finds none. A character without a token becomes the tokens of its bytes. */
+static bool is_gemmas(struct json_value model, const struct tokenizer_steps *changes,
+                      const struct tokenizer_steps *splits)
+{
+    return changes->len == 1 && is_type(changes->list[0], "Replace") &&
+           has_pattern(changes->list[0], "String", " ") &&
+           json_has_string(changes->list[0], "content", "\u2581") && splits->len == 1 &&
+           is_type(splits->list[0], "Split") && has_pattern(splits->list[0], "String", " ") &&
+           !json_is_true(splits->list[0], "invert") && json_is_true(model, "byte_fallback") &&
+           !json_is_true(model, "ignore_merges");
+}
+
 enum shoal_err tokenizer_rules_of_bpe(struct json_value tokenizer, bool is_modernbert,
                                       const char **name, bool *is_nfc, struct errbuf *why)
 {
     struct json_value model;
     const struct tokenizer_steps steps = steps_of(tokenizer, "pre_tokenizer", "pretokenizers");
     const struct tokenizer_steps changes = steps_of(tokenizer, "normalizer", "normalizers");
-    if (is_modernbert && changes.len == 1 && is_type(changes.list[0], "NFC")) {
-        *is_nfc = true;
-    } else if (changes.len > 0) {
-        return refuse("normalizer", why);
-    }
     if (!json_given(tokenizer, "model", &model) ||
         json_string_or(model, "continuing_subword_prefix", "").len > 0 ||
         json_string_or(model, "end_of_word_suffix", "").len > 0) {
         return refuse("model", why);
+    }
+    if (is_modernbert && is_gemmas(model, &changes, &steps)) {
+        *name = TOKENIZER_RULE_GEMMA;
+        return SHOAL_OK;
+    }
+    if (is_modernbert && changes.len == 1 && is_type(changes.list[0], "NFC")) {
+        *is_nfc = true;
+    } else if (changes.len > 0) {
+        return refuse("normalizer", why);
     }
     *name = split_rule(&steps, json_is_true(model, "ignore_merges"));
     if (is_modernbert && json_is_true(model, "ignore_merges") && splits_by(&steps, O200K_SPLIT)) {
@@ -121,7 +140,7 @@ enum shoal_err tokenizer_rules_of_bpe(struct json_value tokenizer, bool is_moder
 static bool only_drops_blanks(struct json_value step)
 {
     return is_type(step, "Strip") ||
-           (is_type(step, "Replace") && has_pattern(step, " {2,}") &&
+           (is_type(step, "Replace") && has_pattern(step, "Regex", " {2,}") &&
             (json_has_string(step, "content", " ") || json_has_string(step, "content", "\u2581")));
 }
 

@@ -10,8 +10,11 @@
 
 #include <stdbool.h>
 
-/* Finds libllama's name of the rule by which byte-level BPE splits a text. Sets *is_nfc if texts
- * are put into that form first. Only a ModernBERT may have that, or the rule of o200k.h.
+/* This rule merges characters instead of bytes, and falls back on tokens like "<0x0A>". */
+#define TOKENIZER_RULE_GEMMA "granite-embed-multi-311m"
+
+/* Finds libllama's name of the rule by which BPE splits a text. Sets *is_nfc if texts are put into
+ * that form first. Only a ModernBERT may have that, Gemma's rule, or the rule of o200k.h.
  * SHOAL_EUNSUPPORTED. */
 SHOAL_MUST_CHECK enum shoal_err tokenizer_rules_of_bpe(struct json_value tokenizer,
                                                        bool is_modernbert, const char **name,

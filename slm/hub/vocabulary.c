@@ -379,6 +379,16 @@ static enum shoal_err score_merges(struct vocabulary *v, struct json_value merge
     return SHOAL_OK;
 }
 
+static void mark_bytes(struct vocabulary *v)
+{
+    for (size_t i = 0; i < v->len; i++) { /* "<0x0A>" */
+        const char *text = v->texts[i];
+        if (v->types[i] == TOKEN_NORMAL && strlen(text) == 6 && strncmp(text, "<0x", 3) == 0) {
+            v->types[i] = TOKEN_BYTE;
+        }
+    }
+}
+
 static enum shoal_err put_sentence_piece(struct vocabulary *v, struct json_value model,
                                          struct json_value config, struct gguf_context *out)
 {
@@ -389,12 +399,7 @@ static enum shoal_err put_sentence_piece(struct vocabulary *v, struct json_value
     if (json_get_string(model, "unk_token", &unknown) && find_token(v, unknown, &id)) {
         v->types[id] = TOKEN_UNKNOWN;
     }
-    for (size_t i = 0; i < v->len; i++) { /* "<0x0A>" */
-        const char *text = v->texts[i];
-        if (v->types[i] == TOKEN_NORMAL && strlen(text) == 6 && strncmp(text, "<0x", 3) == 0) {
-            v->types[i] = TOKEN_BYTE;
-        }
-    }
+    mark_bytes(v);
     gguf_set_val_str(out, "tokenizer.ggml.model", "llama");
     gguf_set_val_str(out, "tokenizer.ggml.pre", "default");
     gguf_set_val_bool(out, "tokenizer.ggml.add_space_prefix",
@@ -478,13 +483,17 @@ static enum shoal_err put_bpe(struct vocabulary *v, struct json_value tokenizer,
     if (v->source->has_marks) {
         gguf_set_val_bool(out, "tokenizer.ggml.add_eos_token", true);
     }
+    if (strcmp(rule, TOKENIZER_RULE_GEMMA) == 0) {
+        mark_bytes(v);
+    }
     if (is_nfc) {
         gguf_set_val_bool(out, MODEL_KEY_NFC, true);
     }
     return put_merges(v, model, rule, out);
 }
 
-/* ModernBERTs have tokenizers of many origins, so only the template tells their marks. */
+/* ModernBERTs have tokenizers of many origins, so only the template tells their marks. With Gemma's
+ * tokenizer an embedder may have none behind the text. */
 static enum shoal_err put_template_marks(struct vocabulary *v, struct gguf_context *out)
 {
     struct slice marks[TOKENIZER_MARKS_MAX];
@@ -493,6 +502,13 @@ static enum shoal_err put_template_marks(struct vocabulary *v, struct gguf_conte
     const bool is_pair = !v->source->has_marks;
     const size_t len = tokenizer_rules_marks(v->source->tokenizer, is_pair ? "pair" : "single",
                                              marks);
+    const bool is_gemmas = strcmp(gguf_get_val_str(out, gguf_find_key(out, "tokenizer.ggml.pre")),
+                                  TOKENIZER_RULE_GEMMA) == 0;
+    if (is_gemmas && !is_pair && len == 2 && find_token(v, marks[0], &first) && marks[1].len == 0) {
+        gguf_set_val_u32(out, "tokenizer.ggml.bos_token_id", first);
+        gguf_set_val_bool(out, "tokenizer.ggml.add_eos_token", false);
+        return SHOAL_OK;
+    }
     if (len != (is_pair ? 5 : 3) || !find_token(v, marks[0], &first) ||
         !find_token(v, marks[2], &last) || !slice_is(marks[len - 1], v->texts[last])) {
         return err_set(v->why, SHOAL_EUNSUPPORTED,

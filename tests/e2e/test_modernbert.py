@@ -9,7 +9,7 @@ from shoald import ALL_ROLES, Shoald, scaled
 from test_model_families import FIRST, embed, logit, rerank, vector
 from test_shrink import Store, passages
 from tiny_gguf import Gguf
-from tiny_modernbert import published, tokenizer
+from tiny_modernbert import gemmas_tokenizer, modernbert, published, tokenizer
 
 import wire
 
@@ -22,6 +22,10 @@ TOKENS = {
     "abcd": 3, "whole": 1, "wholes": 6, "aB": 2, "aü": 2, "aÜ": 3, "a\u0301": 2, "234": 2,
     "1234": 4, "a'S": 2, "a'x": 3, "x  x": 4, "x  ": 2, "x .": 2, ".\n": 1, "-\n/": 2, "x\n/": 3,
     "\0ab": 1, "[SEP]": 5,
+}  # fmt: skip
+GEMMAS_TOKENS = {
+    "a": 1, " a": 1, "abcd": 3, "b a": 2, "d b": 2, "b   b": 4, "aü": 1, "é€": 5, "a\n\n\nb": 4,
+    "a<td>b": 3, "a\0b": 3,
 }  # fmt: skip
 both_ways = pytest.mark.parametrize("way", ["", "-libllama"])
 
@@ -87,11 +91,16 @@ def test_o200k_splits_and_merges_as_the_publisher_does(server):
     assert found == TOKENS
 
 
+def test_gemmas_tokenizer_merges_and_marks_as_the_publisher_does(server):
+    found = {t: embed(server, "gemma", t)["usage"]["total_tokens"] - 1 for t in GEMMAS_TOKENS}
+    assert found == GEMMAS_TOKENS
+
+
 def test_accents_are_composed_if_the_tokenizer_asks_for_it(server):
     assert vector(server, "english", "cafe\u0301s") == vector(server, "english", "cafés")
 
 
-@pytest.mark.parametrize("model", VECTORS)
+@pytest.mark.parametrize("model", [*VECTORS, "gemma"])
 def test_a_huge_word_is_cut_at_the_listed_context(server, store, model):
     reply = embed(server, model, "a" * 100_000 + "\u0301\u0323" * 5000)
     listed = {m["name"]: m for m in json.loads((store.dir / "models.json").read_text())}
@@ -128,4 +137,13 @@ def test_it_is_quantized_and_distilled_but_not_pruned(store):
 def test_what_would_be_computed_otherwise_is_refused(models, tmp_path, file, members, says):
     folder = write(tmp_path / "model", changed(models["judge"], file, **members))
     refused = Store(tmp_path).run("model", "pull", folder)
+    assert refused.returncode == 1 and says in refused.stderr, refused.stderr
+
+
+@pytest.mark.parametrize(
+    "members, says", [({}, "post_processor"), ({"pre_tokenizer": None}, "normalizer")]
+)
+def test_gemmas_tokenizer_is_refused_for_pairs_and_with_other_steps(tmp_path, members, says):
+    files = modernbert(["score"], words=gemmas_tokenizer() | members)
+    refused = Store(tmp_path).run("model", "pull", write(tmp_path / "model", files))
     assert refused.returncode == 1 and says in refused.stderr, refused.stderr

@@ -55,8 +55,30 @@ def tokenizer(is_o200k):
     }
 
 
-def modernbert(labels=(), is_o200k=False, **settings):
-    words = tokenizer(is_o200k)
+def gemmas_tokenizer():
+    """It merges characters, also across a space, and puts a mark only before a text."""
+    merges = [list(pair) for pair in ("bc", "ab", "▁▁", "▁a", "aü", "d▁")]
+    added = ["<bos>", "<unk>", "\n", "\n\n", "<td>"]
+    tokens = [*added, *(f"<0x{byte:02X}>" for byte in range(256)), *"abcdü▁", *map("".join, merges)]
+    first, text = {"SpecialToken": {"id": "<bos>", "type_id": 0}}, {"Sequence": {"id": "A"}}
+    space = {"pattern": {"String": " "}}
+    return {
+        "added_tokens": [{"id": i, "content": t, "special": i < 2} for i, t in enumerate(added)],
+        "normalizer": {"type": "Replace", "content": "▁"} | space,
+        "pre_tokenizer": {"type": "Split", "behavior": "MergedWithPrevious", "invert": False}
+        | space,
+        "post_processor": {"single": [first, text], "pair": [first, text, first, text]},
+        "model": {
+            "type": "BPE",
+            "vocab": {token: i for i, token in enumerate(tokens)},
+            "merges": merges,
+            "byte_fallback": True,
+        },
+    }
+
+
+def modernbert(labels=(), is_o200k=False, words=None, **settings):
+    words = words or tokenizer(is_o200k)
     size = len(words["model"]["vocab"])
     shapes = {
         "embeddings.tok_embeddings": [size, DIM],
@@ -115,6 +137,7 @@ def published():
     return {
         "multilingual": with_modules(multilingual, "cls"),
         "english": with_modules(modernbert(rope_parameters=bases), "mean"),
+        "gemma": with_modules(modernbert(words=gemmas_tokenizer()), "cls"),
         "ranker": modernbert(["score"], classifier_pooling="mean"),
         "judge": modernbert(["neutral", "contradiction", "entailment"], is_o200k=True),
     }
