@@ -122,15 +122,22 @@ static void test_edit_leaves_other_ids(void **state)
     buf_release(&new_text);
 }
 
-static void test_small_sections_share(void **state)
+static void test_each_heading_has_its_own_chunk(void **state)
 {
     (void)state;
     struct cut c;
-    cut(SLICE_LIT("# Top\n## A\nOne.\n## B\nTwo.\n# Other\nThree.\n"), DOCUMENT_MARKDOWN, 60, &c);
-    assert_int_equal(c.len, 2);
-    assert_true(slice_is(c.chunks[0].heading, "Top"));
-    assert_true(slice_is(c.chunks[0].text, "A\n\nOne.\n\nB\n\nTwo."));
-    assert_true(slice_is(c.chunks[1].heading, "Other"));
+    cut(SLICE_LIT("# Top\nZero.\n## A\nOne.\n## B\nTwo.\n## Bare\n# Other\nThree.\n"),
+        DOCUMENT_MARKDOWN, 60, &c);
+    static const char *const expected[][2] = { { "Top", "Zero." },
+                                               { "Top > A", "One." },
+                                               { "Top > B", "Two." },
+                                               { "Top", "Bare" },
+                                               { "Other", "Three." } };
+    assert_int_equal(c.len, 5);
+    for (size_t i = 0; i < c.len; i++) {
+        assert_true(slice_is(c.chunks[i].heading, expected[i][0]));
+        assert_true(slice_is(c.chunks[i].text, expected[i][1]));
+    }
     release(&c);
 }
 
@@ -439,23 +446,6 @@ static void test_halves_end_at_the_best_border_near_the_middle(void **state)
                   "Take:\n\n- a coat for the rain", "Take:\n- a map of the town");
 }
 
-static void test_heading_with_a_stop_stays_a_heading(void **state)
-{
-    (void)state;
-    struct cut c;
-    cut(SLICE_LIT("# Top\n## Be kind.\nOne.\n## B\nTwo.\n## C\nThree.\n## Go on!\nFour.\n"),
-        DOCUMENT_MARKDOWN, 60, &c);
-    assert_int_equal(c.len, 3);
-    assert_true(slice_is(c.chunks[0].heading, "Top > Be kind."));
-    assert_true(slice_is(c.chunks[1].text, "B\n\nTwo.\n\nC\n\nThree."));
-    assert_true(slice_is(c.chunks[2].heading, "Top > Go on!"));
-    release(&c);
-    /* The heading that they share is not part of their text. */
-    cut(SLICE_LIT("# Be kind.\nOne.\n## B\nTwo.\n"), DOCUMENT_MARKDOWN, 60, &c);
-    assert_int_equal(c.len, 1);
-    release(&c);
-}
-
 static void test_further_paragraphs_keep_their_term(void **state)
 {
     (void)state;
@@ -513,7 +503,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_sentences_stay_whole_and_one_is_repeated),
         cmocka_unit_test(test_edit_leaves_other_ids),
-        cmocka_unit_test(test_small_sections_share),
+        cmocka_unit_test(test_each_heading_has_its_own_chunk),
         cmocka_unit_test(test_chunks_say_what_introduces_them),
         cmocka_unit_test(test_long_rows_keep_their_names),
         cmocka_unit_test(test_long_definitions_keep_their_term),
@@ -528,7 +518,6 @@ int main(void)
         cmocka_unit_test(test_a_part_that_only_goes_on_with_a_table_has_longer_chunks),
         cmocka_unit_test(test_halves_end_at_the_best_border_near_the_middle),
         cmocka_unit_test(test_each_failed_allocation),
-        cmocka_unit_test(test_heading_with_a_stop_stays_a_heading),
         cmocka_unit_test(test_further_paragraphs_keep_their_term),
         cmocka_unit_test(test_nested_items_keep_their_indent),
     };

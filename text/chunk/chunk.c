@@ -6,7 +6,6 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
-#include "base/scan.h"
 #include "text/chunk/unit.h"
 #include "text/fragment.h"
 #include "text/heading_path.h"
@@ -234,7 +233,7 @@ static void pack_section(struct cutter *c, const struct section *section)
     }
 }
 
-/* --- small sections ------------------------------------------------------------------------- */
+/* --- small definitions ---------------------------------------------------------------------- */
 
 /* What two paths share, in whole headings. */
 static size_t shared_path(struct slice a, struct slice b)
@@ -254,22 +253,6 @@ static size_t shared_path(struct slice a, struct slice b)
     return shared;
 }
 
-/* Where the section's heading lines begin that the first `shared` bytes of its path do not say. */
-static size_t headings_begin(const struct cutter *c, const struct section *section, size_t shared)
-{
-    struct slice rest = slice_make(section->heading.data + shared, section->heading.len - shared);
-    size_t at = section->begin;
-    while (rest.len > 0 && at > section->head) {
-        const char *newline = at < 2 ? NULL : memrchr(c->text.data, '\n', at - 2);
-        const char *next = memmem(rest.data + 1, rest.len - 1, HEADING_PATH_SEPARATOR,
-                                  HEADING_PATH_SEPARATOR_LEN);
-        at = newline == NULL ? 0 : (size_t)(newline - c->text.data) + 1;
-        rest = next == NULL ? slice_make(NULL, 0)
-                            : slice_make(next, (size_t)(rest.data + rest.len - next));
-    }
-    return at;
-}
-
 static bool is_small(const struct cutter *c, const struct section *section)
 {
     return section->end - section->begin <= (size_t)c->words_max * CHUNK_WORD_BYTES &&
@@ -283,42 +266,25 @@ static bool is_tiny_code(const struct cutter *c, const struct section *section)
            section->end - section->begin <= TINY(c->words_max) * CHUNK_WORD_BYTES;
 }
 
-/* Tells whether one of these heading lines ends as a sentence does. Within a chunk's text nothing
- * would show that it is a heading. */
-static bool reads_as_sentence(struct slice headings)
-{
-    for (struct text_lines l = lines_of(headings); lines_next(&l);) {
-        if (line_ends_with_any(l.line, ".!")) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Puts the sections from `first` on that share one chunk, if there are two or more, and returns how
- * many they are. */
+ * many they are. No heading stands between them: one vector for several subjects finds none. */
 static size_t share_chunk(struct cutter *c, size_t first)
 {
     const struct section *sections = c->sections.list;
     struct slice heading = sections[first].heading;
-    size_t begin = sections[first].begin;
     size_t len = is_small(c, &sections[first]) ? 1 : 0;
-    while (len > 0 && first + len < c->sections.len) {
+    for (; len > 0 && first + len < c->sections.len; len++) {
         const struct section *next = &sections[first + len];
-        struct slice shared = slice_make(heading.data, shared_path(heading, next->heading));
-        size_t from = headings_begin(c, &sections[first], shared.len);
-        if ((shared.len == 0 && !(is_tiny_code(c, next - 1) && is_tiny_code(c, next))) ||
-            !is_small(c, next) || measure_part(c, from, next->end) > c->words_max ||
-            reads_as_sentence(part(c, from, sections[first].begin)) ||
-            reads_as_sentence(part(c, next->head, next->begin))) {
+        const size_t shared = shared_path(heading, next->heading);
+        if (next->head < next->begin || next->is_bare || !is_small(c, next) ||
+            (shared == 0 && !(is_tiny_code(c, next - 1) && is_tiny_code(c, next))) ||
+            measure_part(c, sections[first].begin, next->end) > c->words_max) {
             break;
         }
-        heading = shared;
-        begin = from;
-        len++;
+        heading.len = shared;
     }
     if (len > 1) {
-        put_chunk(c, heading, begin, sections[first + len - 1].end, NULL);
+        put_chunk(c, heading, sections[first].begin, sections[first + len - 1].end, NULL);
     }
     return len > 1 ? len : 0;
 }

@@ -3,11 +3,10 @@
  * A chunk is one run of whole sentences, items, rows or blocks of code of a section, up to a budget
  * of words; the next one begins with the last sentence of the one before (unless that fills a third
  * of the budget), so that what a pronoun stands for is in both. A chunk that begins within a list,
- * a table or code begins with the sentence that introduces it, said again. Neighbouring sections
- * under one parent that are too small to stand alone share a chunk, whose text then has their
- * heading lines, unless such a line ends as a sentence does. Code is cut at its definitions, whose
- * names go into the path. Text over the budget is cut between lines, cells or words, and a word
- * over it between characters.
+ * a table or code begins with the sentence that introduces it, said again. A section under a
+ * heading of its own shares no chunk with another, however short it is. Code is cut at its
+ * definitions, whose names go into the path; small ones under one parent share a chunk. Text over
+ * the budget is cut between lines, cells or words, and a word over it between characters.
  *
  * Ids depend on the document's key and the chunk's heading and text alone (and on which repetition
  * it is, when a document says the same twice): editing one paragraph leaves the ids of other

@@ -7,6 +7,7 @@
 
 /* So many passages are looked at, though the request may want to see fewer. */
 #define PASSAGES_WORKED_WITH 8
+#define PASSAGES_FOR_SECTIONS 16 /* One document of short sections can fill fewer. */
 
 enum shoal_err step__join(struct slice a, struct slice b, struct arena *arena, struct slice *out)
 {
@@ -30,13 +31,15 @@ enum shoal_err step__retrieve(struct step_state *s, struct errbuf *why)
 {
     struct answer_run *a = s->run;
     const uint32_t limit = a->request->limit;
+    const bool wants_section = answer_kind_wants_section(a->question);
+    const uint32_t least = wants_section ? PASSAGES_FOR_SECTIONS : PASSAGES_WORKED_WITH;
     struct passages_query q = {
         .topic = s->topic,
-        .limit = limit == 0 || limit > PASSAGES_WORKED_WITH ? limit : PASSAGES_WORKED_WITH,
+        .limit = limit == 0 || limit > least ? limit : least,
         .filter = s->filter,
         .rerank = PASSAGES_RERANK,
         .tuning = a->request->tuning,
-        .names_subject = answer_kind_wants_section(a->question),
+        .names_subject = wants_section,
     };
     struct slice mended = a->question;
     enum shoal_err rc = search(s, &q, why);
