@@ -448,10 +448,13 @@ def test_the_models_no_stands_though_its_reason_does_not(ask, model_says):
     assert answer["verdict"] == "unverified"
 
 
-def test_a_reason_that_is_contradicted_is_marked(ask, model_says):
-    model_says("Yes, fishing inside the harbour is allowed [1].")
-    answer = ask("Is fishing allowed in the harbour?", effort="auto")
-    assert answer["answer"].endswith(" [contradicted]")
+@pytest.mark.parametrize("lead", ["", "## Fishing\n\n", "Harland has asked about that. "])
+def test_a_contradicted_reply_loses_to_the_draft(running, ask, model_says, lead):
+    question = "Is fishing allowed in the harbour?"
+    model_says(lead, "Yes, fishing inside the harbour is allowed [1].")
+    answer = ask(question, effort="auto")
+    assert not answer["generated"] and "withheld" in answer["notes"][0]
+    assert answer["answer"].startswith(ask(question)["answer"]) and answer["sentences"]
 
 
 def test_a_sentence_with_the_questions_words_is_no_surer_than_its_draft(ask, model_says):
@@ -496,9 +499,12 @@ def test_only_a_small_model_needs_confirmation(request, ask, model_says):
 def test_a_trusted_model_is_checked_too(trusted, ask, model_says, written):
     model_says(written)
     answer = ask("When was Selma built?", effort="thorough")
-    assert answer["answer"].startswith(written) and answer["verdict"] == "unverified"
-    assert answer["sentences"][0]["mark"] == "contradicted"
-    assert answer["answer"] == f"{written} [contradicted]"
+    assert not answer["generated"] and "1998" in answer["answer"]
+    confirmed = "Selma is the car ferry to the island of Hitra [1]."
+    model_says(f"{confirmed} {written}")
+    answer = ask("When was Selma built?", effort="thorough")
+    assert answer["verdict"] == "unverified" and answer["sentences"][1]["mark"] == "contradicted"
+    assert answer["answer"] == f"{confirmed} {written} [contradicted]"
     assert answer["notes"] == [f'(Contradicted: "{written}")']
     assert answer["confidence"] < least_confidence(answer)
 

@@ -13,16 +13,29 @@ void answer__emit(struct answer_run *a, struct answer_event event)
     a->stopped = a->stopped || !a->listener->on_event(a->listener->arg, &event);
 }
 
-enum shoal_err answer__say(struct answer_run *a, struct slice text)
+static void hand_out(struct answer_run *a, struct slice text)
 {
     if (a->out->first_token_ns == 0) {
         a->out->first_token_ns = answer__now_ns(a) - a->start_ns;
     }
+    answer__emit(a, (struct answer_event){ .kind = ANSWER_TOKEN, .token = text });
+}
+
+enum shoal_err answer__say(struct answer_run *a, struct slice text)
+{
     const enum shoal_err rc = buf_append_slice(&a->text, text);
-    if (rc == SHOAL_OK) {
-        answer__emit(a, (struct answer_event){ .kind = ANSWER_TOKEN, .token = text });
+    if (rc == SHOAL_OK && !a->is_held) {
+        hand_out(a, text);
     }
     return rc;
+}
+
+void answer__let_go(struct answer_run *a)
+{
+    if (a->is_held && a->text.len > 0) {
+        hand_out(a, buf_slice(&a->text));
+    }
+    a->is_held = false;
 }
 
 struct trace_step *answer__trace(struct answer_run *a, enum answer_step step, const char *format,

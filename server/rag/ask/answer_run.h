@@ -30,6 +30,7 @@ struct answer_run {
     const struct ask_request *request;
     const struct ask_listener *listener;
     bool stopped; /* The listener has gone, and gets no more events. */
+    bool is_held; /* What is said may still be taken back, so the listener does not get it yet. */
     struct answer *out;
     struct slice question;     /* as it was understood */
     struct answer_draft draft; /* the best so far; its passages are set once ask_steps.c is done */
@@ -65,8 +66,10 @@ static inline uint64_t answer__now_ns(const struct answer_run *a)
 
 /* Hands an event to the listener, unless that has gone. */
 void answer__emit(struct answer_run *a, struct answer_event event);
-/* Adds to the answer and hands it out. */
+/* Adds to the answer, and hands it out unless the answer is held. */
 SHOAL_MUST_CHECK enum shoal_err answer__say(struct answer_run *a, struct slice text);
+/* Hands out all that was held. */
+void answer__let_go(struct answer_run *a);
 /* Ends a step. If a trace is wanted it gets an entry, which is returned; otherwise NULL is. A
  * detail that finds no memory is left empty. */
 struct trace_step *answer__trace(struct answer_run *a, enum answer_step step, const char *format,

@@ -100,9 +100,17 @@ static enum shoal_err judge_sentence(struct judge *c, struct slice spaced, struc
     if (rc != SHOAL_OK || c->is_waiting) {
         return rc;
     }
+    if (a->is_held && v.finding == FINDING_CONTRADICTED) {
+        a->text.len = a->out->sentences_len = 0;
+        c->is_over = a->has_left_out = true;
+        return SHOAL_OK;
+    }
     if (is_strict && !passes_strictly(a, &v)) {
         c->is_over = a->has_left_out = true;
         return SHOAL_OK;
+    }
+    if (v.finding == FINDING_ENTAILED || v.is_unchecked) {
+        answer__let_go(a);
     }
     return marking_say(a, &r, slice_make(spaced.data, (size_t)(r.sentence.data - spaced.data)), &v);
 }
@@ -137,11 +145,13 @@ void judge_init(struct judge *c, struct answer_run *run, struct errbuf *why)
     c->is_yes_no = !run->has_several &&
                    answer_kind_of(run->question, &asking) == ANSWER_KIND_YES_NO;
     run->lacks_some = run->has_left_out = false;
+    run->is_held = answer_draft_answers(&run->draft);
     buf_init(&c->written, ANSWER_BYTES_MAX);
 }
 
 void judge_release(struct judge *c)
 {
+    answer__let_go(c->run);
     buf_release(&c->written);
     arena_release(&c->arena);
 }

@@ -3,6 +3,9 @@
  * Each sentence is said as it was written, with its citation or mark (marking.h). Only a small
  * model is stopped at the first sentence that fails.
  *
+ * A reply that is contradicted before any of it is confirmed loses to a draft that answers. So
+ * beside such a draft, the reply is held back until a sentence is confirmed or cannot be checked.
+ *
  * Private to the directory. Threads: that of the answer. */
 #ifndef SHOAL_SERVER_RAG_ASK_JUDGE_H
 #define SHOAL_SERVER_RAG_ASK_JUDGE_H
