@@ -88,11 +88,21 @@ def test_only_a_terminal_shows_the_sources_while_a_model_writes(
     command = ["--url", server.nng.replace("tcp", "shoal"), "ask", "c"]
     reply = "The keys the porter hands out."
     for run, is_first in (shell.piped, True), (shell.shown, False):
-        assert "Lunch: free on Fridays" in run(*command, UNSURE).text.partition("Sources:")[2]
         model.plan("chat/completions", stream(chunk("stop", content=reply), b"data: [DONE]\n\n"))
         text = run(*command, "Who hands out the keys?", "--effort", "thorough").text
         assert (text.index(reply) < text.index("Sources:")) == is_first
         assert (text.count("\n["), text.count("Sources:")) == (1, 1)
+
+
+def test_a_terminal_has_the_best_passage_in_place_of_the_apology(
+    server: Shoald, tmp_path: Path
+) -> None:
+    shell = Shell(tmp_path)
+    command = ["--url", server.nng.replace("tcp", "shoal"), "ask", "c", UNSURE]
+    assert "Lunch: free on Fridays" in shell.piped(*command).text.partition("Sources:")[2]
+    text = shell.shown(*command).text
+    assert text.startswith("perks.md:") and text.count("Lunch: free on Fridays") == 1
+    assert "not sure" not in text and "%" not in text
 
 
 def test_steps_have_no_lone_mark_and_no_weak_source(server: Shoald, tmp_path: Path) -> None:

@@ -179,7 +179,8 @@ def test_commands_share_the_server_of_an_assistant(user):
         assert not COLOUR.search(plain) and "embed " in plain
         found = on_terminal(user, "search", "notes/", HARBOUR, TERM="dumb")
         assert "\x1b" not in found
-        assert re.search(r"fits (\d+ %)", shown)[1] == re.search(r"\d+ %", found)[0]
+        assert "fits" not in shown
+        assert re.search(r"fits\s+(\d+\s+%)", plain)[1] == re.search(r"\d+ %", found)[0]
 
         user.write("ferry.txt", "The ferry leaves at noon.")
         assert "notes/ferry.txt" in documents(assistant)
@@ -197,9 +198,8 @@ def test_commands_share_the_server_of_an_assistant(user):
 def test_a_chat_edits_lines_and_keeps_them(user):
     def answer(chat, keys):
         chat.type(keys)
-        text = chat.read("[1]")
-        chat.read("> ")
-        return text
+        chat.read("[1]")
+        return chat.read("> ")
 
     with contextlib.closing(Terminal(user, "chat", "./notes")) as chat:
         chat.read("> ")
@@ -311,7 +311,7 @@ def test_a_question_waits_for_the_models_that_can_be_had(user):
 
 def test_the_rows_of_a_sum_show_no_fit(user):
     user.write("costs.csv", "item,price\nrope,10\nsail,200\noar,35\n")
-    shown = on_terminal(user, "ask", "./notes", "What is the total price?")
+    shown = on_terminal(user, "--verbose", "ask", "./notes", "What is the total price?")
     assert "245" in shown and "costs.csv" in shown and "fits 0 %" not in shown
 
 

@@ -166,6 +166,37 @@ PASSAGE = {"number": 1, "document": "rules", "title": "Rules", "section": "", "l
 TOKENS = ["The gate opens at six. [1]", " It stays open for the whole day [1].",
           "\n\n```\nopen --gate north --and-keep-it-open\n```"]
 
+UNSURE = "I am not sure of an answer. The sources may have it."
+GATE, DOGS, FEES = "The gate opens at six.", "Dogs stay on a lead.", "A berth costs 14 euros."
+HITS = [{**PASSAGE, "id": name, "document": name, "title": name, "text": text, "quote": text,
+         "excerpt": {"begin": 0, "end": len(text)}}
+        for name, text in [("a", f"{DOGS} {FEES}"), ("b", f"Ring twice. {GATE} Mind the step."),
+                           ("c", f"Cats may roam. {DOGS} Bring a bag.")]]
+
+
+def reply(text, cited=None, notes=(), writing=False, sentences=(), **done):
+    """Returns the events of an answer that quotes GATE of the second hit, or abstains."""
+    first = {"type": "passages", "passages": [HITS[1], HITS[0]], "sources": HITS}
+    quotes = [{"text": cited, "quote": GATE, "passage": 1}] if cited else []
+    return [{**first, "writing": writing},
+            *({"type": "token", "text": t} for t in [text, *(f"\n\n{note}" for note in notes)]),
+            {"type": "citations", "citations": [{**HITS[1], "quote": GATE}] if cited else [],
+             "sentences": [*quotes, *sentences]},
+            {"type": "done", "abstained": not cited, "notes": notes, "step": "read",
+             "verdict": "unverified" if cited else "no_answer", **done}]
+
+
+REPLIES = {
+    "abstains": reply(UNSURE, notes=["(A note.)"]),
+    "refuses": reply(UNSURE, writing=True),
+    "fails": reply("There is no answer, since the language model has failed."),
+    "quotes": reply(GATE, GATE),
+    "guesses": reply(f"No. {GATE}", f"No. {GATE}", step="entail"),
+    "is sure": reply(GATE, GATE, verdict="verified"),
+    "adds up": reply(f"{GATE} [1]\n\nSum of Fee: 245 [2]", GATE,
+                     sentences=[{"text": "Sum of Fee: 245", "passage": 2, "cells": [{}]}]),
+}
+
 
 class Server(http.server.BaseHTTPRequestHandler):
     """It does not know `highlight`, as earlier releases do not."""
@@ -178,6 +209,8 @@ class Server(http.server.BaseHTTPRequestHandler):
         if "highlight" in request:
             self.send(400, json.dumps({"status": {"error": 'unknown key "highlight"',
                                                   "code": "parse_failed"}}))
+        elif request.get("question") in REPLIES:
+            self.stream(REPLIES[request["question"]])
         elif self.path.endswith("/ask"):
             cited = {**PASSAGE, "quote": "The gate opens\nat six. It closes at ten."}
             events = [{"type": "passages", "passages": [PASSAGE]},
@@ -185,14 +218,16 @@ class Server(http.server.BaseHTTPRequestHandler):
                       {"type": "citations", "citations": [cited]},
                       {"type": "done", "verdict": "verified", "model": "tiny", "place": "worker",
                        "generated": False, "warning": "2 files were left out"}]
-            self.send(200, "".join(f"data: {json.dumps(e)}\n\n" for e in events),
-                      "text/event-stream")
+            self.stream(events)
         else:
             last = request.get("offset")
             lines = [{"document": "rules", "line": 9 if last else 8, "text": "The gate opens"}]
             result = {"passages": [PASSAGE], "lines": lines,
                       "next_offset": None if last else "1"}
             self.send(200, json.dumps({"result": result, "warning": "2 files were left out"}))
+
+    def stream(self, events):
+        self.send(200, "".join(f"data: {json.dumps(e)}\n\n" for e in events), "text/event-stream")
 
     def send(self, status, body, kind="application/json"):
         self.send_response(status)
@@ -223,6 +258,27 @@ def test_an_answer_is_not_repeated_by_its_citation(shell, earlier):
     shown = shell.shown(*earlier, "ask", "town", "When does the gate open?", columns=32)
     assert shown.lines == ["The gate opens at six. [1] It", "stays open for the whole day",
                            "[1].", "", "    open --gate north --and-keep-it-open", "",
-                           "[1] rules:3 § Rules  (fits 90 %)", "    at six. It closes at ten."]
+                           "[1] rules:3 § Rules", "    It closes at ten."]
     assert shown.notes == "shoal: 2 files were left out\n"
     assert "after asking tiny at worker" in shell.piped(*earlier, "ask", "town", "When?").text
+
+
+def test_an_unsure_reply_leads_with_the_best_passage(shell, earlier):
+    assert shell.shown(*earlier, "ask", "town", "abstains").lines == [
+        "a:3", f"    {DOGS} {FEES}", "    (best match, not a verified answer)", "", "(A note.)", "",
+        "Other sources:", "b:3", f"    Ring twice. {GATE} Mind the step.", "",
+        "c:3", "    Cats may roam.", "    [...]", "    Bring a bag."]
+    piped = shell.piped(*earlier, "ask", "town", "abstains").text
+    assert piped.startswith(f"{UNSURE}\n\n(A note.)\n\nSources:\n- a  (score 0.500)")
+    assert piped.count(DOGS) == 2
+
+
+@pytest.mark.parametrize(("question", "first", "wanted"), [
+    ("refuses", "Sources:", "not a verified answer"), ("fails", "a:3", "model has failed"),
+    ("quotes", "[1] b:3", "not a verified answer)"), ("guesses", "[1] b:3", "it suggests no)"),
+    ("is sure", GATE, "\n[1] b:3\n"), ("adds up", f"{GATE} [1]", "Sum of Fee: 245")])
+def test_no_reply_has_an_apology_a_percentage_or_a_repeat(shell, earlier, question, first, wanted):
+    shown = shell.shown(*earlier, "ask", "town", question)
+    assert shown.lines[0] == first and wanted in shown.text
+    assert [shown.text.count(sentence) for sentence in (GATE, DOGS, FEES)] == [1, 1, 1]
+    assert "not sure" not in shown.text and "%" not in shown.text

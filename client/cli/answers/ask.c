@@ -11,6 +11,7 @@
 #include "client/cli/display/hit_display.h"
 #include "client/cli/documents/search.h"
 #include "client/cli/folders/refresh.h"
+#include "text/clean.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -22,6 +23,10 @@
 #define VERDICT_MAX 128
 /* The process of the folders has this one worker, whose name tells a user nothing. */
 #define FOLDER_WORKER "folder-generator"
+/* An answer that abstains begins with one of these, unless it tells of a failure. */
+#define UNSURE_TEXT "I am not sure of an answer. The sources may have it."
+#define DENIAL_TEXT "The documents do not say."
+#define MARK_BYTES_MAX 8 /* of a citation's number behind a sentence, with the blanks around it */
 
 enum shoal_err ask_send(const struct cli *cli, const struct json_kv *question,
                         bool (*event)(void *arg, const char *json), void *arg, struct errbuf *why)
@@ -50,14 +55,17 @@ struct printed_answer {
     bool is_folder;
     bool has_offer;
     bool has_passages;
+    bool is_held;              /* The text waits for the verdict, which decides on the layout. */
     bool in_line;              /* In a pipe, the answer's text has not ended its line. */
     bool is_done[SOURCES_MAX]; /* The source has been shown, or is left out. */
     bool is_cited[SOURCES_MAX];
     struct arena arena;
     struct json_doc *found[2]; /* the events that have brought passages */
+    struct json_doc *cited;    /* that of the citations, while the text is held */
     struct shown_hits passages, sources;
     struct answer_display screen;
-    struct buf said; /* the answer's text */
+    struct buf said;  /* the answer's text */
+    struct buf shown; /* all text on the terminal, as hit_display_omit needs it */
     enum shoal_err rc;
 };
 
@@ -87,13 +95,23 @@ static void print_for_pipe(struct printed_answer *a, const struct shown_hit *hit
     cli_print(v, "[    \"{quote}\"\n]");
 }
 
-static void print_hit(struct printed_answer *a, const struct shown_hit *hit, const char *label)
+/* A terminal gets only what it does not show yet. If that is nothing, the hit is left out with the
+ * text `before` it, or just named if that is NULL. Returns whether it was printed. */
+static bool print_hit(struct printed_answer *a, struct shown_hit hit, const char *before,
+                      const char *label)
 {
-    if (a->is_terminal) {
-        keep_error(a, hit_display_print(hit, label, &a->arena));
-    } else {
-        print_for_pipe(a, hit, label);
+    hit.hides_fit = !a->is_verbose;
+    keep_error(a, a->is_terminal ? hit_display_omit(&hit, &a->shown, &a->arena) : SHOAL_OK);
+    if (hit.is_repeat && before != NULL) {
+        return false;
     }
+    (void)fputs(before == NULL ? "" : before, stdout);
+    if (a->is_terminal) {
+        keep_error(a, hit_display_print(&hit, label, &a->arena));
+    } else {
+        print_for_pipe(a, &hit, label);
+    }
+    return true;
 }
 
 /* Prints a citation or a passage under the number that the answer's text refers to. With
@@ -117,7 +135,7 @@ static void print_passage(struct printed_answer *a, struct json_value v, bool is
     }
     hit.place = v;
     hit.text.said = is_hit ? SLICE_LIT("") : buf_slice(&a->said);
-    print_hit(a, &hit, label);
+    (void)print_hit(a, hit, NULL, label);
 }
 
 static void print_citations(struct printed_answer *a, struct json_value v)
@@ -134,13 +152,11 @@ static void print_citations(struct printed_answer *a, struct json_value v)
 static void print_sources(struct printed_answer *a, const char *heading)
 {
     for (size_t i = 0; i < a->sources.len && i < SOURCES_MAX; i++) {
-        if (a->is_done[i]) {
-            continue;
+        if (!a->is_done[i] &&
+            print_hit(a, a->sources.list[i], heading, a->is_terminal ? "" : "- ")) {
+            heading = a->is_terminal ? "\n" : "";
         }
         a->is_done[i] = true;
-        (void)fputs(heading, stdout);
-        heading = a->is_terminal ? "\n" : "";
-        print_hit(a, &a->sources.list[i], a->is_terminal ? "" : "- ");
     }
 }
 
@@ -148,17 +164,21 @@ static void print_sources(struct printed_answer *a, const char *heading)
 static void skip_needless_sources(struct printed_answer *a, bool is_verified)
 {
     for (size_t i = 0; i < a->sources.len && i < SOURCES_MAX; i++) {
-        const struct shown_hit *s = &a->sources.list[i];
-        const struct slice piece = s->text.piece;
         a->is_done[i] |= (is_verified && a->is_cited[i]) ||
-                         (a->said.len > 0 &&
-                          memmem(a->said.data, a->said.len, piece.data, piece.len) != NULL) ||
-                         hit_text_is_weak(cli_number(s->place, "relevance"),
+                         hit_text_is_weak(cli_number(a->sources.list[i].place, "relevance"),
                                           cli_number(a->sources.list[0].place, "relevance"));
     }
 }
 
 /* --- the end of an answer --------------------------------------------------------------------- */
+
+static void print_remark(const char *text)
+{
+    printf("    ");
+    (void)display_wrap(
+        &(struct display_text){ .text = slice_from_str(text), .style = STYLE_WARNING }, 4, 4);
+    printf("\n");
+}
 
 /* A verified answer needs no remark. */
 static void print_verdict(struct printed_answer *a, struct json_value v)
@@ -178,10 +198,7 @@ static void print_verdict(struct printed_answer *a, struct json_value v)
         print_passage(a, nearest, true);
     }
     if (text[0] != '\0') {
-        printf("    ");
-        (void)display_wrap(
-            &(struct display_text){ .text = slice_from_str(text), .style = STYLE_WARNING }, 4, 4);
-        printf("\n");
+        print_remark(text);
     }
 }
 
@@ -253,16 +270,122 @@ static void end_text(struct printed_answer *a)
     a->in_line = false;
 }
 
+static void print_cited(struct printed_answer *a, struct json_value citations)
+{
+    end_text(a);
+    clean_next_line(buf_slice(&a->said), &a->shown);
+    print_citations(a, citations);
+}
+
+static void print_held(struct printed_answer *a)
+{
+    if (a->is_held) {
+        a->is_held = false;
+        answer_display_put(&a->screen, buf_slice(&a->said));
+        if (a->cited != NULL) {
+            print_cited(a, json_root(a->cited));
+        }
+    }
+    end_text(a);
+}
+
+/* Returns the end of the answer's text, which has its notes. */
+static struct slice notes_of(const struct printed_answer *a, struct json_value done)
+{
+    size_t len = 0;
+    CLI_EACH (note, done, "notes") {
+        len += strlen("\n\n") + cli_text(note, "", "").len;
+    }
+    return line_from(buf_slice(&a->said), len < a->said.len ? a->said.len - len : 0);
+}
+
+/* Tells whether the reply has no more to offer than its passages: it abstains, or it has nothing
+ * but a reader's unverified quotes. A message of several questions may have a calculation too. */
+static bool is_unsure(const struct printed_answer *a, struct json_value done)
+{
+    if (json_is_true(done, "abstained")) {
+        return !line_begins(buf_slice(&a->said), DENIAL_TEXT);
+    }
+    size_t quoted = notes_of(a, done).len;
+    CLI_EACH (sentence, json_root(a->cited), "sentences") {
+        struct json_value cells;
+        quoted += json_get(sentence, "cells", &cells)
+                      ? 0
+                      : cli_text(sentence, "text", "").len + MARK_BYTES_MAX;
+    }
+    return json_has_string(done, "verdict", "unverified") && quoted >= a->said.len &&
+           (json_has_string(done, "step", "read") || json_has_string(done, "step", "hop") ||
+            json_has_string(done, "step", "entail"));
+}
+
+/* The best passages are those that the reader has quoted, or else the first hit. */
+static void print_best_passages(struct printed_answer *a, struct json_value done)
+{
+    const char *before = "";
+    CLI_EACH (sentence, json_root(a->cited), "sentences") {
+        const uint64_t number = json_u64_or(sentence, "passage", 0);
+        if (number == 0 || number > a->passages.len) {
+            continue;
+        }
+        struct shown_hit quoted = a->passages.list[number - 1];
+        char label[LABEL_MAX];
+        (void)snprintf(label, sizeof(label), "[%" PRIu64 "] ", number);
+        for (const struct shown_hit *s = a->sources.list; s < a->sources.list + a->sources.len;
+             s++) {
+            if (slice_equal(cli_text(s->place, "id", ""), cli_text(quoted.place, "id", "")) &&
+                print_hit(a, *s, before, label)) {
+                before = "\n";
+            }
+        }
+        quoted.text.piece = cli_text(sentence, "quote", "");
+        before = print_hit(a, quoted, before, label) ? "\n" : before;
+    }
+    if (json_is_true(done, "abstained")) {
+        (void)print_hit(a, a->sources.list[0], "", "");
+    }
+}
+
+/* Of the text there remain a guess of yes or no, the reason for a failure, and the notes. */
+static void print_unsure(struct printed_answer *a, struct json_value done)
+{
+    const struct slice text = buf_slice(&a->said);
+    const bool has_reason = json_is_true(done, "abstained") && !line_begins(text, UNSURE_TEXT);
+    const struct slice rest = line_strip(has_reason ? text : notes_of(a, done), "\n");
+    const char *guess = !json_has_string(done, "step", "entail") ? ""
+                        : line_begins(text, "Yes.")              ? "; it suggests yes"
+                        : line_begins(text, "No.")               ? "; it suggests no"
+                                                                 : "";
+    char remark[VERDICT_MAX];
+    (void)snprintf(remark, sizeof(remark),
+                   a->is_verbose ? "(best match, not a verified answer%s; confidence %.2f)"
+                                 : "(best match, not a verified answer%s)",
+                   guess, cli_number(done, "confidence"));
+    a->is_held = false;
+    print_best_passages(a, done);
+    print_remark(remark);
+    if (rest.len > 0) {
+        a->screen.is_past_lead = true;
+        putchar('\n');
+        answer_display_put(&a->screen, rest);
+        end_text(a);
+    }
+}
+
 static void print_end(struct printed_answer *a, struct json_value v)
 {
     const struct slice warning = cli_text(v, "warning", "");
-    end_text(a);
-    print_verdict(a, v);
+    const bool leads_with_passage = a->is_held && a->cited != NULL && is_unsure(a, v);
+    if (leads_with_passage) {
+        print_unsure(a, v);
+    } else {
+        print_held(a);
+        print_verdict(a, v);
+    }
     print_writer(a, v);
-    if (!a->is_verbose && !json_is_true(v, "abstained")) {
+    if (!a->is_verbose && !leads_with_passage && !json_is_true(v, "abstained")) {
         skip_needless_sources(a, json_has_string(v, "verdict", "verified"));
     }
-    print_sources(a, "\nSources:\n");
+    print_sources(a, leads_with_passage ? "\nOther sources:\n" : "\nSources:\n");
     if (a->is_verbose) {
         print_timings(v);
     }
@@ -281,16 +404,17 @@ static void print_event(struct printed_answer *a, struct json_value v)
 {
     const struct slice type = cli_text(v, "type", "");
     if (slice_is(type, "token") && a->is_terminal) {
-        keep_error(a, buf_append_slice(&a->said, cli_text(v, "text", "")));
-        answer_display_put(&a->screen, cli_text(v, "text", ""));
+        const struct slice text = cli_text(v, "text", "");
+        a->is_held |= a->said.len == 0 && a->sources.len > 0 && slice_is(text, UNSURE_TEXT);
+        keep_error(a, buf_append_slice(&a->said, text));
+        answer_display_put(&a->screen, a->is_held ? SLICE_LIT("") : text);
     } else if (slice_is(type, "token")) {
         cli_put(cli_text(v, "text", ""));
         a->in_line = true;
     } else if (slice_is(type, "step")) {
         print_note(v, "{tool}: {detail}");
-    } else if (slice_is(type, "citations")) {
-        end_text(a);
-        print_citations(a, v);
+    } else if (slice_is(type, "citations") && !a->is_held) {
+        print_cited(a, v);
     } else if (slice_is(type, "done")) {
         print_end(a, v);
     }
@@ -308,6 +432,7 @@ static void take_passages(struct printed_answer *a, struct json_value v, struct 
     if (json_get(v, "sources", &sources)) {
         keep_error(a, hit_display_read(sources, slice_from_str(a->outcome->question), &a->arena,
                                        &a->sources));
+        a->is_held = a->is_terminal && a->sources.len > 0 && !json_is_true(v, "writing");
     }
     if (a->is_terminal && json_is_true(v, "writing")) { /* People read them while they wait. */
         print_sources(a, "Sources:\n");
@@ -347,7 +472,11 @@ static bool on_event(void *arg, const char *json)
         keep_error(a, SHOAL_ENOMEM);
     }
     fflush(stdout);
-    json_free(is_kept ? NULL : doc);
+    if (a->is_held && a->cited == NULL && json_has_string(v, "type", "citations")) {
+        a->cited = doc;
+    } else if (!is_kept) {
+        json_free(doc);
+    }
     return true;
 }
 
@@ -364,6 +493,7 @@ int ask_print(struct cli *cli, struct json_kv question, struct ask_outcome *outc
     const bool highlights = !a.json;
     arena_init(&a.arena, HIT_DISPLAY_BYTES_MAX);
     buf_init(&a.said, HIT_DISPLAY_BYTES_MAX);
+    buf_init(&a.shown, HIT_DISPLAY_BYTES_MAX);
     answer_display_init(&a.screen, &a.arena);
     enum shoal_err rc = ask_send(
         cli, JSON_KVS(KV_IF(highlights, KV_BOOL("highlight", true)), question), on_event, &a, &why);
@@ -371,7 +501,7 @@ int ask_print(struct cli *cli, struct json_kv question, struct ask_outcome *outc
         err_clear(&why);
         rc = ask_send(cli, JSON_KVS(question), on_event, &a, &why);
     }
-    end_text(&a);
+    print_held(&a);
     if (a.rc != SHOAL_OK) {
         rc = err_set(&why, a.rc, "the answer cannot be printed: %s", err_text(a.rc));
     }
@@ -380,7 +510,9 @@ int ask_print(struct cli *cli, struct json_kv question, struct ask_outcome *outc
     }
     answer_display_release(&a.screen);
     buf_release(&a.said);
+    buf_release(&a.shown);
     arena_release(&a.arena);
+    json_free(a.cited == a.found[0] || a.cited == a.found[1] ? NULL : a.cited);
     json_free(a.found[0]);
     json_free(a.found[1]);
     if (rc == SHOAL_OK && a.has_offer) {

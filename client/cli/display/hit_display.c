@@ -4,6 +4,7 @@
 #include "client/cli/core/reply.h"
 #include "client/cli/display/cite.h"
 #include "client/cli/display/table_display.h"
+#include "text/clean.h"
 #include "text/fragment.h"
 
 #include <inttypes.h>
@@ -14,6 +15,7 @@
 /* Less would show as 0 %. Such a passage is cited for another reason, as the rows of a sum are. */
 #define FIT_SHOWN_ABOVE 0.005
 #define REMARK_MAX 64
+#define REPEAT_BYTES_MIN 20 /* Less text stands in two passages by chance. */
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
@@ -76,6 +78,74 @@ enum shoal_err hit_display_read(struct json_value passages, struct slice questio
         out->len++;
     }
     return SHOAL_OK;
+}
+
+/* --- repeats ---------------------------------------------------------------------------------- */
+
+/* A listing is of no use with lines left out, so it counts as one. */
+static size_t unit_end(const struct parts *p, size_t i, size_t end)
+{
+    const size_t own = p->list[i].is_code ? parts_block_end(p, i) : i + 1;
+    return own < end ? own : end;
+}
+
+/* Returns the first part of the range that is not shown yet, or its end. */
+static size_t skip_shown(const struct parts *p, struct part_range r, struct slice shown,
+                         struct buf *scratch)
+{
+    for (size_t next = 0; r.first < r.end && shown.len > 0; r.first = next) {
+        next = unit_end(p, r.first, r.end);
+        scratch->len = 0;
+        clean_line(line_from(parts_span(p, r.first, next - 1), p->list[r.first].marker), scratch);
+        if (scratch->len > 0 &&
+            memmem(shown.data, shown.len, scratch->data, scratch->len) == NULL) {
+            break;
+        }
+    }
+    return r.first;
+}
+
+static void keep_parts(const struct parts *p, size_t first, size_t end, struct buf *out)
+{
+    while (first < end && p->list[end - 1].level > 0) { /* Nothing is left under this heading. */
+        end--;
+    }
+    if (first < end) {
+        (void)buf_append_str(out, out->len > 0 ? "\n[...]\n" : "");
+        (void)buf_append_slice(out, parts_span(p, first, end - 1));
+    }
+}
+
+enum shoal_err hit_display_omit(struct shown_hit *hit, struct buf *shown, struct arena *arena)
+{
+    SCOPED(buf_release) struct buf scratch = buf_make(arena->max);
+    SCOPED(buf_release) struct buf rest = buf_make(arena->max);
+    struct parts p;
+    TRY(parts_of(&hit->text.blocks, PASSAGE_PARTS_MAX, arena, &p));
+    struct part_range r = parts_in(&p, hit->text.piece);
+    while (r.first < r.end && p.list[r.first].level > 0) {
+        r.first++;
+    }
+    size_t kept = r.first;
+    for (size_t i = r.first; i < r.end && r.end < PASSAGE_PARTS_MAX;) {
+        const size_t end = skip_shown(&p, (struct part_range){ i, r.end }, buf_slice(shown),
+                                      &scratch);
+        const bool is_all = i == r.first && end == r.end;
+        if (end > i && (is_all || parts_bytes(&p, i, end - 1) >= REPEAT_BYTES_MIN)) {
+            keep_parts(&p, kept, i, &rest);
+            i = kept = end;
+        } else {
+            i = unit_end(&p, i, r.end);
+        }
+    }
+    TRY(scratch.failed);
+    if (kept > r.first) {
+        keep_parts(&p, kept, r.end, &rest);
+        hit->is_repeat = rest.len == 0;
+        TRY(hit->is_repeat ? rest.failed : buf_keep(&rest, arena, &hit->text.piece));
+    }
+    clean_next_line(hit->text.piece, shown);
+    return shown->failed;
 }
 
 /* --- printing --------------------------------------------------------------------------------- */
@@ -189,10 +259,11 @@ enum shoal_err hit_display_print(const struct shown_hit *hit, const char *label,
     struct hit_text text = hit->text;
     char remark[REMARK_MAX] = "";
     const double relevance = cli_number(hit->place, "relevance");
-    if (relevance > FIT_SHOWN_ABOVE) {
+    if (relevance > FIT_SHOWN_ABOVE && !hit->hides_fit) {
         (void)snprintf(remark, sizeof(remark), "  (fits %.0f %%)", 100 * relevance);
     }
     text.remark = remark;
+    text.said = hit->is_repeat ? text.piece : text.said;
     /* A title that the id ends with is only the name of the file. */
     const struct slice title = cli_text(hit->place, "title", "");
     const struct slice id = cli_text(hit->place, "document", "");

@@ -15,6 +15,8 @@ struct shown_hit {
     struct hit_text text;
     struct words keywords;
     uint64_t page;
+    bool hides_fit; /* Its relevance is not printed. */
+    bool is_repeat; /* All of its piece has been shown, so only its place is printed. */
 };
 
 struct shown_hits {
@@ -26,6 +28,10 @@ struct shown_hits {
  * *out borrows from the array and the arena. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err hit_display_read(struct json_value passages, struct slice question,
                                                  struct arena *arena, struct shown_hits *out);
+/* Takes out of the hit's piece the sentences, rows and listings that `shown` has, and appends the
+ * rest to that. `shown` is text as clean_line writes it. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
+SHOAL_MUST_CHECK enum shoal_err hit_display_omit(struct shown_hit *hit, struct buf *shown,
+                                                 struct arena *arena);
 /* Prints the hit behind its label, such as "[1] ", and ends the line. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err hit_display_print(const struct shown_hit *hit, const char *label,
                                                   struct arena *arena);
