@@ -169,7 +169,7 @@ def mcp_text(question: Line, tokens: int, server: Server) -> str:
 def context_text(question: Line, tokens: int, server: Server) -> str | None:
     """Returns None if the build lacks the operation."""
     path = f"/v1/collections/{question['folder']}/context"
-    body = {"query": question["question"], "max_tokens": tokens}
+    body = {"text": question["question"], "max_tokens": tokens}
     try:
         return str(server.call("POST", path, body, WAIT_S)["text"])
     except HTTPError as error:

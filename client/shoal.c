@@ -3,6 +3,7 @@
 #include "client/shoal.h"
 
 #include "base/json/json_literal.h"
+#include "base/json/json_members.h"
 #include "base/mem.h"
 #include "base/scope.h"
 #include "client/handle.h"
@@ -337,6 +338,51 @@ bool id__get(struct json_value v, struct shoal_id *out)
     }
     *out = id_to_public(&id);
     return true;
+}
+
+/* --- contexts ------------------------------------------------------------------------------- */
+
+static enum shoal_err get_context(struct shoal *db, const char *collection,
+                                  const struct shoal_context_query *q, char **text, char **json,
+                                  struct errbuf *why)
+{
+    SCOPED(json_free) struct json_doc *filter = NULL;
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    SCOPED(buf_release) struct buf body = buf_make(HANDLE_BODY_MAX);
+    char path[3 + HANDLE_PATH_MAX] = "/v1";
+    struct json_value result;
+    TRY(read_path(db, path + 3, collection, "/context", why));
+    TRY_PREFIX(json_parse(slice_from_str(q->filter != NULL ? q->filter : "{}"), &filter, why), why,
+               "filter");
+    TRY(JSON_BUILD(&body, KV("text", slice_from_str(q->text)),
+                   KV_IF(q->max_tokens > 0, KV("max_tokens", q->max_tokens)),
+                   KV_IF(q->limit > 0, KV("limit", q->limit)),
+                   KV_IF(q->filter != NULL, KV("filter", json_root(filter)))));
+    TRY(handle__call_path(db, "POST", path, &body, &doc, &result, why));
+    if (json != NULL) {
+        SCOPED(buf_release) struct buf whole = buf_make(SIZE_MAX / 2);
+        TRY(json_print(json_root(doc), &whole));
+        *json = mem_strndup(whole.data, whole.len);
+        TRY_ALLOC(*json);
+    }
+    const struct slice made = json_string_or(result, "text", "");
+    *text = mem_strndup(made.data, made.len);
+    return *text != NULL ? SHOAL_OK : SHOAL_ENOMEM;
+}
+
+int shoal_context(struct shoal *db, const char *collection, const struct shoal_context_query *query,
+                  char **text, char **json, char *why)
+{
+    struct errbuf err = { 0 };
+    char *whole = NULL;
+    *text = NULL;
+    const enum shoal_err rc = get_context(db, collection, query, text, json != NULL ? &whole : NULL,
+                                          &err);
+    if (json != NULL) {
+        *json = rc == SHOAL_OK ? TAKE(whole) : NULL;
+    }
+    mem_free(whole);
+    return handle__finish(rc, &err, why);
 }
 
 /* --- asking --------------------------------------------------------------------------------- */

@@ -220,6 +220,19 @@ void shoal_hits_free(struct shoal_hits *hits);
 int shoal_call(struct shoal *db, const char *method, const char *path, const char *body,
                char **json, char *why);
 
+struct shoal_context_query {
+    const char *text;    /* the question */
+    uint32_t max_tokens; /* 0: 2,000 */
+    uint32_t limit;      /* of hits; 0: as many as fit */
+    const char *filter;  /* JSON as in the HTTP API; NULL: none */
+};
+
+/* Fills a budget of tokens with the best passages of a collection of documents. *text is numbered
+ * text for a prompt. *json is the whole answer of the HTTP API, with the sources in
+ * result.passages and any warning; `json` may be NULL. Free both by shoal_text_free. */
+int shoal_context(struct shoal *db, const char *collection, const struct shoal_context_query *query,
+                  char **text, char **json, char *why);
+
 /* Asks a question about a collection of documents: {"question": "..", ..} as in the HTTP API.
  * `event` gets each event of the stream as JSON: {"type": "passages", ..}, then {"type": "token",
  * "text": ".."} many times, {"type": "citations", ..} and {"type": "done", ..}. The last one has

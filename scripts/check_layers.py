@@ -42,7 +42,7 @@ DIRECTORIES = {
                "directory", "collection", "node", "gateway", "cluster", "auth", "limits",
                "source", "models", "models/scheduling", "models/workers", "models/providers",
                "models/routing", "rag", "rag/retrieve", "rag/ingest", "rag/tables", "rag/compute",
-               "rag/question", "rag/answer", "rag/ask",
+               "rag/question", "rag/answer", "rag/context", "rag/ask",
                "snapshot", "backup", "source/origin",
                "", "service", "background", "service/documents", "service/tools",
                "service/inference", "service/points", "service/admin",

@@ -15,26 +15,34 @@ bool hit_text_is_weak(double relevance, double best)
     return relevance < WEAK_SHARE * best || relevance < WEAK_RELEVANCE;
 }
 
-enum shoal_err hit_text_choose(const struct parts *parts, struct slice keywords,
-                               struct slice snippet, struct arena *arena, struct slice *out)
+enum shoal_err hit_text_best_part(const struct parts *parts, struct slice keywords,
+                                  struct arena *arena, size_t *best)
 {
     struct overlap_text texts[PASSAGE_PARTS_MAX] = { 0 };
     float overlap[PASSAGE_PARTS_MAX];
-    assert(parts->len <= PASSAGE_PARTS_MAX);
-    *out = parts->text;
-    if (parts->len == 0) {
-        return SHOAL_OK;
-    }
+    assert(parts->len > 0 && parts->len <= PASSAGE_PARTS_MAX);
     for (size_t i = 0; i < parts->len; i++) {
         texts[i].parts[0] = parts_text(parts, parts->list[i].is_repeated ? PART_NONE : i);
     }
     const enum shoal_err rc = overlap_measure(keywords, texts, parts->len, arena, overlap, NULL);
+    *best = 0;
+    for (size_t i = 0; rc == SHOAL_OK && i < parts->len; i++) {
+        *best = overlap[i] > overlap[*best] ? i : *best;
+    }
+    return rc;
+}
+
+enum shoal_err hit_text_choose(const struct parts *parts, struct slice keywords,
+                               struct slice snippet, struct arena *arena, struct slice *out)
+{
+    size_t best = 0;
+    *out = parts->text;
+    if (parts->len == 0) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = hit_text_best_part(parts, keywords, arena, &best);
     if (rc != SHOAL_OK) {
         return rc;
-    }
-    size_t best = 0;
-    for (size_t i = 0; i < parts->len; i++) {
-        best = overlap[i] > overlap[best] ? i : best;
     }
     struct part_range r = parts_in(parts, snippet.len > 0 ? snippet : snippet_of(parts, best).text);
     r = r.first < r.end ? r : (struct part_range){ best, best + 1 };

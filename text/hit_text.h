@@ -34,6 +34,9 @@ struct hit_layout {
 
 /* Returns whether a further hit is too weak to be shown unasked beside the best one. */
 bool hit_text_is_weak(double relevance, double best);
+/* Finds the part that has the most of the keywords. There must be one. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err hit_text_best_part(const struct parts *parts, struct slice keywords,
+                                                   struct arena *arena, size_t *best);
 /* Chooses the piece to show: the reranker's `snippet`, or if that is empty what has the most of the
  * keywords. A short one takes in what follows it in its section. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err hit_text_choose(const struct parts *parts, struct slice keywords,

@@ -85,6 +85,7 @@ void help_print_summary(FILE *to)
           "Ask and search:\n"
           "  ask FOLDER QUESTION       answers with citations\n"
           "  search FOLDER TEXT        finds the best passages\n"
+          "  context FOLDER TEXT       prints them for your own model's prompt\n"
           "  grep FOLDER PATTERN       prints the lines that contain a text\n"
           "  chat FOLDER               holds a conversation\n"
           "  ui FOLDER                 opens the console in a browser\n"

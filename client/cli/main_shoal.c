@@ -132,11 +132,12 @@ static bool takes_zones(const struct cli_command *command, const char *what)
 static bool takes_tenant(const struct cli_command *command)
 {
     return command == &cli_documents_command || command == &cli_search_command ||
-           command == &cli_ask_command || command == &cli_chat_command ||
-           command == &cli_eval_command || command == &cli_erase_command ||
-           command == &cli_grep_command || command == &cli_outline_command ||
-           command == &cli_read_command || command == &cli_tables_command ||
-           command == &cli_sql_command || command == &cli_source_command;
+           command == &cli_context_command || command == &cli_ask_command ||
+           command == &cli_chat_command || command == &cli_eval_command ||
+           command == &cli_erase_command || command == &cli_grep_command ||
+           command == &cli_outline_command || command == &cli_read_command ||
+           command == &cli_tables_command || command == &cli_sql_command ||
+           command == &cli_source_command;
 }
 
 /* A command on a folder reads the settings file at each request, and reports its faults then. */

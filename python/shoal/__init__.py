@@ -28,6 +28,7 @@ from .errors import (
 from .folder import Folder, open_folder
 from .results import (
     Answer,
+    Context,
     Document,
     Documents,
     Ingested,
@@ -52,6 +53,7 @@ __all__ = [
     "AnswerStream",
     "Canceled",
     "Collection",
+    "Context",
     "Database",
     "Denied",
     "Document",

@@ -77,6 +77,7 @@ class AsyncCollection:
     ingest = _awaited(Collection.ingest)
     add = _awaited(Collection.add)
     search = _awaited(Collection.search)
+    context = _awaited(Collection.context)
     grep = _awaited(Collection.grep)
     outline = _awaited(Collection.outline)
     read = _awaited(Collection.read)

@@ -33,6 +33,7 @@ from ._rollouts import EmbedderChanges, Rollouts
 from .errors import AlreadyExists, InvalidRequest, NotFound
 from .results import (
     Answer,
+    Context,
     Documents,
     Ingested,
     Passages,
@@ -209,6 +210,32 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         if len(found) > PASSAGES_MAX:
             found.sort(key=lambda p: -p["relevance"])
         return Passages.of({**p, "number": n} for n, p in enumerate(found, 1))
+
+    def context(
+        self,
+        query: str,
+        *,
+        max_tokens: int = 2000,
+        limit: int | None = None,
+        filter: Filter | None = None,
+        rerank: bool | None = None,
+        weights: Mapping[str, float] | None = None,
+        rerank_depth: int | None = None,
+        shard_key: ShardKey | None = None,
+    ) -> Context:
+        """Fills a budget of tokens with the best passages, as numbered text for your own model.
+
+        :param limit: takes only so many hits, which leaves room for their sections.
+
+        The other parameters are those of :meth:`search`.
+        """
+        body: dict[str, Any] = {"text": query, "max_tokens": max_tokens, **_key(shard_key)}
+        given = {"limit": limit, "filter": filter or None, "rerank": rerank}
+        body.update({name: value for name, value in given.items() if value is not None})
+        result = self._call("POST", "/context", {**body, **_tuning(weights, rerank_depth)})
+        if result.get("truncated"):
+            warnings.warn(_texts.QUERY_CUT, stacklevel=2)
+        return Context.of(result)
 
     def stream(
         self,

@@ -147,6 +147,28 @@ class Passages(Table[Passage]):
 
 
 @dataclass(frozen=True)
+class Context:
+    """Numbered passages for a prompt. ``str()`` gives their text."""
+
+    text: str
+    #: The source of each number: [1] in the text is the first.
+    passages: Passages
+    #: The estimated size of the text.
+    tokens: int
+    #: So many further hits have found no room.
+    left_out: int = 0
+    #: The first passage alone exceeds the budget, so only a part of it is given.
+    cut: bool = False
+
+    @classmethod
+    def of(cls, result: Mapping[str, Any]) -> Context:
+        return _known(cls, {**result, "passages": Passages.of(result["passages"])})
+
+    def __str__(self) -> str:
+        return self.text
+
+
+@dataclass(frozen=True)
 class Line:
     """A line of a document that ``grep`` has found. Its fields are those of the HTTP API."""
 

@@ -193,10 +193,11 @@ struct calibration {
         } strict, trusted;
     } support;
 
-    /* "The documents do not say." is said only if no source reaches either of these. */
+    /* Under `effort: auto`, a model without tools is asked only if a hit is so relevant. Without
+     * the fact in its prompt, it invents one. It is chosen by hand on bench/answers/tuning. */
     struct {
-        float relevance_min, similarity_min;
-    } plausible;
+        float relevance_min;
+    } writing;
 };
 
 extern struct calibration calibration;

@@ -50,7 +50,7 @@ extern const struct handler create_documents_handler, put_documents_handler,
 extern const struct handler erase_documents_handler;
 extern const struct handler list_rollouts_handler, start_rollout_handler, roll_back_rollout_handler;
 extern const struct handler get_backlog_handler, get_embedder_handler, change_embedder_handler;
-extern const struct handler search_passages_handler, grep_handler, ask_handler;
+extern const struct handler search_passages_handler, get_context_handler, grep_handler, ask_handler;
 extern const struct handler list_tables_handler, sql_handler, browse_handler;
 extern const struct handler outline_handler, read_handler;
 
@@ -364,6 +364,8 @@ const struct operation operation_table[] = {
       SLOW, &change_embedder_handler },
     { "search_passages", "POST", "/v1/collections/{c}/search", NEEDS_READ,
       OPTIONS_READ | OPTION_TENANT, READS | SLOW, &search_passages_handler },
+    { "get_context", "POST", "/v1/collections/{c}/context", NEEDS_READ,
+      OPTIONS_READ | OPTION_TENANT, READS | SLOW, &get_context_handler },
     { "grep", "POST", "/v1/collections/{c}/grep", NEEDS_READ, OPTIONS_READ | OPTION_TENANT,
       READS | SLOW, &grep_handler },
     { "browse", "POST", "/v1/collections/{c}/browse", NEEDS_READ, OPTIONS_READ | OPTION_TENANT,

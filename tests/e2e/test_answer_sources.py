@@ -60,7 +60,9 @@ def test_low_confidence_is_no_claim_about_the_documents(server: Shoald) -> None:
     assert answer["answer"].startswith("I am not sure")
     assert answer["sources"][0]["quote"].endswith(f"A few extras:\n\n{PERKS}")
     far = ask(server, "What is the boiling point of tungsten?")
-    assert far["answer"] == "The documents do not say."
+    assert far["answer"].startswith("I am not sure") and far["sources"]
+    nothing = {"must": [{"key": "document", "match": {"value": "none"}}]}
+    assert ask(server, UNSURE, filter=nothing)["answer"] == "The documents do not say."
 
 
 def test_a_short_section_is_shown_whole(server: Shoald) -> None:

@@ -391,11 +391,11 @@ def test_the_language_model_is_asked_after_a_refusal_and_sees_the_conversation(a
     turns = ["What is Norvik like?", "It is a fishing town.", "I smell. Any help for sailors?"]
     assert ask(*turns)["abstained"]
     provider = model_says("Visitors can use the showers for free [1].")
-    answer = ask(*turns, effort="auto")
+    answer = ask(*turns, effort="thorough")
     assert answer["generated"] and answer["step"] == "write" and "showers" in answer["answer"]
     (sent,) = provider.sent("chat/completions")
     assert [message["content"] for message in sent["messages"][1:3]] == turns[:2]
-    assert sent["messages"][3]["content"].count("Passage [") == 3 and "tools" not in sent
+    assert sent["messages"][3]["content"].count("Passage [") > 3 and "tools" not in sent
 
 
 @pytest.mark.parametrize(
@@ -423,9 +423,19 @@ def test_a_small_models_sentence_must_be_entailed(small, ask, model_says, writte
 )
 def test_a_refusal_in_the_models_own_words_is_a_refusal(ask, model_says, written):
     model_says(written)
-    answer = ask("How many passengers does the ferry carry?", effort="auto")
+    answer = ask("How many passengers does the ferry carry?", effort="thorough")
     assert answer["verdict"] == "no_answer" and answer["model"] == "big-chat"
     assert answer["notes"] == [f'(The language model wrote: "{written}")']
+
+
+def test_a_model_without_tools_is_asked_only_beside_a_relevant_hit(request, ask, model_says):
+    question = "What is the boiling point of tungsten?"
+    provider = model_says(REFUSAL)
+    assert ask(question, effort="auto")["abstained"] and not provider.sent("chat/completions")
+    assert ask(question, effort="thorough")["model"] == "big-chat"
+    request.getfixturevalue("trusted")
+    model_says(REFUSAL)
+    assert ask(question, effort="auto")["model"] == "best-chat"
 
 
 def test_nothing_is_said_after_a_first_sentence_that_does_not_hold(small, ask, model_says):

@@ -281,7 +281,7 @@ def test_the_rounds_end_and_a_failure_is_no_refusal(rig):
 
 def test_a_model_that_gives_up_at_once_is_sent_to_search(rig):
     answer = rig.ask(says(REFUSAL), says(REFUSAL), question="Who won?", effort="auto")
-    assert answer["answer"] == REFUSAL and len(rig.sent) == 2
+    assert answer["answer"].startswith("I am not sure") and len(rig.sent) == 2
     assert rig.read("user")[-1].startswith("Search")
 
 

@@ -70,7 +70,7 @@ def test_a_brief_address_gives_short_texts_unasked(rig):
     assert set(tools(rig)) - set(listed) == {"get_document", "list_documents"}
     assert "Always" not in json.dumps(listed)
     assert texts(use(rig, "search", "&brief=true", text="pilot", max_tokens=None)) == texts(
-        use(rig, "search", text="pilot", max_tokens=300))
+        use(rig, "search", text="pilot", max_tokens=1000))
     asked = {"question": QUESTION, "effort": "quick"}
     brief = use(rig, "ask", "&brief=true", **asked)
     assert texts(brief) == texts(use(rig, "ask", **asked, brief=True))

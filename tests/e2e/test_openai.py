@@ -195,7 +195,8 @@ def test_a_collection_goes_without_tools_and_refuses_other_forms(client, harbour
 def test_a_chat_is_not_answered_from_documents_that_do_not_say_it(client, harbour):
     asked = [{"role": "user", "content": "Who was the first emperor of Rome?"}]
     answer = client.chat.completions.create(model=harbour, messages=asked)
-    assert answer.choices[0].message.content == "The documents do not say."
+    text, _, sources = answer.choices[0].message.content.partition("\n\nSources:\n\n")
+    assert text == "I am not sure of an answer. The sources may have it." and "\n> " in sources
 
 
 def test_a_model_of_ones_own_answers_under_its_files_name(server, tmp_path):

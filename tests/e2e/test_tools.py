@@ -63,12 +63,13 @@ def offset_of(text):
 
 
 @pytest.mark.parametrize("text, wanted", [("pilot for boats", PILOT), ("rebate_41", "rebate_41")])
-def test_a_short_hit_has_the_best_lines_and_a_place_that_read_takes(server, text, wanted):
-    head, *lines = use(server, "search", text=text, max_tokens=200, limit=1).splitlines()
+def test_a_hit_has_a_place_that_read_takes(server, text, wanted):
+    found = use(server, "search", text=text, max_tokens=200, limit=1)
+    head, *lines = found.removesuffix("[1 more: raise max_tokens]\n").splitlines()
     name, first, last, section = re.fullmatch(r"(\S+) L(\d+)-(\d+) § (.*) \(.*\)", head).groups()
     read = use(server, "read", document=name, line=int(first), last_line=int(last))
     assert read.splitlines()[1:] == [line[1:] for line in lines]
-    assert wanted in read and len(read) < 250
+    assert wanted in read and len(found) <= 800
     assert wanted in use(server, "read", document=name, section=section)
 
 

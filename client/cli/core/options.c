@@ -27,15 +27,16 @@ const struct config_option cli_options[] = {
     { OPTION("vector", CONFIG_STRING, "JSON", NULL),
       .help = "search: a query vector, instead of a text: 0.2,0.8." },
     { OPTION("rerank", CONFIG_BOOL, NULL, NULL),
-      .help = "search: false skips the reranker, and true waits longer for a busy one." },
+      .help = "search, context: false skips the reranker, and true waits longer for a busy one." },
     { OPTION("rerank-depth", CONFIG_U64, "N", NULL), .min = 1, .max = 64,
-      .help = "search, ask, chat, eval: how many passages the reranker reads in full." },
+      .help = "search, context, ask, chat, eval: how many passages the reranker reads in full." },
     { OPTION("weights", CONFIG_STRING, "LIST", NULL),
-      .help = "search, ask, chat, eval: factors for the ranking, as in "
+      .help = "search, context, ask, chat, eval: factors for the ranking, as in "
               "vectors=2,words=0.5,name=1,reranker=1." },
     { OPTION("consistency", CONFIG_STRING, "NAME", "one"),
-      .help = "search, ask, chat, eval, grep, outline, read, tables, sql: one reads from any "
-              "replica; majority and leader see every acknowledged write." },
+      .help =
+          "search, context, ask, chat, eval, grep, outline, read, tables, sql: one reads from any "
+          "replica; majority and leader see every acknowledged write." },
     { FLAG("json"), .help = "Prints answers as JSON." },
     { FLAG("verbose"), .help = "ask, chat: shows timings and confidence on a terminal, too." },
     { FLAG("regex"), .help = "grep: the pattern is a regular expression." },
@@ -58,8 +59,11 @@ const struct config_option cli_options[] = {
     { FLAG("yes"), .help = "cluster recover: does not ask for confirmation." },
     { OPTION("limit", CONFIG_U64, "N", NULL), .min = 1, .max = 1000,
       .help = "search, ask, chat, eval: how many results or passages; 5 by default. "
+              "context: how many hits; as many as fit by default. "
               "grep: how many lines; all by default. tables: how many tables; 100 by default. "
               "sql: how many rows; 100,000 by default." },
+    { OPTION("max-tokens", CONFIG_U64, "N", NULL), .min = 1, .max = 1000000,
+      .help = "context: the budget; 2,000 by default." },
     { OPTION("effort", CONFIG_STRING, "NAME", "auto"),
       .help =
           "ask, chat, eval, examples: quick, auto or thorough; how much work an answer may take." },
@@ -80,7 +84,8 @@ const struct config_option cli_options[] = {
       .help = "export, import, read: jsonl, parquet, npy or fvecs, if the file's name does not "
               "show it; for read, markdown, text or blocks." },
     { OPTION("filter", CONFIG_STRING, "JSON", NULL),
-      .help = "export, search, ask, chat, eval, grep, outline, read, tables, sql: only the points "
+      .help = "export, search, context, ask, chat, eval, grep, outline, read, tables, sql: only "
+              "the points "
               "or documents that match." },
     { OPTION("vector-name", CONFIG_STRING, "NAME", NULL),
       .help = "export, import: the vector to use, if points have several." },
@@ -90,7 +95,8 @@ const struct config_option cli_options[] = {
     { FLAG("resume"), .help = "export to .jsonl: resumes an interrupted export." },
     { OPTION("skip", CONFIG_U64, "N", "0"), .help = "import: skips the first N lines or rows." },
     { OPTION("shard-key", CONFIG_STRING, "KEY", NULL),
-      .help = "ingest, search, ask, eval: only the documents of this shard key, such as a tenant, "
+      .help = "ingest, search, context, ask, eval: only the documents of this shard key, such as a "
+              "tenant, "
               "region or month. ingest creates a missing key in a collection that has such keys "
               "(\"sharding_method\": \"custom\") or is new." },
     { FLAG("sync"), .help = "ingest: removes documents whose files have left the named folders." },
@@ -146,7 +152,8 @@ const struct config_option cli_options[] = {
     { FLAG("inherit"),
       .help = "tenant create: it gets the points, quotas and costs of a deleted one of its name." },
     { OPTION("tenant", CONFIG_STRING, "NAME", NULL),
-      .help = "documents, erase, search, grep, outline, read, tables, sql, ask, chat, eval: only "
+      .help = "documents, erase, search, context, grep, outline, read, tables, sql, ask, chat, "
+              "eval: only "
               "this tenant's documents. source add: the tenant that gets them." },
     { FLAG("read"), .help = "key create: the key is read-only." },
     { FLAG("manage"),

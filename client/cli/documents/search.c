@@ -1,4 +1,5 @@
-/* shoal search: passages of documents by a text, or points by a vector. */
+/* shoal search: passages of documents by a text, or points by a vector.
+ * shoal context: such passages as the text of a prompt. */
 #include "client/cli/documents/search.h"
 
 #include "base/err_cause.h"
@@ -169,11 +170,26 @@ static const struct cli_listing points = {
                  { "PAYLOAD", TABLE_CUT_END, .put = put_payload } },
 };
 
+/* Nothing but the context goes into a pipe, which may lead to a prompt. */
+static int print_context(struct cli *cli, struct slice text)
+{
+    (void)fwrite(text.data, 1, text.len, stdout);
+    if (text.len == 0) {
+        cli_note("the context is empty");
+        cli_hint_if_empty(cli);
+    }
+    return CLI_OK;
+}
+
 static int print_answer(struct cli *cli, struct json_value result)
 {
     struct json_value list;
     if (cli_wants_json(cli)) {
         return cli_print_json(result);
+    }
+    struct slice context;
+    if (json_get_string(result, "text", &context)) {
+        return print_context(cli, context);
     }
     const bool has_passages = json_get(result, "passages", &list);
     if (!has_passages && !json_get(result, "points", &list)) {
@@ -269,6 +285,34 @@ const struct cli_command cli_search_command = {
     .name = "search",
     .run = run_search,
     .forms = { forms },
+    .name_at = 1,
+    .takes_text = true,
+    .takes_folder = true,
+};
+
+static int run_context(struct cli *cli)
+{
+    struct search_call call = { .cli = cli, .route = CLI_POST("/context{consistency}") };
+    if (cli->words_len != 2) {
+        return cli_usage("context NAME TEXT [--max-tokens N]");
+    }
+    CLI_TRY(cli_refresh(cli, NULL));
+    return search(&call,
+                  JSON_KVS(KV("text", cli->words[1]), cli_option(cli, "max_tokens", "max-tokens"),
+                           cli_option(cli, "limit", "limit"), cli_option(cli, "rerank", "rerank"),
+                           search_tuning(cli)));
+}
+
+static const struct cli_form context_forms[] = {
+    { "context FOLDER TEXT", .help = "prints the best passages of a folder, for a prompt" },
+    { "context NAME TEXT", .help = "prints those of a collection" },
+    { 0 },
+};
+
+const struct cli_command cli_context_command = {
+    .name = "context",
+    .run = run_context,
+    .forms = { context_forms },
     .name_at = 1,
     .takes_text = true,
     .takes_folder = true,

@@ -13,9 +13,8 @@ bool answer_source_adds(const struct answer *a, const struct passage *source)
             return false;
         }
     }
-    return a->abstained
-               ? a->has_plausible_source
-               : !hit_text_is_weak((double)source->relevance, (double)a->sources[0].relevance);
+    return a->abstained ||
+           !hit_text_is_weak((double)source->relevance, (double)a->sources[0].relevance);
 }
 
 static const char *const step_words[] = { "understand", "files",  "retrieve", "compute",
@@ -184,7 +183,8 @@ static const struct json_key done_keys[] = {
     { JSON_FIELD("abstained", struct answer, abstained),
       .description = "Whether no answer was found in the documents." },
     { JSON_FIELD("answer", struct answer, text),
-      .description = "The text, with a mark behind each doubtful sentence and the other notes at its end." },
+      .description =
+          "The text, with a mark behind each doubtful sentence and the other notes at its end." },
     { JSON_FIELD_AS("verdict", struct answer, verdict, verdict_type),
       .description = "`verified`: passages support each sentence, and the confidence is high. "
                      "`unverified`: read the citations. `conflicting`: documents disagree." },

@@ -84,7 +84,6 @@ struct answer {
     struct passages passages;
     struct passage sources[ANSWER_SOURCES_MAX]; /* the best hits; each quote is an excerpt */
     size_t sources_len;
-    bool has_plausible_source;
     bool is_writing; /* A language model is asked for the answer. */
 
     /* These are set before the event of the citations. */
@@ -138,8 +137,7 @@ struct answer_event {
 };
 
 /* Tells whether a front that must be brief shows this source of a whole answer. It leaves out what
- * the answer has or is verified by, weak hits beside an answer, and hits of which none is
- * plausible. */
+ * the answer has or is verified by, and weak hits beside an answer. */
 bool answer_source_adds(const struct answer *a, const struct passage *source);
 
 extern const struct json_type answer_type;

@@ -92,6 +92,8 @@ SHOAL_MUST_CHECK enum shoal_err answer__plan_writers(struct answer_run *a, struc
 enum writer_class answer__class_of(const struct served_model *model);
 /* Returns the class of the model whose turn it is in that plan. */
 enum writer_class answer__writer_class(const struct answer_run *a);
+/* Tells whether the generator, or any target of its alias, is trusted. */
+bool answer__has_trusted_writer(struct answer_run *a);
 /* Makes the plan, and calls answer__write until an answer has the confidence that it demands. */
 SHOAL_MUST_CHECK enum shoal_err answer__write_in_turn(struct answer_run *a, struct errbuf *why);
 /* Has that model answer from the draft's passages, and says what these bear out. If it says

@@ -39,9 +39,9 @@ static enum shoal_err say_draft(struct answer_run *a)
         if (passages_are_by_words(&out->passages) && !a->needs_calculation) {
             return answer__say(a, SLICE_LIT(ASK_BY_WORDS_TEXT));
         }
-        return answer__say(a, slice_from_str(a->needs_calculation        ? ASK_UNCALCULATED_TEXT
-                                             : out->has_plausible_source ? ASK_UNSURE_TEXT
-                                                                         : ASK_ABSTAIN_TEXT));
+        return answer__say(a, slice_from_str(a->needs_calculation   ? ASK_UNCALCULATED_TEXT
+                                             : out->sources_len > 0 ? ASK_UNSURE_TEXT
+                                                                    : ASK_ABSTAIN_TEXT));
     }
     for (size_t i = 0; i < d->sentences_len; i++) {
         out->sentences[i] = d->sentences[i];
@@ -62,9 +62,19 @@ static bool is_short_fact(const struct answer_run *a)
            english_is(a->question) == english_is(d->text);
 }
 
+static bool has_relevant_hit(const struct answer_run *a)
+{
+    bool has = false;
+    for (size_t i = 0; i < a->hits->len; i++) {
+        has |= a->hits->list[i].relevance >= calibration.writing.relevance_min;
+    }
+    return has;
+}
+
 /* A verified short fact or calculation spares a model the call. But a rule is as sure of a question
  * that it has misread. So a model with tools, which can do better, is spared only a fact whose
- * quote has the question's words: an income is no margin. */
+ * quote has the question's words: an income is no margin. Only such a model is asked without a
+ * relevant hit, since it can search further. */
 static enum shoal_err decide_on_writing(struct answer_run *a)
 {
     const struct answer_draft *d = &a->draft;
@@ -79,9 +89,18 @@ static enum shoal_err decide_on_writing(struct answer_run *a)
     const enum writer_class writer = answer__class_of(&a->writer);
     const enum shoal_err rc = verify_has_words(d->text, a->question, true, a->ctx->arena,
                                                &is_literal);
+    const bool is_computed = answer_draft_answers(d) &&
+                             (d->step == ANSWER_STEP_COMPUTE || d->step == ANSWER_STEP_FILES);
+    const bool lacks_evidence = r->effort == ASK_EFFORT_AUTO && !is_computed &&
+                                !has_relevant_hit(a);
     a->out->is_writing = true;
-    if (is_fact ||
-        (is_enough && (d->step == ANSWER_STEP_COMPUTE || d->step == ANSWER_STEP_FILES))) {
+    if (lacks_evidence && !is_fact) {
+        a->way_min = MODEL_WAY_TOOLS;
+        a->out->is_writing = answer__has_trusted_writer(a);
+        (void)answer__trace(a, ANSWER_STEP_RETRIEVE,
+                            "no hit has a relevance of %.2f, so only a model with tools may write",
+                            (double)calibration.writing.relevance_min);
+    } else if (is_fact || (is_enough && is_computed)) {
         a->way_min = MODEL_WAY_TOOLS;
         a->out->is_writing = writer == WRITER_TRUSTED &&
                              !(is_fact && is_literal && r->history_len == 0);
@@ -349,8 +368,10 @@ static enum shoal_err locate_citation(const struct answer_run *a, size_t citatio
             quotes[len++] = out->sentences[i].quote;
         }
     }
-    return a->sources != NULL ? sources_locate(a->sources, &out->citations[citation], quotes, len)
-                              : spans_narrow(&out->citations[citation], quotes, len, a->ctx->arena);
+    struct passage *p = &out->citations[citation];
+    return a->sources != NULL
+               ? piece_locate(&a->sources->context.origins[citation], p, quotes, len, a->ctx->arena)
+               : spans_narrow(p, quotes, len, a->ctx->arena);
 }
 
 static enum shoal_err list_citations(struct answer_run *a)
@@ -436,8 +457,6 @@ static enum shoal_err choose_sources(struct answer_run *a)
         p->number = i + 1;
         rc = excerpt_quote_blocks(a->question, quote_of(&a->draft, p), p, a->ctx->arena);
         p->excerpt = a->request->highlights ? p->excerpt : NULL;
-        out->has_plausible_source |= p->relevance >= calibration.plausible.relevance_min ||
-                                     p->similarity >= calibration.plausible.similarity_min;
     }
     provenance_add_passages(&out->provenance, out->sources, out->sources_len, a->ctx->arena);
     return rc;

@@ -25,7 +25,7 @@
 #include "server/rag/ingest/document_progress.h"
 
 #define ASK_QUESTION_MAX 8192
-/* These are the texts of an answer that abstains. */
+/* These are the texts of an answer that abstains. It denies nothing while it has a source. */
 #define ASK_UNSURE_TEXT "I am not sure of an answer. The sources may have it."
 #define ASK_ABSTAIN_TEXT "The documents do not say."
 #define ASK_BY_WORDS_TEXT "There is no answer, since only a keyword search was possible."

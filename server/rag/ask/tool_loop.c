@@ -19,18 +19,19 @@
 #define HIT_TOKENS_MAX 4000 /* and hits are not widened beyond this mean. */
 #define HITS_DEFAULT_MAX 40 /* The other numbers of sources are left to the tools. */
 #define RERANKED_HITS 8
-#define SHORT_HIT_TOKENS 200 /* In a short prompt, hits are not widened beyond this mean. */
+#define FEW_HIT_TOKENS 200 /* For a small model, hits are not widened beyond this mean. */
 #define HISTORY_MESSAGES_MAX 100
 #define ROUND_CALLS_MAX 12
 #define NS_PER_S UINT64_C(1000000000)
 
 static const struct effort_bounds {
     uint32_t rounds, calls;
-    uint64_t read_s, tokens; /* of the first sources */
-    uint64_t short_hits, short_tokens;
+    uint64_t read_s;
+    uint64_t tokens[WRITER_TRUSTED + 1]; /* of the first sources, for each class of writer */
+    uint64_t few_hits;                   /* A small model loses its way in more. */
 } bounds_by_effort[] = {
-    [ASK_EFFORT_AUTO] = { 4, 8, 10, 16000, 3, 1500 },
-    [ASK_EFFORT_THOROUGH] = { 8, 20, 60, 48000, 5, 3000 },
+    [ASK_EFFORT_AUTO] = { 4, 8, 10, { 1500, 2000, 16000 }, 3 },
+    [ASK_EFFORT_THOROUGH] = { 8, 20, 60, { 3000, 4000, 48000 }, 5 },
 };
 
 /* --- room ------------------------------------------------------------------------------------- */
@@ -98,7 +99,7 @@ static const char *reached_bound(const struct tool_loop *l)
     if (l->rounds >= bounds->rounds || l->calls >= bounds->calls) {
         return "the calls that this effort allows";
     }
-    if (free_tokens(l) < RESULT_TOKENS_MIN || l->sources.passages.len == PASSAGES_MAX) {
+    if (free_tokens(l) < RESULT_TOKENS_MIN || l->sources.context.passages.len == PASSAGES_MAX) {
         return "its context";
     }
     if (l->chat->max_tokens <= l->answer_tokens / 2) {
@@ -195,7 +196,7 @@ static enum shoal_err add_draft(struct tool_loop *l)
     p.parts.list = NULL;
     p.blocks.len = p.spans.len = p.context.len = 0;
     p.begin = p.end = 0;
-    l->sources.tokens_max += RESULT_TOKENS_MIN;
+    l->sources.context.tokens_max += RESULT_TOKENS_MIN;
     l->sources.has_unconfirmed = d->sentences_len > 0 && d->sentences->cells.is_unconfirmed;
     return sources_add_text(&l->sources, p, d->confidence < calibration.fitted.verified_min);
 }
@@ -205,11 +206,12 @@ static enum shoal_err append_question(struct tool_loop *l, uint64_t room)
 {
     struct answer_run *a = l->run;
     const struct ask_request *r = a->request;
-    struct sources *s = &l->sources;
+    struct context_text *s = &l->sources.context;
     const uint64_t portion = least(l->portion, room);
-    const size_t usual = l->is_short
-                             ? most(bounds_by_effort[r->effort].short_hits, a->draft.cited_len + 1)
-                             : most(r->limit, portion / HIT_TOKENS);
+    const size_t few = most(bounds_by_effort[r->effort].few_hits, a->draft.cited_len + 1);
+    const size_t usual = l->writer == WRITER_SMALL   ? few
+                         : l->writer == WRITER_LARGE ? CONTEXT_HITS_FIRST
+                                                     : most(r->limit, portion / HIT_TOKENS);
     const size_t wanted = r->has_limit ? r->limit : least(usual, HITS_DEFAULT_MAX);
     struct passages *hits = arena_alloc(a->ctx->arena, sizeof(*hits));
     enum shoal_err rc = hits == NULL ? SHOAL_ENOMEM : find_hits(a, wanted, hits, s->why);
@@ -220,8 +222,8 @@ static enum shoal_err append_question(struct tool_loop *l, uint64_t room)
     s->passages.len = 0;
     s->tokens_max = r->has_limit ? room : portion;
     rc = sources_add_hits(
-        s, hits->list, hits->len,
-        least(portion, wanted * (l->is_short ? SHORT_HIT_TOKENS : HIT_TOKENS_MAX)));
+        &l->sources, hits->list, hits->len,
+        least(portion, wanted * (l->writer == WRITER_SMALL ? FEW_HIT_TOKENS : HIT_TOKENS_MAX)));
     a->unread = r->has_limit ? s->left_out : 0;
     if (rc != SHOAL_OK || add_draft(l) != SHOAL_OK) {
         return rc != SHOAL_OK ? rc : SHOAL_ENOMEM;
@@ -229,8 +231,8 @@ static enum shoal_err append_question(struct tool_loop *l, uint64_t room)
     if (s->passages.len == 0) {
         return err_set(s->why, SHOAL_EUNAVAILABLE, "there is no passage for it to read");
     }
-    prompt_put_question(r->question, a->has_several, s->message);
-    rc = append_text(l, (struct chat_message){ .role = SLICE_LIT("user") }, s->message);
+    prompt_put_question(r->question, a->has_several, s->out);
+    rc = append_text(l, (struct chat_message){ .role = SLICE_LIT("user") }, s->out);
     (void)answer__trace(
         a, ANSWER_STEP_RETRIEVE,
         "%zu hits became %zu passages, and %zu found no room; the prompt has about %" PRIu64
@@ -243,7 +245,7 @@ static enum shoal_err append_instructions(struct tool_loop *l)
 {
     const struct ask_request *r = l->run->request;
     struct chat_tools *tools = &l->chat->tools;
-    if (!l->is_short && !l->lacks_tools && l->context >= CONTEXT_FOR_TOOLS_MIN &&
+    if (l->writer == WRITER_TRUSTED && !l->lacks_tools && l->context >= CONTEXT_FOR_TOOLS_MIN &&
         r->toolbox.list(r->toolbox.arg, tools) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
@@ -267,15 +269,13 @@ enum shoal_err tool_loop_begin(struct tool_loop *l, struct errbuf *why)
     if (l->context == 0) {
         l->context = a->writer.context > 0 ? a->writer.context : CONTEXT_UNKNOWN;
     }
-    const enum writer_class writer = answer__class_of(&a->writer);
-    const bool is_terse = writer == WRITER_SMALL && a->writer.provider[0] == '\0';
-    l->is_short = writer != WRITER_TRUSTED;
-    l->portion = l->is_short
-                     ? bounds->short_tokens
-                     : most(PORTION_MIN, least(bounds->tokens, readable_tokens(a, bounds->read_s)));
-    const uint64_t usual = is_terse      ? PROMPT_ANSWER_TOKENS_DEFAULT
-                           : l->is_short ? PROMPT_WRITER_TOKENS_DEFAULT
-                                         : ANSWER_TOKENS_DEFAULT;
+    l->writer = answer__class_of(&a->writer);
+    const bool is_terse = l->writer == WRITER_SMALL && a->writer.provider[0] == '\0';
+    l->portion = most(PORTION_MIN,
+                      least(bounds->tokens[l->writer], readable_tokens(a, bounds->read_s)));
+    const uint64_t usual = is_terse                      ? PROMPT_ANSWER_TOKENS_DEFAULT
+                           : l->writer != WRITER_TRUSTED ? PROMPT_WRITER_TOKENS_DEFAULT
+                                                         : ANSWER_TOKENS_DEFAULT;
     l->answer_tokens = (uint32_t)(r->max_tokens > 0
                                       ? least(r->max_tokens, l->context / 2)
                                       : least(least(usual, l->context / 4), r->tokens_allowed));
@@ -297,23 +297,22 @@ enum shoal_err tool_loop_begin(struct tool_loop *l, struct errbuf *why)
     }
     struct buf text;
     buf_init(&text, GENERATOR_PROMPT_BYTES_MAX);
-    l->sources.run = a;
-    l->sources.why = why;
-    l->sources.message = &text;
+    sources_init(&l->sources, a, why);
+    l->sources.context.out = &text;
     rc = append_question(l, least(allowed, l->chat->tools.len > 0 ? room * 2 / 3 : room));
-    l->sources.message = NULL;
+    l->sources.context.out = NULL;
     buf_release(&text);
     return rc;
 }
 
 /* --- rounds ----------------------------------------------------------------------------------- */
 
-/* Appends the result to l->sources.message. */
+/* Appends the result to l->sources.context.out. */
 static enum shoal_err run_call(struct tool_loop *l, const struct tool_call *call)
 {
     struct answer_run *a = l->run;
     const struct ask_request *r = a->request;
-    struct sources *s = &l->sources;
+    struct context_text *s = &l->sources.context;
     const size_t known = s->passages.len;
     struct tool_result result = { .cost = 0 };
     s->left_out = 0;
@@ -327,7 +326,7 @@ static enum shoal_err run_call(struct tool_loop *l, const struct tool_call *call
     enum shoal_err rc = r->toolbox.call(r->toolbox.arg, call, bounds, &result, s->why);
     a->out->cost += result.cost;
     if (rc == SHOAL_OK) {
-        rc = sources_add_result(s, call, &result);
+        rc = sources_add_result(&l->sources, call, &result);
     }
     (void)answer__trace(a, ANSWER_STEP_TOOL, "%s %s: %zu new passages%s%s", call->name.data,
                         call->arguments.data, s->passages.len - known, rc == SHOAL_OK ? "" : "; ",
@@ -335,12 +334,12 @@ static enum shoal_err run_call(struct tool_loop *l, const struct tool_call *call
     if (rc != SHOAL_OK) {
         /* An operation's error may name any document, table or column. */
         a->out->provenance.covers_all |= result.evidence != EVIDENCE_NONE;
-        (void)buf_append_str(s->message, "Error: ");
-        clean_line(slice_from_str(err_why(s->why, rc)), s->message);
+        (void)buf_append_str(s->out, "Error: ");
+        clean_line(slice_from_str(err_why(s->why, rc)), s->out);
     } else if (s->left_out > 0) {
-        (void)buf_printf(s->message, "%zu more results have found no room.", s->left_out);
-    } else if (s->message->len == 0) {
-        (void)buf_append_str(s->message, PROMPT_NOTHING_FOUND);
+        (void)buf_printf(s->out, "%zu more results have found no room.", s->left_out);
+    } else if (s->out->len == 0) {
+        (void)buf_append_str(s->out, PROMPT_NOTHING_FOUND);
     }
     /* The model can mend its arguments. The user is told of any other failure. */
     if (rc != SHOAL_OK && rc != SHOAL_EINVAL && rc != SHOAL_EPARSE && rc != SHOAL_EVALIDATION &&
@@ -374,9 +373,9 @@ static enum shoal_err answer_call(struct tool_loop *l, struct tool_call *call)
     if (l->is_closed) {
         (void)buf_append_str(&text, PROMPT_NO_MORE_CALLS);
     } else {
-        l->sources.message = &text;
+        l->sources.context.out = &text;
         rc = run_call(l, call);
-        l->sources.message = NULL;
+        l->sources.context.out = NULL;
     }
     call->arguments = is_object(call->arguments) ? call->arguments : SLICE_LIT("{}");
     const struct chat_message result = { .role = SLICE_LIT("tool"),
@@ -409,7 +408,7 @@ enum shoal_err tool_loop_advance(struct tool_loop *l, struct slice text, struct 
     chat->max_tokens = (uint32_t)least(minus(chat->max_tokens, written),
                                        minus(a->request->tokens_allowed, g->generated_tokens));
     if (chat->tools.choice == TOOL_CHOICE_NONE || chat->max_tokens == 0) {
-        return err_set(l->sources.why, SHOAL_EPROTO,
+        return err_set(l->sources.context.why, SHOAL_EPROTO,
                        "%s has called tools up to its limit, and has not answered", g->model);
     }
     l->tokens += written;

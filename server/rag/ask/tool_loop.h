@@ -1,5 +1,5 @@
 /* Tool loop: the conversation with a language model. write.c sends it, once for each round. A model
- * without the way `tools` gets a short prompt and one round.
+ * without the way `tools` gets a shorter prompt and one round.
  *
  *     system            the constant instruction, and then the user's or the collection's
  *     user, assistant   the earlier turns
@@ -28,7 +28,7 @@ struct tool_loop {
     uint64_t tokens;  /* of the messages and the tools */
     uint64_t portion; /* the tokens that the model reads in a bearable time */
     uint32_t answer_tokens;
-    bool is_short;
+    enum writer_class writer;
     uint32_t rounds, calls;
     bool is_closed; /* The model was told to answer. */
 };

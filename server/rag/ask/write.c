@@ -40,7 +40,7 @@ static enum shoal_err feed(struct model_writing *w, size_t end)
 {
     const struct slice rest = buf_part(&w->reply, w->fed, end - w->fed);
     w->fed = end;
-    w->check.passages_len = w->loop != NULL ? w->loop->sources.passages.len : 0;
+    w->check.passages_len = w->loop != NULL ? w->loop->sources.context.passages.len : 0;
     return rest.len > 0 ? judge_feed(&w->check, rest) : SHOAL_OK;
 }
 
@@ -93,7 +93,7 @@ static enum shoal_err begin(struct model_writing *w, uint64_t context, bool lack
     const enum shoal_err rc = tool_loop_begin(loop, w->why);
     if (rc == SHOAL_OK) {
         w->loop = loop;
-        a->draft.passages = &loop->sources.passages;
+        a->draft.passages = &loop->sources.context.passages;
     }
     return rc;
 }
@@ -282,13 +282,13 @@ static enum shoal_err generate(struct model_writing *w, const struct served_mode
 static void adopt_sources(struct answer_run *a, struct sources *s)
 {
     struct answer *out = a->out;
-    const struct passage *list = s->passages.list;
+    const struct passage *list = s->context.passages.list;
     bool is_doubtful = a->draft.is_conflict;
     bool has_two_sides = false;
     a->sources = s;
     a->draft.cited_len = sources_mark_cited(s);
     for (size_t i = 0; i < a->draft.cited_len; i++) {
-        is_doubtful |= !list[i].is_uncited && s->origins[i].is_doubtful;
+        is_doubtful |= !list[i].is_uncited && s->is_doubtful[i];
         has_two_sides |= !list[i].is_uncited &&
                          !passages_share_document(&list[i], &list[out->sentences[0].citation]);
     }
@@ -296,8 +296,8 @@ static void adopt_sources(struct answer_run *a, struct sources *s)
     if (is_doubtful && out->confidence > calibration_unverified_max()) {
         out->confidence = calibration_unverified_max();
     }
-    s->passages.backlog = out->passages.backlog;
-    out->passages = s->passages;
+    s->context.passages.backlog = out->passages.backlog;
+    out->passages = s->context.passages;
     out->has_new_passages = true;
 }
 

@@ -64,3 +64,17 @@ enum writer_class answer__writer_class(const struct answer_run *a)
     }
     return answer__class_of(&model);
 }
+
+bool answer__has_trusted_writer(struct answer_run *a)
+{
+    struct alias_plan plan;
+    bool has = answer__class_of(&a->writer) == WRITER_TRUSTED;
+    a->plan = &plan;
+    if (answer__plan_writers(a, NULL) == SHOAL_OK) {
+        for (; !has && plan.at < plan.len; plan.at++) {
+            has = answer__writer_class(a) == WRITER_TRUSTED;
+        }
+    }
+    a->plan = NULL;
+    return has;
+}

@@ -134,3 +134,9 @@ size_t excerpt_chunk_at(const struct excerpt *e, size_t offset)
     }
     return first;
 }
+
+size_t excerpt_chunk_end(const struct excerpt *e, size_t chunk)
+{
+    const size_t end = e->fragments[chunk].at + fragment_own_text(&e->fragments[chunk]).len;
+    return end < e->document.text.len ? end : e->document.text.len;
+}

@@ -47,5 +47,7 @@ SHOAL_MUST_CHECK enum shoal_err documents_excerpt(const struct open_document *d,
                                                   struct errbuf *why);
 /* Returns the index of the chunk that has this byte of the excerpt's text, or of the next one. */
 size_t excerpt_chunk_at(const struct excerpt *e, size_t offset);
+/* Returns the byte of the excerpt's text behind this chunk. */
+size_t excerpt_chunk_end(const struct excerpt *e, size_t chunk);
 
 #endif

@@ -122,9 +122,10 @@ struct passages_query {
     const struct filter *filter; /* NULL: none */
     enum passages_rerank rerank;
     struct passages_tuning tuning;
-    bool explains;    /* The passages show their signals. */
-    bool highlights;  /* The service gives each passage its excerpt. */
-    bool skips_parts; /* The caller only shows the passages, and needs no `parts`. */
+    bool explains;     /* The passages show their signals. */
+    bool highlights;   /* The service gives each passage its excerpt. */
+    bool is_unlimited; /* The request has named no limit, and gets PASSAGES_MAX for its context. */
+    bool skips_parts;  /* The caller only shows the passages, and needs no `parts`. */
     /* The text may only name a subject. Passages with an `asked_heading` then come first, and next
      * those that define the subject. */
     bool names_subject;

@@ -5,6 +5,7 @@
 #include "base/json/json_record.h"
 #include "base/scope.h"
 #include "server/rag/answer/prompt.h"
+#include "server/rag/context/context.h"
 #include "server/rag/retrieve/excerpt.h"
 #include "server/rag/retrieve/signals.h"
 #include "server/service/documents/source_left_out.h"
@@ -14,6 +15,8 @@
 #include "server/service/tools/tool_run.h"
 
 #define ANSWER_TOKENS_MAX 100000u
+#define CONTEXT_TOKENS_DEFAULT 2000
+#define CONTEXT_TOKENS_MAX 1000000
 /* A search whose best hit has less relevance tells which files it has not seen. */
 #define MISS_RELEVANCE 0.25F
 
@@ -103,14 +106,16 @@ static const struct json_type search_type = {
 static enum shoal_err search_passages(struct call *call, const void *request, void *reply)
 {
     const struct passages_query *q = request;
+    struct passages_query wide = *q;
     struct passages *found = reply;
+    wide.limit = q->is_unlimited ? PASSAGES_MAX : q->limit;
     if (q->rerank == PASSAGES_RERANK_NOT && q->tuning.rerank_depth > 0) {
         return err_set(&call->why, SHOAL_EVALIDATION,
                        "rerank_depth: cannot be given if rerank is false");
     }
-    TRY(hold_to_strict_mode(call, q->limit, q->filter));
+    TRY(hold_to_strict_mode(call, q->is_unlimited ? 1 : q->limit, q->filter));
     backlog_enter(call->gateway);
-    const enum shoal_err rc = passages_find(call->gateway, call->part, &call->ctx, q, found,
+    const enum shoal_err rc = passages_find(call->gateway, call->part, &call->ctx, &wide, found,
                                             &call->why);
     backlog_leave(call->gateway);
     TRY(rc);
@@ -141,6 +146,99 @@ const struct handler search_passages_handler = {
     .in_collection = true,
     .run = search_passages,
     .example = "{\"text\": \"opening hours\", \"limit\": 3}",
+};
+
+/* --- get_context ------------------------------------------------------------------------------ */
+
+struct context_request {
+    struct passages_query search; /* The functions that take its members expect it first. */
+    uint32_t max_tokens;
+};
+
+static const struct json_key context_keys[] = {
+    { JSON_FIELD("text", struct context_request, search.text), .required = true,
+      .description = "The question or search text." },
+    { JSON_FIELD("max_tokens", struct context_request, max_tokens), .min = 1,
+      .max = CONTEXT_TOKENS_MAX, .if_empty = JSON_LEFT_OUT,
+      .description = "The budget; 2,000 by default." },
+    { JSON_FIELD("limit", struct context_request, search.limit), .min = 1, .max = PASSAGES_MAX,
+      .if_empty = JSON_LEFT_OUT,
+      .description = "Takes only so many hits, which leaves room for their sections." },
+    { REQUEST_FILTER("filter", struct context_request, search.filter) },
+    { JSON_BY("rerank", take_rerank), .type = &json_bool_type, .description = "As in a search." },
+    { DEPTH_KEY(struct context_request, search.tuning.rerank_depth) },
+    { WEIGHTS_KEY(struct context_request, search.tuning) },
+    { REQUEST_SHARD_KEY },
+};
+
+static enum shoal_err take_context(struct json_reader *r, struct json_value body, void *out)
+{
+    return JSON_READ_CLOSED(r, body, context_keys, out);
+}
+
+static const struct json_type context_request_type = {
+    JSON_OBJECT_TYPE(struct context_request, context_keys),
+    .defaults = &(const struct context_request){ .search.skips_parts = true,
+                                                 .max_tokens = CONTEXT_TOKENS_DEFAULT },
+    .take = take_context,
+};
+
+struct context_reply {
+    struct slice text;
+    uint64_t tokens, left_out;
+    struct passages hits;
+    struct context_text context;
+};
+
+static const struct json_key context_reply_keys[] = {
+    { JSON_FIELD("text", struct context_reply, text),
+      .description = "The numbered passages, the best first, ready for a prompt." },
+    { JSON_FIELD("tokens", struct context_reply, tokens),
+      .description = "The estimated size of that text; at most `max_tokens`." },
+    { JSON_FIELD_ARRAY("passages", struct context_reply, context.passages.list,
+                       context.passages.len, passage_type),
+      .description = "The source of each number. It has the scores and the id of its best hit." },
+    { JSON_FIELD("left_out", struct context_reply, left_out),
+      .description = "How many hits have found no room." },
+    { JSON_FIELD("cut", struct context_reply, context.has_cut), .if_empty = JSON_LEFT_OUT,
+      .description = "The first passage alone exceeds the budget, so only a part of it is given." },
+    { JSON_FIELD("truncated", struct context_reply, hits.truncated), .if_empty = JSON_LEFT_OUT,
+      .description = "The search text was too long to be embedded whole." },
+    { JSON_FIELD_AS("backlog", struct context_reply, hits.backlog, backlog_status_type) },
+};
+static const struct json_type context_reply_type = {
+    .name = "Context", JSON_OBJECT_TYPE(struct context_reply, context_reply_keys)
+};
+
+static enum shoal_err get_context(struct call *call, const void *request, void *reply)
+{
+    const struct context_request *r = request;
+    struct context_reply *out = reply;
+    struct context_text *c = &out->context;
+    struct passages_query q = r->search;
+    q.is_unlimited = q.limit == 0;
+    TRY(search_passages(call, &q, &out->hits));
+    SCOPED(buf_release) struct buf text = buf_make(call->arena->max);
+    *c = (struct context_text){ call->part, &call->ctx, q.filter, q.text,
+                                piece_put,  &call->why, &text,    .tokens_max = r->max_tokens };
+    TRY(context_add_hits(c, out->hits.list, out->hits.len,
+                         q.is_unlimited ? CONTEXT_HITS_FIRST : q.limit, r->max_tokens));
+    c->out = NULL;
+    out->tokens = prompt_count_tokens(buf_slice(&text));
+    out->left_out = c->left_out;
+    if (c->passages.len == 0 && c->left_out > 0) {
+        TRY(call_warn(call, "max_tokens leaves no room for a passage"));
+    }
+    return buf_keep(&text, call->arena, &out->text);
+}
+
+const struct handler get_context_handler = {
+    .summary = "Fills a budget of tokens with the best passages, as numbered text for a prompt.",
+    .request = &context_request_type,
+    .reply = &context_reply_type,
+    .in_collection = true,
+    .run = get_context,
+    .example = "{\"text\": \"When does the harbour open?\", \"max_tokens\": 1000}",
 };
 
 /* --- a question from any front ---------------------------------------------------------------- */

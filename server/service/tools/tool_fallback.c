@@ -1,5 +1,6 @@
 #include "server/service/tools/tool_fallback.h"
 
+#include "base/json/json_members.h"
 #include "server/rag/ask/ask.h"
 #include "server/rag/ingest/documents_prepare.h"
 #include "server/rag/ingest/documents_read.h"
@@ -82,7 +83,9 @@ static const char *defer_vectors(void *request)
 enum shoal_err tool_fallback_search(struct call *call, struct json_value arguments, void *request,
                                     void *reply)
 {
-    (void)arguments;
+    ((struct passages_query *)request)->is_unlimited = json_f64_or(arguments, "max_tokens", 0) >
+                                                           0 &&
+                                                       json_f64_or(arguments, "limit", 0) == 0;
     return run_in_time(call, (tool_shortcut_fn *[]){ search_by_words }, 1, request, reply);
 }
 

@@ -54,19 +54,16 @@ static enum shoal_err fill_own(struct tool_run *c, struct json_value *arguments)
     return request_parse(&c->base, buf_slice(&text), arguments);
 }
 
-static enum shoal_err write_result(struct tool_run *c, struct json_value arguments)
+static enum shoal_err write_result(struct tool_run *c, struct json_value arguments,
+                                   const void *request)
 {
     SCOPED(buf_release) struct buf text = buf_make(JSON_BYTES_MAX);
     struct json_value v;
     TRY(json_encode(c->base.operation->handler->reply, c->reply, &text));
     TRY(request_parse(&c->base, buf_slice(&text), &v));
-    const char *asks = c->tool->text_argument;
-    c->is_text = c->tool->text != NULL && c->question == NULL &&
-                 (asks == NULL || json_is_true(arguments, asks) ||
-                  json_f64_or(arguments, asks, 0) > 0);
     if (c->is_text) {
-        TRY(fill_own(c, &arguments));
-        c->tool->text(&(struct tool_text){ arguments, c->reply, v, c->base.arena, &c->result });
+        c->tool->text(&(struct tool_text){ arguments, &c->base, request, c->reply, v, c->base.arena,
+                                           &c->result });
     } else {
         struct json_writer w;
         json_writer_init(&w, &c->result);
@@ -143,6 +140,13 @@ static enum shoal_err operate(struct tool_run *c)
         TRY(documents_resolve(c->base.part, &c->base.ctx, NULL,
                               &((struct show_request *)request)->document, &c->base.why));
     }
+    const char *asks = c->tool->text_argument;
+    c->is_text = c->tool->text != NULL && c->question == NULL &&
+                 (asks == NULL || json_is_true(arguments, asks) ||
+                  json_f64_or(arguments, asks, 0) > 0);
+    if (c->is_text) {
+        TRY(fill_own(c, &arguments));
+    }
     c->reply = reply;
     TRY(c->tool->fallback != NULL && c->question == NULL
             ? c->tool->fallback(&c->base, arguments, request, reply)
@@ -150,7 +154,7 @@ static enum shoal_err operate(struct tool_run *c)
     if (c->tool->tells_left_out) {
         TRY(source_left_out_warn(&c->base, LEFT_OUT_ALL));
     }
-    return write_result(c, arguments);
+    return write_result(c, arguments, request);
 }
 
 static enum shoal_err work(struct call *call)

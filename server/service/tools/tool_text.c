@@ -3,10 +3,12 @@
 #include "base/json/json_members.h"
 #include "base/scan.h"
 #include "server/rag/answer/answer.h"
+#include "server/rag/answer/prompt.h"
 #include "server/rag/compute/grep.h"
+#include "server/rag/context/context.h"
 #include "server/rag/ingest/documents_read.h"
-#include "server/rag/retrieve/excerpt.h"
 #include "server/rag/retrieve/spans.h"
+#include "server/service/call.h"
 #include "server/service/documents/browse.h"
 #include "text/clean.h"
 #include "text/hit_text.h"
@@ -14,10 +16,10 @@
 #include "text/words.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 
-#define TOKEN_BYTES 4 /* Nobody tells us the assistant's tokenizer. */
-#define NOTE_BYTES 50 /* of a budget are kept for the line that tells what is left out */
+#define NOTE_TOKENS 12 /* of a budget are kept for the line that tells what is left out */
 #define REMARK_MAX 64
 #define OUTLINE_ENTRIES 60
 #define LABEL_WORDS_MAX 3
@@ -58,7 +60,6 @@ static void put_places(struct place_range p, struct buf *out)
 struct printed_passage {
     const struct passage *passage;
     struct buf *out;
-    size_t head_end; /* in `out` */
 };
 
 static void put_head(void *arg, uint64_t line, uint64_t last_line, struct slice details)
@@ -72,7 +73,9 @@ static void put_head(void *arg, uint64_t line, uint64_t last_line, struct slice 
         buf_printf(printed->out, " @%" PRIu64 "-%" PRIu64, p->begin, p->end);
     }
     buf_append_slice(printed->out, details);
-    printed->head_end = printed->out->len;
+    for (struct text_lines l = lines_of(p->context); lines_next(&l);) {
+        buf_printf(printed->out, "\n %.*s", (int)l.line.len, l.line.data);
+    }
 }
 
 static void put_indented(void *arg, const struct hit_line *line)
@@ -81,20 +84,17 @@ static void put_indented(void *arg, const struct hit_line *line)
     buf_printf(printed->out, "\n %.*s", (int)line->text.len, line->text.data);
 }
 
-/* Writes hit.piece of the passage below its place, and returns where the line of the place ends. */
-static size_t put_passage(const struct tool_text *t, struct passage p, struct hit_text hit)
+/* Writes hit.piece below the place of its passage. */
+static void put_passage(const struct passage *p, struct hit_text hit, struct buf *out)
 {
-    struct printed_passage printed = { .passage = &p, .out = t->out, .head_end = t->out->len };
-    hit.section = p.section;
-    hit.line = p.line;
-    hit.is_ocr = p.is_ocr;
-    if (passage_blocks(&p, t->arena, &hit.blocks) != SHOAL_OK ||
-        spans_narrow(&p, &hit.piece, 1, t->arena) != SHOAL_OK ||
-        hit_text_print(&hit, &(struct hit_layout){ put_head, put_indented, &printed }) !=
-            SHOAL_OK) {
-        t->out->failed = SHOAL_ENOMEM;
+    struct printed_passage printed = { p, out };
+    hit.section = p->section;
+    hit.line = p->line;
+    hit.is_ocr = p->is_ocr;
+    if (hit_text_print(&hit, &(struct hit_layout){ put_head, put_indented, &printed }) !=
+        SHOAL_OK) {
+        out->failed = SHOAL_ENOMEM;
     }
-    return printed.head_end;
 }
 
 static void put_next(const struct tool_text *t)
@@ -109,43 +109,41 @@ static void put_next(const struct tool_text *t)
 
 /* --- search, grep and ask --------------------------------------------------------------------- */
 
-/* The first hit is cut to the budget, but keeps its place. A later one fits or is left out. */
+static void put_hit(const struct piece *p, struct arena *scratch, struct buf *out)
+{
+    char remark[REMARK_MAX];
+    (void)scratch;
+    (void)snprintf(remark, sizeof(remark), " (%.2f%s)", (double)p->head.relevance,
+                   p->is_cut ? ", excerpt" : "");
+    put_passage(&p->head,
+                (struct hit_text){ .blocks = p->blocks, .piece = p->text, .remark = remark }, out);
+    buf_append_char(out, '\n');
+}
+
 void tool_text_hits(const struct tool_text *t)
 {
+    const struct passages_query *q = t->request;
     const struct passages *found = t->reply;
-    const size_t budget = (size_t)json_f64_or(t->arguments, "max_tokens", 0) * TOKEN_BYTES;
-    const bool has_limit = json_f64_or(t->arguments, "limit", 0) > 0;
+    struct context_text *c = arena_alloc(t->arena, sizeof(*c));
+    if (c == NULL) {
+        t->out->failed = SHOAL_ENOMEM;
+        return;
+    }
     buf_append_str(t->out, found->len == 0 ? "[nothing found]\n" : "");
     buf_append_str(t->out,
                    found->truncated ? "[the text was too long to be embedded whole]\n" : "");
-    for (size_t i = 0; i < found->len; i++) {
-        struct passage p = found->list[i];
-        const size_t before = t->out->len;
-        if (!has_limit && i > 0 &&
-            hit_text_is_weak((double)p.relevance, (double)found->list[0].relevance)) {
-            buf_append_str(t->out, "[weaker hits are left out: set limit]\n");
-            return;
-        }
-        if (excerpt_choose(json_string_or(t->arguments, "text", ""), &p, t->arena) != SHOAL_OK) {
-            t->out->failed = SHOAL_ENOMEM;
-            return;
-        }
-        const struct slice piece = slice_make(p.text.data + p.excerpt->begin,
-                                              p.excerpt->end - p.excerpt->begin);
-        char remark[REMARK_MAX];
-        (void)snprintf(remark, sizeof(remark), " (%.2f%s)", (double)p.relevance,
-                       line_trim(piece).len < line_trim(p.text).len ? ", excerpt" : "");
-        const size_t head = put_passage(t, p,
-                                        (struct hit_text){ .piece = piece, .remark = remark });
-        if (t->out->len + NOTE_BYTES > budget) {
-            const size_t kept = budget > head + NOTE_BYTES ? budget - NOTE_BYTES : head;
-            t->out->len = i > 0 ? before : utf8_cut(buf_slice(t->out), kept);
-            buf_printf(t->out, "%s[%zu more: raise max_tokens]\n", i > 0 ? "" : "…\n",
-                       found->len - i);
-            return;
-        }
-        buf_append_char(t->out, '\n');
+    const uint64_t given = (uint64_t)fmin(json_f64_or(t->arguments, "max_tokens", 0), UINT32_MAX);
+    const uint64_t used = NOTE_TOKENS + prompt_count_tokens(buf_slice(t->out));
+    *c = (struct context_text){ t->call->part, &t->call->ctx,
+                                q->filter,     q->text,
+                                put_hit,       &t->call->why,
+                                t->out,        .tokens_max = given > used ? given - used : 0 };
+    const enum shoal_err rc = context_add_hits(
+        c, found->list, found->len, q->is_unlimited ? CONTEXT_HITS_FIRST : q->limit, c->tokens_max);
+    if (c->left_out > 0 || c->has_cut) {
+        buf_printf(t->out, "[%zu more: raise max_tokens]\n", c->left_out + c->has_cut);
     }
+    t->out->failed = rc != SHOAL_OK ? rc : t->out->failed;
 }
 
 static void put_line(const struct grep_line *l, struct buf *out)
@@ -181,9 +179,18 @@ void tool_text_lines(const struct tool_text *t)
     put_next(t);
 }
 
-static void put_citation(const struct tool_text *t, const struct passage *p, struct slice answer)
+static void put_citation(const struct tool_text *t, const struct passage *cited,
+                         struct slice answer)
 {
-    (void)put_passage(t, *p, (struct hit_text){ .piece = p->quote, .said = answer, .remark = "" });
+    struct passage p = *cited;
+    struct hit_text hit = { .piece = p.quote, .said = answer, .remark = "" };
+    if (passage_blocks(&p, t->arena, &hit.blocks) != SHOAL_OK ||
+        spans_narrow(&p, &hit.piece, 1, t->arena) != SHOAL_OK) {
+        t->out->failed = SHOAL_ENOMEM;
+        return;
+    }
+    p.context = SLICE_LIT("");
+    put_passage(&p, hit, t->out);
 }
 
 void tool_text_answer(const struct tool_text *t)

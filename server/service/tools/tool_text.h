@@ -10,10 +10,13 @@
 #include "base/buf.h"
 #include "base/json/json.h"
 
+struct call;
+
 struct tool_text {
     struct json_value arguments;
-    const void *reply;      /* of the tool's operation */
-    struct json_value json; /* the same reply */
+    struct call *call;
+    const void *request, *reply; /* of the tool's operation */
+    struct json_value json;      /* the same reply */
     struct arena *arena;
     struct buf *out;
 };

@@ -35,15 +35,15 @@ static const struct tool_field search_arguments[] = {
     { SEARCH_TEXT },
     { .name = "max_tokens",
       .own = TOOL_OWN_INTEGER,
-      .description = "Always give it, such as 200: you get the best lines of each hit. Without it, "
-                     "whole passages come as JSON." },
+      .description = "Always give it, such as 2000: the best passages fill it. Without it, five "
+                     "come as JSON." },
     { .name = "limit" },
     { SEARCH_GLOB },
     { SEARCH_FILTER },
     { 0 },
 };
 static const struct tool_field brief_search_arguments[] = {
-    { SEARCH_TEXT },     { .name = "max_tokens", .own = TOOL_OWN_INTEGER, .fallback = 300 },
+    { SEARCH_TEXT },     { .name = "max_tokens", .own = TOOL_OWN_INTEGER, .fallback = 1000 },
     { .name = "limit" }, { SEARCH_GLOB },
     { SEARCH_FILTER },   { 0 },
 };

@@ -80,8 +80,8 @@ static bool changes_something(const struct operation *r)
         "/.well-known/",
     };
     static const char *const v1[] = {
-        "/search", "/grep", "/outline",         "/read",           "/tables",        "/browse",
-        "/sql",    "/ask",  "/documents/check", "/documents/list", "/documents/show"
+        "/context", "/search", "/grep", "/outline",         "/read",           "/tables",
+        "/browse",  "/sql",    "/ask",  "/documents/check", "/documents/list", "/documents/show"
     };
     if (strcmp(r->method, "POST") != 0) {
         return strcmp(r->method, "GET") != 0;
