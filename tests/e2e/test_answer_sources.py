@@ -30,7 +30,7 @@ UNSURE = "Who approves a bicycle loan?"
 
 @pytest.fixture(scope="module")
 def model() -> Iterator[Provider]:
-    with Provider(["writer", "larger"]) as provider:
+    with Provider(["writer", "larger", "capable"]) as provider:
         yield provider
 
 
@@ -131,6 +131,17 @@ def test_an_assistant_gets_the_sources(server: Shoald, brief: bool) -> None:
     body = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params}
     text = server.ok("POST", "/mcp", body, timeout=120)["content"][0]["text"]
     assert "Lunch: free on Fridays" in text.partition("source: " if brief else '"sources"')[2]
+
+
+def test_a_model_without_tools_is_asked_only_beside_a_relevant_hit(server: Shoald) -> None:
+    far = "What is the boiling point of tungsten?"
+    assert "model" not in ask(server, far, model="larger")
+    assert ask(server, UNSURE, model="larger")["model"] == "larger"
+    assert ask(server, far, model="larger", effort="thorough")["model"] == "larger"
+    targets = [{"model": "larger", "min_confidence": 0.5}, {"model": "capable"}]
+    server.ok("PUT", "/v1/model-checks/capable", {"way": "tools"})
+    server.ok("PUT", "/v1/model-aliases/both", {"targets": targets})
+    assert ask(server, far, model="both")["model"] == "capable"
 
 
 def written(server: Shoald, model: Provider, reply: str) -> Any:

@@ -428,16 +428,6 @@ def test_a_refusal_in_the_models_own_words_is_a_refusal(ask, model_says, written
     assert answer["notes"] == [f'(The language model wrote: "{written}")']
 
 
-def test_a_model_without_tools_is_asked_only_beside_a_relevant_hit(request, ask, model_says):
-    question = "What is the boiling point of tungsten?"
-    provider = model_says(REFUSAL)
-    assert ask(question, effort="auto")["abstained"] and not provider.sent("chat/completions")
-    assert ask(question, effort="thorough")["model"] == "big-chat"
-    request.getfixturevalue("trusted")
-    model_says(REFUSAL)
-    assert ask(question, effort="auto")["model"] == "best-chat"
-
-
 def test_nothing_is_said_after_a_first_sentence_that_does_not_hold(small, ask, model_says):
     model_says("Selma was built by Harland [1]. Selma is the car ferry to the island of Hitra [1].")
     answer = ask("Who built Selma?", effort="thorough")

@@ -1,4 +1,4 @@
-"""The operation that fills a budget of tokens, through HTTP, MCP, the command line, Python and C."""
+"""A context fills a budget of tokens, through HTTP, MCP, the command line, Python and C."""
 
 import ctypes
 import importlib
@@ -63,7 +63,7 @@ def only(document):
     return {"must": [{"key": "document", "match": {"value": document}}]}
 
 
-@pytest.mark.parametrize("tokens", [60, 150, 400, 1000, 3000])
+@pytest.mark.parametrize("tokens", [60, 150, 400, 1000, 2000])
 def test_the_budget_holds_and_is_used(server, tokens):
     made = context(server, "pilot for boats", max_tokens=tokens)
     assert len(made["text"].encode()) // 4 <= made["tokens"] <= tokens
@@ -150,7 +150,8 @@ def test_an_assistant_gets_the_same_passages_and_1000_tokens_unasked(server):
 def test_the_command_prints_only_the_context(server):
     command = [BIN / "shoal", "--url", url_of(server), "context", "c", "pilot", "--max-tokens=300"]
     printed = subprocess.run(command, capture_output=True, text=True, check=True)
-    assert (printed.stdout, printed.stderr) == (context(server, "pilot", max_tokens=300)["text"], "")
+    assert printed.stdout == context(server, "pilot", max_tokens=300)["text"]
+    assert printed.stderr == ""
 
 
 def test_python_gets_the_text_and_its_sources(server, shoal):

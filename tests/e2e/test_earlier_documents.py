@@ -112,6 +112,16 @@ def test_its_data_directory_and_its_backup_answer_as_before(earlier, archive, so
         check_structure(server, earlier, has_blocks=archive != BEFORE_BLOCKS)
 
 
+@pytest.mark.parametrize("archive", [ARCHIVES[0].with_name("e6d6c66.tar.xz")], ids=commit_of)
+def test_sections_that_share_a_chunk_stay_so_and_fill_a_context(earlier):
+    with Shoald(earlier / "data", roles=ALL_ROLES, kinds=KINDS, args=UNERASED) as server:
+        server.wait_models()
+        found = server.ok("POST", "/v1/collections/docs/context", {"text": "pontoon", "limit": 1})
+        (passage,) = found["passages"]
+        assert "opens at six" in passage["text"] and "\n  ## Mooring\n" in found["text"]
+        assert passage["section"] == "Harbour" and found["backlog"]["pending"] == 0
+
+
 @pytest.mark.parametrize("archive", [BEFORE_BLOCKS], ids=commit_of)
 def test_the_index_of_its_folder_has_all_and_goes_on(earlier):
     shutil.copytree(earlier / "index" / "data", earlier / "copy")

@@ -93,7 +93,7 @@ void prompt_put_source(const struct passage *p, size_t number, struct slice text
 static uint64_t eighths_of(char c)
 {
     const unsigned char byte = (unsigned char)c;
-    return byte >= 0x80 ? 3 : isalpha(byte) || byte == ' ' ? 2 : 7;
+    return byte >= 0x80 ? 3 : isalpha(byte) || byte == ' ' ? 2 : isdigit(byte) ? 7 : 4;
 }
 
 uint64_t prompt_count_tokens(struct slice text)
