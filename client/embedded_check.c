@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/scope.h"
+#include "server/models/best_embedder.h"
 #include "server/models/providers/provider_check.h"
 #include "server/models/workers/models.h"
 
@@ -84,7 +85,8 @@ enum shoal_err embedded_check_embedder(const char *dir, const char *name, struct
     struct models *list = mem_alloc(sizeof(*list));
     TRY_ALLOC(list);
     enum shoal_err rc = models_load(dir, NULL, list, why);
-    if (rc == SHOAL_OK && store_find(list, MODEL_EMBEDDER, slice_from_str(name)) == NULL) {
+    if (rc == SHOAL_OK && best_embedder_of_word(name) == NULL &&
+        store_find(list, MODEL_EMBEDDER, slice_from_str(name)) == NULL) {
         rc = err_set(why, SHOAL_EINVAL, "no embedder is called \"%s\"", name);
     }
     mem_free(list);

@@ -399,7 +399,8 @@ const struct config_option options_table[] = {
       .kind = CONFIG_STRING,
       .value = "MODEL",
       .section = "Models",
-      .help = "The embedder of new collections of documents that name none." },
+      .help = "The embedder of new collections of documents that name none. The values best, for "
+              "English, and best-multilingual stand for larger models, which are fetched." },
     { .key = "heading-titles",
       .kind = CONFIG_BOOL,
       .fallback = "false",

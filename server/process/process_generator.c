@@ -108,6 +108,7 @@ enum shoal_err process__open_generator(struct process *p, struct errbuf *why)
     const char *model = o->model;
     TRY(gpu_choose(o->gpu, why));
     TRY(choose_generator(p, &model, &config.advice, why));
+    TRY(models_add_embedder(o->document_embedder, &p->models, why));
     if (o->model_memory_bytes == 0 && !gpu_in_use()) {
         const struct model_fit_config fit = { .budget_bytes = model_fit_budget(),
                                               .is_generator_named = model != NULL,

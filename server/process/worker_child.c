@@ -58,6 +58,10 @@ enum shoal_err worker_child_start(const struct worker_child_config *config, stru
         argv[n++] = "--model";
         argv[n++] = o->model;
     }
+    if (o->document_embedder != NULL) {
+        argv[n++] = "--document-embedder";
+        argv[n++] = o->document_embedder;
+    }
     if (o->labels != NULL) {
         argv[n++] = "--labels";
         argv[n++] = o->labels;

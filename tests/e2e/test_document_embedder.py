@@ -165,3 +165,35 @@ def test_a_collection_made_during_the_download_has_the_right_fingerprint(server,
     assert config["fingerprint"]
     create(server, "early", embedder_config=config)
     fill(server, "early")
+
+
+@pytest.mark.parametrize(
+    "word, name",
+    [
+        ("best", "granite-embedding-english-r2"),
+        ("best-multilingual", "granite-embedding-311m-multilingual-r2"),
+    ],
+)
+def test_the_best_embedder_is_fetched_and_outlasts_the_option(tmp_path, word, name):
+    args = ["--models", link_models(tmp_path / "models", ["embedder"])]
+
+    def started(hub, *more):
+        env = {"HF_ENDPOINT": hub.url, "no_proxy": "*", "XDG_DATA_HOME": str(tmp_path / "home")}
+        return Shoald(tmp_path / "data", roles=ALL_ROLES, args=[*args, *more], env=env)
+
+    with Hub({f"ibm-granite/{name}": tiny_bert()}) as hub:
+        hub.weights_given.clear()
+        with started(hub, "--document-embedder", word) as server:
+            assert create(server, "early") == name
+            early = server.ok("GET", "/collections/early")["config"]
+            hub.weights_given.set()
+            assert early["params"]["vectors"]["size"] == 768
+            assert early["embedder_config"]["fingerprint"]
+            asked = {"input": QUESTION, "model": name}
+            until(lambda: server.call("POST", "/v1/embeddings", asked)[0] == 200, [server])
+            assert create(server, "docs") == name
+            fill(server, "docs")
+            assert len(embed(server)) == 384
+    with Hub({}) as hub, started(hub) as server:
+        assert create(server, "later") == SMALL_EMBEDDER
+        assert best(server, "docs", {"text": QUESTION, "model": name}) and not hub.asked

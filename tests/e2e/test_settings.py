@@ -75,6 +75,7 @@ def test_an_unknown_embedder_is_reported_when_it_is_set_and_when_it_is_used(owne
     owner.run("config", "unset", "provider")
     owner.run("config", "set", "models", str(link_models(owner.home / "linked", ["embedder"])))
     assert "no embedder" not in owner.run("config", "set", "embedder", SMALL_EMBEDDER)[1]
+    assert "no embedder" not in owner.run("config", "set", "embedder", "best")[1]
     assert 'has no embedder "nope"' in owner.run("config", "set", "embedder", "nope")[1]
     refusal = owner.run("grep", "./notes", "six", code=1)[1]
     assert "the embedder nope, which `shoal config set embedder` has set" in refusal

@@ -7,6 +7,7 @@
 #include "server/front/qdrant/settings.h"
 #include "server/front/v1/typed.h"
 #include "server/gateway/gateway_config.h"
+#include "server/models/best_embedder.h"
 #include "server/models/routing/document_embedder.h"
 #include "server/service/call_zones.h"
 #include "server/service/inference/models.h"
@@ -40,8 +41,11 @@ static enum shoal_err find_embedder(struct call *call, struct json_value body, s
     if (rc == SHOAL_OK || model->name[0] == '\0' || model->provider[0] != '\0') {
         return rc;
     }
-    if (strcmp(model->name, DOCUMENT_EMBEDDER) == 0) {
-        *out = (struct embedder_fingerprint){ DOCUMENT_EMBEDDER_FINGERPRINT };
+    const struct best_embedder *best = best_embedder_of_name(model->name);
+    if (best != NULL || strcmp(model->name, DOCUMENT_EMBEDDER) == 0) {
+        (void)slice_put(
+            out->text, sizeof(out->text), 0,
+            slice_from_str(best != NULL ? best->fingerprint : DOCUMENT_EMBEDDER_FINGERPRINT));
         err_clear(&call->why);
         return SHOAL_OK;
     }

@@ -1,6 +1,7 @@
 #include "server/models/routing/document_embedder.h"
 
 #include "base/log.h"
+#include "server/models/best_embedder.h"
 #include "server/models/routing/model_router_registry.h"
 #include "slm/hub/pull.h"
 
@@ -11,7 +12,9 @@
 void document_embedder_set(struct model_router *router, const char *name)
 {
     struct worker_registry *r = router->registry;
-    (void)slice_put(r->document_embedder, sizeof(r->document_embedder), 0, slice_from_str(name));
+    const struct best_embedder *best = best_embedder_of_word(name);
+    (void)slice_put(r->document_embedder, sizeof(r->document_embedder), 0,
+                    slice_from_str(best != NULL ? best->name : name));
 }
 
 void document_embedder_set_absent(struct model_router *router, const char *cause)

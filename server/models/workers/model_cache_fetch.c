@@ -4,6 +4,7 @@
 #include "base/job.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "server/models/best_embedder.h"
 #include "server/models/embedder_names.h"
 #include "server/models/workers/model_cache_private.h"
 #include "server/models/workers/model_transfer.h"
@@ -186,6 +187,9 @@ static int step_of(const struct listed_model *file)
                                  [MODEL_READER] = 3,
                                  [MODEL_ENTAILMENT] = 4,
                                  [MODEL_GENERATOR] = 5 };
+    if (best_embedder_of_name(file->name) != NULL) {
+        return -1; /* It is missing only if new documents are to get it. */
+    }
     return strcmp(file->name, DOCUMENT_EMBEDDER) == 0 ? 0 : steps[file->kind];
 }
 

@@ -1,9 +1,11 @@
 #include "server/models/workers/models.h"
 
-#include "server/models/workers/model_ladder.h"
+#include "server/models/best_embedder.h"
 #include "server/models/embedder_names.h"
+#include "server/models/workers/model_ladder.h"
 #include "slm/hub/pull.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -103,5 +105,23 @@ enum shoal_err models_load(const char *dir, const char *generator, struct models
                           why));
         out->len = off ? 1 : out->len;
     }
+    return SHOAL_OK;
+}
+
+enum shoal_err models_add_embedder(const char *word, struct models *m, struct errbuf *why)
+{
+    const struct best_embedder *best = best_embedder_of_word(word);
+    if (best == NULL || store_find_name(m, best->name) != NULL) {
+        return SHOAL_OK;
+    }
+    if (m->len == MODELS_MAX) {
+        return err_set(why, SHOAL_EFULL, "--document-embedder: over %d models", MODELS_MAX);
+    }
+    struct listed_model *added = &m->files[m->len++];
+    *added = (struct listed_model){ .kind = MODEL_EMBEDDER, .dim = best->dim };
+    (void)snprintf(added->name, sizeof(added->name), "%s", best->name);
+    (void)snprintf(added->source, sizeof(added->source), "%s", best->source);
+    (void)snprintf(added->weights_sha256, sizeof(added->weights_sha256), "%s",
+                   best->weights_sha256);
     return SHOAL_OK;
 }

@@ -14,6 +14,10 @@
  * and generates in the place of what is listed. */
 SHOAL_MUST_CHECK enum shoal_err models_load(const char *dir, const char *generator,
                                             struct models *out, struct errbuf *why);
+/* If `word`, as given by --document-embedder, stands for a model of best_embedder.h that the list
+ * lacks, appends that model without a path. `word` may be NULL. SHOAL_EFULL. */
+SHOAL_MUST_CHECK enum shoal_err models_add_embedder(const char *word, struct models *m,
+                                                    struct errbuf *why);
 /* Returns whether --model leaves the choice to the worker (model_ladder.h). Until that has chosen,
  * the lowest model of the ladder stands in. */
 bool models_wants_best(const char *generator);
