@@ -166,8 +166,7 @@ function reasoning({ step, timings, model, generated }, { trace, passages }, ope
             {},
             `The step “${step}” answered. A key that sees a part of its collection is not shown each step.`,
           ),
-      generated &&
-        h("p", {}, `The language model ${model} wrote the ${step === "read" ? "first sentence" : "text"}.`),
+      generated && h("p", {}, `The language model ${model} wrote the text.`),
       h("h3", {}, `${count(passages.length, "passage")} found`),
       found,
     ),
@@ -186,16 +185,12 @@ export function answerView(answer, { citations, found }, open) {
     (rest, note) => (rest.endsWith(note) ? rest.slice(0, -note.length).trimEnd() : rest),
     answer.answer.trimEnd(),
   );
-  const quoteAt = answer.generated ? text.indexOf("\n\nThe documents say:") : -1;
-  const ownEnd = quoteAt < 0 ? text.length : quoteAt;
-  const evidence =
-    quoteAt >= 0 && h("div.evidence", {}, textView(text.slice(ownEnd), false, citations, open));
   const isShown = (/** @type {Citation} */ hit) =>
     answer.verdict === "verified" && citations.some(({ id }) => id === hit.id);
   const hits = found?.sources.filter((hit) => !isShown(hit)) ?? [];
   return [
     answer.understood && h("small", {}, `Understood as: ${answer.understood}`),
-    h("div.answer", {}, textView(text.slice(0, ownEnd), answer.generated, citations, open), evidence),
+    h("div.answer", {}, textView(text, answer.generated, citations, open)),
     answer.notes.map((note) => notice("warn", note.replace(/^\((.*)\)$/s, "$1"))),
     answer.finish === "length" && notice("warn", "The answer was cut at its limit of tokens."),
     h(

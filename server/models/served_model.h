@@ -19,7 +19,7 @@ struct trusted_keys;
 
 /* How a language model answers questions, from the least trust to the most. */
 enum model_way {
-    MODEL_WAY_SENTENCE, /* It words what the reader has found. */
+    MODEL_WAY_SENTENCE, /* It writes only under the effort "thorough". */
     MODEL_WAY_PASSAGES, /* It answers from one prompt, and is checked strictly. */
     MODEL_WAY_TOOLS     /* It also searches, reads and queries by itself. */
 };

@@ -141,13 +141,6 @@ struct calibration {
         float hop_title_bonus; /* A pair of passages gains this if a title links them. */
     } reading;
 
-    /* A written sentence stands before a verified quote, if the reader's words have this
-     * score and the quote entails it so likely (ask/short_answer.c). They are chosen by hand,
-     * on the set "qed" of bench/answer_sources.py. */
-    struct {
-        float score_min, entailed_min;
-    } short_answer;
-
     /* These trade time for certainty, or stand in for a logit (retrieve/ranking.c). */
     struct {
         /* A less relevant passage leaves the third place to the nearest. It is chosen by hand. */

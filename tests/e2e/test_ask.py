@@ -19,7 +19,7 @@ DOCUMENTS = [
      "text": "# Rye bread\n\nRye bread needs a sourdough starter.\n\n## Baking\n\nBake the rye "
              "bread for fifty minutes at 210 degrees. Let it rest for one day before cutting "
              "it.\n"},
-    {"id": "mill.txt", "title": "The old mill",  # a sentence that nobody wants to read twice
+    {"id": "mill.txt", "title": "The old mill",
      "text": "The old mill of Brenna, which stands on the left bank of the river below the second "
              "weir and was built anew two times after the great floods that took the bridge, the "
              "bakery and half of the market square with them, was bought in 1872 by the baker Ola "
@@ -81,51 +81,11 @@ def test_an_answer_cites_the_passage_that_says_it(server):
     assert len(timings["shards"]) == 2
 
 
-# The model may take a share of the timeout, so this one is long enough for a loaded machine.
-PATIENTLY = "/v1/collections/docs/ask?trace=true&timeout=3600"
-MILL = "Who bought the old mill of Brenna?"
-
-
-def why_the_quote_is_alone(server, question=MILL, **more):
-    answer = server.ok("POST", PATIENTLY, {"question": question, **more}, timeout=120)
-    assert not answer["generated"] and answer["finish"] == "stop", answer["answer"]
-    assert answer["answer"] == answer["sentences"][0]["quote"]
-    return "".join(step["detail"] for step in answer["trace"] if step["step"] == "write")
-
-
-def test_a_written_sentence_comes_first_and_the_quote_is_its_evidence(server):
-    *events, cited, done = events_of(server, PATIENTLY, {"question": MILL, "stream": True})
-    assert done["generated"], done["trace"]
-    first, quote = cited["sentences"]
-    assert "Ola Nilsen" in first["text"] and "mill" in first["text"] and len(first["text"]) < 80
-    assert first["supported"] and first["quote"] == quote["text"] == DOCUMENTS[2]["text"]
-    assert done["answer"] == f'{first["text"]}\n\nThe documents say: "{quote["text"]}"'
-    assert done["answer"] == "".join(event.get("text", "") for event in events)
-    assert (done["step"], done["verdict"], done["notes"]) == ("read", "verified", [])
-    assert done["model"] and done["timings"]["tokens"] > 0
-
-
-def test_a_sentence_that_is_unwanted_or_cut_off_leaves_the_quote(server):
-    assert why_the_quote_is_alone(server, effort="quick") == ""
-    assert "only repeat" in why_the_quote_is_alone(server, "Who is the harbour master?")
-    assert "cut off" in why_the_quote_is_alone(server, max_tokens=2)
-
-
-def test_a_sentence_that_the_quote_does_not_entail_is_not_said(server):
-    unsure = "Who bought the old mill of Brenna with borrowed money?"
-    assert why_the_quote_is_alone(server, unsure) == ""  # No model is asked.
-    question = "Who first bought the old mill of Brenna?"
-    assert "not entailed" in why_the_quote_is_alone(server, question)
-
-
-@pytest.mark.parametrize("tokens", rounds([400], [400, 10]))
-def test_a_sentence_leaves_a_short_budget_to_other_requests(tmp_path, tokens):
-    limits = ["--limits", f"scarce=prompt_tokens:{tokens}/h"]
-    with Shoald(tmp_path / "data", roles=ALL_ROLES, args=limits) as server:
-        server.wait_models()
-        server.ok("PUT", "/v1/collections/docs", {})
-        server.ok("PUT", "/v1/collections/docs/documents", {"documents": DOCUMENTS}, timeout=60)
-        assert "scarce" in why_the_quote_is_alone(server)
+def test_the_default_model_adds_nothing_to_a_verified_quote(server):
+    body = {"question": "Who bought the old mill of Brenna?"}
+    answer = server.ok("POST", "/v1/collections/docs/ask", body, timeout=120)
+    assert (answer["answer"], answer["verdict"]) == (DOCUMENTS[2]["text"], "verified")
+    assert not answer["generated"] and answer["timings"]["tokens"] == 0
 
 
 def test_what_the_passage_does_not_bear_out_is_never_said(server):
@@ -261,23 +221,6 @@ def test_a_listener_that_leaves_stops_the_model(server):
         assert time.monotonic() < deadline, metrics
         time.sleep(0.05)
     assert time.monotonic() - begin < scaled(30)
-
-
-def test_a_sentence_costs_no_money_and_waits_for_no_chat(server):
-    price = f"/v1/prices/{server.wait_models()['generator']}"
-    server.ok("PUT", price, {"input": 1, "output": 1})
-    try:
-        assert "has a price" in why_the_quote_is_alone(server)
-    finally:
-        server.ok("DELETE", price)
-    story = {"messages": [{"role": "user", "content": "Tell a very long story about a king."}],
-             "max_tokens": 2000, "stream": True, "temperature": 0}
-    events = events_of(server, "/v1/chat/completions", story)
-    next(events)
-    next(events)
-    assert "is busy" in why_the_quote_is_alone(server)
-    events.close()
-    until(lambda: "is busy" not in why_the_quote_is_alone(server, max_tokens=1), [server])
 
 
 def test_versions_stored_at_once_leave_the_chunks_of_one(server):

@@ -145,8 +145,7 @@ def harbour(server):
 def test_a_chat_is_answered_from_documents_by_the_name_of_their_collection(client, harbour):
     assert [m.id for m in client.models.list()][-1] == harbour
     assert client.models.retrieve(harbour).kind == "collection"
-    # With so much time both replies get their written sentence, also on a loaded machine.
-    asked = dict(model=harbour, extra_query={"timeout": 3600}, messages=[
+    asked = dict(model=harbour, messages=[
         {"role": "system", "content": "You are a kind harbour master."},
         {"role": "user", "content": "When does the harbour open?"},
     ])

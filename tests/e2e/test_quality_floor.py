@@ -22,7 +22,7 @@ from shoald import ALL_ROLES, BIN, Shoald, rounds, scaled
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
 from answer_documents import LISTED
-from answer_judge import first_sentence, is_right
+from answer_judge import is_right
 from answer_set import written
 from answer_table import holds
 from common import read_json_lines
@@ -80,7 +80,7 @@ def ranks(server):
 
 @pytest.fixture(scope="module")
 def answers(server):
-    path = f"{PATH}/ask?timeout=3600"  # The first sentence may take a share of it.
+    path = f"{PATH}/ask?timeout=3600"
     return [(q, server.ok("POST", path, {"question": q.text}, timeout=120)) for q in ASKED]
 
 
@@ -120,10 +120,3 @@ def test_many_answers_are_verified_and_those_are_right(answers):
     outcomes = count_outcomes([(q, a) for q, a in answers if a["verdict"] == "verified"])
     assert outcomes["right"] >= rounds(8, 37)
     assert outcomes["wrong"] <= rounds(1, 2)
-
-
-def test_some_answers_begin_with_a_written_sentence_that_is_right(answers):
-    written = [(q, first_sentence(a["answer"])) for q, a in answers if a["generated"]]
-    wrong = [text for q, text in written if not is_right(text, q.answers)]
-    assert len(written) - len(wrong) >= 2
-    assert len(wrong) <= max(1, len(written) // 4), wrong

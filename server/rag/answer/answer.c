@@ -211,8 +211,8 @@ static const struct json_key done_keys[] = {
     { JSON_FIELD("finish", struct answer, finish),
       .description = "Why the text ended: `stop`, `length`, `canceled` or `abstained`." },
     { JSON_FIELD("generated", struct answer, is_generated),
-      .description = "`true` if a language model wrote the text, or with the step `read` its "
-                     "first sentence. `false` if all of it is from passages." },
+      .description = "`true` if a language model wrote the text, "
+                     "`false` if all of it is from passages." },
     { JSON_FIELD("model", struct answer, generation.model), .if_empty = JSON_LEFT_OUT,
       .description = "The language model, if one was asked." },
     { JSON_FIELD("place", struct answer, generation.place), .if_empty = JSON_LEFT_OUT,

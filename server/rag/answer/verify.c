@@ -36,29 +36,8 @@ enum shoal_err verify_entails(struct model_router *models, const struct query_co
     return rc == SHOAL_OK ? model_router_entail(models, &texts, out, why) : rc;
 }
 
-enum shoal_err verify_exactly(struct slice sentence, const struct slice *texts, size_t len,
-                              bool names, struct arena *arena, bool *out)
-{
-    struct words said;
-    enum shoal_err rc = words_of(sentence, arena, &said);
-    for (size_t k = 0; rc == SHOAL_OK && k < len; k++) {
-        struct words there;
-        rc = words_of(texts[k], arena, &there);
-        for (size_t i = 0; i < said.len; i++) {
-            if (words_has(&there, said.list[i].stem)) {
-                said.list[i].number = said.list[i].name = false;
-            }
-        }
-    }
-    *out = true;
-    for (size_t i = 0; i < said.len; i++) {
-        *out = *out && !said.list[i].number && !(names && said.list[i].name);
-    }
-    return rc;
-}
-
-enum shoal_err verify_has_words(struct slice text, struct slice part, bool only_content,
-                                struct arena *arena, bool *out)
+enum shoal_err verify_has_words(struct slice text, struct slice part, struct arena *arena,
+                                bool *out)
 {
     struct words there;
     struct words wanted;
@@ -68,7 +47,7 @@ enum shoal_err verify_has_words(struct slice text, struct slice part, bool only_
     *out = true;
     for (size_t i = 0; i < wanted.len; i++) {
         const struct word *w = &wanted.list[i];
-        *out = *out && (words_has(&there, w->stem) || (only_content && !w->content && !w->number));
+        *out = *out && (words_has(&there, w->stem) || (!w->content && !w->number));
     }
     return SHOAL_OK;
 }

@@ -62,16 +62,9 @@ SHOAL_MUST_CHECK enum shoal_err verify_look_ahead(const struct verify_request *r
 SHOAL_MUST_CHECK enum shoal_err verify_refusal(const struct verify_request *r, bool *out,
                                                struct errbuf *why);
 
-/* Tells whether each number of the sentence stands in the texts, and with `names` each name too.
- * Pure. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err verify_exactly(struct slice sentence, const struct slice *texts,
-                                               size_t len, bool names, struct arena *arena,
-                                               bool *out);
-
-/* Tells whether `text` has each word of `part`, or with `only_content` each content word and
- * number. Pure. SHOAL_ENOMEM. */
+/* Tells whether `text` has each content word and number of `part`. Pure. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err verify_has_words(struct slice text, struct slice part,
-                                                 bool only_content, struct arena *arena, bool *out);
+                                                 struct arena *arena, bool *out);
 
 /* Judges a statement against a part of a passage, which is read under its heading. Errors as
  * model_router_entail's. */

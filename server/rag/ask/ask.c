@@ -3,7 +3,6 @@
 #include "server/rag/answer/quote.h"
 #include "server/rag/answer/verify.h"
 #include "server/rag/ask/marking.h"
-#include "server/rag/ask/short_answer.h"
 #include "server/rag/ask/sources.h"
 #include "server/rag/calibration.h"
 #include "server/rag/ingest/documents.h"
@@ -87,8 +86,7 @@ static enum shoal_err decide_on_writing(struct answer_run *a)
                            r->effort != ASK_EFFORT_THOROUGH && r->instructions.len == 0;
     const bool is_fact = is_enough && is_short_fact(a);
     const enum writer_class writer = answer__class_of(&a->writer);
-    const enum shoal_err rc = verify_has_words(d->text, a->question, true, a->ctx->arena,
-                                               &is_literal);
+    const enum shoal_err rc = verify_has_words(d->text, a->question, a->ctx->arena, &is_literal);
     const bool is_computed = answer_draft_answers(d) &&
                              (d->step == ANSWER_STEP_COMPUTE || d->step == ANSWER_STEP_FILES);
     const bool lacks_evidence = r->effort == ASK_EFFORT_AUTO && !is_computed &&
@@ -114,8 +112,7 @@ static enum shoal_err decide_on_writing(struct answer_run *a)
 static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
 {
     if (!a->out->is_writing) {
-        const enum shoal_err rc = short_answer_write(a);
-        return rc == SHOAL_OK ? say_draft(a) : rc;
+        return say_draft(a);
     }
     const enum shoal_err rc = answer__write_in_turn(a, why);
     a->out->step = ANSWER_STEP_WRITE;

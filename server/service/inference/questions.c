@@ -450,8 +450,8 @@ static const struct json_key ask_keys[] = {
           "When a language model writes the answer. `quick`: never. `auto`, the default: unless a "
           "short fact or a calculation is verified, if the model has the answer mode `passages` or "
           "`tools`. `thorough`: also then, and in any mode. A small model rewrites no code, steps, "
-          "lists or calculations. A capable one has tools, for 4 rounds or with `thorough` for 8. "
-          "Under `auto` a local model may also put one sentence before a verified quote." },
+          "lists or calculations. A capable one has tools, for 4 rounds or with `thorough` for "
+          "8." },
     { JSON_TO(struct slice, "instructions", struct ask_body, ask.instructions, take_question),
       .type = &json_slice_type,
       .description = "Instructions for the language model. They follow the `instructions` in the "

@@ -1,7 +1,6 @@
 /* Understanding a question: its conversation, the kind of its answer, its statement, its slips. */
 #include "base/rand.h"
 #include "base/scan.h"
-#include "server/rag/answer/verify.h"
 #include "server/rag/question/answer_kind.h"
 #include "server/rag/question/conversation.h"
 #include "server/rag/question/statement.h"
@@ -352,24 +351,6 @@ static void test_slips_are_few_and_change_no_name(void **state)
     assert_int_equal(slips("hanson", "hansen", true), SIZE_MAX);
 }
 
-static bool holds(const char *sentence, const char *passage)
-{
-    const struct slice text = slice_from_str(passage);
-    bool out = false;
-    assert_int_equal(verify_exactly(slice_from_str(sentence), &text, 1, true, &arena, &out),
-                     SHOAL_OK);
-    return out;
-}
-
-static void test_numbers_and_names_are_checked_exactly(void **state)
-{
-    (void)state;
-    static const char passage[] = "Ola Nilsen paid 1,200 crowns for four mills.";
-    assert_true(holds("The price of 4 mills was 1200 crowns, paid by Nilsen.", passage));
-    assert_false(holds("He paid 1,300 crowns.", passage));
-    assert_false(holds("It was paid by Olsen.", passage));
-}
-
 static void test_a_path_gives_its_words(void **state)
 {
     (void)state;
@@ -430,7 +411,6 @@ int main(void)
         TEST(test_a_question_becomes_a_statement),
         TEST(test_a_question_and_its_answer_become_a_statement),
         TEST(test_slips_are_few_and_change_no_name),
-        TEST(test_numbers_and_names_are_checked_exactly),
         TEST(test_a_path_gives_its_words),
         TEST(test_any_words_are_taken),
     };
