@@ -103,12 +103,6 @@ def test_a_summary_of_all_documents_says_that_it_has_only_some_beginnings(server
     assert answer["notes"] == ["(These are the beginnings of the nearest documents.)"]
 
 
-def test_the_newer_of_two_documents_is_summarised_and_the_other_is_a_source(server):
-    answer = ask(server, "Summarise the harbour report")
-    assert [c["document"] for c in answer["citations"]] == ["papers/report-2024.txt"]
-    assert "papers/report-2023.txt" in [s["document"] for s in answer["sources"]]
-
-
 def test_a_filter_hides_documents_from_a_summary(server):
     others = {"must_not": [{"key": "document", "match": {"value": "papers/notes.txt"}}]}
     answer = ask(server, "Summarise notes.txt", filter=others)

@@ -44,8 +44,7 @@ FILES = {
     "config.md": "# Config\n\nThese are the settings:\n\n- Pen settings:\n  - nib: fine\n"
     + "- Paper settings:\n"
     + "".join(f"  - {name}: see below. {CARE} {CARE}\n" for name in PAPER),
-    "kit-2021.md": "# Kit\n\n## Tools on board\n\n- Axe\n- Saw\n- Sextant\n- Rope\n",
-    "kit-2024.md": "# Kit\n\n## Tools on board\n\n- Axe\n- Saw\n- Radio\n",
+    "kit.md": "# Kit\n\n## Tools on board\n\n- Axe\n- Saw\n- Radio\n",
     "creed.md": "# Orla core values\n\n"
     + "".join(
         f"## {value}\n\nThat is how we work, and why people trust us.\n\n" for value in VALUES
@@ -100,7 +99,7 @@ def test_a_list_is_whole_and_in_order(ask, question, items):
     places = [answer["answer"].find(item) for item in items]
     assert -1 not in places and places == sorted(places), answer["answer"]
     assert answer["step"] == "points" and len({c["document"] for c in answer["citations"]}) == 1
-    assert "nib" not in answer["answer"] and "Sextant" not in answer["answer"]
+    assert "nib" not in answer["answer"]
     assert_cited(answer)
 
 

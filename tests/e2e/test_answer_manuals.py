@@ -25,7 +25,6 @@ FILES = {
     },
     "quota-2023.md": "# Quotas\n\n## Daily limit\n\nThe daily limit is 500 lines.\n",
     "quota-2025.md": "# Quotas\n\n## Lines\n\nThe daily limit is 800 lines.\n",
-    "crew.md": f"# Crew\n\n## Report 2025\n\nWe hired 32 deckhands. {NOTE}\n",
     "tides.md": "# Tides\n\nTo print the table of tides, run this program:\n\n```python\n"
     + "".join(f"height_{i} = tide.height(hour={i}, port='Kiel', unit='m')\n" for i in range(90))
     + "```\n",
@@ -91,12 +90,6 @@ def test_a_listing_that_is_quoted_in_part_says_so(ask):
     said = ask("how to print the table of tides")["answer"]
     assert "height_0 " in said and "height_89" not in said and "more than is quoted" in said
     assert ask("how to rotate the log file")["notes"] == []
-
-
-def test_an_answer_from_another_year_says_so_and_is_not_verified(ask):
-    answer = ask("How many deckhands did we hire in 2024?")
-    assert answer["answer"].startswith("Report 2025") and answer["verdict"] == "unverified"
-    assert ask("How many deckhands did we hire in 2025?")["verdict"] == "verified"
 
 
 def test_an_entry_of_a_changelog_comes_with_its_version(ask):

@@ -262,14 +262,6 @@ def test_copies_crowd_nothing_out(ask):
     assert "Tuesdays" in texts[0] and len(set(texts)) == len(texts) == 5
 
 
-def test_the_newer_edition_answers_unless_a_year_is_asked_for(ask):
-    answer = ask("How many days of holiday do employees get?")
-    assert "28" in answer["answer"] and "25 days" not in answer["answer"]
-    assert "leave-2021.md" in answer["notes"][0]
-    answer = ask("How many days of holiday did employees get in 2021?")
-    assert "25" in answer["answer"] and "28" not in answer["answer"]
-
-
 def test_an_answer_on_the_line_below_its_question_is_found_and_said_with_it(ask_of):
     answer = ask_of({"faq.md": FAQ}, "Does the app work on Android?")["answer"]
     assert "Is the app available on Android? Not yet." in answer
@@ -328,13 +320,6 @@ def test_the_yes_of_a_document_is_not_said_twice(ask_of):
     faq = "# FAQ\n\nIs the library thread-safe?\n\nYes. The library is thread-safe.\n"
     said = ask_of({"faq.md": faq}, "Is the library thread-safe?")["answer"]
     assert said.startswith("Yes.") and said.count("Yes") == 1
-
-
-def test_the_yes_of_another_year_keeps_its_heading(ask_of):
-    report = "# Crew\n\n## Report 2025\n\nYes. They hired deckhands for the ferry.\n"
-    answer = ask_of({"crew.md": report}, "Did they hire deckhands for the ferry in 2024?")
-    said = [c["text"] for step in answer["trace"] for c in step.get("candidates", [])]
-    assert said and all("Report 2025" in text for text in said)
 
 
 def test_a_name_leads_to_a_second_document(ask):
@@ -622,25 +607,6 @@ def test_a_model_that_refuses_one_of_two_questions_answers_the_other(request, as
         assert answer["verdict"] == "unverified"
         assert provider.has_seen("Answer each question")
         request.getfixturevalue("trusted")
-
-
-def test_what_a_model_writes_from_an_old_edition_says_so(trusted, ask_of, model_says):
-    text = "The sauna opens at five on Fridays"
-    files = {"club-2019.md": f"{text}.", "club-2025.md": "Members may bring one guest."}
-    model_says(f"{text} [1].")
-    answer = ask_of(files, "When does the sauna open?", effort="auto")
-    assert answer["generated"] and answer["verdict"] == "unverified"
-    assert "club-2025.md" in answer["notes"][0]
-
-
-def test_what_a_model_writes_from_an_old_editions_list_says_so(trusted, ask_of, model_says):
-    files = {
-        "kit-2021.md": "# Kit\n\n## Tools on board\n\n- Axe\n- Saw\n- Rope\n",
-        "kit-2024.md": "# Kit\n\nIt is checked every spring.\n",
-    }
-    model_says("The tools on board are an axe, a saw and a rope [1].")
-    answer = ask_of(files, "List the tools on board", effort="auto")
-    assert answer["generated"] and "kit-2024.md" in answer["notes"][0]
 
 
 @pytest.mark.parametrize(

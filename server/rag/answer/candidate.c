@@ -244,10 +244,6 @@ void candidate_set_confidence(struct answer_candidate *c)
         c->step == ANSWER_STEP_READ) {
         c->confidence = fmaxf(c->confidence, calibration.fitted.answer_min);
     }
-    /* To the models one year is like another, so any other answer is better than this one. */
-    if (c->quotes[0].is_of_other_year) {
-        c->confidence = fminf(c->confidence, calibration.fitted.answer_min);
-    }
     if (c->regression == REGRESSION_YES_NO || c->regression == REGRESSION_WORDS) {
         c->confidence = fminf(c->confidence, calibration_unverified_max());
     }
@@ -329,7 +325,6 @@ enum shoal_err candidate_draft(const struct answer_candidate *c, const struct pa
     out->evidence = (struct evidence){ .words = c->words.len > 0 ? c->words : c->quotes[0].text,
                                        .score = c->score };
     out->confidence = c->confidence;
-    out->is_unverifiable = c->quotes[0].is_of_other_year;
     if (c->opening != NULL && c->confidence < calibration_unverified_max()) {
         out->note = SLICE_LIT("(That is a guess; judge by the sentence.)");
     }

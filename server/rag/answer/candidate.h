@@ -21,7 +21,6 @@ struct candidate_quote {
     struct slice heading; /* is said before the text, since the answer stands in it; may be empty */
     struct slice text;
     struct slice above; /* the headings that it stands under in its passage, which are not said */
-    bool is_of_other_year; /* Its heading has a year, and its passage lacks the question's. */
 };
 
 struct answer_candidate {

@@ -19,11 +19,8 @@ struct answer_draft {
     size_t sentences_len;
     struct evidence evidence;
     struct slice note; /* what makes it less than it seems; may be empty */
-    /* This names the newer edition of its document if that has no answer, and is else empty. */
-    struct slice successor;
     bool is_conflict;
-    bool is_of_named_document; /* It sums up that or a version, so no other edition matters. */
-    bool is_verbatim;          /* Its step knows that other words would spoil it. */
+    bool is_verbatim;     /* Its step knows that other words would spoil it. */
     bool is_unverifiable; /* What a language model writes in its place is not verified either. */
 };
 

@@ -6,56 +6,6 @@
 #include "text/date.h"
 #include "text/parts.h"
 
-static bool has_year(struct slice text, unsigned year)
-{
-    struct date date = { .end = 0 };
-    while (date_next(text, date.end, &date)) {
-        if (date.year == year) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* "Rules of 2023" may hold in later years too, unless another document has such a year in its
- * title. A path does not count then, for it may have the day on which the file was made. */
-static bool has_other_title(const struct passages *found, const struct passage *p, unsigned year)
-{
-    struct date own;
-    bool has = false;
-    for (size_t i = 0; i < found->len; i++) {
-        has = has || has_year(found->list[i].title, year);
-    }
-    return has && date_find(p->title, &own) && !has_year(p->title, year);
-}
-
-/* Returns the heading or title with a year above the snippet, if its passage has no year of the
- * question. */
-static struct slice find_other_year(const struct candidates *all, const struct passage *p,
-                                    const struct snippet *s)
-{
-    const struct slice above[] = { s->heading, s->outer };
-    const struct slice none = { NULL, 0 };
-    struct slice other = none;
-    struct date date = { .end = 0 };
-    bool names_year = false;
-    while (date_next(all->question, date.end, &date)) {
-        const bool is_titled = has_other_title(all->found, p, date.year);
-        if (has_year(p->text, date.year) || has_year(p->section, date.year) ||
-            (!is_titled && has_year(p->place, date.year))) {
-            return none;
-        }
-        other = is_titled ? p->title : other;
-        names_year = true;
-    }
-    for (size_t i = 0; names_year && i < sizeof(above) / sizeof(above[0]); i++) {
-        if (!slice_equal(above[i], p->title) && date_find(above[i], &date)) {
-            return above[i];
-        }
-    }
-    return other;
-}
-
 /* A line such as "Default: 5" looks like a heading of what follows, and may be what is asked. */
 static enum shoal_err is_asked_field(const struct candidates *all, struct slice heading, bool *out)
 {
@@ -102,9 +52,6 @@ enum shoal_err quote_heading_set(const struct candidates *all, const struct snip
     if (q->heading.len == 0 && (is_field || replies_to(s->heading, q->text))) {
         q->heading = s->heading;
     }
-    const struct slice dated = find_other_year(all, q->passage, s);
-    q->is_of_other_year = dated.len > 0;
-    q->heading = q->heading.len > 0 ? q->heading : dated;
     q->heading = q->heading.len > 0 ? q->heading : changelog_release_of(q->passage, s).heading;
     if (q->heading.len == 0 && s->heading.len > 0 && code_is_identifier(s->heading) &&
         memmem(q->text.data, q->text.len, s->heading.data, s->heading.len) == NULL) {

@@ -1,12 +1,8 @@
 #include "server/rag/answer/rival.h"
 
-#include "server/rag/answer/edition.h"
-#include "server/rag/ingest/documents_named.h"
-#include "text/date.h"
+#include "base/scope.h"
 
 #include <math.h>
-
-#define NOTE_BYTES_MAX (1u << 16)
 
 /* Tells whether the answer of `c` has a number that the other quote lacks. The reader's words may
  * also differ in a name, or in a word of the kind that is wanted, such as a weekday. */
@@ -56,28 +52,39 @@ static bool speaks_for_document(const struct candidates *all, const struct answe
     return c->step == ANSWER_STEP_READ && c->quotes_len == 1;
 }
 
-/* Tells whether `c` is another document's answer. An edition needs less confidence for that. */
+/* Tells whether the question names something of a's path or title that b's have not, such as a
+ * customer or a year. */
+static enum shoal_err is_named_apart(const struct candidates *all, const struct passage *a,
+                                     const struct passage *b, bool *out)
+{
+    struct words own;
+    struct words other;
+    TRY(words_of(a->place, all->ctx->arena, &own));
+    TRY(words_of(b->place, all->ctx->arena, &other));
+    *out = false;
+    for (const struct word *w = all->asked.list; w < all->asked.list + all->asked.len; w++) {
+        *out |= w->content && words_has(&own, w->stem) && !words_has(&other, w->stem);
+    }
+    return SHOAL_OK;
+}
+
+/* Tells whether `c` is another document's answer. */
 static enum shoal_err answers_too(const struct candidates *all, const struct answer_candidate *best,
                                   const struct answer_candidate *c, bool *out)
 {
     const struct passage *own = best->quotes[0].passage;
     const struct passage *other = c->quotes[0].passage;
+    const bool is_read = c->words.len > 0 ? c->score > 0 && c->features[FEATURE_WORDS_UNFIT] == 0
+                                          : c->features[FEATURE_SENTENCE_LOGIT] > 0;
     bool is_apart = false;
     *out = false;
     if (slice_equal(own->document, other->document) || !speaks_for_document(all, c) ||
-        (c->quotes[0].is_of_other_year && !best->quotes[0].is_of_other_year)) {
+        (!is_read && c->confidence < calibration.rival.confidence_min)) {
         return SHOAL_OK;
     }
-    const bool is_read = c->words.len > 0 ? c->score > 0 && c->features[FEATURE_WORDS_UNFIT] == 0
-                                          : c->features[FEATURE_SENTENCE_LOGIT] > 0;
-    const bool is_likely = edition_is_other(own, other)
-                               ? is_read || c->confidence >= calibration.fitted.answer_min
-                               : c->confidence >= calibration.rival.confidence_min;
-    const enum shoal_err rc = is_likely ? edition_is_named_apart(all->question, own, other,
-                                                                 all->ctx->arena, &is_apart)
-                                        : SHOAL_OK;
-    *out = is_likely && !is_apart;
-    return rc;
+    TRY(is_named_apart(all, own, other, &is_apart));
+    *out = !is_apart;
+    return SHOAL_OK;
 }
 
 static enum shoal_err find_rival(const struct candidates *all, const struct answer_candidate *best,
@@ -96,86 +103,6 @@ static enum shoal_err find_rival(const struct candidates *all, const struct answ
         *out = is && (*out == NULL || c->confidence > (*out)->confidence) ? c : *out;
     }
     return SHOAL_OK;
-}
-
-enum shoal_err rival_choose_edition(const struct candidates *all,
-                                    const struct answer_candidate **out)
-{
-    const struct answer_candidate *best = candidates_best(all);
-    *out = best;
-    for (const struct answer_candidate *c = all->list; c < all->list + all->len; c++) {
-        const struct passage *chosen = (*out)->quotes[0].passage;
-        const struct passage *other = c->quotes[0].passage;
-        bool answers = false;
-        bool is_asked = false;
-        const enum shoal_err rc = answers_too(all, best, c, &answers);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        if (answers && edition_is_other(chosen, other) &&
-            edition_compare(all->question, chosen, other, &is_asked) < 0) {
-            *out = c;
-        }
-    }
-    return SHOAL_OK;
-}
-
-static enum shoal_err tell_of_older(const struct candidate_quote *older, struct arena *arena,
-                                    struct slice *out)
-{
-    const struct slice name = older->passage->document;
-    const unsigned year = edition_year(older->passage);
-    struct buf note;
-    buf_init(&note, NOTE_BYTES_MAX);
-    (void)buf_printf(&note, "(An earlier edition, %.*s", (int)name.len, name.data);
-    if (year > 0) {
-        (void)buf_printf(&note, " of %u", year);
-    }
-    (void)buf_append_str(&note, ", says otherwise.)");
-    return buf_keep(&note, arena, out);
-}
-
-/* A rival inherits the best one's confidence. A weak rival stays unverified. */
-static struct answer_candidate in_place_of(const struct answer_candidate *best,
-                                           const struct answer_candidate *rival)
-{
-    struct answer_candidate said = *rival;
-    said.confidence = rival->confidence >= calibration.fitted.answer_min
-                          ? best->confidence
-                          : fminf(best->confidence, calibration_unverified_max());
-    return said;
-}
-
-/* A quote from a series, such as minutes, may be outdated, so its date stands before it. */
-static enum shoal_err draft_dated(const struct candidates *all, struct answer_candidate c,
-                                  struct answer_draft *out)
-{
-    const struct passage *p = c.quotes[0].passage;
-    struct date date;
-    if (c.quotes[0].heading.len == 0 && edition_is_of_series(all->found, p)) {
-        c.quotes[0].heading = date_find(p->title, &date) ? p->title : document_file(p->document);
-    }
-    return candidate_draft(&c, all->found, all->ctx->arena, out);
-}
-
-/* A newer edition may change more than numbers and names, so it answers if it can. */
-static enum shoal_err take_successor(const struct candidates *all,
-                                     const struct answer_candidate *best,
-                                     struct answer_candidate *said)
-{
-    const struct passage *successor = NULL;
-    enum shoal_err rc = edition_find_successor(all->question, all->found, said->quotes[0].passage,
-                                               all->ctx->arena, &successor);
-    for (size_t i = 0; rc == SHOAL_OK && successor != NULL && i < all->len; i++) {
-        const struct answer_candidate *c = &all->list[i];
-        bool answers = false;
-        rc = answers_too(all, best, c, &answers);
-        if (answers && slice_equal(c->quotes[0].passage->document, successor->document)) {
-            *said = in_place_of(best, c);
-            break;
-        }
-    }
-    return rc;
 }
 
 /* Sets *out to the share of the words of a's quote, without its answer, that b's quote has. */
@@ -227,7 +154,7 @@ static enum shoal_err draft_conflict(const struct candidates *all, struct answer
     }
     if (!is_conflict) { /* The question may mean the other one, which is among the sources. */
         said.confidence = fminf(said.confidence, calibration_unverified_max());
-        return draft_dated(all, said, out);
+        return candidate_draft(&said, all->found, all->ctx->arena, out);
     }
     said.quotes[1] = rival->quotes[0];
     said.quotes_len = 2;
@@ -244,75 +171,8 @@ static enum shoal_err draft_conflict(const struct candidates *all, struct answer
 enum shoal_err rival_draft(const struct candidates *all, struct answer_draft *out)
 {
     const struct answer_candidate *best = candidates_best(all);
-    const struct passage *own = best->quotes[0].passage;
     const struct answer_candidate *rival = NULL;
-    bool is_asked = false;
-    enum shoal_err rc = find_rival(all, best, &rival);
-    const int order = rival != NULL && edition_is_other(own, rival->quotes[0].passage)
-                          ? edition_compare(all->question, own, rival->quotes[0].passage, &is_asked)
-                          : 0;
-    if (rc != SHOAL_OK || (rival != NULL && order == 0)) {
-        return rc == SHOAL_OK ? draft_conflict(all, *best, rival, out) : rc;
-    }
-    struct answer_candidate said = order >= 0 ? *best : in_place_of(best, rival);
-    rc = take_successor(all, best, &said);
-    /* The models miss the question's year in the edition that held then. */
-    if (is_asked) {
-        said.confidence = fmaxf(said.confidence, calibration.fitted.answer_min);
-    }
-    rc = rc == SHOAL_OK ? draft_dated(all, said, out) : rc;
-    if (rc != SHOAL_OK || rival == NULL || is_asked) {
-        return rc;
-    }
-    /* A later one of the series may differ again, and the two may tell of different things. */
-    if (edition_is_of_series(all->found, own)) {
-        out->confidence = fminf(out->confidence, calibration_unverified_max());
-        out->is_unverifiable = true;
-    }
-    out->is_verbatim = true;
-    return tell_of_older(order > 0 ? &rival->quotes[0] : &best->quotes[0], all->ctx->arena,
-                         &out->note);
-}
-
-static bool cites(const struct answer_draft *d, const struct answer_sentence *sentences, size_t len,
-                  struct slice document)
-{
-    for (size_t i = 0; i < len; i++) {
-        if (slice_equal(d->passages->list[sentences[i].citation].document, document)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-enum shoal_err rival_set_successor(struct slice question, const struct passages *found,
-                                   const struct answer_sentence *sentences, size_t len,
-                                   struct arena *arena, struct answer_draft *d)
-{
-    const struct passage *successor = NULL;
-    if (len == 0 || d->step == ANSWER_STEP_FILES || d->is_of_named_document) {
-        return SHOAL_OK;
-    }
-    const enum shoal_err rc = edition_find_successor(
-        question, found, &d->passages->list[sentences[0].citation], arena, &successor);
-    if (successor != NULL && !cites(d, sentences, len, successor->document)) {
-        d->successor = successor->document;
-        d->confidence = fminf(d->confidence, calibration_unverified_max());
-        if (found != d->passages && d->cited_len < PASSAGES_MAX) {
-            (void)passages_bring_forward(d->passages, d->cited_len, successor);
-        }
-    }
-    return rc;
-}
-
-static bool succeeds(const struct answer_draft *d, const struct answer_draft *other)
-{
-    return other->successor.len > 0 && answer_draft_answers(d) &&
-           cites(d, d->sentences, d->sentences_len, other->successor);
-}
-
-bool rival_is_better(const struct answer_draft *d, const struct answer_draft *than)
-{
-    return d->text.len > 0 && !succeeds(than, d) &&
-           (than->text.len == 0 || succeeds(d, than) || d->confidence > than->confidence);
+    TRY(find_rival(all, best, &rival));
+    return rival != NULL ? draft_conflict(all, *best, rival, out)
+                         : candidate_draft(best, all->found, all->ctx->arena, out);
 }

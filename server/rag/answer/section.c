@@ -2,7 +2,6 @@
 
 #include "base/scan.h"
 #include "server/rag/answer/changelog.h"
-#include "server/rag/answer/edition.h"
 #include "server/rag/compute/terms.h"
 #include "server/rag/ingest/documents_named.h"
 #include "server/rag/question/answer_kind.h"
@@ -229,23 +228,19 @@ static float match_release(const struct subject_search *s, struct slice heading)
                    (s->subject.len == 0 || version == changelog_version(s->subject)));
 }
 
-/* Of two equal matches, the later release or the newer edition counts, and else the better hit. */
+/* Of two equal matches, the later release counts, and else the better hit. */
 static bool is_better(const struct subject_search *s, const struct section_match *c)
 {
     const struct section_match *best = &s->best;
-    bool is_asked = false;
     if (c->score == 0 || best->score == 0) {
         return c->score > 0;
     }
     if (c->is_named != best->is_named || c->score != best->score) {
         return c->is_named != best->is_named ? c->is_named : c->score > best->score;
     }
-    if (s->question->kind == QUESTION_CHANGES && c->around == best->around) {
-        return changelog_version(parts_text(&c->around->parts, c->anchor)) >
+    return s->question->kind == QUESTION_CHANGES && c->around == best->around &&
+           changelog_version(parts_text(&c->around->parts, c->anchor)) >
                changelog_version(parts_text(&c->around->parts, best->anchor));
-    }
-    return edition_is_other(c->hit, best->hit) &&
-           edition_compare(s->search->text, c->hit, best->hit, &is_asked) > 0;
 }
 
 static void offer(struct subject_search *s, struct section_match c)
@@ -386,9 +381,7 @@ enum shoal_err section_find(const struct answer_search *s, const struct passages
         d->note = SLICE_LIT(
             "(This is quoted as it stands. It may have other items, or lack some.)");
     }
-    d->is_of_named_document = question.kind == QUESTION_SUMMARY ||
-                              question.kind == QUESTION_CHANGES;
-    d->is_unverifiable = d->is_of_named_document;
+    d->is_unverifiable = question.kind == QUESTION_SUMMARY || question.kind == QUESTION_CHANGES;
     /* No model has read it, so it is never verified. A sentence may compare things by itself. */
     const bool is_sure = is_named && (is_clear || question.aspect.len == 0);
     d->confidence = is_sure ? calibration_unverified_max() : calibration.fitted.answer_min;

@@ -2,7 +2,6 @@
 
 #include "base/scan.h"
 #include "server/rag/answer/read.h"
-#include "server/rag/answer/rival.h"
 #include "server/rag/answer/verify.h"
 #include "server/rag/question/statement.h"
 #include "text/parts.h"
@@ -36,19 +35,14 @@ enum shoal_err yes_no_decide(struct candidates *all, struct slice *statement, st
     if (all->len == 0 || all->list[0].regression != REGRESSION_RERANKER) {
         return SHOAL_OK;
     }
-    const struct answer_candidate *chosen = NULL;
-    enum shoal_err rc = rival_choose_edition(all, &chosen);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    const struct answer_candidate best = *chosen;
+    const struct answer_candidate best = *candidates_best(all);
     const struct passage *p = best.quotes[0].passage;
     /* The entailment model would believe what a passage has struck out. */
     const bool has_struck = memmem(p->text.data, p->text.len, READ_STRUCK_MARK,
                                    strlen(READ_STRUCK_MARK)) != NULL;
     const struct slice premises[] = { best.quotes[0].text,
                                       has_struck ? best.quotes[0].text : p->text };
-    rc = statement_of(all->asking, all->ctx->arena, &judged);
+    enum shoal_err rc = statement_of(all->asking, all->ctx->arena, &judged);
     for (size_t i = 0; rc == SHOAL_OK && i < 2; i++) {
         rc = verify_entails(all->models, all->ctx, p, premises[i], judged, &verdicts[i], why);
     }

@@ -269,18 +269,6 @@ static enum shoal_err note_unread(struct answer_run *a)
     return rc;
 }
 
-static enum shoal_err note_successor(struct answer_run *a)
-{
-    const struct slice name = a->draft.successor;
-    struct slice text;
-    struct buf made;
-    buf_init(&made, ANSWER_BYTES_MAX);
-    (void)buf_printf(&made, "(This may not hold in the edition %.*s, where no answer was found.)",
-                     (int)name.len, name.data);
-    const enum shoal_err rc = buf_keep(&made, a->ctx->arena, &text);
-    return rc == SHOAL_OK ? note(a, text.data) : rc;
-}
-
 static enum shoal_err note_backlog(struct answer_run *a)
 {
     char status[BACKLOG_NOTE_MAX];
@@ -300,9 +288,6 @@ static enum shoal_err add_notes(struct answer_run *a)
     char text[ERRBUF_TEXT_MAX + 64];
     const bool has_note = a->draft.note.len > 0 && !a->out->abstained && !a->out->is_generated;
     enum shoal_err rc = has_note ? note(a, a->draft.note.data) : SHOAL_OK;
-    if (rc == SHOAL_OK && a->draft.successor.len > 0 && !a->out->abstained) {
-        rc = note_successor(a);
-    }
     rc = rc == SHOAL_OK && a->out->is_generated ? note_written(a) : rc;
     if (rc == SHOAL_OK && a->check_note.len > 0) {
         rc = note(a, a->check_note.data);

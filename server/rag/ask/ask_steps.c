@@ -53,7 +53,6 @@ static enum shoal_err try_reading(struct step_state *s, bool is_ellipsis, bool *
         return rc;
     }
     rc = step__retrieve(s, why);
-    rc = rc == SHOAL_OK ? step__choose_edition(s, why) : rc;
     rc = rc == SHOAL_OK ? step__compute(s, why) : rc;
     if (rc != SHOAL_OK || step__is_verified(s)) {
         return rc;

@@ -5,7 +5,6 @@
 #ifndef SHOAL_SERVER_RAG_ASK_STEP_H
 #define SHOAL_SERVER_RAG_ASK_STEP_H
 
-#include "server/rag/answer/rival.h"
 #include "server/rag/answer/section.h"
 #include "server/rag/ask/answer_run.h"
 #include "server/rag/question/conversation.h"
@@ -29,13 +28,11 @@ static inline bool step__is_verified(const struct step_state *s)
     return best->text.len > 0 && best->confidence >= calibration.fitted.verified_min;
 }
 
-/* Makes s->offer the run's draft if it is the better one. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK static inline enum shoal_err step__offer(const struct step_state *s)
+/* Makes s->offer the run's draft if it is the better one. */
+static inline void step__offer(const struct step_state *s)
 {
     struct answer_run *a = s->run;
     struct answer_draft *d = s->offer;
-    const enum shoal_err rc = rival_set_successor(a->question, s->found, d->sentences,
-                                                  d->sentences_len, a->ctx->arena, d);
     /* A row has at best the operands of a calculation. */
     const bool is_operand = a->needs_calculation && d->step != ANSWER_STEP_COMPUTE &&
                             d->sentences_len > 0 && answer_draft_form(d, d->sentences).has_row;
@@ -44,10 +41,10 @@ SHOAL_MUST_CHECK static inline enum shoal_err step__offer(const struct step_stat
     if (is_operand && d->confidence > calibration_unverified_max()) {
         d->confidence = calibration_unverified_max();
     }
-    if (!(is_operand && is_calculated) && rival_is_better(d, &a->draft)) {
+    if (!(is_operand && is_calculated) && d->text.len > 0 &&
+        (a->draft.text.len == 0 || d->confidence > a->draft.confidence)) {
         a->draft = *d;
     }
-    return rc;
 }
 
 static inline struct answer_search step__search(const struct step_state *s)
@@ -63,8 +60,6 @@ SHOAL_MUST_CHECK enum shoal_err step__join(struct slice a, struct slice b, struc
                                            struct slice *out);
 /* Finds passages for the question, whose spelling it mends, and sets s->found to them. */
 SHOAL_MUST_CHECK enum shoal_err step__retrieve(struct step_state *s, struct errbuf *why);
-/* Has the passages be of the edition that is meant, or else include the newest one. */
-SHOAL_MUST_CHECK enum shoal_err step__choose_edition(struct step_state *s, struct errbuf *why);
 
 /* Answers from the list of documents, or narrows s->filter to the one that is meant. */
 SHOAL_MUST_CHECK enum shoal_err step__files(struct step_state *s, struct errbuf *why);

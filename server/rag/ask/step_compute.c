@@ -51,7 +51,8 @@ static enum shoal_err compute(const struct step_state *s, enum answer_step step,
     }
     (void)answer__trace(s->run, step, "%.*s, with confidence %.2f", STEP_TEXT(result.query),
                         (double)result.confidence);
-    return step__offer(s);
+    step__offer(s);
+    return SHOAL_OK;
 }
 
 /* "The latest minutes" are one document, and only that is searched. */

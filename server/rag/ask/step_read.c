@@ -21,7 +21,8 @@ enum shoal_err step__points(const struct step_state *s, bool *is_meant, struct e
     }
     (void)answer__trace(a, ANSWER_STEP_POINTS, "%zu points, with confidence %.2f", d->sentences_len,
                         (double)d->confidence);
-    return step__offer(s);
+    step__offer(s);
+    return SHOAL_OK;
 }
 
 /* The last entry that this leaves in a trace has the candidates as they compete. */
@@ -67,5 +68,8 @@ enum shoal_err step__read(const struct step_state *s, struct errbuf *why)
         return rc;
     }
     rc = rival_draft(all, s->offer);
-    return rc == SHOAL_OK ? step__offer(s) : rc;
+    if (rc == SHOAL_OK) {
+        step__offer(s);
+    }
+    return rc;
 }

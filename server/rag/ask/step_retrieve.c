@@ -1,7 +1,5 @@
-/* The step "retrieve": the passages for a question, of the edition that it means. */
-#include "server/rag/answer/edition.h"
+/* The step "retrieve": the passages for a question. */
 #include "server/rag/ask/step.h"
-#include "server/rag/ingest/documents_named.h"
 #include "server/rag/question/question.h"
 #include "server/rag/retrieve/spelling.h"
 
@@ -59,50 +57,4 @@ enum shoal_err step__retrieve(struct step_state *s, struct errbuf *why)
                             STEP_TEXT(first));
     }
     return rc;
-}
-
-/* A newer edition is read too, even if the older one has more of the question's words. */
-static enum shoal_err bring_successor(const struct step_state *s, struct errbuf *why)
-{
-    struct answer_run *a = s->run;
-    struct arena *arena = a->ctx->arena;
-    const struct passage *successor = NULL;
-    struct passages_query q = {
-        .text = a->question, .limit = 1, .rerank = PASSAGES_RERANK, .tuning = a->request->tuning
-    };
-    enum shoal_err rc = s->found->len == 0
-                            ? SHOAL_OK
-                            : edition_find_successor(a->question, s->found, s->found->list, arena,
-                                                     &successor);
-    if (rc != SHOAL_OK || successor == NULL || successor == &s->found->list[1]) {
-        return rc;
-    }
-    const struct slice document = successor->document;
-    /* The sentence that it has in place of the older one's is much like that. */
-    q.words = q.topic = s->found->list[0].snippet;
-    struct passages *own = arena_array(arena, 1, sizeof(*own));
-    rc = own == NULL ? SHOAL_ENOMEM : documents_only(document, s->filter, arena, &q.filter);
-    rc = rc == SHOAL_OK ? passages_find(a->gateway, a->collection, a->ctx, &q, own, why) : rc;
-    if (rc == SHOAL_OK && own->len > 0) {
-        own->list[0].topic = successor->topic; /* That of the conversation counts, as for all. */
-        (void)passages_bring_forward(s->found, 1, own->list);
-        (void)answer__trace(a, ANSWER_STEP_RETRIEVE, "the edition %.*s is read too",
-                            STEP_TEXT(document));
-    }
-    return rc;
-}
-
-/* "The old policy" is one document too, and it is searched anew. */
-enum shoal_err step__choose_edition(struct step_state *s, struct errbuf *why)
-{
-    struct answer_run *a = s->run;
-    struct earlier_edition meant;
-    enum shoal_err rc = edition_find_earlier(a->question, s->found, a->ctx->arena, &meant);
-    if (rc != SHOAL_OK || meant.document.len == 0) {
-        return rc == SHOAL_OK ? bring_successor(s, why) : rc;
-    }
-    a->question = meant.question;
-    (void)answer__trace(a, ANSWER_STEP_FILES, "%.*s is meant", STEP_TEXT(meant.document));
-    rc = documents_only(meant.document, s->filter, a->ctx->arena, &s->filter);
-    return rc == SHOAL_OK ? step__retrieve(s, why) : rc;
 }

@@ -1,7 +1,6 @@
 /* How likely an answer is right that a language model has written. */
 #include "base/scan.h"
 #include "server/rag/answer/candidate.h"
-#include "server/rag/answer/rival.h"
 #include "server/rag/ask/answer_run.h"
 #include "server/rag/retrieve/ranking.h"
 
@@ -100,14 +99,8 @@ enum shoal_err answer__weigh_written(struct answer_run *a, struct trace_step *en
         const float earned = fmaxf(a->draft.confidence, calibration.fitted.answer_min);
         a->out->confidence = a->draft.passages->is_scored ? fminf(checked, earned) : checked;
     }
-    /* The model may have found the answer in the newer edition. A message with several questions
-     * keeps its note, since the written sentences cannot be matched to the questions. */
-    a->draft.successor.len = a->has_several ? a->draft.successor.len : 0;
-    rc = rc == SHOAL_OK ? rival_set_successor(a->question, a->draft.passages, a->out->sentences,
-                                              a->out->sentences_len, a->ctx->arena, &a->draft)
-                        : rc;
     if (!is_verifiable || !is_read || !has_opening_of_draft(a) || a->lacks_some ||
-        a->draft.is_unverifiable || a->draft.successor.len > 0 ||
+        a->draft.is_unverifiable ||
         (a->needs_calculation && !checks.is_calculated &&
          answer_draft_form(&a->draft, a->out->sentences).has_row)) {
         a->out->confidence = fminf(a->out->confidence, calibration_unverified_max());
