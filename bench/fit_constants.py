@@ -41,7 +41,6 @@ GRID = {
     "ellipsis.noun_bonus": (0.0, 0.1, 0.25),
     "ellipsis.length_penalty": (0.03, 0.08, 0.15),
     "ellipsis.likeness_min": (0.2, 0.35, 0.5),
-    "ellipsis.likeness_sure": (0.6, 0.8, 9.0),
     "trusted.contradicted_min": (0.5, 0.9, 0.99),
     "trusted.overlap_min": (0.3, 0.5, 0.7),
     "support.entailed_min": (0.3, 0.5, 0.8),

@@ -171,8 +171,7 @@ struct calibration {
          */
         float form_bonus, preposition_bonus, noun_bonus;
         float length_penalty; /* It loses this for each word that one has more. */
-        float likeness_min;   /* With less, the new words are more likely added. */
-        float likeness_sure;  /* With so much, adding them is not tried. */
+        float likeness_min;   /* With less, the new words are added. */
     } ellipsis;
 
     /* These judge a language model's sentences (answer/verify.c).

@@ -13,9 +13,9 @@
 static bool is_retired(struct slice name)
 {
     return line_begins(name, "weights.list.") || line_begins(name, "summary.") ||
-           line_begins(name, "short_answer.") || slice_is(name, "list.likely_min") ||
-           slice_is(name, "support.passage_margin") || slice_is(name, "reranking.margin") ||
-           line_begins(name, "plausible.");
+           line_begins(name, "short_answer.") || slice_is(name, "ellipsis.likeness_sure") ||
+           slice_is(name, "list.likely_min") || slice_is(name, "support.passage_margin") ||
+           slice_is(name, "reranking.margin") || line_begins(name, "plausible.");
 }
 
 /* Checks the value, and stores it unless it is a dry run. */

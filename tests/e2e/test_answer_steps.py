@@ -167,42 +167,9 @@ def test_a_thing_replaces_the_named_thing_that_the_talk_is_about(ask):
     assert "59" in answer["answer"]
 
 
-def test_a_follow_up_may_ask_for_another_fact_of_the_subject(ask):
-    for words in ("And the warranty?", "warranty?"):
-        answer = ask("What does the Crisp toaster cost?", "59 euros.", words)
-        assert "five years" in answer["answer"]
-
-
 def test_a_follow_up_about_what_no_passage_has_does_not_get_the_last_answer(ask):
     answer = ask("What does the Crisp toaster cost?", "59 euros.", "And in Reykjavik?")
     assert answer["abstained"] and answer["nearest"]
-
-
-@pytest.mark.parametrize(
-    "follow_up, is_repeat",
-    [("Why?", True), ("Who is the harbour master?", False), ("Is Solberg the master?", False)],
-)
-def test_an_answer_that_only_repeats_the_last_one_says_so(ask, follow_up, is_repeat):
-    first = "Who is the harbour master?"
-    answer = ask(first, ask(first)["answer"], follow_up)
-    assert "Solberg" in answer["answer"] and ("said before" in answer["answer"]) == is_repeat
-    assert not is_repeat or answer["verdict"] == "unverified"
-
-
-def test_a_follow_up_that_would_repeat_the_last_answer_is_not_verified(ask):
-    first = "How do I find the password of the printer?"
-    answer = ask(first, ask(first)["answer"], "How do I change it?")
-    assert answer["understood"] == "How do I change password?"
-    assert answer["verdict"] != "verified"
-
-
-def test_a_follow_up_without_an_answer_is_tried_with_the_subject(ask):
-    turns = ["Tell me about the Brook kettle", "It is popular."]
-    answer = ask(*turns, "What is the capacity?")
-    assert answer["understood"] == "What is the capacity (Brook kettle)?"
-    assert "1.2 litres" in answer["answer"] and answer["verdict"] == "unverified"
-    answer = ask(*turns, "Who is the mayor?")
-    assert answer["abstained"] and "understood" not in answer
 
 
 def test_the_name_of_a_function_is_said_with_what_it_does(ask):

@@ -16,7 +16,8 @@ def with_values(folder, values):
 @pytest.mark.parametrize(("least", "abstains"), [(0.01, False), (1, True)])
 def test_the_file_beside_the_models_decides_when_to_abstain(tmp_path, least, abstains):
     retired = {"weights.list.items": 1, "summary.name_min": 0.5}  # Release 0.4.0 has these.
-    retired |= {"short_answer.score_min": -2, "short_answer.entailed_min": 0.95}
+    retired |= {"short_answer.score_min": -2, "short_answer.entailed_min": 0.95,
+                "ellipsis.likeness_sure": 0.8}
     with with_values(tmp_path, {"fitted.answer_min": least, **retired}) as server:
         server.wait_models()
         server.ok("PUT", "/v1/collections/c", {})

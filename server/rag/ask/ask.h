@@ -8,9 +8,8 @@
  *     read         the passages' own sentences (read.h, hop.h, yes_no.h, combine.h, rival.h)
  *     write        a language model's sentences, each with its citation or mark (judge.h)
  *
- * A follow-up may be retrieved and read again in another reading, or with its subject. A quote of
- * some numbered steps gets the others (section.h). Each question of a message goes through
- * the steps up to "read" by itself.
+ * A quote of some numbered steps gets the others (section.h). Each question of a message goes
+ * through the steps up to "read" by itself.
  *
  * Each step that can answer makes a draft with a confidence. A language model is asked if the
  * effort allows it, unless the draft is a verified short fact or calculation. Below a confidence

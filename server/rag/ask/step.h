@@ -16,7 +16,6 @@ struct step_state {
     struct answer_run *run;
     struct follow_up whole;
     struct slice topic; /* the turn before the question, with its answer */
-    bool has_guessed;   /* The question has its subject in brackets, so nothing is verified. */
     const struct filter *filter;
     struct passages *found;
     struct answer_draft *offer; /* room for the draft of the step under way */

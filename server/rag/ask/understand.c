@@ -97,26 +97,3 @@ enum shoal_err understand_has_news(struct slice question, struct slice before,
     }
     return rc;
 }
-
-enum shoal_err understand_is_repeat(const struct follow_up *f, const struct answer_draft *d,
-                                    struct arena *arena, bool *out)
-{
-    struct words news;
-    struct words told;
-    struct words quoted;
-    *out = false;
-    if (f->answer.len == 0 || d->step != ANSWER_STEP_READ || !answer_draft_answers(d)) {
-        return SHOAL_OK;
-    }
-    enum shoal_err rc = find_news(f->question, f->topic, arena, &news);
-    rc = rc == SHOAL_OK ? words_of(f->answer, arena, &told) : rc;
-    rc = rc == SHOAL_OK ? words_of(d->sentences[0].quote, arena, &quoted) : rc;
-    if (rc != SHOAL_OK || words_find(&told, 0, quoted) == told.len) {
-        return rc;
-    }
-    /* Without new words the question is asked again, and may well get the same answer. */
-    bool is_answered = news.len == 0 && !f->is_prompting;
-    rc = find_in(d->text, f->question, &news, arena, &is_answered);
-    *out = !is_answered;
-    return rc;
-}

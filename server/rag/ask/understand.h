@@ -1,5 +1,5 @@
 /* Understand: makes a follow-up whole with the collection's embedder, and tells whether passages
- * and drafts have what is new in it.
+ * have what is new in it.
  *
  * Private to the directory. Threads: that of the answer; blocks. */
 #ifndef SHOAL_SERVER_RAG_ASK_UNDERSTAND_H
@@ -17,10 +17,5 @@ SHOAL_MUST_CHECK enum shoal_err understand_follow_up(const struct answer_run *a,
 SHOAL_MUST_CHECK enum shoal_err understand_has_news(struct slice question, struct slice before,
                                                     const struct passages *found,
                                                     struct arena *arena, bool *out);
-/* Tells whether the draft quotes what the last answer has quoted, and has no new word of the
- * follow-up. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err understand_is_repeat(const struct follow_up *f,
-                                                     const struct answer_draft *d,
-                                                     struct arena *arena, bool *out);
 
 #endif

@@ -27,11 +27,7 @@ struct talk_so_far {
     struct slice question;      /* the last one that said something, made whole */
     struct slice subject;       /* a part of that question, or of an earlier one */
     struct slice person;        /* whom the last answer has named, if it was asked who */
-    struct slice other_reading; /* of the last turn, if that is an ellipsis; may be empty */
-    struct slice loose;         /* as in struct ellipsis_readings */
-    bool is_ellipsis;           /* The last turn is, and no question of its own. */
-    bool is_prompting;          /* The last turn only asks for more. */
-    struct slice with_subject;  /* the last turn with the subject that it may have left out */
+    bool is_ellipsis, is_loose; /* of the last turn, as in struct follow_up */
 };
 
 /* Returns where the run of telling words ends that begins at `at`. An "of" may join two. */
@@ -118,14 +114,6 @@ static size_t find_pronoun(const struct phrase_words *words)
     return i;
 }
 
-static enum shoal_err put_behind(struct slice turn, const struct phrase_words *words,
-                                 struct slice subject, struct arena *arena, struct slice *out)
-{
-    const struct slice last = words->list[words->len - 1].text;
-    return phrase__replace(turn, slice_make(last.data + last.len, 0), " (", subject, ")", arena,
-                           out);
-}
-
 static enum shoal_err fill_in(struct talk_so_far *c, struct slice turn,
                               const struct phrase_words *words, size_t i, struct slice *out)
 {
@@ -159,21 +147,19 @@ static bool overlap(struct slice a, struct slice b)
                          memmem(b.data, b.len, a.data, a.len) != NULL);
 }
 
-/* Bare words are asked as they are, and the likelier reading is their other one. */
 static enum shoal_err take_ellipsis(struct talk_so_far *c, const struct ellipsis *e,
                                     struct slice *subject, struct slice *out)
 {
-    struct ellipsis_readings readings;
+    struct ellipsis_reading reading;
     const enum shoal_err rc = ellipsis_read(e, answer_kind_last_question(c->question), c->subject,
-                                            c->likeness, c->arena, &readings);
-    if (rc != SHOAL_OK || readings.likelier.len == 0) {
+                                            c->likeness, c->arena, &reading);
+    if (rc != SHOAL_OK || reading.text.len == 0) {
         return rc;
     }
-    c->is_ellipsis = !e->is_bare;
-    c->loose = readings.loose;
-    c->other_reading = e->is_bare ? readings.likelier : readings.other;
-    *out = e->is_bare ? *out : readings.likelier;
-    *subject = overlap(readings.replaced, *subject) ? e->words : *subject;
+    c->is_ellipsis = true;
+    c->is_loose = reading.is_loose;
+    *out = reading.text;
+    *subject = overlap(reading.replaced, *subject) ? e->words : *subject;
     return SHOAL_OK;
 }
 
@@ -186,8 +172,7 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
     struct ellipsis ellipsis;
     enum shoal_err rc = SHOAL_OK;
     *out = turn;
-    c->other_reading = c->loose = c->with_subject = (struct slice){ NULL, 0 };
-    c->is_ellipsis = c->is_prompting = false;
+    c->is_ellipsis = c->is_loose = false;
     const struct slice asking = answer_kind_last_question(turn);
     if (turn.len > TURN_BYTES_MAX || !phrase__split(asking, &words)) {
         *c = (struct talk_so_far){ .arena = c->arena, .likeness = c->likeness };
@@ -206,7 +191,6 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
                              out);
     } else if (!telling_is_any(&words, 0) && !is_circumstance) {
         /* Small talk asks nothing, and does not change the subject either. */
-        c->is_prompting = parts_asks(turn);
         return parts_asks(turn) ? phrase__replace(turn, slice_make(turn.data, 0), "", c->question,
                                                   " ", c->arena, out)
                                 : SHOAL_OK;
@@ -216,12 +200,9 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
         rc = fill_in(c, turn, &words, pronoun, out);
         subject = c->subject;
     } else {
-        if (memmem(turn.data, turn.len, subject.data, subject.len) == NULL) {
-            rc = put_behind(turn, &words, subject, c->arena, &c->with_subject);
-        }
         subject = own.len > 0 ? own : c->subject;
     }
-    c->question = c->other_reading.len > 0 && !c->is_ellipsis ? c->other_reading : *out;
+    c->question = *out;
     c->subject = subject;
     return rc;
 }
@@ -283,10 +264,7 @@ enum shoal_err conversation_resolve(const struct chat_message *history, size_t l
         out->answer.len = utf8_cut(out->answer, TURN_BYTES_MAX);
     }
     const enum shoal_err rc = take_turn(&c, question, &out->question);
-    out->other_reading = c.other_reading;
-    out->loose = c.loose;
     out->is_ellipsis = c.is_ellipsis;
-    out->is_prompting = c.is_prompting;
-    out->with_subject = c.with_subject;
+    out->is_loose = c.is_loose;
     return rc;
 }

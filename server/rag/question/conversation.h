@@ -10,8 +10,7 @@
  * After "Who runs the harbour?", "he" and "she" mean the person whom the answer has named.
  *
  * Any other question stays as it is, since it may have changed the subject. The turn before it is
- * its topic, and a second form of it has the subject behind it in brackets. Pronouns are known
- * in English.
+ * its topic. Pronouns are known in English.
  *
  * Threads: any. */
 #ifndef SHOAL_SERVER_RAG_QUESTION_CONVERSATION_H
@@ -24,13 +23,8 @@ struct follow_up {
     struct slice question; /* It can be understood without the conversation. */
     struct slice topic;    /* the question before it, made whole in the same way; may be empty */
     struct slice answer;   /* the beginning of the answer to that one; may be empty */
-    struct slice other_reading; /* What an ellipsis may mean instead; may be empty. */
-    struct slice loose; /* whichever reading of it has the subject in brackets; may be empty */
-    bool is_ellipsis;   /* `question` is the likelier reading of one. */
-    bool is_prompting;  /* It only asks for more, as "Why?" does. */
-    /* If the question has stayed as it is and lacks the subject, this has both. Else it is empty.
-     */
-    struct slice with_subject;
+    bool is_ellipsis;
+    bool is_loose; /* The question has its subject in brackets, which is a guess. */
 };
 
 /* `history` has the messages before the question, oldest first. Texts of *out lie in the arena or

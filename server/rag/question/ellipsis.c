@@ -1,6 +1,7 @@
 #include "server/rag/question/ellipsis.h"
 
 #include "base/scan.h"
+#include "base/scope.h"
 #include "server/rag/calibration.h"
 #include "server/rag/question/telling.h"
 #include "text/code.h"
@@ -9,7 +10,7 @@
 #include <math.h>
 
 #define NEW_WORDS_MAX 6
-#define BARE_WORDS_MAX 3
+#define UNOPENED_WORDS_MAX 3
 #define SLOT_WORDS_MAX 3
 #define SLOTS_MAX 63
 
@@ -61,15 +62,14 @@ bool ellipsis_find(const struct phrase_words *turn, bool asks, struct ellipsis *
             return false;
         }
     }
-    const bool is_bare = !is_opened && r.begin == 0;
-    if (!telling_is_any(turn, r.begin) || (!is_opened && !asks) ||
-        r.end - r.begin > (is_opened ? NEW_WORDS_MAX : BARE_WORDS_MAX)) {
+    /* Words that nothing marks as a follow-up may be a new question. */
+    if (!telling_is_any(turn, r.begin) || (!is_opened && (!asks || r.begin == 0)) ||
+        r.end - r.begin > (is_opened ? NEW_WORDS_MAX : UNOPENED_WORDS_MAX)) {
         return false;
     }
     *out = (struct ellipsis){ .words = without_genitive(phrase__text(turn, r)),
                               .lead = r.begin > begin ? turn->list[begin].folded : NULL,
-                              .len = r.end - r.begin,
-                              .is_bare = is_bare };
+                              .len = r.end - r.begin };
     if (has_preposition) {
         out->preposition = phrase__text(turn, (struct phrase_range){ begin, r.begin });
     }
@@ -116,7 +116,7 @@ static float bonus_of(const struct ellipsis *e, const struct phrase_words *words
                       struct phrase_range slot, struct slice subject)
 {
     const struct slice text = phrase__text(words, slot);
-    const enum word_form form = form_of(e->words, e->is_bare);
+    const enum word_form form = form_of(e->words, false);
     /* "The toaster" is like "the Brook kettle" that the talk is about, whatever the two mean. */
     const bool is_like_subject = e->lead != NULL && e->preposition.len == 0 &&
                                  slice_equal(text, subject) && telling_is_name(words, slot.begin) &&
@@ -196,32 +196,20 @@ static enum shoal_err put_adding(const struct ellipsis *e, struct slice question
 
 enum shoal_err ellipsis_read(const struct ellipsis *e, struct slice question, struct slice subject,
                              const struct likeness *likeness, struct arena *arena,
-                             struct ellipsis_readings *out)
+                             struct ellipsis_reading *out)
 {
     struct phrase_words words;
     struct phrase_range slot;
-    struct slice replacing = { NULL, 0 };
-    struct slice adding;
     float worth = 0;
-    *out = (struct ellipsis_readings){ .likelier = { NULL, 0 } };
+    *out = (struct ellipsis_reading){ .is_loose = false };
     if (!phrase__split(question, &words) || words.len == 0) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = find_slot(e, &words, subject, likeness, &slot, &worth);
-    if (rc == SHOAL_OK && slot.end > 0) {
-        rc = put_replacing(e, question, &words, slot, arena, &replacing);
+    TRY(find_slot(e, &words, subject, likeness, &slot, &worth));
+    if (worth >= calibration.ellipsis.likeness_min) {
+        out->replaced = phrase__text(&words, slot);
+        return put_replacing(e, question, &words, slot, arena, &out->text);
     }
-    rc = rc == SHOAL_OK
-             ? put_adding(e, question, words.list[words.len - 1].text, subject, arena, &adding)
-             : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    const bool replaces = worth >= calibration.ellipsis.likeness_min;
-    out->likelier = replaces ? replacing : adding;
-    out->other = replaces ? adding : replacing;
-    out->other.len = worth < calibration.ellipsis.likeness_sure ? out->other.len : 0;
-    out->replaced = replaces ? phrase__text(&words, slot) : out->replaced;
-    out->loose = e->preposition.len == 0 ? adding : out->loose;
-    return SHOAL_OK;
+    out->is_loose = e->preposition.len == 0;
+    return put_adding(e, question, words.list[words.len - 1].text, subject, arena, &out->text);
 }

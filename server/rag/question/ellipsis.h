@@ -1,6 +1,6 @@
 /* Ellipsis: a follow-up that has only the words that are new, such as "And children?".
  *
- * After "What does a ticket cost for adults?" it has two readings:
+ * After "What does a ticket cost for adults?" it is read in one of two ways:
  *
  *     the new words replace some     "What does a ticket cost for children?"
  *     they are added                 "children (ticket)"
@@ -8,7 +8,7 @@
  * With a preposition of their own they are added at the end: ".. for adults on Sundays?"
  *
  * The words that are replaced are those most like the new ones: in meaning, in their form, and in
- * the word before them. If none are like them enough, the second reading is the likelier one.
+ * the word before them. If none are like them enough, they are added.
  *
  * Private to the directory. Threads: any. */
 #ifndef SHOAL_SERVER_RAG_QUESTION_ELLIPSIS_H
@@ -27,14 +27,12 @@ struct ellipsis {
     struct slice preposition; /* before them, with its article; may be empty */
     const char *lead;         /* that preposition, or else the article; NULL: there is neither */
     size_t len;               /* of the new words */
-    bool is_bare;             /* Nothing marks it as a follow-up, so it may be a new question. */
 };
 
-struct ellipsis_readings {
-    struct slice likelier;
-    struct slice other;    /* may be empty */
-    struct slice loose;    /* whichever of these has the subject in brackets; may be empty */
-    struct slice replaced; /* of the question, by the likelier reading; may be empty */
+struct ellipsis_reading {
+    struct slice text;     /* may be empty */
+    struct slice replaced; /* of the question; may be empty */
+    bool is_loose;         /* The text has the subject in brackets. */
 };
 
 /* Returns false if the turn is no ellipsis. *out points into its words. */
@@ -43,6 +41,6 @@ bool ellipsis_find(const struct phrase_words *turn, bool asks, struct ellipsis *
  * SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err ellipsis_read(const struct ellipsis *e, struct slice question,
                                               struct slice subject, const struct likeness *likeness,
-                                              struct arena *arena, struct ellipsis_readings *out);
+                                              struct arena *arena, struct ellipsis_reading *out);
 
 #endif

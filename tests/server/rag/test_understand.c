@@ -130,43 +130,31 @@ static void test_a_follow_up_gets_its_subject(void **state)
     }
 }
 
-static void test_an_ellipsis_has_two_readings(void **state)
+static void test_an_ellipsis_replaces_words_or_adds_them(void **state)
 {
     (void)state;
     static const struct {
         const char *turns[TURNS_MAX];
-        const char *likelier, *other;
+        const char *whole;
     } cases[] = {
         { { "Which option reports upload progress?", "same for download?" },
-          "Which option reports download progress?",
-          "download (option reports upload progress)" },
-        { { "kettle warranty years", "and the toaster" },
-          "toaster warranty years",
-          "toaster (kettle warranty years)" },
-        { { "What does pino-caller do?", "pino-tee too?" },
-          "What does pino-tee do?",
-          "pino-tee (pino-caller)" },
+          "Which option reports download progress?" },
+        { { "kettle warranty years", "and the toaster" }, "toaster warranty years" },
+        { { "What does pino-caller do?", "pino-tee too?" }, "What does pino-tee do?" },
         { { "When did Ben Collins lead Debian?", "and Chris Lamb?" },
-          "When did Chris Lamb lead Debian?",
-          "Chris Lamb (Ben Collins lead Debian)" },
-        { { "What is larch?", "and the default?" }, "default (larch)", "What is default?" },
+          "When did Chris Lamb lead Debian?" },
+        { { "What is larch?", "and the default?" }, "default (larch)" },
         { { "How do I post forms?", "And on old systems?" },
-          "How do I post forms on old systems?",
-          "How do I post old systems?" },
-        { { "Qui dirigeait en 2000 ?", "et en 2009 ?" },
-          "Qui dirigeait en 2009 ?",
-          "Qui dirigeait en 2000 en 2009 ?" },
-        { { "What does the kettle cost?", "Toaster?" }, "Toaster?", "Toaster (kettle)" },
+          "How do I post forms on old systems?" },
+        { { "Qui dirigeait en 2000 ?", "et en 2009 ?" }, "Qui dirigeait en 2009 ?" },
+        { { "What does the kettle cost?", "Toaster?" }, "Toaster?" },
         { { "What did Norvik charge adults in 2023?", "And children?", "And 2024?" },
-          "What did Norvik charge children in 2024?",
-          "2024 (Norvik charge)" },
-        { { "What is larch?", "wifi password" }, "wifi password", "" },
-        { { "What is larch?", "And who sells birch?" }, "And who sells birch?", "" },
+          "What did Norvik charge children in 2024?" },
+        { { "What is larch?", "wifi password" }, "wifi password" },
+        { { "What is larch?", "And who sells birch?" }, "And who sells birch?" },
     };
     for (size_t i = 0; i < LEN_OF(cases); i++) {
-        const struct follow_up whole = resolve(cases[i].turns);
-        assert_text(whole.question, cases[i].likelier);
-        assert_text(whole.other_reading, cases[i].other);
+        assert_text(resolve(cases[i].turns).question, cases[i].whole);
     }
 }
 
@@ -402,7 +390,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_a_follow_up_gets_its_subject),
-        TEST(test_an_ellipsis_has_two_readings),
+        TEST(test_an_ellipsis_replaces_words_or_adds_them),
         TEST(test_he_and_she_are_whom_the_answer_has_named),
         TEST(test_a_whole_question_stays_and_has_a_topic),
         TEST(test_the_kind_of_answer_is_told),
