@@ -117,11 +117,6 @@ def test_all_changes_of_a_version_are_told_once(ask, question, wanted, unwanted)
     assert unwanted not in answer["answer"] and answer["verdict"] == "unverified"
 
 
-def test_no_other_version_answers_for_one_that_the_changelog_lacks(ask):
-    for version in ("2.3.1", "2.4.1", "2.5.0"):
-        assert ask(f"what changed in {version}")["abstained"]
-
-
 def test_a_definition_comes_before_passages_that_repeat_its_word(ask):
     assert "lines wait to be sent" in ask("what is a spool")["answer"]
 

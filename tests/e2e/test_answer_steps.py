@@ -192,25 +192,10 @@ def test_a_heading_that_is_the_answer_is_said(ask):
     assert "2.3.0" in answer["answer"] and "2.4.0" not in answer["answer"]
 
 
-@pytest.mark.parametrize(
-    "question, wanted", [("sauna", "birch"), ("What is the licence of Sprocket?", "ISC")]
-)
-def test_menus_and_tables_of_contents_are_no_answers(ask, question, wanted):
-    candidates = [c for step in ask(question)["trace"] for c in step.get("candidates", [])]
-    texts = [c["text"] for c in sorted(candidates, key=lambda c: -c["confidence"])]
-    assert wanted in texts[0]
-    assert not any(text.endswith(('Sauna"', 'news"', 'Contact"', 'Licence"')) for text in texts)
-
-
 def test_a_word_of_the_question_is_found_by_its_stem(ask):
     trace = ask("How is Sprocket installed?")["trace"]
     candidates = [c for step in trace for c in step.get("candidates", []) if "unzip" in c["text"]]
     assert candidates and candidates[0]["features"]["rest_overlap"] == 1
-
-
-def test_steps_are_told_to_their_end(ask):
-    answer = ask("How do I run the tests of Widget?")["answer"]
-    assert "make tools" in answer and "make check" in answer
 
 
 def test_a_command_comes_with_what_it_is_for(ask):

@@ -8,7 +8,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from shoald import ALL_ROLES, BIN, Shoald, rounds, scaled, until
+from shoald import ALL_ROLES, BIN, Shoald, rounds, scaled
 
 DOCUMENTS = [
     {"id": "harbour.txt", "title": "Harbour rules",

@@ -51,44 +51,16 @@ uint64_t changelog_version(struct slice text)
                : leading_version(line_from(text, (size_t)(blank + 1 - text.data)));
 }
 
-bool changelog_range_of(const struct question *q, struct version_range *out)
+struct slice changelog_release_of(const struct passage *p, const struct snippet *s)
 {
-    *out = (struct version_range){ .low = UINT64_MAX };
-    for (size_t i = 0; i < q->subjects_len; i++) {
-        const uint64_t version = changelog_version(q->subjects[i]);
-        out->low = version < out->low ? version : out->low;
-        out->high_text = version > out->high ? q->subjects[i] : out->high_text;
-        out->high = version > out->high ? version : out->high;
-    }
-    if (q->kind != QUESTION_CHANGES || out->low == 0) {
-        return false;
-    }
-    out->low -= out->low == out->high;
-    return true;
-}
-
-/* Returns the innermost heading of the passage's section that is a release. */
-static struct release release_of_section(const struct passage *p)
-{
-    struct release found = { .version = 0 };
+    struct slice found = { NULL, 0 };
     struct slice rest = p->section;
-    for (struct slice heading; heading_path_next(&rest, &heading);) {
-        const uint64_t version = changelog_version(heading);
-        found = version > 0 ? (struct release){ version, heading } : found;
-    }
-    return found;
-}
-
-struct release changelog_release_of(const struct passage *p, const struct snippet *s)
-{
-    const struct slice above[] = { s->heading, s->outer };
     if (!changelog_is(p)) {
-        return (struct release){ .version = 0 };
+        return found;
     }
-    for (size_t i = 0; i < sizeof(above) / sizeof(above[0]); i++) {
-        if (above[i].len > 0 && changelog_version(above[i]) > 0) {
-            return (struct release){ changelog_version(above[i]), above[i] };
-        }
+    for (struct slice heading; heading_path_next(&rest, &heading);) {
+        found = changelog_version(heading) > 0 ? heading : found;
     }
-    return release_of_section(p);
+    found = s->outer.len > 0 && changelog_version(s->outer) > 0 ? s->outer : found;
+    return s->heading.len > 0 && changelog_version(s->heading) > 0 ? s->heading : found;
 }

@@ -7,33 +7,14 @@
 #ifndef SHOAL_SERVER_RAG_ANSWER_CHANGELOG_H
 #define SHOAL_SERVER_RAG_ANSWER_CHANGELOG_H
 
-#include "server/rag/question/question.h"
 #include "server/rag/retrieve/passages.h"
-
-struct release {
-    uint64_t version;     /* sorts as versions do; 0: there is no release */
-    struct slice heading; /* "2.4.0 (2024-05-01)" */
-};
-
-/* The versions above `low`, up to `high`. */
-struct version_range {
-    uint64_t low, high;
-    struct slice high_text; /* as the question has it; empty: the latest is wanted */
-};
-
-static inline bool version_range_has(const struct version_range *range, uint64_t version)
-{
-    return version > range->low && version <= range->high;
-}
 
 bool changelog_is(const struct passage *p);
 /* Reads the version that the text has as its first or second word: "2.4", "Version 2.4.0" or
- * "[v2.4.0]". Returns 0 if there is none. */
+ * "[v2.4.0]". Returns a key that sorts as versions do, or 0 if there is none. */
 uint64_t changelog_version(struct slice text);
-/* Returns false unless the question asks for changes, and its subjects are versions. */
-bool changelog_range_of(const struct question *q, struct version_range *out);
 
-/* Returns the release that a snippet of the passage stands under. */
-struct release changelog_release_of(const struct passage *p, const struct snippet *s);
+/* Returns the heading of the release that a snippet of the passage stands under, if any. */
+struct slice changelog_release_of(const struct passage *p, const struct snippet *s);
 
 #endif

@@ -37,25 +37,6 @@ static void add_rest_of_item(const struct parts *p, size_t *first, size_t *last)
     }
 }
 
-/* Steps are often told as "First do this:", a command, "Then do that:" and another command. Returns
- * the part that introduces the last of those that follow part `last`. */
-static size_t last_step(const struct parts *p, size_t first, size_t last)
-{
-    const size_t end = parts_block_end(p, last) - 1;
-    if (p->list[end].introduces && parts_bytes(p, first, end) <= PROSE_BYTES_MAX) {
-        last = end;
-    }
-    while (p->list[last].introduces && last + 1 < p->len) {
-        const size_t next = parts_block_end(p, last + 1);
-        if (next + 1 >= p->len || !p->list[next].introduces || p->list[next].is_heading ||
-            parts_bytes(p, first, parts_block_end(p, next + 1) - 1) > FOCUS_BYTES_MAX) {
-            break;
-        }
-        last = next;
-    }
-    return last;
-}
-
 /* Returns parts first..last with what a colon announces, as far as there is room for it. A listing
  * is of no use in part, so it is taken whole. With `wants_listing` it needs no colon. */
 static struct slice with_introduced(const struct parts *p, size_t first, size_t last,
@@ -128,7 +109,6 @@ struct slice focus_on(const struct parts *p, size_t i, enum answer_kind kind, co
         }
         last++;
     }
-    last = kind == ANSWER_KIND_STEPS ? last_step(p, first, last) : last;
     return with_introduced(p, first, last, is_open);
 }
 

@@ -52,7 +52,7 @@ enum shoal_err quote_heading_set(const struct candidates *all, const struct snip
     if (q->heading.len == 0 && (is_field || replies_to(s->heading, q->text))) {
         q->heading = s->heading;
     }
-    q->heading = q->heading.len > 0 ? q->heading : changelog_release_of(q->passage, s).heading;
+    q->heading = q->heading.len > 0 ? q->heading : changelog_release_of(q->passage, s);
     if (q->heading.len == 0 && s->heading.len > 0 && code_is_identifier(s->heading) &&
         memmem(q->text.data, q->text.len, s->heading.data, s->heading.len) == NULL) {
         q->heading = s->heading;

@@ -1,7 +1,6 @@
 #include "server/rag/answer/read.h"
 
 #include "base/scan.h"
-#include "server/rag/answer/changelog.h"
 #include "server/rag/answer/focus.h"
 #include "server/rag/answer/locate.h"
 #include "server/rag/answer/quote_heading.h"
@@ -27,7 +26,6 @@ struct read_passage {
     struct slice words; /* of the body, as the reader found them; empty: it has not read it */
     size_t pointed;     /* the part in which they end; PART_NONE: none */
     float score;
-    bool tells; /* A whole sentence of it has words of the question. */
 };
 
 struct read_sentence {
@@ -189,10 +187,7 @@ static enum shoal_err add_sentences(struct passage_reading *r, struct read_passa
         return rc;
     }
     for (size_t i = 0; i < len; i++) {
-        const struct part *part = &p->parts.list[i];
-        const struct slice text = parts_text(&p->parts, i);
         const bool says = may_answer(r, p, i);
-        p->tells |= says && worth[i] > 0 && (part->introduces || parts_has_stop(text));
         const bool opens = r->keeps_to_heading && (i == 0 || worth[i - 1] < 0);
         worth[i] = says ? worth[i] + (float)(is_marked(r, p, i) || opens) : -1;
     }
@@ -312,20 +307,6 @@ static void set_quote_features(const struct passage_reading *r, const struct can
     }
 }
 
-/* The models take one version for another, so what has changed in 2.4 would answer for 2.9. */
-static bool is_of_other_release(const struct passage_reading *r, size_t i)
-{
-    const struct release own = changelog_release_of(r->sentences[i].of->passage, &r->snippets[i]);
-    struct question question;
-    struct version_range wanted;
-    if (own.version == 0) {
-        return false;
-    }
-    question_read(r->all->question, &question);
-    return changelog_range_of(&question, &wanted) && wanted.high_text.len > 0 &&
-           !version_range_has(&wanted, own.version);
-}
-
 /* The sentences come best first, so the first one that has grown to a text speaks for it. */
 static bool is_proposed(const struct candidates *all, const struct candidate_quote *q)
 {
@@ -336,36 +317,6 @@ static bool is_proposed(const struct candidates *all, const struct candidate_quo
         }
     }
     return false;
-}
-
-/* A title, a link or an entry of a menu names a subject and tells nothing of it. It is known by
- * having no word but the question's. Where an explanation is wanted, any line without a number is
- * one, unless it may be the value under a heading. */
-static enum shoal_err is_label(const struct candidates *all, const struct read_sentence *s,
-                               const struct candidate_quote *q, bool is_pointed, bool *out)
-{
-    struct words said;
-    *out = false;
-    if (all->kind == ANSWER_KIND_YES_NO || all->kind == ANSWER_KIND_STEPS || q->heading.len > 0 ||
-        parts_has_stop(q->text)) {
-        return SHOAL_OK;
-    }
-    const enum shoal_err rc = words_of(q->text, all->ctx->arena, &said);
-    bool echoes = false;
-    bool adds = false;
-    bool has_number = false;
-    for (size_t i = 0; rc == SHOAL_OK && i < said.len; i++) {
-        const struct word *w = &said.list[i];
-        const bool is_asked = words_has(&all->asked, w->stem);
-        echoes = echoes || (is_asked && w->content);
-        adds = adds || (!is_asked && (w->content || w->number));
-        has_number = has_number || w->number;
-    }
-    const bool is_bare_line = s->of->parts.list[s->part].is_line && !has_number && !is_pointed &&
-                              q->text.len == parts_text(&s->of->parts, s->part).len;
-    *out = (echoes && !adds) ||
-           (all->kind == ANSWER_KIND_EXPLANATION && is_bare_line && (echoes || s->of->tells));
-    return rc;
 }
 
 /* Returns all that the passage has under its `asked_heading`, from sentence `s` on. */
@@ -429,9 +380,7 @@ static enum shoal_err propose(const struct passage_reading *r, size_t i, struct 
         c.features[FEATURE_HAS_WORDS] = (float)(c.words.len > 0);
         c.features[FEATURE_WORDS_SCORE] = c.words.len > 0 ? read_score_feature(p->score) : 0;
     }
-    bool only_names = false;
-    rc = rc == SHOAL_OK ? is_label(r->all, s, q, is_pointed, &only_names) : rc;
-    if (rc != SHOAL_OK || only_names || is_proposed(r->all, q)) {
+    if (rc != SHOAL_OK || is_proposed(r->all, q)) {
         return rc;
     }
     rc = candidate_check_words(r->all, &c, why);
@@ -475,7 +424,7 @@ static enum shoal_err read_and_propose(struct candidates *all, bool keeps_to_hea
             }
         }
         is_done[best] = true;
-        if (!is_within_section(&r, best) && !is_of_other_release(&r, best)) {
+        if (!is_within_section(&r, best)) {
             rc = propose(&r, best, why);
         }
     }

@@ -5,6 +5,7 @@
 #include "server/rag/compute/terms.h"
 #include "server/rag/ingest/documents_named.h"
 #include "server/rag/question/answer_kind.h"
+#include "server/rag/question/question.h"
 #include "server/rag/retrieve/keywords.h"
 
 #define QUOTED_BYTES_MAX 4000 /* of all sections of an answer */
