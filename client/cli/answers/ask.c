@@ -23,9 +23,8 @@
 #define VERDICT_MAX 128
 /* The process of the folders has this one worker, whose name tells a user nothing. */
 #define FOLDER_WORKER "folder-generator"
-/* An answer that abstains begins with one of these, unless it tells of a failure. */
+/* An answer that abstains begins so, unless it has a reason to tell. */
 #define UNSURE_TEXT "I am not sure of an answer. The sources may have it."
-#define DENIAL_TEXT "The documents do not say."
 #define MARK_BYTES_MAX 8 /* of a citation's number behind a sentence, with the blanks around it */
 
 enum shoal_err ask_send(const struct cli *cli, const struct json_kv *question,
@@ -304,7 +303,7 @@ static struct slice notes_of(const struct printed_answer *a, struct json_value d
 static bool is_unsure(const struct printed_answer *a, struct json_value done)
 {
     if (json_is_true(done, "abstained")) {
-        return !line_begins(buf_slice(&a->said), DENIAL_TEXT);
+        return true;
     }
     size_t quoted = notes_of(a, done).len;
     CLI_EACH (sentence, json_root(a->cited), "sentences") {
