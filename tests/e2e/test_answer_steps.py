@@ -192,6 +192,12 @@ def test_a_heading_that_is_the_answer_is_said(ask):
     assert "2.3.0" in answer["answer"] and "2.4.0" not in answer["answer"]
 
 
+def test_a_path_that_is_said_has_the_section_too(ask_of):
+    text = ("# Who does what\n\n## Workshop\n\nRepairs bicycles and builds wheels.\n\n"
+            "## Front desk\n\nHandles refunds and gift vouchers.\n")
+    assert "Front desk" in ask_of({"staff.md": text}, "Who handles refunds?")["answer"]
+
+
 def test_a_word_of_the_question_is_found_by_its_stem(ask):
     trace = ask("How is Sprocket installed?")["trace"]
     candidates = [c for step in trace for c in step.get("candidates", []) if "unzip" in c["text"]]

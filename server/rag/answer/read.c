@@ -251,6 +251,20 @@ static struct slice heading_with_words(const struct read_passage *p, const struc
     return (struct slice){ NULL, 0 };
 }
 
+/* The reader may take a word of the path for the answer, where the section says it more exactly. */
+static enum shoal_err add_section_to_path(const struct snippet *s, struct arena *arena,
+                                          struct candidate_quote *q)
+{
+    if (!slice_equal(q->heading, q->passage->document) || s->heading.len == 0 ||
+        slice_equal(s->heading, q->passage->title)) {
+        return SHOAL_OK;
+    }
+    struct buf both = buf_make(arena->max);
+    (void)buf_printf(&both, "%.*s%s%.*s", (int)q->heading.len, q->heading.data,
+                     HEADING_PATH_SEPARATOR, (int)s->heading.len, s->heading.data);
+    return buf_keep(&both, arena, &q->heading);
+}
+
 /* --- candidates ------------------------------------------------------------------------------- */
 
 static enum regression regression_of(const struct passage_reading *r)
@@ -365,6 +379,10 @@ static enum shoal_err propose(const struct passage_reading *r, size_t i, struct 
     enum shoal_err rc = heading.len > 0 ? candidates_is_echo(r->all, p->words, &is_echo) : SHOAL_OK;
     q->heading = p->score > 0 && !is_echo ? heading : q->heading;
     rc = rc == SHOAL_OK ? quote_heading_set(r->all, &r->snippets[i], q) : rc;
+    const bool is_in_heading = heading.len > 0 && heading.data == q->heading.data;
+    if (rc == SHOAL_OK && is_in_heading) {
+        rc = add_section_to_path(&r->snippets[i], r->all->ctx->arena, q);
+    }
     set_features(r, s, c.features);
     set_quote_features(r, q, c.features);
     if (r->has_probe) {
@@ -373,7 +391,6 @@ static enum shoal_err propose(const struct passage_reading *r, size_t i, struct 
     }
     c.features[FEATURE_IS_HEADED] = (float)(q->heading.len > 0 || r->is_headed[i]);
     if (r->has_reader) {
-        const bool is_in_heading = heading.len > 0 && heading.data == q->heading.data;
         c.words = is_in_text || is_in_heading ? p->words : c.words;
         c.score = p->score;
         c.features[FEATURE_READER_SCORE] = read_score_feature(p->score);
