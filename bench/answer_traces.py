@@ -150,11 +150,12 @@ def folder_questions(server: Server, shoal: Path, questions: Path) -> Iterator[L
 
 
 def add_similarities(server: Server, response: Line) -> Line:
-    """Weights are fitted to cosines as the server scales them: by the baseline of the embedder that
-    the calibration names. Those of MiniLM are not scaled."""
+    """Weights are fitted to cosines as the server scales them: by the baseline that the
+    calibration has for the embedder. Those of MiniLM are not scaled."""
     embedder = server.call("GET", f"/collections/{answer_ask.COLLECTION}")["config"]["embedder"]
-    is_named = embedder == json.loads(calibration.PATH.read_text())["embedder.name"]
-    baseline = calibration.get("embedder.baseline") if is_named else 0
+    values = json.loads(calibration.PATH.read_text())
+    group = "embedder" if embedder == values["embedder.name"] else f"embedders.{embedder}"
+    baseline = values.get(f"{group}.baseline", 0)
     for p in response["passages"]:
         p["similarity"] = max(-1, (p["score"] - baseline) / (1 - baseline))
     return response

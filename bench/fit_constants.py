@@ -22,9 +22,7 @@ from fit_answers import SET_WEIGHTS
 
 # The values that are tried for each constant.
 GRID = {
-    "ordering.topic_weight": (0.0, 0.3, 0.8),
-    "ordering.reranker_weight": (0.1, 0.2, 0.4),
-    "ordering.snippet_overlap_weight": (0.25, 0.5, 1.0),
+    "ranking.topic_weight": (0.0, 0.15, 0.4),
     "reading.third_margin": (0.0, 3.0),
     "reading.sentence_margin": (0.0, 1.5, 3.0),
     "reading.sentence_temperature": (1.0, 2.0, 3.0),
@@ -32,9 +30,6 @@ GRID = {
     "reading.combine_gain_min": (0.05, 0.1, 0.2),
     "reading.hop_gain_min": (0.0, 0.04),
     "reading.hop_title_bonus": (0.0, 0.2),
-    "reranking.sure_logit": (2.0, 4.0, 6.0),
-    "reranking.unread_logit": (-11.0, -6.0),
-    "reranking.other_code_penalty": (0.0, 3.0, 6.0),
     "rival.confidence_min": (0.3, 0.5, 0.7),
     "ellipsis.form_bonus": (0.15, 0.3, 0.5),
     "ellipsis.preposition_bonus": (0.1, 0.25, 0.5),

@@ -1,22 +1,24 @@
 """Measures the ranking of passages on judged sets, and fits the weights of its signals.
 
-    ranking.py [--data DIR] [--embedder NAME].. [--fit] SOURCE..
+    ranking.py [--data DIR] [--embedder NAME].. [--most N] [--fit] SOURCE..
 
 retrieval_sets.py tells what a source is. Each figure is the nDCG@10 of the first 16 passages.
 `vectors` and `BM25` are plain queries of the same collection.
 
---fit prints factors for `ordering` in deps/calibration.json, where that of the reranker is for
-both `reranker_weight` and `doubt_weight`. It also judges each set by factors that were fitted
-without it. It reorders what the search has found and reranked, so measure again after a change.
+--fit prints each embedder's weights for deps/calibration.json, and judges each set by weights that
+were fitted without it. It asks a set's training queries, if it has any. It reorders what the search
+has found and reranked, so measure again after a change.
 """
 
 import argparse
 import itertools
+import json
 import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import fmean
 
+import calibration
 import numpy as np
 from common import ROOT, say
 from part_answers import ROLES
@@ -27,7 +29,9 @@ from server import Server
 JUDGED_PASSAGES = 16
 DOCUMENTS_AT_ONCE = 4
 SIGNALS = ("vectors", "words", "name", "reranker")
-GRID = list(itertools.product([1.0], [0.5, 0.7, 1, 1.4, 2], [0, 0.5, 1, 1.5, 2], [0, 0.5, 1, 2, 4]))
+FITTED_DEPTH = 8
+FACTORS = (0.1, 0.25, 0.5, 0.7, 1, 1.4, 2)
+GRID = list(itertools.product([1.0], FACTORS, [1.0], FACTORS))
 # A set should be no further behind the better of its vectors and its words. Beyond that, a loss
 # counts so many times more.
 BEHIND_MAX = 0.02
@@ -82,7 +86,7 @@ def find(server: Server, name: str, text: str, args: argparse.Namespace) -> dict
         "vectors": points(query={"text": text, "model": model}),
         "BM25": points(query={"text": text}, using="text"),
         "rerank off": search(rerank=False),
-        "default": search(),
+        "default": search(rerank_depth=FITTED_DEPTH) if args.fit else search(),
         **{f"depth {depth}": search(rerank_depth=depth) for depth in args.depth},
     }
 
@@ -97,7 +101,8 @@ def reweighed(query: Query, passages: list[Json]) -> list[float]:
 
 def measure(server: Server, judged: JudgedSet, embedder: str, args: argparse.Namespace) -> Measured:
     name = store(server, judged, embedder)
-    found = [(query, find(server, name, query.text, args)) for query in judged.queries]
+    queries = judged.training if args.fit and judged.training else judged.queries
+    found = [(query, find(server, name, query.text, args)) for query in queries[: args.most]]
     ndcg = {
         way: fmean(q.ndcg(map(q.unit_of, ways[way][:JUDGED_PASSAGES])) for q, ways in found)
         for way in found[0][1]
@@ -105,6 +110,7 @@ def measure(server: Server, judged: JudgedSet, embedder: str, args: argparse.Nam
     say(f"{name}, {len(found)} queries: " + ", ".join(f"{w} {n:.3f}" for w, n in ndcg.items()))
     grid = np.mean([reweighed(query, ways["default"]) for query, ways in found], axis=0)
     best_part = max(ndcg["vectors"], ndcg["BM25"])
+    embedder = server.call("GET", f"/v1/collections/{name}/embedder")["embedder"]
     return Measured(judged.name, embedder, best_part, dict(zip(GRID, grid, strict=True)))
 
 
@@ -112,14 +118,19 @@ def fit(sets: list[Measured]) -> Factors:
     return max(GRID, key=lambda factors: sum(one.worth(factors) for one in sets))
 
 
-def show_fit(sets: list[Measured]) -> None:
+def show_fit(embedder: str, sets: list[Measured]) -> None:
     best = fit(sets)
-    say(f"factors: {dict(zip(SIGNALS, best, strict=True))}")
+    values = json.loads(calibration.PATH.read_text())
+    is_listed = f"embedders.{embedder}.baseline" in values and embedder != values["embedder.name"]
+    group = f"embedders.{embedder}" if is_listed else "embedder"
+    for signal in "words", "reranker":
+        key = f"{group}.{signal}_weight"
+        say(f'"{key}": {values[key] * best[SIGNALS.index(signal)]:.2f},')
     for one in sets:
-        blind = fit([other for other in sets if other.name != one.name])
+        blind = fit([other for other in sets if other is not one])
         say(
-            f"{one.name} {one.embedder}: {one.by_factors[best]:.3f};"
-            f" fitted without it {one.by_factors[blind]:.3f}, by {blind}"
+            f"{one.name}: {one.by_factors[best]:.3f};"
+            f" fitted without it {one.by_factors[blind]:.3f}, by the factors {blind}"
         )
 
 
@@ -132,6 +143,7 @@ def main() -> None:
     parser.add_argument("--data", type=Path, metavar="DIR", help="keeps the collections")
     parser.add_argument("--embedder", action="append", metavar="NAME", help="a pulled one")
     parser.add_argument("--depth", action="append", type=int, default=[], help="of reranking")
+    parser.add_argument("--most", type=int, metavar="N", help="queries of each set")
     parser.add_argument("--fit", action="store_true")
     args = parser.parse_args()
     if args.fit and len(args.sources) < 2:
@@ -146,8 +158,8 @@ def main() -> None:
             for judged in map(load, args.sources)
             for embedder in args.embedder or [""]
         ]
-    if args.fit:
-        show_fit(sets)
+    for embedder in sorted({one.embedder for one in sets}) if args.fit else ():
+        show_fit(embedder, [one for one in sets if one.embedder == embedder])
 
 
 if __name__ == "__main__":

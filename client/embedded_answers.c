@@ -11,7 +11,8 @@
 
 float embedded_overlap_weight(void)
 {
-    return calibration.ordering.words_weight / 2; /* The other half goes to BM25. */
+    return calibration.embedder.words_weight /
+           4; /* Half goes to BM25, and half is a usual clarity. */
 }
 
 static enum shoal_err put_prompt(const struct embedded_example *example, struct buf *out)

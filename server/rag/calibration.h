@@ -92,6 +92,18 @@ enum regression {
     REGRESSIONS_LEN
 };
 
+/* What depends on the embedder. bench/ranking.py fits the weights, beside 1 for the vectors. */
+struct embedder_calibration {
+    char name[MODEL_NAME_MAX + 1];
+    /* Rescaled by this baseline, its cosines are like those of all-MiniLM-L6-v2. It is measured on
+     * passages, for which the short probes of a fingerprint give too little. */
+    float baseline;
+    float words_weight;
+    float reranker_weight; /* of the default rerankers */
+};
+
+#define CALIBRATION_EMBEDDERS 5
+
 struct calibration {
     struct {
         float weights[REGRESSIONS_LEN][FEATURES_LEN];
@@ -111,24 +123,23 @@ struct calibration {
     /* The names of the default reranker, and of the one for all other languages. */
     char english_reranker[MODEL_NAME_MAX + 1], multilingual_reranker[MODEL_NAME_MAX + 1];
 
-    /* Rescaled by this baseline, the embedder's cosines are like those of all-MiniLM-L6-v2. It is
-     * measured on passages, for which the short probes of a fingerprint give too little. */
-    struct {
-        char name[MODEL_NAME_MAX + 1];
-        float baseline;
-    } embedder;
+    /* These are the embedders that Shoal offers, and any other. That has the weights of `embedder`,
+     * and its baseline only if it has its name too. */
+    struct embedder_calibration embedders[CALIBRATION_EMBEDDERS], embedder;
 
-    /* The order of passages (retrieve/ranking.c) depends on the embedder and the reranker. */
+    /* These order passages under any embedder (retrieve/signals.c, retrieve/ranking.c). */
     struct {
-        /* These weigh the signals of retrieve/signals.h, and a default reranker's logit for code.
-         * bench/ranking.py fits them. */
-        float vectors_weight, words_weight, name_weight, doubt_weight;
-        /* These weigh the overlap with the conversation's topic, and the logit in all other cases.
-         */
-        float topic_weight, reranker_weight;
-        /* Snippets are read in the order of their passage's rank plus this times their overlap. */
-        float snippet_overlap_weight;
-    } ordering;
+        float name_weight;
+        float code_weight;  /* of having the question's version or part number */
+        float topic_weight; /* of the overlap with the conversation's topic */
+        /* In source code, the words and the default rerankers count so many times as much. */
+        float source_code_factor;
+        /* A passage is read if this share of the reranker's weight would make it the first. */
+        float reach_share;
+        /* This is the weight of the range of another reranker's scores for one question. It is
+         * chosen by hand: such a model was set up to decide. */
+        float other_reranker_weight;
+    } ranking;
 
     /* These choose what is read, and what an answer shows (server/rag/answer/). */
     struct {
@@ -141,20 +152,10 @@ struct calibration {
         float hop_title_bonus; /* A pair of passages gains this if a title links them. */
     } reading;
 
-    /* These trade time for certainty, or stand in for a logit (retrieve/ranking.c). */
+    /* This is assumed for a sentence that there was no time to read (retrieve/ranking_model.c). No
+     * labelled question is so late, so it is chosen by hand. */
     struct {
-        /* A less relevant passage leaves the third place to the nearest. It is chosen by hand. */
-        float relevant_min;
-        /* Unless a snippet has this logit, the first passages are read as a whole too. */
-        float sure_logit;
-        /* This is assumed for a sentence that there was no time to read. No labelled question is so
-         * late, so it is chosen by hand. */
         float late_logit;
-        float unread_logit; /* This is assumed for a passage without a snippet worth reading. */
-        /* A snippet's logit loses this if it lacks a version or part number that others have. */
-        float other_code_penalty;
-        /* Another reranker's scores for one question are spread over so many logits. */
-        float logit_range;
     } reranking;
 
     /* With so much confidence, another document's answer is shown if it disagrees
@@ -193,6 +194,9 @@ struct calibration {
 };
 
 extern struct calibration calibration;
+
+/* Returns the numbers for the embedder of this name. */
+const struct embedder_calibration *calibration_of_embedder(const char *name);
 
 /* Returns the most confidence of an answer that must not be verified. It shows in two digits. */
 static inline float calibration_unverified_max(void)

@@ -3,19 +3,33 @@
 #include "base/json/json.h"
 #include "base/log.h"
 #include "base/scan.h"
+#include "server/rag/calibration.h"
 #include "slm/hub/store.h"
 
 #include <pthread.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
-/* A file that was made for release 0.4.0 has values for rules that are gone. */
+const struct embedder_calibration *calibration_of_embedder(const char *name)
+{
+    const bool is_own = strcmp(name, calibration.embedder.name) == 0;
+    for (size_t i = 0; !is_own && i < CALIBRATION_EMBEDDERS; i++) {
+        if (strcmp(name, calibration.embedders[i].name) == 0) {
+            return &calibration.embedders[i];
+        }
+    }
+    return &calibration.embedder;
+}
+
+/* A file that was made for an earlier release has values for rules that are gone. */
 static bool is_retired(struct slice name)
 {
     return line_begins(name, "weights.list.") || line_begins(name, "summary.") ||
            line_begins(name, "short_answer.") || slice_is(name, "ellipsis.likeness_sure") ||
            slice_is(name, "list.likely_min") || slice_is(name, "support.passage_margin") ||
-           slice_is(name, "reranking.margin") || line_begins(name, "plausible.");
+           line_begins(name, "reranking.") || line_begins(name, "ordering.") ||
+           line_begins(name, "plausible.");
 }
 
 /* Checks the value, and stores it unless it is a dry run. */
@@ -31,6 +45,11 @@ static enum shoal_err take_value(struct slice name, struct json_value value, boo
     if (v->name == NULL && !is_retired(name)) {
         return err_set(why, SHOAL_EINVAL, "this release has no value \"%.*s\"", (int)name.len,
                        name.data);
+    }
+    if (v->name == NULL && !is_dry_run) {
+        char text[ERRBUF_TEXT_MAX];
+        (void)snprintf(text, sizeof(text), "%.*s", (int)name.len, name.data);
+        log_warn("this value of calibration.json no longer has an effect", LOG_STR("name", text));
     }
     if (v->model != NULL && (!json_string(value, &model) || model.len > MODEL_NAME_MAX)) {
         return err_set(why, SHOAL_EINVAL, "\"%s\" must be the name of a model", v->name);

@@ -2,9 +2,14 @@
 
 import json
 import subprocess
+from pathlib import Path
 
 import pytest
 from shoald import ALL_ROLES, Shoald
+
+DEFAULTS = Path(__file__).resolve().parents[2] / "deps/calibration.json"
+RELEASED = Path(__file__).with_name("calibration-0.5.0.json")
+MINILM = "all-minilm-l6-v2"
 
 
 def with_values(folder, values):
@@ -25,6 +30,30 @@ def test_the_file_beside_the_models_decides_when_to_abstain(tmp_path, least, abs
         server.ok("PUT", "/v1/collections/c/documents", {"documents": [document]})
         question = {"question": "When does the harbour open?"}
         assert server.ok("POST", "/v1/collections/c/ask", question)["abstained"] is abstains
+
+
+def signals(folder, values):
+    """Returns the signals of one search under MiniLM."""
+    folder.mkdir()
+    with with_values(folder, values) as server:
+        server.wait_models()
+        server.ok("PUT", "/v1/collections/c", {"embedder": MINILM})
+        texts = {"harbour": "The harbour opens at six.", "bakery": "Bread is sold all day."}
+        documents = [{"id": name, "text": text} for name, text in texts.items()]
+        server.ok("PUT", "/v1/collections/c/documents", {"documents": documents})
+        body = {"text": "When does the harbour open?", "explain": True}
+        return server.ok("POST", "/v1/collections/c/search", body)["passages"][0]["signals"]
+
+
+def test_each_embedder_has_its_weights_and_a_released_file_leaves_them(tmp_path):
+    weight = json.loads(DEFAULTS.read_text())[f"embedders.{MINILM}.words_weight"]
+    plain = signals(tmp_path / "plain", {"embedder.words_weight": 50})
+    doubled = signals(tmp_path / "doubled", {f"embedders.{MINILM}.words_weight": 2 * weight})
+    own = signals(tmp_path / "own", {"embedder.name": MINILM, "embedder.words_weight": weight / 2})
+    assert plain["words"] > 0
+    assert doubled["words"] == pytest.approx(2 * plain["words"])
+    assert own["words"] == pytest.approx(plain["words"] / 2)
+    assert signals(tmp_path / "released", json.loads(RELEASED.read_text())) == plain
 
 
 @pytest.mark.parametrize(

@@ -3,7 +3,7 @@
 The files are a PDF, plain texts and web pages of Debian's packages, and the questions are the
 model-labelled ones that the set `everyday` of bench/answers has about them. The rules of bench/
 judge the results. Only requests without a limit of time are used, so a busy machine gives the same
-results: a search without `rerank` stops reranking after five seconds.
+results: a search without `rerank` stops reranking after ten seconds.
 
 Each bound leaves room for one or two questions, since kernels for other processors round
 differently. Raise a floor when the counts rise. Some questions were tuned with, so the counts guard

@@ -118,16 +118,46 @@ def test_a_deeper_reranking_finds_what_lies_further_back(server):
     assert "reranked; the first is of secret" in str(answer["trace"])
 
 
-@pytest.mark.parametrize(
-    ("signal", "best", "crowd"),
-    [("words", "A puncture", "Repair a bicycle tyre"), ("vectors", "A bicycle", "A puncture")],
-)
-def test_the_best_by_one_signal_is_read_where_the_other_buries_it(server, signal, best, crowd):
-    texts = {f"note{n}": f"{crowd} on day {n}." for n in range(14)}
-    store(server, signal, "embed-wide", texts | {"best": f"{best} hides the treasure."})
-    body = {"name": signal, "weights": {signal: 20, "reranker": 20}}
-    assert search(server, **body, rerank=False, limit=20)[-1]["document"] == "best"
-    assert first(server, **body) == "best"
+def test_the_reranker_reads_only_passages_that_it_could_make_the_first(server, models):
+    def read(**body):
+        before = len(models.sent("rerank"))
+        search(server, **body)
+        (call,) = models.sent("rerank")[before:]
+        return sum(any(text in read for read in call["documents"]) for text in TEXTS.values())
+
+    search(server)  # The first call finds the scale of its scores.
+    assert read(weights={"reranker": 10}) == 8
+    assert read(weights={"reranker": 0.1}) == read(text='"Note 7"') == 3
+    assert read(weights={"reranker": 0.1}, rerank_depth=12) == 12
+
+
+def test_the_reranker_chooses_the_excerpt(server):
+    filler = "The weather was fine on that day, and all went home early in the afternoon. " * 3
+    text = f"We repair a bicycle tyre. {filler}\n\n{filler}\n\nThe tyre lies in the shed."
+    store(server, "excerpts", "embed-wide", {"long": text, "short": "A puncture."})
+
+    def excerpt(**body):
+        found = search(server, "excerpts", highlight=True, **body)
+        (hit,) = (p for p in found if p["document"] == "long")
+        return hit["text"][hit["excerpt"]["begin"] : hit["excerpt"]["end"]]
+
+    assert "shed" in excerpt() and "shed" not in excerpt(rerank=False)
+
+
+def test_words_that_many_passages_have_alike_do_not_count(server):
+    texts = {f"note{n}": f"Repair a bicycle tyre on day {n}." for n in range(14)}
+    store(server, "crowd", "embed-wide", texts | {"best": "A puncture."})
+    found = search(server, "crowd", rerank=False, limit=20)
+    assert all(p["signals"]["words"] == 0 for p in found), found
+
+
+def test_a_version_counts_in_a_question_in_other_words(server):
+    texts = {v: f"Firmware {v} is out." for v in ("2.4.1", "2.4.7", "2.41")}
+    store(server, "versions", "embed-wide", texts | {"other": "A nonpunctureproof tube."})
+    text = "since upgrading towards 2.4.7 my insurance lamp blinks constantly whenever charging"
+    found = search(server, "versions", text=text, rerank=False)
+    words = {p["document"]: p["signals"]["words"] for p in found}
+    assert found[0]["document"] == "2.4.7" and words["2.4.7"] > words["2.4.1"] + 0.2
 
 
 def test_one_rare_word_does_not_outweigh_the_meaning_of_a_question_in_other_words(server):
@@ -186,16 +216,11 @@ def test_wrong_settings_are_refused(server, wrong):
     assert status in (400, 422) and next(iter(wrong)) in reply["status"]["error"]
 
 
-def test_a_reranking_that_breaks_off_leaves_the_first_order_and_says_so(server, models):
-    """A provider's reranker reads snippets and then whole passages. The second call fails."""
+def test_a_reranking_that_fails_leaves_the_first_order_and_says_so(server, models):
     body = {"text": QUERY, "rerank": True, "explain": True}
     assert server.ok("POST", "/v1/collections/wide/search", body)["reranked"]
     plain = search(server, rerank=False)
-    models.plan(
-        "rerank",
-        lambda handler: models.rerank(models.sent("rerank")[-1])(handler),
-        *[whole(503, {"error": "overloaded"})] * 10,
-    )
+    models.plan("rerank", *[whole(503, {"error": "overloaded"})] * 10)
     reply = server.call("POST", "/v1/collections/wide/search", body)[1]
     assert reply["result"]["passages"] == plain and not reply["result"]["reranked"]
     assert "not reranked" in reply["warning"] == reply["result"]["rerank_problem"]

@@ -111,8 +111,9 @@ enum shoal_err passage_keep_tenant(const struct collection *c, const struct poin
 
 static float baseline_of(const struct collection *c)
 {
-    return strcmp(c->embedder, calibration.embedder.name) == 0
-               ? calibration.embedder.baseline
+    const struct embedder_calibration *e = calibration_of_embedder(c->embedder);
+    return e->name[0] != '\0' && strcmp(c->embedder, e->name) == 0
+               ? e->baseline
                : fingerprint_baseline(c->fingerprint);
 }
 
@@ -510,12 +511,12 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
         return rc;
     }
     const uint64_t found_ns = clock_mono_ns(ctx->clock);
-    rc = signals_measure(c, ctx, q, list, len, why);
+    struct signals_list found = { .list = list, .len = len };
+    rc = signals_measure(c, ctx, q, &found, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = ranking_sort(model_router_for(gateway_model_router(g), ctx, c), ctx, q, list, len, out,
-                      why);
+    rc = ranking_sort(model_router_for(gateway_model_router(g), ctx, c), ctx, q, &found, out, why);
     out->rank_ns = clock_mono_ns(ctx->clock) - found_ns;
     return rc;
 }

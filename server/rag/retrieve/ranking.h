@@ -1,18 +1,15 @@
 /* Ranking: puts passages in the order in which they are likely to answer a question, and says how
  * likely.
  *
- * The sum of their signals (signals.h), the conversation's topic, the question's literals and the
- * names that they define (code_match.h) order them at first. A reranking model then reads the
- * likeliest pieces (text/snippet.h) of the first ones, and of the best by vectors or words alone,
- * which costs some ten milliseconds a piece. A passage is as good as its best piece. If no piece
- * clearly answers, whole passages count as pieces too. Copies of a text stand behind all other
- * passages, so that they crowd none out.
+ * The sum of their signals (signals.h), the conversation's topic and the question's literals orders
+ * them. A reranker then reads the first ones, and its score is added. Passages with a quote
+ * stand before all others. Copies of a text stand behind all others, so that they crowd none out.
  *
  * Threads: any; blocks. */
 #ifndef SHOAL_SERVER_RAG_RETRIEVE_RANKING_H
 #define SHOAL_SERVER_RAG_RETRIEVE_RANKING_H
 
-#include "server/rag/retrieve/passages.h"
+#include "server/rag/retrieve/signals.h"
 #include "slm/reranker.h"
 
 #include <math.h>
@@ -20,14 +17,13 @@
 struct model_router; /* It is the view for the collection (model_router_for). */
 struct rank_stats;
 
-/* Puts the best of the candidates into `out`, best first, each with its relevance. They have their
- * signals. Without a reranking model, or when it is too late, the first order is the last.
- * SHOAL_ENOMEM, SHOAL_EIO. */
+/* Puts the best of the candidates into `out`, best first, each with its relevance. Without a
+ * reranking model, or when it is too late, the first order is the last. SHOAL_ENOMEM, SHOAL_EIO. */
 SHOAL_MUST_CHECK enum shoal_err ranking_sort(struct model_router *models,
                                              const struct query_context *ctx,
                                              const struct passages_query *q,
-                                             const struct passage *list, size_t len,
-                                             struct passages *out, struct errbuf *why);
+                                             const struct signals_list *found, struct passages *out,
+                                             struct errbuf *why);
 
 /* Returns the snippet of one of the passage's parts, with its place and its headings. */
 struct snippet ranking_snippet(const struct passage *p, size_t part);
@@ -40,12 +36,18 @@ SHOAL_MUST_CHECK enum shoal_err ranking_snippets(struct passage *p, struct arena
 SHOAL_MUST_CHECK enum shoal_err ranking_trim(struct slice question, struct snippet *list,
                                              size_t len, struct arena *arena, float *overlap_out);
 
+/* Gives up to `max` trimmed snippets of a passage: those with most of the question. SHOAL_ENOMEM.
+ */
+SHOAL_MUST_CHECK enum shoal_err ranking__likely_snippets(struct slice question, struct passage *p,
+                                                         struct arena *arena, struct snippet *out,
+                                                         size_t max, size_t *out_len);
+
 struct ranking_texts {
     struct slice question;
     bool is_english; /* This chooses the reranker. */
     const struct slice *list;
     size_t len;
-    uint32_t within_ms; /* 0: half of the time that the request has left */
+    uint32_t within_ms; /* 0, and at most: half of the time that the request has left */
 };
 
 /* Has the reranker give each text a logit. `is_at_provider` may be NULL. Errors as metered_rank's.
@@ -59,6 +61,10 @@ SHOAL_MUST_CHECK enum shoal_err ranking__ask(struct model_router *models,
                                              const struct query_context *ctx,
                                              const struct ranking_texts *texts, float *logits,
                                              struct rank_stats *stats, struct errbuf *why);
+/* Tells whether the calibration is for this reranker. */
+bool ranking__is_calibrated(const char *model, bool is_at_provider);
+/* Tells whether it is for the reranker that a call would use now. */
+bool ranking__has_calibrated(struct model_router *models);
 /* Has the reranker score the lines of each text. Errors as model_router_locate's. */
 SHOAL_MUST_CHECK enum shoal_err ranking_locate(struct model_router *models,
                                                const struct query_context *ctx,

@@ -37,15 +37,30 @@ static bool choose_model(struct model_router *models, bool is_english, struct sl
     return true;
 }
 
+bool ranking__is_calibrated(const char *model, bool is_at_provider)
+{
+    return !is_at_provider && (strcmp(model, calibration.english_reranker) == 0 ||
+                               strcmp(model, calibration.multilingual_reranker) == 0);
+}
+
+bool ranking__has_calibrated(struct model_router *models)
+{
+    struct served_model model;
+    return model_router_find(models, MODEL_RERANKER, SLICE_LIT(""), &model, NULL) == SHOAL_OK &&
+           ranking__is_calibrated(model.name, model.provider[0] != '\0');
+}
+
 enum shoal_err ranking__ask(struct model_router *models, const struct query_context *ctx,
                             const struct ranking_texts *texts, float *logits,
                             struct rank_stats *stats, struct errbuf *why)
 {
+    const uint32_t half_ms = half_left_ms(ctx);
     struct rank_request request = {
         .question = texts->question,
         .texts = texts->list,
         .len = texts->len,
-        .within_ms = texts->within_ms != 0 ? texts->within_ms : half_left_ms(ctx),
+        .within_ms = texts->within_ms != 0 && texts->within_ms < half_ms ? texts->within_ms
+                                                                         : half_ms,
     };
     *stats = (struct rank_stats){ .tokens = 0 };
     return choose_model(models, texts->is_english, &request.model)

@@ -1,22 +1,26 @@
 #include "server/rag/retrieve/signals.h"
 
+#include "base/scope.h"
 #include "server/rag/calibration.h"
+#include "server/rag/retrieve/code_match.h"
 #include "server/rag/retrieve/keywords.h"
 #include "server/rag/retrieve/word_index.h"
+#include "text/code.h"
 
+#include <float.h>
 #include <math.h>
 #include <stdlib.h>
 
-/* The best score by words is compared with the one of this rank. */
-#define WORDS_RIVAL_RANK 8
-/* Words that many passages have alike still set these apart from all others. */
-#define WORDS_CLARITY_MIN 0.2f
-/* If no passage has this share of the question, it is in other words, and matches are by chance. */
-#define WORDS_OVERLAP_FULL 0.6f
 /* Each passage of a section repeats its headings, so they count less than its text. */
 #define SECTION_WEIGHT 0.5f
 /* A word has this BM25 score if one passage in twenty has it. Commoner ones name no document. */
 #define NAME_SCORE_FULL 3.0f
+/* The best score by words is compared with the one of this rank. */
+#define WORDS_RIVAL_RANK 8
+/* The words count by this power of the share of the question that the best passage has. */
+#define WORDS_POWER 3
+/* A defined name decides if it is the whole query, and hardly counts if it is half of it. */
+#define DEFINITION_POWER 4
 #define WEIGHT_MAX 100
 
 struct signal_scoring {
@@ -129,57 +133,87 @@ static void scale_vectors(const struct signal_scoring *s)
         return;
     }
     const float clarity = sqrtf((cosines[0] - last) / (1 - last));
-    const float weight = calibration.ordering.vectors_weight *
-                         signals_factor(s->query, SIGNAL_VECTORS);
     for (struct passage *p = s->list; p < s->list + s->len; p++) {
         /* A passage without a vector counts as close as any, so its words decide. */
         const float cosine = p->is_by_words ? cosines[0] : p->score;
-        p->signals[SIGNAL_VECTORS] = weight * clarity * fmaxf(-1, (cosine - last) / (1 - last));
+        p->signals[SIGNAL_VECTORS] = clarity * fmaxf(-1, (cosine - last) / (1 - last));
     }
 }
 
 /* BM25 knows how rare a word is in the collection. The overlap forgives typing errors, and prefers
- * a passage with all of the words to one that repeats a few. */
-static void scale_words(const struct signal_scoring *s)
+ * a passage with all of the words to one that repeats a few. To a model, one version or part number
+ * is like another, so those of the question count on their own. */
+static void scale_words(const struct signal_scoring *s, float weight)
 {
     float scores[PASSAGES_CANDIDATES_MAX] = { 0 };
-    float best_name = NAME_SCORE_FULL;
     float best_overlap = 0;
+    float best_name = NAME_SCORE_FULL;
+    bool has_vectors = false;
     for (size_t i = 0; i < s->len; i++) {
         scores[i] = s->list[i].signals[SIGNAL_WORDS];
-        best_name = fmaxf(best_name, s->list[i].signals[SIGNAL_NAME]);
         best_overlap = fmaxf(best_overlap, s->list[i].overlap);
+        best_name = fmaxf(best_name, s->list[i].signals[SIGNAL_NAME]);
+        has_vectors = has_vectors || s->list[i].signals[SIGNAL_VECTORS] > 0;
     }
     qsort(scores, s->len, sizeof(*scores), compare_falling);
     const float best = scores[0] > 0 ? scores[0] : 1;
-    const float clarity = fmaxf(WORDS_CLARITY_MIN, 1 - scores[WORDS_RIVAL_RANK - 1] / best) *
-                          fminf(1, fmaxf(WORDS_CLARITY_MIN, best_overlap / WORDS_OVERLAP_FULL));
-    const float words = calibration.ordering.words_weight * signals_factor(s->query, SIGNAL_WORDS);
-    const float name = calibration.ordering.name_weight * signals_factor(s->query, SIGNAL_NAME);
+    if (has_vectors) {
+        weight *= (1 - scores[WORDS_RIVAL_RANK - 1] / best) * powf(best_overlap, WORDS_POWER);
+    }
     for (struct passage *p = s->list; p < s->list + s->len; p++) {
-        p->signals[SIGNAL_WORDS] = words * clarity *
-                                   (p->signals[SIGNAL_WORDS] / best + p->overlap) / 2;
-        p->signals[SIGNAL_NAME] *= name / best_name;
+        const bool has_code = code_is_in(s->query->text, p->text) ||
+                              code_is_in(s->query->text, p->section);
+        p->signals[SIGNAL_WORDS] = weight * (p->signals[SIGNAL_WORDS] / best + p->overlap) / 2 +
+                                   (has_code ? calibration.ranking.code_weight : 0);
+        p->signals[SIGNAL_NAME] *= calibration.ranking.name_weight / best_name;
     }
 }
 
+/* Gives each candidate's match with the question as source code. *share_out is how much of what the
+ * vectors have found is source code. */
+static enum shoal_err match_code(const struct signal_scoring *s, struct code_match *matches,
+                                 float *share_out)
+{
+    struct words asked;
+    float code = 0;
+    float all = 0;
+    TRY(code_match_words(s->query->text, s->ctx->arena, &asked));
+    for (size_t i = 0; i < s->len; i++) {
+        TRY(code_match_find(&asked, &s->list[i], &matches[i]));
+        const float nearness = fmaxf(0, s->list[i].signals[SIGNAL_VECTORS]) + FLT_EPSILON;
+        code += matches[i].is_code ? nearness : 0;
+        all += nearness;
+    }
+    *share_out = code / all;
+    return SHOAL_OK;
+}
+
 enum shoal_err signals_measure(const struct collection *c, const struct query_context *ctx,
-                               const struct passages_query *q, struct passage *list, size_t len,
+                               const struct passages_query *q, struct signals_list *found,
                                struct errbuf *why)
 {
-    const struct signal_scoring s = { c, ctx, q, list, len };
-    if (len == 0) {
+    const struct signal_scoring s = { c, ctx, q, found->list, found->len };
+    const struct embedder_calibration *embedder = calibration_of_embedder(c->embedder);
+    struct code_match matches[PASSAGES_CANDIDATES_MAX];
+    float code_share = 0;
+    if (s.len == 0) {
         return SHOAL_OK;
     }
-    if (measure_overlap(&s) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
-    const enum shoal_err rc = score_words(&s, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(measure_overlap(&s));
+    TRY(score_words(&s, why));
     scale_vectors(&s);
-    scale_words(&s);
+    TRY(match_code(&s, matches, &code_share));
+    /* Source code repeats its words everywhere, and the default rerankers misjudge it. */
+    const float trust = 1 - code_share * (1 - calibration.ranking.source_code_factor);
+    scale_words(&s, trust * embedder->words_weight);
+    found->reranker_weight = trust * embedder->reranker_weight;
+    for (size_t i = 0; i < s.len; i++) {
+        float *signals = s.list[i].signals;
+        signals[SIGNAL_NAME] += powf(matches[i].share, DEFINITION_POWER);
+        for (enum passages_signal k = 0; k < SIGNAL_RERANKER; k++) {
+            signals[k] *= signals_factor(q, k);
+        }
+    }
     return SHOAL_OK;
 }
 

@@ -1,8 +1,8 @@
 /* Signals: what the vectors, the words and the name of its document add to a passage's rank.
  *
- * Each signal is scaled among the candidates of one question, and counts the more, the more clearly
- * it sets the best ones apart. So the words decide where the embedder finds all passages alike, as
- * in a language that it does not know, and the vectors decide where many passages have the words.
+ * The vectors and the words each count the more, the better their best candidate matches. So the
+ * words decide if few passages have all of them. They hardly count if many have them alike, or in a
+ * question that is asked in other words, where they match by chance.
  * docs/text-search.md has the formulas.
  *
  * Threads: any. */
@@ -11,13 +11,19 @@
 
 #include "server/rag/retrieve/passages.h"
 
-/* Sets `overlap`, `topic` and the signals of the candidates, but for the reranker's. It blocks
- * while the shards score them by BM25. Errors as query_run's. */
+/* The candidates of one question. */
+struct signals_list {
+    struct passage *list;
+    size_t len;
+    float reranker_weight; /* of a calibrated reranker, beside their signals */
+};
+
+/* Sets `reranker_weight`, and of each candidate `overlap`, `topic` and the signals but the
+ * reranker's. It blocks while the shards score them by BM25. Errors as query_run's. */
 SHOAL_MUST_CHECK enum shoal_err signals_measure(const struct collection *c,
                                                 const struct query_context *ctx,
                                                 const struct passages_query *q,
-                                                struct passage *list, size_t len,
-                                                struct errbuf *why);
+                                                struct signals_list *found, struct errbuf *why);
 
 /* Returns the request's factor for a signal, from 0 to 1. */
 static inline float signals_factor(const struct passages_query *q, enum passages_signal signal)
