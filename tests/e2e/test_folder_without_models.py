@@ -5,6 +5,7 @@ import json
 import pathlib
 import shutil
 import socket
+import threading
 
 import pytest
 from hub import Hub, tiny_bert
@@ -75,6 +76,22 @@ def test_a_question_waits_for_no_other_model_once_the_embedder_has_failed(tmp_pa
             assert "Long boats need a pilot." in shell.piped("ask", "./notes", QUESTION).text
         finally:
             hub.weights_given.set()
+
+
+def test_the_first_question_has_vectors_if_the_embedder_comes_last(tmp_path, program):
+    listed = [{"name": "late", "kind": "embedder", "source": "someone/Late", "dims": 256}]
+    (tmp_path / "models").mkdir()
+    (tmp_path / "models/models.json").write_text(json.dumps(listed))
+    model = tiny_bert(dim=256, layers=3, inner=512, positions=512, reads=512)
+    with Hub({"someone/Late": model}) as hub, shell_of(
+            tmp_path, program, SHOALD_MODELS=str(tmp_path / "models"),
+            HF_ENDPOINT=hub.url) as shell:
+        for i in range(40):  # These take longer to embed than the command's first look lasts.
+            shell.write(f"notes/{i}.txt", f"Crate {i} went to the shed with barley. " * 12)
+        hub.weights_given.clear()
+        threading.Timer(3, hub.weights_given.set).start()  # The backlog meanwhile meets its lack.
+        got = shell.piped("ask", "./notes", QUESTION)
+        assert got.text and "no vector yet" not in got.text + got.notes
 
 
 def test_no_directory_of_models_leaves_keyword_hits(tmp_path, program):

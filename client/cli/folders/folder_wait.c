@@ -121,7 +121,8 @@ static enum shoal_err judge_rest(struct folder_waiter *w, struct json_value sour
     const double now_s = progress_seconds(&w->progress);
     const bool has_problem = json_copy_string(backlog, "problem", problem, sizeof(problem));
     const enum err_cause cause = err_cause_of_text(slice_from_str(problem));
-    const bool waits_for_vectors = w->wait->wants_vectors && pending > 0 && !has_problem;
+    const bool is_away = has_problem && !(w->wait->has_fetched && cause == ERR_CAUSE_MODEL_COMING);
+    const bool waits_for_vectors = w->wait->wants_vectors && pending > 0 && !is_away;
     const double rest_s = scans * SCAN_SECONDS + pending * PASSAGE_SECONDS;
     const uint64_t rest = (uint64_t)(pending + scans + originals);
     if (!has_problem || rest != w->rest || cause == ERR_CAUSE_MODEL_COMING) {

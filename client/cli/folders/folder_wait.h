@@ -11,6 +11,7 @@
 struct folder_wait {
     bool (*is_canceled)(void *arg); /* gets NULL; may be NULL */
     bool wants_vectors;             /* It waits for a few of them, unless the embedder is away. */
+    bool has_fetched;               /* So a report that the embedder is coming is out of date. */
     bool needs_originals;           /* It waits for all of them. */
     bool needs_all;                 /* as with --wait */
     bool is_brief;                  /* --wait does not apply. */

@@ -59,13 +59,12 @@ int cli_refresh(struct cli *cli, const struct folder_wait *wait)
 
 int cli_refresh_to_ask(struct cli *cli, const char *question, bool (*is_canceled)(void *arg))
 {
-    const struct folder_wait wait = { .is_canceled = is_canceled, .wants_vectors = true };
-    bool has_waited = false;
+    struct folder_wait wait = { .is_canceled = is_canceled, .wants_vectors = true };
     CLI_TRY(cli_refresh(cli, &wait));
     if (cli->folder != NULL) {
-        CLI_TRY(cli_await_models(cli, question, is_canceled, &has_waited));
+        CLI_TRY(cli_await_models(cli, question, is_canceled, &wait.has_fetched));
     }
-    return has_waited ? cli_refresh(cli, &wait) : CLI_OK;
+    return wait.has_fetched ? cli_refresh(cli, &wait) : CLI_OK;
 }
 
 static enum shoal_err hint_if_empty(const struct cli *cli, struct errbuf *why)
