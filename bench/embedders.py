@@ -29,14 +29,17 @@ from server import Server, cpu_s
 PASSAGES = 32  # enough for ten documents
 DOCUMENTS_AT_ONCE = 32
 WAYS = ("bm25", "vectors", "default")
-# nDCG@10 on SciFact, from github.com/embeddings-benchmark/results.
+# nDCG@10, from GitHub's embeddings-benchmark/results and terrierteam/pyterrier_t5.
 PUBLISHED = {
-    "BM25": 0.687,
-    "granite-embedding-97m-multilingual-r2": 0.687,
-    "granite-embedding-small-english-r2": 0.755,
-    "granite-embedding-english-r2": 0.758,
-    "text-embedding-3-small": 0.734,
-    "text-embedding-3-large": 0.778,
+    "scifact": {
+        "BM25": 0.687,
+        "granite-embedding-97m-multilingual-r2": 0.687,
+        "granite-embedding-small-english-r2": 0.755,
+        "granite-embedding-english-r2": 0.758,
+        "text-embedding-3-small": 0.734,
+        "text-embedding-3-large": 0.778,
+    },
+    "vaswani": {"BM25": 0.447, "BM25, reranked by monoT5": 0.491},
 }
 
 
@@ -75,10 +78,11 @@ def store(server: Server, judged: JudgedSet, embedder: str, path: Path) -> None:
 def find(server: Server, name: str, embedder: str, way: str, text: str) -> list[Json]:
     if way == "default":
         body: Json = {"text": text, "limit": PASSAGES}
-        found = server.call("POST", f"/v1/collections/{name}/search?timeout=900", body)
-        if "rerank_problem" in found:
-            raise SystemExit(found["rerank_problem"])
-        return list(found["passages"])
+        for _ in range(10):  # On a busy machine a search may give up on the reranker.
+            found = server.call("POST", f"/v1/collections/{name}/search?timeout=900", body)
+            if "rerank_problem" not in found:
+                return list(found["passages"])
+        raise SystemExit(found["rerank_problem"])
     body = {"query": {"text": text}, "limit": PASSAGES, "with_payload": True}
     body |= {"using": "text"} if way == "bm25" else {"query": {"text": text, "model": embedder}}
     found = server.call("POST", f"/collections/{name}/points/query?timeout=900", body)
@@ -124,7 +128,7 @@ def show(judged: JudgedSet, runs: Path) -> None:
             f"| {path.stem} | {fmean(ndcg):.3f} | {stdev(ndcg) / len(ndcg) ** 0.5:.3f} |"
             f" {recall:.3f} | {in_three:.3f} | {fmean(line['cpu_s'] for line in lines):.2f} |"
         )
-    for name, score in PUBLISHED.items() if judged.name == "scifact" else ():
+    for name, score in PUBLISHED.get(judged.name, {}).items():
         say(f"| {name}, as published | {score:.3f} | | | | |")
     say()
     for path in sorted(runs.glob("stored/*.jsonl")):
