@@ -130,8 +130,9 @@ struct calibration {
     /* These order passages under any embedder (retrieve/signals.c, retrieve/ranking.c). */
     struct {
         float name_weight;
-        float code_weight;  /* of having the question's version or part number */
-        float topic_weight; /* of the overlap with the conversation's topic */
+        /* These weigh having the question's version or part number, and the overlap with the
+         * conversation's topic. Few labelled questions have either, so they are chosen by hand. */
+        float code_weight, topic_weight;
         /* In source code, the words and the default rerankers count so many times as much. */
         float source_code_factor;
         /* A passage is read if this share of the reranker's weight would make it the first. */
