@@ -192,6 +192,12 @@ def test_a_heading_that_is_the_answer_is_said(ask):
     assert "2.3.0" in answer["answer"] and "2.4.0" not in answer["answer"]
 
 
+def test_a_heading_without_a_date_does_not_say_when(ask_of):
+    text = ("# Climbing course\n\n## Steps on the first day\n\nSign the form at the desk.\n\n"
+            "## What to bring\n\nA helmet and two ropes.\n")
+    assert ask_of({"course.md": text}, "When does the climbing course begin?")["abstained"]
+
+
 def test_a_path_that_is_said_has_the_section_too(ask_of):
     text = ("# Who does what\n\n## Workshop\n\nRepairs bicycles and builds wheels.\n\n"
             "## Front desk\n\nHandles refunds and gift vouchers.\n")
