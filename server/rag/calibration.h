@@ -188,7 +188,8 @@ struct calibration {
     } support;
 
     /* Under `effort: auto`, a model without tools is asked only if a hit is so relevant. Without
-     * the fact in its prompt, it invents one. It is chosen by hand on bench/answers/tuning. */
+     * the fact in its prompt, it invents one. It is the highest bound that 0.4 of the answerable
+     * questions of bench/answers/tuning pass. */
     struct {
         float relevance_min;
     } writing;

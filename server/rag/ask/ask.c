@@ -61,9 +61,10 @@ static bool is_short_fact(const struct answer_run *a)
            english_is(a->question) == english_is(d->text);
 }
 
+/* A hit that the small models have found an answer in is relevant, whatever its score. */
 static bool has_relevant_hit(const struct answer_run *a)
 {
-    bool has = false;
+    bool has = answer_draft_answers(&a->draft);
     for (size_t i = 0; i < a->hits->len; i++) {
         has |= a->hits->list[i].relevance >= calibration.writing.relevance_min;
     }
@@ -87,18 +88,15 @@ static enum shoal_err decide_on_writing(struct answer_run *a)
     const bool is_fact = is_enough && is_short_fact(a);
     const enum writer_class writer = answer__class_of(&a->writer);
     const enum shoal_err rc = verify_has_words(d->text, a->question, a->ctx->arena, &is_literal);
-    const bool is_computed = answer_draft_answers(d) &&
-                             (d->step == ANSWER_STEP_COMPUTE || d->step == ANSWER_STEP_FILES);
-    const bool lacks_evidence = r->effort == ASK_EFFORT_AUTO && !is_computed &&
-                                !has_relevant_hit(a);
     a->out->is_writing = true;
-    if (lacks_evidence && !is_fact) {
+    if (r->effort == ASK_EFFORT_AUTO && !has_relevant_hit(a)) {
         a->way_min = MODEL_WAY_TOOLS;
         a->out->is_writing = answer__has_trusted_writer(a);
         (void)answer__trace(a, ANSWER_STEP_RETRIEVE,
                             "no hit has a relevance of %.2f, so only a model with tools may write",
                             (double)calibration.writing.relevance_min);
-    } else if (is_fact || (is_enough && is_computed)) {
+    } else if (is_fact ||
+               (is_enough && (d->step == ANSWER_STEP_COMPUTE || d->step == ANSWER_STEP_FILES))) {
         a->way_min = MODEL_WAY_TOOLS;
         a->out->is_writing = writer == WRITER_TRUSTED &&
                              !(is_fact && is_literal && r->history_len == 0);
