@@ -13,7 +13,7 @@
       Christoph911/AIKE2021_Appendix   LegalQuAD (Hoppe et al. 2021; it states no licence)
 
 - A folder with documents.jsonl and questions.jsonl. A question lists its `documents`.
-- A folder WORK/folders/NAME of blind_answers.py, with its questions in WORK/questions.jsonl.
+- A folder WORK/folders/NAME, as `blind_answers.py WORK folders --set tuning` makes it.
 - The word `manuals`: five files of Debian, with the model-labelled questions of `everyday`.
 
 SciFact and Vaswani are whole. The others are cut down to save time, so their figures are higher
@@ -43,7 +43,7 @@ from typing import Any
 from answer_documents import LISTED
 from answer_set import Question, written
 from answer_table import holds
-from common import read_json_lines
+from common import ROOT, read_json_lines
 
 Json = dict[str, Any]
 MANUALS = ("fhs.pdf", "constitution.txt", "bug-reporting.txt", "apt-offline.html", "apt-wget.html")
@@ -322,7 +322,7 @@ def of_real_folder(folder: Path) -> JudgedSet:
     documents = [as_file(str(path.relative_to(folder)), path.read_bytes()) for path in files]
     queries = [
         Query(q["question"], frozenset([q["fact"]]), fact=q["fact"])
-        for q in read_json_lines(folder.parent.parent / "questions.jsonl")
+        for q in read_json_lines(ROOT / "bench/answers/tuning/questions.jsonl")
         if q["folder"] == folder.name and q.get("fact")
     ]
     return JudgedSet(folder.name, documents, queries)
