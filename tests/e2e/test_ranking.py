@@ -133,7 +133,7 @@ def test_the_reranker_reads_only_passages_that_it_could_make_the_first(server, m
 
 def test_the_reranker_chooses_the_excerpt(server):
     filler = "The weather was fine on that day, and all went home early in the afternoon. " * 3
-    text = f"We repair a bicycle tyre. {filler}\n\n{filler}\n\nThe tyre lies in the shed."
+    text = f"{filler}We repair a bicycle tyre.\n\n{filler}\n\nThe tyre lies in the shed."
     store(server, "excerpts", "embed-wide", {"long": text, "short": "A puncture."})
 
     def excerpt(**body):

@@ -18,9 +18,10 @@
  * the first. */
 #define READ_MIN 3
 #define READ_MAX 8
-/* In a whole passage it overlooks the one row that answers, so it also reads so many snippets. */
-#define SNIPPETS_MAX 16
-#define TEXTS_MAX (PASSAGES_MAX + SNIPPETS_MAX)
+/* In a whole passage it overlooks the one row that answers. So it also reads so many snippets of
+ * each of the first READ_MIN, and one of each up to READ_MAX. */
+#define SNIPPETS_MAX 2
+#define TEXTS_MAX (PASSAGES_MAX + SNIPPETS_MAX * READ_MAX)
 /* A search that has not asked for the reranker waits so long for it. A late call is lost, so this
  * leaves room for a slow machine. */
 #define READ_MS 10000
@@ -219,12 +220,11 @@ static enum shoal_err list_texts(const struct ranking *r, struct reranker_input 
         TRY(add_text(in, p, &whole, arena));
         in->is_english = in->is_english && english_is(p->text);
     }
-    const size_t sharing = in->contenders < READ_MAX ? in->contenders : READ_MAX;
-    for (size_t i = 0; i < sharing; i++) {
+    for (size_t i = 0; i < in->contenders && i < READ_MAX; i++) {
         struct snippet likely[SNIPPETS_MAX];
         size_t len = 0;
         TRY(ranking__likely_snippets(r->query->text, in->of[i], arena, likely,
-                                     SNIPPETS_MAX / sharing, &len));
+                                     i < READ_MIN ? SNIPPETS_MAX : 1, &len));
         for (size_t k = 0; k < len; k++) {
             TRY(add_text(in, in->of[i], &likely[k], arena));
         }
