@@ -228,12 +228,15 @@ enum shoal_err rlog_core_receive(struct rlog_core *c, struct slice message)
     if (is_forcing(c)) {
         return SHOAL_EBUSY;
     }
-    const bool is_busy = c->apply_retry.due_ns != 0 || c->unapplied_bytes > RLOG_QUEUE_BYTES_MAX;
     struct raft_envelope m;
     const bool is_read = raft_envelope_read(message, &m); /* Raft refuses what is malformed. */
     if (is_read && !rlog__agrees(c, message, &m)) {
         return SHOAL_ECONFLICT;
     }
+    /* With a hung disk a follower falls silent, or its leader would fill its memory. */
+    const bool is_busy = c->apply_retry.due_ns != 0 || c->unapplied_bytes > RLOG_QUEUE_BYTES_MAX ||
+                         (c->hung && !c->leads && is_read &&
+                          (m.type == RAFT_APPEND || m.type == RAFT_HEARTBEAT));
     /* A leader tells each member no more of the commit index than that member has acknowledged. So
      * a heartbeat that raft refuses shows a log that is older than the member once had. */
     const bool is_heartbeat = is_read && m.type == RAFT_HEARTBEAT && m.to == c->config.node;
@@ -260,11 +263,22 @@ static bool needs_ticks(const struct rlog_core *c)
     return !s.is_quiescent;
 }
 
+/* A vote is synced by the candidate and then by the voter. The time for that does not count, or
+ * with slow disks each election would be given up before its end. */
+static bool awaits_votes(const struct rlog_core *c, uint64_t now_ns)
+{
+    struct raft_node_status s;
+    raft_node_status(c->node, &s);
+    return s.leader == 0 && (c->write == WRITE_SENT || now_ns < c->write_echo_ns);
+}
+
 /* One tick at most: a member that was held up must not find its leader missed at once. */
 void rlog_core_tick(struct rlog_core *c, uint64_t now_ns)
 {
     if (c->stopped == SHOAL_OK && now_ns >= c->tick_due_ns && needs_ticks(c)) {
-        raft_node_tick(c->node);
+        if (!awaits_votes(c, now_ns)) {
+            raft_node_tick(c->node);
+        }
         c->ticks++;
         stand_in_turn(c);
         rlog__quiesce(c);
@@ -459,6 +473,7 @@ static void follow_raft(struct rlog_core *c)
 bool rlog_core_next(struct rlog_core *c, uint64_t now_ns, struct rlog_todo *out)
 {
     *out = (struct rlog_todo){ .what = RLOG_NOTHING };
+    c->hung = rlog_core_hangs(c, now_ns);
     if (c->stopped == SHOAL_OK && !is_forcing(c)) {
         follow_raft(c);
         rlog__hand_over(c);

@@ -254,7 +254,9 @@ struct rlog_core {
     struct raft_write writing;
     enum rlog_write_state write;
     uint64_t write_begun_ns;
-    bool made_room; /* for this write */
+    uint64_t write_echo_ns; /* By then others with such a disk have synced their answers to it. */
+    bool hung;              /* rlog_core_hangs, at the last step */
+    bool made_room;         /* for this write */
     bool log_full;
     struct rlog_retry write_retry;
 

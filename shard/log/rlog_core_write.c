@@ -88,6 +88,7 @@ static void give_up(struct rlog_core *c, uint64_t now_ns)
 void rlog_core_written(struct rlog_core *c, enum shoal_err rc, uint64_t now_ns)
 {
     assert(c->write == WRITE_SENT);
+    c->write_echo_ns = rlog_core_hangs(c, now_ns) ? 0 : now_ns + (now_ns - c->write_begun_ns);
     c->write = WRITE_HELD;
     if (c->stopped != SHOAL_OK) {
         return;

@@ -190,29 +190,38 @@ static void take_image(struct cluster *c)
 
 /* --- the limit -------------------------------------------------------------------------------- */
 
+/* Returns whether the log of `a` has another entry where `b` has applied one. */
+static bool contradicts(const struct replica *a, const struct replica *b)
+{
+    const uint64_t last = a->log.last_index < b->state.applied ? a->log.last_index
+                                                               : b->state.applied;
+    return last >= a->log.first_index && last >= b->log.first_index &&
+           a->entries[last] != b->entries[last];
+}
+
 static bool have_forked(const struct replica *a, const struct replica *b)
 {
     const uint64_t last = a->state.applied < b->state.applied ? a->state.applied : b->state.applied;
-    return a->lineage[last] != b->lineage[last];
+    return a->lineage[last] != b->lineage[last] || contradicts(a, b) || contradicts(b, a);
 }
 
 /* The reverted replica may vote twice in a term, and then apply entries of both leaders. All three
- * differ then, and the shard waits for an operator without a leader (docs/cluster.md). Returns
- * its id, or 0. */
+ * differ then, and the shard waits for an operator (docs/cluster.md). One that has applied nothing
+ * of its own may still be elected again and again, but commits nothing. Returns its id, or 0. */
 static uint64_t find_three_truths(struct cluster *c)
 {
     for (size_t s = 0; s < SHARDS; s++) {
-        const struct replica *unled[PROCESSES];
+        const struct replica *open[PROCESSES];
         size_t len = 0;
         for (size_t i = 0; i < PROCESSES; i++) {
             const struct replica *r = &c->processes[i].shards[s];
-            if (r->is_open && r->group->may_fork && leader_of(r) == 0) {
-                unled[len++] = r;
+            if (r->is_open && r->group->may_fork) {
+                open[len++] = r;
             }
         }
-        if (len == 3 && have_forked(unled[0], unled[1]) && have_forked(unled[0], unled[2]) &&
-            have_forked(unled[1], unled[2])) {
-            return unled[0]->group->id;
+        if (len == 3 && have_forked(open[0], open[1]) && have_forked(open[0], open[2]) &&
+            have_forked(open[1], open[2])) {
+            return open[0]->group->id;
         }
     }
     return 0;

@@ -1,10 +1,11 @@
 //! Messages on their way out. Most promise something: a vote, an entry that is kept. They wait
 //! until it is synced. A leader's appends promise nothing and go at once, so that followers write
-//! while it writes itself.
+//! while it writes itself. The answer to a heartbeat promises only the term, so it does not wait
+//! for entries: a leader would take followers with slow disks for gone, and step down.
 
 use crate::mirror::CSlice;
 use prost::Message as _;
-use raft::eraftpb::Message;
+use raft::eraftpb::{Message, MessageType};
 use std::collections::VecDeque;
 
 #[repr(C)]
@@ -48,7 +49,8 @@ impl Outbox {
     pub fn put(&mut self, messages: Vec<Message>, term: u64, number: Option<u64>) {
         self.waiting
             .extend(messages.into_iter().map(|message| Waiting {
-                number,
+                number:
+                    number.filter(|_| message.get_msg_type() != MessageType::MsgHeartbeatResponse),
                 term,
                 message,
             }));
