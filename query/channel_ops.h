@@ -2,7 +2,7 @@
 #ifndef SHOAL_QUERY_CHANNEL_OPS_H
 #define SHOAL_QUERY_CHANNEL_OPS_H
 
-#include "query/channel.h"
+#include "query/channel_resort.h"
 
 #include <stdatomic.h>
 
@@ -28,6 +28,7 @@ struct channel {
     const struct channel_ops *ops;
     /* What the last call of each kind took: the best guess at the next. 0: there was none. */
     atomic_uint took_us[SHARD_REQUEST_KINDS];
+    struct channel_resort resort;
 };
 
 /* As channel_prepare, for a call of that round, which may be NULL. */

@@ -22,12 +22,19 @@ struct replica_read {
 
 /* --- which one -------------------------------------------------------------------------------- */
 
-/* Those that would not answer, or not soon: others are asked before them. */
+void channel_set_resort(struct channel *ch, struct channel_resort resort)
+{
+    ch->resort = resort;
+}
+
+/* Those that would not answer, or not soon, or not well: others are asked before them. */
 static replica_set left_out(const struct channel_readers *r)
 {
     replica_set out = r->coming;
     for (size_t i = 0; i < r->len; i++) {
-        out |= (replica_set)channel_is_silent(r->list[i]) << i;
+        const struct channel_resort *by = &r->list[i]->resort;
+        const bool is_last = by->is_last != NULL && by->is_last(by->arg, by->process);
+        out |= (replica_set)(is_last || channel_is_silent(r->list[i])) << i;
     }
     return out;
 }

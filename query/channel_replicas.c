@@ -7,7 +7,8 @@
  * operation's id.
  *
  * One whose disk is full may not know that another one leads by now. So all others are asked once,
- * and it once more, before its refusal is the answer. */
+ * and it once more, before its refusal is the answer. An I/O error is the answer only once all
+ * replicas have given one. */
 #include "base/mem.h"
 #include "query/channel_each.h"
 #include "query/channel_read.h"
@@ -34,6 +35,7 @@ struct replica_write {
     size_t asked;
     uint64_t refused_ns; /* It was first refused then; 0: not yet. */
     replica_set full;    /* those that had no room */
+    replica_set broken;  /* those whose disks have failed */
 };
 
 /* Passes over replicas that would not answer anyway, while there are others. */
@@ -73,8 +75,10 @@ static bool ask_next(const struct replicas *r, struct channel_call *call)
 {
     struct replica_write *w = call->own;
     const enum shoal_err rc = w->call.result.rc;
+    w->broken |= (replica_set)(rc == SHOAL_EIO) << w->at;
     const bool may_differ = rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ENOTLEADER ||
                             rc == SHOAL_ECANCELED ||
+                            (rc == SHOAL_EIO && w->broken != (1U << r->readers.len) - 1) ||
                             (rc == SHOAL_EFULL && (w->full >> w->at & 1) == 0);
     w->full |= (replica_set)(rc == SHOAL_EFULL) << w->at;
     if (!may_differ || channel__timeout_ms(call) == 0 || atomic_load(r->readers.stopping)) {

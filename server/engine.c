@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "server/crash_mark.h"
+#include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
 #include "server/models/routing/rollout_trial.h"
 #include "server/node/eraser.h"
@@ -268,7 +269,9 @@ static enum shoal_err open_parts(struct engine *e, const struct engine_config *c
     if (e->log != NULL) {
         TRY(eraser_start(&eraser, &e->eraser, why));
     }
-    if ((config->roles & ENGINE_GATEWAY) == 0) {
+    const bool is_gateway = (config->roles & ENGINE_GATEWAY) != 0;
+    TRY(directory_start_vitals(e->directory, e->name, e->log, is_gateway, why));
+    if (!is_gateway) {
         return SHOAL_OK;
     }
     TRY(open_gateway(e, config));

@@ -393,7 +393,8 @@ static bool has_due_segment(struct shard *s)
     bool due = false;
     struct generation *g = shard__pin(s);
     for (size_t i = 0; i < g->segments_len && s->config.scrub.bytes_per_s != 0; i++) {
-        due = due || segment_checked(g->segments[i].segment) + every_ms <= now_ms;
+        const uint64_t ms = segment_checked(g->segments[i].segment);
+        due = due || ms + every_ms <= now_ms || ms > now_ms + every_ms;
     }
     generation_unref(g);
     return due;

@@ -90,8 +90,8 @@ size_t shard__attachments_scrub(void *arg, uint64_t every_ms)
     struct attachment_upkeep *u = &s->attachments;
     const struct attachment_stats stats = stats_of(s);
     const uint64_t now_ms = clock_wall_ns(s->config.clock) / 1000000U;
-    if (stats.file_bytes == 0 || stats.scrubbed_ms + every_ms > now_ms ||
-        u->scrubbed_ms + every_ms > now_ms) {
+    const uint64_t last_ms = u->scrubbed_ms != 0 ? u->scrubbed_ms : stats.scrubbed_ms;
+    if (stats.file_bytes == 0 || (last_ms + every_ms > now_ms && last_ms <= now_ms + every_ms)) {
         return 0;
     }
     struct errbuf why = { 0 };

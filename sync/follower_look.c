@@ -114,7 +114,9 @@ struct tree_entry *follower__mark_file(struct follower_look *l, const char *id, 
 {
     struct tree_entry *e = follower__mark(l, id, true);
     if (e != NULL) {
-        if (l->retries_s >= e->stamp.retry_s && e->stamp.outcome == STAMP_FAILED) {
+        const int64_t wait_s = e->stamp.retry_s - l->retries_s; /* Over two days it is wrong. */
+        if ((wait_s <= 0 || (l->retries_s > 0 && wait_s > INT64_C(2) * 86400)) &&
+            e->stamp.outcome == STAMP_FAILED) {
             e->stamp.outcome = STAMP_TEXT;
         }
         e->modified_s = modified_s;

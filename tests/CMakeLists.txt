@@ -168,6 +168,13 @@ if(TARGET shoal_shard)
     add_dependencies(programs_e2e test_recorder test_durability)
 endif()
 
+# A wrong clock and a bad disk, to preload.
+add_library(test_machine_faults MODULE e2e/machine_faults.c)
+target_compile_definitions(test_machine_faults PRIVATE _GNU_SOURCE)
+target_link_libraries(test_machine_faults PRIVATE ${CMAKE_DL_LIBS})
+set_target_properties(test_machine_faults PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/tests")
+add_dependencies(programs_e2e test_machine_faults)
+
 # End to end: the programs and, for Python, the pinned environment that `make test` fills.
 execute_process(
     COMMAND "${CMAKE_SOURCE_DIR}/deps/venv.sh" path "${CMAKE_CURRENT_SOURCE_DIR}/requirements.txt"

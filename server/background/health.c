@@ -52,7 +52,7 @@ static enum shoal_err check_nodes(struct call *call, const struct catalog_map *m
         const struct catalog_node *n = &m->nodes[i];
         if (!v->answers[i]) {
             problem_report(d, PROBLEM_NODE_DOWN, "", n->name, "it does not answer at %s", n->url);
-        } else if (n->is_full && !problems_have(*known, PROBLEM_DISK_FULL, "", n->name)) {
+        } else if (v->is_full[i] && !problems_have(*known, PROBLEM_DISK_FULL, "", n->name)) {
             problem_report(d, PROBLEM_DISK_LOW, "", n->name, "it has no space for new shards");
         }
     }
@@ -96,6 +96,7 @@ static void check_shard(const struct cluster_view *v, struct problem_list known,
     size_t reachable = 0;
     size_t working = 0;
     size_t writable = 0;
+    size_t syncing = 0;
     bool has_full = false;
     for (size_t i = 0; i < shard->replicas_len; i++) {
         const struct catalog_node *n = catalog_map_node(v->map, shard->replicas[i].node);
@@ -108,6 +109,7 @@ static void check_shard(const struct cluster_view *v, struct problem_list known,
         /* Once most replicas are low on space, any of those may lead (node_health.c). */
         const bool is_full = works && problems_have(known, PROBLEM_DISK_FULL, "", n->name);
         writable += works && !is_full && !n->is_full;
+        syncing += works && !problems_have(known, PROBLEM_DISK_FAILING, "", n->name);
         has_full = has_full || is_full;
     }
     catalog_shard_health(v->map, shard, &health);
@@ -119,6 +121,10 @@ static void check_shard(const struct cluster_view *v, struct problem_list known,
                       "shard %zu has no majority: %zu of %zu copies can be reached%s", at,
                       reachable, voters,
                       reachable * 2 > voters ? ", but too few have a leader" : "");
+    } else if (syncing * 2 <= voters) {
+        (void)err_set(read_only, SHOAL_EUNAVAILABLE,
+                      "shard %zu takes no writes: %zu of %zu replicas have a disk that works", at,
+                      syncing, voters);
     } else if (has_full && writable * 2 <= voters) {
         (void)err_set(read_only, SHOAL_EFULL,
                       "shard %zu takes only deletes: %zu of %zu replicas have disk space", at,

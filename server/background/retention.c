@@ -9,6 +9,7 @@
 #include "server/auth/internal_collection.h"
 #include "server/directory/directory_version.h"
 #include "server/directory/record_change.h"
+#include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
 #include "server/rag/payload.h"
 #include "server/rag/payload_index.h"
@@ -35,7 +36,7 @@
 
 uint64_t retention_now_s(const struct call *call)
 {
-    return call_now_s(call);
+    return directory_time_s(call_directory(call), TIME_TO_STAMP);
 }
 
 uint64_t retention_keep_s(const struct call *call, enum retained_kind kind)
@@ -48,7 +49,8 @@ enum shoal_err retention_new_id(struct call *call, const char *prefix, struct sl
 {
     struct buf text;
     buf_init(&text, CATALOG_NAME_MAX);
-    (void)buf_printf(&text, "%s%016" PRIx64 "%016" PRIx64, prefix, clock_wall_ns(call->ctx.clock),
+    (void)buf_printf(&text, "%s%016" PRIx64 "%016" PRIx64, prefix,
+                     directory_time_ns(call_directory(call), TIME_TO_STAMP),
                      rand_u64(gateway_rand(call->gateway)));
     return buf_keep(&text, call->arena, out);
 }
@@ -165,10 +167,11 @@ static enum shoal_err find_in(struct call *call, const char *name, const struct 
         return SHOAL_OK;
     }
     TRY(query_scroll(c, &ctx, &all, &found, &call->why));
+    const uint64_t now_s = retention_now_s(call);
     for (size_t i = 0; i < found.len; i++) {
         struct retained object;
         TRY(read_object(call, c, &found.records[i], &object));
-        if (object.expires_s > call_now_s(call)) {
+        if (object.expires_s > now_s) {
             TRY(buf_append(out, &object, sizeof(object)));
         }
     }
@@ -445,15 +448,14 @@ enum shoal_err retention_forget(struct call *call, struct slice internal,
 
 /* --- expiry ----------------------------------------------------------------------------------- */
 
-static enum shoal_err sweep_objects(struct gateway *g, struct slice name,
+static enum shoal_err sweep_objects(struct gateway *g, struct slice name, uint64_t now_s,
                                     const struct query_context *ctx, struct errbuf *why)
 {
     SCOPED(collection_unref) struct collection *c = NULL;
     struct op op = { .kind = OP_DELETE };
     struct query_written written;
     uint64_t expired = 0;
-    TRY(filter_build(WHERE_AT_MOST("expires_at", clock_wall_ns(ctx->clock) / NS_PER_S), ctx->arena,
-                     &op.filter));
+    TRY(filter_build(WHERE_AT_MOST("expires_at", now_s), ctx->arena, &op.filter));
     TRY(gateway_collection_if_awake(g, name, &c, why));
     if (c->has_readers) {
         TRY(query_count(c, ctx, op.filter, &expired, why));
@@ -496,7 +498,7 @@ static enum shoal_err delete_store(struct gateway *g, const struct catalog_map *
 }
 
 static void sweep(struct gateway *g, const struct catalog_map *m,
-                  const struct catalog_collection *c)
+                  const struct catalog_collection *c, uint64_t now_s)
 {
     const struct clock *clock = gateway_clock(g);
     const struct slice name = slice_from_str(c->name);
@@ -508,8 +510,8 @@ static void sweep(struct gateway *g, const struct catalog_map *m,
     enum shoal_err rc = SHOAL_OK;
     if (collection_is_internal(name) && !catalog_is_asleep(c) &&
         gateway_check_zones(g, &c->zones, NULL) == SHOAL_OK) {
-        rc = sweep_objects(g, name, &ctx, &why);
-    } else if (!catalog_is_pending(c) && is_store_overdue(c, clock_wall_ns(clock) / NS_PER_S) &&
+        rc = sweep_objects(g, name, now_s, &ctx, &why);
+    } else if (!catalog_is_pending(c) && is_store_overdue(c, now_s) &&
                gateway_check_keys(g, NULL) == SHOAL_OK) { /* An old map may lack a renewal. */
         log_info("deleting an expired vector store", LOG_STR("collection", c->name));
         rc = delete_store(g, m, c->name, ctx.deadline_ns, &why);
@@ -525,9 +527,10 @@ static enum shoal_err sweep_all(void *arg, struct errbuf *why)
 {
     struct retention *r = arg;
     SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(r->gateway);
+    const uint64_t now_s = directory_time_s(gateway_parts(r->gateway)->directory, TIME_TO_DELETE);
     (void)why;
     for (size_t i = 0; i < m->collections_len && !job_is_cancelled(&r->sweep); i++) {
-        sweep(r->gateway, m, m->collections[i]);
+        sweep(r->gateway, m, m->collections[i], now_s);
     }
     return SHOAL_OK;
 }

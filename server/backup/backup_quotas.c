@@ -2,11 +2,10 @@
 
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_tenants.h"
+#include "server/directory/vitals.h"
 #include "server/limits/cost_tally.h"
 
 #include <stdio.h>
-
-#define NS_PER_S UINT64_C(1000000000)
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
@@ -38,7 +37,7 @@ static enum shoal_err list_budgets(const struct backups_config *config, const st
                                    struct buf *entries)
 {
     char key[CATALOG_TENANT_MAX + 1 + ACCESS_ID_LEN + 1];
-    const uint64_t now_s = clock_wall_ns(config->clock) / NS_PER_S;
+    const uint64_t now_s = directory_time_s(config->directory, TIME_OF_QUOTAS);
     const struct limiter *limiter = gateway_limiter(config->gateway);
     const struct limit_rules *fallback = limiter == NULL ? NULL : limiter_rules(limiter);
     add_costs(entries, m, "", now_s);
@@ -106,7 +105,7 @@ enum shoal_err backup_quotas_restore(const struct backups_config *config,
                                      struct errbuf *why)
 {
     struct catalog_ledger_entry batch[LEDGER_ASKS_MAX];
-    const uint64_t now_s = clock_wall_ns(config->clock) / NS_PER_S;
+    const uint64_t now_s = directory_time_s(config->directory, TIME_OF_QUOTAS);
     const size_t len = saved->ledger == NULL ? 0 : saved->ledger->len;
     size_t batch_len = 0;
     enum shoal_err rc = SHOAL_OK;

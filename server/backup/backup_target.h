@@ -14,6 +14,7 @@
 #include "base/thread.h"
 #include "server/backup/backups.h"
 #include "server/directory/cluster_lock.h"
+#include "server/directory/vitals.h"
 
 /* So many snapshots of sleeping collections are remembered as lost. */
 #define BACKUP_LOST_MAX 64

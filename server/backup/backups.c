@@ -18,7 +18,7 @@
 
 uint64_t backups__now_s(const struct backups *b)
 {
-    return clock_wall_ns(b->config.clock) / NS_PER_S;
+    return directory_time_s(b->config.directory, TIME_TO_STAMP);
 }
 
 struct backup_site *backups__site_of(struct backups *b, const struct catalog_collection *c)

@@ -203,6 +203,9 @@ static void judge_backups(struct store_verdict *v)
         (void)buf_printf(worsen(v, BACKUPS_LATE), "no backup was made for %" PRIu64 " s",
                          backups__now_s(b) - (site->last_s > 0 ? site->last_s : b->started_s));
     }
+    if (site->last_s > backups__now_s(b) + (TIME_SKEW_MS / 1000)) {
+        (void)buf_append_str(worsen(v, BACKUPS_WARNING), "the last backup is dated in the future");
+    }
     for (size_t i = 0; i < v->m->collections_len; i++) {
         const char *reason = find_lack(v, v->m->collections[i]);
         if (reason != NULL) {

@@ -90,11 +90,12 @@ static enum shoal_err add_entry(struct sync *s, const struct catalog_collection 
     struct sleep_store objects = sleep_store_make(s->store, sleep->object);
     TRY(s->is_owner || s->backups.list != NULL ? SHOAL_OK : find_owner(s, why));
     TRY(sleep_store_describe(&objects, c, why));
+    const uint64_t now_ns = directory_time_ns(s->t->config->directory, TIME_TO_STAMP);
     struct sleep_copy copy = { .name = c->name,
                                .aliases = sleep_copy_aliases(s->m, c->name, &s->arena),
                                .object = sleep->object,
                                .cluster = s->cluster,
-                               .slept_ms = clock_wall_ns(s->t->config->clock) / NS_PER_MS,
+                               .slept_ms = now_ns / NS_PER_MS,
                                .points = sleep->points,
                                .bytes = bytes,
                                .is_detached = !s->is_owner };

@@ -445,6 +445,11 @@ bool catalog_resign(struct catalog *c)
     return rlog_resign(c->log, NULL, 0);
 }
 
+void catalog_hand_over(struct catalog *c, const uint64_t *heirs, size_t len)
+{
+    (void)rlog_resign(c->log, heirs, len);
+}
+
 enum shoal_err catalog_remove(const char *dir, struct log_store *log, uint64_t log_group,
                               struct errbuf *why)
 {

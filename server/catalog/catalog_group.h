@@ -5,7 +5,7 @@
  * names its members like the replicas of a shard: some come, some leave, and are settled when the
  * group has got there. Who is to have a copy is decided in catalog_keeper.h.
  *
- * Threads: pure functions. */
+ * Threads: any. */
 #ifndef SHOAL_SERVER_CATALOG_GROUP_H
 #define SHOAL_SERVER_CATALOG_GROUP_H
 
@@ -36,6 +36,8 @@ bool catalog_is_worth_fetching(const struct catalog_map *was, uint64_t epoch);
 
 /* Who votes in a group that is there already. Returns how many. */
 size_t catalog_group_voters(const struct catalog_map *m, uint64_t voters[CATALOG_REPLICAS_MAX]);
+/* As catalog_resign, to one of these members. */
+void catalog_hand_over(struct catalog *c, const uint64_t *heirs, size_t len);
 
 /* False: nobody is reached there from another machine, as by "any address". */
 bool catalog_url_is_open(const char *url);

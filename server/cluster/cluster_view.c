@@ -4,6 +4,8 @@
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_zones.h"
 #include "server/catalog/replica_placement.h"
+#include "server/directory/vitals.h"
+#include "server/gateway/gateway_config.h"
 
 /* The shards of one collection have so long to tell their sizes. */
 #define SIZE_WAIT_MS 1000
@@ -20,6 +22,11 @@ void cluster_view_take(struct cluster_view *v, struct gateway *g, const struct c
     v->map = m;
     v->sizes = NULL;
     gateway_hear_nodes(g, m, v->answers);
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        const uint64_t process = identity_number(m->nodes[i].identity);
+        v->is_full[i] = m->nodes[i].is_full &&
+                        !directory_is_sick(gateway_parts(g)->directory, process);
+    }
 }
 
 /* --- sizes ------------------------------------------------------------------------------------ */
@@ -84,7 +91,7 @@ const struct json_type cluster_node_state_type = {
         "`draining`: its shards are moving to other nodes. `full`: it lacks disk space."
 };
 
-static enum cluster_node_state state_of(const struct catalog_node *n, bool answers)
+static enum cluster_node_state state_of(const struct catalog_node *n, bool answers, bool is_full)
 {
     if (!answers) {
         return n->is_lost ? CLUSTER_NODE_LOST : CLUSTER_NODE_AWAY;
@@ -92,7 +99,7 @@ static enum cluster_node_state state_of(const struct catalog_node *n, bool answe
     if (n->leaves || n->drains) {
         return n->leaves ? CLUSTER_NODE_LEAVING : CLUSTER_NODE_DRAINING;
     }
-    return n->is_full ? CLUSTER_NODE_FULL : CLUSTER_NODE_UP;
+    return is_full ? CLUSTER_NODE_FULL : CLUSTER_NODE_UP;
 }
 
 /* A copy of the catalog that is still being made, or is about to leave, does not count. */
@@ -126,7 +133,7 @@ void cluster_view_nodes(const struct cluster_view *v, struct cluster_nodes *out)
                                               .name = n->name,
                                               .url = n->url,
                                               .zone = n->zone,
-                                              .state = state_of(n, v->answers[i]),
+                                              .state = state_of(n, v->answers[i], v->is_full[i]),
                                               .has_catalog = has_catalog(v->map, n),
                                               .shards = catalog_map_held(v->map, n->id),
                                               .bytes = held_bytes(v, n->id) };

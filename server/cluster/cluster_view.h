@@ -12,7 +12,8 @@
 struct cluster_view {
     const struct catalog_map *map;
     bool answers[CATALOG_NODES_MAX];
-    struct catalog_size **sizes; /* by collection and shard; NULL before cluster_view_measure */
+    bool is_full[CATALOG_NODES_MAX]; /* A node with a sick disk has that mark too, but is not. */
+    struct catalog_size **sizes;     /* by collection and shard; NULL before cluster_view_measure */
 };
 
 /* Waits up to half a second for nodes that do not answer. */

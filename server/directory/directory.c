@@ -170,7 +170,7 @@ static bool follow_own(struct directory *d)
     directory__lead_turns(d, term);
     const bool is_present = offer_own(d, m);
     leave_catalog(d);
-    return hears && is_present;
+    return hears && is_present && d->self.disk.own.verdict != DISK_SICK;
 }
 
 /* --- the copy of another process -------------------------------------------------------------- */
@@ -368,6 +368,7 @@ enum shoal_err directory_open(const struct directory_config *config, struct dire
     TRY(catalog_seeds_parse(config->join, config->url, &d->seeds, why));
     belong_to(d, config->cluster);
     TRY(directory__load_route(d));
+    directory__recall_time(d);
     TRY(thread_start(&d->follower, "directory", follow, d, why));
     TRY(thread_start(&d->heartbeat, "heartbeat", directory__run_heartbeat, d, why));
     *out = TAKE(d);
@@ -396,6 +397,8 @@ void directory_close(struct directory *d)
         return;
     }
     directory_stop(d);
+    job_stop(&d->self.look);
+    job_stop(&d->self.probe);
     thread_join(&d->heartbeat);
     thread_join(&d->follower);
     assert(d->watches_len == 0 && d->catalog == NULL);

@@ -13,7 +13,7 @@
 #define MEMBERS_BYTES_MAX (64u << 10)
 #define LAST_MAP "catalog.last"
 
-static bool find_path(const struct directory *d, const char *name, char path[DISK_PATH_MAX])
+bool directory__find_path(const struct directory *d, const char *name, char path[DISK_PATH_MAX])
 {
     return d->config.dir != NULL && disk_join(path, DISK_PATH_MAX, d->config.dir, name) == SHOAL_OK;
 }
@@ -29,8 +29,8 @@ enum shoal_err directory__load_route(struct directory *d)
     for (; len < d->seeds.len; len++) {
         urls[len] = d->seeds.list[len].text;
     }
-    if (find_path(d, MEMBERS, path) && disk->read_whole(disk->arg, path, &text, NULL) == SHOAL_OK &&
-        buf_cstr(&text) != NULL) {
+    if (directory__find_path(d, MEMBERS, path) &&
+        disk->read_whole(disk->arg, path, &text, NULL) == SHOAL_OK && buf_cstr(&text) != NULL) {
         char *rest = text.data;
         for (char *url = strtok_r(rest, "\n", &rest); url != NULL && len < CATALOG_ROUTE_MAX;
              url = strtok_r(NULL, "\n", &rest)) {
@@ -47,7 +47,7 @@ void directory__keep_route(const struct directory *d)
     struct errbuf why = { 0 };
     char path[DISK_PATH_MAX];
     struct buf text;
-    if (!find_path(d, MEMBERS, path)) {
+    if (!directory__find_path(d, MEMBERS, path)) {
         return;
     }
     buf_init(&text, MEMBERS_BYTES_MAX);
@@ -69,7 +69,7 @@ enum shoal_err directory_keep_map(struct directory *d, struct errbuf *why)
 {
     const struct disk *disk = disk_real();
     char path[DISK_PATH_MAX];
-    if (!find_path(d, LAST_MAP, path)) {
+    if (!directory__find_path(d, LAST_MAP, path)) {
         return SHOAL_OK;
     }
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(d);
@@ -84,7 +84,7 @@ void directory__forget_map(const struct directory *d)
     const struct disk *disk = disk_real();
     struct errbuf why = { 0 };
     char path[DISK_PATH_MAX];
-    const enum shoal_err rc = find_path(d, LAST_MAP, path)
+    const enum shoal_err rc = directory__find_path(d, LAST_MAP, path)
                                   ? disk->remove_file(disk->arg, path, &why)
                                   : SHOAL_OK;
     if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
@@ -99,7 +99,7 @@ void directory__recall_map(struct directory *d)
     SCOPED(catalog_map_unref) struct catalog_map *m = NULL;
     SCOPED(buf_release) struct buf text = buf_make(CATALOG_TEXT_MAX);
     char path[DISK_PATH_MAX];
-    if (d->config.cluster == 0 || !find_path(d, LAST_MAP, path)) {
+    if (d->config.cluster == 0 || !directory__find_path(d, LAST_MAP, path)) {
         return;
     }
     enum shoal_err rc = disk->read_whole(disk->arg, path, &text, &why);

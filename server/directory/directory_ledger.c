@@ -151,8 +151,8 @@ enum shoal_err directory__lend(struct directory *d, struct catalog *c, struct sl
         SCOPED(buf_release) struct buf taking = buf_make(CATALOG_COMMAND_MAX);
         err_clear(why);
         struct catalog_map *m = catalog_map_get(c);
-        rc = catalog_ledger_lend(m, asks, len, clock_wall_ns(d->config.clock) / 1000000000u,
-                                 out->grants, &taking, why);
+        rc = catalog_ledger_lend(m, asks, len, directory_time_s(d, TIME_TO_DELETE), out->grants,
+                                 &taking, why);
         catalog_map_unref(m);
         if (rc == SHOAL_OK) {
             rc = catalog_propose(c, buf_slice(&taking), deadline_ns, &out->value, why);

@@ -23,7 +23,7 @@ void directory__expire_notices(struct directory *d, uint64_t now_ns)
     }
 }
 
-static struct notice *find(struct directory *d, uint64_t from)
+struct notice *directory__find_notice(struct directory *d, uint64_t from)
 {
     for (size_t i = 0; i < d->notices_len; i++) {
         if (d->notices[i].from == from) {
@@ -35,11 +35,17 @@ static struct notice *find(struct directory *d, uint64_t from)
 
 /* --- gossip ----------------------------------------------------------------------------------- */
 
-static void print_notice(struct json_writer *w, uint64_t from, uint64_t age_ns, const char *text,
-                         const char *problems)
+/* `n` is NULL for this process's own. */
+static void print_notice(const struct directory *d, const struct notice *n, const char *problems,
+                         uint64_t now_ns, struct json_writer *w)
 {
-    JSON_PUT(w, KV("from", from), KV("age_ms", age_ns / NS_PER_MS), KV("text", text),
+    json_begin_object(w);
+    JSON_ADD(w, KV("from", n == NULL ? directory_own_number(d) : n->from),
+             KV("age_ms", n == NULL ? 0 : (now_ns - n->heard_ns) / NS_PER_MS),
+             KV("text", n == NULL ? d->own_notice : n->text),
              KV_IF(problems != NULL && problems[0] != '\0', KV("problems", problems)));
+    directory__print_vitals(d, n, now_ns, w);
+    json_end_object(w);
 }
 
 void directory__print_notices(struct directory *d, uint64_t now_ns, struct json_writer *w)
@@ -50,11 +56,10 @@ void directory__print_notices(struct directory *d, uint64_t now_ns, struct json_
     json_begin_array(w);
     struct buf problems;
     directory__print_problems(d, &problems);
-    print_notice(w, directory_own_number(d), 0, d->own_notice, buf_cstr(&problems));
+    print_notice(d, NULL, buf_cstr(&problems), now_ns, w);
     buf_release(&problems);
     for (size_t i = 0; i < d->notices_len; i++) {
-        print_notice(w, d->notices[i].from, now_ns - d->notices[i].heard_ns, d->notices[i].text,
-                     d->notices[i].problems);
+        print_notice(d, &d->notices[i], d->notices[i].problems, now_ns, w);
     }
     json_end_array(w);
 }
@@ -76,15 +81,17 @@ void directory__merge_notices(struct directory *d, struct json_value gossip, uin
             continue;
         }
         const uint64_t heard_ns = now_ns - (age_ms * NS_PER_MS);
-        struct notice *n = find(d, from);
+        struct notice *n = directory__find_notice(d, from);
         if (n == NULL && d->notices_len < NOTICES_MAX) {
             n = &d->notices[d->notices_len++];
             n->from = from;
             n->heard_ns = 0;
             n->problems[0] = '\0';
+            n->vitals = (struct vitals){ .clock = 0 };
         }
         if (n != NULL && n->heard_ns <= heard_ns) {
             n->heard_ns = heard_ns;
+            directory__merge_vitals(d, v, now_ns, &n->vitals);
             (void)slice_put(n->text, sizeof(n->text), 0, json_string_or(v, "text", ""));
             struct slice problems; /* Version 0.4.0 relays a notice without them. */
             if (json_get_string(v, "problems", &problems)) {

@@ -6,7 +6,7 @@
 #ifndef SHOAL_SERVER_DIRECTORY_DIRECTORY_NOTICES_H
 #define SHOAL_SERVER_DIRECTORY_DIRECTORY_NOTICES_H
 
-#include "server/directory/directory.h"
+#include "server/directory/vitals.h"
 
 /* Bytes of a text, with its terminator. */
 #define NOTICE_TEXT_MAX 1024
@@ -19,6 +19,7 @@ struct notice {
     uint64_t heard_ns; /* when the process itself last told it */
     char text[NOTICE_TEXT_MAX];
     char problems[NOTICE_PROBLEMS_MAX]; /* the shared ones (problems.h) as JSON; empty: unknown */
+    struct vitals vitals;
 };
 
 /* Returns the `from` of this process's notice. */

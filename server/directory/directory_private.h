@@ -3,6 +3,7 @@
 #define SHOAL_SERVER_DIRECTORY_DIRECTORY_PRIVATE_H
 
 #include "base/arena.h"
+#include "base/disk.h"
 #include "base/job.h"
 #include "base/thread.h"
 #include "limit/ledger.h"
@@ -65,6 +66,18 @@ struct member_release {
     bool answers;     /* It did so when it was last asked. */
 };
 
+struct directory_self { /* of vitals.c; only the last three need the mutex */
+    const char *name;
+    struct log_store *log;
+    atomic_bool is_gateway;
+    struct job look, probe;
+    int64_t clock;               /* at the last look */
+    _Atomic uint64_t probing_ns; /* when the running probe began; 0: there is none */
+    uint64_t probe_ms;           /* what the last one took */
+    struct disk_rule disk;
+    struct time_rule time, kept; /* now, and in the file */
+};
+
 enum watch_state { WATCH_NONE, WATCH_ASKED, WATCH_ANSWERED };
 
 struct directory {
@@ -77,6 +90,7 @@ struct directory {
     _Atomic uint64_t current_until_ns;
     atomic_bool is_sole;     /* the only copy is here, so the map is always current */
     atomic_bool is_answered; /* The catalog has lately answered when it was asked. */
+    atomic_bool has_sick;    /* The disk of some process may be sick. */
     struct mutex file_mutex; /* held while the last map is written */
     struct mutex mutex;
     struct cond changed;
@@ -97,6 +111,7 @@ struct directory {
     char own_notice[NOTICE_TEXT_MAX];
     struct notice notices[NOTICES_MAX]; /* of other processes */
     size_t notices_len;
+    struct directory_self self;
     struct problem *problems; /* of this process, sorted */
     size_t problems_len;
     uint64_t problem_dropped_s; /* when a report last found no memory */
@@ -131,6 +146,7 @@ enum shoal_err directory__read_map(struct directory *d, struct slice json, struc
                                    struct errbuf *why);
 
 /* directory_files.c: */
+bool directory__find_path(const struct directory *d, const char *name, char path[DISK_PATH_MAX]);
 enum shoal_err directory__load_route(struct directory *d);
 /* By the follower, which alone changes the route. */
 void directory__keep_route(const struct directory *d);
@@ -146,6 +162,14 @@ void directory__gossip(struct directory *d, size_t turn);
 void directory__expire_notices(struct directory *d, uint64_t now_ns);
 void directory__print_notices(struct directory *d, uint64_t now_ns, struct json_writer *w);
 void directory__merge_notices(struct directory *d, struct json_value gossip, uint64_t now_ns);
+struct notice *directory__find_notice(struct directory *d, uint64_t from);
+
+/* vitals.c; the mutex is held. `of` is NULL for this process's own notice. */
+void directory__recall_time(struct directory *d);
+void directory__print_vitals(const struct directory *d, const struct notice *of, uint64_t now_ns,
+                             struct json_writer *w);
+void directory__merge_vitals(struct directory *d, struct json_value v, uint64_t now_ns,
+                             struct vitals *out);
 
 /* problems.c: */
 /* Mutex held. Initialises `out` with the problems for this process's notice. */

@@ -23,6 +23,13 @@ const struct problem_class problem_classes[PROBLEM_KINDS_LEN] = {
                             .is_shared = true },
     [PROBLEM_DISK_LOW] = { "disk_low", "Free space on the node, or add a node and rebalance.",
                            .is_error = false },
+    [PROBLEM_DISK_FAILING] = { "disk_failing",
+                               "Check the node's disk. After a failed sync, restart the node.",
+                               .is_shared = true },
+    [PROBLEM_DISK_SLOW] = { "disk_slow", "Check the node's disk, and what else uses it.",
+                            .is_shared = true },
+    [PROBLEM_CLOCK] = { "clock_skew", "Set the clock. If it is right, wait ten minutes.",
+                        .is_shared = true },
     [PROBLEM_NODE_DOWN] = { "node_down",
                             "Start the node or repair the network. If it is gone for good, run "
                             "`shoal cluster remove`.",
@@ -39,7 +46,7 @@ const struct problem_class problem_classes[PROBLEM_KINDS_LEN] = {
                               "Bring the shard's nodes back, or repair the network. If they are "
                               "gone for good, run `shoal cluster recover` or restore a backup.",
                               .is_error = true },
-    [PROBLEM_READ_ONLY] = { "read_only", "Resolve disk_full or catalog_unavailable.",
+    [PROBLEM_READ_ONLY] = { "read_only", "Resolve disk_full, disk_failing or catalog_unavailable.",
                             .is_error = true },
     [PROBLEM_SHARD_FAILED] = { "shard_failed",
                                "Check the log of the shard's node. If no sound replica is left, "

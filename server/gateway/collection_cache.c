@@ -2,10 +2,12 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "query/channel_resort.h"
 #include "server/catalog/catalog_zones.h"
 #include "server/catalog/refusals.h"
 #include "server/catalog/settings.h"
 #include "server/collection/strict_mode.h"
+#include "server/directory/vitals.h"
 #include "server/gateway/collection_readers.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/gateway/write_version.h"
@@ -55,6 +57,11 @@ static bool is_shard_gone(void *directory, uint64_t shard)
     return !is_there;
 }
 
+static bool is_sick(void *directory, uint64_t process)
+{
+    return directory_is_sick(directory, process);
+}
+
 /* Channels that nothing else owns yet. */
 struct new_channels {
     struct channel *list[COLLECTION_SHARDS_MAX];
@@ -84,6 +91,9 @@ static enum shoal_err make_channel(struct collection_cache *cache, const struct 
             continue; /* It gets no question while it is moved. */
         }
         TRY(replica_channel(cache, m, c, s, s->replicas[i].node, &made.list[made.len], why));
+        const struct channel_resort resort = { is_sick, cache->config->directory,
+                                               n == NULL ? 0 : identity_number(n->identity) };
+        channel_set_resort(made.list[made.len], resort);
         coming |= (uint32_t)s->replicas[i].comes << made.len++;
     }
     if (made.len < s->replicas_len && coming == (1U << made.len) - 1) {

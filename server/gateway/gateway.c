@@ -12,6 +12,7 @@
 #include "server/collection/collection_keys.h"
 #include "server/collection/resolve.h"
 #include "server/directory/directory_version.h"
+#include "server/directory/vitals.h"
 #include "server/gateway/collection_cache.h"
 #include "server/gateway/gateway_config.h"
 #include "server/gateway/gateway_fence.h"
@@ -234,7 +235,7 @@ static enum shoal_err propose_create(struct gateway *g, struct slice name,
     TRY(settings_resolve(settings, &create, NULL, why));
     TRY(check_new_zones(g, settings->zones, why));
     struct collection_settings dated = *settings;
-    dated.created_s = clock_wall_ns(g->config.clock) / UINT64_C(1000000000);
+    dated.created_s = directory_time_s(g->config.directory, TIME_TO_STAMP);
     TRY(settings_print(&dated, &text));
     TRY(directory_require_settings(g->config.directory, NULL, buf_slice(&text), why));
     create.name = name;
@@ -508,6 +509,9 @@ const char *gateway_unready(struct gateway *g)
     }
     if (!directory_is_current(g->config.directory)) {
         return "the catalog does not answer: most of its copies are down, or cut off from here";
+    }
+    if (directory_has_stand_in(g->config.directory)) {
+        return "the disk of this process is slow or fails; other gateways serve in its place";
     }
     if (node != NULL && !node_ready(node)) {
         return "some shards are not ready, or this process is stopping";

@@ -8,6 +8,7 @@
 #include "base/thread.h"
 #include "limit/money.h"
 #include "server/catalog/catalog_command.h"
+#include "server/directory/vitals.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -37,7 +38,7 @@ struct cost_tally {
 
 static uint64_t now_s(const struct cost_tally *t)
 {
-    return clock_wall_ns(t->clock) / NS_PER_S;
+    return directory_time_s(t->directory, TIME_OF_QUOTAS);
 }
 
 static uint64_t month_begin_s(uint64_t at_s, int months_later)
@@ -140,7 +141,8 @@ static enum shoal_err send_batch(struct cost_tally *t, uint64_t deadline_ns, str
 {
     struct buf command = buf_make(CATALOG_COMMAND_MAX);
     uint64_t value = 0;
-    (void)catalog_command_charge(&command, &t->serial, t->batch, t->batch_len, now_s(t));
+    (void)catalog_command_charge(&command, &t->serial, t->batch, t->batch_len,
+                                 directory_time_s(t->directory, TIME_TO_DELETE));
     const enum shoal_err rc = directory_propose_printed(t->directory, &command, deadline_ns, &value,
                                                         why);
     if (rc == SHOAL_ECONFLICT) { /* It was applied before. */

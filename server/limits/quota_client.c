@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "limit/ledger.h"
+#include "server/directory/vitals.h"
 
 #define NS_PER_S UINT64_C(1000000000)
 /* The catalog gets time to elect a leader, but less at the end, when the whole cluster may stop. */
@@ -30,7 +31,7 @@ struct quota_client {
 /* Converts the end of a day or a month to the limiter's monotonic time. */
 static uint64_t mono_of(const struct quota_client *c, uint64_t wall_s)
 {
-    const uint64_t wall_ns = clock_wall_ns(c->clock);
+    const uint64_t wall_ns = directory_time_ns(c->directory, TIME_OF_QUOTAS);
     const uint64_t at_ns = wall_s * NS_PER_S;
     return clock_mono_ns(c->clock) + (at_ns > wall_ns ? at_ns - wall_ns : 0);
 }
@@ -52,8 +53,9 @@ static bool ask(struct quota_client *c, bool all)
 {
     struct errbuf why = { 0 };
     const uint64_t asked_ns = clock_mono_ns(c->clock);
-    const size_t len = limiter_ledger_asks(c->limiter, asked_ns, clock_wall_ns(c->clock) / NS_PER_S,
-                                           all, c->places, c->asks, LEDGER_BATCH);
+    const size_t len = limiter_ledger_asks(c->limiter, asked_ns,
+                                           directory_time_s(c->directory, TIME_OF_QUOTAS), all,
+                                           c->places, c->asks, LEDGER_BATCH);
     if (len == 0) {
         return false;
     }

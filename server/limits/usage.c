@@ -5,6 +5,7 @@
 #include "limit/ledger.h"
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_tenants.h"
+#include "server/directory/vitals.h"
 #include "server/limits/lease_text.h"
 
 #include <assert.h>
@@ -44,7 +45,7 @@ static void add_ledger(const struct usage_sources *u, const struct catalog_map *
                        struct limit_uses *uses)
 {
     const struct ledger_reader r = { .map = m,
-                                     .now_s = clock_wall_ns(u->clock) / 1000000000u,
+                                     .now_s = directory_time_s(u->directory, TIME_OF_QUOTAS),
                                      .uses = uses };
     char key[CATALOG_TENANT_MAX + 1 + ACCESS_ID_LEN + 1];
     for (size_t i = 0; m->ledger != NULL && i < m->tenants_len; i++) {

@@ -267,6 +267,10 @@ static bool try_acquire(struct node *n, uint64_t shard, struct node_shard **out,
         *rc = err_set(why, SHOAL_EUNAVAILABLE, "%s", n->refusal.text);
         return true;
     }
+    if (h != NULL && h->busy && h->member != 0 && directory_is_sick(n->config.directory, 0)) {
+        *rc = err_set(why, SHOAL_EUNAVAILABLE, "shard %" PRIu64 " waits for a slow disk", shard);
+        return true;
+    }
     if (h == NULL || (h->busy && !h->leaving)) {
         return false;
     }

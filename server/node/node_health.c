@@ -102,7 +102,8 @@ static struct lead_plan plan_lead(const struct node *n, const struct catalog_sha
                                                        ? SHARD_ANY_ADMITS
                                                        : SHARD_LEADER_ADMITS };
         }
-        if (on->is_full == is_to_be_full && !on->is_lost && !r->leaves && !r->comes) {
+        if (on->is_full == is_to_be_full && !on->is_lost && !r->leaves && !r->comes &&
+            !directory_is_sick(n->config.directory, identity_number(on->identity))) {
             plan.heirs[plan.heirs_len++] = r->member;
             plan.admitter = is_to_be_full ? SHARD_OTHER_ADMITS : SHARD_LEADER_ADMITS;
         }

@@ -154,8 +154,9 @@ static void tell_room(struct node *n)
     int64_t room = 0;
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(n->config.directory);
     const struct catalog_node *self = m->nodes_len > 1 ? catalog_map_node(m, n->id) : NULL;
-    if (self == NULL || build_budget_disk_room(config->budget, config->disk, config->dir, &room,
-                                               NULL) != SHOAL_OK) {
+    if (self == NULL || directory_is_sick(config->directory, 0) || /* It stays marked. */
+        build_budget_disk_room(config->budget, config->disk, config->dir, &room, NULL) !=
+            SHOAL_OK) {
         return;
     }
     const bool is_full = room < (self->is_full ? 2 * ROOM_MIN : ROOM_MIN) ||

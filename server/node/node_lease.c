@@ -35,10 +35,27 @@ static enum shoal_err check_lease(struct node_shard *h, uint64_t deadline_ns, st
                : err_set(why, SHOAL_EUNAVAILABLE, "shard %" PRIu64 " is being removed", h->id);
 }
 
+/* On a sick disk a write may wait long before it finds that another replica leads. */
+static bool is_for_another(const struct node_shard *h, const struct shard_request *q)
+{
+    const struct node_config *c = &h->node->config;
+    if (q->kind == SHARD_WRITE && h->replicas != NULL && directory_is_sick(c->directory, 0)) {
+        struct rlog_status log;
+        shard_log_status(h->shard, &log);
+        return log.lead_index == UINT64_MAX;
+    }
+    return h->lag.until_ns != 0 && shard_request_reads(q->kind) && !q->fresh.latest &&
+           clock_mono_ns(c->clock) < h->lag.until_ns;
+}
+
 enum shoal_err node_shard__answer(void *handle, struct shard_request *q, struct arena *arena,
                                   struct shard_answer *out)
 {
     struct node_shard *h = handle;
+    if (is_for_another(h, q)) {
+        *out = (struct shard_answer){ .rc = SHOAL_ENOTLEADER };
+        return err_set(&out->why, out->rc, "this replica is behind, and does not lead");
+    }
     if (q->kind != SHARD_WRITE) {
         return shard_answer(h->shard, q, arena, out);
     }

@@ -17,6 +17,7 @@
 #include "base/thread.h"
 #include "query/channel.h"
 #include "server/catalog/control/membership.h"
+#include "server/directory/vitals.h"
 #include "server/node/node.h"
 #include "server/node/node_quota.h"
 #include "server/node/node_shards.h"

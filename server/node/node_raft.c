@@ -47,7 +47,12 @@ enum shoal_err node__answer_letters(struct node *n, const struct frame *f, struc
     while (raft_letters_next(&raw, &letter)) {
         struct node_shard *h = acquire(n, letter.group, until_ns);
         if (h != NULL) {
-            (void)shard_receive(h->shard, letter.message);
+            struct raft_envelope m;
+            if (shard_receive(h->shard, letter.message) != SHOAL_ECONFLICT &&
+                raft_envelope_read(letter.message, &m)) {
+                replica_lag_note(&h->lag, &m, shard_applied(h->shard),
+                                 clock_mono_ns(n->config.clock));
+            }
             node_shard_release(h);
         }
     }
@@ -62,7 +67,7 @@ struct replica_visit {
 };
 
 /* Calls the function with each open shard that has other replicas. */
-static struct replica_visit visit_replicas(struct node *n, bool (*function)(struct shard *s))
+static struct replica_visit visit_replicas(struct node *n, bool (*function)(struct node_shard *h))
 {
     struct replica_visit v = { .count = 0 };
     mutex_lock(&n->mutex);
@@ -72,7 +77,7 @@ static struct replica_visit visit_replicas(struct node *n, bool (*function)(stru
         if (!h->busy && h->replicas != NULL) {
             h->refs++;
             mutex_unlock(&n->mutex);
-            v.count += function(h->shard);
+            v.count += function(h);
             mutex_lock(&n->mutex);
             h->refs--;
         }
@@ -81,9 +86,20 @@ static struct replica_visit visit_replicas(struct node *n, bool (*function)(stru
     return v;
 }
 
-static bool resign(struct shard *s)
+static bool resign(struct node_shard *h)
 {
-    return shard_resign(s, NULL, 0);
+    return shard_resign(h->shard, NULL, 0);
+}
+
+static bool hand_over(struct node_shard *h)
+{
+    struct node *n = h->node;
+    uint64_t heirs[CATALOG_REPLICAS_MAX];
+    mutex_lock(&n->mutex);
+    const size_t len = directory_heirs(n->config.directory, n->map, node__shard_of(h->of, h->id),
+                                       heirs);
+    mutex_unlock(&n->mutex);
+    return shard_resign(h->shard, heirs, len);
 }
 
 bool node_resign(struct node *n)
@@ -91,17 +107,17 @@ bool node_resign(struct node *n)
     return visit_replicas(n, resign).count > 0;
 }
 
-static bool is_quiescent(struct shard *s)
+static bool is_quiescent(struct node_shard *h)
 {
     struct rlog_status status;
-    shard_log_status(s, &status);
+    shard_log_status(h->shard, &status);
     return status.is_quiescent;
 }
 
-static bool check_links(struct shard *s)
+static bool check_links(struct node_shard *h)
 {
-    shard_check_links(s);
-    return is_quiescent(s);
+    shard_check_links(h->shard);
+    return is_quiescent(h);
 }
 
 enum shoal_err node__watch_links(void *node, struct errbuf *why)
@@ -113,6 +129,9 @@ enum shoal_err node__watch_links(void *node, struct errbuf *why)
     struct node *n = node;
     const bool must_check = raft_post_probe(n->post) || n->must_check_links;
     (void)why;
+    if (directory_is_sick(n->config.directory, 0)) { /* The keeper may be stuck on the disk. */
+        (void)visit_replicas(n, hand_over);
+    }
     if (n->probes++ % PROBES_PER_COUNT == 0 || must_check) {
         const struct replica_visit v = visit_replicas(n, must_check ? check_links : is_quiescent);
         node__set_gauge(n, &desc, v.count);

@@ -101,6 +101,10 @@ static enum shoal_err answer_used(void *node, struct rpc_call *call, struct errb
     for (struct node_shard *h = node_shards__after(&n->shards, 0); h != NULL;
          h = node_shards__after(&n->shards, h->id)) {
         const uint64_t used_ms = last_use_ms(n, h);
+        if (used_ms > wall_ms(n)) { /* A wrong date would keep it awake until then. */
+            h->saved_ms = 0;
+            store_time(&h->used_ms, now_ms);
+        }
         if (used_ms >= now_ms || now_ms - used_ms < *within_ms || has_work(n, h)) {
             TRY(buf_append(&ids, &h->id, sizeof(h->id)));
         }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 
 enum stray_verdict { STRAY_SKIP, STRAY_ENTER, STRAY_KEEP, STRAY_REMOVE };
 
@@ -27,8 +28,10 @@ static bool ends_with(const char *name, const char *end)
 static enum stray_verdict judge_damaged(const struct stray_walk *w, const char *path)
 {
     struct stat st;
-    return stat(path, &st) == 0 && (uint64_t)st.st_ctime <= w->sweep->damaged_until_s ? STRAY_REMOVE
-                                                                                      : STRAY_KEEP;
+    const bool is_due = stat(path, &st) == 0 &&
+                        ((uint64_t)st.st_ctime <= w->sweep->damaged_until_s ||
+                         st.st_ctime > time(NULL) + 3600); /* a clock set back */
+    return is_due ? STRAY_REMOVE : STRAY_KEEP;
 }
 
 /* Earlier releases did not note the collection. Then it is the one that still has the shard. */

@@ -26,9 +26,8 @@
 /* How often a process that is starting looks for signals, and tells what it waits for. */
 #define LOOK_MS 100
 #define TELL_MS 10000
-/* How often the time of day is looked at, and by how much it has to be off. */
+/* How often a process that serves looks whether it is to end. */
 #define WATCH_MS 2000
-#define JUMP_MS 10000
 /* A process that is not ready by then may wait for its peers, so it lets them in. */
 #define ACCEPT_MS 2000
 /* How long a clean stop may take after the draining; and the erasure before it, where one runs. */
@@ -156,29 +155,12 @@ static void reload(const struct program *program, struct process *p, struct opti
     options_compare(program->options, &o, tell_changed);
 }
 
-/* Stays the same while nobody sets the clock. */
-static int64_t boot_time_ms(const struct clock *clock)
-{
-    return (int64_t)(clock_wall_ns(clock) / 1000000) - (int64_t)clock_mono_ms(clock);
-}
-
-static void tell_jump(const struct clock *clock, int64_t *boot_ms)
-{
-    const int64_t before_ms = *boot_ms;
-    *boot_ms = boot_time_ms(clock);
-    if (llabs(*boot_ms - before_ms) >= JUMP_MS) {
-        log_warn("the clock has jumped; keys, quotas of days and months, and backups go by it",
-                 LOG_I64("by_s", (*boot_ms - before_ms) / 1000));
-    }
-}
-
 /* Until the process is told to end, or its node is refused: the others would count that one's
  * replicas for as long as it answers. `reloaded` are the caller's, since `p` uses them. */
 static enum shoal_err serve(const struct program *program, const struct clock *clock,
                             struct process *p, struct options *reloaded, struct errbuf *why)
 {
     const bool has_node = (program->options->roles & ROLE_NODE) != 0;
-    int64_t boot_ms = boot_time_ms(clock);
     const uint64_t look_ms = program->options->exit_after_ms / 4 + 1;
     const int watch_ms = look_ms > 1 && look_ms < WATCH_MS ? (int)look_ms : WATCH_MS;
     enum signals_wish wish = SIGNALS_NONE;
@@ -193,7 +175,6 @@ static enum shoal_err serve(const struct program *program, const struct clock *c
             reload(program, p, reloaded);
             supervisor_tell("READY=1");
         }
-        tell_jump(clock, &boot_ms);
         if (has_node && process_wait_ready(p, clock_mono_ns(clock), why) == SHOAL_ECONFLICT) {
             return SHOAL_ECONFLICT;
         }

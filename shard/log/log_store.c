@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/pool.h"
 #include "base/thread.h"
+#include "shard/log/log_delay.h"
 #include "shard/log/log_rescue.h"
 #include "shard/log/log_tables.h"
 #include "shard/store/store.h"
@@ -60,7 +61,8 @@ struct log_store {
     struct log_batch **tail;
     bool closing;
 
-    enum shoal_err failed; /* the thread's own; sticky */
+    _Atomic enum shoal_err failed; /* sticky; the thread alone sets it, and the next */
+    _Atomic uint64_t writing_ns;   /* when the commit under way began; 0: there is none */
 
     _Atomic uint64_t batches;
     _Atomic uint64_t commits;
@@ -146,9 +148,11 @@ static enum shoal_err write_batches(struct log_store *s, struct log_batch *first
         return s->failed;
     }
     struct writing w = { .tables = &s->tables, .first = first };
+    s->writing_ns = clock_mono_ns(s->clock);
     const enum shoal_err rc = first->from_reserve
                                   ? store_write_freeing(s->store, write_in_txn, &w, NULL)
                                   : store_write(s->store, write_in_txn, &w, NULL);
+    s->writing_ns = 0;
     atomic_fetch_add(&s->commits, rc == SHOAL_OK);
     if (rc != SHOAL_OK && rc != SHOAL_EFULL && rc != SHOAL_ENOMEM) {
         s->failed = rc;
@@ -176,6 +180,13 @@ void log_store_submit(struct log_store *s, struct log_batch *batch)
     s->tail = &batch->next;
     cond_signal(&s->wake);
     mutex_unlock(&s->mutex);
+}
+
+uint64_t log_store_delay_ms(struct log_store *s)
+{
+    const uint64_t began_ns = s->writing_ns;
+    const uint64_t age_ns = began_ns == 0 ? 0 : clock_mono_ns(s->clock) - began_ns;
+    return s->failed != SHOAL_OK ? UINT64_MAX : age_ns / 1000000U;
 }
 
 /* --- the checking thread ---------------------------------------------------------------------- */

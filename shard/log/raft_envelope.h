@@ -12,7 +12,7 @@
 /* The field's key and its length take two bytes each. */
 #define RAFT_HISTORY_FIELD_MAX (4u + LOG_HISTORY_BYTES_MAX)
 
-enum { RAFT_APPEND = 3, RAFT_APPEND_RESPONSE = 4, RAFT_HEARTBEAT = 8 };
+enum { RAFT_APPEND = 3, RAFT_APPEND_RESPONSE = 4, RAFT_SNAPSHOT = 7, RAFT_HEARTBEAT = 8 };
 
 struct raft_envelope {
     uint64_t type, to, from, term, commit;

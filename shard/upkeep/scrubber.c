@@ -18,7 +18,8 @@ static uint64_t wall_ms(const struct scrubber *b)
 /* --- segments --------------------------------------------------------------------------------- */
 
 /* The one that was read longest ago, referenced, when that is long enough; NULL when nothing is
- * due. What is known to be damaged waits for its builder, or for a copy. */
+ * due. What is known to be damaged waits for its builder, or for a copy. A date far ahead is
+ * wrong, and counts as the oldest. */
 static struct segment *find_due(const struct scrubber *b)
 {
     const struct scrubber_host *host = &b->config.host;
@@ -29,7 +30,8 @@ static struct segment *find_due(const struct scrubber *b)
     uint64_t complete_ms = now_ms;
     for (size_t i = 0; i < g->segments_len; i++) {
         struct segment *segment = g->segments[i].segment;
-        const uint64_t ms = segment_checked(segment);
+        const uint64_t dated_ms = segment_checked(segment);
+        const uint64_t ms = dated_ms > now_ms + b->config.limits.every_ms ? 1 : dated_ms;
         complete_ms = ms < complete_ms ? ms : complete_ms;
         if (ms != 0 && ms < oldest_ms && !segment_is_spoilt(segment)) {
             oldest = segment;

@@ -264,6 +264,37 @@ static void test_silent_ones_are_passed_over(void **state)
     assert_asked(f, 1, 1, 0);
 }
 
+static bool is_always(void *arg, uint64_t process)
+{
+    return arg == NULL && process == 9;
+}
+
+static void test_a_last_resort_gets_only_what_no_other_answers(void **state)
+{
+    struct fixture *f = *state;
+    channel_set_resort(&f->told[1].base, (struct channel_resort){ is_always, NULL, 9 });
+    for (int i = 0; i < 20; i++) {
+        assert_int_equal(ask(f, SHARD_COUNT, 60000), SHOAL_OK);
+    }
+    assert_int_equal(f->told[1].asked, 0);
+    f->told[0].rc = f->told[2].rc = SHOAL_EUNAVAILABLE;
+    f->told[0].fails = f->told[2].fails = 1;
+    assert_int_equal(ask(f, SHARD_COUNT, 60000), SHOAL_OK);
+    assert_int_equal(f->told[1].asked, 1);
+}
+
+static void test_a_write_fails_with_an_io_error_only_if_all_disks_do(void **state)
+{
+    struct fixture *f = *state;
+    for (size_t i = 0; i < LEN; i++) {
+        f->told[i].rc = SHOAL_EIO;
+        f->told[i].fails = 1;
+    }
+    assert_int_equal(ask(f, SHARD_WRITE, 60000), SHOAL_EIO);
+    f->told[1].fails = f->told[2].fails = 1;
+    assert_int_equal(ask(f, SHARD_WRITE, 60000), SHOAL_OK);
+}
+
 static void test_the_latest_state_is_not_that_of_an_earlier_version(void **state)
 {
     struct fixture *f = *state;
@@ -324,6 +355,8 @@ int main(void)
         TEST(test_a_shard_that_was_put_back_is_read_as_it_is),
         TEST(test_a_read_asks_each_once_and_refusals_are_final),
         TEST(test_silent_ones_are_passed_over),
+        TEST(test_a_last_resort_gets_only_what_no_other_answers),
+        TEST(test_a_write_fails_with_an_io_error_only_if_all_disks_do),
         TEST(test_the_latest_state_is_not_that_of_an_earlier_version),
         TEST(test_upkeep_is_asked_of_all),
         TEST(test_the_state_is_that_of_the_newest_with_what_the_others_lack),

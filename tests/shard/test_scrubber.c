@@ -112,12 +112,22 @@ static void test_what_was_found_sound_is_left_alone_for_a_while(void **state)
     assert_true(took_ns <= (EVERY_MS + 120000) * 1000000ull);
 }
 
+static void test_a_date_far_ahead_counts_as_due(void **state)
+{
+    struct fixture *f = *state;
+    struct generation *g = look(f);
+    segment_set_checked(g->segments[0].segment, f->clock.now_ns / 1000000 + 100ull * EVERY_MS);
+    generation_unref(g);
+    assert_true(read_one(f) < EVERY_MS * 1000000ull);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         CASE(test_a_segment_is_read_no_faster_than_allowed),
         CASE(test_what_was_found_sound_is_left_alone_for_a_while),
+        CASE(test_a_date_far_ahead_counts_as_due),
     };
     return cmocka_run_group_tests_name("scrubber", tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* The operations that tell what tenants' requests have cost, month by month. */
 #include "base/scope.h"
 #include "limit/money.h"
+#include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
 #include "server/limits/cost_tally.h"
 #include "server/service/service.h"
@@ -51,7 +52,7 @@ static enum shoal_err has_tally(struct call *call)
 static enum shoal_err read_costs(struct call *call, const struct slice *tenants, size_t tenants_len,
                                  struct cost_page *out)
 {
-    const uint64_t now_s = call_now_s(call);
+    const uint64_t now_s = directory_time_s(call_directory(call), TIME_OF_QUOTAS);
     const size_t len = tenants_len * COST_MONTHS;
     struct catalog_ledger_entry *entries = arena_array(call->arena, len + 1, sizeof(*entries));
     out->list = arena_array(call->arena, len + 1, sizeof(*out->list));

@@ -8,6 +8,7 @@
 #include "server/background/tenant_sweep.h"
 #include "server/catalog/catalog_command.h"
 #include "server/directory/record_change.h"
+#include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
 #include "server/limits/cost_tally.h"
 #include "server/service/admin/erasure.h"
@@ -259,7 +260,7 @@ static size_t list_budgets(struct call *call, struct slice tenant, const struct 
                            struct catalog_ledger_entry out[BUDGETS_MAX])
 {
     static const enum limit_kind kinds[] = { LIMIT_TENANT, LIMIT_ORGANISATION };
-    const uint64_t now_s = call_now_s(call);
+    const uint64_t now_s = directory_time_s(call_directory(call), TIME_OF_QUOTAS);
     size_t len = 0;
     for (; len < COST_MONTHS; len++) {
         out[len] = cost_tally_entry(tenant, now_s, (unsigned)len, NULL);
