@@ -1,6 +1,7 @@
 """Draws features together in a cluster of two zones, against a model of what must be there:
 tenants, sleep, scheduled backups that are pruned, lost and older disks, new embedders, partitions,
-and disks that other programs fill. It needs root, for its own network and file systems.
+disks that other programs fill, disks that hang, crawl or fail, wrong clocks and slow providers. It
+needs root, for its own network and file systems.
 
 After each event the cluster has exactly the documents of the model. An event may lose writes only
 where the manual says so, only those since the last backup that the status called good, and only
@@ -14,7 +15,6 @@ SHOAL_TEST_KINDS="sleep lost_cluster" runs these events in the place of drawn on
 
 import collections
 import contextlib
-import datetime
 import itertools
 import os
 import random
@@ -24,8 +24,10 @@ import subprocess
 import time
 
 import pytest
+from chaos_sickness import Sickness, time_of
 from disk import holders
 from links import NOBODY, bridged, hardware_of, may_link
+from machine_faults import Machine
 from machines import Site, ask, cli, until
 from probes import Probe
 from test_embedder_change import DIMS, Embedders, vector_of
@@ -57,6 +59,8 @@ class ZonedSite(Site):
         node.data.with_suffix(".log").symlink_to(self.folder / f"{disk}.log")
         node.start = self.places[name].entered()(node.start)
         node.zone = NODES[name]
+        node.machine = Machine(self.folder / f"{disk}.machine")
+        node.env |= node.machine.env
         node.command += ["--zone", node.zone]
         return node
 
@@ -106,13 +110,13 @@ class Documents:
         return len(changed)
 
 
-class World:
+class World(Sickness):
     """Each method with a name in KINDS is one event."""
 
     KINDS = ("write", "write", "write", "delete_document", "delete_tenant", "erase_tenant",
              "revoke_key", "sleep", "sleep", "backup", "change_embedder", "change_embedder", "kill",
              "lost_disk", "lost_only_copy", "older_disk", "older_majority", "lost_sleeper",
-             "store_away", "lost_cluster", "partition", "full_disk")
+             "store_away", "lost_cluster", "partition", "full_disk", *Sickness.KINDS)
 
     def __init__(self, site, providers):
         self.site, self.providers = site, providers
@@ -617,10 +621,6 @@ class World:
         """Yields all kinds in a random order, again and again."""
         while True:
             yield from self.random.sample(self.KINDS, len(self.KINDS))
-
-
-def time_of(text):
-    return datetime.datetime.strptime(text, "%Y-%m-%dT%H:%M:%S%z").timestamp()
 
 
 def point_store(folder, zone, target):

@@ -37,7 +37,7 @@ class Probe(threading.Thread):
         if status == 507:
             return kinds >= {"disk_full", "read_only"}
         return bool(kinds & {"no_majority", "no_leader", "read_only", "shard_failed",
-                             "shard_unavailable", "catalog_unavailable"})
+                             "shard_unavailable", "catalog_unavailable", "disk_slow"})
 
     def run(self) -> None:
         while not self.ends.wait(1):

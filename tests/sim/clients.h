@@ -299,7 +299,13 @@ static struct write *begin_op(struct cluster *c, size_t shard, size_t gateway, s
                          .until = op.kind < SIM_CHANGES && draw(w, 300) ? RLOG_COMMITTED
                                                                         : RLOG_APPLIED };
     buf_release(&bytes);
-    try_write(t, 0);
+    if (w->provider_ns == 0 || op.kind != SIM_PUT) {
+        try_write(t, 0);
+        return t;
+    }
+    const uint64_t waits_ns = below(w, w->provider_ns);
+    t->until_ns += waits_ns;
+    after(w, waits_ns, try_write, t, 0);
     return t;
 }
 
@@ -458,7 +464,7 @@ static void on_read_call(void *arg, uint64_t life)
     if (life != call->to->life || process_holds(call->to, on_read_call, call, life)) {
         return;
     }
-    if (!r->is_open) {
+    if (!r->is_open || (t->session < SESSIONS && now_ns(r->world) < r->lag.until_ns)) {
         reply_read(call, SHOAL_EUNAVAILABLE);
     } else if (t->session == SESSIONS || !r->has_caught_up) {
         ask_leader(call, r->life);
@@ -540,9 +546,14 @@ static struct read *begin_read(struct cluster *c, size_t number, size_t gateway,
                         .since = session < SESSIONS ? c->seen[session][number]
                                                     : group_of(&c->world, shard->id)->acknowledged,
                         .gateway = gateway };
+    replica_set sick = 0;
+    for (size_t i = 0; i < r->pick.len; i++) {
+        sick |= (replica_set)is_sick(&c->processes[gateway], r->holders[i]) << i;
+    }
     const size_t first = session == SESSIONS && r->leader < r->pick.len
                              ? r->leader
-                             : replica_pick_first(&r->pick, SHARD_FETCH, 0, 0, now_ns(&c->world));
+                             : replica_pick_first(&r->pick, SHARD_FETCH, sick, 0,
+                                                  now_ns(&c->world));
     const uint64_t patience_ns = replica_pick_patience(&r->pick, SHARD_FETCH);
     ask_replica(t, first);
     if (patience_ns != UINT64_MAX) {

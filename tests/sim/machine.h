@@ -10,10 +10,18 @@
 #include "server/catalog/control/catalog_keeper.h"
 #include "server/catalog/control/membership.h"
 #include "server/directory/catalog_route.h"
+#include "server/directory/vitals_rule.h"
 
 #define SHARDS_MAX (GROUPS_MAX - 1)
 
 enum disk_state { DISK_SOUND, DISK_FULL, DISK_FAILS };
+
+/* The vitals of a process, as they were last told. */
+struct heard {
+    uint64_t at_ns;
+    struct disk_report disk;
+    int64_t clock;
+};
 
 struct process {
     struct world *world;
@@ -28,7 +36,14 @@ struct process {
     enum disk_state disk;
     uint64_t disk_ns; /* a write takes, at most */
     uint64_t held_ns; /* it is stopped until then */
+    uint64_t slow_ns; /* a write takes, beyond disk_ns */
+    uint64_t hung_ns; /* since when its disk hangs; 0: it does not */
+    int64_t ahead_ms; /* its clock */
     /* What it knows since it was started: */
+    struct disk_rule disk_rule;
+    struct time_rule time;
+    struct heard heard[PROCESSES];
+    uint64_t vitals_ns; /* when it next looks at them */
     struct catalog_node self;
     struct membership membership;
     struct catalog_keeper keeper;
@@ -154,7 +169,7 @@ static void process_fail(struct process *p)
 
 static uint64_t process_disk_ns(struct process *p)
 {
-    return MS / 5 + below(p->world, p->disk_ns);
+    return MS / 5 + p->slow_ns + below(p->world, p->disk_ns);
 }
 
 static enum shoal_err process_disk(struct process *p)
@@ -183,6 +198,14 @@ static bool process_holds(struct process *p, event_fn *run, void *arg, uint64_t 
     return true;
 }
 
+static bool process_syncs(struct process *p, event_fn *run, void *arg, uint64_t number)
+{
+    if (p->hung_ns != 0) {
+        after(p->world, 100 * MS, run, arg, number);
+    }
+    return p->hung_ns != 0 || process_holds(p, run, arg, number);
+}
+
 static uint64_t process_number(const struct process *p)
 {
     return p->number;
@@ -209,7 +232,11 @@ static void deliver(void *arg, uint64_t life)
     struct letter *l = arg;
     struct replica *r = replica_of(l->to, l->group);
     if (life == l->to->life && r->is_open && !process_holds(l->to, deliver, l, life)) {
-        (void)rlog_core_receive(&r->core, l->bytes);
+        struct raft_envelope m;
+        if (rlog_core_receive(&r->core, l->bytes) != SHOAL_ECONFLICT &&
+            raft_envelope_read(l->bytes, &m)) {
+            replica_lag_note(&r->lag, &m, r->state.applied, now_ns(r->world));
+        }
         replica_run(r);
     }
 }

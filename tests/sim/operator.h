@@ -102,6 +102,7 @@ static void give_new_disk(struct cluster *c, struct process *p)
     catalog_route_release(&p->route);
     p->cluster = 0;
     p->is_blank = true;
+    p->time = (struct time_rule){ .trusted = 0 };
     (void)snprintf(p->identity, sizeof(p->identity), "%08x00000001", ++c->numbers);
 }
 

@@ -5,7 +5,7 @@
 #ifndef SHOAL_TESTS_SIM_PROCESS_H
 #define SHOAL_TESTS_SIM_PROCESS_H
 
-#include "tests/sim/machine.h"
+#include "tests/sim/vitals.h"
 
 #include "server/catalog/catalog_plan.h"
 #include "server/catalog/catalog_replicas.h"
@@ -75,6 +75,8 @@ static void gossip(struct process *p)
     }
     tell_addresses(p, other);
     tell_addresses(other, p);
+    tell_vitals(p, other);
+    tell_vitals(other, p);
     if (catalog_is_worth_fetching(p->map, other->map->epoch)) {
         (void)offer(p, other->map);
     }
@@ -375,6 +377,7 @@ static void look(void *arg, uint64_t life)
     follow_catalog(p);
     renew_lease(p);
     probe_links(p);
+    look_at_vitals(p);
     tell_catalog(p);
     look_at_catalog(p);
     look_at_shards(p);
@@ -421,6 +424,7 @@ static void process_start(struct process *p)
     p->is_up = true;
     p->disk = DISK_SOUND;
     p->book.len = 0;
+    start_vitals(p);
     memset(p->links, 0, sizeof(p->links));
     p->links[p->number] = (p->life + 1) << 32;
     p->membership = (struct membership){ .name = p->name,

@@ -90,6 +90,32 @@ static void move_beside_dead(struct cluster *c, struct process *p)
     }
 }
 
+/* Only one clock is wrong at a time, though others may still have heard of the one before. */
+static void sicken(struct cluster *c, struct process *p)
+{
+    struct world *w = &c->world;
+    const uint64_t kind = below(w, 6);
+    const uint64_t slow_ns = draw(w, 300) ? 0 : below(w, 3000 * MS);
+    tell(w, "process %zu has sickness %" PRIu64 ", %" PRIu64 " ms", p->number, kind, slow_ns / MS);
+    switch (kind) {
+    case 0: p->hung_ns = p->hung_ns == 0 ? now_ns(w) : 0; break;
+    case 1: p->slow_ns = slow_ns; break;
+    case 2:
+        for (size_t i = 0; i < PROCESSES; i++) {
+            c->processes[i].slow_ns = slow_ns / 2;
+        }
+        break;
+    case 3: p->disk = DISK_FAILS; break;
+    case 4:
+        for (size_t i = 0; i < PROCESSES; i++) {
+            c->processes[i].ahead_ms = 0;
+        }
+        p->ahead_ms = (draw(w, 500) ? 400 : -400) * INT64_C(86400000);
+        break;
+    default: w->provider_ns = 4 * slow_ns; break;
+    }
+}
+
 /* The first so many kinds of trouble need no operator. */
 #define FAULTS 9
 
@@ -97,6 +123,10 @@ static void disturb(struct cluster *c)
 {
     struct world *w = &c->world;
     struct process *p = &c->processes[below(w, PROCESSES)];
+    if (w->sickens && draw(w, 600)) {
+        sicken(c, p);
+        return;
+    }
     switch (below(w, w->reverts_a_disk ? FAULTS : 16)) {
     case 0:
     case 1: cut_links(c); break;
@@ -145,10 +175,13 @@ static void heal(struct cluster *c)
     c->healed_ns = now_ns(w);
     memset(w->is_cut, 0, sizeof(w->is_cut));
     w->lost = 0;
+    w->provider_ns = 0;
     w->delay_ns = 2 * MS;
     for (size_t i = 0; i < PROCESSES; i++) {
         c->processes[i].disk = DISK_SOUND;
         c->processes[i].disk_ns = 2 * MS;
+        c->processes[i].slow_ns = 0;
+        c->processes[i].hung_ns = 0;
     }
 }
 
@@ -274,6 +307,9 @@ static const char *what_is_missing(struct cluster *c)
             catalog_shard_moves(&m->group.seats)) {
             return "a copy of the catalog";
         }
+        if (p->disk_rule.own.verdict != DISK_QUICK || n->is_full) {
+            return "the return of a sick node";
+        }
     }
     if (m->cluster_version != CLUSTER_VERSION_OWN || m->fences_len > 0) {
         return "the cluster version, or the end of a drop";
@@ -398,20 +434,24 @@ static void check_all(struct cluster *c)
 }
 
 struct outcome {
-    size_t acknowledged, reads, restored, alone, diverged, undecided;
+    size_t acknowledged, reads, restored, alone, diverged, undecided, sick;
     struct counts counts;
     uint64_t trace;
 };
 
 static uint64_t running; /* the seed of the cluster under way; 0: none is */
 
-/* Without faults the only trouble is an older disk. Otherwise one cluster in four has that. */
-static struct outcome run(uint64_t seed, bool has_faults)
+/* With faults one cluster in four also has an older disk. Sickness comes beside other faults. */
+enum trouble { OLDER_DISK, ANY_FAULTS, SICKNESS };
+
+static struct outcome run(uint64_t seed, enum trouble trouble)
 {
+    const bool has_faults = trouble != OLDER_DISK;
     running = seed;
     struct cluster *c = cluster_new(seed);
     struct outcome out = { 0 };
-    c->world.reverts_a_disk = !has_faults || draw(&c->world, 250);
+    c->world.reverts_a_disk = !has_faults || (trouble == ANY_FAULTS && draw(&c->world, 250));
+    c->world.sickens = trouble == SICKNESS;
     create_collection(c, 0);
     create_collection(c, 1);
     be_client(c, 0);
@@ -446,6 +486,7 @@ static struct outcome run(uint64_t seed, bool has_faults)
     out.restored = c->world.restored;
     out.alone = c->world.alone;
     out.diverged = c->world.diverged;
+    out.sick = c->world.sick;
     out.trace = c->world.trace;
     cluster_free(c);
     running = 0;
@@ -461,7 +502,7 @@ static void test_a_cluster_loses_nothing_whatever_happens(void **state)
     struct outcome all = { 0 };
     (void)state;
     for (uint64_t i = 0; i < seeds; i++) {
-        const struct outcome one = run(test_seed() + i, true);
+        const struct outcome one = run(test_seed() + i, ANY_FAULTS);
         all.acknowledged += one.acknowledged;
         all.reads += one.reads;
         all.counts.kills += one.counts.kills;
@@ -501,16 +542,97 @@ static void test_replicas_that_differ_after_an_older_disk_are_mended(void **stat
     uint64_t i = 0;
     (void)state;
     for (; i < seeds || (diverged == 0 && i < 20); i++) {
-        diverged += run(test_seed() + i, false).diverged;
+        diverged += run(test_seed() + i, OLDER_DISK).diverged;
     }
     printf("%" PRIu64 " older disks, %zu replicas put aside\n", i, diverged);
     assert_true(diverged > 0);
 }
 
+static void test_sick_nodes_and_wrong_clocks_lose_nothing(void **state)
+{
+    const char *given = getenv("SHOAL_SIM_SEEDS");
+    const uint64_t seeds = given == NULL ? test_rounds(3, 20) : 1 + (strtoull(given, NULL, 10) / 4);
+    struct outcome all = { 0 };
+    (void)state;
+    for (uint64_t i = 0; i < seeds; i++) {
+        const struct outcome one = run(test_seed() + i, SICKNESS);
+        all.acknowledged += one.acknowledged;
+        all.reads += one.reads;
+        all.sick += one.sick;
+    }
+    printf("%" PRIu64 " clusters, %zu sick nodes, %zu writes acknowledged, %zu reads\n", seeds,
+           all.sick, all.acknowledged, all.reads);
+    assert_true(all.sick > 0 || seeds < 10);
+}
+
+/* Returns a cluster without any trouble. */
+static struct cluster *whole_cluster(void)
+{
+    struct cluster *c = cluster_new(test_seed());
+    create_collection(c, 0);
+    create_collection(c, 1);
+    wait_until_whole(c);
+    return c;
+}
+
+static struct process *leader_process(struct cluster *c, uint64_t group)
+{
+    size_t i = 0;
+    while (!leads(replica_of(&c->processes[i], group))) {
+        assert_true(++i < PROCESSES);
+    }
+    return &c->processes[i];
+}
+
+static void test_a_leader_whose_disk_hangs_is_replaced(void **state)
+{
+    (void)state;
+    for (int is_shard = 0; is_shard < 2; is_shard++) {
+        struct cluster *c = whole_cluster();
+        const uint64_t group = is_shard ? shard_at(c->processes, 0)->id : CATALOG_GROUP;
+        struct process *hung = leader_process(c, group);
+        hung->hung_ns = now_ns(&c->world);
+        (void)begin_write(c, 0, 0);
+        run_for(c, 12000 * MS);
+        const struct write *t = begin_write(c, 0, hung->number);
+        run_for(c, 3000 * MS);
+        assert_true(t->is_acknowledged);
+        assert_ptr_not_equal(leader_process(c, group), hung);
+        assert_true(catalog_map_identity(newest_map(c), hung->identity)->is_full);
+        heal(c);
+        wait_until_whole(c);
+        check_all(c);
+        cluster_free(c);
+    }
+}
+
+static void test_no_lead_moves_when_all_disks_are_slow(void **state)
+{
+    struct cluster *c = whole_cluster();
+    const struct group *g = group_of(&c->world, shard_at(c->processes, 0)->id);
+    const size_t terms = g->leaders_len;
+    (void)state;
+    for (size_t i = 0; i < PROCESSES; i++) {
+        c->processes[i].slow_ns = 2500 * MS;
+    }
+    for (size_t i = 0; i < 10; i++) {
+        (void)begin_write(c, 0, i % PROCESSES);
+        run_for(c, 3000 * MS);
+    }
+    assert_int_equal(g->leaders_len, terms);
+    assert_int_equal(c->world.sick, 0);
+    struct process *dead = leader_process(c, g->id);
+    c->world.keeps_nodes = dead->is_kept_down = true;
+    process_kill(dead);
+    run_for(c, 60000 * MS); /* Each vote takes longer than the timeout of an election. */
+    assert_true(g->leaders_len > terms);
+    cluster_free(c);
+}
+
 static void test_a_seed_repeats_itself(void **state)
 {
     (void)state;
-    assert_int_equal(run(test_seed(), true).trace, run(test_seed(), true).trace);
+    assert_int_equal(run(test_seed(), ANY_FAULTS).trace, run(test_seed(), ANY_FAULTS).trace);
 }
 
 static int open_farm(void **state)
@@ -554,6 +676,9 @@ int main(void)
         cmocka_unit_test_teardown(test_a_cluster_loses_nothing_whatever_happens, tell_seed),
         cmocka_unit_test_teardown(test_replicas_that_differ_after_an_older_disk_are_mended,
                                   tell_seed),
+        cmocka_unit_test_teardown(test_sick_nodes_and_wrong_clocks_lose_nothing, tell_seed),
+        cmocka_unit_test(test_a_leader_whose_disk_hangs_is_replaced),
+        cmocka_unit_test(test_no_lead_moves_when_all_disks_are_slow),
         cmocka_unit_test_teardown(test_a_seed_repeats_itself, tell_seed),
     };
     /* An assertion of the cores raises it in this thread, so the handler may call anything. */

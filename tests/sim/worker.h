@@ -3,6 +3,7 @@
 #ifndef SHOAL_TESTS_SIM_WORKER_H
 #define SHOAL_TESTS_SIM_WORKER_H
 
+#include "server/node/replica_lag.h"
 #include "tests/sim/points.h"
 #include "tests/sim/world.h"
 
@@ -38,6 +39,7 @@ struct replica {
     bool is_forced;          /* it is on its way to go on alone */
     uint64_t life;           /* what was begun in an earlier one has no end */
     struct rlog_core core;
+    struct replica_lag lag;
     uint64_t alarm_ns;
     struct log_batch write;
     struct rlog_todo work;
@@ -71,6 +73,8 @@ static void process_fail(struct process *p);
 static uint64_t process_link_epoch(void *replica, uint64_t member);
 /* Whether the process is stopped; the event comes again when it goes on. */
 static bool process_holds(struct process *p, event_fn *run, void *arg, uint64_t number);
+/* As process_holds, for an event that also waits while the disk hangs. */
+static bool process_syncs(struct process *p, event_fn *run, void *arg, uint64_t number);
 
 static inline void replica_run(struct replica *r);
 static inline void open_again(void *arg, uint64_t life);
@@ -171,7 +175,7 @@ static inline void write_batch(struct replica *r)
 static inline void end_write(void *arg, uint64_t life)
 {
     struct replica *r = arg;
-    if (life != r->life || process_holds(r->process, end_write, r, life)) {
+    if (life != r->life || process_syncs(r->process, end_write, r, life)) {
         return;
     }
     const enum shoal_err rc = process_disk(r->process);
@@ -371,7 +375,7 @@ static inline void do_work(struct replica *r, enum shoal_err rc)
 static inline void end_work(void *arg, uint64_t life)
 {
     struct replica *r = arg;
-    if (life == r->life && !process_holds(r->process, end_work, r, life)) {
+    if (life == r->life && !process_syncs(r->process, end_work, r, life)) {
         do_work(r, process_disk(r->process));
         replica_run(r);
     }
@@ -403,7 +407,7 @@ static inline void end_describe(void *arg, uint64_t life)
     struct buf text;
     struct buf data;
     uint64_t applied = r->state.applied;
-    if (life != r->life || process_holds(r->process, end_describe, r, life)) {
+    if (life != r->life || process_syncs(r->process, end_describe, r, life)) {
         return;
     }
     const enum shoal_err rc = process_disk(r->process);
@@ -444,7 +448,7 @@ static inline enum shoal_err fetch_shard(struct replica *r)
 static inline void end_fetch(void *arg, uint64_t life)
 {
     struct replica *r = arg;
-    if (life != r->life || process_holds(r->process, end_fetch, r, life)) {
+    if (life != r->life || process_syncs(r->process, end_fetch, r, life)) {
         return;
     }
     enum shoal_err rc = process_disk(r->process);

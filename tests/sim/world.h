@@ -98,6 +98,9 @@ struct world {
     size_t alone;                      /* members that went on without the other one of two */
     bool reverts_a_disk;               /* That is its operator's only deed. */
     bool keeps_nodes;                  /* Silent nodes are not given up. */
+    bool sickens;                      /* Disks hang and crawl, clocks step, providers are slow. */
+    uint64_t provider_ns;              /* A write waits for its vectors, at most. */
+    size_t sick;                       /* verdicts */
     size_t diverged;                   /* replicas that were put aside for that */
 };
 
