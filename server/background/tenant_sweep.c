@@ -2,6 +2,7 @@
 
 #include "base/scope.h"
 #include "server/backup/backups.h"
+#include "server/gateway/gateway_fence.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/service/service.h"
 #include "shard/filter/filter.h"
@@ -60,6 +61,7 @@ enum shoal_err tenant_sweep_collection(struct call *call, struct slice tenant,
                                        uint64_t *points, struct errbuf *why)
 {
     SCOPED(collection_unref) struct collection *c = NULL;
+    TRY(gateway_await_copy(call->gateway, name, 0, why)); /* It may yet bring points. */
     enum shoal_err rc = gateway_wake(gateway_parts(call->gateway), name, GATEWAY_WRITES,
                                      call->ctx.deadline_ns, why);
     rc = rc == SHOAL_OK ? gateway_collection(call->gateway, name, &c, why) : rc;

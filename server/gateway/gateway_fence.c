@@ -92,3 +92,26 @@ enum shoal_err gateway_await_fences(struct gateway *g, struct slice name, uint64
     }
     return rc;
 }
+
+/* The mark stands before all that users have given. A restored collection keeps it as a warning. */
+static bool is_being_filled(const struct catalog_collection *c)
+{
+    const char *mark = c == NULL ? NULL : strstr(c->settings, "\"copier\":");
+    return mark != NULL && mark < strstr(c->settings, "\"given\":") && !c->shards[0].restored;
+}
+
+enum shoal_err gateway_await_copy(struct gateway *g, struct slice name, uint64_t deadline_ns,
+                                  struct errbuf *why)
+{
+    for (;;) {
+        SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(g);
+        if (!is_being_filled(catalog_map_resolve(m, name))) {
+            return SHOAL_OK;
+        }
+        if (deadline_ns == 0 || gateway_wait_map(g, m->epoch, deadline_ns) != SHOAL_OK) {
+            return err_set(why, SHOAL_EUNAVAILABLE,
+                           "init_from is still filling `%.*s`; repeat when it has finished",
+                           (int)name.len, name.data);
+        }
+    }
+}

@@ -3,6 +3,7 @@
 #include "base/digest.h"
 #include "base/warning.h"
 #include "server/gateway/gateway_config.h"
+#include "server/gateway/gateway_fence.h"
 #include "server/service/operation_id.h"
 
 #include <assert.h>
@@ -59,6 +60,9 @@ enum shoal_err call_collection(struct call *call, struct collection **out)
         rc = caller_collection(call->caller, call->gateway, name, &call->collection, &call->why);
         if (rc == SHOAL_OK && call->options.tenant.len > 0) {
             rc = caller_narrow(call->options.tenant, call->arena, &call->collection, &call->why);
+        }
+        if (rc == SHOAL_OK && call->operation->right == NEEDS_WRITE) {
+            rc = gateway_await_copy(call->gateway, name, 0, &call->why); /* It may be that new. */
         }
     }
     if (rc == SHOAL_OK && call->collection->has_readers &&

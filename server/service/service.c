@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/scope.h"
 #include "limit/loans.h"
+#include "server/gateway/gateway_fence.h"
 #include "server/gateway/gateway_session.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/limits/cost_tally.h"
@@ -261,6 +262,19 @@ static enum shoal_err wake(struct call *call)
                                : SHOAL_EBUSY;
 }
 
+/* A collection can be dropped or replaced during its copy, which then fails. */
+static enum shoal_err await_copy(struct call *call)
+{
+    const struct slice name = call_collection_name(call);
+    if (name.len == 0 || has_flag(call, OPERATION_READS | OPERATION_LETS_SLEEP) ||
+        gateway_await_copy(call->gateway, name, 0, NULL) == SHOAL_OK) {
+        return SHOAL_OK;
+    }
+    return call_may_wait(call)
+               ? gateway_await_copy(call->gateway, name, call->ctx.deadline_ns, &call->why)
+               : SHOAL_EBUSY;
+}
+
 /* If the collection cannot be had, the work says why. */
 static enum shoal_err warn_of_backlog(struct call *call)
 {
@@ -280,6 +294,7 @@ static enum shoal_err try_work(struct call *call, service_work_fn *work)
 {
     const struct service_config *config = &call->service->config;
     TRY(wake(call));
+    TRY(await_copy(call));
     /* The operations that take a consistency are those that read points or documents. */
     if ((call->operation->options & OPTION_CONSISTENCY) != 0 && config->before_read != NULL) {
         call->warning = NULL; /* of an earlier run */

@@ -345,9 +345,31 @@ static enum shoal_err restore_shards(struct recovering *r, struct errbuf *why)
 
 /* --- all of it -------------------------------------------------------------------------------- */
 
-static enum shoal_err install(struct recovering *r, struct errbuf *why)
+/* The new collection has its settings from the start, so it would lift later protection. */
+static enum shoal_err check_plan(const struct recovering *r, struct slice settings,
+                                 struct errbuf *why)
+{
+    struct recovering again = {
+        .s = r->s, .name = r->name, .from = r->from, .settings = buf_make(SETTINGS_TEXT_MAX)
+    };
+    struct catalog_create create = { .shards_len = 0 };
+    TRY(directory_confirm(r->s->config.directory, r->deadline_ns, why));
+    SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(r->s->config.directory);
+    enum shoal_err rc = plan_collection(&again, m, &create, why);
+    if (rc == SHOAL_OK && !slice_equal(create.settings, settings)) {
+        rc = err_set(why, SHOAL_ECONFLICT,
+                     "the collection's protection has changed meanwhile; nothing is restored");
+    }
+    buf_release(&again.settings);
+    return rc;
+}
+
+static enum shoal_err install(struct recovering *r, struct slice settings, struct errbuf *why)
 {
     enum shoal_err rc = restore_shards(r, why);
+    if (rc == SHOAL_OK && r->shard == SNAPSHOT_WHOLE && !r->wakes) {
+        rc = check_plan(r, settings, why);
+    }
     rc = rc == SHOAL_OK ? gateway_check_drop(r->s->config.gateway, r->name, why) : rc;
     if (rc != SHOAL_OK) {
         goto give_up;
@@ -379,7 +401,7 @@ static enum shoal_err recover(struct recovering *r, const char *path, struct sli
     }
     snapshots__pending_begin(r->s, &r->pending);
     enum shoal_err rc = step_prepare(r, &create, why);
-    rc = rc == SHOAL_OK ? install(r, why) : rc;
+    rc = rc == SHOAL_OK ? install(r, create.settings, why) : rc;
     snapshots__pending_end(r->s, &r->pending);
     return rc;
 }

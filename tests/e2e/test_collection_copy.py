@@ -241,3 +241,20 @@ def test_a_failed_copy_leaves_a_newer_collection_of_the_same_name_alone(cluster,
         assert [p["id"] for p in a.ok("POST", f"{path}/points/scroll", {})["points"]] == [9]
         refused(reply, 409, "deleted, replaced or split meanwhile")
         assert a.ok("GET", "/collections")["collections"][0]["name"] == name
+
+
+def test_writes_wait_for_the_copy_at_every_gateway(cluster):
+    a, b = cluster
+    path = "/collections/copy/points"
+    later = {"points": [{"id": 0, "vector": {}, "payload": {"is_later": True}}]}
+    with ThreadPoolExecutor() as pool:
+        copying = pool.submit(b.ok, "PUT", "/collections/copy",
+                              {"init_from": {"collection": "source"}})
+        until(lambda: a.ok("GET", "/collections/copy/exists")["exists"], [a, b])
+        refused(a.call("PUT", f"{path}?timeout=1", later), 503, "init_from is still filling")
+        deleting = pool.submit(a.ok, "POST", f"{path}/delete?wait=true", {"points": [1]})
+        a.ok("PUT", f"{path}?wait=true", later)
+        copying.result()
+        deleting.result()
+    assert [p["payload"] for p in a.ok("POST", f"{path}/scroll", {})["points"]] == [
+        {"is_later": True}]

@@ -12,6 +12,7 @@ import subprocess
 import tarfile
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from disk import paths_below
@@ -458,3 +459,22 @@ def test_qdrant_client(server):
     assert client.delete_full_snapshot(full.name)
     assert client.delete_snapshot("c", made.name)
     assert client.list_snapshots("c") == []
+
+
+def test_a_restore_lifts_no_protection_that_is_set_meanwhile(tmp_path):
+    """The restore notes the file's sum after its plan, and then waits for the silent node."""
+    with Shoald(tmp_path / "a") as a:
+        a.ok("PUT", C, {"vectors": {"size": DIM, "distance": "Dot"}})
+        name = a.ok("POST", f"{C}/snapshots")["name"]
+        file, noted = sorted(a.data.glob(f"snapshots/**/{name}*"))
+        noted.unlink()
+        with Shoald(tmp_path / "b", roles="node", join=a.nng) as b:
+            a.ok("PUT", "/collections/other", {})  # This raises the cluster's version.
+            with b.standing_still(), ThreadPoolExecutor() as pool:
+                restoring = pool.submit(a.call, "PUT", f"{C}/snapshots/recover",
+                                        {"location": file.as_uri()})
+                until(noted.exists, [a])
+                a.ok("PATCH", C, {"local_only": True})
+                status, reply = restoring.result()
+            assert status == 200 or "protection has changed" in str(reply)
+            assert "'local_only': True" in str(a.ok("GET", C))
