@@ -113,6 +113,7 @@ enum shoal_err collection_new(const struct collection_config *config, struct col
     c->drops_originals = config->drops_originals;
     c->has_readers = config->has_readers;
     c->takes_readers = config->takes_readers;
+    c->has_joint_readers = config->has_joint_readers;
     c->shards_len = config->shards_len;
     c->shards = mem_calloc(config->shards_len, sizeof(*c->shards));
     c->groups = mem_calloc(config->shards_len, sizeof(*c->groups));

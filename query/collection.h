@@ -52,7 +52,7 @@ struct collection_source {
      * for the next change, but not for long. NULL: there is none any more. */
     struct collection *(*renew)(void *arg, const char *name, uint64_t deadline_ns);
     /* Returns when the collection takes readers (readers.h). NULL: it needs no preparation. */
-    enum shoal_err (*enable_readers)(void *arg, const char *name, struct errbuf *why);
+    enum shoal_err (*enable_readers)(void *arg, const char *name, bool joint, struct errbuf *why);
     /* May refuse a write before any shard gets it. NULL: all are admitted. */
     enum shoal_err (*admit)(void *arg, const struct collection *c, const struct query_context *ctx,
                             const struct op *op, struct errbuf *why);
@@ -83,6 +83,7 @@ struct collection {
     bool drops_originals;              /* Uploaded files are not kept beside their text. */
     bool has_readers;                  /* Callers are held to the readers of its points. */
     bool takes_readers;                /* Every gateway does that, so readers may be written. */
+    bool has_joint_readers;            /* Some point may have a joint list (readers.h). */
     struct zone_set zones;             /* where its data may go */
     struct access_rules *access_rules; /* NULL: none; a part borrows those of the whole */
     struct collection_source source;
@@ -97,7 +98,7 @@ struct collection_config {
     struct slice name;
     struct slice embedder, query_prefix, passage_prefix, fingerprint;
     struct slice standby, standby_query_prefix, standby_passage_prefix, standby_fingerprint;
-    bool local_only, drops_originals, has_readers, takes_readers;
+    bool local_only, drops_originals, has_readers, takes_readers, has_joint_readers;
     struct slice access_rules; /* as access_rules.h reads them; empty: none */
     struct zone_set zones;
     const struct schema *schema;
@@ -128,6 +129,7 @@ static inline void collection_share_models(struct collection *part, const struct
     part->drops_originals = whole->drops_originals;
     part->has_readers = whole->has_readers;
     part->takes_readers = whole->takes_readers;
+    part->has_joint_readers = whole->has_joint_readers;
     part->access_rules = whole->access_rules;
 }
 

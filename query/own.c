@@ -182,7 +182,8 @@ static enum shoal_err take_restriction(struct collection_own *own, const void *r
         own->names_len = r->names_len;
         own->rules = r->rules;
         const struct access_caller who = caller_of(own);
-        if (readers_filter(names, r->names_len, &own->arena, &parts[0]) != SHOAL_OK ||
+        if (readers_filter(names, r->names_len, r->has_joint_readers, &own->arena, &parts[0]) !=
+                SHOAL_OK ||
             access_rules_filter(r->rules, &who, &own->arena, &parts[2]) != SHOAL_OK) {
             return SHOAL_ENOMEM;
         }

@@ -35,6 +35,7 @@ struct own_restriction {
     const struct slice *names;
     size_t names_len;
     const struct access_rules *rules; /* the collection's; they count with `by_readers` */
+    bool has_joint_readers;           /* as the collection says */
 };
 /* As collection_confine, for the points that the restriction lets through. It is copied. */
 SHOAL_MUST_CHECK enum shoal_err collection_restrict(struct collection *whole,

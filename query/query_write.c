@@ -517,16 +517,17 @@ static enum shoal_err write_with_readers(const struct collection *c,
                                          struct write_terms terms, struct query_written *out,
                                          struct errbuf *why)
 {
-    bool names_some = false;
+    struct readers_written readers;
     *out = (struct query_written){ 0 };
-    enum shoal_err rc = readers_prepare_op(&op, ctx->arena, &names_some, why);
+    enum shoal_err rc = readers_prepare_op(&op, ctx->arena, &readers, why);
     if (rc == SHOAL_OK && c->source.admit != NULL) {
         rc = c->source.admit(c->source.arg, c, ctx, &op, why);
     }
-    if (rc == SHOAL_OK && names_some && !c->takes_readers && c->source.enable_readers != NULL) {
-        rc = c->source.enable_readers(c->source.arg, c->name, why);
+    if (rc == SHOAL_OK && readers.some && c->source.enable_readers != NULL &&
+        (!c->takes_readers || (readers.joint && !c->has_joint_readers))) {
+        rc = c->source.enable_readers(c->source.arg, c->name, readers.joint, why);
     }
-    terms.until = names_some ? SHARD_VISIBLE : terms.until;
+    terms.until = readers.some ? SHARD_VISIBLE : terms.until;
     return rc == SHOAL_OK ? write_owned(c, ctx, &op, terms, out, why) : rc;
 }
 

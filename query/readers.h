@@ -4,6 +4,10 @@
  * that member is open to everybody who may read the collection. Filters cannot tell an empty list
  * from a missing one, so an empty list is stored as ["nobody"], a name that no caller can have.
  *
+ * A payload that is written with further lists in "_rule_readers" gets a joint list instead of both
+ * members: its own names begin with "and1:", those that all further lists have with "and2:", and a
+ * reader needs one of each. To earlier releases a joint list names nobody.
+ *
  * This file checks what is written, and makes the condition that own.h enforces.
  *
  * Threads: pure functions. */
@@ -16,6 +20,9 @@
 
 #define READERS_USER "user:"
 #define READERS_GROUP "group:"
+#define READERS_OF_RULES "_rule_readers"
+#define READERS_FIRST "and1:"
+#define READERS_SECOND "and2:"
 #define READERS_TENANT "tenant" /* the member that names a point's tenant */
 #define READERS_NOBODY "[\"nobody\"]"
 /* A point of a document that has lost all but its readers begins so (documents_write.h). */
@@ -30,12 +37,17 @@ SHOAL_MUST_CHECK enum shoal_err readers_check_name(struct slice name, struct err
 /* Checks a list of names. SHOAL_EVALIDATION. */
 SHOAL_MUST_CHECK enum shoal_err readers_check(struct json_value list, struct errbuf *why);
 /* Makes the condition for the points that a caller with these names may read. It borrows the
- * names. SHOAL_ENOMEM. */
+ * names. Without `has_joint` it is cheaper, and closes points with joint lists. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err readers_filter(const struct slice *names, size_t len,
-                                               struct arena *arena, const struct filter **out);
+                                               bool has_joint, struct arena *arena,
+                                               const struct filter **out);
+
+struct readers_written {
+    bool some, joint;
+};
 /* Checks the readers that an op writes, and gives it their stored form, in the arena.
  * SHOAL_EVALIDATION, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err readers_prepare_op(struct op *op, struct arena *arena,
-                                                   bool *names_some, struct errbuf *why);
+                                                   struct readers_written *out, struct errbuf *why);
 
 #endif

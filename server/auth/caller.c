@@ -117,8 +117,10 @@ static enum shoal_err confine(const struct caller *c, const struct caller_grant 
                               bool by_readers, struct collection *whole, struct collection **out,
                               struct errbuf *why)
 {
-    const struct own_restriction r = { grant->filter, by_readers, c->readers, c->readers_len,
-                                       whole->access_rules };
+    const struct own_restriction r = {
+        grant->filter,  by_readers,          c->readers,
+        c->readers_len, whole->access_rules, whole->has_joint_readers
+    };
     *out = whole;
     enum shoal_err rc = grant->own.len > 0 ? collection_confine(whole, grant->own, out, why)
                                            : SHOAL_OK;

@@ -362,6 +362,7 @@ enum shoal_err settings_print(const struct collection_settings *s, struct buf *o
                       KV_IF(s->created_s != 0, KV("created_s", s->created_s)),
                       KV_IF(s->copier != 0, KV("copier", s->copier)),
                       KV_IF(s->has_readers, KV("takes_readers", s->takes_readers)),
+                      KV_IF(s->has_joint_readers, KV_BOOL("joint_readers", true)),
                       KV_IF(a->rules.len > 0, KV_RAW("access_rules", a->rules)),
                       KV_IF(a->stamps.len > 0, KV_RAW("access_stamps", a->stamps)),
                       KV_IF(a->marks.len > 0, KV_RAW("access_marks", a->marks)),
@@ -390,6 +391,7 @@ static enum shoal_err read_members(struct json_reader *r, struct json_value root
     TRY(json_read_record(r, given, &collection_table, out));
     out->has_readers = json_get(root, "takes_readers", &member);
     out->takes_readers = json_is_true(root, "takes_readers");
+    out->has_joint_readers = json_is_true(root, "joint_readers");
     out->access.has_erased = json_is_true(root, "has_erased");
     for (size_t i = 0; i < sizeof(own_keys) / sizeof(own_keys[0]); i++) {
         if (json_get(root, own_keys[i].name, &member)) {

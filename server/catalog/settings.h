@@ -241,7 +241,7 @@ struct collection_settings {
      * never been one. It stands beside what was given, so no client sets or sees it. */
     struct slice backlog_key;
     /* These stand beside what was given, too; server/gateway/collection_readers.h sets them. */
-    bool has_readers, takes_readers;
+    bool has_readers, takes_readers, has_joint_readers;
     struct access_settings access;
     uint64_t copier; /* So does this mark of server/background/unfinished_copy.h; 0: it is none. */
 };

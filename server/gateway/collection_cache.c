@@ -151,12 +151,12 @@ static struct collection *renew(void *arg, const char *name, uint64_t deadline_n
                : NULL;
 }
 
-static enum shoal_err enable_readers(void *arg, const char *name, struct errbuf *why)
+static enum shoal_err enable_readers(void *arg, const char *name, bool joint, struct errbuf *why)
 {
     struct collection_cache *cache = arg;
     SCOPED(collection_unref) struct collection *c = NULL;
     TRY(collection_cache_get(cache, slice_from_str(name), &c, NULL, why));
-    return collection_enable_readers(cache->config, c, why);
+    return collection_enable_readers(cache->config, c, joint, why);
 }
 
 static enum shoal_err admit(void *arg, const struct collection *c, const struct query_context *ctx,
@@ -209,6 +209,7 @@ static enum shoal_err make_collection(struct collection_cache *cache, const stru
         .local_only = settings.local_only,
         .has_readers = settings.has_readers,
         .takes_readers = settings.takes_readers,
+        .has_joint_readers = settings.has_joint_readers,
         .access_rules = settings.access.rules,
         .zones = c->zones,
         .drops_originals = !settings.keep_originals &&

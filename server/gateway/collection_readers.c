@@ -21,31 +21,40 @@ static enum shoal_err create_index(const struct collection *c, const struct cloc
     return query_write(c, &ctx, &op, SHARD_VISIBLE, &written, why);
 }
 
-static enum shoal_err set_flags(void *is_known_to_all, struct collection_settings *s,
-                                struct arena *arena, struct errbuf *why)
+struct readers_flags {
+    bool is_known_to_all, joint;
+};
+
+static enum shoal_err set_flags(void *arg, struct collection_settings *s, struct arena *arena,
+                                struct errbuf *why)
 {
+    const struct readers_flags *flags = arg;
     (void)arena;
     (void)why;
-    s->takes_readers = s->takes_readers || (s->has_readers && *(const bool *)is_known_to_all);
+    s->takes_readers = s->takes_readers || (s->has_readers && flags->is_known_to_all);
+    s->has_joint_readers = s->has_joint_readers || flags->joint;
     s->has_readers = true;
     return SHOAL_OK;
 }
 
 enum shoal_err collection_enable_readers(const struct gateway_config *g, const struct collection *c,
-                                         struct errbuf *why)
+                                         bool joint, struct errbuf *why)
 {
     const struct slice name = slice_from_str(c->name);
     const uint64_t deadline_ns = clock_mono_ns(g->clock) + ENABLE_MS * NS_PER_MS;
+    struct readers_flags flags = { .joint = joint };
     if (c->takes_readers) {
-        return SHOAL_OK;
+        return joint ? collection_change(g->directory, name, set_flags, &flags, deadline_ns, why)
+                     : SHOAL_OK;
     }
     if (directory_require(g->directory, CLUSTER_0_4, "readers", why) != SHOAL_OK) {
         return SHOAL_EUNAVAILABLE;
     }
     TRY(create_index(c, g->clock, deadline_ns, why));
-    TRY(collection_change(g->directory, name, set_flags, &(bool){ false }, deadline_ns, why));
+    TRY(collection_change(g->directory, name, set_flags, &flags, deadline_ns, why));
     if (!directory_is_alone(g->directory)) {
         clock_pause_until(g->clock, clock_mono_ns(g->clock) + DIRECTORY_AGE_MAX_MS * NS_PER_MS);
     }
-    return collection_change(g->directory, name, set_flags, &(bool){ true }, deadline_ns, why);
+    flags.is_known_to_all = true;
+    return collection_change(g->directory, name, set_flags, &flags, deadline_ns, why);
 }

@@ -124,6 +124,23 @@ def test_points_that_are_copied_stay_closed(c, drive, rig, tmp_path):
         "s/open/menu.txt", "elsewhere.txt"}
 
 
+def test_a_copy_keeps_both_the_rule_and_the_list(c, rig, tmp_path):
+    def readers(name):
+        return [groups for groups in (["board", "hr"], ["board"], ["hr"], ["staff"])
+                if "s/hr/pay.txt" in {p["payload"]["document"]
+                                      for p in points(person(c, *groups, collection=name))}]
+
+    set_readers(c, "s/hr/pay.txt", ["group:board"])
+    for source, target in ("c", "copy"), ("copy", "copy"), ("c", "c"), ("c", "c"):
+        cli(rig.server, "--key", KEY, "export", source, tmp_path / "points.jsonl")
+        cli(rig.server, "--key", KEY, "import", target, tmp_path / "points.jsonl")
+        (tmp_path / "points.jsonl").unlink()
+        assert readers(target) == [["board", "hr"]]
+    assert store(c, "s/hr/pay.txt") == 200
+    c.ok("DELETE", "sources/s?with=rules")
+    assert readers("c") == [["board", "hr"]]
+
+
 def test_rules_cover_what_others_store_and_a_list_only_narrows_them(c):
     staff, hr = person(c, "staff"), person(c, "hr")
     assert store(hr, "s/hr/new.txt") == store(hr, "s/hr/wide.txt", readers="everybody") == 200

@@ -15,6 +15,7 @@ static bool has_odd_readers(const struct op *op)
         SCOPED(json_free) struct json_doc *doc = NULL;
         struct json_value list;
         if (p->len > 0 && memmem(p->data, p->len, READERS_MEMBER, strlen(READERS_MEMBER)) != NULL &&
+            memmem(p->data, p->len, READERS_FIRST, strlen(READERS_FIRST)) == NULL &&
             json_parse(*p, &doc, NULL) == SHOAL_OK &&
             json_given(json_root(doc), READERS_MEMBER, &list) &&
             readers_check(list, NULL) != SHOAL_OK) {

@@ -7,7 +7,7 @@
 #include "query/readers.h"
 #include "server/rag/payload.h"
 
-/* A point stays as it is if it has a list of its own, or if no rule closes it. */
+/* A point stays as it is if no rule closes it. */
 static enum shoal_err add_to(const struct access_rules *rules, struct arena *arena,
                              struct slice *payload)
 {
@@ -16,23 +16,30 @@ static enum shoal_err add_to(const struct access_rules *rules, struct arena *are
     struct slice document;
     struct json_value v;
     TRY(json_parse(*payload, &doc, NULL));
-    if (json_get(json_root(doc), READERS_MEMBER, &v) ||
-        !json_get_string(json_root(doc), PAYLOAD_DOCUMENT, &document)) {
+    if (!json_get_string(json_root(doc), PAYLOAD_DOCUMENT, &document)) {
         return SHOAL_OK;
     }
     if (json_get(json_root(doc), READERS_TENANT, &v) && json_kind(v) == JSON_STRING) {
         TRY(json_keep(&(struct json_reader){ .arena = arena }, v, &tenant));
     }
-    const struct slice list = access_rules_readers(rules, tenant, document);
-    if (list.len == 0) {
-        return SHOAL_OK;
-    }
     const struct slice object = line_trim(*payload);
-    struct buf text = buf_make(arena->max);
-    (void)buf_append(&text, object.data, object.len - 1);
-    (void)buf_append_str(&text, ",\"" READERS_MEMBER "\":");
-    (void)buf_append_slice(&text, slice_is(list, "[]") ? SLICE_LIT(READERS_NOBODY) : list);
-    (void)buf_append_str(&text, "}");
+    SCOPED(buf_release) struct buf text = buf_make(arena->max);
+    size_t lists = json_get(json_root(doc), READERS_MEMBER, &v) ? 1 : 0;
+    for (size_t i = 0; i < rules->len; i++) {
+        static const char *const before[] = { ",\"" READERS_MEMBER "\":",
+                                              ",\"" READERS_OF_RULES "\":[", "," };
+        const struct access_rules one = { .entries = &rules->entries[i], .len = 1 };
+        const struct slice list = access_rules_readers(&one, tenant, document);
+        if (list.len > 0) {
+            (void)buf_append(&text, object.data, text.len == 0 ? object.len - 1 : 0);
+            (void)buf_append_str(&text, before[lists < 2 ? lists++ : 2]);
+            (void)buf_append_slice(&text, slice_is(list, "[]") ? SLICE_LIT(READERS_NOBODY) : list);
+        }
+    }
+    if (text.len == 0) {
+        return text.failed;
+    }
+    (void)buf_append_str(&text, lists > 1 ? "]}" : "}");
     return buf_keep(&text, arena, payload);
 }
 

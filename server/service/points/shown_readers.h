@@ -1,6 +1,6 @@
 /* Shown readers: a point that is read by id or by scrolling shows its document's rule
- * (query/access_rules.h) as `_readers`, unless it has a list of its own. So an export, or a client
- * that copies points to another collection, leaves them closed.
+ * (query/access_rules.h) as `_readers`, or in `_rule_readers` beside another list. So an export, or
+ * a client that copies points to another collection, leaves them closed (query/readers.h).
  *
  * Threads: any. */
 #ifndef SHOAL_SERVER_SERVICE_POINTS_SHOWN_READERS_H
