@@ -4,6 +4,7 @@
 
 #include "base/certificates.h"
 #include "base/mem.h"
+#include "base/pool_wait.h"
 #include "base/scan.h"
 #include "base/scope.h"
 
@@ -213,6 +214,7 @@ static CURLcode perform(struct running_transfer *r)
     (void)curl_easy_setopt(c, CURLOPT_HTTPHEADER, fields);
     set_route(c, t);
     set_receivers(r);
+    POOL_IDLING();
     const CURLcode code = curl_easy_perform(c);
 
     curl_off_t retry_after_s = 0;

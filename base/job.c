@@ -10,6 +10,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/pool_wait.h"
 #include "base/scope.h"
 
 #include <assert.h>
@@ -360,6 +361,7 @@ static struct thread end_threads(void)
 
 void job_stop(struct job *job)
 {
+    POOL_IDLING(); /* Lending may start a job, so it cannot begin under the runner's lock. */
     job_cancel(job);
     mutex_lock(&runner.mutex);
     if (!job->state.is_started) {
@@ -442,6 +444,7 @@ enum shoal_err job_last_error(struct job *job, struct errbuf *why)
 
 enum shoal_err job_wait(struct job *job, struct errbuf *why)
 {
+    POOL_IDLING(); /* as in job_stop */
     mutex_lock(runner_mutex());
     while (is_busy(job)) {
         cond_wait(&job->state.changed, &runner.mutex);

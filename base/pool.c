@@ -25,6 +25,7 @@
 #define NAME_LEN 16 /* what the system keeps */
 /* One of so many slots is kept for flows that have no job running. */
 #define KEPT_ONE_OF 8
+#define IDLE_PLACES_FACTOR 8
 #define NS_PER_S UINT64_C(1000000000)
 #define DORMANT_AFTER_NS (5 * NS_PER_S)
 
@@ -49,8 +50,8 @@ struct pool {
     unsigned threads_len; /* begun; stays as it is once the pool is closed */
     unsigned running;     /* jobs and guests with a slot; above `slots` after waits have ended */
     unsigned waking;      /* workers */
-    unsigned waiting;     /* jobs and guests that have lent their slots */
-    struct pool_guest *holders, *lenders; /* those that are running, and waiting */
+    unsigned waiting[POOL_WAIT_KINDS_LEN]; /* jobs and guests that have lent their slots */
+    struct pool_guest *holders, *lenders[POOL_WAIT_KINDS_LEN]; /* running, and waiting */
     struct pool_worker *idle, *dormant;
     struct flows queue;
     size_t reserved;
@@ -65,7 +66,8 @@ struct pool {
 static _Thread_local struct {
     struct pool *pool; /* NULL: it has none */
     struct pool_guest *holder;
-    bool is_lent;
+    bool is_waiting, is_lent;
+    enum pool_wait_kind kind;
 } this_thread;
 
 static enum shoal_err run_jobs(void *arg, struct errbuf *why);
@@ -298,7 +300,8 @@ enum shoal_err pool_new(const struct pool_config *config, struct pool **out, str
         return err_set(why, SHOAL_EINVAL, "pool \"%s\": threads must be 1..%d and the queue >= 1",
                        config->name, POOL_THREADS_MAX);
     }
-    const unsigned threads_max = config->threads_len + config->waiting_max;
+    const unsigned threads_max = config->threads_len +
+                                 ((1 + IDLE_PLACES_FACTOR) * config->waiting_max);
     struct pool *p = mem_calloc(1, sizeof(*p) + (threads_max * sizeof(p->workers[0])));
     if (p == NULL) {
         return SHOAL_ENOMEM;
@@ -410,39 +413,51 @@ void pool_leave(struct pool *p, struct pool_guest *guest)
 /* --- waiting ---------------------------------------------------------------------------------- */
 
 /* As in a queue, no flow but 0 gets more places than it leaves to the others. */
-static bool may_lend(const struct pool *p, uint64_t flow)
+static bool may_lend(const struct pool *p, enum pool_wait_kind kind, uint64_t flow)
 {
-    const unsigned room = p->waiting_max - p->waiting;
-    return room > 0 && (flow == 0 || p->waiting < room || count_of_flow(p->lenders, flow) < room);
+    const unsigned places = p->waiting_max * (kind == POOL_WAIT_IDLE ? IDLE_PLACES_FACTOR : 1);
+    const unsigned room = places - p->waiting[kind];
+    return room > 0 &&
+           (flow == 0 || p->waiting[kind] < room || count_of_flow(p->lenders[kind], flow) < room);
 }
 
-bool pool_wait_begin(void)
+bool pool_wait_flow(uint64_t *flow)
+{
+    const bool lends = this_thread.pool != NULL && this_thread.pool->waiting_max > 0;
+    *flow = lends ? this_thread.holder->flow : 0;
+    return lends;
+}
+
+bool pool_wait_begin(enum pool_wait_kind kind)
 {
     struct pool *p = this_thread.pool;
-    if (p == NULL || this_thread.is_lent || p->waiting_max == 0) {
+    uint64_t flow;
+    if (this_thread.is_waiting || !pool_wait_flow(&flow)) {
         return false;
     }
+    this_thread.is_waiting = true;
+    this_thread.kind = kind;
     SCOPED_LOCK(&p->mutex);
-    this_thread.is_lent = may_lend(p, this_thread.holder->flow);
+    this_thread.is_lent = may_lend(p, kind, flow);
     if (this_thread.is_lent) {
         free_slot(p, this_thread.holder);
-        list_add(&p->lenders, this_thread.holder);
-        p->waiting++;
+        list_add(&p->lenders[kind], this_thread.holder);
+        p->waiting[kind]++;
         begin_next(p);
     }
-    return this_thread.is_lent;
+    return true;
 }
 
-void pool_wait_end(const bool *was_lent)
+void pool_wait_end(const bool *has_begun)
 {
-    if (*was_lent) {
+    if (*has_begun && this_thread.is_lent) {
         struct pool *p = this_thread.pool;
         SCOPED_LOCK(&p->mutex);
-        p->waiting--;
-        list_remove(&p->lenders, this_thread.holder);
+        p->waiting[this_thread.kind]--;
+        list_remove(&p->lenders[this_thread.kind], this_thread.holder);
         take_slot(p, this_thread.holder);
-        this_thread.is_lent = false;
     }
+    this_thread.is_waiting = this_thread.is_waiting && !*has_begun;
 }
 
 /* --- later ------------------------------------------------------------------------------------ */
@@ -570,7 +585,7 @@ void pool_free(struct pool *p)
     }
     pool_stop(p);
     assert(p->queue.len == 0 && p->later == NULL && p->reserved == 0 && p->holders == NULL &&
-           p->lenders == NULL);
+           p->lenders[POOL_WAIT_PEER] == NULL && p->lenders[POOL_WAIT_IDLE] == NULL);
     for (unsigned i = 0; i < p->threads_len; i++) {
         cond_release(&p->workers[i].wake);
     }

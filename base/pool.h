@@ -38,7 +38,7 @@ struct pool_job {
 struct pool_config {
     const char *name;     /* shown in ps; borrowed during pool_new only */
     unsigned threads_len; /* slots, 1..POOL_THREADS_MAX; one thread begins now, others with work */
-    unsigned waiting_max; /* jobs that may wait without a slot, 0..POOL_THREADS_MAX */
+    unsigned waiting_max; /* jobs without a slot (base/pool_wait.h), 0..POOL_THREADS_MAX */
     size_t queue_len_max; /* jobs waiting, not those running; >= 1 */
     bool low_priority;
     const struct clock

@@ -2,6 +2,7 @@
 
 #include "base/cgroup.h"
 #include "base/mem.h"
+#include "base/pool_wait.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -94,6 +95,7 @@ void cond_broadcast(struct cond *c)
 void cond_wait(struct cond *c, struct mutex *m)
 {
     assert(mutex_is_held(m));
+    POOL_IDLING();
     note_held(m, false);
     must(pthread_cond_wait(&c->c, &m->m));
     note_held(m, true);
@@ -106,6 +108,7 @@ bool cond_wait_until(struct cond *c, struct mutex *m, uint64_t deadline_ns)
         .tv_nsec = (long)(deadline_ns % 1000000000u),
     };
     assert(mutex_is_held(m));
+    POOL_IDLING();
     note_held(m, false);
     int rc = pthread_cond_timedwait(&c->c, &m->m, &t);
     note_held(m, true);

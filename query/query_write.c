@@ -1,5 +1,6 @@
 /* Writes: check everything, split by shard, propose every part, and tell what became of it. */
 #include "base/mem.h"
+#include "base/turnstile.h"
 #include "query/fanout.h"
 #include "query/op_repeats.h"
 #include "query/own.h"
@@ -12,6 +13,8 @@
 #include <assert.h>
 #include <inttypes.h>
 
+/* So many writes to one collection are under way. A stalled one leaves places to others. */
+#define WRITES_MAX 64
 /* A write waits so long until this process and the shards have the same schema. */
 #define SCHEMA_WAIT_NS UINT64_C(10000000000)
 /* The pause between its attempts doubles from the first length to the second. */
@@ -396,6 +399,9 @@ static enum shoal_err write_in_schema(const struct collection *c, const struct q
                                       const struct op *op, const struct write_terms *terms,
                                       struct query_written *out, struct errbuf *why)
 {
+    SCOPED(turnstile_leave) struct turnstile *place = NULL;
+    TRY(turnstile_enter(c->shards[0].id, WRITES_MAX, c->name, ctx->clock, ctx->deadline_ns, &place,
+                        why));
     const uint64_t until_ns = clock_mono_ns(ctx->clock) + SCHEMA_WAIT_NS;
     for (uint64_t pause_ns = SCHEMA_PAUSE_MIN_NS;;) {
         const enum shoal_err rc = write_op(c, ctx, op, terms, out, why);

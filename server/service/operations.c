@@ -21,6 +21,7 @@
 #define CLUSTER OPERATION_CLUSTER
 #define REPEATABLE OPERATION_REPEATABLE
 #define GENERATES OPERATION_GENERATES
+#define RIGHTS OPERATION_RIGHTS
 
 extern const struct handler set_readers_handler;
 extern const struct handler list_tenants_handler, get_tenant_handler, create_tenant_handler,
@@ -286,26 +287,26 @@ const struct operation operation_table[] = {
       &list_tenants_handler },
     { "get_tenant", "GET", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE,
       &get_tenant_handler },
-    { "create_tenant", "PUT", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
+    { "create_tenant", "PUT", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS | RIGHTS,
       &create_tenant_handler },
-    { "change_tenant", "PATCH", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
+    { "change_tenant", "PATCH", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS | RIGHTS,
       &change_tenant_handler },
-    { "delete_tenant", "DELETE", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
+    { "delete_tenant", "DELETE", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS | RIGHTS,
       &delete_tenant_handler },
     { "erase_tenant", "POST", "/v1/tenants/{t}/erase", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
       &erase_tenant_handler },
-    { "create_key", "POST", "/v1/tenants/{t}/keys", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
+    { "create_key", "POST", "/v1/tenants/{t}/keys", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS | RIGHTS,
       &create_key_handler },
     { "rotate_key", "POST", "/v1/tenants/{t}/keys/{k}/rotate", NEEDS_OPERATOR, OPTION_TIMEOUT,
-      WAITS, &rotate_key_handler },
-    { "revoke_key", "DELETE", "/v1/tenants/{t}/keys/{k}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS,
-      &revoke_key_handler },
+      WAITS | RIGHTS, &rotate_key_handler },
+    { "revoke_key", "DELETE", "/v1/tenants/{t}/keys/{k}", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      WAITS | RIGHTS, &revoke_key_handler },
 
     /* sources */
     { "list_sources", "GET", "/v1/sources", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE | LISTS,
       &list_sources_handler },
     { "put_source", "PUT", "/v1/collections/{c}/sources/{name}", NEEDS_OPERATOR, OPTION_TIMEOUT,
-      SLOW, &put_source_handler },
+      SLOW | RIGHTS, &put_source_handler },
     { "sync_source", "POST", "/v1/collections/{c}/sources/{name}/sync", NEEDS_OPERATOR,
       OPTION_TIMEOUT, SLOW, &sync_source_handler },
     { "delete_source", "DELETE", "/v1/collections/{c}/sources/{name}", NEEDS_OPERATOR,
@@ -339,7 +340,7 @@ const struct operation operation_table[] = {
     { "delete_documents", "POST", "/v1/collections/{c}/documents/delete", NEEDS_WRITE,
       OPTION_TIMEOUT | OPTION_TENANT, REPEATABLE, &delete_documents_handler },
     { "set_readers", "POST", "/v1/collections/{c}/documents/readers", NEEDS_WRITE,
-      OPTION_TIMEOUT | OPTION_TENANT, SLOW | REPEATABLE, &set_readers_handler },
+      OPTION_TIMEOUT | OPTION_TENANT, SLOW | REPEATABLE | RIGHTS, &set_readers_handler },
     { "erase_documents", "POST", "/v1/collections/{c}/documents/erase", NEEDS_OPERATOR,
       OPTION_TIMEOUT | OPTION_TENANT, SLOW | REPEATABLE, &erase_documents_handler },
     { "get_documents", "GET", "/v1/collections/{c}/documents", NEEDS_READ,

@@ -1,7 +1,9 @@
 #include "server/service/service.h"
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/scope.h"
+#include "base/turnstile.h"
 #include "limit/loans.h"
 #include "server/gateway/gateway_fence.h"
 #include "server/gateway/gateway_session.h"
@@ -270,9 +272,12 @@ static enum shoal_err await_copy(struct call *call)
         gateway_await_copy(call->gateway, name, 0, NULL) == SHOAL_OK) {
         return SHOAL_OK;
     }
-    return call_may_wait(call)
-               ? gateway_await_copy(call->gateway, name, call->ctx.deadline_ns, &call->why)
-               : SHOAL_EBUSY;
+    SCOPED(turnstile_leave) struct turnstile *place = NULL;
+    TRY(call_may_wait(call)
+            ? turnstile_enter(hash64(name.data, name.len), 1, "init_from", call->ctx.clock,
+                              call->ctx.deadline_ns, &place, &call->why)
+            : SHOAL_EBUSY);
+    return gateway_await_copy(call->gateway, name, call->ctx.deadline_ns, &call->why);
 }
 
 /* If the collection cannot be had, the work says why. */

@@ -578,18 +578,18 @@ static void test_a_waiting_guest_lends_its_slot_once(void **state)
     struct pool_guest other = { 0 };
     struct pool *p = NULL;
     (void)state;
-    assert_false(pool_wait_begin());
+    assert_false(pool_wait_begin(POOL_WAIT_PEER));
     assert_int_equal(pool_new(&config, &p, NULL), SHOAL_OK);
     assert_true(pool_enter(p, &guest));
     assert_int_equal(pool_submit(p, &job), SHOAL_OK);
     {
         POOL_WAITING();
-        assert_false(pool_wait_begin());
+        assert_false(pool_wait_begin(POOL_WAIT_PEER));
         until(atomic_load(&ran) == 1);
     }
     assert_false(pool_enter(p, &other));
     pool_leave(p, &guest);
-    assert_false(pool_wait_begin());
+    assert_false(pool_wait_begin(POOL_WAIT_PEER));
     pool_free(p);
 }
 

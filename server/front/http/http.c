@@ -26,7 +26,7 @@
 /* Requests that wait for another process without a slot. All may wait for one node, which must have
  * exchanges left for its peers (TRANSPORT_EXCHANGES_MAX). */
 #define FAST_WAITING_MAX 128
-#define SLOW_WAITING_MAX 48
+#define SLOW_WAITING_MAX 96
 
 /* --- libmicrohttpd's callbacks -------------------------------------------------------------- */
 
@@ -198,23 +198,21 @@ static enum shoal_err start_accepting(struct http_server *s, struct errbuf *why)
 
 static enum shoal_err start_pools(struct http_server *s, struct errbuf *why)
 {
-    const struct pool_config fast = { .name = "http",
-                                      .threads_len = s->config.fast_threads,
-                                      .waiting_max = FAST_WAITING_MAX,
-                                      .queue_len_max = s->config.fast_queue_len_max,
-                                      .clock = s->config.clock };
-    const struct pool_config slow = { .name = "http-slow",
-                                      .threads_len = s->config.slow_threads,
-                                      .waiting_max = SLOW_WAITING_MAX,
-                                      .queue_len_max = s->config.slow_queue_len_max,
-                                      .clock = s->config.clock };
-    const struct pool_config generate = { .name = "http-generate",
-                                          .threads_len = GENERATE_THREADS,
-                                          .queue_len_max = GENERATE_QUEUE_MAX,
-                                          .clock = s->config.clock };
-    TRY(pool_new(&fast, &s->fast, why));
-    TRY(pool_new(&generate, &s->generate, why));
-    return pool_new(&slow, &s->slow, why);
+    const struct http_config *c = &s->config;
+    struct pool_config lanes[HTTP_LANE_REFUSED] = {
+        [HTTP_LANE_FAST] = { "http", c->fast_threads, FAST_WAITING_MAX, c->fast_queue_len_max,
+                             .clock = c->clock },
+        [HTTP_LANE_SLOW] = { "http-slow", c->slow_threads, SLOW_WAITING_MAX, c->slow_queue_len_max,
+                             .clock = c->clock },
+        [HTTP_LANE_GENERATE] = { "http-generate", GENERATE_THREADS, SLOW_WAITING_MAX,
+                                 GENERATE_QUEUE_MAX, .clock = c->clock },
+    };
+    lanes[HTTP_LANE_RIGHTS] = lanes[HTTP_LANE_SLOW];
+    lanes[HTTP_LANE_RIGHTS].name = "http-rights";
+    for (size_t i = HTTP_LANE_FAST; i < HTTP_LANE_REFUSED; i++) {
+        TRY(pool_new(&lanes[i], &s->pools[i], why));
+    }
+    return SHOAL_OK;
 }
 
 static void make_metrics(struct http_server *s)
@@ -227,21 +225,18 @@ static void make_metrics(struct http_server *s)
                                        .help = "Open connections." };
     const struct metric_desc exchanges = { .name = "shoal_http_requests_in_flight",
                                            .help = "Requests being read, handled or answered." };
-    const struct metric_label fast = { .name = "lane", .value = "fast" };
-    const struct metric_label slow = { .name = "lane", .value = "slow" };
-    const struct metric_label generate = { .name = "lane", .value = "generate" };
-    struct metric_desc queue = { .name = "shoal_http_queue_length",
-                                 .help = "Requests that wait for a thread.",
-                                 .labels = &fast,
-                                 .labels_len = 1 };
     /* A metric that could not be made is NULL and does nothing. */
     (void)metrics_gauge(m, &conns, &s->connections_gauge);
     (void)metrics_gauge(m, &exchanges, &s->exchanges_gauge);
-    (void)metrics_gauge(m, &queue, &s->fast_gauge);
-    queue.labels = &slow;
-    (void)metrics_gauge(m, &queue, &s->slow_gauge);
-    queue.labels = &generate;
-    (void)metrics_gauge(m, &queue, &s->generate_gauge);
+    for (size_t i = HTTP_LANE_FAST; i < HTTP_LANE_REFUSED; i++) {
+        static const char *const names[] = {
+            [HTTP_LANE_FAST] = "fast", "slow", "generate", "rights"
+        };
+        const struct metric_label lane = { .name = "lane", .value = names[i] };
+        const struct metric_desc queue = { "shoal_http_queue_length",
+                                           "Requests that wait for a thread.", &lane, 1 };
+        (void)metrics_gauge(m, &queue, &s->queue_gauges[i]);
+    }
 }
 
 /* One tenant may hold half of the memory, or one of the largest size if that is more. */
@@ -301,9 +296,9 @@ void http_server_observe(struct http_server *s)
     mutex_unlock(&s->conns_mutex);
     metric_set(s->connections_gauge, (double)conns);
     metric_set(s->exchanges_gauge, (double)exchanges);
-    metric_set(s->fast_gauge, (double)pool_queue_len(s->fast));
-    metric_set(s->slow_gauge, (double)pool_queue_len(s->slow));
-    metric_set(s->generate_gauge, (double)pool_queue_len(s->generate));
+    for (size_t i = HTTP_LANE_FAST; i < HTTP_LANE_REFUSED; i++) {
+        metric_set(s->queue_gauges[i], (double)pool_queue_len(s->pools[i]));
+    }
 }
 
 /* --- end ------------------------------------------------------------------------------------ */
@@ -343,9 +338,9 @@ void http_server_stop(struct http_server *s, uint64_t deadline_ns)
     }
     abandon_streams(s);
     /* After this nothing is suspended, which libmicrohttpd insists on. */
-    pool_stop(s->fast);
-    pool_stop(s->slow);
-    pool_stop(s->generate);
+    for (size_t i = HTTP_LANE_FAST; i < HTTP_LANE_REFUSED; i++) {
+        pool_stop(s->pools[i]);
+    }
     http__accept_stop(s);
 }
 
@@ -358,9 +353,9 @@ void http_server_free(struct http_server *s)
     job_stop(&s->sweeper);
     assert(s->conns == NULL && s->exchanges == 0);
     http_linger_free(s->linger);
-    pool_free(s->generate);
-    pool_free(s->slow);
-    pool_free(s->fast);
+    for (size_t i = HTTP_LANE_FAST; i < HTTP_LANE_REFUSED; i++) {
+        pool_free(s->pools[i]);
+    }
     cond_release(&s->conn_left);
     cond_release(&s->all_answered);
     shares_release(&s->body_shares);

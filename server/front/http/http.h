@@ -84,6 +84,7 @@ enum http_lane {
     HTTP_LANE_FAST,
     HTTP_LANE_SLOW,
     HTTP_LANE_GENERATE, /* as the slow lane, for what waits minutes for a language model */
+    HTTP_LANE_RIGHTS,   /* as the slow lane, for changes of keys and rights */
     HTTP_LANE_REFUSED   /* the answer is filled in already */
 };
 

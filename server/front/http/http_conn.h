@@ -106,10 +106,8 @@ struct http_server {
     char address[80];
     struct http_origin_guard origins;
     uint64_t trace_seed;
-    int listen_fd; /* -1 before it listens, and when it has stopped */
-    struct pool *fast;
-    struct pool *slow;
-    struct pool *generate;
+    int listen_fd;                         /* -1 before it listens, and when it has stopped */
+    struct pool *pools[HTTP_LANE_REFUSED]; /* by lane, from HTTP_LANE_FAST on */
     struct job sweeper;
     struct thread acceptor;
     atomic_bool draining;
@@ -119,8 +117,8 @@ struct http_server {
     struct shares body_shares, answer_shares; /* of both, by flow; small ones do not count */
     atomic_uint_fast64_t next_trace;
     struct mutex conns_mutex;
-    struct cond all_answered;  /* for whoever stops the server: no exchanges are left */
-    struct cond conn_left;     /* for the accepting thread: a connection has ended, or it is to */
+    struct cond all_answered; /* for whoever stops the server: no exchanges are left */
+    struct cond conn_left;    /* for the accepting thread: a connection has ended, or it is to */
     /* guarded by conns_mutex */
     struct http_conn *conns;
     size_t conns_len;
@@ -129,8 +127,7 @@ struct http_server {
     struct http_peer *peers[HTTP_PEER_CHAINS]; /* addresses that have connections, by hash */
     size_t exchanges; /* requests between their first line and the end of their answer */
     bool acceptor_ends;
-    struct metric_gauge *connections_gauge, *exchanges_gauge, *fast_gauge, *slow_gauge;
-    struct metric_gauge *generate_gauge;
+    struct metric_gauge *connections_gauge, *exchanges_gauge, *queue_gauges[HTTP_LANE_REFUSED];
     struct http_socket_thread threads[]; /* io_threads, then lone_threads */
 };
 

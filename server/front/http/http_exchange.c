@@ -287,7 +287,8 @@ static bool count_body(struct http_conn *c)
     size_t grown = c->body.cap - c->body_counted;
     size_t before = atomic_fetch_add_explicit(&s->body_bytes, grown, memory_order_relaxed);
     c->body_counted = c->body.cap;
-    return before + grown <= s->config.body_bytes_total_max && fits_share(c);
+    return (c->lane == HTTP_LANE_RIGHTS && c->body.cap <= HTTP_BODY_SMALL_BYTES) ||
+           (before + grown <= s->config.body_bytes_total_max && fits_share(c));
 }
 
 /* What the sink does not take is dropped like any body that nobody wants. */
@@ -379,9 +380,9 @@ static void answer_request(void *arg)
 {
     struct http_conn *c = arg;
     if (!handle_here(c)) {
-        const enum shoal_err rc = pool_reserve(c->server->slow, c->req.flow);
+        const enum shoal_err rc = pool_reserve(lane_pool(c), c->req.flow);
         if (rc == SHOAL_OK) {
-            pool_submit_reserved(c->server->slow, &c->job); /* its handler may be running already */
+            pool_submit_reserved(lane_pool(c), &c->job); /* its handler may be running already */
             return;
         }
         refuse_busy(c, rc);
@@ -436,7 +437,7 @@ static bool submit_later(struct http_conn *c)
  * between threads. It does so in the place of one of the pool's, and not before those that wait. */
 static bool stay_or_submit(struct http_conn *c)
 {
-    struct pool *pool = c->server->fast;
+    struct pool *pool = lane_pool(c);
     struct pool_guest guest = { .flow = c->req.flow };
     if (!c->is_alone || !pool_enter(pool, &guest)) {
         return submit(c);
@@ -470,6 +471,7 @@ static bool handle(struct http_conn *c)
     case HTTP_LANE_INLINE: app->handle(app->arg, &c->req, &c->res); return answer_now(c);
     case HTTP_LANE_FAST: return stay_or_submit(c);
     case HTTP_LANE_SLOW:
+    case HTTP_LANE_RIGHTS:
     case HTTP_LANE_GENERATE: return submit(c);
     }
     return false;

@@ -11,10 +11,7 @@ const struct http_config *http_guest_config(const struct http_server *s)
 
 struct pool *http_guest_pool(const struct http_server *s, enum http_lane lane)
 {
-    if (lane == HTTP_LANE_GENERATE) {
-        return s->generate;
-    }
-    return lane == HTTP_LANE_SLOW ? s->slow : s->fast;
+    return s->pools[lane == HTTP_LANE_INLINE ? HTTP_LANE_FAST : lane];
 }
 
 /* Returns the new total. */

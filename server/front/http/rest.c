@@ -185,8 +185,8 @@ static enum http_lane http_admit(void *arg, struct http_request *req, struct htt
     if ((flags & OPERATION_INLINE) != 0) {
         return HTTP_LANE_INLINE;
     }
-    if ((flags & OPERATION_GENERATES) != 0) {
-        return HTTP_LANE_GENERATE;
+    if ((flags & (OPERATION_GENERATES | OPERATION_RIGHTS)) != 0) {
+        return (flags & OPERATION_RIGHTS) != 0 ? HTTP_LANE_RIGHTS : HTTP_LANE_GENERATE;
     }
     return (flags & (OPERATION_SLOW | OPERATION_WAITS)) != 0 ? HTTP_LANE_SLOW : HTTP_LANE_FAST;
 }

@@ -168,7 +168,7 @@ static enum shoal_err front_identify(void *arg, struct slice credential, struct 
     return service_identify(r->service, credential, arena, out, why);
 }
 
-static bool front_generates(struct slice method, struct slice path)
+static unsigned front_flags(struct slice method, struct slice path)
 {
     struct arena arena;
     struct route_match match = { .operation = NULL };
@@ -180,7 +180,7 @@ static bool front_generates(struct slice method, struct slice path)
         route_find(operation_table, operation_table_len, &req, &match);
     }
     arena_release(&arena);
-    return match.operation != NULL && (match.operation->flags & OPERATION_GENERATES) != 0;
+    return match.operation != NULL ? match.operation->flags : 0;
 }
 
 static void front_points(void *arg, struct transport_exchange *x, const struct frame *f,
@@ -194,7 +194,7 @@ struct front_routes rest_wire_routes(struct rest *r)
 {
     return (struct front_routes){ .call = front_call,
                                   .open = front_open,
-                                  .generates = front_generates,
+                                  .flags = front_flags,
                                   .points = front_points,
                                   .identify = front_identify,
                                   .arg = r };

@@ -8,6 +8,7 @@
 #include "server/front/nng/front_models.h"
 #include "server/gateway/gateway_session.h"
 #include "server/models/routing/worker_relay.h"
+#include "server/service/operation.h"
 #include "wire/bundle.h"
 
 #include <assert.h>
@@ -26,7 +27,7 @@
 _Static_assert(GENERATE_THREADS + GENERATE_QUEUE_MAX < TRANSPORT_EXCHANGES_MAX, "some stay free");
 /* Requests of one pool that wait for another process without a slot. */
 #define SEARCHES_WAITING_MAX 128
-#define WAITING_MAX 48
+#define WAITING_MAX 96
 
 struct front_nng {
     const struct clock *clock;
@@ -39,6 +40,7 @@ struct front_nng {
     struct pool *writes;          /* which may be held back */
     struct pool *catalog;         /* its changes and reads, which wait for a majority */
     struct pool *calls;           /* which may last for minutes */
+    struct pool *rights;          /* changes of keys and rights */
     struct pool *models;          /* for other gateways, whose calls may wait for ours */
     struct pool *generations;     /* which wait for a language model */
     struct pool *searches;        /* of clients, which wait for the shards of other nodes */
@@ -281,16 +283,18 @@ static bool run_here(struct front_nng *front, struct front_job *job, const struc
     return may;
 }
 
-static bool generates(const struct front_nng *front, struct slice op)
+static unsigned flags_of(const struct front_nng *front, struct slice op)
 {
     struct slice method = { 0 };
     struct slice path = { 0 };
     if (!atomic_load_explicit(&front->serving, memory_order_acquire)) {
-        return false;
+        return 0;
     }
     const struct front_routes *routes = front->parts.routes;
-    return routes != NULL && routes->generates != NULL &&
-           split_route(op, &method, &path, NULL) == SHOAL_OK && routes->generates(method, path);
+    return routes != NULL && routes->flags != NULL &&
+                   split_route(op, &method, &path, NULL) == SHOAL_OK
+               ? routes->flags(method, path)
+               : 0;
 }
 
 /* All that a gateway does on the way of a route may last. */
@@ -309,7 +313,11 @@ static struct pool *pool_for_call(const struct front_nng *front, const struct fr
                                         [QUEUE_MODELS] = front->models };
         return queues[row->queue];
     }
-    return generates(front, call.op) ? front->generations : front->calls;
+    const unsigned flags = flags_of(front, call.op);
+    if ((flags & OPERATION_RIGHTS) != 0) {
+        return front->rights;
+    }
+    return (flags & OPERATION_GENERATES) != 0 ? front->generations : front->calls;
 }
 
 static struct pool *pool_for(const struct front_nng *front, const struct frame *f)
@@ -409,7 +417,8 @@ static enum shoal_err open_pools(struct front_nng *f, const struct front_nng_con
         { &f->writes, "nng-write", WAITING_MAX, false },
         { &f->catalog, "nng-catalog", 0, false },
         { &f->calls, "nng-call", WAITING_MAX, false },
-        { &f->models, "nng-models", 0, false },
+        { &f->rights, "nng-rights", WAITING_MAX, false },
+        { &f->models, "nng-models", WAITING_MAX, false },
         { &f->searches, "nng-search", SEARCHES_WAITING_MAX, false },
         { &f->upserts, "nng-upsert", WAITING_MAX, false },
         { &f->pieces, "nng-pieces", 0, true },
@@ -485,6 +494,7 @@ void front_nng_close(struct front_nng *f)
     pool_free(f->writes);
     pool_free(f->catalog);
     pool_free(f->calls);
+    pool_free(f->rights);
     pool_free(f->models);
     pool_free(f->generations);
     pool_free(f->pieces);

@@ -73,8 +73,8 @@ struct front_routes {
      * and finishes it. On failure the stream stays the caller's. */
     enum shoal_err (*open)(void *arg, const struct front_request *request, struct stream *stream,
                            struct errbuf *why);
-    /* Whether the route may wait for a language model. Does not block. NULL: none does. */
-    bool (*generates)(struct slice method, struct slice path);
+    /* Returns the flags of the route's operation. Does not block. NULL: none has any. */
+    unsigned (*flags)(struct slice method, struct slice path);
     /* As caller_identify. */
     enum shoal_err (*identify)(void *arg, struct slice credential, struct arena *arena,
                                struct caller *out, struct errbuf *why);

@@ -14,6 +14,8 @@
  * which checks that once more and notes the place in the request's trail. */
 #include "base/hash.h"
 #include "base/log.h"
+#include "base/pool_wait.h"
+#include "base/turnstile.h"
 #include "query/query.h"
 #include "server/models/providers/provider_models.h"
 #include "server/models/routing/alias_plan.h"
@@ -27,6 +29,10 @@
 /* Callers often give up before a provider's own timeout. A shorter wait is not held against the
  * model, or one impatient client could have it paused for all. */
 #define SILENCE_NS UINT64_C(20000000000)
+/* Calls that are under way for one model at one place. A provider may have no fair queue. */
+#define GENERATIONS_MAX 96
+#define WORKER_CALLS_MAX 64
+#define PROVIDER_CALLS_MAX 32
 
 /* --- views ------------------------------------------------------------------------------------ */
 
@@ -148,6 +154,17 @@ static void pin(struct served_model *model)
     (void)slice_put(model->name, sizeof(model->name), len, slice_from_str(model->provider));
 }
 
+static enum shoal_err await_turn(const struct model_route *route, struct turnstile **out,
+                                 struct errbuf *why)
+{
+    const struct served_model *m = &route->model;
+    const unsigned others = m->provider[0] != '\0' ? PROVIDER_CALLS_MAX : WORKER_CALLS_MAX;
+    const unsigned max = m->kind == MODEL_GENERATOR ? GENERATIONS_MAX : others;
+    const uint64_t place = hash64_seeded(route->worker, strlen(route->worker), max);
+    return turnstile_enter(hash64_seeded(m->name, strlen(m->name), place), max, m->name,
+                           route->clock, route->deadline_ns, out, why);
+}
+
 void model_router__attempt(const struct model_router *router, const struct model_call *call,
                            struct model_route *route, struct model_run *run, struct errbuf *why)
 {
@@ -156,6 +173,13 @@ void model_router__attempt(const struct model_router *router, const struct model
         run->rc = err_set(why, SHOAL_EUNAVAILABLE, "%s is outside the zones [%s]", route->worker,
                           router->zones.list);
         run->was_tried = run->is_over = route->is_last = true;
+        return;
+    }
+    POOL_IDLING(); /* The turnstile bounds these calls, so they take no places of peers. */
+    SCOPED(turnstile_leave) struct turnstile *place = NULL;
+    run->rc = call->is_query ? SHOAL_OK : await_turn(route, &place, why);
+    if (run->rc != SHOAL_OK) {
+        run->was_tried = run->is_over = true;
         return;
     }
     route->zones = slice_from_str(router->zones.list);

@@ -8,6 +8,7 @@
 #include "base/rand.h"
 #include "base/thread.h"
 #include "server/front/http/http.h"
+#include "tests/support/busy.h"
 #include "tests/support/http_client.h"
 
 #include <stdio.h>
@@ -86,7 +87,7 @@ static inline void wait_at_gate(struct fixture *f)
     f->gate_waiting++;
     cond_broadcast(&f->changed);
     while (!f->gate_open) {
-        cond_wait(&f->changed, &f->mutex);
+        busy_cond_wait(&f->changed, &f->mutex);
     }
     f->gate_waiting--;
     mutex_unlock(&f->mutex);

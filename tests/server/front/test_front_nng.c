@@ -11,6 +11,7 @@
 #include "base/rand.h"
 #include "base/thread.h"
 #include "server/front/nng/front_nng.h"
+#include "tests/support/busy.h"
 #include "tests/support/dir.h"
 #include "wire/message.h"
 
@@ -55,7 +56,7 @@ static void await(struct fixture *f, const bool *flag)
 {
     mutex_lock(&f->mutex);
     while (!*flag) {
-        cond_wait(&f->changed, &f->mutex);
+        busy_cond_wait(&f->changed, &f->mutex);
     }
     mutex_unlock(&f->mutex);
 }
