@@ -1,6 +1,7 @@
 #include "base/arena.h"
 
 #include "base/mem.h"
+#include "base/memory_budget.h"
 
 #include <assert.h>
 #include <stdint.h>
@@ -27,11 +28,14 @@ void arena_init(struct arena *a, size_t max)
 void arena_release(struct arena *a)
 {
     struct arena_block *block = a->head;
+    size_t bytes = 0;
     while (block != NULL) {
         struct arena_block *next = block->next;
+        bytes += block->cap;
         mem_free(block);
         block = next;
     }
+    memory_give(bytes);
     *a = (struct arena){ .max = a->max };
 }
 
@@ -61,11 +65,12 @@ static struct arena_block *add_block(struct arena *a, size_t size)
     size_t left = a->max - a->used;
     cap = cap > left ? left : cap;
     size_t total;
-    if (cap < size || !size_add(cap, sizeof(struct arena_block), &total)) {
+    if (cap < size || !size_add(cap, sizeof(struct arena_block), &total) || !memory_take(cap)) {
         return NULL;
     }
     struct arena_block *block = mem_alloc(total);
     if (block == NULL) {
+        memory_give(cap);
         return NULL;
     }
     *block = (struct arena_block){ .next = a->head, .cap = cap };

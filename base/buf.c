@@ -1,6 +1,7 @@
 #include "base/buf.h"
 
 #include "base/mem.h"
+#include "base/memory_budget.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -17,6 +18,7 @@ void buf_init(struct buf *b, size_t max)
 void buf_release(struct buf *b)
 {
     mem_free(b->data);
+    memory_give(b->cap);
     *b = (struct buf){ .max = b->max };
 }
 
@@ -36,8 +38,12 @@ static enum shoal_err grow(struct buf *b, size_t need)
     if (cap > b->max + 1) {
         cap = b->max + 1;
     }
+    if (!memory_take(cap - b->cap)) {
+        return SHOAL_ENOMEM;
+    }
     char *data = mem_realloc(b->data, cap);
     if (data == NULL) {
+        memory_give(cap - b->cap);
         return SHOAL_ENOMEM;
     }
     b->data = data;
@@ -129,6 +135,7 @@ char *buf_detach(struct buf *b, size_t *len_out)
 {
     char *data = b->data;
     *len_out = b->len;
+    memory_give(b->cap);
     *b = (struct buf){ .max = b->max };
     return data;
 }

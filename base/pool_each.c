@@ -4,6 +4,7 @@
 #include "base/pool_each.h"
 
 #include "base/mem.h"
+#include "base/memory_budget.h"
 #include "base/thread.h"
 
 #include <assert.h>
@@ -21,6 +22,7 @@ struct shared {
     pool_part_fn *part;
     void *arg;
     size_t len;
+    struct memory_claim *claim; /* the caller's, unless that must not wait */
     struct mutex mutex;
     struct cond ended;
     /* guarded by mutex */
@@ -70,6 +72,7 @@ static void help(void *arg)
 {
     struct helper *h = arg;
     struct shared *s = h->shared;
+    MEMORY_CLAIMING(s->claim);
     while (do_next(s, h->worker)) {
         if (pool_queue_len(s->pool) > 0 && pool_submit(s->pool, &h->job) == SHOAL_OK) {
             return; /* back when it is this one's turn */
@@ -89,6 +92,7 @@ static struct shared *share(struct pool *pool, unsigned helpers, size_t len, poo
     s->part = part;
     s->arg = arg;
     s->len = len;
+    s->claim = memory_thread.locks == 0 ? memory_thread.claim : NULL;
     s->refs = 1 + helpers;
     mutex_init(&s->mutex);
     cond_init(&s->ended);

@@ -2,6 +2,7 @@
 
 #include "base/cgroup.h"
 #include "base/mem.h"
+#include "base/memory_budget.h"
 #include "base/pool_wait.h"
 
 #include <assert.h>
@@ -58,6 +59,7 @@ void mutex_lock(struct mutex *m)
 {
     assert(!mutex_is_held(m)); /* it would wait for itself */
     must(pthread_mutex_lock(&m->m));
+    memory_thread.locks++;
     note_held(m, true);
 }
 
@@ -65,6 +67,7 @@ void mutex_unlock(struct mutex *m)
 {
     assert(mutex_is_held(m));
     note_held(m, false);
+    memory_thread.locks--;
     must(pthread_mutex_unlock(&m->m));
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/flows.h"
 #include "base/mem.h"
+#include "base/memory_budget.h"
 #include "base/pool_wait.h"
 #include "base/thread.h"
 
@@ -62,6 +63,7 @@ enum shoal_err turnstile_enter(uint64_t key, unsigned max, const char *name,
             return err_set(why, SHOAL_ETIMEOUT, "`%s` is still busy with earlier requests", name);
         }
     }
+    memory_thread.locks++;
     *out = t;
     return SHOAL_OK;
 }
@@ -71,6 +73,7 @@ void turnstile_leave(struct turnstile *t)
     if (t == NULL) {
         return;
     }
+    memory_thread.locks--;
     SCOPED_LOCK(&mutex);
     if (t->queue.len > 0 && t->inside <= t->max) {
         struct turnstile_waiter *next = (struct turnstile_waiter *)flows_take(&t->queue);

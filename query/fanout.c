@@ -11,12 +11,14 @@
  * A helper that comes late finds nothing left to do (base/pool_each.h), so none is waited for. */
 #include "query/fanout.h"
 
+#include "base/memory_budget.h"
 #include "base/pool_each.h"
 #include "base/thread.h"
 #include "query/channel_ops.h"
 #include "query/channel_round.h"
 #include "query/own.h"
 #include "shard/filter/filter.h"
+#include "wire/frame.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -26,6 +28,8 @@
 #define LATER_NS_MAX UINT64_C(500000000)
 /* So much work is worth a thread: to wake one takes a tenth to a half of it. */
 #define HELP_US 100u
+/* A point with its payload or vectors is expected to take so much of a reply. */
+#define RECORD_BYTES 4096u
 
 uint64_t fanout_deadline(const struct collection *c, const struct query_context *ctx)
 {
@@ -169,13 +173,31 @@ static unsigned count_helpers(struct fanout *const *list, size_t len)
     return worth < idle ? (unsigned)worth : idle;
 }
 
+/* A reply cannot wait once it has come. After a refusal the request fails by itself. */
+static void reserve_reply(struct fanout *f, const struct shard_request *q)
+{
+    const struct shard_fetch *what = shard_request_what(q);
+    size_t rows = q->kind == SHARD_SEARCH ? q->search.k : 0;
+    rows = q->kind == SHARD_FETCH ? q->fetch.len : rows;
+    rows = q->kind == SHARD_SCROLL ? q->scroll.limit : rows;
+    rows = q->kind == SHARD_ORDER ? q->order.limit : rows;
+    const size_t bytes = rows < WIRE_MESSAGE_MAX / RECORD_BYTES ? rows * RECORD_BYTES
+                                                                : WIRE_MESSAGE_MAX;
+    if ((what->with_payload || what->spaces != 0) && memory_take(bytes)) {
+        f->reserved_bytes += bytes;
+    }
+}
+
 /* Those that work elsewhere begin first. A read that is repeated at another replica goes alone. */
 static void start_remote(struct fanout *f, struct channel_round *round)
 {
+    memory_give(f->reserved_bytes); /* of the run before */
+    f->reserved_bytes = 0;
     for (size_t s = 0; s < f->len; s++) {
         if (f->requests[s] != NULL) {
             prepare(f, s, round);
             if (f->calls[s].is_remote) {
+                reserve_reply(f, f->requests[s]);
                 channel_start(&f->calls[s]);
             }
             f->calls[s].round = NULL;
@@ -232,6 +254,8 @@ void fanout_release(struct fanout *f)
     for (size_t i = 0; i < f->len; i++) {
         channel_call_release(&f->calls[i]);
     }
+    memory_give(f->reserved_bytes);
+    f->reserved_bytes = 0;
 }
 
 enum shoal_err fanout_error(const struct fanout *f, size_t shard, struct errbuf *why)

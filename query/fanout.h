@@ -20,6 +20,7 @@ struct fanout {
     const struct shard_request **requests; /* one for each shard; NULL: not asked */
     struct channel_call *calls;            /* one for each shard */
     size_t len;
+    size_t reserved_bytes; /* of the memory budget, for replies of other nodes */
 };
 
 /* Somewhat before the context's deadline, for a step that other steps follow: when one shard is

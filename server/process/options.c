@@ -14,6 +14,7 @@
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #define SLOTS_MIN 8U
 
@@ -199,6 +200,12 @@ static void read_memory(const struct config *c, struct options *o)
     const uint64_t usable = cgroup_usable_bytes();
     const uint64_t cache = config_u64(c, "cache-memory");
     o->cache_bytes = cache == 0 ? usable : cache;
+    o->request_memory_bytes = config_u64(c, "request-memory");
+    if (o->request_memory_bytes == 0) {
+        struct rlimit data = { .rlim_cur = RLIM_INFINITY };
+        (void)getrlimit(RLIMIT_DATA, &data); /* It cannot fail with these arguments. */
+        o->request_memory_bytes = (data.rlim_cur < usable ? data.rlim_cur : usable) / 3;
+    }
     o->build_memory_bytes_max = config_u64(c, "build-memory");
     if (!config_is_set(c, "build-memory") && o->build_memory_bytes_max > usable / 2) {
         o->build_memory_bytes_max = usable / 2;

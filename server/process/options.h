@@ -43,7 +43,7 @@ struct options {
     uint64_t prompt_cache_bytes;
     uint64_t threads;
     uint64_t builders;
-    uint64_t cache_bytes;
+    uint64_t cache_bytes, request_memory_bytes;
     uint64_t build_memory_bytes_max; /* 0: no bound, here and in the next */
     uint64_t disk_bytes_max;
     uint64_t disk_free_bytes_min;

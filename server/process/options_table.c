@@ -483,6 +483,14 @@ const struct config_option options_table[] = {
       .max = UINT64_MAX,
       .help = "Memory for all running index builds; larger merges use temporary files, are split "
               "or wait. The default is at most half of the memory. 0: no limit." },
+    { .key = "request-memory",
+      .kind = CONFIG_BYTES,
+      .fallback = "0",
+      .value = "BYTES",
+      .section = "Resources",
+      .max = UINT64_MAX,
+      .help = "Memory for all running requests; further large ones wait. 0: a third of what the "
+              "process may use." },
     { .key = "cache-memory",
       .kind = CONFIG_BYTES,
       .fallback = "0",

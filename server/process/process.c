@@ -23,6 +23,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/memory_budget.h"
 #include "limit/limit.h"
 #include "server/auth/oidc.h"
 #include "server/background/health.h"
@@ -68,6 +69,7 @@ static enum shoal_err load_tls(struct process *p, struct errbuf *why)
 static enum shoal_err open_common(struct process *p, struct errbuf *why)
 {
     const struct options *o = p->options;
+    memory_budget_set(o->request_memory_bytes);
     TRY(metrics_new(&p->metrics));
     TRY_PREFIX(o->model_keys == NULL ? SHOAL_OK
                                      : trusted_keys_read(o->model_keys, &p->model_keys, why),
@@ -178,6 +180,7 @@ static void end_waits_and_requests(struct process *p)
     if (p->http != NULL) {
         http_server_drain(p->http);
     }
+    memory_budget_stop();
     sources_stop(p->sources);
     if (p->model_router != NULL) {
         model_router_stop(p->model_router);

@@ -236,6 +236,8 @@ static enum shoal_err open_http(struct process *p, struct errbuf *why)
         return SHOAL_OK;
     }
     const struct activation_socket *lent = activation_socket(p->activation, ACTIVATION_HTTP);
+    /* gRPC cannot pause one message, so in a small container it refuses them sooner. */
+    const uint64_t bodies_bytes = o->request_memory_bytes + o->body_bytes_max;
     const struct http_config config = {
         .address = lent != NULL ? lent->address : o->http,
         .lent = lent,
@@ -244,6 +246,7 @@ static enum shoal_err open_http(struct process *p, struct errbuf *why)
         .fast_threads = (unsigned)o->threads,
         .head_bytes_max = (size_t)o->head_bytes_max,
         .body_bytes_max = (size_t)o->body_bytes_max,
+        .body_bytes_total_max = bodies_bytes < (1u << 30) ? (size_t)bodies_bytes : 0,
         .connections_max = descriptors_for_connections((unsigned)o->connections_max),
         .connections_per_address_max = (unsigned)o->connections_per_address_max,
         .cors_off = !o->cors,

@@ -1,6 +1,7 @@
 #include "server/service/call.h"
 
 #include "base/digest.h"
+#include "base/memory_budget.h"
 #include "base/warning.h"
 #include "server/gateway/gateway_config.h"
 #include "server/gateway/gateway_fence.h"
@@ -177,8 +178,10 @@ bool call_may_wait(struct call *call)
 
 uint64_t call_patient_deadline(const struct call *call)
 {
-    return call->options.timeout_s > 0 ? call->ctx.deadline_ns
-                                       : call->start_ns + CALL_TIMEOUT_S_MAX * UINT64_C(1000000000);
+    const uint64_t last_ns = call->start_ns + CALL_TIMEOUT_S_MAX * UINT64_C(1000000000);
+    const uint64_t deadline_ns = call->options.timeout_s > 0 ? call->ctx.deadline_ns : last_ns;
+    memory_set_deadline(deadline_ns); /* Such work may also wait so long. */
+    return deadline_ns;
 }
 
 bool call_is_abandoned(struct call *call)

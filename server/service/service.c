@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/memory_budget.h"
 #include "base/scope.h"
 #include "base/turnstile.h"
 #include "limit/loans.h"
@@ -22,6 +23,8 @@
 #define NS_PER_S UINT64_C(1000000000)
 /* A call that met a split pauses so long for the next map. */
 #define RETRY_PAUSE_NS (10 * NS_PER_MS)
+/* A body's parsed form and its copies in the log, which count nowhere else, are so much larger. */
+#define PARSED_FACTOR 8
 /* The log shows at most so much of a path that the service spells itself. */
 #define SPELLED_PATH_MAX 512
 
@@ -295,6 +298,24 @@ static enum shoal_err warn_of_backlog(struct call *call)
     return rc == SHOAL_OK && backlog_note(&status, note) ? call_warn(call, "%s", note) : rc;
 }
 
+/* A read that was refused memory may have gone on without a shard. */
+static enum shoal_err work_in_memory(struct call *call, service_work_fn *work)
+{
+    const struct memory_claim *claim = memory_thread.claim;
+    const size_t bytes = (size_t)call->request_bytes * PARSED_FACTOR;
+    enum shoal_err rc = SHOAL_ENOMEM;
+    memory_set_deadline(call->ctx.deadline_ns);
+    if (memory_take(bytes)) {
+        rc = work(call);
+        memory_give(bytes);
+    }
+    return claim != NULL && claim->was_refused &&
+                   (rc != SHOAL_OK || has_flag(call, OPERATION_READS))
+               ? err_set(&call->why, SHOAL_EBUSY,
+                         "other requests hold the memory that this one needs; repeat later")
+               : rc;
+}
+
 static enum shoal_err try_work(struct call *call, service_work_fn *work)
 {
     const struct service_config *config = &call->service->config;
@@ -306,7 +327,7 @@ static enum shoal_err try_work(struct call *call, service_work_fn *work)
         TRY(config->before_read(call, call_collection_name(call)));
     }
     TRY(warn_of_backlog(call));
-    return work(call);
+    return work_in_memory(call, work);
 }
 
 static enum shoal_err run_work(struct call *call, service_work_fn *work)

@@ -26,6 +26,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/memory_budget.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -46,6 +47,7 @@ void store__gate_enter(struct store *s)
         cond_wait(&s->gate_opened, &s->gate);
     }
     s->readers++;
+    memory_thread.reads++;
     mutex_unlock(&s->gate);
 }
 
@@ -53,6 +55,7 @@ void store__gate_leave(struct store *s)
 {
     mutex_lock(&s->gate);
     assert(s->readers > 0);
+    memory_thread.reads--;
     if (--s->readers == 0) {
         cond_signal(&s->readers_left);
     }
@@ -109,7 +112,9 @@ static enum shoal_err map_grow(struct store *s, size_t ceiling, struct errbuf *w
     assert(!s->growing);
     s->growing = true;
     while (s->readers > 0 && in_time) {
+        memory_budget_evict_readers(1);
         in_time = clock_wait_until(s->clock, &s->readers_left, &s->gate, until_ns);
+        memory_budget_evict_readers(-1);
     }
     const enum shoal_err rc = s->readers == 0
                                   ? map_move(s, bytes, why)

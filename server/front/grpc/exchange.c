@@ -65,6 +65,7 @@ void grpc_exchange_release(struct grpc_exchange *x)
     buf_release(&x->res.body);
     buf_release(&x->reply);
     arena_release(&x->arena);
+    memory_claim_release(&x->memory);
 }
 
 /* The application counts and logs the refusal, whether it has admitted the call or not. */
@@ -386,6 +387,9 @@ static void serve(struct grpc_exchange *x)
     struct json_builder builder;
     struct json_value body;
     enum shoal_err rc = SHOAL_OK;
+    x->memory.flow = x->req.flow;
+    x->memory.deadline_ns = x->req.deadline_ns;
+    MEMORY_CLAIMING(&x->memory);
     json_builder_init(&builder, DOCUMENT_GROWTH * limits->body_bytes_max);
     if (x->req.method != HTTP_GET && x->req.method != HTTP_DELETE) {
         rc = grpc_decode_body(x->method->request, x->carried.bytes, &builder, &body, &why);

@@ -9,6 +9,7 @@
 #ifndef SHOAL_SERVER_FRONT_GRPC_EXCHANGE_H
 #define SHOAL_SERVER_FRONT_GRPC_EXCHANGE_H
 
+#include "base/memory_budget.h"
 #include "server/front/grpc/grpc.h"
 #include "server/front/grpc/schema.h"
 #include "server/front/http/http_guest.h"
@@ -46,6 +47,7 @@ struct grpc_exchange {
     struct buf message;
     struct http_message carried;
     struct http_hold message_hold, reply_hold;
+    struct memory_claim memory;
     struct http_request req;
     struct http_response res;
     enum http_lane lane;

@@ -138,6 +138,8 @@ void http__exchange_end(struct http_conn *c)
     empty(&c->target);
     empty(&c->body);
     empty(&c->res.body);
+    memory_claim_release(&c->body_memory);
+    memory_claim_release(&c->memory);
     /* Whoever stops the server may be looking at it. */
     mutex_lock(&c->stream.mutex);
     empty(&c->stream.pending);

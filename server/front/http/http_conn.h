@@ -11,6 +11,7 @@
 
 #include "base/arena.h"
 #include "base/job.h"
+#include "base/memory_budget.h"
 #include "base/pool.h"
 #include "base/shares.h"
 #include "base/thread.h"
@@ -84,6 +85,7 @@ struct http_conn {
     size_t body_counted;                         /* bytes of it in server->body_bytes */
     size_t answer_counted;                       /* the same in server->answer_bytes */
     struct share_claim body_claim, answer_claim; /* the same in its tenant's shares */
+    struct memory_claim body_memory, memory;     /* held until the answer is sent */
     uint64_t body_begun_ns;                      /* when its reading began */
     uint64_t body_read;                          /* bytes of it that came, wanted or not */
     struct http_body_plan plan;

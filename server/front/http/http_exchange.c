@@ -350,6 +350,9 @@ static bool decode_body(struct http_conn *c)
 static bool handle_here(struct http_conn *c)
 {
     const struct http_app *app = &c->server->config.app;
+    c->memory.flow = c->req.flow;
+    c->memory.deadline_ns = c->req.deadline_ns;
+    MEMORY_CLAIMING(&c->memory);
     if (c->coding != HTTP_CODING_NONE && !decode_body(c)) {
         return true;
     }
@@ -477,6 +480,48 @@ static bool handle(struct http_conn *c)
     return false;
 }
 
+/* --- memory for a large body ------------------------------------------------------------------ */
+
+static bool reserve_body(struct http_conn *c, uint64_t deadline_ns)
+{
+    c->body_memory.part = MEMORY_BODIES;
+    c->body_memory.flow = c->req.flow;
+    c->body_memory.deadline_ns = deadline_ns;
+    MEMORY_CLAIMING(&c->body_memory);
+    return memory_take(c->plan.chunked ? c->body.max : (size_t)c->plan.length);
+}
+
+static void await_body_memory(void *arg)
+{
+    struct http_conn *c = arg;
+    c->overloaded = !reserve_body(c, c->req.deadline_ns);
+    c->body_begun_ns = clock_mono_ns(c->server->config.clock);
+    c->phase = HTTP_PHASE_BODY;
+    extend_body(c, c->body_read);
+    MHD_resume_connection(c->mhd);
+    http__conn_unref(c);
+}
+
+/* Returns whether the connection is suspended, so that the rest stays with the client. A sender
+ * without a key could hold a reservation by sending slowly, and gets none. */
+static bool pauses_body(struct http_conn *c, size_t len)
+{
+    if (c->body.len + len <= MEMORY_ALLOWANCE || c->body_memory.bytes > 0 || c->overloaded ||
+        c->lane == HTTP_LANE_REFUSED || c->req.sink != NULL || c->req.is_public ||
+        reserve_body(c, 0)) {
+        return false;
+    }
+    struct pool *pool = lane_pool(c);
+    c->overloaded = pool_reserve(pool, c->req.flow) != SHOAL_OK;
+    if (c->overloaded) {
+        return false;
+    }
+    suspend(c);
+    c->job.run = await_body_memory;
+    pool_submit_reserved(pool, &c->job);
+    return true;
+}
+
 /* --- libmicrohttpd's side ------------------------------------------------------------------- */
 
 bool http__on_request(struct http_conn *c, const char *method, const char *upload,
@@ -488,6 +533,9 @@ bool http__on_request(struct http_conn *c, const char *method, const char *uploa
     case HTTP_PHASE_BODY:
         if (len == 0) {
             return handle(c);
+        }
+        if (pauses_body(c, len)) {
+            return true;
         }
         *upload_len = 0;
         return take_body(c, upload, len);

@@ -69,6 +69,7 @@ struct http_request {
     struct arena *arena;          /* scratch of this request; all of the above lives as long */
     void *route;                  /* the application's own, set by its admit() */
     const struct http_sink *sink; /* takes the body (http.h); set by admit(); NULL: `body` has it */
+    bool is_public;               /* set in admit(): it needs no key */
     bool may_wait;                /* handled in the lane of those that may take seconds */
     struct pool *pool;            /* whose thread handles it; NULL: it has none */
 };

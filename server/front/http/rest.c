@@ -178,6 +178,7 @@ static enum http_lane http_admit(void *arg, struct http_request *req, struct htt
         return HTTP_LANE_REFUSED;
     }
     req->flow = call->base.ctx.flow;
+    req->is_public = call->base.operation->right == NEEDS_NOTHING;
     req->deadline_ns = call->base.ctx.deadline_ns;
     req->begin_at_ns = call->base.begin_at_ns; /* The server waits for it without a thread. */
     call->base.begin_at_ns = 0;

@@ -1,6 +1,7 @@
 #include "server/front/nng/front_nng.h"
 
 #include "base/mem.h"
+#include "base/memory_budget.h"
 #include "base/pool.h"
 #include "query/query.h"
 #include "server/directory/catalog_seat.h"
@@ -67,6 +68,7 @@ struct front_message {
     uint64_t deadline_ns;
     struct arena *arena;
     struct buf *reply;
+    struct memory_claim *memory; /* for clients' requests and reads of shards alone */
     struct errbuf why;
 };
 
@@ -106,6 +108,7 @@ static enum shoal_err split_route(struct slice op, struct slice *method, struct 
 static enum shoal_err call_route(struct front_message *m, const struct front_request *request)
 {
     const struct front_routes *routes = m->parts->routes;
+    MEMORY_CLAIMING(m->memory);
     SCOPED(buf_release) struct buf json = buf_make(WIRE_MESSAGE_MAX / 2);
     char session[SESSION_TEXT_MAX] = "";
     TRY(routes->call(routes->arg, request, m->deadline_ns, &json, &m->why));
@@ -192,10 +195,19 @@ static enum shoal_err open_stream(struct front_message *m)
 
 /* --- dispatch --------------------------------------------------------------------------------- */
 
+static bool reads_shard(const struct frame *f)
+{
+    return f->kind >= WIRE_SHARD_SEARCH && f->kind <= WIRE_SHARD_WORDS;
+}
+
 static enum shoal_err dispatch(struct front_message *m)
 {
     const struct front_nng_parts *parts = m->parts;
     const struct frame *f = &m->frame;
+    m->memory->part = reads_shard(f) ? MEMORY_SHARD_READS : MEMORY_REQUESTS;
+    m->memory->deadline_ns = m->deadline_ns;
+    MEMORY_CLAIMING(reads_shard(f) || f->kind == WIRE_UPSERT || f->kind == WIRE_SEARCH ? m->memory
+                                                                                       : NULL);
     /* Clients send the kinds up to this one. Their calls are looked at one by one. */
     if (m->exchange->is_stranger && f->kind > WIRE_STREAM_CANCEL) {
         return refuse_stranger(&m->why);
@@ -239,7 +251,9 @@ static void run_job(void *arg)
     SCOPED(arena_release) struct arena arena = arena_make(CALL_ARENA_MAX);
     SCOPED(buf_release) struct buf reply = buf_make(WIRE_MESSAGE_MAX);
     struct front_nng *front = job->front;
+    struct memory_claim memory = { .flow = job->base.turn.flow };
     struct front_message m = { .parts = &front->parts,
+                               .memory = &memory,
                                .generations = front->generations,
                                .exchange = job->exchange,
                                .arena = &arena,
@@ -257,6 +271,7 @@ static void run_job(void *arg)
     if (m.exchange != NULL) {
         rpc_reply(m.exchange, &m.frame, rc, &reply, &m.why);
     }
+    memory_claim_release(&memory);
 }
 
 static void refuse(struct transport_exchange *x, const struct frame *f, enum shoal_err rc,
@@ -334,7 +349,7 @@ static struct pool *pool_for(const struct front_nng *front, const struct frame *
     if (f->kind == WIRE_SHARD_PIECE_GET || f->kind == WIRE_SHARD_PIECE_PUT) {
         return front->pieces;
     }
-    if (f->kind >= WIRE_SHARD_SEARCH && f->kind <= WIRE_SHARD_WORDS) {
+    if (reads_shard(f)) {
         return front->reads;
     }
     return f->kind == WIRE_CALL ? pool_for_call(front, f) : front->pool;

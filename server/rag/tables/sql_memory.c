@@ -1,6 +1,7 @@
 #include "server/rag/tables/sql_memory.h"
 
 #include "base/mem.h"
+#include "base/memory_budget.h"
 
 #include <stdatomic.h>
 
@@ -23,6 +24,7 @@ bool sql_memory_take(struct sql_memory *m, int64_t bytes)
     }
     sql_memory_release(m);
     m->is_large = true;
+    memory_thread.locks++;
     return true;
 }
 
@@ -32,6 +34,7 @@ void sql_memory_release(struct sql_memory *m)
     if (m->is_large) {
         mem_return_free(); /* The next one runs in another thread, with another heap. */
         atomic_store(&has_large, false);
+        memory_thread.locks--;
     }
     *m = (struct sql_memory){ 0 };
 }
