@@ -138,6 +138,7 @@ struct lease_redis {
     bool is_announced;     /* the log has said that the server is there */
     redisContext *probe;   /* asks whether it is back; NULL: none is under way */
     uint64_t again_ns;     /* of the next probe */
+    char failure[128];
 };
 
 /* --- the address ------------------------------------------------------------------------------ */
@@ -201,6 +202,7 @@ static void hang_up(struct lease_redis *r, const char *what)
 {
     log_warn("the Redis server that keeps the rate limits does not answer",
              LOG_STR("host", r->host), LOG_STR("error", what));
+    (void)snprintf(r->failure, sizeof(r->failure), "%s", what);
     disconnect(r);
     r->is_announced = false;
     r->is_away = true;
@@ -319,6 +321,7 @@ static bool is_connected(struct lease_redis *r)
         log_info("rate limits are kept by a Redis server", LOG_STR("host", r->host));
     }
     r->is_announced = true;
+    r->failure[0] = '\0';
     return true;
 }
 
@@ -493,7 +496,7 @@ void lease_redis_answer(struct lease_redis *r, const struct lease_ask *asks, siz
 {
     memset(is_answered, 0, len * sizeof(*is_answered));
     r->is_away = r->is_away && !is_back(r);
-    if (len == 0 || !is_connected(r)) {
+    if ((len == 0 && r->failure[0] == '\0') || !is_connected(r)) {
         return;
     }
     enum redis_trouble trouble = round_trip(r, asks, len, false, replies, is_answered);
@@ -508,6 +511,11 @@ void lease_redis_answer(struct lease_redis *r, const struct lease_ask *asks, siz
     if (trouble != TROUBLE_NONE) {
         hang_up(r, r->context->errstr);
     }
+}
+
+const char *lease_redis_failure(const struct lease_redis *r)
+{
+    return r->failure;
 }
 
 /* --- life ------------------------------------------------------------------------------------- */

@@ -29,5 +29,7 @@ void lease_redis_free(struct lease_redis *r); /* NULL is fine */
  * len 0, so call it a few times a second. */
 void lease_redis_answer(struct lease_redis *r, const struct lease_ask *asks, size_t len,
                         struct lease_reply *replies, bool *is_answered);
+/* Returns why the server has last failed, or "" if it has answered since. */
+const char *lease_redis_failure(const struct lease_redis *r);
 
 #endif

@@ -11,6 +11,7 @@
 #include "server/models/providers/provider_registry.h"
 #include "server/models/routing/metered.h"
 #include "server/node/node_health.h"
+#include "server/service/operation_counters.h"
 
 #include <stdio.h>
 
@@ -22,6 +23,8 @@
 #define RETRY_ASKED_NS (5 * NS_PER_S)
 #define RETRY_NS (60 * NS_PER_S)
 #define RETRY_WAIT_NS (3 * NS_PER_S)
+/* A provider's last failure is listed so long, unless a call succeeds. */
+#define PROVIDER_FAILURE_NS (600 * NS_PER_S)
 
 /* An empty cause clears the collection's problem. */
 static void set(struct call *call, enum problem_kind kind, const char *collection,
@@ -296,6 +299,12 @@ enum shoal_err health_retry_embedders(struct call *call)
 
 /* --- all checks ------------------------------------------------------------------------------- */
 
+static void expire(struct call *call, enum problem_kind kind, uint64_t age_ns)
+{
+    const uint64_t now_ns = clock_mono_ns(call->ctx.clock);
+    problems_sweep(call_directory(call), kind, now_ns > age_ns ? now_ns - age_ns : 0);
+}
+
 static enum shoal_err check_all(struct call *call, const struct catalog_map *m,
                                 struct cluster_view *v)
 {
@@ -313,6 +322,8 @@ static enum shoal_err check_all(struct call *call, const struct catalog_map *m,
                    shortfalls == 1 ? "shard has" : "shards have");
     set(call, PROBLEM_UNDER_REPLICATED, "", shortfalls > 0 ? cause : "");
     check_providers_and_issuer(call);
+    expire(call, PROBLEM_PROVIDER_CALL, PROVIDER_FAILURE_NS);
+    expire(call, PROBLEM_REQUESTS, OPERATION_FAILURE_NS);
     return check_sources(call, m) == SHOAL_OK ? check_backups(call) : SHOAL_ENOMEM;
 }
 

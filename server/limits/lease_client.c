@@ -12,6 +12,7 @@
 #include "base/thread.h"
 #include "limit/lease.h"
 #include "limit/lease_redis.h"
+#include "server/directory/problems.h"
 #include "server/limits/lease_text.h"
 
 #include <assert.h>
@@ -359,6 +360,12 @@ static void ask_redis(struct lease_client *c, size_t len)
     struct lease_reply replies[BATCH];
     bool is_answered[BATCH];
     lease_redis_answer(c->redis, c->asks, len, replies, is_answered);
+    const char *failure = lease_redis_failure(c->redis);
+    if (failure[0] == '\0') {
+        problem_clear(c->config.directory, PROBLEM_LIMITS_STORE, "", "");
+    } else {
+        problem_report(c->config.directory, PROBLEM_LIMITS_STORE, "", "", "%s", failure);
+    }
     const uint64_t now_ns = clock_mono_ns(c->config.clock);
     for (size_t i = 0; i < len; i++) {
         limiter_lease_answer(c->config.limiter, &c->places[i], is_answered[i] ? &replies[i] : NULL,

@@ -60,10 +60,12 @@ static enum shoal_err load_tls(struct process *p, struct errbuf *why)
 {
     const struct options *o = p->options;
     const struct transport_tls files = { .cert = o->tls_cert, .key = o->tls_key, .ca = o->tls_ca };
-    const enum shoal_err rc = o->tls_cert == NULL ? SHOAL_OK
-                                                  : http_tls_load(o->tls_cert, o->tls_key, why);
-    return rc != SHOAL_OK || o->tls_ca == NULL ? rc
-                                               : transport_nng_set_tls(p->transport, &files, why);
+    TRY(o->tls_cert == NULL ? SHOAL_OK : http_tls_load(o->tls_cert, o->tls_key, why));
+    TRY(o->tls_ca == NULL ? SHOAL_OK : transport_nng_set_tls(p->transport, &files, why));
+    p->tls_expires_s = process__read_expiry(o->tls_ca,
+                                            process__read_expiry(o->tls_cert, INT64_MAX));
+    job_wake(&p->expiry);
+    return SHOAL_OK;
 }
 
 static enum shoal_err open_common(struct process *p, struct errbuf *why)
@@ -107,6 +109,10 @@ enum shoal_err process_open(const struct options *options, const char *program,
     TRY(open_common(p, why));
     TRY(options->roles == MODEL_WORKER ? process__open_generator(p, why)
                                        : process__open_server(p, program, why));
+    p->expiry = (struct job){
+        .name = "certificates", .run = process__check_expiry, .arg = p, .every_ms = 3600000
+    };
+    TRY(options->tls_cert == NULL ? SHOAL_OK : job_start(&p->expiry, why));
     exposure_tell(options, process_http(p), process_nng(p));
     *out = TAKE(p);
     return SHOAL_OK;
@@ -224,6 +230,7 @@ void process_close(struct process *p)
     if (p == NULL) {
         return;
     }
+    job_stop(&p->expiry);
     activation_stop(p->activation);
     end_waits_and_requests(p);
     front_nng_close(p->front);

@@ -36,7 +36,9 @@ struct process {
     struct http_server *_Atomic http; /* asked for by its own threads before it is returned */
     struct grpc_server *_Atomic grpc; /* the NNG port listens before it is there */
     struct child *child;
-    struct model_worker *role; /* instead of all from `peers` on */
+    struct model_worker *role;     /* instead of all from `peers` on */
+    _Atomic int64_t tls_expires_s; /* since 1970 */
+    struct job expiry;
     struct trusted_keys model_keys;
     struct models models;
     struct model_fit fit;
@@ -54,5 +56,10 @@ SHOAL_MUST_CHECK enum shoal_err process__open_generator(struct process *p, struc
 /* Starts a server's generator as a child process, if it has that role and models. */
 SHOAL_MUST_CHECK enum shoal_err process__start_generator(struct process *p, const char *program,
                                                          struct errbuf *why);
+
+/* Returns when the first certificate of a PEM file expires, or `earliest_s` if that is sooner. */
+int64_t process__read_expiry(const char *path, int64_t earliest_s);
+/* The job that reports `tls_expires_s`. */
+enum shoal_err process__check_expiry(void *process, struct errbuf *why);
 
 #endif

@@ -1,10 +1,19 @@
 #include "server/service/operation_counters.h"
 
 #include "base/mem.h"
+#include "server/directory/problems.h"
 #include "server/service/call.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
+
+#define NS_PER_S UINT64_C(1000000000)
+/* A series of failures is a problem with this lead over the successes, and ends when they have made
+ * up for it. The lead is capped, so that a long outage ends soon. */
+#define LEAD_MIN 3
+#define LEAD_MAX 16
+#define FAILING_NS (10 * NS_PER_S)
+#define RECOVERED_NS (5 * NS_PER_S)
 
 /* Statuses with a counter at hand; others are looked up each time. */
 static const unsigned statuses[] = { 200, 202, 400, 401, 403, 404, 405, 408,
@@ -23,6 +32,8 @@ struct operation_stats {
     struct metric_counter *_Atomic by_status[STATUSES_LEN];
     struct metric_histogram *_Atomic seconds;
     struct metric_histogram *_Atomic stages[STAGES_LEN];
+    atomic_uint lead; /* of its series of failures; concurrent calls may count as one */
+    _Atomic uint64_t failing_since_ns, failed_ns;
 };
 
 struct operation_counters {
@@ -139,6 +150,50 @@ void operation_counters_add(struct operation_counters *t, const struct operation
         atomic_fetch_add_explicit(&counted->total_us, took_ns / 1000, memory_order_relaxed);
         atomic_store_explicit(&counted->last_s, clock_wall_ns(t->clock) / 1000000000u,
                               memory_order_relaxed);
+    }
+}
+
+/* Limits of a tenant or a disk, a client that has left or gave under a second, and a wait for
+ * maintenance that the client has ended are no failures of the server. */
+static bool has_failed(const struct call *call, unsigned status, uint64_t now_ns)
+{
+    const struct operation *op = call->operation;
+    const enum shoal_err rc = call->why.code;
+    if (status == 408 || rc == SHOAL_ETIMEOUT) {
+        return now_ns - call->start_ns >= NS_PER_S / 10 * 9 &&
+               (op->right == NEEDS_READ || op->right == NEEDS_WRITE ||
+                (op->flags & OPERATION_SLOW) == 0);
+    }
+    return status >= 500 && status != 501 && status != 507 && rc != SHOAL_ECANCELED &&
+           rc != SHOAL_ETOOBIG && (rc != SHOAL_EBUSY || call->ctx.flow == 0);
+}
+
+void operation_counters_watch(struct operation_counters *t, const struct call *call,
+                              unsigned status, uint64_t now_ns)
+{
+    const struct operation *op = call->operation;
+    struct operation_stats *s = &t->stats[op - operation_table];
+    unsigned lead = s->lead;
+    if (status < 400 && lead > 0) {
+        s->lead = lead = now_ns > s->failed_ns + RECOVERED_NS ? 0 : lead - 1;
+        if (lead == 0) {
+            problem_clear(call_directory(call), PROBLEM_REQUESTS, "", op->name);
+        }
+    } else if (status >= 400 && op->right != NEEDS_NOTHING && has_failed(call, status, now_ns)) {
+        if (lead == 0 || call->start_ns > s->failed_ns + OPERATION_FAILURE_NS) {
+            s->failing_since_ns = call->start_ns;
+            lead = 0;
+        }
+        s->lead = lead += lead < LEAD_MAX;
+        s->failed_ns = now_ns;
+        /* The text may quote data, which must stay in its zones. */
+        const bool is_zoned = (call->ctx.zones != NULL && call->ctx.zones->is_limited) ||
+                              (call->collection != NULL && call->collection->zones.is_limited);
+        if (lead >= LEAD_MIN && now_ns >= s->failing_since_ns + FAILING_NS) {
+            problem_report(call_directory(call), PROBLEM_REQUESTS, "", op->name,
+                           "most requests fail, the last with %u: %s", status,
+                           is_zoned ? "the log has the error" : call->why.text);
+        }
     }
 }
 

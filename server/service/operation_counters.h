@@ -13,6 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct call;
 struct operation_counters;
 
 /* What was counted of one operation by status, since the start. */
@@ -34,6 +35,11 @@ void operation_counters_free(struct operation_counters *t); /* NULL is fine */
  * call_stage, and stages with 0 are not counted. */
 void operation_counters_add(struct operation_counters *t, const struct operation *operation,
                             unsigned status, uint64_t took_ns, const uint64_t *stage_ns);
+/* Reports an operation that has mostly failed on the server's side for ten seconds, and clears that
+ * problem when it works again. Without further calls it lasts OPERATION_FAILURE_NS. */
+void operation_counters_watch(struct operation_counters *t, const struct call *call,
+                              unsigned status, uint64_t now_ns);
+#define OPERATION_FAILURE_NS UINT64_C(30000000000)
 /* Calls `each` in the order of the operations. */
 typedef void operation_count_fn(void *arg, const struct operation_count *counted);
 void operation_counters_each(const struct operation_counters *t, operation_count_fn *each,

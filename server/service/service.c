@@ -480,6 +480,9 @@ void service_finish(struct call *call, unsigned status)
     const uint64_t took_ns = clock_mono_ns(call->ctx.clock) - call->start_ns;
     operation_counters_add(s->by_operation, call->is_authorised ? call->operation : NULL, status,
                            took_ns, call->stage_ns);
+    if (call->is_authorised) {
+        operation_counters_watch(s->by_operation, call, status, call->start_ns + took_ns);
+    }
     if (call->collection != NULL) {
         collection_counters_add(s->by_collection, call->collection->name, call->operation, status,
                                 took_ns);

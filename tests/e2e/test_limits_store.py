@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from shoald import Shoald, scaled
+from shoald import Shoald, scaled, until
 
 BURST = 20
 LEASE_ASK_SECONDS = 0.2  # A server waits this long for the store (limit/lease.h).
@@ -101,7 +101,9 @@ def test_an_exact_limit_needs_the_store(redis: Redis, tmp_path: pathlib.Path) ->
         wait_until(server, passing=True)
         redis.stop()
         wait_until(server, passing=False)
+        until(lambda: "redis_failing" in str(server.ok("GET", "/v1/status")["problems"]), [server])
         redis.start()
+        until(lambda: not server.ok("GET", "/v1/status")["problems"], [server])
         wait_until(server, passing=True)
 
 

@@ -3,6 +3,7 @@ embedder is that of a mock provider."""
 
 import datetime
 import re
+import signal
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -220,3 +221,46 @@ def test_another_gateway_gives_up_the_copy_of_a_silent_one(cluster: tuple[Shoald
     expect(a, "green")
     a.ok("POST", f"/v1/snapshots/{saved}/restore", {"collection": "copy"})
     assert "saved before" in expect(a, "yellow", "unfinished_copy")["unfinished_copy"]["cause"]
+
+
+def test_requests_that_keep_failing_and_their_provider_are_listed(tmp_path: Path) -> None:
+    body = {"model": "big-chat", "messages": [{"role": "user", "content": "Hi"}], "stream": True}
+    with (Provider() as provider, Shoald(tmp_path / "a", args=["--provider", provider.url]) as a,
+          Shoald(tmp_path / "b", roles="gateway", join=a.nng) as b):
+        def chat() -> int:
+            return int(a.call("POST", "/v1/chat/completions", body)[0])
+
+        def fails_long_enough() -> bool:
+            provider.plan("chat/completions", whole(401, {}))
+            assert chat() == 503
+            assert a.call("POST", "/collections/none/points/count", {})[0] == 404
+            return "requests_failing" in problems(a)
+
+        until(lambda: chat() == 200, [a])
+        began = time.monotonic()
+        assert not fails_long_enough() and "provider_failing" in problems(a)
+        until(fails_long_enough, [a])
+        assert time.monotonic() - began >= 10 and counted(a)["requests_failing"] == 1
+        found = expect(b, "red", "requests_failing", "provider_failing")
+        assert found["requests_failing"]["subject"] == "chat"
+        assert found["provider_failing"]["subject"] == f"big-chat@{provider.name}"
+        assert all("401" in p["cause"] for p in found.values())
+        until(lambda: chat() == 200 and not problems(a), [a])
+
+
+def test_a_certificate_warns_thirty_days_before_it_expires(tmp_path: Path) -> None:
+    files = [tmp_path / "cert.pem", tmp_path / "key.pem"]
+
+    def issue(days: int) -> None:
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+                        "ec_paramgen_curve:P-256", "-nodes", "-days", str(days), "-subj", "/CN=a",
+                        "-out", files[0], "-keyout", files[1]], check=True, capture_output=True)
+
+    issue(29)
+    args = ["--tls-cert", files[0], "--tls-key", files[1]]
+    with Shoald(tmp_path / "a", name="a", http="http://127.0.0.1:0", args=args) as a:
+        found = expect(a, "yellow", "certificate_expiring")["certificate_expiring"]
+        assert found["subject"] == "a" and "expires on" in found["cause"]
+        issue(31)
+        a.process.send_signal(signal.SIGHUP)
+        expect(a, "green")

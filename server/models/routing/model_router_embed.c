@@ -230,6 +230,7 @@ enum shoal_err model_router_embed(struct model_router *router, const struct embe
     struct embedding e = { request, router->fingerprints, arena, out };
     const struct model_call call = { .wanted = { .kind = MODEL_EMBEDDER, .model = request->model },
                                      .deadline_ns = request->wait.deadline_ns,
+                                     .is_reported = request->fingerprint != NULL,
                                      .attempt = attempt_embed,
                                      .arg = &e };
     *out = (struct embed_result){ .tokens = 0 };

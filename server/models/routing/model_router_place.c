@@ -17,6 +17,7 @@
 #include "base/pool_wait.h"
 #include "base/turnstile.h"
 #include "query/query.h"
+#include "server/directory/problems.h"
 #include "server/models/providers/provider_models.h"
 #include "server/models/routing/alias_plan.h"
 #include "server/models/routing/model_bill.h"
@@ -25,6 +26,8 @@
 #include "server/models/routing/model_router_registry.h"
 #include "server/models/routing/model_trail.h"
 #include "wire/handshake.h"
+
+#include <stdio.h>
 
 /* Callers often give up before a provider's own timeout. A shorter wait is not held against the
  * model, or one impatient client could have it paused for all. */
@@ -102,6 +105,19 @@ static void note_outcome(const struct model_router *router, const struct model_c
     /* A refusal of the request shows a working model too. A lookup has not asked the model. */
     const bool works = !is_silent && !call->is_lookup &&
                        (rc == SHOAL_OK || rc == SHOAL_EINVAL || rc == SHOAL_ETOOBIG);
+    if (route->provider != NULL && router->directory != NULL) {
+        char subject[MODEL_NAME_MAX + PROVIDER_NAME_MAX + 2];
+        (void)snprintf(subject, sizeof(subject), "%s@%s", route->model.name, route->worker);
+        if (works) {
+            problem_clear(router->directory, PROBLEM_PROVIDER_CALL, "", subject);
+        } else if (outcome.has_failed && rc != SHOAL_ELIMITED && !call->is_reported &&
+                   !call->is_lookup) {
+            /* A provider's message may quote the text, which must stay in its zones. */
+            problem_report(router->directory, PROBLEM_PROVIDER_CALL, "", subject, "%s",
+                           is_silent ? "it is silent"
+                                     : err_why(router->zones.is_limited ? NULL : why, rc));
+        }
+    }
     if ((outcome.has_failed || works) &&
         circuit_breaker_note(&router->registry->breaker,
                              circuit_of(router, &route->model, route->is_down), &outcome)) {

@@ -113,8 +113,9 @@ struct model_route {
 struct model_call {
     struct placement_request wanted;
     uint64_t deadline_ns;
-    bool is_lookup; /* It is not counted as a call of the model. */
-    bool is_query;  /* It only asks about the model, and sends none of the request's texts. */
+    bool is_lookup;   /* It is not counted as a call of the model. */
+    bool is_query;    /* It only asks about the model, and sends none of the request's texts. */
+    bool is_reported; /* Its caller reports a failure as a problem. */
     /* Makes the call at one place. After SHOAL_EUNAVAILABLE it may run again for another. */
     enum shoal_err (*attempt)(struct model_route *route, void *arg, struct errbuf *why);
     /* Runs after the last attempt, while its route is still valid. May be NULL. */
