@@ -65,29 +65,11 @@ static struct MHD_Response *make_file(struct http_conn *c)
     return finish(answer, c);
 }
 
-/* An answer is kept until its client has read it, and many clients may read slowly. */
-static bool count_answer(struct http_conn *c)
-{
-    struct http_server *s = c->server;
-    const size_t bytes = c->res.body.cap;
-    if (bytes <= HTTP_ANSWER_SMALL_BYTES) {
-        return true;
-    }
-    const size_t before = atomic_fetch_add_explicit(&s->answer_bytes, bytes, memory_order_relaxed);
-    c->answer_counted = bytes;
-    return before + bytes <= s->config.answer_bytes_total_max &&
-           (c->req.flow == 0 || shares_take(&s->answer_shares, c->req.flow,
-                                            bytes < c->res.body.max ? bytes : c->res.body.max,
-                                            &c->answer_claim) == SHOAL_OK);
-}
-
 /* In the answer's place. */
 static void refuse_answer(struct http_conn *c, unsigned status, enum shoal_err rc, const char *text)
 {
     const struct http_app *app = &c->server->config.app;
-    atomic_fetch_sub_explicit(&c->server->answer_bytes, c->answer_counted, memory_order_relaxed);
-    c->answer_counted = 0;
-    shares_give_back(&c->answer_claim);
+    http_guest_let_go(&c->answer_hold);
     buf_release(&c->res.body);
     c->res.fields_len = 0;
     app->refuse(app->arg, &c->req, &c->res, status, rc, text);
@@ -100,7 +82,7 @@ struct MHD_Response *http__answer_make(struct http_conn *c)
         refuse_answer(c, 500, SHOAL_ETOOBIG, "the answer is too large; ask for less at a time");
     } else if (body->failed != SHOAL_OK) {
         refuse_answer(c, 503, body->failed, "out of memory; repeat later");
-    } else if (!count_answer(c)) {
+    } else if (!http_guest_hold_answer(c->server, c->req.flow, body->cap, &c->answer_hold)) {
         refuse_answer(c, 503, SHOAL_EBUSY,
                       "too many large answers wait for their clients; repeat later");
     }

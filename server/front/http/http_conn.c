@@ -44,7 +44,7 @@ void http__conn_unref(struct http_conn *c)
     if (atomic_fetch_sub_explicit(&c->refs, 1, memory_order_acq_rel) != 1) {
         return;
     }
-    assert(c->answer == NULL && c->body_counted == 0);
+    assert(c->answer == NULL && c->body_hold.bytes == 0);
     cond_release(&c->stream.room);
     mutex_release(&c->stream.mutex);
     buf_release(&c->stream.pending);
@@ -120,12 +120,8 @@ void http__exchange_end(struct http_conn *c)
 {
     struct http_server *s = c->server;
     assert(c->phase != HTTP_PHASE_IDLE);
-    atomic_fetch_sub_explicit(&s->body_bytes, c->body_counted, memory_order_relaxed);
-    c->body_counted = 0;
-    atomic_fetch_sub_explicit(&s->answer_bytes, c->answer_counted, memory_order_relaxed);
-    c->answer_counted = 0;
-    shares_give_back(&c->body_claim);
-    shares_give_back(&c->answer_claim);
+    http_guest_let_go(&c->body_hold);
+    http_guest_let_go(&c->answer_hold);
     if (c->req.sink != NULL) {
         c->req.sink->close(c->req.sink->arg);
         c->req.sink = NULL;

@@ -82,12 +82,10 @@ struct http_conn {
     struct arena arena;
     struct buf target;
     struct buf body;
-    size_t body_counted;                         /* bytes of it in server->body_bytes */
-    size_t answer_counted;                       /* the same in server->answer_bytes */
-    struct share_claim body_claim, answer_claim; /* the same in its tenant's shares */
-    struct memory_claim body_memory, memory;     /* held until the answer is sent */
-    uint64_t body_begun_ns;                      /* when its reading began */
-    uint64_t body_read;                          /* bytes of it that came, wanted or not */
+    struct http_hold body_hold, answer_hold;
+    struct memory_claim body_memory, memory; /* held until the answer is sent */
+    uint64_t body_begun_ns;                  /* when its reading began */
+    uint64_t body_read;                      /* bytes of it that came, wanted or not */
     struct http_body_plan plan;
     enum http_coding coding; /* of the body as it comes */
     bool unread;             /* answered before its body: the connection ends with that */

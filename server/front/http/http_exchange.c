@@ -271,24 +271,11 @@ static bool begin(struct http_conn *c, const char *method)
 
 /* --- the body ------------------------------------------------------------------------------- */
 
-static bool fits_share(struct http_conn *c)
-{
-    const size_t held = c->body_claim.amount;
-    const size_t bytes = c->body.cap < c->body.max ? c->body.cap : c->body.max;
-    return c->req.flow == 0 || bytes <= HTTP_BODY_SMALL_BYTES || bytes <= held ||
-           shares_take(&c->server->body_shares, c->req.flow, bytes - held, &c->body_claim) ==
-               SHOAL_OK;
-}
-
 /* Keeps the sum of all bodies' memory within its bound. */
 static bool count_body(struct http_conn *c)
 {
-    struct http_server *s = c->server;
-    size_t grown = c->body.cap - c->body_counted;
-    size_t before = atomic_fetch_add_explicit(&s->body_bytes, grown, memory_order_relaxed);
-    c->body_counted = c->body.cap;
-    return (c->lane == HTTP_LANE_RIGHTS && c->body.cap <= HTTP_BODY_SMALL_BYTES) ||
-           (before + grown <= s->config.body_bytes_total_max && fits_share(c));
+    return http_guest_hold_body(c->server, c->req.flow, c->body.cap, &c->body_hold) ||
+           (c->lane == HTTP_LANE_RIGHTS && c->body.cap <= HTTP_BODY_SMALL_BYTES);
 }
 
 /* What the sink does not take is dropped like any body that nobody wants. */
@@ -316,9 +303,7 @@ static bool take_body(struct http_conn *c, const char *data, size_t len)
         if (!c->too_big && !c->overloaded) {
             return true;
         }
-        atomic_fetch_sub_explicit(&c->server->body_bytes, c->body_counted, memory_order_relaxed);
-        c->body_counted = 0;
-        shares_give_back(&c->body_claim);
+        http_guest_let_go(&c->body_hold);
         buf_release(&c->body);
     }
     return c->body_read / 2 <= c->server->config.body_bytes_max;
