@@ -7,6 +7,7 @@
 #include "server/directory/directory_notices.h"
 #include "server/directory/directory_version.h"
 #include "server/directory/problems.h"
+#include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
 
 #define NS_PER_S UINT64_C(1000000000)
@@ -93,8 +94,9 @@ static bool is_interrupted(struct service *s, const struct collection_settings *
     }
     const uint64_t since_s = s->started_s > settings->created_s ? s->started_s
                                                                 : settings->created_s;
-    if (clock_wall_ns(gateway_clock(s->config.gateway)) / NS_PER_S <
-        since_s + (NOTICE_LIFE_MS / 1000)) {
+    const uint64_t now_s = directory_time_s(d, TIME_TO_DELETE);
+    if (now_s == 0 ||
+        (now_s > since_s ? now_s - since_s : since_s - now_s) < NOTICE_LIFE_MS / 1000) {
         return false;
     }
     directory_gossip(d);
