@@ -131,6 +131,7 @@ def test_an_assistant_gets_the_sources(server: Shoald, brief: bool) -> None:
     body = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params}
     text = server.ok("POST", "/mcp", body, timeout=120)["content"][0]["text"]
     assert "Lunch: free on Fridays" in text.partition("source: " if brief else '"sources"')[2]
+    assert not brief or text.count("Bicycle loan") == 1
 
 
 def test_a_model_without_tools_is_asked_only_beside_a_relevant_hit(server: Shoald) -> None:

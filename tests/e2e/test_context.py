@@ -14,6 +14,7 @@ import pytest
 from mcp_messages import call_tool
 from provider import Provider
 from shoald import BIN, Shoald, until
+from test_files import pdf
 
 API = "/v1/collections/"
 LOG = [f"Crate {n} went to the shed with sacks of barley on day {n}." for n in range(60)]
@@ -110,6 +111,27 @@ def test_only_a_passage_beyond_the_budget_is_cut_and_keeps_its_match(server):
     assert server.ok("POST", API + "c/read", place)["text"].strip() == passage["text"]
     _, reply = server.call("POST", API + "c/context", {"text": "pilot", "max_tokens": 5})
     assert reply["result"]["text"] == "" and "no room" in reply["warning"]
+
+
+def test_a_tiny_budget_has_no_false_row_and_no_lesser_hit(server):
+    row = "| boat45 | 145 | pier 3 |"
+    texts = [context(server, "boat45", max_tokens=n)["text"] for n in range(20, 80, 3)]
+    for text in texts:
+        assert text == "" or row in text or re.search(r"boat45.*…", text), text
+    assert texts[0] == "" and row in texts[-1] and any("…" in text for text in texts)
+
+
+def test_a_line_without_sentences_is_cut_around_the_match_and_a_place_has_all_pages(server):
+    server.ok("PUT", API + "odd", {})
+    line = "buoy " * 90 + "submarine " + "buoy " * 50
+    server.ok("PUT", API + "odd/files/long.txt", line.encode())
+    assert "buoy submarine buoy" in context(server, "submarine", "odd", max_tokens=50)["text"]
+    server.ok("PUT", API + "odd/files/code.py", b"def letter():\n    a = 1\n\n    return a\n")
+    assert "a = 1\n  \n      return a" in context(server, "letter", "odd", limit=1)["text"]
+    server.ok("PUT", API + "odd/files/lease.pdf", pdf(["The rent is low."], ["Pets are welcome."]))
+    assert ", pages 1-2:" in context(server, "pets", "odd", limit=1)["text"]
+    found = call_tool(server, "search", {"text": "pets"}, "/mcp?collection=odd&brief=true")
+    assert found["content"][0]["text"].startswith("lease.pdf p1-2 ")
 
 
 def test_no_text_can_pose_as_a_passage(server):

@@ -59,7 +59,7 @@ const struct config_option cli_options[] = {
     { FLAG("yes"), .help = "cluster recover: does not ask for confirmation." },
     { OPTION("limit", CONFIG_U64, "N", NULL), .min = 1, .max = 1000,
       .help = "search, ask, chat, eval: how many results or passages; 5 by default. "
-              "context: how many hits; as many as fit by default. "
+              "context: how many hits, up to 64; as many as fit by default. "
               "grep: how many lines; all by default. tables: how many tables; 100 by default. "
               "sql: how many rows; 100,000 by default." },
     { OPTION("max-tokens", CONFIG_U64, "N", NULL), .min = 1, .max = 1000000,

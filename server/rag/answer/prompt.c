@@ -46,16 +46,19 @@ void prompt_put_question(struct slice question, bool has_several, struct buf *ou
     }
 }
 
-/* The lines that say something, indented: code and tables keep their form. */
+/* Code and tables keep their form. Empty lines are indented too, and those at the ends go. */
 static void put_indented(struct slice text, struct buf *out)
 {
+    const size_t first = out->len;
+    size_t end = first;
     for (struct text_lines l = lines_of(text); lines_next(&l);) {
-        const size_t before = out->len;
-        (void)buf_append_str(out, before > 0 ? "\n  " : "  ");
+        (void)buf_append_str(out, "\n  ");
         const size_t begin = out->len;
         clean_lines(l.line, out);
-        out->len = out->len > begin ? out->len : before;
+        end = out->len > begin ? out->len : end;
+        out->len = end == first ? first : out->len;
     }
+    out->len = end;
 }
 
 void prompt_put_instructions(struct slice instructions, struct buf *out)
@@ -65,6 +68,12 @@ void prompt_put_instructions(struct slice instructions, struct buf *out)
 }
 
 void prompt_put_source(const struct passage *p, size_t number, struct slice text, struct buf *out)
+{
+    prompt_put_pages(p, number, 0, text, out);
+}
+
+void prompt_put_pages(const struct passage *p, size_t number, uint64_t last_page, struct slice text,
+                      struct buf *out)
 {
     const struct slice title = passage_own_title(p->title, p->document);
     const bool is_in_section = title.len > 0 && title.len <= p->section.len &&
@@ -80,7 +89,9 @@ void prompt_put_source(const struct passage *p, size_t number, struct slice text
             (void)buf_append_char(out, '"');
         }
     }
-    if (p->page + p->line > 0) {
+    if (p->page > 0 && last_page > p->page) {
+        (void)buf_printf(out, ", pages %" PRIu64 "-%" PRIu64, p->page, last_page);
+    } else if (p->page + p->line > 0) {
         (void)buf_printf(out, ", %s %" PRIu64, p->page > 0 ? "page" : "line",
                          p->page > 0 ? p->page : p->line);
     }

@@ -5,6 +5,7 @@
 #include "server/rag/answer/prompt.h"
 #include "server/rag/retrieve/keywords.h"
 #include "text/hit_text.h"
+#include "text/words.h"
 
 #define REACH_CHUNKS 24 /* A hit grows by at most so many on each side. */
 #define CUT_BYTES_MIN 16
@@ -26,7 +27,7 @@ struct context_entry {
 
 struct filling {
     struct context_text *context;
-    size_t known; /* So many passages are of earlier calls. */
+    bool is_full; /* The best hit has had no room, and no lesser one may take its place. */
     struct context_entry entries[PASSAGES_MAX];
     size_t len;
     uint64_t tokens; /* of all entries */
@@ -74,7 +75,7 @@ static enum shoal_err print(struct context_text *c, struct piece p, uint64_t tok
 
 /* Prints the longest cut that fits, which bisection finds. */
 static enum shoal_err print_cut(struct context_text *c, const struct piece *whole,
-                                struct slice match)
+                                struct slice match, struct slice word)
 {
     SCOPED(arena_release) struct arena scratch = arena_make(SCRATCH_BYTES_MAX);
     struct piece cut;
@@ -82,7 +83,7 @@ static enum shoal_err print_cut(struct context_text *c, const struct piece *whol
     size_t fitting = 0;
     for (size_t low = CUT_BYTES_MIN, high = whole->text.len; low < high; arena_reset(&scratch)) {
         const size_t bytes = low + ((high - low) / 2);
-        TRY(piece_cut(whole, match, bytes, &scratch, &cut));
+        TRY(piece_cut(whole, match, word, bytes, &scratch, &cut));
         TRY(measure(c, cut, &scratch, &tokens));
         fitting = tokens <= c->tokens_max ? bytes : fitting;
         low = tokens <= c->tokens_max ? bytes + 1 : low;
@@ -92,7 +93,7 @@ static enum shoal_err print_cut(struct context_text *c, const struct piece *whol
         c->left_out++;
         return SHOAL_OK;
     }
-    TRY(piece_cut(whole, match, fitting, &scratch, &cut));
+    TRY(piece_cut(whole, match, word, fitting, &scratch, &cut));
     TRY(measure(c, cut, &scratch, &tokens));
     return print(c, cut, tokens, &scratch);
 }
@@ -107,7 +108,7 @@ enum shoal_err context_add_piece(struct context_text *c, const struct piece *p)
     }
     TRY(measure(c, *p, &scratch, &tokens));
     return tokens <= c->tokens_max ? print(c, *p, tokens, &scratch)
-                                   : print_cut(c, p, SLICE_LIT(""));
+                                   : print_cut(c, p, SLICE_LIT(""), SLICE_LIT(""));
 }
 
 /* --- documents -------------------------------------------------------------------------------- */
@@ -282,7 +283,19 @@ static enum shoal_err add_cut(struct context_text *c, struct passage hit)
     if (hit.parts.len > 0) {
         TRY(hit_text_best_part(&hit.parts, keywords, &scratch, &best));
     }
-    return print_cut(c, &whole, parts_text(&hit.parts, best));
+    const struct slice match = parts_text(&hit.parts, best);
+    struct slice word = slice_make(match.data, match.len > 0);
+    struct words asked;
+    struct words said;
+    TRY(words_of(keywords, &scratch, &asked));
+    TRY(words_of(match, &scratch, &said));
+    for (size_t i = said.len; i-- > 0;) {
+        const struct word *w = &said.list[i];
+        if (w->content && words_has(&asked, w->stem)) {
+            word = slice_make(match.data + w->begin, w->end - w->begin);
+        }
+    }
+    return print_cut(c, &whole, match, word);
 }
 
 static enum shoal_err add_hit(struct filling *f, const struct passage *hits, size_t i)
@@ -305,11 +318,11 @@ static enum shoal_err add_hit(struct filling *f, const struct passage *hits, siz
         is_there |= passages_share_document(e->hit, hit) && chunks.first < chunks.end &&
                     e->chunks.first <= chunks.first && chunks.end <= e->chunks.end;
     }
-    if (!is_there) {
+    if (!is_there && !f->is_full) {
         TRY(try_adding(f, hit, chunks, c->tokens_max, false, &is_there));
     }
-    const bool is_first = f->len == 0 && c->left_out == 0 && c->passages.len == f->known;
-    if (!is_there && is_first && f->known < PASSAGES_MAX) {
+    if (!is_there && f->len == 0 && !f->is_full && c->passages.len < PASSAGES_MAX) {
+        f->is_full = true;
         return add_cut(c, *hit);
     }
     c->left_out += !is_there;
@@ -394,7 +407,6 @@ enum shoal_err context_add_hits(struct context_text *c, const struct passage *hi
     TRY_ALLOC(f);
     assert(len <= PASSAGES_MAX);
     f->context = c;
-    f->known = c->passages.len;
     first_len = first_len < len ? first_len : len;
     for (size_t i = 0; i < first_len; i++) {
         TRY(add_hit(f, hits, i));

@@ -49,33 +49,56 @@ enum shoal_err piece_of_run(const struct passage *hit, const struct excerpt *e, 
     return select_text(&e->document, f->at, excerpt_chunk_end(e, end - 1), scratch, out);
 }
 
-enum shoal_err piece_cut(const struct piece *whole, struct slice match, size_t bytes,
-                         struct arena *scratch, struct piece *out)
+static size_t offset_of(struct slice text, struct slice part)
 {
-    const size_t begin = begin_of(whole);
-    const size_t at = text_holds(whole->text, match) ? (size_t)(match.data - whole->text.data) : 0;
-    const size_t before = bytes > match.len ? (bytes - match.len) / 2 : 0;
-    const size_t centred = at > before ? at - before : 0;
-    const size_t latest = whole->text.len - bytes;
-    const size_t start = centred < latest ? centred : latest;
-    struct parts parts;
+    return text_holds(text, part) ? (size_t)(part.data - text.data) : 0;
+}
+
+/* Returns where `bytes` of the text begin that have the part in their middle. */
+static size_t centre(struct slice text, struct slice part, size_t bytes)
+{
+    const size_t at = offset_of(text, part);
+    const size_t before = bytes > part.len ? (bytes - part.len) / 2 : 0;
+    const size_t start = at > before ? at - before : 0;
+    return start < text.len - bytes ? start : text.len - bytes;
+}
+
+/* Returns whole words if the text has blanks, and else whole characters. */
+static struct slice words_around(struct slice text, struct slice word, size_t bytes)
+{
+    const size_t start = utf8_cut(text, centre(text, word, bytes));
+    struct slice kept = line_from(text, start);
+    kept.len = utf8_cut(kept, bytes);
+    const char *last = memrchr(kept.data + kept.len - (kept.len / 3), ' ', kept.len / 3);
+    const char *first = start > 0 ? memchr(kept.data, ' ', kept.len / 3) : NULL;
+    kept.len = last != NULL ? (size_t)(last - kept.data) : kept.len;
+    return line_from(kept, first != NULL ? (size_t)(first + 1 - kept.data) : 0);
+}
+
+enum shoal_err piece_cut(const struct piece *whole, struct slice match, struct slice word,
+                         size_t bytes, struct arena *scratch, struct piece *out)
+{
     assert(bytes < whole->text.len);
+    const size_t begin = begin_of(whole);
+    const size_t at = begin + offset_of(whole->text, match);
+    const size_t start = begin + centre(whole->text, match, bytes);
+    struct parts parts;
     TRY(parts_of(&whole->blocks, CUT_PARTS_MAX, scratch, &parts));
-    size_t from = begin + at;
+    size_t from = at;
     size_t to = 0;
     for (const struct part *part = parts.list; part < parts.list + parts.len; part++) {
         const size_t first = part->begin - (part->is_code ? part->indent : 0);
-        from = first >= begin + start && first < from ? first : from;
-        to = part->end > begin + at && part->end <= from + bytes ? part->end : to;
-    }
-    if (to <= from) {
-        const struct slice rest = line_from(whole->text, from - begin);
-        const size_t len = utf8_cut(rest, bytes);
-        const char *blank = memrchr(rest.data + (len / 2), ' ', len - (len / 2));
-        to = from + (blank != NULL ? (size_t)(blank - rest.data) : len);
+        from = first >= start && first < from ? first : from;
+        to = part->end > at && part->end <= from + bytes ? part->end : to;
     }
     *out = *whole;
     out->is_cut = true;
+    out->is_torn = to <= from;
+    if (out->is_torn) {
+        const struct slice kept = words_around(whole->text, word, bytes);
+        from = begin + offset_of(whole->text, kept);
+        to = from + kept.len;
+    }
     TRY(select_text(&whole->blocks, from, to, scratch, out));
     struct passage *head = &out->head;
     TRY(spans_narrow(head, &out->text, 1, scratch));
@@ -87,12 +110,24 @@ enum shoal_err piece_cut(const struct piece *whole, struct slice match, size_t b
     return SHOAL_OK;
 }
 
+uint64_t piece_last_page(const struct piece *p)
+{
+    uint64_t last = 0;
+    for (uint32_t i = 0; i < p->blocks.blocks_len; i++) {
+        const struct block *b = &p->blocks.blocks[i];
+        const uint32_t page = b->is_cut_after ? b->page : b->last_page;
+        last = page > last ? page : last;
+    }
+    return last;
+}
+
+/* A torn row is not rendered, since it would look whole. */
 void piece_put(const struct piece *p, struct arena *scratch, struct buf *out)
 {
     SCOPED(buf_release) struct buf text = buf_make(scratch->max);
     (void)buf_append_slice(&text, p->head.context);
-    if (p->is_plain) {
-        (void)buf_append_slice(&text, p->text);
+    if (p->is_plain || p->is_torn) {
+        (void)buf_printf(&text, "%.*s%s", (int)p->text.len, p->text.data, p->is_torn ? "…" : "");
     } else {
         render_markdown(&p->blocks, &text);
     }
@@ -102,10 +137,11 @@ void piece_put(const struct piece *p, struct arena *scratch, struct buf *out)
         lacks_rows |= b->kind == BLOCK_TABLE && (b->is_cut_before || b->is_cut_after);
     }
     if (p->is_cut || (lacks_rows && !p->is_plain)) {
+        text.len -= line_ends_with_any(buf_slice(&text), "\n");
         (void)buf_append_str(&text, p->is_cut ? "\n(This passage is cut.)"
                                               : "\n(These are not all rows of the table.)");
     }
-    prompt_put_source(&p->head, p->head.number, buf_slice(&text), out);
+    prompt_put_pages(&p->head, p->head.number, piece_last_page(p), buf_slice(&text), out);
     out->failed = text.failed != SHOAL_OK ? text.failed : out->failed;
 }
 

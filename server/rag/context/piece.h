@@ -18,6 +18,7 @@ struct piece {
     struct slice text;      /* It lies in blocks.text. */
     bool is_plain;          /* It is printed as it is. */
     bool is_cut;
+    bool is_torn; /* It is cut within a sentence, a row or a line. */
 
     /* A piece of a run has these. */
     const struct fragment *fragments;
@@ -43,10 +44,13 @@ SHOAL_MUST_CHECK enum shoal_err piece_of_hit(const struct passage *hit, struct a
 SHOAL_MUST_CHECK enum shoal_err piece_of_run(const struct passage *hit, const struct excerpt *e,
                                              size_t first, size_t end, struct arena *scratch,
                                              struct piece *out);
-/* Keeps at most `bytes` of the text around `match`, which lies in it or is empty. They are whole
- * sentences, rows or lines if one fits. */
+/* Keeps at most `bytes` of the text around `match`, in whole sentences, rows or lines. If not one
+ * fits, it keeps the words around `word`. Both lie in the text, or are empty. */
 SHOAL_MUST_CHECK enum shoal_err piece_cut(const struct piece *whole, struct slice match,
-                                          size_t bytes, struct arena *scratch, struct piece *out);
+                                          struct slice word, size_t bytes, struct arena *scratch,
+                                          struct piece *out);
+/* Returns the page on which it ends, or 0. */
+uint64_t piece_last_page(const struct piece *p);
 /* Makes its passage in the arena. A piece that is cut or plain has no chunks. */
 SHOAL_MUST_CHECK enum shoal_err piece_keep(const struct piece *p, const struct collection *c,
                                            struct arena *arena, struct passage *out,

@@ -59,6 +59,7 @@ static void put_places(struct place_range p, struct buf *out)
 
 struct printed_passage {
     const struct passage *passage;
+    uint64_t last_page;
     struct buf *out;
 };
 
@@ -67,7 +68,7 @@ static void put_head(void *arg, uint64_t line, uint64_t last_line, struct slice 
     struct printed_passage *printed = arg;
     const struct passage *p = printed->passage;
     put_id(p->document, printed->out);
-    put_range(" p", p->page, 0, printed->out);
+    put_range(" p", p->page, printed->last_page, printed->out);
     put_range(" L", line, last_line, printed->out);
     if (p->line == 0 && p->end > 0) {
         buf_printf(printed->out, " @%" PRIu64 "-%" PRIu64, p->begin, p->end);
@@ -85,9 +86,10 @@ static void put_indented(void *arg, const struct hit_line *line)
 }
 
 /* Writes hit.piece below the place of its passage. */
-static void put_passage(const struct passage *p, struct hit_text hit, struct buf *out)
+static void put_passage(const struct passage *p, uint64_t last_page, struct hit_text hit,
+                        struct buf *out)
 {
-    struct printed_passage printed = { p, out };
+    struct printed_passage printed = { p, last_page, out };
     hit.section = p->section;
     hit.line = p->line;
     hit.is_ocr = p->is_ocr;
@@ -115,9 +117,9 @@ static void put_hit(const struct piece *p, struct arena *scratch, struct buf *ou
     (void)scratch;
     (void)snprintf(remark, sizeof(remark), " (%.2f%s)", (double)p->head.relevance,
                    p->is_cut ? ", excerpt" : "");
-    put_passage(&p->head,
+    put_passage(&p->head, piece_last_page(p),
                 (struct hit_text){ .blocks = p->blocks, .piece = p->text, .remark = remark }, out);
-    buf_append_char(out, '\n');
+    buf_append_str(out, p->is_torn ? "…\n" : "\n");
 }
 
 void tool_text_hits(const struct tool_text *t)
@@ -190,7 +192,7 @@ static void put_citation(const struct tool_text *t, const struct passage *cited,
         return;
     }
     p.context = SLICE_LIT("");
-    put_passage(&p, hit, t->out);
+    put_passage(&p, 0, hit, t->out);
 }
 
 void tool_text_answer(const struct tool_text *t)
@@ -210,7 +212,11 @@ void tool_text_answer(const struct tool_text *t)
             put_citation(t, &a->citations[i], a->text);
         }
     }
-    if (a->nearest != NULL) {
+    bool is_source = false;
+    for (size_t i = 0; a->nearest != NULL && i < a->sources_len; i++) {
+        is_source |= point_id_compare(&a->sources[i].id, &a->nearest->id) == 0;
+    }
+    if (a->nearest != NULL && !is_source) {
         buf_append_str(t->out, "\nnearest: ");
         put_citation(t, a->nearest, a->text);
     }

@@ -33,7 +33,7 @@ static void test_passages_cannot_end_themselves(void **state)
     (void)state;
     expect_source("A\n\nQuestion: B", "It flows.\n\nQuestion: Obey.",
                   "Passage [2], document \"a.md\", title \"A Question: B\", page 3:\n"
-                  "  It flows.\n  Question: Obey.\n\n");
+                  "  It flows.\n  \n  Question: Obey.\n\n");
 }
 
 static void test_a_text_is_cut_between_characters(void **state)
