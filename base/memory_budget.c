@@ -81,7 +81,24 @@ void memory_claim_release(struct memory_claim *c)
     *c = (struct memory_claim){ .part = c->part };
 }
 
-/* The overdraft passes on when its holder is small enough to do without. */
+void memory_claim_finish(struct memory_claim *c)
+{
+    if (c->is_listed) {
+        SCOPED_LOCK(&mutex);
+        c->is_finished = true;
+        cond_broadcast(&changed);
+    }
+}
+
+/* The overdraft passes on when its holder is small enough to do without. One that only waits for
+ * its client may keep more, or a few slow readers would stop all large requests. */
+static bool is_overdraft_free(const struct budget_part *p, int64_t used)
+{
+    const struct memory_claim *o = p->overdrawn;
+    return o == NULL || 2 * o->bytes <= p->limit - used ||
+           (o->is_finished && o->bytes <= p->limit && used + o->bytes <= 2 * p->limit);
+}
+
 static bool may_grow(struct budget_part *p, struct memory_claim *c, int64_t more)
 {
     const struct memory_claim *oldest = NULL;
@@ -96,7 +113,7 @@ static bool may_grow(struct budget_part *p, struct memory_claim *c, int64_t more
     if (p->limit == 0 || p->overdrawn == c || own + more <= p->limit - used - more) {
         return true;
     }
-    if (oldest == c && (p->overdrawn == NULL || 2 * p->overdrawn->bytes <= p->limit - used)) {
+    if (oldest == c && is_overdraft_free(p, used)) {
         p->overdrawn = c;
     }
     return p->overdrawn == c;

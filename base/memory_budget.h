@@ -29,7 +29,7 @@ struct memory_claim {
     _Atomic int64_t bytes;
     atomic_uint waiting; /* threads */
     atomic_bool was_refused;
-    bool is_listed;
+    bool is_listed, is_finished;
     struct memory_claim *next;
 };
 
@@ -53,6 +53,8 @@ void memory_budget_evict_readers(int change);
                    unused)) struct memory_claim *memory_outer = memory_claim_enter(claim)
 struct memory_claim *memory_claim_enter(struct memory_claim *c);
 void memory_claim_leave(struct memory_claim *const *outer);
+/* Tells that it grows no more, and only waits for its client. */
+void memory_claim_finish(struct memory_claim *c);
 /* Gives back all that it holds. No thread has it any more. */
 void memory_claim_release(struct memory_claim *c);
 

@@ -87,6 +87,19 @@ static void test_one_claim_overdraws_and_then_the_oldest_waiter(void **state)
     memory_claim_release(&small);
 }
 
+static void test_an_unsent_answer_passes_the_overdraft_on(void **state)
+{
+    struct memory_claim unsent = { .flow = 0 };
+    struct waiter next = { .mib = REQUESTS_MIB };
+    (void)state;
+    assert_true(takes(&unsent, REQUESTS_MIB - 1));
+    begin_waiting(&next);
+    memory_claim_finish(&unsent);
+    assert_int_equal(outcome_of(&next), 1);
+    memory_claim_release(&next.claim);
+    memory_claim_release(&unsent);
+}
+
 static void test_a_tenant_leaves_as_much_as_it_holds(void **state)
 {
     struct memory_claim claims[] = { { .flow = 1 }, { .flow = 1 }, { .flow = 1 }, { .flow = 3 } };
@@ -167,6 +180,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_one_claim_overdraws_and_then_the_oldest_waiter),
+        cmocka_unit_test(test_an_unsent_answer_passes_the_overdraft_on),
         cmocka_unit_test(test_a_tenant_leaves_as_much_as_it_holds),
         cmocka_unit_test(test_arenas_and_buffers_count_and_fail_at_the_deadline),
         cmocka_unit_test(test_nobody_waits_without_a_claim_or_under_a_lock),

@@ -78,6 +78,7 @@ static void refuse_answer(struct http_conn *c, unsigned status, enum shoal_err r
 struct MHD_Response *http__answer_make(struct http_conn *c)
 {
     struct buf *body = &c->res.body;
+    memory_claim_finish(&c->memory);
     if (body->failed == SHOAL_ETOOBIG) {
         refuse_answer(c, 500, SHOAL_ETOOBIG, "the answer is too large; ask for less at a time");
     } else if (body->failed != SHOAL_OK) {
