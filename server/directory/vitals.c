@@ -2,6 +2,7 @@
  * which needs no free space. That file also keeps the trusted time for the next start. */
 #include "server/directory/vitals.h"
 
+#include "base/hash.h"
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
 #include "base/log.h"
@@ -28,7 +29,18 @@
 
 struct vitals_file {
     int64_t format, trusted, pending, mono_ms;
+    uint64_t boot;
 };
+
+/* Returns a number that differs after each start of the machine, or 0 if it is not known. */
+static uint64_t boot_number(void)
+{
+    char id[64];
+    const int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+    const ssize_t len = fd < 0 ? 0 : read(fd, id, sizeof(id));
+    (void)(fd >= 0 && close(fd));
+    return len > 0 ? hash64(id, (size_t)len) : 0;
+}
 
 static int64_t own_clock(const struct directory *d)
 {
@@ -162,9 +174,15 @@ void directory__recall_time(struct directory *d)
     const int fd = open_file(d, O_RDONLY);
     if (fd >= 0 && read(fd, &f, sizeof(f)) == sizeof(f) && f.format == FILE_FORMAT &&
         (uint64_t)(f.trusted | f.pending | f.mono_ms) < TIME_MS_MAX) {
-        const struct time_rule was = { .trusted = f.trusted, .pending = f.pending };
-        d->self.time.trusted = time_rule_recall(&was, f.mono_ms, own_clock(d),
-                                                (int64_t)clock_mono_ms(d->config.clock));
+        const int64_t now_ms = (int64_t)clock_mono_ms(d->config.clock);
+        /* The rule knows a reboot by a monotonic time that has gone back. The same moment is
+         * restated so, if this boot has lasted longer than the last. */
+        const int64_t shift = f.boot != boot_number() && f.trusted != 0
+                                  ? MAX(0, now_ms + 1 - f.mono_ms)
+                                  : 0;
+        const struct time_rule was = { .trusted = f.trusted - shift,
+                                       .pending = f.pending != 0 ? f.pending - shift : 0 };
+        d->self.time.trusted = time_rule_recall(&was, f.mono_ms + shift, own_clock(d), now_ms);
     }
     (void)(fd >= 0 && close(fd));
 }
@@ -177,7 +195,7 @@ static enum shoal_err probe(void *arg, struct errbuf *why)
     const uint64_t began_ns = clock_mono_ns(d->config.clock);
     d->self.probing_ns = began_ns;
     const struct vitals_file f = { FILE_FORMAT, time.trusted, time.pending,
-                                   (int64_t)(began_ns / NS_PER_MS) };
+                                   (int64_t)(began_ns / NS_PER_MS), boot_number() };
     const int fd = open_file(d, O_WRONLY | O_CREAT);
     const bool has_failed = (fd < 0 || write(fd, &f, sizeof(f)) < 0 || fdatasync(fd) != 0) &&
                             (errno == EIO || errno == EROFS);

@@ -6,7 +6,7 @@ import time
 
 from disk import holders
 from machine_faults import DAY_S, needs_machine, on_machines
-from shoald import until
+from shoald import Shoald, until
 from test_sick_nodes import create
 
 pytestmark = needs_machine
@@ -102,7 +102,7 @@ def test_a_gateway_with_a_late_clock_dates_nothing_in_the_past(tmp_path):
 
 def test_a_single_server_waits_after_a_jump_and_expires_in_the_end(tmp_path):
     def kept_times():
-        return struct.unpack("4q", (a.data / "vitals").read_bytes().ljust(32, b"\0"))[1:3]
+        return struct.unpack_from("4q", (a.data / "vitals").read_bytes().ljust(32, b"\0"))[1:3]
 
     month = time.gmtime().tm_mon
     with on_machines(tmp_path, 1, *SWEEPS) as (a,):
@@ -158,3 +158,17 @@ def test_a_backup_that_is_dated_in_the_future_stops_no_schedule(tmp_path):
         corrected = time.time()
         until(lambda: any(0 < made - corrected < DAY_S for made in backups(a).values()), [a])
         until(lambda: not a.problems(), [a])
+
+
+def test_a_reboot_after_ten_minutes_is_no_jump_whatever_the_uptime(tmp_path):
+    """The file says that another boot, with a lower uptime, ended ten minutes ago."""
+    with Shoald(tmp_path / "a"):
+        pass
+    then_ms = int(time.time() * 1000) - 600_000
+    uptime_ms = int(time.monotonic() * 1000) - 1000
+    kept = tmp_path / "a" / "vitals"
+    kept.write_bytes(struct.pack("5q", 1, then_ms - uptime_ms, 0, uptime_ms, 7))
+    with Shoald(tmp_path / "a") as a:
+        until(lambda: struct.unpack("5q", kept.read_bytes())[4] != 7, [a])
+        _, trusted, pending, mono_ms, _ = struct.unpack("5q", kept.read_bytes())
+        assert pending == 0 and trusted + mono_ms > then_ms + 500_000
