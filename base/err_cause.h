@@ -30,6 +30,7 @@ enum err_cause {
     ERR_CAUSE_TOOLS,          /* A language model's failure may be due to its tools. */
     ERR_CAUSE_CONTENT_FILTER, /* A provider refuses what the prompt says. */
     ERR_CAUSE_NO_TEXT,        /* OCR finds no text in a picture. */
+    ERR_CAUSE_MODEL_UNKNOWN,  /* No worker or provider has a model of the name. */
     ERR_CAUSE_NO_MEMORY       /* A library has turned a lack of memory into another failure. */
 };
 

@@ -1,5 +1,6 @@
 #include "server/service/operation_counters.h"
 
+#include "base/err_cause.h"
 #include "base/mem.h"
 #include "server/directory/problems.h"
 #include "server/service/call.h"
@@ -154,11 +155,15 @@ void operation_counters_add(struct operation_counters *t, const struct operation
 }
 
 /* Limits of a tenant or a disk, a client that has left or gave under a second, and a wait for
- * maintenance that the client has ended are no failures of the server. */
+ * maintenance that the client has ended are no failures of the server. Nor is an unknown model,
+ * unless it is a collection's own. */
 static bool has_failed(const struct call *call, unsigned status, uint64_t now_ns)
 {
     const struct operation *op = call->operation;
     const enum shoal_err rc = call->why.code;
+    if (call->collection == NULL && err_has_cause(&call->why, ERR_CAUSE_MODEL_UNKNOWN)) {
+        return false;
+    }
     if (status == 408 || rc == SHOAL_ETIMEOUT) {
         return now_ns - call->start_ns >= NS_PER_S / 10 * 9 &&
                (op->right == NEEDS_READ || op->right == NEEDS_WRITE ||

@@ -231,6 +231,7 @@ def test_requests_that_keep_failing_and_their_provider_are_listed(tmp_path: Path
             return int(a.call("POST", "/v1/chat/completions", body)[0])
 
         def fails_long_enough() -> bool:
+            assert a.call("PUT", "/v1/collections/x", {"embedder": "mistyped"})[0] == 503
             provider.plan("chat/completions", whole(401, {}))
             assert chat() == 503
             assert a.call("POST", "/collections/none/points/count", {})[0] == 404

@@ -38,13 +38,15 @@ static enum shoal_err refuse(const struct worker_registry *r,
                        "the models are still starting: try again in a moment; the log says what "
                        "keeps them");
     }
-    return err_set(why, SHOAL_EUNAVAILABLE,
-                   "no generator with %s%s%.*s is running; %sstart one with "
-                   "`shoald --roles generator --join URL`, or give shoald a model directory "
-                   "(--models), as the package shoal-models does",
-                   kinds[wanted->kind], name.len > 0 ? " " : "", (int)name.len,
-                   name.data == NULL ? "" : name.data,
-                   name.len > 0 ? "check the name with `shoal status`, or " : "");
+    (void)err_set(why, SHOAL_EUNAVAILABLE,
+                  "no generator with %s%s%.*s is running; %sstart one with "
+                  "`shoald --roles generator --join URL`, or give shoald a model directory "
+                  "(--models), as the package shoal-models does",
+                  kinds[wanted->kind], name.len > 0 ? " " : "", (int)name.len,
+                  name.data == NULL ? "" : name.data,
+                  name.len > 0 ? "check the name with `shoal status`, or " : "");
+    return err_because(why, name.len > 0 ? ERR_CAUSE_MODEL_UNKNOWN : ERR_CAUSE_NONE,
+                       SHOAL_EUNAVAILABLE);
 }
 
 /* Returns whether a worker with the model may yet come: none is there at all, or one that has gone
