@@ -77,8 +77,8 @@ void directory__merge_vitals(struct directory *d, struct json_value v, uint64_t 
     const uint64_t ago_ns = json_u32_or(v, "probed_ms", UINT32_MAX) * NS_PER_MS;
     out->clock = read_clock(v, "clock_ms", now_ns, out->clock);
     if (json_get_bool(v, "gateway", &out->is_gateway)) {
-        out->disk = (struct disk_report){ json_u32_or(v, "delay_ms", DISK_FAILED_MS),
-                                          ago_ns < now_ns ? now_ns - ago_ns : 0,
+        out->disk = (struct disk_report){ ago_ns < now_ns ? now_ns - ago_ns : 0,
+                                          json_u32_or(v, "delay_ms", DISK_FAILED_MS),
                                           json_u32_or(v, "disk", DISK_QUICK) };
         d->has_sick = d->has_sick || out->disk.verdict == DISK_SICK;
     }

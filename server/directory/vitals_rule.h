@@ -28,8 +28,8 @@
 enum disk_verdict { DISK_QUICK, DISK_SLOW, DISK_SICK }; /* The numbers are sent in gossip. */
 
 struct disk_report {
-    uint32_t delay_ms;
     uint64_t probed_ns; /* when the last finished probe began, by the reader's clock; 0: never */
+    uint32_t delay_ms;
     enum disk_verdict verdict;
 };
 
