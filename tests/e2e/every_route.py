@@ -352,6 +352,8 @@ MODEL_REQUESTS = {
         "/v1/collections/docs/search", {"text": "a sentence", "limit": 2, "rerank": True,
                                         "filter": {"must": [{"key": "document",
                                                              "match": {"value": "a"}}]}}),
+    "POST /v1/collections/{c}/context": (
+        "/v1/collections/docs/context", {"text": "a sentence", "max_tokens": 200, "limit": 2}),
     "POST /v1/collections/{c}/ask": (
         "/v1/collections/docs/ask?timeout=20",
         {"question": "What is under it?", "limit": 2, "max_tokens": 3, "temperature": 0.1,
