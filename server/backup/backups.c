@@ -18,7 +18,7 @@
 
 uint64_t backups__now_s(const struct backups *b)
 {
-    return directory_time_s(b->config.directory, TIME_TO_STAMP);
+    return directory_time_s(b->config.directory, TIME_OF_BACKUPS);
 }
 
 struct backup_site *backups__site_of(struct backups *b, const struct catalog_collection *c)

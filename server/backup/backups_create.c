@@ -232,7 +232,7 @@ static enum shoal_err save_collection(struct backup_job *job, size_t i, struct e
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(job->config->directory);
     const struct catalog_collection *c = catalog_map_find(m, slice_from_str(saved->name));
     job->is_store_at_fault = false;
-    saved->saved_ms = directory_time_ns(job->config->directory, TIME_TO_STAMP) / NS_PER_MS;
+    saved->saved_ms = directory_time_ns(job->config->directory, TIME_OF_BACKUPS) / NS_PER_MS;
     TRY(c == NULL ? SHOAL_OK : backup_target_admit(job->target, c, why));
     if (c != NULL && c->zones.is_limited) {
         TRY_ALLOC(

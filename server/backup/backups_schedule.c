@@ -36,7 +36,7 @@ static uint64_t due_in(const struct backups_work *work)
         log_warn("this cluster is empty and makes no backups: " BACKUP_DETACHED_ADVICE);
         return retry_ms(b);
     }
-    const uint64_t now_ms = directory_time_ns(b->config.directory, TIME_TO_STAMP) / NS_PER_MS;
+    const uint64_t now_ms = directory_time_ns(b->config.directory, TIME_OF_BACKUPS) / NS_PER_MS;
     const uint64_t due_ms = last == NULL ? 0 : (last->created_s * 1000) + b->config.every_ms;
     const bool is_ahead = due_ms > now_ms + b->config.every_ms + TIME_SKEW_MS; /* a wrong date */
     return due_ms <= now_ms || is_ahead ? 0 : least(due_ms - now_ms, b->config.every_ms);

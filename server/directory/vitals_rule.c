@@ -77,7 +77,8 @@ int64_t time_rule_offset(const struct time_rule *r, enum time_use use, int64_t o
     if (r->trusted == 0) {
         return use == TIME_TO_DELETE ? 0 : own;
     }
-    const bool takes_shown = shown < r->trusted ? use == TIME_TO_DELETE : use == TIME_TO_STAMP;
+    const bool takes_later = use == TIME_TO_STAMP || (use == TIME_OF_BACKUPS && r->reached != 0);
+    const bool takes_shown = shown < r->trusted ? use == TIME_TO_DELETE : takes_later;
     return takes_shown ? shown : r->trusted;
 }
 

@@ -54,7 +54,8 @@ struct time_rule {
 enum time_use {
     TIME_TO_DELETE, /* the earliest; none until a time is trusted */
     TIME_OF_QUOTAS, /* the trusted one, since a step in either direction would reset them */
-    TIME_TO_STAMP   /* the latest, for dates that are stored and what is compared with them */
+    TIME_TO_STAMP,  /* the latest, for dates that are stored and what is compared with them */
+    TIME_OF_BACKUPS /* the same, but never that of a clock which no majority has confirmed */
 };
 
 bool time_is_near(int64_t a, int64_t b);

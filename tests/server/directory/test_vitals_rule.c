@@ -97,6 +97,8 @@ static void test_each_use_takes_the_time_that_loses_nothing(void **state)
         assert_int_equal(time_rule_offset(&r, TIME_TO_DELETE, own), own < NOW ? own : NOW);
         assert_int_equal(time_rule_offset(&r, TIME_OF_QUOTAS, own), NOW);
         assert_int_equal(time_rule_offset(&r, TIME_TO_STAMP, own), own > NOW ? own : NOW);
+        const struct time_rule unheard = { .trusted = NOW };
+        assert_int_equal(time_rule_offset(&unheard, TIME_OF_BACKUPS, own), NOW);
     }
 }
 
