@@ -306,6 +306,9 @@ static enum shoal_err add_hit(struct filling *f, const struct passage *hits, siz
     for (size_t k = 0; k < i; k++) {
         is_there |= is_copy(hit, &hits[k]);
     }
+    if (is_there) {
+        return SHOAL_OK;
+    }
     struct open_document *d = find_document(f, hit);
     for (const struct context_entry *e = f->entries; d == NULL && e < f->entries + f->len; e++) {
         if (passages_share_document(e->hit, hit) && slice_equal(e->hit->section, hit->section)) {

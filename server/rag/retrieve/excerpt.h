@@ -15,14 +15,11 @@ struct passage_excerpt {
 };
 extern const struct json_type passage_excerpt_type;
 
-/* Sets p->excerpt and p->parts. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err excerpt_choose(struct slice question, struct passage *p,
-                                               struct arena *arena);
-/* Does that, but widens the excerpt to whole blocks, and makes it p->quote. `match` is a piece of
- * the text that it must have, or is empty. */
+/* Sets p->parts, and p->excerpt to whole blocks, which become p->quote. `match` is a piece of the
+ * text that they must have, or is empty. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err excerpt_quote_blocks(struct slice question, struct slice match,
                                                      struct passage *p, struct arena *arena);
-/* Calls excerpt_choose() for each passage that has no excerpt yet. */
+/* Sets `excerpt` and `parts` of each passage that has no excerpt yet. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err excerpt_choose_all(struct slice question, struct passages *found,
                                                    struct arena *arena);
 
