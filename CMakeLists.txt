@@ -20,6 +20,8 @@ add_subdirectory(slm)
 add_subdirectory(extract)
 add_subdirectory(sync)
 add_subdirectory(server)
+add_subdirectory(models)
+add_subdirectory(rag)
 add_subdirectory(client)
 
 # The default models, fetched and converted once by the program that was built.

@@ -1,6 +1,6 @@
 shoal_room(base FIRST TESTED_HOT
-    LINKS Shoal::simdjson Shoal::xxhash Shoal::hogweed Shoal::nettle Threads::Threads m
-        ${CMAKE_DL_LIBS}
+    LINKS Shoal::simdjson Shoal::xxhash Shoal::hogweed Shoal::nettle Shoal::utf8proc
+        Threads::Threads m ${CMAKE_DL_LIBS}
     EXCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/http_transfer.c")
 
 # The HTTP client is a library of its own, because libshoal and the sandbox must not load libcurl.

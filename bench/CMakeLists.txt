@@ -16,5 +16,5 @@ foreach(source IN LISTS benches)
 endforeach()
 target_link_libraries(bench_outline PRIVATE shoal_extract_kinds)
 target_link_libraries(bench_outputs PRIVATE Shoal::llama) # It reads tokens and logits.
-target_link_libraries(bench_scheduler PRIVATE shoal_server)
-target_link_libraries(bench_tables PRIVATE shoal_server shoal_text_parse)
+target_link_libraries(bench_scheduler PRIVATE shoal_models)
+target_link_libraries(bench_tables PRIVATE shoal_rag shoal_text_parse)

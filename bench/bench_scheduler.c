@@ -14,7 +14,7 @@
  * to its last token. The floor is what an idle worker of the fastest kind would take that has the
  * model loaded and the chat in its cache, so no policy gets below it. */
 #include "base/mem.h"
-#include "server/models/scheduling/scheduler.h"
+#include "models/scheduling/scheduler.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -4,9 +4,9 @@
  * Each line of the input is {"name", "markdown", "questions": [..]}. For each question it prints
  * {"answer", "guess", "confidence", "doubts": {..}}. */
 #include "base/json/json.h"
-#include "server/rag/compute/table_answer.h"
-#include "server/rag/compute/table_types.h"
-#include "server/rag/compute/table_wording.h"
+#include "rag/compute/table_answer.h"
+#include "rag/compute/table_types.h"
+#include "rag/compute/table_wording.h"
 #include "text/parse/parse.h"
 
 #include <stdio.h>

@@ -6,7 +6,7 @@
     fit_answers.py TRACES.jsonl.. --only FEATURE..   writes only these weights of "final"
 
 answer_traces.py makes the traces. Each candidate in them is labelled by the rule of its question,
-and each logistic regression of server/rag/calibration.h is fitted to its candidates. A regression
+and each logistic regression of rag/calibration.h is fitted to its candidates. A regression
 for fewer models is fitted to the same candidates without the features of the missing ones. The two
 thresholds and the printed table come from cross-validation: no question is judged by weights that
 it was fitted with. The three further traces are made with a provider, --points and --search. They
@@ -253,7 +253,7 @@ def cross_validate(traces: list[Traced], samples: list[list[Sample]]) -> list[Ou
             logit, best = max(chosen, key=lambda pair: pair[0])
             outcome.confidence = float(sigmoid(np.array(logit)))
             outcome.is_right = best.is_right
-            # As candidate_set_confidence() in server/rag/answer/candidate.c says.
+            # As candidate_set_confidence() in rag/answer/candidate.c says.
             outcome.may_be_verified = best.regression != "yes_no"
         outcomes.append(outcome)
     return outcomes

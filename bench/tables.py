@@ -11,7 +11,7 @@
 github.com/ppasupat/WikiTableQuestions. Only `judge` reads its test split. --workbooks DIR asks a
 whole server, that in --bin, the questions of answers/workbooks.txt instead. DIR has those files.
 
-`search` and `fit` write into server/rag/calibration_tables.c. A search varies one constant at a
+`search` and `fit` write into rag/calibration_tables.c. A search varies one constant at a
 time, and keeps a value if it gains more than one answer, and more than its standard error.
 
 FILE is a set of TAT-QA with its answers (Zhu and others, 2021; CC BY 4.0), such as
@@ -43,7 +43,7 @@ import calibration
 from server import Server
 
 HERE = Path(__file__).resolve().parent
-CALIBRATION = HERE.parent / "server/rag/calibration_tables.c"
+CALIBRATION = HERE.parent / "rag/calibration_tables.c"
 ANSWER_MIN, VERIFIED_MIN = map(calibration.get, ("fitted.answer_min", "fitted.verified_min"))
 PRIOR_STRENGTH = 1.0  # pulls each weight towards PRIOR, so that a rare doubt keeps some weight
 PRIOR = 1.5

@@ -3,9 +3,9 @@
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
 #include "base/scope.h"
-#include "server/rag/answer/prompt.h"
-#include "server/rag/calibration.h"
-#include "server/rag/retrieve/passages.h"
+#include "rag/answer/prompt.h"
+#include "rag/calibration.h"
+#include "rag/retrieve/passages.h"
 
 #define EXAMPLE_BYTES_MAX (64 << 20)
 

@@ -3,9 +3,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/scope.h"
-#include "server/models/best_embedder.h"
-#include "server/models/providers/provider_check.h"
-#include "server/models/workers/models.h"
+#include "models/best_embedder.h"
+#include "models/providers/provider_check.h"
+#include "models/workers/models.h"
 
 struct finding_receiver {
     const char *provider;

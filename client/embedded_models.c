@@ -5,12 +5,12 @@
 #include "base/scope.h"
 #include "base/sibling.h"
 #include "base/thread.h"
-#include "server/models/providers/provider_registry.h"
-#include "server/models/routing/document_embedder.h"
-#include "server/models/workers/models.h"
+#include "models/providers/provider_registry.h"
+#include "models/routing/document_embedder.h"
+#include "models/workers/models.h"
+#include "rag/calibration_file.h"
 #include "server/process/child.h"
 #include "server/process/options.h"
-#include "server/rag/calibration_file.h"
 
 #include <stdio.h>
 #include <stdlib.h>

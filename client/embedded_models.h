@@ -10,9 +10,9 @@
 #define SHOAL_CLIENT_EMBEDDED_MODELS_H
 
 #include "client/backend.h"
+#include "models/routing/model_router.h"
 #include "server/engine.h"
 #include "server/front/nng/front_nng.h"
-#include "server/models/routing/model_router.h"
 
 struct embedded_models;
 

@@ -1,8 +1,8 @@
 #include "extract/block_parts.h"
 
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "text/fragment.h"
-#include "text/utf8.h"
 
 /* All but the text of a part takes so much memory at most. Encoded, it is smaller. */
 #define STRUCTURE_BYTES (4u << 20)

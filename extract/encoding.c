@@ -1,8 +1,8 @@
 #include "extract/encoding.h"
 
 #include "base/json/json.h"
+#include "base/utf8.h"
 #include "extract/encoding_face.h"
-#include "text/utf8.h"
 
 #include <ctype.h>
 #include <string.h>

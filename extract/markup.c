@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "extract/html_parts.h"
 #include "extract/inner_text.h"
 #include "extract/text_parts.h"
@@ -9,7 +10,6 @@
 #include "text/clean.h"
 #include "text/encoded.h"
 #include "text/parse/table_writer.h"
-#include "text/utf8.h"
 
 #include <math.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 #include "extract/warnings.h"
 
-#include "text/utf8.h"
+#include "base/utf8.h"
 
 #include <inttypes.h>
 #include <string.h>

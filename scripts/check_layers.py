@@ -18,6 +18,7 @@ from pathlib import Path
 
 import tree
 
+DATABASE = {"server", "query", "limit", "shard", "index", "wire", "base"}
 ALLOWED = {
     "base": set(),
     "index": {"base"},
@@ -29,8 +30,9 @@ ALLOWED = {
     "slm": {"text", "base"},
     "extract": {"text", "base"},
     "sync": {"extract", "slm", "text", "base"},
-    "server": {"query", "limit", "slm", "text", "extract", "sync", "shard", "index", "wire",
-               "base"},
+    "server": DATABASE | {"slm", "text", "extract", "sync", "models", "rag"},
+    "models": DATABASE | {"slm", "text"},
+    "rag": DATABASE | {"models", "slm", "text", "extract", "sync"},
     "client": {"wire", "extract", "sync", "slm", "text", "base"},
 }
 # The directories of a room; each may see those before it. "" is the room's own.
@@ -38,20 +40,18 @@ DIRECTORIES = {
     "client/cli": ("core", "display", "folders", "models", "admin", "documents", "transfer",
                    "answers", ""),
     "shard": ("store", "log", "field", "segment", "state", "filter", "upkeep", ""),
-    "server": ("catalog", "catalog/control",
-               "directory", "collection", "node", "gateway", "cluster", "auth", "limits",
-               "source", "models", "models/scheduling", "models/workers", "models/providers",
-               "models/routing", "rag", "rag/retrieve", "rag/ingest", "rag/tables", "rag/compute",
-               "rag/question", "rag/answer", "rag/context", "rag/ask",
-               "snapshot", "backup", "source/origin",
-               "", "service", "background", "service/documents", "service/tools",
-               "service/inference", "service/points", "service/admin",
-               "front/nng", "front/http", "front/qdrant",
-               "front/grpc",
-               "front/v1", "front/openai", "front/ollama", "front/cohere", "front/console",
-               "front/mcp", "front", "process"),
+    "server": ("catalog", "catalog/control", "directory", "collection", "node", "gateway",
+               "cluster", "auth", "limits", "documents", "snapshot", "backup", "", "service",
+               "background",
+               "service/points", "service/admin", "front/nng", "front/http", "front/qdrant",
+               "front/grpc", "front/v1", "front/console", "front", "process"),
+    "models": ("", "scheduling", "workers", "providers", "routing"),
+    "rag": ("source", "", "retrieve", "ingest", "tables", "compute", "question", "answer",
+            "context", "ask", "source/origin", "service", "background", "service/documents",
+            "service/tools", "service/inference", "front/nng", "front/v1", "front/openai",
+            "front/ollama", "front/cohere", "front/mcp", "front", "process"),
 }
-EMBEDDED_CLIENT = {"server", "extract", "query", "shard", "index", "wire", "base"}
+EMBEDDED_CLIENT = {"rag", "models", "server", "extract", "query", "shard", "index", "wire", "base"}
 PARSERS = ("text/parse/", "extract/parser/worker.c", "extract/markup.", "extract/block_parts.",
            "extract/inner_text.", "extract/office/", "extract/pdf/")
 
@@ -70,16 +70,16 @@ THIRD_PARTY = {
     "common/": "slm",
     "ggml": "slm",
     "gguf": "slm",
-    "utf8proc.h": ("shard", "text", "slm", "extract"),
+    "utf8proc.h": ("base", "shard", "text", "slm", "extract"),
     "libstemmer.h": ("shard", "text"),
-    "curl/": ("base", "limit", "server"),
+    "curl/": ("base", "limit", "server", "models"),
     "histedit.h": "client",
     "microhttpd.h": "server",
     "gnutls/": "server",
     "nghttp2/": "server",
     "libdeflate.h": ("server", "extract"),
     "zstd.h": "server",
-    "sqlite3.h": "server",
+    "sqlite3.h": "rag",
     "cmark": "text",
     "gumbo": "text",
     "expat.h": "extract",

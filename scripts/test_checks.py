@@ -31,7 +31,7 @@ CLEAN = {
     "client/cli/help.h": "struct help;\n",
     "client/cli/main_shoal.c": "static int code = 0;\nint main(void)\n{\n    return code;\n}\n",
     "server/front/http/rest.h": "struct rest;\n",
-    "server/front/openai/chat.h": "struct chat;\n",
+    "rag/front/openai/chat.h": "struct chat;\n",
     "tests/base/test_err.c": "#include <cmocka.h>\n",
 }
 
@@ -53,8 +53,8 @@ CASES = [
     (LAYERS, "server/front/http/rest.c", "#  include <lmdb.h>\n", "belongs to shard/"),
     (LAYERS, "server/node/node.c", '#include "server/front/http/rest.h"\n',
      "may not see server/front"),
-    (LAYERS, "server/front/qdrant/take.c", '#include "server/front/openai/chat.h"\n',
-     "may not see server/front/openai"),
+    (LAYERS, "server/front/qdrant/take.c", '#include "rag/front/openai/chat.h"\n',
+     "may not see rag/front/openai"),
     (LAYERS, "index/flat.c", "int f(void)\n{\n    return err__pack(1);\n}\n", "base/'s own"),
     (STYLE, "base/err.c", "int f(char *a)\n{\n    return atoi(a);\n}\n", "base/err.c:3: atoi()"),
     (STYLE, "index/flat.c", "void f(void)\n{\n    free(0);\n}\n", "outside base/mem.c"),

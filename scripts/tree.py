@@ -9,7 +9,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 
 ROOMS = ("base", "index", "wire", "limit", "shard", "query", "text", "slm", "extract", "sync",
-         "server", "client")
+         "server", "models", "rag", "client")
 C_SUFFIXES = (".c", ".h", ".cpp", ".hpp")
 FIRST_LINTED = "60f6744f"
 

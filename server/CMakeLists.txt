@@ -1,7 +1,7 @@
 shoal_room(server
     DEPENDS query limit slm text extract_pool sync shard wire index http base
-    LINKS Shoal::microhttpd Shoal::gnutls Shoal::curl Shoal::deflate Shoal::zstd Shoal::sqlite
-        Shoal::nghttp2 Shoal::regex_face)
+    LINKS Shoal::microhttpd Shoal::gnutls Shoal::curl Shoal::deflate Shoal::zstd
+        Shoal::nghttp2)
 
 # The tables of gRPC, from Qdrant's .proto files.
 set(ShoalQdrant_PROTO_DIR "" CACHE PATH "Qdrant's .proto files; empty: those of deps/qdrant.sh")
@@ -20,15 +20,6 @@ add_custom_command(
     DEPENDS "${grpc}/make_schema.py" "${grpc}/dialect.py" "${protos}/points.proto"
     VERBATIM)
 target_sources(shoal_server PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/grpc_schema.c")
-
-set(make_calibration
-    "${CMAKE_CURRENT_SOURCE_DIR}/rag/make_calibration.py"
-    "${PROJECT_SOURCE_DIR}/deps/calibration.json")
-add_custom_command(OUTPUT calibration.c
-    COMMAND python3 -B ${make_calibration} calibration.c
-    DEPENDS ${make_calibration}
-    VERBATIM)
-target_sources(shoal_server PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/calibration.c")
 
 # The console's files become a part of the library as they are, so the build needs no Node.
 set(console_files html css js svg)

@@ -3,14 +3,14 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "models/routing/rollout_trial.h"
+#include "rag/ingest/backfill.h"
+#include "rag/tables/table_cache.h"
 #include "server/crash_mark.h"
 #include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
-#include "server/models/routing/rollout_trial.h"
 #include "server/node/eraser.h"
 #include "server/node/log_loss.h"
-#include "server/rag/ingest/backfill.h"
-#include "server/rag/tables/table_cache.h"
 #include "server/snapshot/snapshots.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
 /* Inference: slm/ runs small language models on llama.cpp, and slm/hub/ downloads and converts
- * them. It knows nothing of documents or answers; those are in text/ and server/rag/.
+ * them. It knows nothing of documents or answers; those are in text/ and rag/.
  *
  *     embedder.h    turns texts into vectors
  *     reranker.h    scores how well a text answers a question
@@ -7,7 +7,7 @@
  *     reader.h      finds the words of a text that answer a question
  *     generator.h   writes text
  *
- * This header has what they share. Other processes reach them through server/models/.
+ * This header has what they share. Other processes reach them through models/.
  *
  * A model is one GGUF file. It is checked against a SHA-256 when the caller has one, since a model
  * is code in all but name; a file that is no GGUF, or that libllama refuses, gives SHOAL_EINVAL

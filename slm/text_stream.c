@@ -1,6 +1,6 @@
 #include "slm/text_stream.h"
 
-#include "text/utf8.h"
+#include "base/utf8.h"
 
 #include <assert.h>
 #include <string.h>

@@ -6,7 +6,7 @@
 #                                      corpus, label fuzz-smoke
 # tests/support/*.c is linked into all of them.
 
-set(SHOAL_ROOMS client server sync slm text extract_kinds extract query shard limit wire index base)
+set(SHOAL_ROOMS client rag models server sync slm text extract_kinds extract query shard limit wire index base)
 
 # The tests' own code is hardly optimised in any build: compiling it would take longer than running it.
 add_compile_options(-Og)
@@ -54,7 +54,7 @@ add_dependencies(programs_e2e product models)
 # `make test-sanitized` leaves out the tests with the label plain, which `make asan` has. A sanitizer is in the way
 # of the first ones, or they need the models, which that run does not fetch. The others repeat, over many rows and
 # restarts, code that shorter tests run under ASan.
-set(plain_tests base_mem extract_sandbox index_recall server_model_cache server_model_fit slm_chat slm_embedder
+set(plain_tests base_mem extract_sandbox index_recall models_model_cache models_model_fit slm_chat slm_embedder
     slm_encoder_pass slm_generator slm_model slm_model_head slm_probe slm_reader slm_reranker slm_serving)
 list(APPEND plain_tests index_codec shard_rlog_core shard_shard_change shard_shard_fields shard_shard_life
     shard_shard_search shard_snapshot shard_tenants)
@@ -76,7 +76,7 @@ function(shoal_test_program target rooms)
         # As a shared library, ASan's runtime takes long to find its own thread-local variables.
         target_link_options(${target} PRIVATE $<$<C_COMPILER_ID:GNU>:-static-libasan -static-libubsan>)
     endif()
-    if(rooms MATCHES "extract|sync|server|client")
+    if(rooms MATCHES "extract|sync|server|models|rag|client")
         add_dependencies(${target} shoal-extract)
     endif()
     add_dependencies(programs_unit ${target})
@@ -130,7 +130,7 @@ function(shoal_tests directory label)
     shoal_joint_program(test_${directory} "${ARGN}" main.c main ${sources})
 endfunction()
 
-foreach(room base index wire limit shard query slm sync server client)
+foreach(room base index wire limit shard query slm sync server models rag client)
     shoal_tests(${room} unit ${room})
 endforeach()
 shoal_tests(text unit text text_parse)
@@ -140,7 +140,7 @@ foreach(program test_slm test_slm_pull) # The room's private headers have liblla
     target_link_libraries(${program} PRIVATE Shoal::llama)
 endforeach()
 target_link_libraries(test_base PRIVATE shoal_http)
-target_link_libraries(test_server PRIVATE Shoal::sqlite shoal_text_parse)
+target_link_libraries(test_rag PRIVATE Shoal::sqlite shoal_text_parse)
 # This test has vectors that are wider than the registers, and passes none to another file.
 set_property(SOURCE slm/test_tile.c APPEND PROPERTY COMPILE_OPTIONS -Wno-psabi)
 

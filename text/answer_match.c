@@ -5,7 +5,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/order.h"
-#include "text/utf8.h"
+#include "base/utf8.h"
 #include "text/words.h"
 
 #include <math.h>

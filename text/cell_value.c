@@ -1,7 +1,7 @@
 #include "text/cell_value.h"
 
 #include "base/scan.h"
-#include "text/utf8.h"
+#include "base/utf8.h"
 
 #include <ctype.h>
 #include <inttypes.h>

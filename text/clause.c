@@ -1,9 +1,9 @@
 #include "text/clause.h"
 
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "text/lines.h"
 #include "text/parts.h"
-#include "text/utf8.h"
 
 #include <ctype.h>
 #include <utf8proc.h>

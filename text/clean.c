@@ -1,7 +1,7 @@
 #include "text/clean.h"
 
 #include "base/scan.h"
-#include "text/utf8.h"
+#include "base/utf8.h"
 
 #include <ctype.h>
 #include <string.h>

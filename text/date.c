@@ -3,7 +3,7 @@
 #include "text/date.h"
 
 #include "base/scan.h"
-#include "text/utf8.h"
+#include "base/utf8.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 
 #include "base/identifier.h"
 #include "base/scan.h"
-#include "text/utf8.h"
+#include "base/utf8.h"
 
 #include <ctype.h>
 #include <utf8proc.h>

@@ -8,8 +8,8 @@
 
 #include "base/hash.h"
 #include "base/identifier.h"
+#include "base/utf8.h"
 #include "text/sentence.h"
-#include "text/utf8.h"
 
 #include <assert.h>
 #include <ctype.h>

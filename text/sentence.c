@@ -15,8 +15,8 @@
 #include "text/sentence.h"
 
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "text/date.h"
-#include "text/utf8.h"
 
 #include <stdint.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "text/table_block.h"
 
 #include "base/scan.h"
-#include "text/utf8.h"
+#include "base/utf8.h"
 
 #define CAPTION_BYTES_MAX 400
 

@@ -1,9 +1,9 @@
 #include "text/window.h"
 
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "text/heading_path.h"
 #include "text/selection.h"
-#include "text/utf8.h"
 
 /* A paragraph that goes on has the last line of all of it. If its line ends lead to the line of the
  * last chunk, as in a log, they tell where the window's piece ends. */

@@ -1,7 +1,7 @@
 #include "text/words.h"
 
 #include "base/hash.h"
-#include "text/utf8.h"
+#include "base/utf8.h"
 
 #include <assert.h>
 #include <libstemmer.h>

@@ -53,7 +53,7 @@ enum wire_kind {
     WIRE_SHARD_PIECE_GET = 30, /* bytes of a picture of a shard (server/node/node_pictures.h) */
     WIRE_SHARD_PIECE_PUT = 31, /* bytes for a shard that is being restored */
     WIRE_EMBED = 40,           /* texts to vectors */
-    WIRE_WORKER_CALL = 41,     /* between model workers (server/models/workers/worker_peers.h) */
+    WIRE_WORKER_CALL = 41,     /* between model workers (models/workers/worker_peers.h) */
     WIRE_RAFT = 60,            /* between the replicas of shards (wire/raft_post.h) */
     WIRE_RAFT_CATALOG = 61     /* between the members of the catalog */
 };

@@ -1,4 +1,4 @@
-/* The member of a payload that says who pays for a missing vector (server/rag/backlog.h). */
+/* The member of a payload that says who pays for a missing vector (rag/backlog.h). */
 #ifndef SHOAL_BASE_POINT_BACKLOG_MEMBER_H
 #define SHOAL_BASE_POINT_BACKLOG_MEMBER_H
 

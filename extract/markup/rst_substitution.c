@@ -1,6 +1,6 @@
 #include "extract/markup/rst_substitution.h"
 
-#include "text/utf8.h"
+#include "base/utf8.h"
 
 #include <utf8proc.h>
 

@@ -1,7 +1,7 @@
 #include "extract/ocr/engine.h"
 
 #include "base/scan.h"
-#include "text/utf8.h"
+#include "base/utf8.h"
 
 #include <assert.h>
 #include <dirent.h>

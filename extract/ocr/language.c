@@ -1,8 +1,8 @@
 #include "extract/ocr/language.h"
 
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "extract/letter.h"
-#include "text/utf8.h"
 
 #define WORD_BYTES_MAX 24
 /* A language needs so many of the page's words, and this share of them. */

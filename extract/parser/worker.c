@@ -1,10 +1,10 @@
 #include "extract/parser/worker.h"
 
+#include "base/utf8.h"
 #include "extract/pipe.h"
 #include "extract/sandbox.h"
 #include "text/parse/parse.h"
 #include "text/table_block.h"
-#include "text/utf8.h"
 
 #include <unistd.h>
 

@@ -301,7 +301,7 @@ static enum shoal_err read_claims(const struct auth_request *request, struct jso
     const bool is_named = get_text(claims, "sub", &sub);
     sub.len = sub.len < LIMIT_TENANT_MAX ? sub.len : LIMIT_TENANT_MAX;
     (void)snprintf(out->name, sizeof(out->name), "jwt:%.*s", (int)sub.len, sub.data);
-    auth__set_tenant(out, request, sub, &ok);
+    caller_set_tenant(out, request, sub, &ok);
     TRY(ok ? read_access(&r, claims) : SHOAL_ENOMEM);
     const enum shoal_err rc = read_person(&r, claims);
     if (!is_named && out->kind != CALLER_TENANT) {

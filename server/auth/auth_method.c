@@ -43,8 +43,8 @@ static const struct zone_set *zones_of(const struct catalog_tenant *t,
     return both;
 }
 
-void auth__set_tenant(struct caller *c, const struct auth_request *request, struct slice name,
-                      bool *ok)
+void caller_set_tenant(struct caller *c, const struct auth_request *request, struct slice name,
+                       bool *ok)
 {
     struct arena *arena = request->arena;
     const struct catalog_tenant *t = catalog_tenants_find(request->map, name);

@@ -44,7 +44,7 @@ void auth__add_limits(struct caller *c, struct arena *arena, enum limit_kind kin
                       struct slice name, const struct limit_rules *rules, bool *ok);
 /* Gives the caller the name, the fair queue and the limits of a tenant and of its organisation. The
  * catalog need not know the tenant. */
-void auth__set_tenant(struct caller *c, const struct auth_request *request, struct slice name,
-                      bool *ok);
+void caller_set_tenant(struct caller *c, const struct auth_request *request, struct slice name,
+                       bool *ok);
 
 #endif

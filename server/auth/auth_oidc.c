@@ -279,7 +279,7 @@ static enum shoal_err map_claims(const struct claim_mapper *m)
     m->out->kind = is_operator(m, rules) ? CALLER_OPERATOR : CALLER_TENANT;
     TRY(m->out->kind == CALLER_TENANT ? map_grants(m, rules, &tenant) : SHOAL_OK);
     bool ok = true;
-    auth__set_tenant(m->out, m->request, tenant, &ok);
+    caller_set_tenant(m->out, m->request, tenant, &ok);
     if (m->config->limits.len > 0) {
         auth__add_limits(m->out, m->request->arena, LIMIT_KEY, slice_from_str(m->out->name),
                          &m->config->limits, &ok);

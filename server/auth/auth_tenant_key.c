@@ -41,7 +41,7 @@ static enum shoal_err identify(const struct auth_request *request, struct caller
     *out = (struct caller){ .kind = CALLER_TENANT, .has_tenant_key = true };
     (void)snprintf(out->name, sizeof(out->name), "%s/%s", found.tenant->name, k->id);
     grant_patterns(found.tenant, k, request->arena, out, &ok);
-    auth__set_tenant(out, request, slice_from_str(found.tenant->name), &ok);
+    caller_set_tenant(out, request, slice_from_str(found.tenant->name), &ok);
     if (k->rules != NULL) {
         auth__add_limits(out, request->arena, LIMIT_KEY, slice_from_str(out->name), k->rules, &ok);
     }

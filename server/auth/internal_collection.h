@@ -1,5 +1,5 @@
 /* Internal collections hold the uploads and stored responses of all callers
- * (server/background/retention.h). No grant of a tenant covers them, and lists leave them out.
+ * (rag/background/retention.h). No grant of a tenant covers them, and lists leave them out.
  *
  * A private vector store is covered only by a grant whose pattern begins as its name does.
  *

@@ -92,7 +92,7 @@ enum shoal_err ticket_read(struct slice key, struct slice ticket, const struct c
     *owner = auth__copy(arena, json_string_or(json_root(doc), "owner", ""), &ok);
     const bool is_tenant = json_get_string(json_root(doc), "key", &id);
     *payer = (struct caller){ .kind = is_tenant ? CALLER_TENANT : CALLER_OPERATOR };
-    auth__set_tenant(payer, &request, json_string_or(json_root(doc), "budget", ""), &ok);
+    caller_set_tenant(payer, &request, json_string_or(json_root(doc), "budget", ""), &ok);
     add_key_limits(&request, id, payer, &ok);
     json_free(doc);
     return ok ? SHOAL_OK : SHOAL_ENOMEM;

@@ -21,7 +21,7 @@ SHOAL_MUST_CHECK enum shoal_err ticket_read(struct slice key, struct slice ticke
                                             struct errbuf *why);
 
 struct filter;
-/* A passage keeps its ticket when its vector comes (server/rag/backlog.h). Clients find the
+/* A passage keeps its ticket when its vector comes (rag/backlog.h). Clients find the
  * passages that wait by a filter on that member, so this rewrites a client's filter to miss such a
  * ticket. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err ticket_hide_spent(const struct filter **f, struct arena *arena);

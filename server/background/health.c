@@ -2,14 +2,14 @@
 
 #include "base/patience.h"
 #include "base/scope.h"
+#include "models/providers/provider_registry.h"
+#include "models/routing/metered.h"
+#include "rag/background/sources.h"
 #include "server/auth/oidc.h"
-#include "server/background/sources.h"
 #include "server/background/unfinished_copy.h"
 #include "server/backup/backups_status.h"
 #include "server/catalog/replica_placement.h"
 #include "server/gateway/gateway_config.h"
-#include "server/models/providers/provider_registry.h"
-#include "server/models/routing/metered.h"
 #include "server/node/node_health.h"
 #include "server/service/operation_counters.h"
 

@@ -2,9 +2,9 @@
 
 #include "base/json/json_codec.h"
 #include "base/mem.h"
+#include "base/utf8.h"
 #include "server/directory/directory_notices.h"
 #include "server/gateway/gateway_config.h"
-#include "text/utf8.h"
 
 #include <inttypes.h>
 #include <stdio.h>

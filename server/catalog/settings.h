@@ -191,7 +191,7 @@ struct embedder_settings {
 /* This table serves both forms. */
 extern const struct json_table settings_embedder_table;
 
-/* The embedder of the vectors SPACE_STANDBY (server/rag/ingest/standby.h). Only the catalog's own
+/* The embedder of the vectors SPACE_STANDBY (rag/ingest/standby.h). Only the catalog's own
  * form of the settings has it. */
 struct standby_settings {
     struct json_record given;
@@ -237,7 +237,7 @@ struct collection_settings {
     struct log_settings *log;
     struct slice id_tracker, rescoring; /* JSON */
     uint64_t created_s; /* It counts from 1970, and stands beside what was given; 0: not known. */
-    /* It signs the tickets of the collection's backlog (server/rag/backlog.h); empty: there has
+    /* It signs the tickets of the collection's backlog (rag/backlog.h); empty: there has
      * never been one. It stands beside what was given, so no client sets or sees it. */
     struct slice backlog_key;
     /* These stand beside what was given, too; server/gateway/collection_readers.h sets them. */

@@ -3,8 +3,8 @@
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
 #include "base/mem.h"
+#include "base/utf8.h"
 #include "server/directory/directory_private.h"
-#include "text/utf8.h"
 
 #include <stdarg.h>
 #include <stdio.h>

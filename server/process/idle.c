@@ -1,9 +1,9 @@
 #include "server/process/idle.h"
 
 #include "base/mem.h"
-#include "server/background/sources.h"
+#include "models/routing/model_router.h"
+#include "rag/background/sources.h"
 #include "server/backup/backups.h"
-#include "server/models/routing/model_router.h"
 #include "server/node/node_use.h"
 
 enum shoal_err idle_take_sockets(const struct options *o, const struct clock *clock,

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "rag/tables/sql_sandbox.h"
 #include "server/crash_mark.h"
 #include "server/process/descriptors.h"
 #include "server/process/oidc_setup.h"
@@ -11,7 +12,6 @@
 #include "server/process/process.h"
 #include "server/process/signals.h"
 #include "server/process/supervisor.h"
-#include "server/rag/tables/sql_sandbox.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -25,9 +25,12 @@
 #include "base/mem.h"
 #include "base/memory_budget.h"
 #include "limit/limit.h"
+#include "models/routing/model_discovery.h"
+#include "models/workers/model_worker.h"
+#include "rag/background/sources.h"
+#include "rag/calibration_file.h"
 #include "server/auth/oidc.h"
 #include "server/background/health.h"
-#include "server/background/sources.h"
 #include "server/backup/backups.h"
 #include "server/engine.h"
 #include "server/front/grpc/grpc.h"
@@ -38,15 +41,12 @@
 #include "server/limits/cost_tally.h"
 #include "server/limits/lease_client.h"
 #include "server/limits/quota_client.h"
-#include "server/models/routing/model_discovery.h"
-#include "server/models/workers/model_worker.h"
 #include "server/process/child.h"
 #include "server/process/exposure.h"
 #include "server/process/idle.h"
 #include "server/process/own_zone.h"
 #include "server/process/process_private.h"
 #include "server/process/supervisor.h"
-#include "server/rag/calibration_file.h"
 #include "wire/activation.h"
 #include "wire/streams.h"
 
@@ -107,7 +107,7 @@ enum shoal_err process_open(const struct options *options, const char *program,
     p->clock = clock;
     TRY(idle_take_sockets(options, clock, &p->activation, why));
     TRY(open_common(p, why));
-    TRY(options->roles == MODEL_WORKER ? process__open_generator(p, why)
+    TRY(options->roles == MODEL_WORKER ? process_open_generator(p, why)
                                        : process__open_server(p, program, why));
     p->expiry = (struct job){
         .name = "certificates", .run = process__check_expiry, .arg = p, .every_ms = 3600000

@@ -2,10 +2,10 @@
 #ifndef SHOAL_SERVER_PROCESS_PRIVATE_H
 #define SHOAL_SERVER_PROCESS_PRIVATE_H
 
-#include "server/background/retention.h"
-#include "server/models/routing/model_router.h"
-#include "server/models/workers/model_fit.h"
-#include "server/models/workers/models.h"
+#include "models/routing/model_router.h"
+#include "models/workers/model_fit.h"
+#include "models/workers/models.h"
+#include "rag/background/retention.h"
 #include "server/process/process.h"
 #include "slm/hub/signature.h"
 
@@ -52,10 +52,10 @@ struct process {
 SHOAL_MUST_CHECK enum shoal_err process__open_server(struct process *p, const char *program,
                                                      struct errbuf *why);
 /* Opens a process with the generator role alone. */
-SHOAL_MUST_CHECK enum shoal_err process__open_generator(struct process *p, struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err process_open_generator(struct process *p, struct errbuf *why);
 /* Starts a server's generator as a child process, if it has that role and models. */
-SHOAL_MUST_CHECK enum shoal_err process__start_generator(struct process *p, const char *program,
-                                                         struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err process_start_generator(struct process *p, const char *program,
+                                                        struct errbuf *why);
 
 /* Returns when the first certificate of a PEM file expires, or `earliest_s` if that is sooner. */
 int64_t process__read_expiry(const char *path, int64_t earliest_s);

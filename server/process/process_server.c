@@ -3,8 +3,13 @@
 #include "base/rand.h"
 #include "extract/extract.h"
 #include "limit/limit.h"
+#include "models/providers/provider_registry.h"
+#include "models/routing/document_embedder.h"
+#include "models/routing/model_discovery.h"
+#include "rag/background/sources.h"
+#include "rag/service/documents/source_reads.h"
+#include "rag/source/source_roots.h"
 #include "server/background/health.h"
-#include "server/background/sources.h"
 #include "server/backup/backups_status.h"
 #include "server/engine.h"
 #include "server/front/grpc/grpc.h"
@@ -15,9 +20,6 @@
 #include "server/limits/cost_tally.h"
 #include "server/limits/lease_client.h"
 #include "server/limits/quota_client.h"
-#include "server/models/providers/provider_registry.h"
-#include "server/models/routing/document_embedder.h"
-#include "server/models/routing/model_discovery.h"
 #include "server/process/backups_setup.h"
 #include "server/process/descriptors.h"
 #include "server/process/exposure.h"
@@ -25,8 +27,6 @@
 #include "server/process/process_private.h"
 #include "server/process/supervisor.h"
 #include "server/service/admin/tenant_deletion.h"
-#include "server/service/documents/source_reads.h"
-#include "server/source/source_roots.h"
 #include "wire/activation.h"
 #include "wire/breaker.h"
 #include "wire/bundle.h"
@@ -318,5 +318,5 @@ enum shoal_err process__open_server(struct process *p, const char *program, stru
     };
     front_nng_serve(p->front, &parts);
     TRY(open_http(p, why));
-    return process__start_generator(p, program, why);
+    return process_start_generator(p, program, why);
 }

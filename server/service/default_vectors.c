@@ -2,10 +2,10 @@
 
 #include "base/json/json_members.h"
 #include "base/scope.h"
+#include "rag/ingest/standby.h"
+#include "rag/source/source_settings.h"
 #include "server/collection/embedder_pair.h"
-#include "server/rag/ingest/standby.h"
-#include "server/rag/payload.h"
-#include "server/source/source_settings.h"
+#include "server/documents/payload.h"
 #include "shard/filter/filter_term.h"
 
 #include <inttypes.h>

@@ -2,7 +2,7 @@
  * the multilingual embedder.
  *
  * Both have one dimension, and programs that name no model mix them. The first such vector makes
- * the default embedder the collection's standby (server/rag/ingest/standby.h), so no other
+ * the default embedder the collection's standby (rag/ingest/standby.h), so no other
  * collection pays for a second embedding. From then on these functions point such requests to the
  * standby's space.
  *

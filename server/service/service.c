@@ -6,15 +6,15 @@
 #include "base/scope.h"
 #include "base/turnstile.h"
 #include "limit/loans.h"
+#include "rag/backlog.h"
+#include "rag/source/source_settings.h"
 #include "server/gateway/gateway_fence.h"
 #include "server/gateway/gateway_session.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/limits/cost_tally.h"
-#include "server/rag/backlog.h"
 #include "server/service/call_zones.h"
 #include "server/service/collection_counters.h"
 #include "server/service/operation_counters.h"
-#include "server/source/source_settings.h"
 
 #include <assert.h>
 #include <string.h>

@@ -16,7 +16,7 @@
 #define SHOAL_SERVER_SERVICE_SERVICE_H
 
 #include "base/job.h"
-#include "server/rag/ingest/document_progress.h"
+#include "rag/ingest/document_progress.h"
 #include "server/service/call.h"
 #include "server/service/request_log.h"
 
@@ -34,7 +34,7 @@ struct service_config {
     struct snapshots *snapshots;       /* NULL: this process keeps none */
     struct backups *backups;           /* NULL: this process keeps none */
     struct source_registry *sources;   /* NULL: this process runs none */
-    const char *source_roots;          /* as in server/source/source_roots.h */
+    const char *source_roots;          /* as in rag/source/source_roots.h */
     const struct usage_sources *usage; /* NULL: this process keeps no limits */
     struct cost_tally *costs;          /* NULL: this process counts no costs by month */
     struct retention *retention;       /* NULL: this process keeps no uploads or responses */

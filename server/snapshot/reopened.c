@@ -3,11 +3,11 @@
 #include "base/json/json_members.h"
 #include "base/json/json_read.h"
 #include "base/log.h"
+#include "base/utf8.h"
 #include "query/readers.h"
-#include "server/rag/ingest/documents_named.h"
-#include "server/rag/payload.h"
+#include "rag/ingest/documents_named.h"
+#include "server/documents/payload.h"
 #include "shard/filter/filter_lookup.h"
-#include "text/utf8.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 #include "slm/chat/grammar.h"
 
 #include "base/mem.h"
-#include "text/utf8.h"
+#include "base/utf8.h"
 
 #include <math.h>
 

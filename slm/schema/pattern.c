@@ -3,8 +3,8 @@
 #include "slm/schema/pattern.h"
 
 #include "base/mem.h"
+#include "base/utf8.h"
 #include "slm/schema/regex.h"
-#include "text/utf8.h"
 
 #include <string.h>
 

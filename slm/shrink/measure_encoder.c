@@ -6,6 +6,7 @@
  *     entailment   A passage bears out its own sentence better than three of other passages.
  *     reader       The longest word of a sentence is replaced by "what", and has to be found. */
 #include "base/mem.h"
+#include "base/utf8.h"
 #include "slm/embedder.h"
 #include "slm/embedder_prefixes.h"
 #include "slm/entailment.h"
@@ -15,7 +16,6 @@
 #include "slm/shrink/measure.h"
 #include "text/overlap.h"
 #include "text/sentence.h"
-#include "text/utf8.h"
 
 #include <string.h>
 

@@ -22,7 +22,7 @@ ROOT = pathlib.Path(__file__).parents[2]
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "bench/README.md",
          ROOT / "deps/README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 PRODUCT = ("base", "index", "wire", "limit", "shard", "query", "text", "slm", "extract", "sync",
-           "server", "client")
+           "server", "models", "rag", "client")
 TOP = "|".join((*PRODUCT, "python", "tests", "bench", "deps", "cmake", "scripts", "docs",
                 "packaging", "examples"))
 # A directory or a file that is named from the root; "text/html" and "tests/<room>" are neither.
@@ -254,8 +254,8 @@ def named_sources(text):
 
 
 def test_source_paths_are_recognised():
-    text = "See base/err.h, `server/rag/` (gone.c), but not text/html or tests/<room>/test_*.c."
-    assert named_sources(text) == ({"base/err.h", "server/rag/"}, {"gone.c"})
+    text = "See base/err.h, `rag/` (gone.c), but not text/html or tests/<room>/test_*.c."
+    assert named_sources(text) == ({"base/err.h", "rag/"}, {"gone.c"})
 
 
 def test_source_paths_exist():

@@ -1,4 +1,4 @@
-"""The scheduler with real workers. tests/server/models/scheduling/ has its decisions."""
+"""The scheduler with real workers. tests/models/scheduling/ has its decisions."""
 
 import json
 import subprocess

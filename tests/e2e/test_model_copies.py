@@ -1,5 +1,5 @@
 """A worker takes a model that it lacks from its peers.
-tests/server/models/workers/test_model_transfer.c has the failures."""
+tests/models/workers/test_model_transfer.c has the failures."""
 
 import json
 

@@ -2,10 +2,10 @@
  * passage, as a client may write them into a payload. Whatever is read from either keeps the
  * promises of text/document.h. */
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "text/chunk/chunk.h"
 #include "text/fragment.h"
 #include "text/render_html.h"
-#include "text/utf8.h"
 
 #include <stdlib.h>
 

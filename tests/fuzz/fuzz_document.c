@@ -1,11 +1,11 @@
 /* The first byte picks format and budget, the rest is the document: what is accepted is UTF-8 in
  * sections that do not overlap, and its chunks keep their budget and lie within it. What a parser
  * worker answers for it passes the validation. */
+#include "base/utf8.h"
 #include "extract/parser/worker.h"
 #include "text/chunk/chunk.h"
 #include "text/chunk/section.h"
 #include "text/parse/parse.h"
-#include "text/utf8.h"
 
 #include <stdint.h>
 #include <stdlib.h>

@@ -2,10 +2,10 @@
  * each time. The converters run in this process, without the sandbox that they have in the product.
  */
 #include "base/hash.h"
+#include "base/utf8.h"
 #include "extract/extract.h"
 #include "extract/kind.h"
 #include "extract/markup.h"
-#include "text/utf8.h"
 
 #include <stdint.h>
 #include <stdlib.h>

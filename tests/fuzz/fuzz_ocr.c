@@ -1,8 +1,8 @@
 /* Pictures and scans, with Tesseract and its decoders loaded: the text and the warnings are UTF-8.
  * They run in this process, without the sandbox that they have in the product. */
+#include "base/utf8.h"
 #include "extract/kind.h"
 #include "extract/ocr/ocr.h"
-#include "text/utf8.h"
 
 #include <stdint.h>
 #include <stdlib.h>

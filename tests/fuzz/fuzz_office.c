@@ -2,10 +2,10 @@
  * that a change reaches the reader and does not end at a checksum or a table of sectors; damaged
  * containers are for fuzz_extract.c. The input is a byte for the format, and then each stream
  * behind its length in two bytes. */
+#include "base/utf8.h"
 #include "extract/kind.h"
 #include "extract/office/binary.h"
 #include "tests/extract/office/binary_files.h"
-#include "text/utf8.h"
 
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
 /* The layout of a PDF file's page. Each four bytes draw a word, a line or an area on a coarse grid,
  * so that they often stand as those of tables, columns and forms do. The result is UTF-8. */
 #include "base/buf.h"
+#include "base/utf8.h"
 #include "extract/kind.h"
-#include "text/utf8.h"
 
 #include <stdint.h>
 #include <stdlib.h>

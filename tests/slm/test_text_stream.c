@@ -1,7 +1,7 @@
 /* Text stream: whole characters only, nothing of a stop string, whatever the pieces. */
+#include "base/utf8.h"
 #include "slm/text_stream.h"
 #include "tests/support/heap.h"
-#include "text/utf8.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,10 +1,10 @@
 /* Documents: what is kept of HTML, Markdown and plain text, what is left out, and what hostile
  * input gets. */
 #include "base/buf.h"
+#include "base/utf8.h"
 #include "tests/support/heap.h"
 #include "tests/text/document_rows.h"
 #include "text/parse/parse.h"
-#include "text/utf8.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,13 +1,13 @@
 /* Blocks are stored with their passages, and come back as they were. */
 #include "base/rand.h"
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "tests/support/rounds.h"
 #include "tests/support/seed.h"
 #include "text/chunk/chunk.h"
 #include "text/fragment.h"
 #include "text/parse/block_writer.h"
 #include "text/parse/parse.h"
-#include "text/utf8.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

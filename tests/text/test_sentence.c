@@ -1,7 +1,7 @@
 /* Sentences: where they end and where they do not, and what holds for any bytes. */
 #include "base/rand.h"
+#include "base/utf8.h"
 #include "text/sentence.h"
-#include "text/utf8.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,8 +2,8 @@
 
 #include "base/buf.h"
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "text/heading_path.h"
-#include "text/utf8.h"
 
 #include <string.h>
 

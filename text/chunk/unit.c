@@ -1,9 +1,9 @@
 #include "text/chunk/unit.h"
 
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "text/chunk/chunk.h"
 #include "text/sentence.h"
-#include "text/utf8.h"
 
 #include <assert.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 #include "text/parse/block_writer.h"
 
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "text/block_look.h"
 #include "text/clean.h"
 #include "text/lines.h"
-#include "text/utf8.h"
 
 #include <assert.h>
 #include <stdio.h>

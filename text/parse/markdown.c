@@ -3,11 +3,11 @@
 #include "text/parse/markdown.h"
 
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "text/document.h"
 #include "text/parse/markdown_directives.h"
 #include "text/parse/markdown_math.h"
 #include "text/parse/parse_heap.h"
-#include "text/utf8.h"
 
 #include <assert.h>
 #include <cmark-gfm-core-extensions.h>

@@ -2,8 +2,8 @@
 
 #include "base/json/json.h"
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "text/clean.h"
-#include "text/utf8.h"
 
 #include <string.h>
 #include <strings.h>

@@ -8,13 +8,13 @@
 
 #include "base/mem.h"
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "text/clean.h"
 #include "text/date.h"
 #include "text/number.h"
 #include "text/parse/table_grid.h"
 #include "text/parse/table_head.h"
 #include "text/table_types.h"
-#include "text/utf8.h"
 
 #define BATCH_BYTES (8u << 20)
 #define ARENA_BYTES_MAX (512u << 20)

@@ -1,4 +1,4 @@
-/* shoal mcp: MCP over standard input and output. The protocol is the server's (server/front/mcp/):
+/* shoal mcp: MCP over standard input and output. The protocol is the server's (rag/front/mcp/):
  * each line goes to its route /mcp, and the reply becomes a line. Requests run side by side, so a
  * slow answer holds up no other.
  *

@@ -1,7 +1,7 @@
 #include "client/cli/core/display.h"
 
 #include "base/scan.h"
-#include "text/utf8.h"
+#include "base/utf8.h"
 
 #include <ctype.h>
 #include <wchar.h>

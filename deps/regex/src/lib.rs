@@ -1,5 +1,5 @@
 //! Regular expressions behind C functions, declared and documented in
-//! server/rag/compute/regex_face.h.
+//! rag/compute/regex_face.h.
 
 use regex_automata::{meta::Regex, Input};
 use regex_syntax::hir::{Hir, HirKind};

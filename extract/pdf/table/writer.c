@@ -2,10 +2,10 @@
 
 #include "base/hash.h"
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "extract/pdf/pdf_segment.h"
 #include "extract/pdf/table/draft.h"
 #include "text/clean.h"
-#include "text/utf8.h"
 
 #include <string.h>
 #include <strings.h>

@@ -1,7 +1,7 @@
 #include "server/front/http/error.h"
 
 #include "base/json/json_literal.h"
-#include "text/utf8.h"
+#include "base/utf8.h"
 
 struct error_form {
     enum shoal_err code;

@@ -1,7 +1,7 @@
 #include "server/front/http/trace.h"
 
 #include "base/json/json_codec.h"
-#include "server/rag/retrieve/passages.h"
+#include "rag/retrieve/passages.h"
 
 /* Of one search: 256 shards have less. */
 #define TRACE_BYTES_MAX (1u << 20)

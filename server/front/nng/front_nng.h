@@ -21,10 +21,10 @@
 #define SHOAL_SERVER_FRONT_NNG_FRONT_NNG_H
 
 #include "base/err.h"
+#include "models/routing/model_router.h"
 #include "server/auth/caller.h"
 #include "server/engine.h"
 #include "server/limits/lease_client.h"
-#include "server/models/routing/model_router.h"
 #include "wire/session.h"
 #include "wire/streams.h"
 #include "wire/transport.h"

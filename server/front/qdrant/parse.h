@@ -21,9 +21,9 @@
 #include "base/point/point_id.h"
 #include "base/point/shard_request.h"
 #include "query/plan/plan.h"
+#include "rag/service/inference/embeddings.h"
+#include "rag/service/inference/rerank.h"
 #include "server/front/qdrant/select.h"
-#include "server/service/inference/embeddings.h"
-#include "server/service/inference/rerank.h"
 #include "shard/state/op.h"
 
 #include <stdbool.h>

@@ -3,7 +3,7 @@
 #include "server/front/qdrant/parse_query.h"
 
 #include "base/scope.h"
-#include "server/rag/retrieve/ranking.h"
+#include "rag/retrieve/ranking.h"
 
 #include <assert.h>
 

@@ -1,5 +1,6 @@
 /* GET /openapi.json: the table of operations as an OpenAPI 3.1 document. A row needs nothing here:
  * its handler has its summary and its types. scripts/api_reference.py reads the document. */
+#include "rag/retrieve/passages.h"
 #include "server/front/http/call.h"
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/schemas.h"
@@ -7,7 +8,6 @@
 #include "server/front/v1/openapi_parameters.h"
 #include "server/front/v1/openapi_schema.h"
 #include "server/front/v1/typed.h"
-#include "server/rag/retrieve/passages.h"
 #include "wire/session.h"
 
 #include <ctype.h>

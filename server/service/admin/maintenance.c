@@ -1,6 +1,6 @@
 /* The operations that have every shard of a collection do maintenance now. */
 #include "base/patience.h"
-#include "server/background/sources.h"
+#include "rag/background/sources.h"
 #include "server/cluster/replica_comparison.h"
 
 /* Maintenance needs every replica, and a gateway notices only after about a second that a node is

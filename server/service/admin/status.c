@@ -1,11 +1,11 @@
 /* The operation that shows this process, with its cluster's nodes, models and collections. */
 #include "base/scope.h"
+#include "models/providers/provider_registry.h"
+#include "models/routing/model_router.h"
+#include "rag/background/sources.h"
 #include "server/auth/oidc.h"
 #include "server/background/health.h"
-#include "server/background/sources.h"
 #include "server/backup/backups_status.h"
-#include "server/models/providers/provider_registry.h"
-#include "server/models/routing/model_router.h"
 
 /* The status waits so long for the shards of one collection. */
 #define SHARDS_WAIT_MS 500

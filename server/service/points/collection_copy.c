@@ -3,13 +3,13 @@
 #include "base/hash.h"
 #include "base/scope.h"
 #include "query/own.h"
+#include "rag/backlog.h"
+#include "rag/retrieve/passages.h"
 #include "server/background/unfinished_copy.h"
 #include "server/catalog/refusals.h"
 #include "server/collection/collection_indexes.h"
 #include "server/collection/copy_settings.h"
 #include "server/collection/resolve.h"
-#include "server/rag/backlog.h"
-#include "server/rag/retrieve/passages.h"
 
 /* Points of a page, unless they are large. */
 #define PAGE_LEN 512u

@@ -10,8 +10,8 @@
 #define SHOAL_SERVER_SERVICE_POINTS_POINT_CALLS_H
 
 #include "query/plan/plan_report.h"
-#include "server/service/inference/embeddings.h"
-#include "server/service/inference/rerank.h"
+#include "rag/service/inference/embeddings.h"
+#include "rag/service/inference/rerank.h"
 
 /* Admits the queries of one request together. Each is then run by points_find. */
 SHOAL_MUST_CHECK enum shoal_err points_admit_queries(struct call *call,

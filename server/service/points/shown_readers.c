@@ -5,7 +5,7 @@
 #include "base/scope.h"
 #include "query/access_rules.h"
 #include "query/readers.h"
-#include "server/rag/payload.h"
+#include "server/documents/payload.h"
 
 /* A point stays as it is if no rule closes it. */
 static enum shoal_err add_to(const struct access_rules *rules, struct arena *arena,

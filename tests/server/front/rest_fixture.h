@@ -7,11 +7,11 @@
 #include "base/rand.h"
 #include "base/thread.h"
 #include "limit/limit.h"
+#include "models/routing/model_router.h"
+#include "rag/backlog.h"
 #include "server/front/http/rest.h"
 #include "server/front/http/routes.h"
 #include "server/gateway/gateway_config.h"
-#include "server/models/routing/model_router.h"
-#include "server/rag/backlog.h"
 #include "tests/support/http_client.h"
 #include "wire/message.h"
 

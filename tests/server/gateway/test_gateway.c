@@ -10,11 +10,11 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/thread.h"
+#include "models/routing/model_router.h"
 #include "query/query.h"
 #include "server/collection/strict_mode.h"
 #include "server/engine.h"
 #include "server/front/qdrant/settings.h"
-#include "server/models/routing/model_router.h"
 #include "tests/support/dir.h"
 
 #include <inttypes.h>

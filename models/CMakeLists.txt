@@ -1,0 +1,3 @@
+shoal_room(models
+    DEPENDS server slm text
+    LINKS Shoal::curl)

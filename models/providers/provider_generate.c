@@ -1,0 +1,159 @@
+/* Generating at a provider: sends the request until its form is accepted, and remembers that form.
+ * To cancel it, the connection is closed. */
+#include "base/err_cause.h"
+#include "base/log.h"
+#include "base/scope.h"
+#include "models/providers/provider_stream.h"
+#include "models/providers/provider_turn.h"
+
+/* The request's JSON stands in for the prompt, as it does when the budget reserves tokens. */
+static void count_tokens(const struct provider_stream *s, size_t request_bytes)
+{
+    const uint64_t by_bytes = provider__estimate_tokens(s->bytes);
+    const uint64_t estimate = s->chunks > by_bytes ? s->chunks : by_bytes;
+    const uint64_t prompt_bytes = s->terms.prompt_bytes > 0 ? s->terms.prompt_bytes : request_bytes;
+    s->stats->prompt_tokens = s->told_prompt_tokens > 0 ? s->told_prompt_tokens
+                                                        : provider__estimate_tokens(prompt_bytes);
+    s->stats->generated_tokens = s->told_generated_tokens > 0 ? s->told_generated_tokens : estimate;
+    s->call->tokens += s->stats->prompt_tokens;
+}
+
+/* Notes in the model what a request that has succeeded went without. A model that thinks although
+ * it was asked not to is asked for a low effort from now on. */
+static void learn(const struct provider_stream *s, const struct provider_printing *p)
+{
+    struct provider_model *model = s->call->model;
+    SCOPED(buf_release) struct buf names = buf_make(ERRBUF_TEXT_MAX);
+    provider_members_print(p->left_out & ~model->refused_members, &names);
+    if (names.len > 0 && buf_cstr(&names) != NULL) {
+        log_info("a provider's model refuses members that Shoal adds, which are left out now",
+                 LOG_STR("provider", model->served.provider), LOG_STR("model", model->served.name),
+                 LOG_STR("members", buf_cstr(&names)));
+    }
+    model->refused_members |= p->left_out | (s->has_thought ? p->added & MEMBER_NO_EFFORT : 0);
+    model->thinks = model->thinks || (s->has_thought && !s->terms.is_clients);
+}
+
+/* Sends the request until it has no member of ours that the provider refuses. */
+static enum shoal_err send_request(struct provider_stream *s, struct provider_printing *p,
+                                   struct provider_exchange *x, struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf body = buf_make(PROVIDER_REQUEST_BYTES_MAX);
+    SCOPED(buf_release) struct buf refusal = buf_make(EVENT_BYTES_MAX);
+    enum shoal_err rc = SHOAL_OK;
+    const char *route = x->route;
+    unsigned blamed = 0;
+    unsigned kept = 0; /* A proxy may pass on the demand for a route that it lacks. */
+    x->refusal = &refusal;
+    do {
+        p->left_out = (p->left_out | blamed) & ~kept;
+        err_clear(why);
+        buf_reset(&body);
+        rc = provider__print_request(p, &body);
+        s->uses_responses = p->uses_responses;
+        x->route = p->uses_responses ? "/responses" : route;
+        x->body = buf_slice(&body);
+        x->is_silent_long = !p->streams;
+        x->status = 0;
+        rc = rc == SHOAL_OK ? provider__exchange(s->call->provider, x, why) : rc;
+        const struct provider_refusal told = { .body = buf_slice(&refusal),
+                                               .rc = rc,
+                                               .added = p->added & ~kept,
+                                               .may_guess = !s->terms.is_clients };
+        blamed = x->status >= 400 ? provider_members_blame(&told) : 0;
+        if (p->uses_responses && x->status == 404) {
+            blamed = kept = MEMBER_ROUTES;
+        }
+    } while (blamed != 0);
+    rc = rc == SHOAL_OK ? provider_stream_end(s, why) : rc;
+    if (x->status == 200 || (x->status == 0 && (s->is_left || rc == SHOAL_ETIMEOUT))) {
+        count_tokens(s, body.len);
+    }
+    x->refusal = NULL;
+    return rc;
+}
+
+static enum shoal_err generate(struct provider_call *call, const struct generator_request *request,
+                               const struct generate_listener *listener,
+                               struct generate_stats *stats, struct errbuf *why)
+{
+    const struct provider_terms terms = provider_terms_of(request);
+    struct provider_stream s = {
+        .call = call, .request = request, .terms = terms, .listener = listener, .stats = stats
+    };
+    /* A bound that was too high once says nothing about that of a budget. */
+    const unsigned tried_anew = terms.tokens_max > 0 ? MEMBER_BOUND : 0;
+    struct provider_printing printing = { .model = call->model,
+                                          .request = request,
+                                          .terms = terms,
+                                          .left_out = call->model->refused_members & ~tried_anew };
+    const bool is_chat = terms.body.len > 0 ? !terms.is_completion : request->messages_len > 0;
+    struct provider_exchange x = {
+        .route = is_chat ? "/chat/completions" : "/completions",
+        .deadline_ns = call->deadline_ns,
+        .is_tried_once = call->is_tried_once,
+        .is_impatient = !terms.is_clients,
+        .take = provider_stream_take,
+        .is_gone = provider_stream_is_gone,
+        .arg = &s,
+    };
+    struct errbuf failure = { .code = SHOAL_OK };
+    stats->finish[0] = '\0';
+    buf_init(&s.line, EVENT_BYTES_MAX);
+    buf_init(&s.event, EVENT_BYTES_MAX);
+    buf_init(&s.held, EVENT_BYTES_MAX);
+    buf_init(&s.reasoning, TURN_DELTAS_BYTES_MAX);
+    buf_init(&s.signature, SIGNATURE_BYTES_MAX);
+    const enum shoal_err rc = send_request(&s, &printing, &x, &failure);
+    if (x.status == 200) { /* Otherwise a refusal may only have quoted the client's own text. */
+        learn(&s, &printing);
+    }
+    buf_release(&s.reasoning);
+    buf_release(&s.signature);
+    buf_release(&s.held);
+    buf_release(&s.event);
+    buf_release(&s.line);
+    return rc == SHOAL_OK || s.is_left
+               ? SHOAL_OK
+               : err_receive(why, rc, slice_from_str(err_why(&failure, rc)));
+}
+
+static bool take_no_piece(void *arg, struct slice text)
+{
+    (void)arg;
+    (void)text;
+    return false;
+}
+
+static bool is_never_gone(void *arg)
+{
+    (void)arg;
+    return false;
+}
+
+static bool refuses_a_greeting(struct provider_call *call)
+{
+    const struct chat_message hello = { .role = SLICE_LIT("user"), .content = SLICE_LIT("Hello") };
+    const struct generator_request request = { .messages = &hello,
+                                               .messages_len = 1,
+                                               .max_tokens = 1 };
+    const struct generate_listener listener = { .piece = take_no_piece, .is_gone = is_never_gone };
+    struct generate_stats stats = { .prompt_tokens = 0 };
+    struct provider_call probe = *call;
+    const enum shoal_err rc = generate(&probe, &request, &listener, &stats, NULL);
+    call->probe_tokens += stats.prompt_tokens + stats.generated_tokens;
+    return rc == SHOAL_EINVAL;
+}
+
+/* Some providers answer 400 also to a dead key or an empty account. A greeting tells that from a
+ * bad request, which no other model is asked with. */
+enum shoal_err provider_generate(struct provider_call *call,
+                                 const struct generator_request *request,
+                                 const struct generate_listener *listener,
+                                 struct generate_stats *stats, struct errbuf *why)
+{
+    const enum shoal_err rc = generate(call, request, listener, stats, why);
+    return rc == SHOAL_EINVAL && call->is_tried_once && refuses_a_greeting(call)
+               ? err_prefix(why, SHOAL_EUNAVAILABLE, "every request is refused")
+               : rc;
+}

@@ -1,0 +1,45 @@
+/* Model fit: chooses the models that a worker can have in a small machine's memory.
+ *
+ * Only the models that are loaded without being named count: the first of each kind, and further
+ * rerankers. They get memory in the order of their worth to an answer: embedder, reranker, reader,
+ * entailment, language model, further rerankers. Where one does not fit, the next of its kind is
+ * tried. The first embedder always stays, since collections depend on it, and so does a language
+ * model that the operator has named. The remaining memory bounds the language model's context, and
+ * then its prompt cache.
+ *
+ * Threads: any; at the start. */
+#ifndef SHOAL_MODELS_WORKERS_MODEL_FIT_H
+#define SHOAL_MODELS_WORKERS_MODEL_FIT_H
+
+#include "slm/generator.h"
+#include "slm/hub/store.h"
+#include "slm/model_memory.h"
+
+/* A language model is left out unless there is room for so long a context. */
+#define MODEL_FIT_CONTEXT_MIN 2048
+
+struct model_fit_config {
+    uint64_t budget_bytes;   /* for all models together */
+    bool is_generator_named; /* The first language model was asked for. */
+    struct model_memory (*memory_of)(const char *path);
+};
+
+/* What was left out, and what is to come. Starts zeroed. */
+struct model_fit {
+    char left_out[MODELS_MAX][MODEL_NAME_MAX + 1];
+    size_t len;
+    /* A language model that becomes the default one when it has been fetched; or empty. */
+    char successor[MODEL_NAME_MAX + 1];
+};
+
+/* The part of the cgroup's or the machine's memory that is not kept for the database. */
+uint64_t model_fit_budget(void);
+
+/* Takes what does not fit off `models`, lowers the generator's context and cache if they need it,
+ * and logs each change. A context that is set stays as it is. */
+void model_fit_choose(const struct model_fit_config *config, struct models *models,
+                      struct generator_config *generator, struct model_fit *out);
+
+bool model_fit_leaves_out(const struct model_fit *fit, const char *name); /* `fit` may be NULL. */
+
+#endif

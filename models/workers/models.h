@@ -1,0 +1,25 @@
+/* Models: the list of files that this process's model worker may load, by its options.
+ *
+ * Threads: none; read at start-up. */
+#ifndef SHOAL_MODELS_WORKERS_MODELS_H
+#define SHOAL_MODELS_WORKERS_MODELS_H
+
+#include "base/err.h"
+#include "slm/hub/store.h"
+
+/* `dir` as given by --models: NULL takes what comes with the program and what the user has pulled;
+ * "off" takes none. A directory that was named must be there and well-formed.
+ * `generator` as given by --model, or NULL: a GGUF file, a model of the lists by its name, or one
+ * of the hub, which is pulled when it is first loaded and has no path until then. It comes first
+ * and generates in the place of what is listed. */
+SHOAL_MUST_CHECK enum shoal_err models_load(const char *dir, const char *generator,
+                                            struct models *out, struct errbuf *why);
+/* If `word`, as given by --document-embedder, stands for a model of best_embedder.h that the list
+ * lacks, appends that model without a path. `word` may be NULL. SHOAL_EFULL. */
+SHOAL_MUST_CHECK enum shoal_err models_add_embedder(const char *word, struct models *m,
+                                                    struct errbuf *why);
+/* Returns whether --model leaves the choice to the worker (model_ladder.h). Until that has chosen,
+ * the lowest model of the ladder stands in. */
+bool models_wants_best(const char *generator);
+
+#endif

@@ -1,0 +1,516 @@
+#include "rag/ask/ask.h"
+
+#include "rag/answer/quote.h"
+#include "rag/answer/verify.h"
+#include "rag/ask/marking.h"
+#include "rag/ask/sources.h"
+#include "rag/calibration.h"
+#include "rag/ingest/documents.h"
+#include "rag/retrieve/english.h"
+#include "rag/retrieve/excerpt.h"
+#include "rag/retrieve/spans.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+/* --- the answer ----------------------------------------------------------------------------- */
+
+static enum shoal_err say_draft(struct answer_run *a)
+{
+    const struct answer_draft *d = &a->draft;
+    struct answer *out = a->out;
+    out->confidence = d->confidence;
+    out->step = d->step;
+    if (d->text.len == 0 || d->confidence < a->draft_min) {
+        out->abstained = true;
+        out->nearest = out->passages.len > 0 ? &out->passages.list[0] : NULL;
+        if (a->has_left_out) {
+            return answer__say(a, SLICE_LIT("The language model's reply was withheld, since the "
+                                            "check could not confirm it in the documents."));
+        }
+        if (a->model_trouble.code != SHOAL_OK || a->text_trouble.code != SHOAL_OK) {
+            return answer__say(
+                a, SLICE_LIT("There is no answer, since the language model has failed."));
+        }
+        if (passages_are_by_words(&out->passages) && !a->needs_calculation) {
+            return answer__say(a, SLICE_LIT(ASK_BY_WORDS_TEXT));
+        }
+        return answer__say(a, slice_from_str(a->needs_calculation   ? ASK_UNCALCULATED_TEXT
+                                             : out->sources_len > 0 ? ASK_UNSURE_TEXT
+                                                                    : ASK_ABSTAIN_TEXT));
+    }
+    for (size_t i = 0; i < d->sentences_len; i++) {
+        out->sentences[i] = d->sentences[i];
+        out->sentences[i].supported = true;
+        out->sentences[i].support = d->confidence;
+    }
+    out->sentences_len = d->sentences_len;
+    return answer__say(a, d->text);
+}
+
+static bool is_short_fact(const struct answer_run *a)
+{
+    const struct answer_draft *d = &a->draft;
+    struct slice asking;
+    return d->step == ANSWER_STEP_READ &&
+           !answer_kind_is_open(answer_kind_of(a->question, &asking)) &&
+           !answer_draft_form(d, d->sentences).has_lines &&
+           english_is(a->question) == english_is(d->text);
+}
+
+/* A hit that the small models have found an answer in is relevant, whatever its score. */
+static bool has_relevant_hit(const struct answer_run *a)
+{
+    bool has = answer_draft_answers(&a->draft);
+    for (size_t i = 0; i < a->hits->len; i++) {
+        has |= a->hits->list[i].relevance >= calibration.writing.relevance_min;
+    }
+    return has;
+}
+
+/* A verified short fact or calculation spares a model the call. But a rule is as sure of a question
+ * that it has misread. So a model with tools, which can do better, is spared only a fact whose
+ * quote has the question's words: an income is no margin. Only such a model is asked without a
+ * relevant hit, since it can search further. */
+static enum shoal_err decide_on_writing(struct answer_run *a)
+{
+    const struct answer_draft *d = &a->draft;
+    const struct ask_request *r = a->request;
+    bool is_literal = false;
+    if (!a->has_writer || (d->passages->len == 0 && !answer_draft_answers(d))) {
+        return SHOAL_OK;
+    }
+    const bool is_enough = d->confidence >= calibration.fitted.verified_min &&
+                           r->effort != ASK_EFFORT_THOROUGH && r->instructions.len == 0;
+    const bool is_fact = is_enough && is_short_fact(a);
+    const enum writer_class writer = answer__class_of(&a->writer);
+    const enum shoal_err rc = verify_has_words(d->text, a->question, a->ctx->arena, &is_literal);
+    a->out->is_writing = true;
+    if (r->effort == ASK_EFFORT_AUTO && !has_relevant_hit(a)) {
+        a->way_min = MODEL_WAY_TOOLS;
+        a->out->is_writing = answer__has_trusted_writer(a);
+        (void)answer__trace(a, ANSWER_STEP_RETRIEVE,
+                            "no hit has a relevance of %.2f, so only a model with tools may write",
+                            (double)calibration.writing.relevance_min);
+    } else if (is_fact ||
+               (is_enough && (d->step == ANSWER_STEP_COMPUTE || d->step == ANSWER_STEP_FILES))) {
+        a->way_min = MODEL_WAY_TOOLS;
+        a->out->is_writing = writer == WRITER_TRUSTED &&
+                             !(is_fact && is_literal && r->history_len == 0);
+    } else if (is_enough || d->passages->len == 0 || answer_draft_is_verbatim(d)) {
+        a->way_min = MODEL_WAY_PASSAGES;
+        a->out->is_writing = writer != WRITER_SMALL;
+    }
+    return rc;
+}
+
+static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
+{
+    if (!a->out->is_writing) {
+        return say_draft(a);
+    }
+    const enum shoal_err rc = answer__write_in_turn(a, why);
+    a->out->step = ANSWER_STEP_WRITE;
+    if (rc != SHOAL_OK || a->stopped) {
+        return rc;
+    }
+    return a->out->is_generated ? SHOAL_OK : say_draft(a);
+}
+
+/* A sentence that a passage bears out is supported only if it also answers the question. */
+static void give_verdict(struct answer_run *a)
+{
+    struct answer *out = a->out;
+    const bool answers = out->confidence >= calibration.fitted.verified_min &&
+                         !a->draft.is_conflict;
+    for (size_t i = 0; i < out->sentences_len; i++) {
+        out->sentences[i].supported = out->sentences[i].supported && answers;
+        out->supported += out->sentences[i].supported;
+    }
+    out->unsupported = out->sentences_len - out->supported;
+    out->verdict = out->abstained                     ? VERDICT_NO_ANSWER
+                   : a->draft.is_conflict             ? VERDICT_CONFLICTING
+                   : answers && out->unsupported == 0 ? VERDICT_VERIFIED
+                                                      : VERDICT_UNVERIFIED;
+    (void)answer__trace(a, ANSWER_STEP_VERIFY,
+                        "the confidence is %.2f; an answer needs %.2f, and a verified one %.2f",
+                        (double)out->confidence, (double)calibration.fitted.answer_min,
+                        (double)calibration.fitted.verified_min);
+}
+
+/* --- notes ---------------------------------------------------------------------------------- */
+
+static enum shoal_err note(struct answer_run *a, const char *text)
+{
+    char *copy = arena_strndup(a->ctx->arena, text, strlen(text));
+    if (copy == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    assert(a->out->notes_len < ANSWER_NOTES_MAX);
+    a->out->notes[a->out->notes_len++] = slice_make(copy, strlen(text));
+    const enum shoal_err rc = answer__say(a, SLICE_LIT("\n\n"));
+    return rc == SHOAL_OK ? answer__say(a, a->out->notes[a->out->notes_len - 1]) : rc;
+}
+
+/* What rests on an unconfirmed table is not verified. This comes last, so that no worse draft wins
+ * by it. A number that a language model has calculated may rest on any cited row. */
+static enum shoal_err doubt_unconfirmed(struct answer_run *a)
+{
+    struct answer *out = a->out;
+    bool is_doubted = out->is_generated && a->sources != NULL && a->sources->has_unconfirmed;
+    for (size_t i = 0; i < out->sentences_len; i++) {
+        const struct answer_sentence *s = &out->sentences[i];
+        is_doubted |= s->cells.is_unconfirmed;
+        for (size_t k = 0; k < a->draft.cited_len && s->cells.len == 0; k++) {
+            const struct passage *p = &a->draft.passages->list[k];
+            struct part_range r = parts_in(&p->parts, k == s->citation ? s->quote : SLICE_LIT(""));
+            if (s->calculation.len > 0 ? !p->is_uncited : k == s->citation && r.first == r.end) {
+                r = (struct part_range){ 0, p->parts.len };
+            }
+            for (; r.first < r.end; r.first++) {
+                is_doubted |= p->parts.list[r.first].is_unconfirmed;
+            }
+        }
+    }
+    out->confidence = is_doubted ? fminf(out->confidence, calibration_unverified_max())
+                                 : out->confidence;
+    return is_doubted && out->step != ANSWER_STEP_COMPUTE /* That step says so itself. */
+               ? note(a, "(Not verified: " TABLE_UNCONFIRMED_TEXT ".)")
+               : SHOAL_OK;
+}
+
+/* An answer is worse while a model that would have read the passages is still on its way. */
+static enum shoal_err note_download(struct answer_run *a)
+{
+    size_t len = 0;
+    const struct served_model *list = answer__list_models(a, &len);
+    if (list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (const struct served_model *m = list; m < list + len; m++) {
+        const bool is_for_english = m->kind != MODEL_RERANKER ||
+                                    strcmp(m->name, calibration.multilingual_reranker) != 0;
+        if (!served_model_has_file(m) && m->kind != MODEL_EMBEDDER && m->kind != MODEL_GENERATOR &&
+            is_for_english == a->out->passages.is_english) {
+            char text[sizeof(m->name) + sizeof(m->fetch) + 96];
+            (void)snprintf(text, sizeof(text),
+                           "(This answer was made without the model %s, which would make it "
+                           "better. Its download: %s.)",
+                           m->name, m->is_on_demand ? "it begins now" : m->fetch);
+            return note(a, text);
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* Tells what is missing of a language model's text. */
+static enum shoal_err note_written(struct answer_run *a)
+{
+    const char *missing = a->lacks_some ? "(This may not answer all of the questions.)"
+                                        : "(Some of the language model's text was left out, since "
+                                          "the documents do not bear it out.)";
+    const enum shoal_err rc = a->lacks_some || a->has_left_out ? note(a, missing) : SHOAL_OK;
+    return rc == SHOAL_OK && strcmp(a->out->generation.finish, "length") == 0
+               ? note(a, "(The language model was stopped at its limit of tokens.)")
+               : rc;
+}
+
+/* The text has a mark behind each of these sentences, so it does not repeat this note. */
+static enum shoal_err note_doubts(struct answer_run *a)
+{
+    struct answer *out = a->out;
+    assert(out->notes_len < ANSWER_NOTES_MAX);
+    const enum shoal_err rc = marking_name_doubts(a, &out->notes[out->notes_len]);
+    out->notes_len += rc == SHOAL_OK && out->notes[out->notes_len].len > 0;
+    return rc;
+}
+
+/* Tells what has kept a language model from its work. One cause is enough. */
+static enum shoal_err note_trouble(struct answer_run *a)
+{
+    char text[ERRBUF_TEXT_MAX + 64];
+    const struct errbuf *trouble = a->model_trouble.code != SHOAL_OK ? &a->model_trouble
+                                                                     : &a->text_trouble;
+    (void)snprintf(text, sizeof(text), "(%s: %s.)",
+                   a->out->is_generated ? "The language model's text is incomplete"
+                                        : "No language model has written this",
+                   trouble->text);
+    return trouble->code == SHOAL_OK ? SHOAL_OK : note(a, text);
+}
+
+/* Tells what a language model has not been given. */
+static enum shoal_err note_unread(struct answer_run *a)
+{
+    const struct answer *out = a->out;
+    char hits[128];
+    char tools[ERRBUF_TEXT_MAX + 64];
+    (void)snprintf(hits, sizeof(hits),
+                   "(The language model's context or budget had no room for %zu of the passages.)",
+                   a->unread);
+    (void)snprintf(tools, sizeof(tools), "(The language model could not look further: %s.)",
+                   a->tool_trouble.text);
+    const bool is_quoted = out->step != ANSWER_STEP_WRITE && !out->abstained;
+    const bool is_unsure = out->confidence < calibration.fitted.verified_min;
+    const char *const texts[] = {
+        a->unread > 0 ? hits : NULL,
+        a->lacks_turns ? "(The language model has read only a part of the conversation.)" : NULL,
+        a->tool_trouble.code != SHOAL_OK && is_unsure ? tools : NULL,
+        a->request->has_own_instructions && is_quoted ? ASK_UNINSTRUCTED_TEXT : NULL,
+    };
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts) && rc == SHOAL_OK; i++) {
+        rc = texts[i] == NULL ? SHOAL_OK : note(a, texts[i]);
+    }
+    return rc;
+}
+
+static enum shoal_err note_backlog(struct answer_run *a)
+{
+    char status[BACKLOG_NOTE_MAX];
+    char text[BACKLOG_NOTE_MAX + 2];
+    if (!backlog_note(&a->out->passages.backlog, status)) {
+        return SHOAL_OK;
+    }
+    (void)snprintf(text, sizeof(text), "(%s)", status);
+    return note(a, text);
+}
+
+static enum shoal_err add_notes(struct answer_run *a)
+{
+    const struct query_coverage *coverage = &a->out->passages.coverage;
+    uint64_t done = 0;
+    uint64_t total = 0;
+    char text[ERRBUF_TEXT_MAX + 64];
+    const bool has_note = a->draft.note.len > 0 && !a->out->abstained && !a->out->is_generated;
+    enum shoal_err rc = has_note ? note(a, a->draft.note.data) : SHOAL_OK;
+    rc = rc == SHOAL_OK && a->out->is_generated ? note_written(a) : rc;
+    if (rc == SHOAL_OK && a->check_note.len > 0) {
+        rc = note(a, a->check_note.data);
+    }
+    if (rc == SHOAL_OK && a->has_left_out && !a->out->is_generated && !a->out->abstained) {
+        rc = note(a, "(This is quoted. The language model's reply was withheld, since the check "
+                     "could not confirm it.)");
+    }
+    /* The note on the backlog then has the cause, and the other models fail for the same one. */
+    const bool lacks_embedder = passages_are_by_words(&a->out->passages);
+    if (rc == SHOAL_OK && a->out->passages.rerank_problem.len > 0 && !lacks_embedder) {
+        (void)snprintf(text, sizeof(text), "(%s)", a->out->passages.rerank_problem.data);
+        rc = note(a, text);
+    }
+    if (rc == SHOAL_OK && a->out->passages.truncated) {
+        rc = note(a, "(The question is too long for the embedder, which has read its beginning.)");
+    }
+    if (rc == SHOAL_OK && a->out->confidence < calibration.fitted.verified_min && !lacks_embedder) {
+        rc = note_download(a);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = note_trouble(a);
+    rc = rc == SHOAL_OK ? note_unread(a) : rc;
+    rc = rc == SHOAL_OK ? note_backlog(a) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (coverage->answered < coverage->asked) {
+        snprintf(text, sizeof(text),
+                 "(Only %u of %u parts of the collection could be searched; the answer may lie in "
+                 "another.)",
+                 coverage->answered, coverage->asked);
+        rc = note(a, text);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    if (documents_progress(a->ingests, a->collection, answer__now_ns(a), &done, &total) &&
+        done < total) { /* The counts are of one round, so only their difference is of interest. */
+        snprintf(text, sizeof(text),
+                 "(Documents are still being stored: %" PRIu64 " more file%s not searched yet.)",
+                 total - done, total - done == 1 ? " is" : "s are");
+        rc = note(a, text);
+    }
+    return rc;
+}
+
+/* --- the whole ------------------------------------------------------------------------------ */
+
+/* A citation names the place of its quote, and of those of the sentences that cite it. */
+static enum shoal_err locate_citation(const struct answer_run *a, size_t citation)
+{
+    struct answer *out = a->out;
+    struct slice quotes[1 + ANSWER_SENTENCES_MAX] = { out->citations[citation].quote };
+    size_t len = 1;
+    for (size_t i = 0; i < out->sentences_len; i++) {
+        if (out->sentences[i].citation == citation) {
+            quotes[len++] = out->sentences[i].quote;
+        }
+    }
+    struct passage *p = &out->citations[citation];
+    return a->sources != NULL
+               ? piece_locate(&a->sources->context.origins[citation], p, quotes, len, a->ctx->arena)
+               : spans_narrow(p, quotes, len, a->ctx->arena);
+}
+
+static enum shoal_err list_citations(struct answer_run *a)
+{
+    struct answer *out = a->out;
+    const size_t len = out->abstained ? 0 : a->draft.cited_len;
+    out->citations = arena_array(a->ctx->arena, len + 1, sizeof(*out->citations));
+    if (out->citations == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < len; i++) {
+        out->citations[i] = a->draft.passages->list[i];
+        out->citations[i].number = i + 1;
+        if (locate_citation(a, i) != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
+    }
+    out->citations_len = len;
+    provenance_add_passages(&out->provenance, out->citations, len, a->ctx->arena);
+    return SHOAL_OK;
+}
+
+static enum shoal_err add_excerpts(struct answer_run *a)
+{
+    return a->request->highlights
+               ? excerpt_choose_all(a->question, &a->out->passages, a->ctx->arena)
+               : SHOAL_OK;
+}
+
+static enum shoal_err finish(struct answer_run *a)
+{
+    struct answer *out = a->out;
+    const struct generate_stats *g = &out->generation;
+    enum shoal_err rc = list_citations(a);
+    rc = rc == SHOAL_OK ? add_excerpts(a) : rc; /* A model has read other passages. */
+    rc = rc == SHOAL_OK ? buf_keep(&a->text, a->ctx->arena, &out->text) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t i = 0; i < out->sentences_len; i++) {
+        struct answer_sentence *s = &out->sentences[i];
+        s->text = slice_make(out->text.data + s->begin, s->end - s->begin);
+    }
+    give_verdict(a);
+    out->evidence = a->draft.evidence;
+    out->evidence.confidence = a->draft.confidence;
+    out->understood = slice_equal(a->question, a->request->question) ? out->understood
+                                                                     : a->question;
+    const char *reason = g->finish[0] == '\0' ? "stop" : g->finish; /* if no model was asked */
+    out->finish = out->abstained ? "abstained" : reason;
+    const uint64_t writing_ns = g->total_ns - g->first_token_ns;
+    if (g->generated_tokens > 1 && writing_ns > 0) {
+        out->tokens_per_second = (double)(g->generated_tokens - 1) * 1e9 / (double)writing_ns;
+    }
+    out->cost += a->ctx->used == NULL ? 0 : a->ctx->used->money;
+    out->total_ns = answer__now_ns(a) - a->start_ns;
+    answer__emit(a, (struct answer_event){ .kind = ANSWER_CITATIONS });
+    answer__emit(a, (struct answer_event){ .kind = ANSWER_DONE });
+    return SHOAL_OK;
+}
+
+/* Returns what the draft quotes of a hit, if anything. */
+static struct slice quote_of(const struct answer_draft *d, const struct passage *hit)
+{
+    for (size_t i = 0; i < d->cited_len; i++) {
+        if (point_id_compare(&d->passages->list[i].id, &hit->id) == 0) {
+            return d->passages->list[i].quote;
+        }
+    }
+    return SLICE_LIT("");
+}
+
+/* The sources keep the order of the search, so that no draft can hide a hit. */
+static enum shoal_err choose_sources(struct answer_run *a)
+{
+    struct answer *out = a->out;
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0;
+         rc == SHOAL_OK && i < a->hits->len && i < ANSWER_SOURCES_MAX && i < a->request->limit;
+         i++) {
+        struct passage *p = &out->sources[out->sources_len++];
+        *p = a->hits->list[i];
+        p->number = i + 1;
+        rc = excerpt_quote_blocks(a->question, quote_of(&a->draft, p), p, a->ctx->arena);
+        p->excerpt = a->request->highlights ? p->excerpt : NULL;
+    }
+    provenance_add_passages(&out->provenance, out->sources, out->sources_len, a->ctx->arena);
+    return rc;
+}
+
+/* The whole answer shows the passages as this event does. All that are cited are among them. */
+static enum shoal_err show_passages(struct answer_run *a)
+{
+    struct passages *shown = &a->out->passages;
+    const size_t most = a->draft.cited_len > a->request->limit ? a->draft.cited_len
+                                                               : a->request->limit;
+    *shown = *a->draft.passages;
+    shown->len = shown->len < most ? shown->len : most;
+    for (size_t i = 0; i < shown->len; i++) {
+        shown->list[i].number = i + 1;
+    }
+    if (choose_sources(a) != SHOAL_OK || add_excerpts(a) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    /* Not every step searches, and those that do may have embedded some passages. */
+    const enum shoal_err rc = backlog_status(a->gateway, a->collection, a->ctx, &shown->backlog);
+    shown->backlog.problem = a->draft.passages->backlog.problem.len > 0
+                                 ? a->draft.passages->backlog.problem
+                                 : shown->backlog.problem;
+    answer__emit(a, (struct answer_event){ .kind = ANSWER_PASSAGES });
+    return rc;
+}
+
+static enum shoal_err answer_question(struct answer_run *a, bool *begun, struct errbuf *why)
+{
+    a->has_writer = answer__choose_writer(a);
+    enum shoal_err rc = answer__draft_each(a, why);
+    rc = rc == SHOAL_OK ? decide_on_writing(a) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    *begun = true;
+    rc = show_passages(a);
+    rc = rc == SHOAL_OK ? say_answer(a, why) : rc;
+    rc = rc == SHOAL_OK ? doubt_unconfirmed(a) : rc;
+    rc = rc == SHOAL_OK ? add_notes(a) : rc;
+    rc = rc == SHOAL_OK ? note_doubts(a) : rc;
+    return rc == SHOAL_OK ? finish(a) : rc;
+}
+
+enum shoal_err ask_run(struct gateway *g, struct document_progress *ingests,
+                       const struct collection *c, const struct query_context *ctx,
+                       const struct ask_request *request, const struct ask_listener *listener,
+                       struct answer *out, struct errbuf *why)
+{
+    struct answer_run *a = arena_array(ctx->arena, 1, sizeof(*a));
+    bool begun = false;
+    memset(out, 0, sizeof(*out));
+    if (a == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *a = (struct answer_run){ .gateway = g,
+                              .models = model_router_for(gateway_model_router(g), ctx, c),
+                              .collection = c,
+                              .ingests = ingests,
+                              .ctx = ctx,
+                              .request = request,
+                              .listener = listener,
+                              .out = out,
+                              .question = request->question,
+                              .draft_min = calibration.fitted.answer_min };
+    a->start_ns = a->step_ns = answer__now_ns(a);
+    buf_init(&a->text, ANSWER_BYTES_MAX);
+    const enum shoal_err rc = answer_question(a, &begun, why);
+    if (rc != SHOAL_OK && begun) {
+        answer__emit(a, (struct answer_event){ .kind = ANSWER_ERROR,
+                                               .code = err_word(rc),
+                                               .message = err_why(why, rc) });
+    }
+    buf_release(&a->text);
+    return rc;
+}

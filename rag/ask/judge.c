@@ -1,0 +1,222 @@
+#include "rag/ask/judge.h"
+
+#include "base/scan.h"
+#include "rag/answer/prompt.h"
+#include "text/sentence.h"
+
+#include <strings.h>
+
+#define CHECK_ARENA_MAX (512u << 20) /* A table takes up to 100 times its bytes. */
+
+static struct verify_request request_for(struct judge *c, struct slice sentence)
+{
+    const struct answer_run *a = c->run;
+    return (struct verify_request){ .models = a->models,
+                                    .ctx = &c->ctx,
+                                    .question = a->question,
+                                    .passages = a->draft.passages->list,
+                                    .passages_len = c->passages_len,
+                                    .sentence = sentence,
+                                    .is_trusted = c->writer != WRITER_SMALL,
+                                    .memory = &c->memory };
+}
+
+static struct slice unjudged(const struct judge *c)
+{
+    return line_from(buf_slice(&c->written), c->judged);
+}
+
+/* A draft must be likelier to stand against a model that has found no answer. But "No, the
+ * documents do not say so" speaks no more against it than for it. The note quotes a refusal
+ * in the model's own words, in case it is none. */
+static enum shoal_err take_refusal(struct judge *c, struct slice sentence)
+{
+    struct answer_run *a = c->run;
+    const float verified = calibration.fitted.verified_min;
+    c->is_over = true;
+    if (!(c->is_yes_no && answer__opening_of(sentence) != NULL)) {
+        a->draft_min = c->writer != WRITER_SMALL ? verified
+                                                 : (calibration.fitted.answer_min + verified) / 2;
+    }
+    if (line_begins(sentence, PROMPT_REFUSAL)) {
+        return SHOAL_OK;
+    }
+    struct buf note;
+    buf_init(&note, ANSWER_BYTES_MAX);
+    (void)buf_printf(&note, "(The language model wrote: \"%.*s\")", (int)sentence.len,
+                     sentence.data);
+    return buf_keep(&note, a->ctx->arena, &a->check_note);
+}
+
+/* A small model pushes a draft aside that would do only if it is confirmed. */
+static bool passes_strictly(const struct answer_run *a, const struct verification *v)
+{
+    const bool must_be_entailed = v->is_judged && a->text.len == 0 &&
+                                  answer_draft_answers(&a->draft);
+    return v->finding >= (must_be_entailed ? FINDING_ENTAILED : FINDING_PLAUSIBLE);
+}
+
+static bool ends_with_refusal(struct slice text)
+{
+    const size_t len = strlen(PROMPT_REFUSAL) - 1;
+    text = line_strip(text, ".\"*");
+    return text.len >= len && strncasecmp(text.data + text.len - len, PROMPT_REFUSAL, len) == 0;
+}
+
+/* `spaced` is the sentence with the blanks before it. */
+static enum shoal_err judge_sentence(struct judge *c, struct slice spaced, struct slice behind,
+                                     bool at_end)
+{
+    struct answer_run *a = c->run;
+    const struct verify_request r = request_for(c, line_trim(spaced));
+    const bool is_strict = c->writer == WRITER_SMALL;
+    const bool is_first = a->text.len == 0;
+    struct verification v = { .is_unchecked = true };
+    bool is_claim = true;
+    bool is_refusal = false;
+    spaced = a->text.len == 0 ? r.sentence : spaced;
+    enum shoal_err rc = is_strict ? SHOAL_OK : marking_advance(&c->above, &r, behind, &is_claim);
+    if (rc != SHOAL_OK || !is_claim) {
+        return rc == SHOAL_OK ? answer__say(a, spaced) : rc;
+    }
+    if (!a->stopped && a->out->sentences_len + 1 < ANSWER_SENTENCES_MAX) {
+        rc = marking_check(&c->above, &r, &v, c->why);
+        if (rc == SHOAL_OK && (is_first || a->has_several || prompt_has_refusal(r.sentence)) &&
+            v.support <= calibration.support.entailed_min) {
+            rc = verify_refusal(&r, &is_refusal, c->why);
+        }
+    }
+    /* Models explain a refusal at length, before or behind it. So a reply that begins without
+     * support waits for its end. */
+    const bool may_refuse = is_first && !a->has_several && c->writer == WRITER_LARGE &&
+                            (is_refusal || (v.finding != FINDING_ENTAILED && !v.is_unchecked));
+    if ((is_refusal && is_first && (is_strict || behind.len == 0)) ||
+        (may_refuse && (ends_with_refusal(r.sentence) || (at_end && ends_with_refusal(behind))))) {
+        return take_refusal(c, at_end && !is_strict ? line_trim(unjudged(c)) : r.sentence);
+    }
+    a->lacks_some |= is_refusal && a->has_several;
+    v = is_refusal ? (struct verification){ .is_unchecked = true } : v;
+    c->is_waiting = (v.lacks_number || may_refuse) && !at_end;
+    if (rc != SHOAL_OK || c->is_waiting) {
+        return rc;
+    }
+    if (a->is_held && v.finding == FINDING_CONTRADICTED) {
+        a->text.len = a->out->sentences_len = 0;
+        c->is_over = a->has_left_out = true;
+        return SHOAL_OK;
+    }
+    if (is_strict && !passes_strictly(a, &v)) {
+        c->is_over = a->has_left_out = true;
+        return SHOAL_OK;
+    }
+    if (v.finding == FINDING_ENTAILED || v.is_unchecked) {
+        answer__let_go(a);
+    }
+    return marking_say(a, &r, slice_make(spaced.data, (size_t)(r.sentence.data - spaced.data)), &v);
+}
+
+/* Takes the sentences that are complete. */
+static enum shoal_err judge_written(struct judge *c, bool at_end)
+{
+    enum shoal_err rc = SHOAL_OK;
+    while (rc == SHOAL_OK && !c->is_over && !c->is_waiting) {
+        const struct slice rest = unjudged(c);
+        const struct slice sentence = marking_first(rest);
+        if (sentence.len == 0) {
+            break;
+        }
+        const struct slice spaced = lines_between(rest, sentence);
+        const struct slice behind = line_trim(line_from(rest, spaced.len));
+        if (!at_end && !marking_is_complete(sentence, behind)) {
+            break;
+        }
+        rc = judge_sentence(c, spaced, behind, at_end);
+        c->judged += c->is_waiting ? 0 : spaced.len;
+    }
+    return rc;
+}
+
+void judge_init(struct judge *c, struct answer_run *run, struct errbuf *why)
+{
+    struct slice asking;
+    *c = (struct judge){ .run = run, .ctx = *run->ctx, .why = why };
+    arena_init(&c->arena, CHECK_ARENA_MAX);
+    c->ctx.arena = &c->arena;
+    c->is_yes_no = !run->has_several &&
+                   answer_kind_of(run->question, &asking) == ANSWER_KIND_YES_NO;
+    run->lacks_some = run->has_left_out = false;
+    run->is_held = answer_draft_answers(&run->draft);
+    buf_init(&c->written, ANSWER_BYTES_MAX);
+}
+
+void judge_release(struct judge *c)
+{
+    answer__let_go(c->run);
+    buf_release(&c->written);
+    arena_release(&c->arena);
+}
+
+enum shoal_err judge_feed(struct judge *c, struct slice piece)
+{
+    c->writer = c->written.len == 0 ? answer__writer_class(c->run) : c->writer;
+    const enum shoal_err rc = buf_append_slice(&c->written, piece);
+    return rc == SHOAL_OK ? judge_written(c, false) : rc;
+}
+
+/* Drops the last sentence, unless the splitter would let another begin behind it. Whole lines of
+ * code stay. */
+static enum shoal_err drop_broken(struct judge *c)
+{
+    const size_t len = c->written.len;
+    const enum shoal_err rc = buf_append_str(&c->written, " The");
+    const struct slice rest = unjudged(c);
+    struct slice last = rest;
+    struct sentence s;
+    for (struct sentence_iter it = sentence_iter(rest); sentence_next(&it, &s);) {
+        last = line_from(rest, s.begin);
+    }
+    const char *line = memrchr(last.data, '\n', last.len);
+    const size_t kept = c->judged + (size_t)((line == NULL ? last.data : line) - rest.data);
+    c->written.len = kept < len ? kept : len;
+    return rc;
+}
+
+enum shoal_err judge_end(struct judge *c, bool is_cut)
+{
+    const size_t len = c->written.len;
+    enum shoal_err rc = is_cut ? drop_broken(c) : SHOAL_OK;
+    if (rc == SHOAL_OK && c->is_waiting) {
+        const struct verify_request request = request_for(c, unjudged(c));
+        c->is_waiting = false;
+        rc = marking_look_ahead(&request);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = judge_written(c, true);
+    c->judged = c->written.len = len;
+    (void)buf_append_str(&c->written, len > 0 ? "\n\n" : ""); /* It parts two messages. */
+    return rc;
+}
+
+enum shoal_err judge_conclude(struct judge *c, bool *passes)
+{
+    struct answer_run *a = c->run;
+    const struct slice written = line_trim(buf_slice(&c->written));
+    const bool is_all_layout = a->text.len > 0 && a->out->sentences_len == 0;
+    enum shoal_err rc = is_all_layout ? marking_add(a, 0, a->text.len,
+                                                    &(struct verification){ .is_unchecked = true })
+                                      : SHOAL_OK;
+    struct trace_step *entry = answer__trace(
+        a, ANSWER_STEP_WRITE, "%s read %zu passages, and wrote: %.*s", a->writer.name,
+        c->passages_len, (int)written.len, written.data);
+    *passes = false;
+    if (rc != SHOAL_OK || a->out->sentences_len == 0) {
+        return rc;
+    }
+    a->out->is_generated = true;
+    a->draft.cited_len = c->passages_len;
+    a->lacks_some |= a->has_several && a->has_left_out;
+    rc = marking_note(a);
+    return rc == SHOAL_OK ? answer__weigh_written(a, entry, passes, c->why) : rc;
+}

@@ -1,0 +1,231 @@
+#include "rag/ask/sources.h"
+
+#include "base/scope.h"
+#include "rag/answer/prompt.h"
+#include "rag/answer/verify.h"
+#include "rag/compute/grep.h"
+#include "rag/ingest/documents_read.h"
+#include "rag/tables/sql.h"
+#include "text/clean.h"
+
+void sources_init(struct sources *s, const struct answer_run *run, struct errbuf *why)
+{
+    s->run = run;
+    s->context.collection = run->collection;
+    s->context.ctx = run->ctx;
+    s->context.filter = run->request->filter;
+    s->context.question = run->question;
+    s->context.layout = piece_put;
+    s->context.why = why;
+}
+
+/* Records that the answer has read the sources from `first` on. */
+static void note_read(struct sources *s, size_t first)
+{
+    const struct passages *all = &s->context.passages;
+    provenance_add_passages(&s->run->out->provenance, all->list + first, all->len - first,
+                            s->run->ctx->arena);
+}
+
+static enum shoal_err add_piece(struct sources *s, const struct piece *p, bool is_doubtful)
+{
+    const size_t known = s->context.passages.len;
+    TRY(context_add_piece(&s->context, p));
+    note_read(s, known);
+    if (known < s->context.passages.len) {
+        s->is_doubtful[known] = is_doubtful;
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err sources_add_text(struct sources *s, struct passage p, bool is_doubtful)
+{
+    struct piece piece;
+    TRY(piece_of_hit(&p, s->run->ctx->arena, &piece));
+    piece.is_plain = true;
+    return add_piece(s, &piece, is_doubtful);
+}
+
+/* Returns whether a source has the chunk. The model is told if that is one of the first `known`. */
+static bool is_repeat(struct sources *s, const struct point_id *id, size_t known, size_t *told)
+{
+    const size_t number = context_number_of(&s->context, id);
+    if (number > 0 && number <= known && number != *told) {
+        (void)buf_printf(s->context.out, "See passage %zu above.\n\n", number);
+        *told = number;
+    }
+    return number > 0;
+}
+
+enum shoal_err sources_add_hits(struct sources *s, const struct passage *hits, size_t len,
+                                uint64_t wide_tokens)
+{
+    const size_t known = s->context.passages.len;
+    for (size_t i = 0, told = 0; i < len; i++) {
+        (void)is_repeat(s, &hits[i].id, known, &told);
+    }
+    const enum shoal_err rc = context_add_hits(&s->context, hits, len, len, wide_tokens);
+    note_read(s, known);
+    return rc;
+}
+
+/* --- results of tools ------------------------------------------------------------------------- */
+
+static void put_remark(struct sources *s, const char *label, struct slice text)
+{
+    if (text.len > 0) {
+        (void)buf_printf(s->context.out, "%s: ", label);
+        clean_line(text, s->context.out);
+        (void)buf_append_str(s->context.out, "\n\n");
+    }
+}
+
+static enum shoal_err add_reading(struct sources *s, const struct document_reading *reading)
+{
+    struct arena *arena = s->run->ctx->arena;
+    struct excerpt e = { .fragments = (struct fragment *)reading->window.fragments,
+                         .records = (struct shard_record *)reading->records,
+                         .len = reading->window.len };
+    const size_t known = s->context.passages.len;
+    TRY(fragments_join(e.fragments, e.len, arena, &e.document));
+    while (e.len > 0 && e.fragments[e.len - 1].begin >= reading->range.end) {
+        e.len--;
+    }
+    for (size_t i = 0, told = 0, end = 1; i < e.len; i = end++) {
+        if (e.fragments[i].end <= reading->range.begin ||
+            is_repeat(s, &e.records[i].id, known, &told)) {
+            continue;
+        }
+        while (end < e.len && context_number_of(&s->context, &e.records[end].id) == 0) {
+            end++;
+        }
+        const struct query_hit point = { .id = e.records[i].id, .payload = e.records[i].payload };
+        struct passage first;
+        struct piece piece;
+        bool is_passage = false;
+        TRY(passage_read(s->run->collection, &point, arena, &first, &is_passage));
+        TRY(piece_of_run(&first, &e, i, end, arena, &piece));
+        TRY(add_piece(s, &piece, false));
+    }
+    put_remark(s, "next_offset", reading->next);
+    return SHOAL_OK;
+}
+
+/* Grep holds only a document's first chunk to the filter, and an answer holds each. */
+static enum shoal_err add_lines(struct sources *s, const struct grep_page *page)
+{
+    const struct answer_run *a = s->run;
+    const struct open_document d = { a->collection, a->ctx, .filter = a->request->filter };
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; i < page->len && rc == SHOAL_OK; i++) {
+        struct passage p = page->lines[i].in;
+        struct query_records allowed = { .len = 1 };
+        if (d.filter != NULL) {
+            rc = documents_fetch(&d, &p.id, 1, (struct shard_fetch){ 0 }, &allowed, s->context.why);
+        }
+        p.text = page->lines[i].text;
+        p.blocks.len = p.spans.len = p.context.len = 0;
+        if (rc == SHOAL_OK && allowed.len > 0 && p.text.len > 0) {
+            rc = sources_add_text(s, p, false);
+        }
+    }
+    put_remark(s, "next_offset", page->next);
+    return rc;
+}
+
+/* Appends a line for each row, in the form of a stored table's rows. */
+static void put_rows(struct json_value result, struct buf *out)
+{
+    struct json_value columns = result;
+    struct json_value rows = result;
+    struct json_value row;
+    (void)json_get(result, "columns", &columns);
+    (void)json_get(result, "rows", &rows);
+    for (struct json_iter it = json_iter(rows); json_next(&it, NULL, &row);) {
+        struct json_iter sides[] = { json_iter(columns), json_iter(row) };
+        struct json_value v;
+        struct slice text;
+        (void)buf_append(out, "\n", out->len > 0);
+        for (size_t i = 0; json_next(&sides[i % 2], NULL, &v); i++) {
+            (void)buf_append_str(out, i == 0 ? "" : i % 2 == 0 ? " | " : ": ");
+            (void)(json_string(v, &text) ? buf_append_slice(out, text) : json_print(v, out));
+        }
+    }
+}
+
+/* A query that reads no table has only the model's own numbers, so its result is no evidence. */
+static enum shoal_err add_rows(struct sources *s, const struct tool_result *result)
+{
+    const struct sql_result *r = result->reply;
+    struct passage p = { .title = SLICE_LIT("Result of an SQL query") };
+    struct json_doc *doc = NULL;
+    struct buf text;
+    provenance_merge(&s->run->out->provenance, &r->provenance, s->run->ctx->arena);
+    if (json_parse(result->json, &doc, NULL) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    buf_init(&text, s->run->ctx->arena->max);
+    put_rows(json_root(doc), &text);
+    json_free(doc);
+    if (buf_keep(&text, s->run->ctx->arena, &p.text) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    if (!slice_is(r->warnings, "[]")) {
+        put_remark(s, "Warnings", r->warnings);
+    }
+    s->has_unconfirmed |= r->is_unconfirmed;
+    if (r->is_truncated) {
+        put_remark(s, "Warning", SLICE_LIT("The query has more rows than these."));
+    }
+    if (r->source == NULL || p.text.len == 0) {
+        put_remark(s, "From no table", prompt_fit_tokens(p.text, s->context.tokens_max));
+        return SHOAL_OK;
+    }
+    p.document = p.place = r->source->document;
+    p.tenant = r->source->tenant;
+    p.id = r->source->pieces->chunks[r->source->pieces->piece.chunk];
+    p.page = r->source->whole.page;
+    p.line = r->source->whole.line;
+    return sources_add_text(s, p, true);
+}
+
+enum shoal_err sources_add_result(struct sources *s, const struct tool_call *call,
+                                  const struct tool_result *result)
+{
+    const struct passages *found = result->reply;
+    put_remark(s, "Warning", slice_from_str(result->warning));
+    switch (result->evidence) {
+    case EVIDENCE_PASSAGES:
+        return sources_add_hits(s, found->list, found->len, s->context.tokens_max);
+    case EVIDENCE_GREP_PAGE: return add_lines(s, result->reply);
+    case EVIDENCE_READING: return add_reading(s, result->reply);
+    case EVIDENCE_SQL_RESULT: return add_rows(s, result);
+    default:
+        return sources_add_text(s, (struct passage){ .title = call->name, .text = result->json },
+                                true);
+    }
+}
+
+/* --- citations -------------------------------------------------------------------------------- */
+
+size_t sources_mark_cited(struct sources *s)
+{
+    const struct answer *out = s->run->out;
+    const struct slice text = buf_slice(&s->run->text);
+    struct passage *list = s->context.passages.list;
+    size_t len = s->context.passages.len;
+    const uint64_t cited = verify_read_marks(text, len, NULL);
+    for (size_t i = 0; i < len; i++) {
+        list[i].is_uncited = (cited >> i & 1) == 0;
+    }
+    for (const struct answer_sentence *said = out->sentences;
+         said < out->sentences + out->sentences_len; said++) {
+        struct passage *p = &list[said->citation];
+        p->is_uncited = false;
+        p->quote = p->quote.len > 0 ? p->quote : said->quote;
+    }
+    while (len > 0 && list[len - 1].is_uncited) {
+        len--;
+    }
+    return len;
+}

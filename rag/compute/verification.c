@@ -1,0 +1,239 @@
+#include "rag/compute/verification.h"
+
+#include <math.h>
+
+#define UNUSED_WORD "the query leaves out a word of the question"
+#define OTHER_OPERATION "the question may ask for another operation"
+
+struct verifier {
+    const struct table *table;
+    const struct question_terms *question;
+    const struct table_link *subject; /* may be NULL */
+    const struct planned_query *plan;
+    struct table_answer *answer;
+    enum shoal_err failed;
+};
+
+static void guess_if(const struct verifier *v, bool is_guess, const char *clause)
+{
+    if (is_guess && v->answer->guess == NULL) {
+        v->answer->guess = clause;
+    }
+}
+
+/* Runs another query that the question may mean. */
+static void try_rival(struct verifier *v, const struct table_query *q, const char *clause)
+{
+    if (v->answer->guess == NULL && v->failed == SHOAL_OK) {
+        struct table_answer rival = { .query = *q };
+        v->failed = table_query_run(v->table, q, &rival.result);
+        guess_if(v, !table_answer_is_equal(v->table, v->answer, &rival), clause);
+    }
+}
+
+static bool says(const struct verifier *v, enum word_role role)
+{
+    return (terms_with(v->question, role) & ~v->plan->labels) != 0;
+}
+
+static bool says_one_of(const struct verifier *v, enum lexicon_list list)
+{
+    const struct question_terms *q = v->question;
+    bool is_said = false;
+    for (size_t i = 0; i < q->len; i++) {
+        is_said |= (term_bit(i) & v->plan->labels) == 0 &&
+                   lexicon_place(q->language, list, token_slice(&q->tokens[i])) > 0;
+    }
+    return is_said;
+}
+
+static bool is_plural(const struct verifier *v, size_t term)
+{
+    const struct word_token *t = &v->question->tokens[term];
+    return t->text[t->len - 1] == 's' || v->question->language == IN_GERMAN;
+}
+
+static void check_cells(const struct verifier *v, const struct selected *s)
+{
+    const struct table *t = v->table;
+    const struct table_query *q = &v->answer->query;
+    const bool adds = s->cells > 1 && s->cells > s->groups &&
+                      (q->aggregate == AGGREGATE_SUM ||
+                       (q->aggregate == AGGREGATE_NONE && q->arithmetic != ARITHMETIC_NONE));
+    guess_if(v, s->unsure != NULL, "a cell could not be read");
+    guess_if(v, s->has_guessed_row, "a row may be a record, or sum up others");
+    guess_if(v, t->is_guessed, TABLE_GUESS);
+    guess_if(v, t->is_ocr && table_query_calculates(q), "the table was read from a picture");
+    const double exact_max = pow(10, RESULT_DIGITS_MAX - (s->value == floor(s->value) ? 0 : 2));
+    guess_if(v, table_query_calculates(q) && fabs(s->value) >= exact_max,
+             "numbers of this size are rounded");
+    for (const struct selected_item *i = s->items; adds && i < s->items + s->items_len; i++) {
+        guess_if(v,
+                 t->columns[i->column].role != COLUMN_AMOUNT ||
+                     slice_is(table_unit(table_cell(t, i->row, i->column)), "%"),
+                 "it adds rates or other numbers that are no amounts");
+    }
+}
+
+/* A slight doubt is about what the table implies, such as its only column of money. */
+static void check_doubts(const struct verifier *v)
+{
+    const float *doubts = v->answer->doubts.of;
+    for (enum doubt d = 0; d < DOUBTS; d++) {
+        guess_if(v, doubts[d] >= 1 && d != DOUBT_CAPTION_WORD && d != DOUBT_DISORDER,
+                 d <= DOUBT_RIVAL_LABEL || d == DOUBT_LOST_FILTER       ? UNUSED_WORD
+                 : d == DOUBT_GUESSED_COLUMN || d == DOUBT_MORE_COLUMNS ? "the column was guessed"
+                 : d == DOUBT_GUESSED_OPERATION || d == DOUBT_NO_AMOUNT_ASKED ? OTHER_OPERATION
+                 : d == DOUBT_SENTENCE ? "a sentence beside the table may answer too"
+                                       : "the question may mean other rows");
+    }
+}
+
+/* Words that name nothing still ask for something, as "how many" and "how long" do for a number. */
+static void check_words(const struct verifier *v)
+{
+    const struct question_terms *q = v->question;
+    const struct table_query *query = &v->answer->query;
+    const bool counts = query->aggregate == AGGREGATE_COUNT;
+    const bool is_ranked = query->order != ORDER_AS_WRITTEN;
+    const bool has_numbers = counts ||
+                             (query->first.columns_len > 0 &&
+                              v->table->columns[query->first.columns[0]].kind == COLUMN_NUMBER);
+    const bool is_one_number = query->aggregate != AGGREGATE_NONE && query->group_by == TABLE_NONE;
+    const bool asks_degree = slice_is(token_slice(&q->tokens[0]), "how");
+    guess_if(v, v->answer->left_out != 0, UNUSED_WORD);
+    guess_if(v,
+             query->aggregate == AGGREGATE_NONE && !is_ranked && v->plan->labels == 0 &&
+                 query->first.conditions_len == 0 && !v->plan->has_row_noun,
+             "the question names nothing in the table");
+    guess_if(v, counts && v->plan->has_row_noun, "the table does not say what its rows are");
+    guess_if(v, (asks_degree || says(v, ROLE_HOW_MANY) || says(v, ROLE_NUMBER_OF)) && !has_numbers,
+             OTHER_OPERATION);
+    guess_if(v, says(v, ROLE_HOW_MANY) && is_ranked, OTHER_OPERATION);
+    guess_if(v, says_one_of(v, LIST_WHO) && is_one_number && !counts, OTHER_OPERATION);
+    guess_if(v, says_one_of(v, LIST_DISTINCT) && v->subject == NULL, UNUSED_WORD);
+    /* Beside a label, "one" is a number and no word for a row. */
+    for (size_t i = 1; i < q->len && !v->table->is_report; i++) {
+        const term_set open = q->phrases[i] & ~v->plan->used;
+        guess_if(v,
+                 q->roles[i] == ROLE_ROW && q->roles[i - 1] != ROLE_HOW_MANY &&
+                     q->roles[i - 1] != ROLE_NUMBER_OF && !is_plural(v, i) &&
+                     ((open << 1 | open >> 1) & v->plan->labels) != 0,
+                 UNUSED_WORD);
+    }
+}
+
+/* "Rex" may also mean "Rex and Lee", and "price" each of "Old price" and "New price". */
+static void check_link(struct verifier *v, const struct table_link *l)
+{
+    const struct link_candidate *best = &l->members[0];
+    for (term_set rest = l->names_columns ? 0 : best->typos; rest != 0; rest &= rest - 1) {
+        v->answer->mended |= rest;
+        v->answer->meant[terms_first(rest)] = v->table->columns[l->column].values[best->value].text;
+    }
+    guess_if(v,
+             v->answer->mended != 0 || link_is_fragment(best) || best->lacks_negation ||
+                 (!l->names_columns && l->column != TABLE_GROUP && 2 * best->missing > 1),
+             "a value is named only in part");
+    if (v->table->is_report) {
+        return;
+    }
+    guess_if(v,
+             l->is_ambiguous || (l->names_columns && l->members_len > 1 &&
+                                 (best->missing > 0 || best[1].missing == 0)),
+             "a word fits several columns");
+    /* "How many lanes" does not ask for the sum of a column "Lane". */
+    const struct slice name = v->table->columns[l->column].name;
+    const size_t term = terms_first(l->own);
+    const enum word_role before = v->question->roles[term - (term > 0)];
+    const bool adds = l->names_columns && v->answer->query.aggregate == AGGREGATE_SUM;
+    const bool is_counted = before == ROLE_HOW_MANY || before == ROLE_NUMBER_OF;
+    guess_if(v, adds && is_counted && name.len < v->question->tokens[term].len, OTHER_OPERATION);
+    /* "Per team" asks for several numbers. */
+    const bool is_each = before == ROLE_EACH && l->column == v->table->key && !v->plan->names_row;
+    guess_if(v, adds && is_each && v->answer->query.group_by == TABLE_NONE, OTHER_OPERATION);
+    if (l->names_columns || l->members_len == 1 ||
+        (best->missing == 0 && l->column == v->table->key && v->plan->names_row)) {
+        return;
+    }
+    struct table_query rival = v->answer->query;
+    for (size_t i = 0; i < rival.first.conditions_len; i++) {
+        struct table_condition *c = &rival.first.conditions[i];
+        if (c->column == l->column && c->test == TEST_IN) {
+            for (size_t k = 1; k < l->members_len && c->values_len < CONDITION_VALUES_MAX; k++) {
+                c->values[c->values_len++] = l->members[k].value;
+            }
+            try_rival(v, &rival, "further values have the same words");
+        }
+    }
+}
+
+/* "How many customers" may count rows, filled cells or different values. It surely means the last
+ * only if the rows are something else, such as numbered orders. */
+static void check_count(struct verifier *v)
+{
+    const struct table_query *q = &v->answer->query;
+    const struct table *t = v->table;
+    const bool are_other_things = t->key != TABLE_NONE &&
+                                  t->columns[t->key].role == COLUMN_IDENTIFIER &&
+                                  t->columns[t->key].name.len > strlen("No.") &&
+                                  q->first.conditions_len == 0 && !says(v, ROLE_SUM);
+    struct table_query rival = *q;
+    guess_if(v,
+             v->plan->names_row && !t->is_report &&
+                 (v->subject == NULL || v->subject->column != t->key),
+             OTHER_OPERATION);
+    if (q->counts_groups ? !says_one_of(v, LIST_DISTINCT) && !are_other_things &&
+                               t->columns[q->group_by].kind != COLUMN_DATE
+                         : q->group_by == TABLE_NONE && v->subject != NULL &&
+                               !table_selection_has(&q->first, v->subject->column)) {
+        rival.group_by = q->counts_groups ? TABLE_NONE : v->subject->column;
+        rival.counts_groups = !q->counts_groups;
+        try_rival(v, &rival, "the question may ask for rows or for different values");
+    }
+}
+
+static void check_ranking(struct verifier *v)
+{
+    const struct table_query *q = &v->answer->query;
+    const struct selected *s = &v->answer->result.first;
+    struct table_query rival = *q;
+    guess_if(v, (says(v, ROLE_LATEST) || says(v, ROLE_EARLIEST)) && s->count > q->limit,
+             "several rows have that date");
+    if (q->aggregate == AGGREGATE_SUM && !v->plan->asks_total &&
+        !says_one_of(v, LIST_BY_QUANTITY)) {
+        rival.aggregate = AGGREGATE_AVERAGE;
+        try_rival(v, &rival, "the question may ask for sums or for averages");
+    }
+}
+
+enum shoal_err verification_check(const struct planner_input *in, const struct planned_query *plan,
+                                  struct table_answer *a)
+{
+    struct verifier v = { in->table, in->question, NULL, plan, a, SHOAL_OK };
+    v.subject = plan->subject == SIZE_MAX ? NULL : &in->links->list[plan->subject];
+    const struct table_query *q = &a->query;
+    check_doubts(&v);
+    check_words(&v);
+    check_cells(&v, &a->result.first);
+    check_cells(&v, &a->result.second);
+    for (const struct table_link *l = in->links->list; l < in->links->list + in->links->len; l++) {
+        if ((l->own & plan->used) != 0) {
+            check_link(&v, l);
+        }
+    }
+    if (q->order != ORDER_AS_WRITTEN) {
+        check_ranking(&v);
+    } else if (q->aggregate == AGGREGATE_COUNT) {
+        check_count(&v);
+    } else if (!table_query_calculates(q) && !v.table->is_report) {
+        const size_t found = q->group_by == TABLE_NONE ? a->result.first.rows
+                                                       : a->result.first.groups;
+        const bool asks_one = v.subject != NULL ? !is_plural(&v, terms_last(v.subject->own))
+                                                : a->doubts.of[DOUBT_GUESSED_OPERATION] > 0;
+        guess_if(&v,
+                 asks_one && !says_one_of(&v, LIST_WHO) && found > 1 && found > plan->rows_named,
+                 "the question may ask for only one of these");
+    }
+    return v.failed;
+}

@@ -1,0 +1,177 @@
+#include "rag/front/nng/front_models.h"
+
+#include "base/json/json_members.h"
+#include "base/mem.h"
+#include "models/generate_json.h"
+#include "models/routing/model_trail.h"
+#include "models/workers/model_worker_generate.h"
+#include "query/query.h"
+#include "server/service/service.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* This is room for a view of the router. */
+#define FORWARDING_ARENA_MAX (1u << 20)
+#define REQUEST_ARENA_MAX ((size_t)2 * WIRE_MESSAGE_MAX) /* A request's texts are copied. */
+
+/* A call of another gateway, while it is under way. */
+struct forwarding {
+    const struct front_nng_parts *parts;
+    struct zone_set zones;
+    struct model_trail trail;
+    struct arena arena;
+    uint64_t start_ns;
+};
+
+static uint64_t now_ns(const struct forwarding *f)
+{
+    return clock_mono_ns(f->parts->clock);
+}
+
+/* Returns the view for the call. */
+static struct model_router *forwarding_begin(struct forwarding *f,
+                                             const struct front_nng_parts *parts,
+                                             struct zone_set zones)
+{
+    f->parts = parts;
+    f->zones = zones;
+    f->start_ns = now_ns(f);
+    model_trail_init(&f->trail);
+    arena_init(&f->arena, FORWARDING_ARENA_MAX);
+    const struct query_context ctx = { .arena = &f->arena,
+                                       .zones = &f->zones,
+                                       .trail = zones.is_limited ? &f->trail : NULL };
+    return model_router_forwarded(parts->model_router, &ctx);
+}
+
+static void forwarding_end(struct forwarding *f, struct slice op, enum shoal_err rc)
+{
+    const struct request_note note = { .who = "cluster",
+                                       .from = "nng",
+                                       .method = "FORWARD",
+                                       .target = op,
+                                       .status = service_status(rc),
+                                       .took_ns = now_ns(f) - f->start_ns,
+                                       .zones = &f->zones,
+                                       .trail = &f->trail };
+    if (f->zones.is_limited) {
+        request_log_add(f->parts->log, &note);
+    }
+    arena_release(&f->arena);
+}
+
+enum shoal_err front_models_call(void *parts, struct rpc_call *call, struct errbuf *why)
+{
+    struct forwarding forwarding;
+    struct model_router *own = forwarding_begin(&forwarding, parts, zone_set_parse(call->zones));
+    struct rpc_call onward = { call->rpc,   call->request,     call->reply,
+                               call->arena, call->deadline_ns, .flow = call->flow };
+    const enum shoal_err rc = model_router_forward(own, &onward, why);
+    forwarding_end(&forwarding, slice_from_str(call->rpc->name), rc);
+    return rc;
+}
+
+enum shoal_err front_models_embed(const struct front_nng_parts *parts, const struct frame *f,
+                                  uint64_t deadline_ns, struct arena *arena, struct buf *reply,
+                                  struct errbuf *why)
+{
+    struct wire_embed msg;
+    enum shoal_err rc = wire_decode_embed(f, arena, &msg, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct embed_request request = { .model = msg.model,
+                                           .texts = msg.texts,
+                                           .len = msg.texts_len,
+                                           .wait = { deadline_ns, msg.flow } };
+    struct embed_result result;
+    struct forwarding forwarding;
+    struct model_router *own = forwarding_begin(&forwarding, parts, zone_set_parse(msg.zones));
+    rc = model_router_embed(own, &request, arena, &result, why);
+    forwarding_end(&forwarding, SLICE_LIT("embed"), rc);
+    const struct wire_embed_reply out = { .texts_len = msg.texts_len,
+                                          .dim = result.dim,
+                                          .vectors = result.vectors,
+                                          .tokens = result.tokens,
+                                          .truncated = result.truncated };
+    return rc == SHOAL_OK ? wire_reply_embed_reply(reply, f->kind, f->trace_id, &out) : rc;
+}
+
+/* --- generating ------------------------------------------------------------------------------- */
+
+struct passing {
+    struct pool_job job;
+    const struct front_nng_parts *parts;
+    struct zone_set zones;
+    struct stream *stream;
+    uint64_t deadline_ns;
+    size_t len;
+    char json[];
+};
+
+static void run(void *arg)
+{
+    struct passing *p = arg;
+    struct json_doc *doc = NULL;
+    struct generate_stats stats = { 0 };
+    struct errbuf why = { 0 };
+    const struct generate_listener listener = generation_listener(p->stream);
+    struct generator_request chat = { .messages_len = 0 };
+    struct arena arena;
+    arena_init(&arena, REQUEST_ARENA_MAX);
+    enum shoal_err rc = json_parse(slice_make(p->json, p->len), &doc, &why);
+    rc = rc == SHOAL_OK ? generate_json_parse(json_root(doc), &arena, &chat, &why) : rc;
+    if (rc == SHOAL_OK) {
+        const struct generate_request request = {
+            .model = json_string_or(json_root(doc), "model", ""),
+            .chat = &chat,
+            .has_fallback = json_is_true(json_root(doc), "has_fallback"),
+            .deadline_ns = p->deadline_ns,
+            .flow = chat.flow,
+        };
+        struct forwarding forwarding;
+        struct model_router *own = forwarding_begin(&forwarding, p->parts, p->zones);
+        rc = model_router_generate(own, &request, &listener, &stats, &why);
+        forwarding_end(&forwarding, SLICE_LIT("generate"), rc);
+    }
+    if (rc != SHOAL_OK) {
+        (void)snprintf(stats.finish, sizeof(stats.finish), "failed");
+    }
+    generation_push_end(p->stream, &stats, rc, err_why(&why, rc));
+    arena_release(&arena);
+    json_free(doc);
+    mem_free(p);
+}
+
+enum shoal_err front_models_generate(const struct front_nng_parts *parts,
+                                     const struct wire_call *call, uint64_t deadline_ns,
+                                     struct pool *pool, uint64_t *id, struct errbuf *why)
+{
+    const struct slice json = call->json;
+    struct streams *streams = parts->streams;
+    struct passing *p = mem_alloc(sizeof(*p) + json.len);
+    if (p == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    *p = (struct passing){ .job = { .turn.flow = call->flow, .run = run, .arg = p },
+                           .parts = parts,
+                           .zones = zone_set_parse(call->zones),
+                           .deadline_ns = deadline_ns,
+                           .len = json.len };
+    memcpy(p->json, json.data, json.len);
+    enum shoal_err rc = json.len > 2 ? stream_open(streams, &p->stream, id)
+                                     : err_set(why, SHOAL_EPROTO, "generate: no request");
+    if (rc != SHOAL_OK) {
+        mem_free(p);
+        return rc;
+    }
+    rc = pool_submit(pool, &p->job);
+    if (rc != SHOAL_OK) {
+        (void)streams_cancel(streams, *id);
+        stream_finish(p->stream);
+        mem_free(p);
+        return err_set(why, rc, "too many answers are under way; repeat later");
+    }
+    return SHOAL_OK;
+}

@@ -1,0 +1,256 @@
+#include "rag/ingest/documents.h"
+
+#include "base/hash.h"
+#include "base/log.h"
+#include "models/routing/model_router.h"
+#include "query/own.h"
+#include "rag/backlog.h"
+#include "rag/ingest/documents_embed.h"
+#include "rag/ingest/documents_head.h"
+#include "rag/ingest/documents_original.h"
+#include "rag/ingest/documents_parts.h"
+#include "rag/ingest/documents_payload.h"
+#include "rag/ingest/documents_reuse.h"
+#include "rag/ingest/documents_store.h"
+#include "rag/retrieve/passages.h"
+#include "rag/retrieve/word_index.h"
+#include "server/directory/directory_version.h"
+#include "server/gateway/gateway_config.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+static struct documents_batch batch_for(struct gateway *g, struct strict_request r,
+                                        const struct documents_request *request,
+                                        const uint8_t *op_id)
+{
+    const bool is_mixed = collection_owner(r.collection).len > 0 &&
+                          directory_version(gateway_parts(g)->directory) < CLUSTER_0_3;
+    return (struct documents_batch){ .gateway = g,
+                                     .request = r,
+                                     .ctx = r.ctx,
+                                     .collection = r.collection,
+                                     .op_id = op_id,
+                                     .cache = request->cache,
+                                     .place = is_mixed ? DOCUMENTS_HEAD_FORMER
+                                                       : DOCUMENTS_HEAD_PRESENT };
+}
+
+/* --- put ------------------------------------------------------------------------------------ */
+
+/* All chunks together count as one write, whose vectors are not known yet. */
+static enum shoal_err hold_put(const struct documents_batch *b)
+{
+    const struct op op = { .kind = OP_UPSERT, .points_len = (uint32_t)b->in.chunks_len };
+    return strict_hold_updates(b->request, &op, 1);
+}
+
+static enum shoal_err store(struct documents_batch *b, struct errbuf *why)
+{
+    enum shoal_err rc = documents_find_stored(b, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = documents_embed(b, why);
+    return rc == SHOAL_OK ? documents_store(b, why) : rc;
+}
+
+/* Owners who share a collection hear of their own documents alone. */
+#define PROGRESS_NAME_MAX (CATALOG_NAME_MAX + 18)
+static struct slice progress_name(const struct collection *c, char out[PROGRESS_NAME_MAX])
+{
+    const struct slice owner = collection_owner(c);
+    const uint64_t hash = owner.len == 0 ? 0 : hash64(owner.data, owner.len);
+    const int len = snprintf(out, PROGRESS_NAME_MAX, "%s/%016" PRIx64, c->name, hash);
+    return slice_make(out, (size_t)len);
+}
+
+/* An answer that is given meanwhile says that more documents are to come. */
+static enum shoal_err store_with_progress(struct documents_batch *b,
+                                          struct document_progress *progress,
+                                          const struct documents_request *request,
+                                          struct errbuf *why)
+{
+    if (request->files_total == 0) {
+        return store(b, why);
+    }
+    const struct clock *clock = gateway_clock(b->gateway);
+    char name_text[PROGRESS_NAME_MAX];
+    const struct slice name = progress_name(b->collection, name_text);
+    document_progress_begin(progress, name, request->files_total, clock_mono_ns(clock));
+    enum shoal_err rc = store(b, why);
+    document_progress_end(progress, name, rc == SHOAL_OK ? &request->files_done : NULL,
+                          clock_mono_ns(clock));
+    return rc;
+}
+
+bool documents_progress(struct document_progress *progress, const struct collection *c,
+                        uint64_t now_ns, uint64_t *done, uint64_t *total)
+{
+    char name[PROGRESS_NAME_MAX];
+    if (c->has_readers && collection_is_confined(c)) {
+        return false; /* The files may be for other readers. */
+    }
+    return document_progress_get(progress, progress_name(c, name), now_ns, done, total);
+}
+
+static enum shoal_err list_outcomes(const struct documents_batch *b, struct documents_stored *out)
+{
+    const struct documents_in *in = &b->in;
+    *out = (struct documents_stored){ .len = in->len + in->refused_len,
+                                      .chunks = in->chunks_len,
+                                      .tokens = b->tokens };
+    out->list = arena_array(b->ctx->arena, out->len, sizeof(*out->list));
+    if (out->list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (const struct document_in *d = in->list; d < in->list + in->len; d++) {
+        out->list[d->place] = (struct document_outcome){ .id = d->id,
+                                                         .chunks = d->chunks_len,
+                                                         .truncated = d->chunks_truncated,
+                                                         .file = d->kept_file };
+        for (size_t k = 0; k < d->chunks_len; k++) {
+            out->pending += documents_is_pending(d, k);
+        }
+        if (documents_warn_of_original(b, d, &out->list[d->place].warnings) != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
+    }
+    for (const struct document_refused *d = in->refused; d < in->refused + in->refused_len; d++) {
+        out->list[d->place] =
+            (struct document_outcome){ .id = d->id, .error = d->why, .code = err_word(d->code) };
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err put(struct gateway *g, struct document_progress *progress,
+                          struct strict_request r, const struct documents_request *request,
+                          const uint8_t op_id[OP_ID_LEN], struct documents_stored *out)
+{
+    struct documents_batch b = batch_for(g, r, request, op_id);
+    enum shoal_err rc = passages_space(b.collection, &b.space, r.why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    b.dim = b.collection->schema.spaces[b.space].dim;
+    b.skips_errors = request->skip_errors;
+    b.sources[0] = documents_reuse_source(g, b.collection, b.ctx);
+    for (size_t i = 0; i < DOCUMENTS_OTHERS_MAX && request->others[i] != NULL; i++) {
+        b.sources[i + 1] = documents_reuse_source(g, request->others[i], b.ctx);
+    }
+    struct documents_request titled = *request;
+    titled.titles_by_heading = gateway_parts(g)->earlier.titles_by_heading;
+    rc = documents_prepare(&titled, gateway_parsers(g), b.collection, b.sources, b.ctx, &b.in,
+                           r.why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = collection_check_key(b.collection, r.why); /* at once, not after minutes of embedding */
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = hold_put(&b);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    /* Earlier gateways would miss the passages of a backlog, so all is embedded now. */
+    if (request->defers && directory_version(gateway_parts(g)->directory) >= CLUSTER_0_4) {
+        rc = backlog_open(g, b.collection, b.ctx, request->caller, &b.ticket, r.why);
+    }
+    rc = rc == SHOAL_OK ? store_with_progress(&b, progress, request, r.why) : rc;
+    return rc == SHOAL_OK ? list_outcomes(&b, out) : rc;
+}
+
+enum shoal_err documents_put(struct gateway *g, struct document_progress *progress,
+                             struct strict_request r, const struct documents_request *request,
+                             const uint8_t op_id[OP_ID_LEN], struct documents_stored *out)
+{
+    if (!request->defers) {
+        return put(g, progress, r, request, op_id, out);
+    }
+    backlog_enter(g); /* Words come first. */
+    const enum shoal_err rc = put(g, progress, r, request, op_id, out);
+    backlog_leave(g);
+    backlog_wake(g);
+    return rc;
+}
+
+/* --- check and delete ----------------------------------------------------------------------- */
+
+enum shoal_err documents_check(struct strict_request r, const struct documents_request *request,
+                               struct document_ids *unchanged)
+{
+    const struct document_in *list = request->list;
+    enum shoal_err rc = strict_hold_read(
+        r, &(struct strict_read){ .by_id = true, .cost = request->len });
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    struct slice *ids = arena_array(r.ctx->arena, request->len, sizeof(*ids));
+    struct documents_head *heads = arena_array(r.ctx->arena, request->len, sizeof(*heads));
+    if (ids == NULL || heads == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < request->len; i++) {
+        ids[i] = list[i].id;
+    }
+    rc = documents_head_fetch(r.collection, r.ctx, ids, request->len, heads, r.why);
+    *unchanged = (struct document_ids){ .list = ids };
+    for (size_t i = 0; rc == SHOAL_OK && i < request->len; i++) {
+        if (heads[i].hash.len > 0 && slice_equal(heads[i].hash, list[i].hash)) {
+            ids[unchanged->len++] = list[i].id;
+        }
+    }
+    return rc;
+}
+
+enum shoal_err documents_delete(struct gateway *g, struct strict_request r,
+                                const struct documents_request *request,
+                                const uint8_t op_id[OP_ID_LEN], uint64_t *deleted)
+{
+    struct documents_batch b = batch_for(g, r, request, op_id);
+    const enum shoal_err rc = documents_prepare_delete(request, b.ctx->arena, &b.in);
+    return rc == SHOAL_OK ? documents_remove(&b, deleted, r.why) : rc;
+}
+
+/* --- create --------------------------------------------------------------------------------- */
+
+/* This index finds the first chunks of all documents without reading the others. */
+static enum shoal_err index_heads(struct gateway *g, struct slice name,
+                                  const struct query_context *ctx, struct errbuf *why)
+{
+    const struct slice definition = SLICE_LIT(
+        "{\"field_name\":\"chunk\",\"field_schema\":{\"type\":\"integer\",\"lookup\":true,"
+        "\"range\":false}}");
+    struct collection *c = NULL;
+    struct query_written written;
+    const struct op op = { .kind = OP_CREATE_INDEX, .payloads = &definition };
+    enum shoal_err rc = gateway_collection(g, name, &c, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
+    rc = query_write(c, ctx, &op, SHARD_VISIBLE, &written, why);
+done:
+    collection_unref(c);
+    return rc;
+}
+
+enum shoal_err documents_create(struct gateway *g, struct slice name,
+                                const struct collection_settings *settings,
+                                const struct query_context *ctx, struct errbuf *why)
+{
+    struct errbuf trouble = { 0 };
+    enum shoal_err rc = gateway_create_collection(g, name, settings, ctx->deadline_ns, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = index_heads(g, name, ctx, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const enum shoal_err added = word_index_add(g, name, ctx, &trouble);
+    if (added != SHOAL_OK) { /* the first question adds them */
+        log_info("no word index", LOG_ERR(added, &trouble));
+    }
+    return SHOAL_OK;
+}

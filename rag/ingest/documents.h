@@ -1,0 +1,139 @@
+/* Documents: texts and files are chunked, embedded and stored as points. Stored documents can be
+ * listed, shown and deleted.
+ *
+ * A payload has the members of server/documents/payload.h, "text_digest" (documents_reuse.h), and
+ * where they apply "boxes", "metadata", "pending_vector" (rag/backlog.h) and "_readers"
+ * (query/readers.h). A head also has those of documents_head.h.
+ *
+ * Threads: any; each call blocks. Results lie in the request's arena, or point into the request. */
+#ifndef SHOAL_RAG_INGEST_DOCUMENTS_H
+#define SHOAL_RAG_INGEST_DOCUMENTS_H
+
+#include "rag/ingest/document_progress.h"
+#include "rag/ingest/documents_prepare.h"
+#include "server/collection/strict_hold.h"
+#include "server/gateway/gateway.h"
+
+/* Creates a collection with the payload indexes by which documents are listed and found. The
+ * settings name the embedder, and have one vector of its dimension. */
+SHOAL_MUST_CHECK enum shoal_err documents_create(struct gateway *g, struct slice name,
+                                                 const struct collection_settings *settings,
+                                                 const struct query_context *ctx,
+                                                 struct errbuf *why);
+
+/* --- writing ---------------------------------------------------------------------------------- */
+
+struct document_outcome {
+    struct slice id; /* empty: a skipped document had none */
+    uint64_t chunks;
+    uint64_t truncated;       /* chunks whose end the embedder has not read */
+    struct slice warnings;    /* a JSON array; empty: none */
+    struct slice file;        /* a JSON object; empty: the original is not kept */
+    const char *error, *code; /* why it was skipped; NULL: it is stored */
+};
+
+struct documents_stored {
+    struct document_outcome *list; /* in the order of the request */
+    size_t len;
+    uint64_t chunks;
+    uint64_t tokens;  /* that were embedded */
+    uint64_t pending; /* chunks that were left to the backlog */
+};
+
+/* Stores the documents in the place of their former versions. Errors as documents_prepare(). A
+ * request that comes again with its `op_id` changes nothing, here and in documents_delete().
+ * `progress` may be NULL if the request tells none. */
+SHOAL_MUST_CHECK enum shoal_err documents_put(struct gateway *g, struct document_progress *progress,
+                                              struct strict_request r,
+                                              const struct documents_request *request,
+                                              const uint8_t op_id[OP_ID_LEN],
+                                              struct documents_stored *out);
+
+/* Reads a file and stores it as `shoal ingest` does, and keeps its original. The id's ending helps
+ * to tell its kind. SHOAL_EVALIDATION: it cannot be read. Else the errors are those of
+ * documents_put() and extract_file(); some parts of a large file may be stored then. */
+SHOAL_MUST_CHECK enum shoal_err documents_put_file(struct gateway *g, struct strict_request r,
+                                                   struct slice id, struct slice bytes,
+                                                   const uint8_t op_id[OP_ID_LEN],
+                                                   struct document_outcome *out);
+/* Turns the errors by which extract/ refuses a file into SHOAL_EVALIDATION. They would look like a
+ * wrong key, a missing feature or bad JSON. */
+enum shoal_err documents_refuse_file(enum shoal_err rc, struct errbuf *why);
+
+/* Deletes the documents of the request's ids with all their chunks, and counts those that existed.
+ */
+SHOAL_MUST_CHECK enum shoal_err documents_delete(struct gateway *g, struct strict_request r,
+                                                 const struct documents_request *request,
+                                                 const uint8_t op_id[OP_ID_LEN], uint64_t *deleted);
+
+/* Returns whether files are on their way into the collection, as far as their senders tell: `done`
+ * out of `total`. That is forgotten after a minute of silence. It never blocks. */
+bool documents_progress(struct document_progress *progress, const struct collection *c,
+                        uint64_t now_ns, uint64_t *done, uint64_t *total);
+
+/* --- reading ---------------------------------------------------------------------------------- */
+
+struct document_ids {
+    struct slice *list;
+    size_t len;
+};
+
+/* Finds the documents that are stored with the id and the hash that the request gives. */
+SHOAL_MUST_CHECK enum shoal_err documents_check(struct strict_request r,
+                                                const struct documents_request *request,
+                                                struct document_ids *unchanged);
+
+/* Clients may change a payload, so what is shown of one is kept as JSON text, whatever its kind. A
+ * member that the payload lacks is empty. */
+struct document_info {
+    struct slice id; /* the text itself, not JSON */
+    struct slice title, pages, size, stored, hash, source, metadata, chunks, reader, warnings, file;
+    struct slice readers;
+    struct slice tenant;   /* that has stored it; set only for a caller who sees all points */
+    bool is_whole;         /* All its parts have come. */
+    struct slice original; /* only documents_show() sets it */
+};
+
+struct document_chunk {
+    struct slice chunk, section, text, page, line, boxes, ocr, begin, end;
+};
+
+#define DOCUMENTS_LIST_DEFAULT 100
+struct documents_query {
+    uint32_t limit; /* 1..DOCUMENTS_MAX */
+    bool has_offset;
+    struct point_id offset;      /* `next` of the page before */
+    const struct filter *filter; /* over the payloads of first chunks; NULL: none */
+    struct document_ids ids;     /* only these, all on one page; `list` NULL: any */
+};
+
+struct documents_page {
+    struct document_info *list; /* in the order of their heads' ids */
+    size_t len;
+    bool has_next;
+    struct point_id next;
+};
+
+SHOAL_MUST_CHECK enum shoal_err documents_list(struct strict_request r,
+                                               const struct documents_query *query,
+                                               struct documents_page *out);
+
+struct document_view {
+    const struct document_info *info; /* NULL: the head names no document */
+    struct document_chunk *chunks;
+    size_t chunks_len;
+    uint64_t chunks_left; /* of this part, behind those that are shown */
+    uint32_t next_part;   /* 0: there is none */
+};
+
+/* Reads one document with the chunks of one of its parts. SHOAL_ENOTFOUND. */
+SHOAL_MUST_CHECK enum shoal_err documents_show(struct strict_request r, struct slice id,
+                                               uint32_t part, struct document_view *out);
+
+/* Reads the bytes of the document's file. SHOAL_ENOTFOUND: it is not stored, or they are not kept.
+ */
+SHOAL_MUST_CHECK enum shoal_err documents_get_original(struct strict_request r, struct slice id,
+                                                       struct slice *out);
+bool documents_is_pdf(struct slice id, struct slice file);
+
+#endif

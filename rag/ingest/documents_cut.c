@@ -1,0 +1,312 @@
+#include "rag/ingest/documents_cut.h"
+
+#include "base/json/json_body.h"
+#include "extract/extract.h"
+#include "query/own.h"
+#include "rag/ingest/documents_head.h"
+#include "rag/ingest/documents_named.h"
+#include "rag/ingest/documents_scan.h"
+#include "shard/state/op.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#define METADATA_MAX (8u << 20)
+
+_Static_assert(OP_POINTS_MAX <= PARSER_CHUNKS_MAX, "a worker sends all chunks that can be stored");
+
+/* --- metadata ------------------------------------------------------------------------------- */
+
+/* The members that `but` has not; NULL: all. */
+static void put_others(struct json_writer *w, struct json_value from, const struct json_value *but)
+{
+    struct slice key;
+    struct json_value v;
+    struct json_value other;
+    for (struct json_iter it = json_iter(from); json_next(&it, &key, &v);) {
+        if (but == NULL || !json_get_slice(*but, key, &other)) {
+            json_key_slice(w, key);
+            json_put_value(w, v);
+        }
+    }
+}
+
+enum shoal_err documents_merge(struct slice under, struct slice over, struct arena *arena,
+                               struct slice *out)
+{
+    SCOPED(json_free) struct json_doc *winning = NULL;
+    SCOPED(json_free) struct json_doc *losing = NULL;
+    struct buf text;
+    struct json_writer w;
+    if (under.len == 0 || over.len == 0) {
+        *out = under.len == 0 ? over : under;
+        return SHOAL_OK;
+    }
+    TRY(json_parse(over, &winning, NULL));
+    TRY(json_parse(under, &losing, NULL));
+    json_begin_body(&w, &text, METADATA_MAX);
+    const struct json_value winner = json_root(winning);
+    put_others(&w, winner, NULL);
+    put_others(&w, json_root(losing), &winner);
+    json_end_object(&w);
+    return buf_keep(&text, arena, out);
+}
+
+/* --- text ----------------------------------------------------------------------------------- */
+
+/* Makes room behind the chunks that are there. */
+static enum shoal_err append(struct document_in *d, const struct text_chunk *chunks, size_t len,
+                             struct arena *arena)
+{
+    struct text_chunk *all = arena_array(arena, d->chunks_len + len, sizeof(*all));
+    if (all == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    if (d->chunks_len > 0) {
+        memcpy(all, d->chunks, d->chunks_len * sizeof(*all));
+    }
+    if (len > 0) {
+        memcpy(all + d->chunks_len, chunks, len * sizeof(*all));
+    }
+    d->chunks = all;
+    d->chunks_len += len;
+    return SHOAL_OK;
+}
+
+static enum shoal_err parse(const struct documents_cutter *c, struct parser_job *jobs, size_t len,
+                            struct errbuf *why)
+{
+    const struct parser_request request = { .owner = c->owner,
+                                            .clock = c->ctx->clock,
+                                            .deadline_ns = c->ctx->deadline_ns,
+                                            .arena = c->ctx->arena };
+    return parser_pool_parse(c->parsers, &request, jobs, len, why);
+}
+
+enum shoal_err documents_add_warning(struct slice *warnings, struct slice text, struct arena *arena)
+{
+    struct buf all;
+    struct json_writer w;
+    buf_init(&all, METADATA_MAX);
+    (void)buf_append(&all, warnings->data, warnings->len - (warnings->len > 0)); /* without "]" */
+    (void)buf_append_char(&all, warnings->len > 0 ? ',' : '[');
+    json_writer_init(&w, &all);
+    json_put_string(&w, text);
+    (void)buf_append_char(&all, ']');
+    return buf_keep(&all, arena, warnings);
+}
+
+/* Adds a parsed text to the document. `number` counts its texts from 0, and `line` is the line of
+ * the file with which this one begins, or 0. */
+static enum shoal_err add_text(struct document_in *d, const struct parser_job *parsed,
+                               uint32_t number, uint32_t line, struct arena *arena,
+                               struct errbuf *why)
+{
+    if (parsed->rc != SHOAL_OK) {
+        return parsed->why.len == 0
+                   ? parsed->rc
+                   : err_set(why, parsed->rc, "%.*s", (int)parsed->why.len, parsed->why.data);
+    }
+    if (d->chunks_len + parsed->chunks_len > OP_POINTS_MAX) {
+        return d->data.data != NULL
+                   ? err_set(why, SHOAL_ETOOBIG,
+                             "over %d chunks; `shoal ingest` stores files of any size",
+                             OP_POINTS_MAX)
+                   : err_set(why, SHOAL_ETOOBIG, "%zu chunks; at most %d. Send it in parts",
+                             parsed->chunks_len, OP_POINTS_MAX);
+    }
+    /* The ids are made here, so that a worker cannot name the points of another document. */
+    struct text_chunk *chunks = parsed->chunks;
+    const struct slice key = number == 0 ? d->key : documents_key(d->key, number, arena);
+    if (key.data == NULL || chunk_set_ids(chunks, parsed->chunks_len, key) != SHOAL_OK ||
+        (parsed->why.len > 0 &&
+         documents_add_warning(&d->warnings, parsed->why, arena) != SHOAL_OK)) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < parsed->chunks_len; i++) {
+        chunks[i].begin += d->text_len;
+        chunks[i].end += d->text_len;
+        chunks[i].line += chunks[i].line > 0 && line > 0 ? line - 1 : 0;
+    }
+    d->text_len += parsed->text_len;
+    d->heading = d->heading.len == 0 ? parsed->heading : d->heading;
+    d->file_title = d->file_title.len == 0 ? parsed->title : d->file_title;
+    const enum shoal_err rc = documents_merge(parsed->metadata, d->file_metadata, arena,
+                                              &d->file_metadata);
+    return rc == SHOAL_OK ? append(d, chunks, parsed->chunks_len, arena) : rc;
+}
+
+/* --- files ---------------------------------------------------------------------------------- */
+
+struct file_cutting {
+    const struct documents_cutter *cutter;
+    struct document_in *document;
+};
+
+enum shoal_err documents_keep_reading(struct document_in *d, const struct extract_part *last,
+                                      struct arena *arena)
+{
+    struct buf text;
+    struct json_writer w;
+    d->pages = last->pages;
+    d->has_pages = true;
+    d->reader = slice_make(arena_strndup(arena, last->reader.data, last->reader.len),
+                           last->reader.len);
+    if (d->reader.data == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    if (last->warnings.len == 0) {
+        return SHOAL_OK;
+    }
+    buf_init(&text, METADATA_MAX);
+    json_writer_init(&w, &text);
+    extract_put_warnings(&w, last->warnings);
+    return buf_keep(&text, arena, &d->warnings);
+}
+
+static enum shoal_err on_part(void *arg, const struct extract_part *part, struct errbuf *why)
+{
+    const struct file_cutting *f = arg;
+    struct parser_job job = { .source = part->text, .chunking = f->document->chunking };
+    enum shoal_err rc = document_format_parse(slice_from_str(part->type), &job.format, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = parse(f->cutter, &job, 1, why);
+    if (rc == SHOAL_OK && part->is_last) {
+        rc = documents_keep_reading(f->document, part, f->cutter->ctx->arena);
+    }
+    return rc == SHOAL_OK
+               ? add_text(f->document, &job, part->number, part->line, f->cutter->ctx->arena, why)
+               : rc;
+}
+
+static enum shoal_err cut_file(const struct documents_cutter *cutter, struct document_in *d,
+                               struct errbuf *why)
+{
+    const struct query_context *ctx = cutter->ctx;
+    struct arena *arena = ctx->arena;
+    struct file_cutting c = { .cutter = cutter, .document = d };
+    int fd = -1;
+    enum shoal_err rc = extract_open_bytes(d->data, &fd, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    char *name = arena_strndup(arena, d->name.data, d->name.len);
+    char *type = d->type.len == 0 ? NULL : arena_strndup(arena, d->type.data, d->type.len);
+    char *ocr = d->ocr.len == 0 ? NULL : arena_strndup(arena, d->ocr.data, d->ocr.len);
+    const struct extract_source source = { .fd = fd, .name = name, .type = type, .ocr = ocr };
+    rc = name == NULL || (d->type.len > 0 && type == NULL) || (d->ocr.len > 0 && ocr == NULL)
+             ? SHOAL_ENOMEM
+             : extract_file(&source, ctx->clock, ctx->deadline_ns, on_part, &c, why);
+    (void)close(fd);
+    return rc;
+}
+
+/* --- all ------------------------------------------------------------------------------------ */
+
+static enum shoal_err find_format(const struct document_in *d, enum document_format *out,
+                                  struct errbuf *why)
+{
+    return document_format_parse(d->type.len == 0 ? SLICE_LIT("text/plain") : d->type, out, why);
+}
+
+/* A worker is shared only by the requests of one tenant to the same points of one collection and
+ * shard key. The id of a shard stands for the last two, since no id is used twice. */
+static enum shoal_err name_owner(const struct collection *c, const struct query_context *ctx,
+                                 const char **out)
+{
+    struct buf name;
+    struct slice kept = { NULL, 0 };
+    buf_init(&name, METADATA_MAX);
+    (void)buf_printf(&name, "%" PRIu64 " %" PRIu64 " %zu ", ctx->flow, c->shards[0].id,
+                     c->groups_len);
+    (void)buf_append_slice(&name, collection_owner(c));
+    const enum shoal_err rc = buf_keep(&name, ctx->arena, &kept);
+    *out = kept.data;
+    return rc;
+}
+
+enum shoal_err documents_cut_begin(struct documents_cutter *out, struct parser_pool *parsers,
+                                   const struct collection *c, const struct query_context *ctx,
+                                   const struct document_in *list, size_t len, struct errbuf *why)
+{
+    *out = (struct documents_cutter){ .parsers = parsers, .ctx = ctx };
+    out->jobs = arena_array(ctx->arena, len, sizeof(*out->jobs));
+    if (out->jobs == NULL || name_owner(c, ctx, &out->owner) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < len; i++) {
+        if (find_format(&list[i], &out->jobs[i].format, NULL) == SHOAL_OK) {
+            out->jobs[i].source = list[i].text;
+        }
+    }
+    return parse(out, out->jobs, len, why);
+}
+
+static enum shoal_err cut_text(const struct documents_cutter *c, struct document_in *d,
+                               struct errbuf *why)
+{
+    enum document_format format;
+    const enum shoal_err rc = find_format(d, &format, why);
+    return rc == SHOAL_OK ? add_text(d, &c->jobs[d->place], 0, d->line, c->ctx->arena, why) : rc;
+}
+
+/* A file is read only if its owner has no scan with the same bytes. */
+static enum shoal_err copy_or_cut(const struct documents_cutter *c, struct document_in *d,
+                                  struct errbuf *why)
+{
+    if (d->data.data == NULL && !d->reuses_ocr) {
+        return cut_text(c, d, why);
+    }
+    for (size_t i = 0; i <= DOCUMENTS_OTHERS_MAX && d->chunking.words_max == 0; i++) {
+        const enum shoal_err rc = c->sources[i] == NULL
+                                      ? SHOAL_ENOTFOUND
+                                      : documents_scan_copy(c->sources[i], c->ctx, d, why);
+        if (rc != SHOAL_ENOTFOUND) {
+            return rc == SHOAL_OK ? chunk_set_ids(d->chunks, d->chunks_len, d->key) : rc;
+        }
+    }
+    return d->reuses_ocr ? err_set(why, SHOAL_ENOTFOUND, "no scan with this hash is stored")
+                         : cut_file(c, d, why);
+}
+
+/* Only the last part tells its reader. */
+static bool is_from_file(const struct document_in *d)
+{
+    return d->reader.len > 0 || (d->is_part && d->line > 0);
+}
+
+enum shoal_err documents_cut(const struct documents_cutter *c, struct document_in *d,
+                             struct errbuf *why)
+{
+    struct arena *arena = c->ctx->arena;
+    enum shoal_err rc = copy_or_cut(c, d, why);
+    d->title = d->title.len == 0 && d->file_title.data != NULL ? d->file_title : d->title;
+    if (d->title.len == 0 && d->part == 0 && is_from_file(d) && !c->titles_by_heading) {
+        d->title = document_file(d->name.len > 0 ? d->name : d->id);
+    } else if (d->title.len == 0 && d->part == 0 && d->heading.len > 0) {
+        d->title = d->heading;
+    }
+    if (rc == SHOAL_OK && !d->drops_file_metadata) {
+        rc = documents_merge(d->file_metadata, d->metadata, arena, &d->metadata);
+    }
+    if (rc == SHOAL_OK && d->chunks_len == 0 && d->original.len > 0 && !d->is_original_only) {
+        /* The original needs a head. A chunk without text gets no vector, and is no passage. */
+        const struct text_chunk empty = { .heading = SLICE_LIT(""), .text = SLICE_LIT("") };
+        rc = append(d, &empty, 1, arena);
+    }
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    d->points = arena_array(arena, d->chunks_len, sizeof(*d->points));
+    if (d->points == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < d->chunks_len; i++) {
+        d->points[i] = i == 0 ? documents_head_id(NULL, d->key)
+                              : documents_chunk_id(d->chunks[i].id);
+    }
+    return SHOAL_OK;
+}

@@ -1,0 +1,389 @@
+#include "rag/ingest/documents_embed.h"
+
+#include "base/json/json_read.h"
+#include "base/utf8.h"
+#include "rag/embed_queries.h"
+#include "rag/ingest/documents_head.h"
+#include "rag/ingest/documents_reuse.h"
+#include "rag/ingest/documents_split.h"
+#include "text/chunk/condense.h"
+
+#include <math.h>
+#include <string.h>
+
+/* Texts of one call to the embedder. A provider gets those of the backlog in parallel requests. */
+#define EMBED_BATCH 128
+#define EMBED_BATCH_BACKGROUND 256
+#define EMBED_TEXT_MAX (1u << 20)
+/* Rows behind so much of a document, or behind its first part, are condensed to be embedded. */
+#define WHOLE_BYTES_MAX (256u << 10)
+
+/* --- what is there -------------------------------------------------------------------------- */
+
+/* Found are those that are there, in the order asked. */
+static enum shoal_err take_former(struct documents_batch *b, struct document_in *d,
+                                  const struct point_id *ids, struct errbuf *why)
+{
+    const struct shard_fetch what = { .with_payload = true, .spaces = 1u << b->space };
+    struct query_records found;
+    enum shoal_err rc = query_fetch(b->collection, b->ctx, ids, d->chunks_len, &what, &found, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    for (size_t k = 0, f = 0; k < d->chunks_len && f < found.len; k++) {
+        const struct shard_record *r = &found.records[f];
+        if (point_id_compare(&ids[k], &r->id) == 0) {
+            const bool same = r->vectors != NULL &&
+                              documents_has_chunk(b->collection, r->payload, d, k);
+            d->vectors[k] = same ? r->vectors->of[b->space] : d->vectors[k];
+            f++;
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* Gives the chunks their ids, which were made without the collection. Earlier versions stored no
+ * digests, so the vectors of a document's former version are also looked for by these ids. */
+static enum shoal_err find_former(struct documents_batch *b, struct document_in *d,
+                                  struct documents_head *head, struct errbuf *why)
+{
+    struct arena *arena = b->ctx->arena;
+    d->vectors = arena_array(arena, d->chunks_len, sizeof(*d->vectors));
+    if (d->vectors == NULL || (d->digests == NULL && documents_digest(b, d) != SHOAL_OK)) {
+        return SHOAL_ENOMEM;
+    }
+    if (d->former_points == NULL && d->chunks_len > 0) {
+        struct point_id *former = arena_array(arena, d->chunks_len, sizeof(*former));
+        for (size_t k = 0; former != NULL && k < d->chunks_len; k++) {
+            former[k] = documents_former_id(b->collection, d->points[k]);
+        }
+        d->former_points = former;
+        if (former == NULL ||
+            documents_place_ids(b->collection,
+                                documents_head_id_at(b->collection, b->place, d->key), head, arena,
+                                d->points, d->chunks_len) != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
+    }
+    /* A change of the embedder replaces vectors, and leaves the heads as they are. */
+    const bool is_by_model = slice_equal(head->embedder, b->embedder) ||
+                             (head->is_there && schema_knew_standby(&b->collection->schema));
+    if (d->is_stored || d->chunks_len == 0 || !is_by_model) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = take_former(b, d, d->points, why);
+    return rc == SHOAL_OK ? take_former(b, d, d->former_points, why) : rc;
+}
+
+static enum shoal_err find_vectors(struct documents_batch *b, struct errbuf *why)
+{
+    struct slice *keys = arena_array(b->ctx->arena, b->in.len, sizeof(*keys));
+    struct documents_head *heads = arena_array(b->ctx->arena, b->in.len, sizeof(*heads));
+    if (keys == NULL || heads == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < b->in.len; i++) {
+        keys[i] = b->in.list[i].key;
+    }
+    enum shoal_err rc = documents_head_fetch(b->collection, b->ctx, keys, b->in.len, heads, why);
+    for (size_t i = 0; rc == SHOAL_OK && i < b->in.len; i++) {
+        rc = find_former(b, &b->in.list[i], &heads[i], why);
+    }
+    return rc;
+}
+
+/* --- what is not ---------------------------------------------------------------------------- */
+
+/* Lists the chunks that have no vector yet. */
+static enum shoal_err list_new(struct documents_batch *b, struct chunk_part **out)
+{
+    *out = NULL;
+    for (struct document_in *d = b->in.list; d < b->in.list + b->in.len; d++) {
+        for (size_t k = 0; !d->is_stored && d->problem == NULL && k < d->chunks_len; k++) {
+            if (d->vectors[k] != NULL || d->chunks[k].text.len == 0) {
+                continue;
+            }
+            *out = arena_alloc(b->ctx->arena, sizeof(**out));
+            if (*out == NULL) {
+                return SHOAL_ENOMEM;
+            }
+            **out = (struct chunk_part){ .chunk = d->chunks[k], .document = d, .whole = k };
+            const bool is_late = d->part > 0 || d->chunks[k].begin >= WHOLE_BYTES_MAX;
+            if (is_late && chunk_condense(&(*out)->chunk, b->ctx->arena) != SHOAL_OK) {
+                return SHOAL_ENOMEM;
+            }
+            out = &(*out)->next;
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* The chunk whose parts are being added up. */
+struct chunk_sum {
+    float *vector; /* NULL: the next part is the first of its chunk */
+    bool is_truncated;
+};
+
+/* The vector of a chunk with several parts is the mean of theirs, weighted by their lengths. */
+static enum shoal_err take_vector(struct documents_batch *b, const struct chunk_part *part,
+                                  const float *vector, struct chunk_sum *sum)
+{
+    struct document_in *d = part->document;
+    const bool is_last = part->next == NULL || part->next->document != d ||
+                         part->next->whole != part->whole;
+    if (sum->vector == NULL && !is_last) {
+        sum->vector = arena_array(b->ctx->arena, b->dim, sizeof(*sum->vector));
+        if (sum->vector == NULL) {
+            return SHOAL_ENOMEM;
+        }
+    }
+    float square = 0;
+    for (size_t i = 0; sum->vector != NULL && i < b->dim; i++) {
+        sum->vector[i] += vector[i] * (float)part->chunk.text.len;
+        square += sum->vector[i] * sum->vector[i];
+    }
+    if (is_last) {
+        for (size_t i = 0; sum->vector != NULL && square > 0 && i < b->dim; i++) {
+            sum->vector[i] /= sqrtf(square);
+        }
+        d->vectors[part->whole] = square > 0 ? sum->vector : vector;
+        d->chunks_truncated += sum->is_truncated;
+        *sum = (struct chunk_sum){ .vector = NULL };
+    }
+    return SHOAL_OK;
+}
+
+/* How far the parts are embedded. */
+struct embedding_run {
+    struct chunk_part *next;
+    struct chunk_sum sum;
+    size_t len_max; /* of the next call. A refusal halves it, and a success doubles it. */
+    size_t len;     /* of the last call */
+    size_t limit;   /* of len_max */
+};
+
+static enum shoal_err embed_some(struct documents_batch *b, struct embedding_run *run,
+                                 struct embed_result *got, struct errbuf *why)
+{
+    struct slice list[EMBED_BATCH_BACKGROUND];
+    struct metered_texts texts = {
+        .collection = b->collection, .use = TEXT_PASSAGE, .model = b->embedder, .list = list
+    };
+    for (const struct chunk_part *p = run->next; p != NULL && texts.len < run->len_max;
+         p = p->next) {
+        struct buf text;
+        buf_init(&text, EMBED_TEXT_MAX);
+        (void)(p->is_bare ? buf_append_slice(&text, p->chunk.text)
+                          : chunk_put_embedded(&p->chunk, p->document->title, &text));
+        const enum shoal_err rc = buf_keep(&text, b->ctx->arena, &list[texts.len++]);
+        run->len = texts.len;
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    const enum shoal_err rc = metered_embed(gateway_model_router(b->gateway), b->ctx, &texts, got,
+                                            why);
+    b->tokens += got->tokens;
+    return rc;
+}
+
+static enum shoal_err take_vectors(struct documents_batch *b, struct embedding_run *run,
+                                   const struct embed_result *got, struct errbuf *why)
+{
+    enum shoal_err rc = SHOAL_OK;
+    if (got->dim != b->dim) {
+        return err_set(why, SHOAL_EINVAL,
+                       "the collection's vectors have %u components, the embedder's %u; make a "
+                       "collection for documents",
+                       b->dim, got->dim);
+    }
+    for (size_t i = 0; rc == SHOAL_OK && i < run->len; i++, run->next = run->next->next) {
+        run->sum.is_truncated |= run->next->is_bare || embed_result_is_truncated(got, i);
+        rc = take_vector(b, run->next, got->vectors + i * got->dim, &run->sum);
+    }
+    run->len_max = 2 * run->len_max < run->limit ? 2 * run->len_max : run->limit;
+    return rc;
+}
+
+/* A provider does not say which text it refuses, and words its reasons in many ways. So the call is
+ * halved until it has one part, and then that part is halved. A text that is refused at every size
+ * fails its document. */
+static enum shoal_err meet_refusal(struct documents_batch *b, struct embedding_run *run,
+                                   enum shoal_err refusal, struct errbuf *why)
+{
+    struct document_in *d = run->next->document;
+    run->len_max = (run->len + 1) / 2;
+    const enum shoal_err rc = run->len > 1 ? SHOAL_OK : documents_shrink(b, run->next);
+    if (rc != SHOAL_EINVAL) {
+        err_clear(why);
+        return rc;
+    }
+    if (!b->skips_errors) {
+        return err_prefix(why, refusal, "the embedder refuses the document %.*s",
+                          (int)utf8_cut(d->id, JSON_QUOTE_MAX), d->id.data);
+    }
+    struct errbuf *problem = arena_array(b->ctx->arena, 1, sizeof(*problem));
+    if (problem == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    (void)err_set(problem, refusal, "the embedder refuses it: %s", err_why(why, refusal));
+    d->problem = problem;
+    while (run->next != NULL && run->next->document == d) {
+        run->next = run->next->next;
+    }
+    run->sum = (struct chunk_sum){ .vector = NULL };
+    err_clear(why);
+    return SHOAL_OK;
+}
+
+static enum shoal_err embed_new(struct documents_batch *b, const struct served_model *model,
+                                struct errbuf *why)
+{
+    const bool is_background = b->ctx->flow == EMBED_FLOW_BACKGROUND;
+    const size_t limit = is_background ? EMBED_BATCH_BACKGROUND : EMBED_BATCH;
+    struct embedding_run run = { .len_max = limit, .limit = limit };
+    enum shoal_err rc = list_new(b, &run.next);
+    rc = rc == SHOAL_OK ? documents_split(b, model, run.next, why) : rc;
+    while (rc == SHOAL_OK && run.next != NULL) {
+        struct embed_result got = { .tokens = 0 };
+        rc = embed_some(b, &run, &got, why);
+        if (rc == SHOAL_OK) {
+            rc = take_vectors(b, &run, &got, why);
+        } else if (embed_is_refusal(rc) && model->provider[0] != '\0') {
+            rc = meet_refusal(b, &run, rc, why);
+        }
+    }
+    return rc;
+}
+
+static enum shoal_err find_embedder(struct documents_batch *b, struct served_model *model,
+                                    struct errbuf *why)
+{
+    const struct slice embedder = slice_from_str(b->collection->embedder);
+    struct model_router *models = model_router_for(gateway_model_router(b->gateway), b->ctx,
+                                                   b->collection);
+    const enum shoal_err rc = model_router_find(models, MODEL_EMBEDDER, embedder, model, why);
+    if (rc != SHOAL_OK) {
+        metered_note_embedder(models, b->collection, rc, why);
+        return rc;
+    }
+    b->embedder.data = arena_strndup(b->ctx->arena, model->name, strlen(model->name));
+    b->embedder.len = strlen(model->name);
+    b->is_at_provider = model->provider[0] != '\0';
+    return b->embedder.data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+/* Embeds each text once. A twin whose first one was refused with its document is tried itself. */
+static enum shoal_err reuse_or_embed(struct documents_batch *b, const struct served_model *model,
+                                     struct errbuf *why)
+{
+    static const float awaited = 0;
+    struct wanted_chunk *wanted = NULL;
+    size_t len = 0;
+    enum shoal_err rc = documents_reuse_vectors(b, &wanted, &len, why);
+    if (rc != SHOAL_OK || b->ticket.len > 0) {
+        return rc;
+    }
+    for (const struct wanted_chunk *w = wanted; w < wanted + len; w++) {
+        w->document->vectors[w->chunk] = w->twin != NULL ? &awaited : NULL;
+    }
+    rc = embed_new(b, model, why);
+    for (const struct wanted_chunk *w = wanted; w < wanted + len; w++) {
+        if (w->twin != NULL) {
+            w->document->vectors[w->chunk] = w->twin->document->vectors[w->twin->chunk];
+        }
+    }
+    return rc == SHOAL_OK ? embed_new(b, model, why) : rc;
+}
+
+enum shoal_err documents_embed_missing(struct documents_batch *b, struct errbuf *why)
+{
+    struct served_model model;
+    const enum shoal_err rc = find_embedder(b, &model, why);
+    return rc == SHOAL_OK ? reuse_or_embed(b, &model, why) : rc;
+}
+
+/* Documents that go to the backlog are stored although the collection's embedder is away. */
+static enum shoal_err embed_changed(struct documents_batch *b, struct errbuf *why)
+{
+    struct served_model model = { .dim = 0 };
+    b->embedder = slice_from_str(b->collection->embedder);
+    enum shoal_err rc = b->ticket.len > 0 && b->embedder.len > 0 ? SHOAL_OK
+                                                                 : find_embedder(b, &model, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = find_vectors(b, why);
+    return rc == SHOAL_OK ? reuse_or_embed(b, &model, why) : rc;
+}
+
+/* Embeds a copy of the batch for the standby's view of the collection. The operator has asked for
+ * these vectors, so the sender does not pay for them. */
+static enum shoal_err embed_standby(struct documents_batch *b, const struct collection *view,
+                                    struct errbuf *why)
+{
+    struct documents_batch copy = *b;
+    struct query_context unpaid = *b->ctx;
+    unpaid.budget = NULL;
+    unpaid.used = NULL;
+    copy.ctx = &unpaid;
+    copy.skips_errors = false;
+    copy.collection = view;
+    (void)schema_find(&view->schema, SLICE_LIT(""), &copy.space);
+    copy.dim = view->schema.spaces[copy.space].dim;
+    copy.in.list = arena_array(b->ctx->arena, b->in.len, sizeof(*copy.in.list));
+    if (copy.in.list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < b->in.len; i++) {
+        copy.in.list[i] = b->in.list[i];
+        copy.in.list[i].chunks_truncated = 0;
+    }
+    const enum shoal_err rc = embed_changed(&copy, why);
+    if (rc != SHOAL_OK) {
+        return err_prefix(why, rc,
+                          "documents need both embedders until `shoal embedder finish` or `cancel`;"
+                          " the standby %s",
+                          view->embedder);
+    }
+    for (size_t i = 0; i < b->in.len; i++) {
+        struct document_in *d = &b->in.list[i];
+        d->standby_vectors = copy.in.list[i].vectors;
+        if (d->chunks_truncated < copy.in.list[i].chunks_truncated) {
+            d->chunks_truncated = copy.in.list[i].chunks_truncated;
+        }
+    }
+    b->standby_space = copy.space;
+    b->standby_dim = copy.dim;
+    return SHOAL_OK;
+}
+
+static void move_refused(struct documents_in *in)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < in->len; i++) {
+        const struct document_in *d = &in->list[i];
+        if (d->problem == NULL) {
+            in->list[kept++] = *d;
+            continue;
+        }
+        in->refused[in->refused_len++] = (struct document_refused){
+            .place = d->place, .id = d->id, .code = d->problem->code, .why = d->problem->text
+        };
+        in->chunks_len -= d->chunks_len;
+    }
+    in->len = kept;
+}
+
+enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why)
+{
+    struct collection view;
+    if (b->in.chunks_len == 0) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = embed_changed(b, why);
+    move_refused(&b->in);
+    return rc == SHOAL_OK && collection_view_standby(b->collection, &view)
+               ? embed_standby(b, &view, why)
+               : rc;
+}

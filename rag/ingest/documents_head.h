@@ -1,0 +1,121 @@
+/* Documents head: the points of a document, and the one that knows all others.
+ *
+ * A document's chunks are points of its collection. The first chunk's point has an id made from the
+ * document's own id. It is the document's head, and its payload has more than that of the others:
+ *
+ *     "chunk_ids"  the points of the document, its own among them
+ *     "hash"       of the file; there only while the document is whole
+ *     "stored"     when it became whole
+ *     "size"       bytes of the file
+ *     "modified"   when the file was last changed, in seconds since 1970; 0: not known
+ *     "pages"      of the file, where it has pages
+ *     "reader"     how the file was read (extract/reader.h)
+ *     "warnings"   what was not read of it
+ *     "embedder"   the collection's embedder when the document was stored
+ *     "original"   the object that the client gave under this name, if any
+ *     "file"       {"size", "type"}: the file's bytes are this point's attachment
+ *                  (documents_original.h)
+ *     "file_follows"  true: "file" was to come later, unless it is there by now
+ *     "scan"       what a copy of the file needs to do without OCR (documents_scan.h)
+ *     "tables"     where the part's tables lie (documents_tables.h)
+ *     "revision"   names the write that has begun to replace or delete the document and has more to
+ *                  do; "chunk_ids" then has old points, too
+ *
+ * A large document comes in parts. The first chunk of each further part is that part's head, whose
+ * id is made from the document's id and the part's number. A part's head has the "chunk_ids" of the
+ * part alone, and the document's head says how many parts there may be ("parts"), so that no point
+ * is ever without a head that names it. Besides:
+ *
+ *     "part_hash"  of the part's text and all that is stored with it; there while the part is whole
+ *     "next"       [number, offset]: of the chunk, and in the text, with which the next part begins
+ *     "uploads"    in the document's head: 16 hex digits for the hash of each upload that was begun
+ *                  lately, the newest first. Parts of the others are refused
+ *
+ * Private to documents*.c. Threads: pure functions. */
+#ifndef SHOAL_RAG_INGEST_DOCUMENTS_HEAD_H
+#define SHOAL_RAG_INGEST_DOCUMENTS_HEAD_H
+
+#include "base/arena.h"
+#include "base/err.h"
+#include "base/json/json.h"
+#include "base/point/point_id.h"
+#include "query/query.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* What the ids of a part's points are made from: the document's id, and for part 1 and later the
+ * part's number. data NULL: out of memory. */
+struct slice documents_key(struct slice document, uint32_t part, struct arena *arena);
+struct point_id documents_head_id(const struct collection *c, struct slice key);
+/* Where an owner's head is written. Versions up to commit 60f6744 look for it under its former id
+ * alone, so it stays there while the cluster has such a node. */
+enum documents_head_place { DOCUMENTS_HEAD_PRESENT, DOCUMENTS_HEAD_FORMER };
+struct point_id documents_head_id_at(const struct collection *c, enum documents_head_place place,
+                                     struct slice key);
+/* Of another chunk than the first; `id` as struct text_chunk has it. */
+struct point_id documents_chunk_id(const uint64_t id[2]);
+/* Returns the owner's id that versions up to commit 60f6744 made from such an id. */
+struct point_id documents_former_id(const struct collection *c, struct point_id id);
+
+struct documents_head {
+    struct point_id id;   /* where it lies, or would lie */
+    uint64_t version;     /* 0: it is not there */
+    struct slice payload; /* borrowed */
+    struct slice document, tenant;
+    struct slice revision, uploads;
+    struct slice hash; /* empty: not whole */
+    struct slice part_hash;
+    struct slice embedder; /* empty: not known */
+    struct slice title;
+    struct slice metadata; /* JSON object; empty: none */
+    struct slice readers;  /* JSON list; empty: everybody */
+    bool is_there;
+    bool has_file;
+    bool awaits_file; /* Its sender has announced one, which has not come yet. */
+    uint32_t parts;   /* 1.. */
+    uint64_t next_chunk, next_begin;
+    struct point_id *points;
+    size_t points_len;
+    /* An owner's document may have a second head under its other id. These are its points. */
+    struct point_id *hidden;
+    size_t hidden_len;
+};
+
+/* Makes the ids of a document or part from those that were made without the collection (`c` NULL);
+ * `len` is at least 1. Owners who share a collection get ids of their own (query/own_id.h). The
+ * first becomes `head`. The others get its slot, so that one shard has them, and its first bytes,
+ * so that they share pages there. Versions up to 0.4.0 gave them no such prefix; a chunk that is
+ * `stored` under such an id keeps it. Reorders stored->points. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err documents_place_ids(const struct collection *c,
+                                                    struct point_id head,
+                                                    struct documents_head *stored,
+                                                    struct arena *arena, struct point_id *ids,
+                                                    size_t len);
+/* Sets the members that a head's payload has. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err documents_head_read(struct slice payload, struct arena *arena,
+                                                    struct documents_head *out);
+/* Those of the keys, in their order. Everything lies in the context's arena. */
+SHOAL_MUST_CHECK enum shoal_err documents_head_fetch(const struct collection *c,
+                                                     const struct query_context *ctx,
+                                                     const struct slice *keys, size_t len,
+                                                     struct documents_head *out,
+                                                     struct errbuf *why);
+/* Fetches the heads of a tenant's documents for a caller who sees all points. Without a tenant it
+ * is documents_head_fetch. */
+SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_of(
+    const struct collection *c, struct slice tenant, const struct query_context *ctx,
+    const struct slice *keys, size_t len, struct documents_head *out, struct errbuf *why);
+/* Fetches the head of one part of the document whose head is `first`, which `out` may be. */
+SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_part(const struct collection *c,
+                                                          const struct query_context *ctx,
+                                                          const struct documents_head *first,
+                                                          uint32_t part, struct documents_head *out,
+                                                          struct errbuf *why);
+/* Fetches heads for a writer. If a document has two heads, the one at `place` hides the other. */
+SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_at(
+    const struct collection *c, enum documents_head_place place, const struct query_context *ctx,
+    const struct slice *keys, size_t len, struct documents_head *out, struct errbuf *why);
+
+#endif

@@ -1,0 +1,210 @@
+/* Reading stored documents: the list reads only heads, and one document is read with its chunks. */
+#include "query/access_rules.h"
+#include "query/own.h"
+#include "query/readers.h"
+#include "rag/ingest/documents.h"
+#include "rag/ingest/documents_head.h"
+#include "rag/ingest/documents_named.h"
+#include "server/auth/caller.h"
+#include "server/documents/payload.h"
+
+#include <inttypes.h>
+
+/* --- payloads --------------------------------------------------------------------------------- */
+
+#define INFO(key, member) JSON_FIELD_AS(key, struct document_info, member, json_raw_type)
+static const struct json_key info_keys[] = {
+    { JSON_FIELD(PAYLOAD_DOCUMENT, struct document_info, id), .required = true },
+    { INFO("title", title) },
+    { INFO("pages", pages) },
+    { INFO("size", size) },
+    { INFO("stored", stored) },
+    { INFO("hash", hash) },
+    { INFO(PAYLOAD_SOURCE, source) },
+    { INFO("metadata", metadata) },
+    { INFO("chunks", chunks) },
+    { INFO("reader", reader) },
+    { INFO("warnings", warnings) },
+    { INFO("file", file) },
+    { INFO(TENANT_MEMBER, tenant) },
+    { INFO(READERS_MEMBER, readers) },
+};
+static const struct json_type info_type = { JSON_OBJECT_TYPE(struct document_info, info_keys) };
+
+static enum shoal_err take_any_text(struct json_reader *r, struct json_value v, void *unused)
+{
+    (void)unused;
+    return json_take_text(r, v, &(struct slice){ NULL, 0 });
+}
+
+#define CHUNK(member) JSON_FIELD_AS(#member, struct document_chunk, member, json_raw_type)
+static const struct json_key chunk_keys[] = {
+    { .name = PAYLOAD_DOCUMENT, .take = take_any_text, .required = true },
+    { CHUNK(chunk) },
+    { CHUNK(section) },
+    { CHUNK(text) },
+    { CHUNK(page) },
+    { CHUNK(line) },
+    { CHUNK(begin) },
+    { CHUNK(end) },
+    { CHUNK(ocr) },
+    { CHUNK(boxes) },
+};
+static const struct json_type chunk_type = { JSON_OBJECT_TYPE(struct document_chunk, chunk_keys) };
+
+/* out->id.data stays NULL if the point is no chunk of a document. */
+static enum shoal_err read_info(const struct collection *c, const struct shard_record *head,
+                                bool with_original, struct arena *arena, struct document_info *out)
+{
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    struct json_value v;
+    TRY(payload_parse(head->payload, &doc));
+    const enum shoal_err rc = json_decode(&info_type, json_root(doc), arena, out, NULL);
+    if (rc != SHOAL_OK) {
+        return rc == SHOAL_EPROTO ? SHOAL_OK : rc;
+    }
+    if (with_original && json_get(json_root(doc), "original", &v)) {
+        TRY(json_keep(&(struct json_reader){ .arena = arena }, v, &out->original));
+    }
+    if (out->readers.len == 0) {
+        out->readers = access_rules_readers(c->access_rules, out->tenant, out->id);
+    }
+    /* The operator may have stored the document, and written a tenant into its payload later. */
+    const struct point_id unowned = documents_head_id(NULL, out->id);
+    if (collection_owner(c).len > 0 || point_id_compare(&head->id, &unowned) == 0 ||
+        (out->tenant.len > 0 && out->tenant.data[0] != '"')) {
+        out->tenant = slice_make(NULL, 0);
+    }
+    out->is_whole = out->hash.len > 0 && out->hash.data[0] == '"';
+    /* A server that stored no blocks has not kept all that a reader of version 3 or later gave. */
+    if (slice_is(out->reader, "\"\"") || (!json_get(json_root(doc), "blocks", &v) &&
+                                          out->reader.len > 1 && out->reader.data[1] >= '3')) {
+        out->reader = slice_make(NULL, 0);
+    }
+    if (slice_is(out->readers, READERS_NOBODY)) {
+        out->readers = SLICE_LIT("[]");
+    }
+    if (slice_is(out->warnings, "[]")) {
+        out->warnings = slice_make(NULL, 0);
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err read_chunks(const struct query_records *found, struct arena *arena,
+                                  struct document_view *out)
+{
+    TRY_ALLOC(out->chunks = arena_array(arena, found->len, sizeof(*out->chunks)));
+    for (size_t i = 0; i < found->len; i++) {
+        const enum shoal_err rc = json_decode_text(&chunk_type, found->records[i].payload, arena,
+                                                   &out->chunks[out->chunks_len], NULL);
+        if (rc == SHOAL_ENOMEM) {
+            return rc;
+        }
+        out->chunks_len += rc == SHOAL_OK; /* Another point is no chunk of a document. */
+    }
+    return SHOAL_OK;
+}
+
+/* --- the list --------------------------------------------------------------------------------- */
+
+static enum shoal_err list_by_ids(struct strict_request r, const struct documents_query *query,
+                                  struct documents_page *out)
+{
+    const size_t len = query->ids.len;
+    if (query->filter != NULL || query->has_offset || len > query->limit) {
+        return err_set(r.why, SHOAL_EINVAL,
+                       "documents: give at most `limit`, and no filter or offset");
+    }
+    struct documents_head *heads = arena_array(r.ctx->arena, len, sizeof(*heads));
+    *out = (struct documents_page){ .list = arena_array(r.ctx->arena, len, sizeof(*out->list)) };
+    if (heads == NULL || out->list == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    enum shoal_err rc = documents_head_fetch(r.collection, r.ctx, query->ids.list, len, heads,
+                                             r.why);
+    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
+        if (heads[i].is_there) {
+            const struct shard_record head = { .id = heads[i].id, .payload = heads[i].payload };
+            rc = read_info(r.collection, &head, false, r.ctx->arena, &out->list[out->len]);
+            out->len += out->list[out->len].id.data != NULL;
+        }
+    }
+    return rc;
+}
+
+enum shoal_err documents_list(struct strict_request r, const struct documents_query *query,
+                              struct documents_page *out)
+{
+    struct query_records found;
+    struct shard_scroll q = { .offset = query->has_offset ? &query->offset : NULL,
+                              .limit = query->limit,
+                              .what = { .with_payload = true } };
+    if (query->limit < 1 || query->limit > DOCUMENTS_MAX) {
+        return err_set(r.why, SHOAL_EVALIDATION,
+                       "limit: value %" PRIu32 " invalid, must be from 1 to %d", query->limit,
+                       DOCUMENTS_MAX);
+    }
+    /* The filter is free, since it is applied only to heads, which have an index. */
+    const struct strict_read read = { .limit = query->limit,
+                                      .by_id = query->ids.list != NULL,
+                                      .is_filter_free = true,
+                                      .filter = query->filter,
+                                      .cost = 1 };
+    TRY(strict_hold_read(r, &read));
+    if (query->ids.list != NULL) {
+        return list_by_ids(r, query, out);
+    }
+    TRY(documents_beginnings(query->filter, r.ctx->arena, &q.filter));
+    TRY(query_scroll(r.collection, r.ctx, &q, &found, r.why));
+    *out = (struct documents_page){ .has_next = found.has_next, .next = found.next };
+    TRY_ALLOC(out->list = arena_array(r.ctx->arena, found.len, sizeof(*out->list)));
+    for (size_t i = 0; i < found.len; i++) {
+        TRY(read_info(r.collection, &found.records[i], false, r.ctx->arena, &out->list[out->len]));
+        out->len += out->list[out->len].id.data != NULL;
+    }
+    return SHOAL_OK;
+}
+
+/* --- one document --------------------------------------------------------------------------- */
+
+/* heads[0] is the document's, heads[1] that of the part. */
+static enum shoal_err fetch_heads(struct strict_request r, struct slice id, uint32_t part,
+                                  struct documents_head heads[2])
+{
+    const struct slice keys[] = { id, documents_key(id, part, r.ctx->arena) };
+    if (keys[1].data == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    enum shoal_err rc = documents_head_fetch(r.collection, r.ctx, keys, part == 0 ? 1 : 2, heads,
+                                             r.why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    heads[1] = part == 0 ? heads[0] : heads[1];
+    if (!heads[0].is_there) {
+        return err_set(r.why, SHOAL_ENOTFOUND, "no document `%.*s` is stored",
+                       (int)(id.len < DOCUMENT_ID_MAX ? id.len : DOCUMENT_ID_MAX), id.data);
+    }
+    return heads[1].is_there
+               ? SHOAL_OK
+               : err_set(r.why, SHOAL_ENOTFOUND, "the document has no part %" PRIu32, part);
+}
+
+enum shoal_err documents_show(struct strict_request r, struct slice id, uint32_t part,
+                              struct document_view *out)
+{
+    struct documents_head heads[2];
+    struct query_records found;
+    const struct shard_fetch what = { .with_payload = true };
+    TRY(strict_hold_read(r, &(struct strict_read){ .by_id = true, .cost = 1 }));
+    TRY(fetch_heads(r, id, part, heads));
+    TRY(query_fetch(r.collection, r.ctx, heads[1].points, heads[1].points_len, &what, &found,
+                    r.why));
+    struct document_info *info = arena_array(r.ctx->arena, 1, sizeof(*info));
+    const struct shard_record head = { .id = heads[0].id, .payload = heads[0].payload };
+    TRY_ALLOC(info);
+    TRY(read_info(r.collection, &head, true, r.ctx->arena, info));
+    *out = (struct document_view){ .info = info->id.data != NULL ? info : NULL,
+                                   .next_part = part + 1 < heads[0].parts ? part + 1 : 0 };
+    return read_chunks(&found, r.ctx->arena, out);
+}

@@ -1,0 +1,212 @@
+#include "rag/ingest/documents_prepare.h"
+
+#include "base/hash.h"
+#include "extract/reader.h"
+#include "query/own.h"
+#include "rag/ingest/documents_cut.h"
+#include "rag/ingest/documents_head.h"
+#include "shard/state/op.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define HASH_LEN 16
+
+/* --- one document ----------------------------------------------------------------------------- */
+
+enum shoal_err document_check_lengths(const struct document_in *d, struct errbuf *why)
+{
+    const enum shoal_err rc = SHOAL_EVALIDATION;
+    if (d->id.len < 1 || d->id.len > DOCUMENT_ID_MAX) {
+        return err_at(why, err_set(why, rc, "must have 1 to %d bytes", DOCUMENT_ID_MAX), "id");
+    }
+    if (d->source.len > DOCUMENT_SOURCE_MAX) {
+        return err_at(why, err_set(why, rc, "must have at most %d bytes", DOCUMENT_SOURCE_MAX),
+                      "source");
+    }
+    if (d->hash.len > DOCUMENT_HASH_MAX) {
+        return err_at(why, err_set(why, rc, "must have at most %d bytes", DOCUMENT_HASH_MAX),
+                      "hash");
+    }
+    if (d->reader.len > READER_BYTES_MAX) {
+        return err_at(why, err_set(why, rc, "must have at most %d bytes", READER_BYTES_MAX),
+                      "reader");
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err hash_text(struct document_in *d, struct arena *arena)
+{
+    char *hash = arena_alloc(arena, HASH_LEN + 1);
+    if (hash == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    const struct slice bytes = d->data.data != NULL ? d->data : d->text;
+    snprintf(hash, HASH_LEN + 1, "%016" PRIx64, hash64(bytes.data, bytes.len));
+    d->hash = d->has_hash ? d->hash : slice_make(hash, HASH_LEN);
+    d->file_hash = d->data.data != NULL ? slice_make(hash, HASH_LEN) : d->file_hash;
+    return SHOAL_OK;
+}
+
+/* Checks what the caller gave, and fills in what it left out. */
+static enum shoal_err complete(struct document_in *d, struct arena *arena, struct errbuf *why)
+{
+    if (d->problem != NULL) {
+        *why = *d->problem;
+        return why->code;
+    }
+    const bool has_content = d->text.data != NULL || d->data.data != NULL;
+    if (d->reuses_ocr && (has_content || d->is_part || d->hash.len == 0)) {
+        return err_set(why, SHOAL_EINVAL, "reuse_ocr: it needs a hash, and no text, data or part");
+    }
+    d->is_original_only = !has_content && !d->reuses_ocr;
+    if (d->is_original_only && (d->file.len == 0 || d->hash.len == 0 || d->is_part)) {
+        return err_set(why, SHOAL_EINVAL, "text: missing, and so is \"data\"");
+    }
+    if (d->data.data != NULL && (d->text.data != NULL || d->is_part)) {
+        return err_set(why, SHOAL_EINVAL, "data: it is the whole document, without text or part");
+    }
+    if (d->original.len > 0 && d->is_part) {
+        return err_set(why, SHOAL_EINVAL, "original: a document in parts cannot have one");
+    }
+    if (d->file.len > 0 && (d->data.data != NULL || (d->is_part && !d->is_last))) {
+        return err_set(why, SHOAL_EINVAL, "file: it comes with a text, or with the last part");
+    }
+    d->file = d->data.data != NULL ? d->data : d->file;
+    const enum shoal_err rc = document_check_lengths(d, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (d->is_part && d->is_last && d->hash.len == 0) {
+        return err_set(why, SHOAL_EINVAL, "hash: the last part must have that of the whole file");
+    }
+    d->is_last = d->is_last || !d->is_part;
+    d->size = d->size > 0 ? d->size : d->text.len + d->data.len;
+    d->key = documents_key(d->id, d->part, arena);
+    if (d->key.data == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    d->has_hash = d->hash.len > 0;
+    d->file_hash = d->hash;
+    return d->has_hash && d->data.data == NULL ? SHOAL_OK : hash_text(d, arena);
+}
+
+/* --- the batch -------------------------------------------------------------------------------- */
+
+/* This hash table finds the accepted documents by their ids. It is never more than half full. */
+struct document_table {
+    const struct document_in **slots;
+    size_t len;
+};
+
+/* Returns the slot that has the document with this id, or the empty one where it belongs. */
+static const struct document_in **find_slot(const struct document_table *t, struct slice id)
+{
+    size_t i = hash64(id.data, id.len) % t->len;
+    while (t->slots[i] != NULL && !slice_equal(t->slots[i]->id, id)) {
+        i = (i + 1) % t->len;
+    }
+    return &t->slots[i];
+}
+
+static enum shoal_err begin_batch(size_t len, struct arena *arena, struct document_table *ids,
+                                  struct documents_in *out)
+{
+    ids->len = 2 * len + 1;
+    ids->slots = arena_array(arena, ids->len, sizeof(const struct document_in *));
+    *out = (struct documents_in){ .list = arena_array(arena, len, sizeof(*out->list)),
+                                  .refused = arena_array(arena, len, sizeof(*out->refused)) };
+    return ids->slots == NULL || out->list == NULL || out->refused == NULL ? SHOAL_ENOMEM
+                                                                           : SHOAL_OK;
+}
+
+static enum shoal_err cut_next(const struct documents_cutter *cutter,
+                               const struct document_table *ids, struct documents_in *out,
+                               struct errbuf *why)
+{
+    struct document_in *d = &out->list[out->len];
+    const struct document_in **slot = find_slot(ids, d->id);
+    if (*slot != NULL) {
+        return err_set(why, SHOAL_EINVAL, "has the id of documents[%zu]", (*slot)->place);
+    }
+    const enum shoal_err rc = documents_cut(cutter, d, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (out->chunks_len + d->chunks_len > OP_POINTS_MAX) {
+        return err_set(why, SHOAL_ETOOBIG, "over %d chunks in one request", OP_POINTS_MAX);
+    }
+    *slot = d;
+    out->chunks_len += d->chunks_len;
+    out->len++;
+    return SHOAL_OK;
+}
+
+static enum shoal_err keep_refusal(size_t place, enum shoal_err code, const struct errbuf *why,
+                                   struct arena *arena, struct documents_in *out)
+{
+    const char *text = err_why(why, code);
+    struct document_refused *r = &out->refused[out->refused_len++];
+    *r = (struct document_refused){ .place = place, .id = out->list[out->len].id, .code = code };
+    r->why = arena_strndup(arena, text, strlen(text));
+    return r->why == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+enum shoal_err documents_prepare(const struct documents_request *request,
+                                 struct parser_pool *parsers, const struct collection *c,
+                                 const struct collection *const *sources,
+                                 const struct query_context *ctx, struct documents_in *out,
+                                 struct errbuf *why)
+{
+    struct document_table ids;
+    struct documents_cutter cutter;
+    struct errbuf *problems = arena_array(ctx->arena, request->len, sizeof(*problems));
+    if (begin_batch(request->len, ctx->arena, &ids, out) != SHOAL_OK || problems == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t place = 0; place < request->len; place++) {
+        out->list[place] = request->list[place];
+        out->list[place].place = place;
+        problems[place].code = complete(&out->list[place], ctx->arena, &problems[place]);
+        if (problems[place].code == SHOAL_OK && collection_closes_id(c, out->list[place].id)) {
+            (void)err_set(&problems[place], SHOAL_EDENIED,
+                          "id: the rules of a source keep the caller from this path");
+        }
+    }
+    enum shoal_err rc = documents_cut_begin(&cutter, parsers, c, ctx, out->list, request->len, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    cutter.sources = sources;
+    cutter.titles_by_heading = request->titles_by_heading;
+    for (size_t place = 0; place < request->len; place++) {
+        struct errbuf *own = &problems[place];
+        out->list[out->len] = out->list[place];
+        rc = own->code != SHOAL_OK ? own->code : cut_next(&cutter, &ids, out, own);
+        if (rc != SHOAL_OK && rc != SHOAL_ENOMEM && request->skip_errors) {
+            rc = keep_refusal(place, rc, own, ctx->arena, out);
+        }
+        if (rc != SHOAL_OK) {
+            (void)err_at(own, rc, "documents[%zu]", place);
+            return err_pass(why, own);
+        }
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err documents_prepare_delete(const struct documents_request *request,
+                                        struct arena *arena, struct documents_in *out)
+{
+    struct document_table ids;
+    const enum shoal_err rc = begin_batch(request->len, arena, &ids, out);
+    for (size_t place = 0; rc == SHOAL_OK && place < request->len; place++) {
+        const struct slice id = request->list[place].id;
+        const struct document_in **slot = find_slot(&ids, id);
+        if (*slot == NULL) {
+            out->list[out->len] =
+                (struct document_in){ .id = id, .key = id, .place = place, .is_last = true };
+            *slot = &out->list[out->len++];
+        }
+    }
+    return rc;
+}

@@ -1,0 +1,20 @@
+/* Documents readers: changes who may read stored documents.
+ *
+ * Every point of a document has its readers (query/readers.h). The head is changed first, and then
+ * each further part. A part that is stored meanwhile takes its readers from the head, and its guard
+ * fails if it has read the former ones.
+ *
+ * Threads: any; blocks. */
+#ifndef SHOAL_RAG_INGEST_DOCUMENTS_READERS_H
+#define SHOAL_RAG_INGEST_DOCUMENTS_READERS_H
+
+#include "rag/ingest/documents.h"
+
+/* Gives the documents of the request's ids its readers, and counts those that exist. Texts and
+ * vectors stay. After a failure some may be changed, and a repeated call changes the rest. */
+SHOAL_MUST_CHECK enum shoal_err documents_set_readers(struct gateway *g, struct strict_request r,
+                                                      const struct documents_request *request,
+                                                      const uint8_t op_id[OP_ID_LEN],
+                                                      uint64_t *changed);
+
+#endif

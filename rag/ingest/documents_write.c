@@ -1,0 +1,549 @@
+#include "rag/ingest/documents_write.h"
+
+#include "base/hash.h"
+#include "query/own.h"
+#include "query/readers.h"
+#include "rag/ingest/documents_cache.h"
+#include "rag/ingest/documents_payload.h"
+#include "shard/filter/filter_lookup.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* When the same guards fail so often, the head that they name is hidden from the caller. */
+#define REFUSALS_MAX 16u
+/* A chunk takes about so many bytes in an op, beside its texts and its vector. */
+#define CHUNK_BYTES 512u
+
+void documents_writer_init(struct documents_writer *w, const struct documents_batch *b,
+                           const struct collection *c, const uint8_t op_id[OP_ID_LEN])
+{
+    *w = (struct documents_writer){ .batch = b, .collection = c, .ctx = *b->ctx };
+    assert(c->groups_len == 1);
+    arena_init(&w->scratch, b->ctx->arena->max);
+    w->ctx.arena = &w->scratch;
+    w->ctx.latest = true;
+    memcpy(w->op_id, op_id, OP_ID_LEN);
+    for (size_t i = 0; i < OP_ID_LEN; i++) {
+        (void)snprintf(w->revision + 2 * i, 3, "%02x", op_id[i]);
+    }
+}
+
+void documents_writer_release(struct documents_writer *w)
+{
+    arena_release(&w->scratch);
+}
+
+enum shoal_err documents_retry(struct documents_writer *w, documents_attempt_fn *attempt, void *arg,
+                               struct errbuf *why)
+{
+    while (clock_mono_ns(w->ctx.clock) < w->ctx.deadline_ns) {
+        arena_reset(&w->scratch);
+        const enum shoal_err rc = attempt(w, arg, why);
+        if (rc != SHOAL_EEXISTS) {
+            return rc;
+        }
+        if (w->refusals >= REFUSALS_MAX) {
+            return err_set(why, SHOAL_ECONFLICT,
+                           "the id of the document's first point is taken in this collection");
+        }
+        err_clear(why);
+    }
+    return err_set(why, SHOAL_ETIMEOUT, "the deadline passed before the documents were written");
+}
+
+/* --- ops -------------------------------------------------------------------------------------- */
+
+struct guard_list {
+    const struct shard_guard *list;
+    size_t len;
+};
+
+static enum shoal_err list_guards(struct documents_writer *w, const struct document_unit *units,
+                                  size_t len, struct guard_list *out)
+{
+    struct shard_guard *list = arena_array(&w->scratch, len, sizeof(*list));
+    for (size_t i = 0; list != NULL && i < len; i++) {
+        list[i] = units[i].guard;
+    }
+    *out = (struct guard_list){ .list = list, .len = len };
+    return list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+/* `id` NULL: the op gets a random one. */
+static enum shoal_err write_op(struct documents_writer *w, struct op op, const uint8_t *id,
+                               struct guard_list guards, struct errbuf *why)
+{
+    struct query_written written;
+    const struct rand_source *r = gateway_rand(w->batch->gateway);
+    if (id != NULL) {
+        memcpy(op.id, id, sizeof(op.id));
+    } else {
+        r->fill(r->arg, op.id, sizeof(op.id));
+    }
+    const enum shoal_err rc = query_write_guarded(w->collection, &w->ctx, &op, guards.list,
+                                                  guards.len, &written, why);
+    if (rc == SHOAL_EEXISTS) {
+        uint64_t hash = 0;
+        for (size_t i = 0; i < guards.len; i++) {
+            hash = hash64_seeded(&guards.list[i].version, sizeof(uint64_t), hash);
+        }
+        w->refusals = hash == w->refused_guards ? w->refusals + 1 : 1;
+        w->refused_guards = hash;
+    }
+    return rc;
+}
+
+enum shoal_err documents_set_members(struct documents_writer *w, const struct documents_head *head,
+                                     struct slice json, struct errbuf *why)
+{
+    const struct shard_guard guard = { .id = head->id, .version = head->version };
+    const struct op op = {
+        .kind = OP_SET_PAYLOAD, .points_len = 1, .points = &head->id, .payloads = &json
+    };
+    return write_op(w, op, NULL, (struct guard_list){ .list = &guard, .len = 1 }, why);
+}
+
+/* A filter chooses the points, since an unfinished head also names some that are gone. */
+enum shoal_err documents_set_in_units(struct documents_writer *w,
+                                      const struct documents_head *heads, size_t len,
+                                      struct slice json, struct errbuf *why)
+{
+    struct op op = { .kind = OP_SET_PAYLOAD, .payloads = &json };
+    struct shard_guard *guards = arena_array(&w->scratch, len, sizeof(*guards));
+    struct buf ids;
+    buf_init(&ids, w->scratch.max);
+    for (size_t i = 0; guards != NULL && i < len; i++) {
+        const struct documents_head *h = &heads[i];
+        guards[i] = (struct shard_guard){ .id = h->id, .version = h->version };
+        (void)buf_append(&ids, &h->id, sizeof(h->id));
+        (void)buf_append(&ids, h->points, h->points_len * sizeof(h->id));
+        (void)buf_append(&ids, h->hidden, h->hidden_len * sizeof(h->id));
+    }
+    const enum shoal_err rc = guards == NULL || ids.failed != SHOAL_OK
+                                  ? SHOAL_ENOMEM
+                                  : filter_has_id((const void *)ids.data,
+                                                  ids.len / sizeof(heads->id), &w->scratch,
+                                                  &op.filter);
+    buf_release(&ids);
+    return rc == SHOAL_OK ? write_op(w, op, NULL, (struct guard_list){ guards, len }, why) : rc;
+}
+
+enum shoal_err documents_blank(struct slice readers, struct arena *arena, struct slice *out)
+{
+    struct buf text;
+    *out = slice_make(NULL, 0);
+    if (readers.len == 0) {
+        return SHOAL_OK;
+    }
+    buf_init(&text, arena->max);
+    (void)buf_printf(&text, READERS_BLANK "%.*s}", (int)readers.len, readers.data);
+    return buf_keep(&text, arena, out);
+}
+
+enum shoal_err documents_attach(struct documents_writer *w, const struct documents_head *head,
+                                struct slice bytes, struct errbuf *why)
+{
+    const struct shard_guard guard = { .id = head->id, .version = head->version };
+    const struct op op = {
+        .kind = OP_ATTACH, .points_len = 1, .points = &head->id, .payloads = &bytes
+    };
+    return write_op(w, op, NULL, (struct guard_list){ .list = &guard, .len = 1 }, why);
+}
+
+enum shoal_err documents_reserve(struct documents_writer *w, struct point_id id,
+                                 struct slice readers, struct errbuf *why)
+{
+    static const struct vectors no_vectors;
+    struct slice blank;
+    if (documents_blank(readers, &w->scratch, &blank) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    const struct shard_guard absent = { .id = id };
+    const struct op op = { .kind = OP_UPSERT,
+                           .points_len = 1,
+                           .points = &id,
+                           .vectors = &no_vectors,
+                           .payloads = &blank };
+    return write_op(w, op, NULL, (struct guard_list){ .list = &absent, .len = 1 }, why);
+}
+
+/* The points of an upsert; the arrays are zeroed, so a point with only an id is blank. */
+struct upsert_points {
+    struct point_id *ids;
+    struct slice *payloads;
+    struct vectors *vectors;
+    uint32_t len;
+};
+
+static enum shoal_err upsert_init(struct documents_writer *w, size_t room,
+                                  struct upsert_points *out)
+{
+    *out =
+        (struct upsert_points){ .ids = arena_array(&w->scratch, room, sizeof(*out->ids)),
+                                .payloads = arena_array(&w->scratch, room, sizeof(*out->payloads)),
+                                .vectors = arena_array(&w->scratch, room, sizeof(*out->vectors)) };
+    return out->ids == NULL || out->payloads == NULL || out->vectors == NULL ? SHOAL_ENOMEM
+                                                                             : SHOAL_OK;
+}
+
+/* `head` counts for chunk 0 only. */
+static enum shoal_err upsert_add(struct documents_writer *w, struct upsert_points *u,
+                                 const struct document_unit *unit, size_t chunk,
+                                 const struct head_state *head)
+{
+    const struct document_in *d = unit->next;
+    const uint32_t at = u->len++;
+    u->ids[at] = d->points[chunk];
+    u->vectors[at].of[w->batch->space] = d->vectors[chunk];
+    if (d->standby_vectors != NULL) {
+        u->vectors[at].of[w->batch->standby_space] = d->standby_vectors[chunk];
+    }
+    return documents_payload(w->batch, d, chunk, head, unit->readers, &w->scratch,
+                             &u->payloads[at]);
+}
+
+static enum shoal_err upsert_write(struct documents_writer *w, const struct upsert_points *u,
+                                   const uint8_t *id, struct guard_list guards, struct errbuf *why)
+{
+    struct op op = { .kind = OP_UPSERT,
+                     .points_len = u->len,
+                     .points = u->ids,
+                     .vectors = u->vectors,
+                     .payloads = u->payloads };
+    op.of[w->batch->standby_space].dim = w->batch->standby_dim;
+    op.of[w->batch->space].dim = w->batch->dim;
+    return write_op(w, op, id, guards, why);
+}
+
+static enum shoal_err delete_points(struct documents_writer *w, const struct point_id *ids,
+                                    size_t len, struct guard_list guards, struct errbuf *why)
+{
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t at = 0; at < len && rc == SHOAL_OK; at += OP_POINTS_MAX) {
+        const size_t n = len - at < OP_POINTS_MAX ? len - at : OP_POINTS_MAX;
+        const struct op op = { .kind = OP_DELETE, .points_len = (uint32_t)n, .points = ids + at };
+        rc = write_op(w, op, NULL, guards, why);
+    }
+    return rc;
+}
+
+/* --- plans ------------------------------------------------------------------------------------ */
+
+enum shoal_err documents_read_heads(struct documents_writer *w, const struct slice *keys,
+                                    size_t len, struct documents_head *out, struct errbuf *why)
+{
+    return documents_head_fetch_at(w->collection, w->batch->place, &w->ctx, keys, len, out, why);
+}
+
+struct slice documents_next_readers(const struct document_in *d, const struct documents_head *head)
+{
+    if (d->readers.len == 0) {
+        return head->readers;
+    }
+    return slice_is(d->readers, DOCUMENT_EVERYBODY) ? SLICE_LIT("") : d->readers;
+}
+
+enum shoal_err documents_plan(struct documents_writer *w, const struct document_in *next,
+                              const struct documents_head *head, struct document_unit *out)
+{
+    const struct collection *c = w->collection;
+    const size_t kept_len = next != NULL ? next->chunks_len : 1;
+    const size_t old_len = head->points_len + head->hidden_len;
+    const struct point_id anchor = next != NULL ? next->points[0] : head->id;
+    const bool is_at_anchor = point_id_compare(&anchor, &head->id) == 0;
+    struct point_id *kept = arena_array(&w->scratch, kept_len, sizeof(*kept));
+    *out = (struct document_unit){
+        .next = next,
+        .head = *head,
+        /* A head that this writer has begun has the new readers, or even newer ones. */
+        .readers = next == NULL || documents_is_unfinished(w, head)
+                       ? head->readers
+                       : documents_next_readers(next, head),
+        .guard = { .id = anchor, .version = is_at_anchor ? head->version : 0 },
+        .near = arena_array(&w->scratch, old_len, sizeof(*out->near)),
+        .far = arena_array(&w->scratch, old_len, sizeof(*out->far)),
+    };
+    if (kept == NULL || out->near == NULL || out->far == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    if (!documents_is_unfinished(w, head)) {
+        documents_cache_save(w, head, next);
+    }
+    memcpy(kept, next != NULL ? next->points : &anchor, kept_len * sizeof(*kept));
+    qsort(kept, kept_len, sizeof(*kept), filter_id_compare);
+    const size_t shard = collection_shard_of(c, c->groups, &anchor);
+    for (size_t i = 0; i < old_len; i++) {
+        const struct point_id *id = i < head->points_len ? &head->points[i]
+                                                         : &head->hidden[i - head->points_len];
+        if (bsearch(id, kept, kept_len, sizeof(*kept), filter_id_compare) != NULL) {
+            continue;
+        }
+        if (collection_shard_of(c, c->groups, id) == shard) {
+            out->near[out->near_len++] = *id;
+        } else {
+            out->far[out->far_len++] = *id;
+        }
+    }
+    return SHOAL_OK;
+}
+
+bool documents_is_unfinished(const struct documents_writer *w, const struct documents_head *head)
+{
+    return slice_is(head->revision, w->revision);
+}
+
+static size_t chunk_bytes(const struct documents_batch *b, const struct document_in *d, size_t k)
+{
+    const size_t texts = d->id.len + d->title.len + d->source.len + d->chunks[k].heading.len +
+                         d->chunks[k].text.len;
+    return CHUNK_BYTES + 2 * (texts + b->ticket.len) + d->metadata.len + d->readers_bytes +
+           (b->dim + b->standby_dim) * sizeof(float);
+}
+
+size_t documents_bytes(const struct documents_batch *b, const struct document_in *d)
+{
+    size_t bytes = d->original.len + d->blanks_bytes;
+    for (size_t k = 0; k < d->chunks_len; k++) {
+        bytes += chunk_bytes(b, d, k);
+    }
+    return bytes;
+}
+
+static bool fits_one_op(const struct documents_writer *w, const struct document_in *d)
+{
+    return documents_bytes(w->batch, d) <= DOCUMENTS_OP_BYTES_MAX;
+}
+
+/* The old points of all units, near or far; with `heads` these come last. NULL: out of memory. */
+static struct point_id *list_old(struct documents_writer *w, const struct document_unit *units,
+                                 size_t len, bool far, bool heads, size_t *out_len)
+{
+    size_t room = len;
+    for (size_t i = 0; i < len; i++) {
+        room += far ? units[i].far_len : units[i].near_len;
+    }
+    struct point_id *ids = arena_array(&w->scratch, room, sizeof(*ids));
+    *out_len = 0;
+    for (size_t i = 0; ids != NULL && i < len; i++) {
+        const size_t n = far ? units[i].far_len : units[i].near_len;
+        memcpy(ids + *out_len, far ? units[i].far : units[i].near, n * sizeof(*ids));
+        *out_len += n;
+    }
+    for (size_t i = 0; ids != NULL && heads && i < len; i++) {
+        ids[(*out_len)++] = units[i].guard.id;
+    }
+    return ids;
+}
+
+/* --- the first op ----------------------------------------------------------------------------- */
+
+/* Adds all that the first op can do for a unit. *blanks_left is how many more blanks it takes. */
+static enum shoal_err add_unit(struct documents_writer *w, struct upsert_points *u,
+                               const struct document_unit *unit, size_t *blanks_left, bool *is_done)
+{
+    const struct document_in *d = unit->next;
+    const bool fits = fits_one_op(w, d);
+    const bool blanks = fits && unit->near_len <= *blanks_left;
+    const bool drops_parts = d->is_last && unit->head.parts > 1;
+    const bool is_whole = blanks && unit->far_len == 0 && !drops_parts;
+    *is_done = is_whole && unit->near_len == 0;
+    const struct head_state head = { .former = &unit->head,
+                                     .is_whole = is_whole,
+                                     .revision = *is_done ? NULL : w->revision,
+                                     .old = { unit->near, unit->far },
+                                     .old_len = { unit->near_len, unit->far_len } };
+    struct slice blank;
+    /* A blank has no id by which a rule could hide it. */
+    enum shoal_err rc = documents_blank(
+        collection_readers_of(w->collection, d->id, unit->head.readers), &w->scratch, &blank);
+    for (size_t k = 0; k < (fits ? d->chunks_len : 1) && rc == SHOAL_OK; k++) {
+        rc = upsert_add(w, u, unit, k, &head);
+    }
+    for (size_t k = 0; blanks && k < unit->near_len; k++) {
+        u->payloads[u->len] = blank;
+        u->ids[u->len++] = unit->near[k];
+        --*blanks_left;
+    }
+    return rc;
+}
+
+enum shoal_err documents_begin(struct documents_writer *w, const struct document_unit *units,
+                               size_t len, bool *is_done, struct errbuf *why)
+{
+    struct upsert_points u;
+    struct guard_list guards;
+    size_t chunks = 0;
+    size_t near = 0;
+    for (size_t i = 0; i < len; i++) {
+        chunks += units[i].next->chunks_len;
+        near += units[i].near_len;
+    }
+    assert(chunks <= OP_POINTS_MAX);
+    size_t blanks_left = near < OP_POINTS_MAX - chunks ? near : OP_POINTS_MAX - chunks;
+    if (upsert_init(w, chunks + blanks_left, &u) != SHOAL_OK ||
+        list_guards(w, units, len, &guards) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    *is_done = true;
+    for (size_t i = 0; i < len; i++) {
+        bool is_unit_done = false;
+        const enum shoal_err rc = add_unit(w, &u, &units[i], &blanks_left, &is_unit_done);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        *is_done = *is_done && is_unit_done;
+    }
+    return upsert_write(w, &u, w->op_id, guards, why);
+}
+
+enum shoal_err documents_begin_delete(struct documents_writer *w, const struct document_unit *units,
+                                      size_t len, bool *is_done, struct errbuf *why)
+{
+    struct guard_list guards;
+    size_t ids_len = 0;
+    struct point_id *ids = list_old(w, units, len, false, true, &ids_len);
+    if (ids == NULL || list_guards(w, units, len, &guards) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    *is_done = ids_len <= OP_POINTS_MAX;
+    for (size_t i = 0; i < len; i++) {
+        *is_done = *is_done && units[i].far_len == 0 && units[i].head.parts == 1;
+    }
+    if (*is_done) {
+        const struct op op = { .kind = OP_DELETE, .points_len = (uint32_t)ids_len, .points = ids };
+        return write_op(w, op, w->op_id, guards, why);
+    }
+    char text[64 + sizeof(w->revision)];
+    (void)snprintf(text, sizeof(text), "{\"hash\":null,\"part_hash\":null,\"revision\":\"%s\"}",
+                   w->revision);
+    const struct slice json = slice_from_str(text);
+    struct op mark = { .kind = OP_SET_PAYLOAD, .points = ids, .payloads = &json };
+    for (size_t i = 0; i < len; i++) {
+        if (units[i].head.is_there) {
+            ids[mark.points_len++] = units[i].head.id;
+        }
+    }
+    return write_op(w, mark, w->op_id, guards, why);
+}
+
+/* --- the other ops ---------------------------------------------------------------------------- */
+
+/* Writes the chunks behind the head of a version that is too large for one op. */
+static enum shoal_err write_bodies(struct documents_writer *w, const struct document_unit *unit,
+                                   struct errbuf *why)
+{
+    const struct document_in *d = unit->next;
+    struct upsert_points u;
+    size_t bytes = 0;
+    enum shoal_err rc = upsert_init(w, d->chunks_len, &u);
+    for (size_t k = 1; k < d->chunks_len && rc == SHOAL_OK; k++) {
+        rc = upsert_add(w, &u, unit, k, NULL);
+        bytes += chunk_bytes(w->batch, d, k);
+        if (rc == SHOAL_OK && (bytes > DOCUMENTS_OP_BYTES_MAX || k + 1 == d->chunks_len)) {
+            rc = upsert_write(w, &u, NULL, (struct guard_list){ .list = &unit->guard, .len = 1 },
+                              why);
+            u.len = 0;
+            bytes = 0;
+        }
+    }
+    return rc;
+}
+
+static enum shoal_err complete_heads(struct documents_writer *w, const struct document_unit *units,
+                                     size_t len, struct guard_list guards, struct errbuf *why)
+{
+    struct upsert_points u;
+    enum shoal_err rc = upsert_init(w, len, &u);
+    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
+        const struct head_state head = { .former = &units[i].head, .is_whole = true };
+        rc = upsert_add(w, &u, &units[i], 0, &head);
+    }
+    return rc == SHOAL_OK ? upsert_write(w, &u, NULL, guards, why) : rc;
+}
+
+enum shoal_err documents_finish(struct documents_writer *w, const struct document_unit *units,
+                                size_t len, struct errbuf *why)
+{
+    const bool stores = units[0].next != NULL;
+    struct guard_list guards;
+    size_t far_len = 0;
+    size_t near_len = 0;
+    const struct point_id *far = list_old(w, units, len, true, false, &far_len);
+    const struct point_id *near = list_old(w, units, len, false, !stores, &near_len);
+    if (far == NULL || near == NULL || list_guards(w, units, len, &guards) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    if (stores && !fits_one_op(w, units[0].next)) { /* such a unit is written alone */
+        const enum shoal_err rc = write_bodies(w, &units[0], why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+    }
+    /* No later version has the id of a far point, so these need no guard. */
+    enum shoal_err rc = delete_points(w, far, far_len, (struct guard_list){ .len = 0 }, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = delete_points(w, near, near_len, guards, why);
+    return rc == SHOAL_OK && stores ? complete_heads(w, units, len, guards, why) : rc;
+}
+
+/* --- parts ------------------------------------------------------------------------------------ */
+
+static enum shoal_err check_unchanged(struct documents_writer *w, const struct documents_head *head,
+                                      struct errbuf *why)
+{
+    static const struct shard_fetch nothing;
+    struct query_records found;
+    const enum shoal_err rc = query_fetch(w->collection, &w->ctx, &head->id, 1, &nothing, &found,
+                                          why);
+    return rc != SHOAL_OK || (found.len == 1 && found.records[0].version == head->version)
+               ? rc
+               : SHOAL_EEXISTS;
+}
+
+/* The part is in another shard than the document's head, so no guard can cover both. The part is
+ * read first. A request that wants to keep it changes the document's head and then the part. */
+static enum shoal_err delete_part(struct documents_writer *w, struct slice key,
+                                  const struct documents_head *document, bool *is_gone,
+                                  struct errbuf *why)
+{
+    struct documents_head head;
+    struct document_unit unit;
+    enum shoal_err rc = documents_read_heads(w, &key, 1, &head, why);
+    *is_gone = true;
+    if (rc != SHOAL_OK || !head.is_there) {
+        return rc;
+    }
+    rc = check_unchanged(w, document, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = documents_plan(w, NULL, &head, &unit);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    /* A part that lacks some points must not count as stored. */
+    *is_gone = unit.far_len == 0 || head.part_hash.len == 0;
+    return *is_gone ? documents_finish(w, &unit, 1, why)
+                    : documents_set_members(w, &head, SLICE_LIT("{\"part_hash\":null}"), why);
+}
+
+enum shoal_err documents_delete_parts(struct documents_writer *w, struct slice id,
+                                      const struct documents_head *head, uint32_t first,
+                                      uint32_t end, struct errbuf *why)
+{
+    while (end > first) {
+        bool is_gone = false;
+        const struct slice key = documents_key(id, end - 1, &w->scratch);
+        const enum shoal_err rc = key.data == NULL ? SHOAL_ENOMEM
+                                                   : delete_part(w, key, head, &is_gone, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        end -= is_gone;
+    }
+    return SHOAL_OK;
+}

@@ -1,0 +1,71 @@
+#include "rag/payload_index.h"
+
+#include "server/collection/strict_hold.h"
+#include "server/directory/directory_version.h"
+#include "server/gateway/gateway_config.h"
+
+#include <stdio.h>
+
+#define KEYWORD_INDEX "\"keyword\""
+#define TEXT_INDEX "{\"type\":\"text\",\"tokenizer\":\"whitespace\"}"
+
+const struct shard_field *payload_index_find(const struct query_info *info, const char *field)
+{
+    for (size_t i = 0; i < info->fields_len; i++) {
+        if (slice_is(info->fields[i].name, field)) {
+            return &info->fields[i];
+        }
+    }
+    return NULL;
+}
+
+static enum shoal_err create(const struct collection *c, const struct query_context *ctx,
+                             const char *field, const char *schema, struct errbuf *why)
+{
+    char text[128];
+    uint64_t retry_after_s = 0;
+    struct query_written written;
+    const struct strict_request request = {
+        .collection = c, .ctx = ctx, .retry_after_s = &retry_after_s, .why = why
+    };
+    (void)snprintf(text, sizeof(text), "{\"field_name\":\"%s\",\"field_schema\":%s}", field,
+                   schema);
+    const struct slice definition = slice_from_str(text);
+    const struct op op = { .kind = OP_CREATE_INDEX, .payloads = &definition };
+    const enum shoal_err rc = strict_hold_index(request, slice_from_str(field));
+    return rc == SHOAL_OK ? query_write(c, ctx, &op, SHARD_VISIBLE, &written, why) : rc;
+}
+
+static enum shoal_err ensure(struct gateway *g, const struct collection *part,
+                             const struct query_context *ctx, const char *field, bool has_hashes,
+                             struct errbuf *why)
+{
+    struct collection *c = NULL;
+    struct query_info info;
+    enum shoal_err rc = gateway_collection(g, slice_from_str(part->name), &c, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = query_info(c, ctx, &info, why);
+    if (rc == SHOAL_OK && payload_index_find(&info, field) == NULL) {
+        const bool is_text = has_hashes &&
+                             directory_version(gateway_parts(g)->directory) >= CLUSTER_0_5;
+        rc = create(c, ctx, field, is_text ? TEXT_INDEX : KEYWORD_INDEX, why);
+    }
+    collection_unref(c);
+    return rc;
+}
+
+enum shoal_err payload_index_ensure(struct gateway *g, const struct collection *part,
+                                    const struct query_context *ctx, const char *field,
+                                    struct errbuf *why)
+{
+    return ensure(g, part, ctx, field, false, why);
+}
+
+enum shoal_err payload_index_ensure_hashes(struct gateway *g, const struct collection *part,
+                                           const struct query_context *ctx, const char *field,
+                                           struct errbuf *why)
+{
+    return ensure(g, part, ctx, field, true, why);
+}

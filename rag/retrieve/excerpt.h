@@ -1,0 +1,26 @@
+/* Excerpt: the piece of a passage that is shown as a hit, and what a client needs to print it with
+ * text/hit_text.h.
+ *
+ * Threads: pure functions. Results lie in the arena. */
+#ifndef SHOAL_RAG_RETRIEVE_EXCERPT_H
+#define SHOAL_RAG_RETRIEVE_EXCERPT_H
+
+#include "rag/retrieve/passages.h"
+
+struct passage_excerpt {
+    uint64_t begin, end; /* in the passage's text */
+    uint64_t page;       /* on which it begins; 0: not known */
+    struct slice keywords;
+    struct slice blocks; /* of the passage */
+};
+extern const struct json_type passage_excerpt_type;
+
+/* Sets p->parts, and p->excerpt to whole blocks, which become p->quote. `match` is a piece of the
+ * text that they must have, or is empty. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err excerpt_quote_blocks(struct slice question, struct slice match,
+                                                     struct passage *p, struct arena *arena);
+/* Sets `excerpt` and `parts` of each passage that has no excerpt yet. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err excerpt_choose_all(struct slice question, struct passages *found,
+                                                   struct arena *arena);
+
+#endif

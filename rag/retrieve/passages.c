@@ -1,0 +1,575 @@
+#include "rag/retrieve/passages.h"
+
+#include "base/log.h"
+#include "base/scan.h"
+#include "base/utf8.h"
+#include "limit/budget.h"
+#include "query/own.h"
+#include "query/own_id.h"
+#include "rag/calibration.h"
+#include "rag/embed_queries.h"
+#include "rag/retrieve/keywords.h"
+#include "rag/retrieve/ranking.h"
+#include "rag/retrieve/signals.h"
+#include "rag/retrieve/word_index.h"
+#include "server/auth/caller.h"
+#include "server/directory/problems.h"
+#include "server/documents/payload.h"
+#include "server/gateway/gateway_config.h"
+#include "text/document.h"
+#include "text/heading_path.h"
+
+#include <assert.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Only a client's own point is longer, and its first parts lie within this. */
+#define PARTS_TEXT_BYTES_MAX (256u << 10)
+#define PARTS_SCRATCH_BYTES_MAX (128u << 20)
+/* The vectors and the literals each find PASSAGES_MAX candidates, the text's words half as many,
+ * and each other way a few. The request's limit has no say, so the order does not depend on it. */
+#define BY_TEXT_MAX (PASSAGES_MAX / 2)
+#define BY_OTHER_MAX 16
+#define WAYS_MAX (3 + WORD_INDEX_FIELDS)
+/* Of the candidates by words, the text gives so many times as many as each other field. */
+#define TEXT_WEIGHT 4
+/* That is enough for an embedder that has recovered. */
+#define FAILING_EMBEDDER_WAIT_NS UINT64_C(5000000000)
+
+enum shoal_err passage_keep_text(struct json_value payload, const char *key, struct arena *arena,
+                                 struct slice *out)
+{
+    struct slice text = { NULL, 0 };
+    (void)json_get_string(payload, key, &text);
+    *out = slice_make(arena_strndup(arena, text.data, text.len), text.len);
+    return out->data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+/* Anybody may have written the payload, so what is no box is passed over. */
+static enum shoal_err read_boxes(struct json_value payload, struct arena *arena,
+                                 struct passage *out)
+{
+    struct json_value list;
+    struct json_value item;
+    if (!json_get(payload, "boxes", &list) || json_kind(list) != JSON_ARRAY) {
+        return SHOAL_OK;
+    }
+    const size_t max = json_len(list) < DOCUMENT_BOXES_MAX ? json_len(list) : DOCUMENT_BOXES_MAX;
+    struct passage_box *boxes = arena_array(arena, max, sizeof(*boxes));
+    if (boxes == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (struct json_iter it = json_iter(list);
+         out->boxes_len < max && json_next(&it, NULL, &item);) {
+        out->boxes_len += json_decode(&passage_box_type, item, NULL, &boxes[out->boxes_len],
+                                      NULL) == SHOAL_OK;
+    }
+    out->boxes = boxes;
+    return SHOAL_OK;
+}
+
+/* An id that is no path, such as a hash, tells nothing beside a title. */
+struct slice passage_own_title(struct slice title, struct slice document)
+{
+    const char *slash = document.len == 0 ? NULL : memrchr(document.data, '/', document.len);
+    const struct slice file = line_from(document,
+                                        slash == NULL ? 0 : (size_t)(slash + 1 - document.data));
+    const bool is_file = slash != NULL || word_index_without_extension(file).len < file.len;
+    return is_file && slice_equal(title, file) ? SLICE_LIT("") : title;
+}
+
+enum shoal_err passage_set_place(struct passage *p, struct arena *arena)
+{
+    char room[WORD_INDEX_PATH_MAX];
+    const struct slice id = p->document;
+    const struct slice title = passage_own_title(p->title, id);
+    const struct slice path = word_index_path(id, room);
+    const bool is_path = memchr(id.data, '/', id.len) != NULL || path.len < id.len;
+    const bool is_in_title = memmem(title.data, title.len, path.data, path.len) != NULL;
+    if (is_in_title || (!is_path && title.len > 0)) {
+        p->place = title;
+        return SHOAL_OK;
+    }
+    struct buf place;
+    buf_init(&place, path.len + title.len + 2);
+    (void)buf_append_slice(&place, path);
+    (void)buf_append_str(&place, title.len > 0 ? ": " : "");
+    (void)buf_append_slice(&place, title);
+    return buf_keep(&place, arena, &p->place);
+}
+
+enum shoal_err passage_keep_tenant(const struct collection *c, const struct point_id *id,
+                                   struct json_value payload, struct arena *arena,
+                                   struct slice *out)
+{
+    *out = (struct slice){ 0 };
+    return collection_owner(c).len == 0 && own_id_is_owned(id)
+               ? passage_keep_text(payload, TENANT_MEMBER, arena, out)
+               : SHOAL_OK;
+}
+
+static float baseline_of(const struct collection *c)
+{
+    const struct embedder_calibration *e = calibration_of_embedder(c->embedder);
+    return e->name[0] != '\0' && strcmp(c->embedder, e->name) == 0
+               ? e->baseline
+               : fingerprint_baseline(c->fingerprint);
+}
+
+enum shoal_err passage_read(const struct collection *c, const struct query_hit *hit,
+                            struct arena *arena, struct passage *out, bool *is_passage)
+{
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    struct passage_payload p;
+    *is_passage = false;
+    TRY(payload_parse(hit->payload, &doc));
+    TRY(payload_read(json_root(doc), arena, &p));
+    *out = (struct passage){ .id = hit->id,
+                             .score = hit->score,
+                             .is_ocr = p.is_ocr,
+                             .document = p.document,
+                             .title = p.title,
+                             .section = p.section,
+                             .text = p.text,
+                             .source = p.source,
+                             .begin = p.begin,
+                             .end = p.end,
+                             .page = p.page,
+                             .line = p.line,
+                             .spans = p.spans,
+                             .blocks = p.blocks,
+                             .logit = NAN };
+    if (hit->score != 0) {
+        out->similarity = fingerprint_rescale(hit->score, baseline_of(c));
+    }
+    if (p.end > p.begin && p.end - p.begin < p.text.len) {
+        out->context = slice_make(p.text.data, p.text.len - (size_t)(p.end - p.begin));
+    }
+    TRY(read_boxes(json_root(doc), arena, out));
+    TRY(passage_keep_tenant(c, &hit->id, json_root(doc), arena, &out->tenant));
+    *is_passage = p.text.len > 0;
+    return passage_set_place(out, arena);
+}
+
+enum shoal_err passage_blocks(const struct passage *p, struct arena *arena, struct document *out)
+{
+    const struct fragment f = { .text = p->text,
+                                .blocks = p->blocks,
+                                .begin = p->begin,
+                                .end = p->end,
+                                .page = (uint32_t)p->page,
+                                .line = (uint32_t)p->line };
+    return fragment_read(&f, arena, out);
+}
+
+enum shoal_err passage_set_parts(struct passage *p, struct arena *arena)
+{
+    if (p->parts.list != NULL) {
+        return SHOAL_OK;
+    }
+    struct passage head = *p;
+    struct arena scratch;
+    struct document d;
+    head.text.len = utf8_cut(p->text, PARTS_TEXT_BYTES_MAX);
+    arena_init(&scratch, PARTS_SCRATCH_BYTES_MAX);
+    enum shoal_err rc = passage_blocks(&head, &scratch, &d);
+    rc = rc == SHOAL_OK ? parts_of(&d, PASSAGE_PARTS_MAX, arena, &p->parts) : rc;
+    /* A guessed block may reach from the context into the passage's own text. */
+    for (size_t i = 0;
+         rc == SHOAL_OK && i < p->parts.len && p->parts.list[i].begin < p->context.len; i++) {
+        p->parts.list[i].is_repeated = true;
+    }
+    arena_release(&scratch);
+    return rc;
+}
+
+static enum shoal_err embed(struct gateway *g, const struct collection *c,
+                            const struct query_context *ctx, struct slice text, uint32_t want_dim,
+                            const float **vector, bool *truncated, struct errbuf *why)
+{
+    const struct metered_texts texts = {
+        .collection = c, .use = TEXT_QUERY, .list = &text, .len = 1
+    };
+    struct embed_result got;
+    const enum shoal_err rc = embed_queries(gateway_model_router(g), ctx, &texts, &got, why);
+    *vector = got.vectors;
+    *truncated = embed_result_is_truncated(&got, 0);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    if (got.dim != want_dim) {
+        return err_set(why, SHOAL_EINVAL,
+                       "the collection's vectors have %u components, the embedder's %u", want_dim,
+                       got.dim);
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err passages_space(const struct collection *c, uint32_t *space, struct errbuf *why)
+{
+    if (!schema_find(&c->schema, SLICE_LIT(""), space)) {
+        return err_set(why, SHOAL_EINVAL,
+                       "documents lie in a collection whose vector has no name; this one has "
+                       "named vectors alone");
+    }
+    const struct space *s = &c->schema.spaces[*space];
+    /* A score is taken for the cosine, and it is one: an embedder's vectors have unit length. */
+    if (s->kind != VECTOR_DENSE ||
+        (!distance_is_cosine(s->distance) && s->distance != DISTANCE_DOT)) {
+        return err_set(why, SHOAL_EINVAL,
+                       "documents lie in a collection with one vector a point and the distance "
+                       "Cosine or Dot; this one has others");
+    }
+    return SHOAL_OK;
+}
+
+struct hybrid_search {
+    const struct collection *collection;
+    const struct query_context *ctx;
+    const struct passages_query *query;
+    struct query_input vector;
+    uint32_t space;
+};
+
+static enum shoal_err add_word_ways(const struct hybrid_search *s, size_t fields,
+                                    struct query_node *ways, size_t *len)
+{
+    struct slice keywords;
+    if (keywords_text(s->query->text, s->ctx->arena, &keywords) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < fields; i++) {
+        ways[(*len)++] = word_index_query(word_index_fields[i], keywords,
+                                          i == 0 ? BY_TEXT_MAX : BY_OTHER_MAX);
+    }
+    if (s->query->words.len > 0) {
+        ways[(*len)++] = word_index_query(word_index_fields[0], s->query->words, BY_OTHER_MAX);
+    }
+    ways[*len] = word_index_query(word_index_fields[0], s->query->text, PASSAGES_MAX);
+    const enum shoal_err rc = keywords_literal_filter(s->query->text, s->ctx->arena,
+                                                      &ways[*len].filter);
+    *len += ways[*len].filter != NULL;
+    return rc;
+}
+
+/* By vectors and by the words of the first `fields` at the same time; what any of them finds is
+ * compared by its vector. */
+static enum shoal_err search_fields(const struct hybrid_search *s, size_t fields,
+                                    struct query_answer *out, struct errbuf *why)
+{
+    struct query_node ways[WAYS_MAX] = { { .kind = QUERY_NEAREST,
+                                           .space = s->space,
+                                           .inputs = &s->vector,
+                                           .inputs_len = 1,
+                                           .limit = PASSAGES_MAX } };
+    size_t len = 1;
+    if (add_word_ways(s, fields, ways, &len) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    struct query_plan plan = { .root = ways[0], .what = { .with_payload = true } };
+    plan.root.filter = s->query->filter;
+    plan.root.limit = PASSAGES_CANDIDATES_MAX - PASSAGES_MAX;
+    plan.root.prefetch = ways;
+    plan.root.prefetch_len = len;
+    return query_run(s->collection, s->ctx, &plan, out, why);
+}
+
+/* Finds the best passages by words alone. The hits have their vectors, if they have any. */
+static enum shoal_err search_words(const struct hybrid_search *s, struct query_answer *out,
+                                   struct errbuf *why)
+{
+    struct query_node ways[WAYS_MAX];
+    float weights[WAYS_MAX];
+    size_t len = 0;
+    if (add_word_ways(s, WORD_INDEX_FIELDS, ways, &len) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < len; i++) {
+        weights[i] = slice_equal(ways[i].text.key, word_index_fields[0]) ? TEXT_WEIGHT : 1;
+        ways[i].limit = PASSAGES_MAX;
+    }
+    const struct query_plan plan = { .root = { .kind = QUERY_RRF,
+                                               .rrf_k = QUERY_RRF_K_DEFAULT,
+                                               .weights = weights,
+                                               .weights_len = len,
+                                               .filter = s->query->filter,
+                                               .limit = PASSAGES_MAX,
+                                               .prefetch = ways,
+                                               .prefetch_len = len },
+                                     .what = { .with_payload = true, .spaces = 1U << s->space } };
+    return query_run(s->collection, s->ctx, &plan, out, why);
+}
+
+static bool lacks_vector(const struct hybrid_search *s, const struct query_hit *hit)
+{
+    return hit->vectors == NULL || hit->vectors->of[s->space] == NULL;
+}
+
+/* Has the backlog embed what the words find, and gives those hits as they are afterwards. A
+ * collection without word indexes has none, and search() adds the indexes. */
+static enum shoal_err embed_candidates(struct gateway *g, const struct hybrid_search *s,
+                                       struct query_answer *out, struct errbuf *why)
+{
+    struct point_id ids[BACKLOG_CANDIDATES_MAX];
+    size_t len = 0;
+    const enum shoal_err rc = search_words(s, out, why);
+    if (rc == SHOAL_EINVAL) {
+        err_clear(why);
+        *out = (struct query_answer){ .len = 0 };
+        return SHOAL_OK;
+    }
+    for (size_t i = 0; rc == SHOAL_OK && i < out->len && i < BACKLOG_CANDIDATES_MAX; i++) {
+        ids[len] = out->hits[i].id;
+        len += lacks_vector(s, &out->hits[i]);
+    }
+    if (len == 0) {
+        return rc;
+    }
+    backlog_hurry(g, s->collection, s->ctx, ids, len);
+    return search_words(s, out, why);
+}
+
+static enum shoal_err search_vectors(const struct hybrid_search *s, struct query_answer *out,
+                                     struct errbuf *why)
+{
+    const struct query_search search = { .space = s->space,
+                                         .vector = s->vector.vector,
+                                         .k = PASSAGES_MAX,
+                                         .filter = s->query->filter,
+                                         .what = { .with_payload = true } };
+    return query_search(s->collection, s->ctx, &search, out, why);
+}
+
+/* A collection that lacks word indexes gets them. Until then it is searched without that of the
+ * path, or else by vectors alone. SHOAL_EINVAL means a missing index, or a request that is wrong
+ * for any search. */
+static enum shoal_err search(struct gateway *g, const struct hybrid_search *s,
+                             struct query_answer *out, struct errbuf *why)
+{
+    enum shoal_err rc = search_fields(s, WORD_INDEX_FIELDS, out, why);
+    const bool lacks_index = rc == SHOAL_EINVAL;
+    if (lacks_index) {
+        err_clear(why);
+        rc = search_fields(s, WORD_INDEX_FIELDS - 1, out, why);
+    }
+    if (rc == SHOAL_EINVAL) {
+        err_clear(why);
+        rc = search_vectors(s, out, why);
+    }
+    if (rc != SHOAL_OK || out->len == 0 || !(lacks_index || word_index_is_due(g, s->collection))) {
+        return rc;
+    }
+    struct errbuf trouble = { 0 };
+    const char *name = s->collection->name;
+    const enum shoal_err added = word_index_add(g, slice_from_str(name), s->ctx, &trouble);
+    if (added != SHOAL_OK) {
+        log_debug("no word index", LOG_STR("collection", name), LOG_ERR(added, &trouble));
+    }
+    return SHOAL_OK;
+}
+
+/* Returns whether the vectors that a search has asked for were dropped meanwhile, at the end of a
+ * change of the embedder. Their number may even be another embedder's by now. */
+static bool is_dropped(struct gateway *g, const struct collection *c, uint32_t space)
+{
+    struct collection *now = NULL;
+    if (gateway_collection(g, slice_from_str(c->name), &now, NULL) != SHOAL_OK) {
+        return false;
+    }
+    const struct space *s = &now->schema.spaces[space];
+    const bool dropped = schema_knew_standby(&now->schema) &&
+                         (space_is_gone(s) || s->since != c->schema.spaces[space].since);
+    collection_unref(now);
+    return dropped;
+}
+
+/* Lists the passages that have a score, and then those that only their words have found. */
+static enum shoal_err read_hits(const struct hybrid_search *s, const struct query_answer *scored,
+                                const struct query_answer *worded, struct passage *list,
+                                size_t *len)
+{
+    *len = 0;
+    for (size_t i = 0; i < scored->len + worded->len; i++) {
+        const bool has_score = i < scored->len;
+        const struct query_hit *hit = has_score ? &scored->hits[i] : &worded->hits[i - scored->len];
+        bool is_new = has_score || s->vector.vector == NULL || lacks_vector(s, hit);
+        for (size_t k = 0; !has_score && is_new && k < scored->len; k++) {
+            is_new = point_id_compare(&scored->hits[k].id, &hit->id) != 0;
+        }
+        struct passage *p = &list[*len];
+        const enum shoal_err rc = is_new
+                                      ? passage_read(s->collection, hit, s->ctx->arena, p, &is_new)
+                                      : SHOAL_OK;
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
+        p->is_by_words = !has_score;
+        p->score = has_score ? hit->score : 0;
+        p->similarity = has_score ? p->similarity : 0;
+        *len += is_new;
+    }
+    return SHOAL_OK;
+}
+
+/* An embedder that hangs leaves time for the words. One that is known to fail gets little. */
+static uint64_t embedder_deadline(struct gateway *g, const struct hybrid_search *s, uint64_t now_ns)
+{
+    const uint64_t left_ns = s->ctx->deadline_ns > now_ns ? s->ctx->deadline_ns - now_ns : 0;
+    const uint64_t wait_ns = left_ns - (left_ns / 4);
+    struct problem_list all;
+    const bool is_failing =
+        wait_ns > FAILING_EMBEDDER_WAIT_NS &&
+        problems_list(gateway_parts(g)->directory, s->ctx->arena, &all) == SHOAL_OK &&
+        problems_have(all, PROBLEM_EMBEDDER, s->collection->name, s->collection->embedder);
+    return now_ns + (is_failing ? FAILING_EMBEDDER_WAIT_NS : wait_ns);
+}
+
+/* An embedder that is down must not hide what the words find, nor must a budget that pending
+ * passages have used up. The question then has no vector. If the words find nothing, the error
+ * stands, since an empty result would claim that nothing fits. */
+static enum shoal_err embed_question(struct gateway *g, struct hybrid_search *s,
+                                     struct query_answer *worded, struct passages *out,
+                                     struct errbuf *why)
+{
+    const uint64_t start_ns = clock_mono_ns(s->ctx->clock);
+    struct query_context sooner = *s->ctx;
+    sooner.deadline_ns = embedder_deadline(g, s, start_ns);
+    const enum shoal_err rc = embed(g, s->collection, &sooner, s->query->text,
+                                    s->collection->schema.spaces[s->space].dim, &s->vector.vector,
+                                    &out->truncated, why);
+    out->embed_ns = clock_mono_ns(s->ctx->clock) - start_ns;
+    const bool is_down = rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ETIMEOUT;
+    struct errbuf second = { 0 };
+    if (is_down && worded->len == 0 && search_words(s, worded, &second) != SHOAL_OK) {
+        return rc;
+    }
+    if (worded->len == 0 || !(is_down || rc == SHOAL_ELIMITED || rc == SHOAL_EBUSY)) {
+        return rc;
+    }
+    budget_forget_refusal(s->ctx->budget);
+    s->vector.vector = NULL;
+    (void)err_prefix(why, rc, "this search went by words alone");
+    out->backlog.problem.data = arena_strndup(s->ctx->arena, why->text, strlen(why->text));
+    out->backlog.problem.len = strlen(why->text);
+    err_clear(why);
+    return out->backlog.problem.data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+/* `scored` is filled if the question has a vector; `worded` if not, or if passages are pending. */
+static enum shoal_err search_all(struct gateway *g, struct hybrid_search *s,
+                                 struct query_answer *scored, struct query_answer *worded,
+                                 struct passages *out, struct errbuf *why)
+{
+    enum shoal_err rc = backlog_status(g, s->collection, s->ctx, &out->backlog);
+    const bool has_backlog = out->backlog.pending > 0 || out->backlog.problem.len > 0;
+    if (rc == SHOAL_OK && s->query->tuning.by_words) {
+        return search_words(s, worded, why);
+    }
+    if (rc == SHOAL_OK && has_backlog) {
+        rc = embed_candidates(g, s, worded, why);
+        rc = rc == SHOAL_OK ? backlog_status(g, s->collection, s->ctx, &out->backlog) : rc;
+    }
+    rc = rc == SHOAL_OK ? embed_question(g, s, worded, out, why) : rc;
+    if (rc != SHOAL_OK || s->vector.vector == NULL) {
+        return rc;
+    }
+    rc = search(g, s, scored, why);
+    if (s->ctx->stats != NULL && is_dropped(g, s->collection, s->space)) {
+        atomic_store(&s->ctx->stats->met_split, true); /* The request is run again. */
+        err_clear(why);
+        return err_set(why, SHOAL_EUNAVAILABLE, "%s", SHARD_SCHEMA_TEXT);
+    }
+    return rc;
+}
+
+static enum shoal_err find(struct gateway *g, const struct collection *c,
+                           const struct query_context *ctx, const struct passages_query *q,
+                           struct passages *out, struct errbuf *why)
+{
+    struct hybrid_search s = {
+        .collection = c, .ctx = ctx, .query = q, .vector = { .kind = QUERY_INPUT_VECTOR }
+    };
+    struct query_answer scored = { .len = 0 };
+    struct query_answer worded = { .len = 0 };
+    enum shoal_err rc = passages_space(c, &s.space, why);
+    rc = rc == SHOAL_OK ? search_all(g, &s, &scored, &worded, out, why) : rc;
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const struct query_answer *answer = s.vector.vector != NULL ? &scored : &worded;
+    out->coverage = answer->coverage;
+    out->shards = answer->shards;
+    out->shards_len = answer->coverage.asked;
+    out->search_ns = answer->search_ns;
+    out->merge_ns = answer->merge_ns;
+    out->fetch_ns = answer->fetch_ns;
+    struct passage *list = arena_array(ctx->arena, scored.len + worded.len, sizeof(*list));
+    size_t len = 0;
+    rc = list == NULL ? SHOAL_ENOMEM : read_hits(&s, &scored, &worded, list, &len);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const uint64_t found_ns = clock_mono_ns(ctx->clock);
+    struct signals_list found = { .list = list, .len = len };
+    rc = signals_measure(c, ctx, q, &found, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = ranking_sort(model_router_for(gateway_model_router(g), ctx, c), ctx, q, &found, out, why);
+    out->rank_ns = clock_mono_ns(ctx->clock) - found_ns;
+    return rc;
+}
+
+enum shoal_err passages_find(struct gateway *g, const struct collection *c,
+                             const struct query_context *ctx, const struct passages_query *q,
+                             struct passages *out, struct errbuf *why)
+{
+    out->len = 0;
+    if (q->limit == 0 || q->limit > PASSAGES_MAX) {
+        return err_set(why, SHOAL_EVALIDATION, "limit: value %u invalid, must be from 1 to %d",
+                       q->limit, PASSAGES_MAX);
+    }
+    if (q->text.len == 0) {
+        return err_set(why, SHOAL_EVALIDATION, "the text to look for is empty");
+    }
+    enum shoal_err rc = find(g, c, ctx, q, out, why);
+    for (size_t i = 0; rc == SHOAL_OK && !q->skips_parts && i < out->len; i++) {
+        rc = passage_set_parts(&out->list[i], ctx->arena);
+    }
+    return rc;
+}
+
+size_t passages_bring_forward(struct passages *found, size_t to, const struct passage *passage)
+{
+    const struct passage brought = *passage; /* It may lie in the list. */
+    size_t at = 0;
+    while (at < found->len && point_id_compare(&found->list[at].id, &brought.id) != 0) {
+        at++;
+    }
+    if (at < to) {
+        return at;
+    }
+    if (at == PASSAGES_MAX) {
+        at--; /* The last one gives way. */
+    }
+    assert(to <= at);
+    found->len += at == found->len;
+    memmove(&found->list[to + 1], &found->list[to], (at - to) * sizeof(brought));
+    found->list[to] = brought;
+    return to;
+}
+
+struct slice passage_heading(const struct passage *p, struct slice *above)
+{
+    struct slice path = p->section.len > 0 ? p->section : passage_own_title(p->title, p->document);
+    struct slice last = path;
+    struct slice before = { NULL, 0 };
+    while (heading_path_next(&path, &last) && path.len > 0) {
+        before = last;
+    }
+    if (above != NULL) {
+        *above = before;
+    }
+    return last;
+}

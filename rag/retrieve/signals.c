@@ -1,0 +1,266 @@
+#include "rag/retrieve/signals.h"
+
+#include "base/scope.h"
+#include "rag/calibration.h"
+#include "rag/retrieve/code_match.h"
+#include "rag/retrieve/keywords.h"
+#include "rag/retrieve/word_index.h"
+#include "text/code.h"
+
+#include <float.h>
+#include <math.h>
+#include <stdlib.h>
+
+/* Each passage of a section repeats its headings, so they count less than its text. */
+#define SECTION_WEIGHT 0.5f
+/* A word has this BM25 score if one passage in twenty has it. Commoner ones name no document. */
+#define NAME_SCORE_FULL 3.0f
+/* The best score by words is compared with the one of this rank. */
+#define WORDS_RIVAL_RANK 8
+/* The words count by this power of the share of the question that the best passage has. */
+#define WORDS_POWER 3
+/* A defined name decides if it is the whole query, and hardly counts if it is half of it. */
+#define DEFINITION_POWER 4
+#define WEIGHT_MAX 100
+
+struct signal_scoring {
+    const struct collection *collection;
+    const struct query_context *ctx;
+    const struct passages_query *query;
+    struct passage *list;
+    size_t len;
+};
+
+/* Adds the candidates' BM25 scores to a signal. A field without a fitting index adds nothing. */
+static enum shoal_err add_bm25(const struct signal_scoring *s, struct query_node node,
+                               enum passages_signal signal, float weight, struct errbuf *why)
+{
+    struct point_id ids[PASSAGES_CANDIDATES_MAX];
+    struct query_plan plan = { .root = node };
+    struct query_answer found;
+    if (node.text.text.len == 0) {
+        return SHOAL_OK;
+    }
+    for (size_t i = 0; i < s->len; i++) {
+        ids[i] = s->list[i].id;
+    }
+    if (filter_has_id(ids, s->len, s->ctx->arena, &plan.root.filter) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    const enum shoal_err rc = query_run(s->collection, s->ctx, &plan, &found, why);
+    if (rc == SHOAL_EINVAL) {
+        err_clear(why);
+        return SHOAL_OK;
+    }
+    for (size_t k = 0; rc == SHOAL_OK && k < found.len; k++) {
+        for (size_t i = 0; i < s->len; i++) {
+            if (point_id_compare(&ids[i], &found.hits[k].id) == 0) {
+                s->list[i].signals[signal] += weight * found.hits[k].score;
+            }
+        }
+    }
+    return rc;
+}
+
+static enum shoal_err score_words(const struct signal_scoring *s, struct errbuf *why)
+{
+    struct slice keywords;
+    struct slice names;
+    if (keywords_text(s->query->text, s->ctx->arena, &keywords) != SHOAL_OK ||
+        keywords_in_names(keywords, s->list, s->len, s->ctx->arena, &names) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
+    enum shoal_err rc = SHOAL_OK;
+    for (size_t i = 0; rc == SHOAL_OK && i < WORD_INDEX_FIELDS; i++) {
+        const struct slice field = word_index_fields[i];
+        const bool is_name = slice_is(field, "title") || slice_is(field, WORD_INDEX_PATH);
+        struct query_node node = word_index_query(field, is_name ? names : keywords,
+                                                  (uint32_t)s->len);
+        if (is_name) {
+            node.text.k = 0; /* Only the rarity of a word counts, and not the name's length. */
+        }
+        rc = add_bm25(s, node, is_name ? SIGNAL_NAME : SIGNAL_WORDS,
+                      slice_is(field, "section") ? SECTION_WEIGHT : 1, why);
+    }
+    return rc;
+}
+
+static enum shoal_err measure_overlap(const struct signal_scoring *s)
+{
+    const struct passages_query *q = s->query;
+    struct arena *arena = s->ctx->arena;
+    struct overlap_text *texts = arena_array(arena, s->len, sizeof(*texts));
+    float overlap[PASSAGES_CANDIDATES_MAX];
+    float topic[PASSAGES_CANDIDATES_MAX] = { 0 };
+    if (texts == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < s->len; i++) {
+        const struct passage *p = &s->list[i];
+        texts[i] = (struct overlap_text){ .parts = { p->place, p->section, p->text } };
+    }
+    if (keywords_overlap(q->text, texts, s->len, arena, overlap) != SHOAL_OK ||
+        (q->topic.len > 0 && keywords_overlap(q->topic, texts, s->len, arena, topic) != SHOAL_OK)) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < s->len; i++) {
+        s->list[i].overlap = overlap[i];
+        s->list[i].topic = topic[i];
+    }
+    return SHOAL_OK;
+}
+
+static int compare_falling(const void *a, const void *b)
+{
+    const float x = *(const float *)a;
+    const float y = *(const float *)b;
+    return (x < y) - (x > y);
+}
+
+/* A cosine counts by how far it has come from that of the last neighbour towards 1. A component
+ * that all of an embedder's vectors share does not change this. */
+static void scale_vectors(const struct signal_scoring *s)
+{
+    float cosines[PASSAGES_CANDIDATES_MAX];
+    size_t len = 0;
+    for (size_t i = 0; i < s->len; i++) {
+        cosines[len] = s->list[i].score;
+        len += !s->list[i].is_by_words;
+    }
+    qsort(cosines, len, sizeof(*cosines), compare_falling);
+    const float last = len == 0 ? 1 : cosines[(len < PASSAGES_MAX ? len : PASSAGES_MAX) - 1];
+    if (len == 0 || last >= 1) {
+        return;
+    }
+    const float clarity = sqrtf((cosines[0] - last) / (1 - last));
+    for (struct passage *p = s->list; p < s->list + s->len; p++) {
+        /* A passage without a vector counts as close as any, so its words decide. */
+        const float cosine = p->is_by_words ? cosines[0] : p->score;
+        p->signals[SIGNAL_VECTORS] = clarity * fmaxf(-1, (cosine - last) / (1 - last));
+    }
+}
+
+/* BM25 knows how rare a word is in the collection. The overlap forgives typing errors, and prefers
+ * a passage with all of the words to one that repeats a few. To a model, one version or part number
+ * is like another, so those of the question count on their own. */
+static void scale_words(const struct signal_scoring *s, float weight)
+{
+    float scores[PASSAGES_CANDIDATES_MAX] = { 0 };
+    float best_overlap = 0;
+    float best_name = NAME_SCORE_FULL;
+    bool has_vectors = false;
+    for (size_t i = 0; i < s->len; i++) {
+        scores[i] = s->list[i].signals[SIGNAL_WORDS];
+        best_overlap = fmaxf(best_overlap, s->list[i].overlap);
+        best_name = fmaxf(best_name, s->list[i].signals[SIGNAL_NAME]);
+        has_vectors = has_vectors || s->list[i].signals[SIGNAL_VECTORS] > 0;
+    }
+    qsort(scores, s->len, sizeof(*scores), compare_falling);
+    const float best = scores[0] > 0 ? scores[0] : 1;
+    if (has_vectors) {
+        weight *= (1 - scores[WORDS_RIVAL_RANK - 1] / best) * powf(best_overlap, WORDS_POWER);
+    }
+    for (struct passage *p = s->list; p < s->list + s->len; p++) {
+        const bool has_code = code_is_in(s->query->text, p->text) ||
+                              code_is_in(s->query->text, p->section);
+        p->signals[SIGNAL_WORDS] = weight * (p->signals[SIGNAL_WORDS] / best + p->overlap) / 2 +
+                                   (has_code ? calibration.ranking.code_weight : 0);
+        p->signals[SIGNAL_NAME] *= calibration.ranking.name_weight / best_name;
+    }
+}
+
+/* Gives each candidate's match with the question as source code. *share_out is how much of what the
+ * vectors have found is source code. */
+static enum shoal_err match_code(const struct signal_scoring *s, struct code_match *matches,
+                                 float *share_out)
+{
+    struct words asked;
+    float code = 0;
+    float all = 0;
+    TRY(code_match_words(s->query->text, s->ctx->arena, &asked));
+    for (size_t i = 0; i < s->len; i++) {
+        TRY(code_match_find(&asked, &s->list[i], &matches[i]));
+        const float nearness = fmaxf(0, s->list[i].signals[SIGNAL_VECTORS]) + FLT_EPSILON;
+        code += matches[i].is_code ? nearness : 0;
+        all += nearness;
+    }
+    *share_out = code / all;
+    return SHOAL_OK;
+}
+
+enum shoal_err signals_measure(const struct collection *c, const struct query_context *ctx,
+                               const struct passages_query *q, struct signals_list *found,
+                               struct errbuf *why)
+{
+    const struct signal_scoring s = { c, ctx, q, found->list, found->len };
+    const struct embedder_calibration *embedder = calibration_of_embedder(c->embedder);
+    struct code_match matches[PASSAGES_CANDIDATES_MAX];
+    float code_share = 0;
+    if (s.len == 0) {
+        return SHOAL_OK;
+    }
+    TRY(measure_overlap(&s));
+    TRY(score_words(&s, why));
+    scale_vectors(&s);
+    TRY(match_code(&s, matches, &code_share));
+    /* Source code repeats its words everywhere, and the default rerankers misjudge it. */
+    const float trust = 1 - code_share * (1 - calibration.ranking.source_code_factor);
+    scale_words(&s, trust * embedder->words_weight);
+    found->reranker_weight = trust * embedder->reranker_weight;
+    for (size_t i = 0; i < s.len; i++) {
+        float *signals = s.list[i].signals;
+        signals[SIGNAL_NAME] += powf(matches[i].share, DEFINITION_POWER);
+        for (enum passages_signal k = 0; k < SIGNAL_RERANKER; k++) {
+            signals[k] *= signals_factor(q, k);
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* --- as JSON -------------------------------------------------------------------------------- */
+
+static enum shoal_err take_weight(struct json_reader *r, struct json_value v, void *float_out)
+{
+    double number = 0;
+    if (!json_f64(v, &number) || number < 0 || number > WEIGHT_MAX) {
+        return err_set(r->why, SHOAL_EVALIDATION, "must be a number from 0 to %d", WEIGHT_MAX);
+    }
+    *(float *)float_out = (float)number;
+    return SHOAL_OK;
+}
+
+#define KEY(key, signal) \
+    .name = (key), .take = take_weight, .at = (signal) * sizeof(float), .type = &json_f32_type
+
+static const struct json_key signal_keys[] = {
+    { KEY("vectors", SIGNAL_VECTORS), .description = "The weight of the passage's vector." },
+    { KEY("words", SIGNAL_WORDS),
+      .description = "The weight of the keywords in its text and headings." },
+    { KEY("name", SIGNAL_NAME),
+      .description = "The weight of the path and the title of its document." },
+    { KEY("reranker", SIGNAL_RERANKER), .description = "The weight of the reranker's score." },
+};
+const struct json_type signals_type = { JSON_OBJECT_TYPE(float[SIGNALS], signal_keys) };
+
+enum shoal_err signals_take_weights(struct json_reader *r, struct json_value v, void *out)
+{
+    float given[SIGNALS] = { 1, 1, 1, 1 };
+    const enum shoal_err rc = JSON_READ_CLOSED(r, v, signal_keys, given);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    const float first = fmaxf(given[SIGNAL_VECTORS],
+                              fmaxf(given[SIGNAL_WORDS], given[SIGNAL_NAME]));
+    if (first == 0) {
+        return err_set(r->why, SHOAL_EVALIDATION, "vectors, words or name must be above 0");
+    }
+    float *weights = arena_array(r->arena, SIGNALS, sizeof(*weights));
+    if (weights == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < SIGNALS; i++) {
+        weights[i] = given[i] / fmaxf(first, given[SIGNAL_RERANKER]);
+    }
+    ((struct passages_tuning *)out)->weights = weights;
+    return SHOAL_OK;
+}

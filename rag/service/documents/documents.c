@@ -1,0 +1,241 @@
+/* The operations that store, list, show, check and delete documents. An id may have slashes: they
+ * are escaped in a path, and stand as they are in a body. */
+#include "rag/service/documents/documents.h"
+
+#include "base/scope.h"
+#include "rag/background/source_marks.h"
+#include "rag/backlog.h"
+#include "rag/ingest/documents_readers.h"
+#include "rag/service/documents/plain_id.h"
+#include "rag/service/service_store.h"
+
+/* --- writing ---------------------------------------------------------------------------------- */
+
+/* The settings are in Qdrant's dialect, which only the route of this operation reads. */
+static enum shoal_err refuse_settings(struct json_reader *r, struct json_value v, void *out)
+{
+    (void)v;
+    (void)out;
+    return err_set(r->why, SHOAL_EUNSUPPORTED,
+                   "settings that come by another way than their route");
+}
+
+static const struct json_type settings_type = {
+    .size = sizeof(struct collection_settings),
+    .take = refuse_settings,
+    .schema = "{\"type\":\"object\",\"properties\":{\"embedder\":{\"type\":\"string\"}},"
+              "\"additionalProperties\":true,\"description\":\"The settings of PUT "
+              "/collections/{c}, without vectors.\"}"
+};
+
+static enum shoal_err create(struct call *call, const void *request, void *reply)
+{
+    *(bool *)reply = true;
+    return documents_create(call->gateway, call->names[0], request, &call->ctx, &call->why);
+}
+
+const struct handler create_documents_handler = {
+    .summary = "Creates a collection for documents, with the vectors of an embedder.",
+    .request = &settings_type,
+    .reply = &json_bool_type,
+    .body_is_optional = true,
+    .run = create,
+};
+
+static enum shoal_err find_others(struct call *call, struct documents_request *r)
+{
+    size_t found = 0;
+    for (struct slice rest = r->reuse_from; rest.len > 0;) {
+        const char *slash = memchr(rest.data, '/', rest.len);
+        const size_t len = slash == NULL ? rest.len : (size_t)(slash - rest.data);
+        if (found == DOCUMENTS_OTHERS_MAX) {
+            return err_refuse(&call->why, "reuse_from: at most %d collections",
+                              DOCUMENTS_OTHERS_MAX);
+        }
+        const enum shoal_err rc = call_other_collection(call, slice_make(rest.data, len),
+                                                        &r->others[found], &call->why);
+        if (slash == NULL || (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND)) {
+            return rc;
+        }
+        err_clear(&call->why);
+        found += rc == SHOAL_OK;
+        rest = slice_make(slash + 1, rest.len - len - 1);
+    }
+    return SHOAL_OK;
+}
+
+/* All runs of a call have one id, so a document that one has written is not written again. */
+static enum shoal_err put(struct call *call, const void *request, void *reply)
+{
+    uint8_t op_id[OP_ID_LEN];
+    struct documents_request r = *(const struct documents_request *)request;
+    r.caller = call->caller;
+    r.cache = service_store_cache(call);
+    TRY(find_others(call, &r));
+    TRY(call->peer == service_store_peer
+            ? source_marks_apply(call, &r)
+            : plain_id_check_all(call_strict(call).collection, &r, call->arena));
+    call_write_id(call, op_id);
+    return documents_put(call->gateway, &call->service->ingests, call_strict(call), &r, op_id,
+                         reply);
+}
+
+const struct handler put_documents_handler = {
+    .summary = "Chunks, embeds and stores texts and files, replacing their previous versions.",
+    .request = &documents_put_type,
+    .reply = &documents_stored_type,
+    .in_collection = true,
+    .run = put,
+    .example =
+        "{\"documents\": [{\"id\": \"harbour.md\", \"text\": \"The harbour opens at six.\"}]}",
+};
+
+static enum shoal_err delete_documents(struct call *call, const void *request, void *reply)
+{
+    uint8_t op_id[OP_ID_LEN];
+    struct documents_request r = *(const struct documents_request *)request;
+    r.cache = service_store_cache(call);
+    call_write_id(call, op_id);
+    return documents_delete(call->gateway, call_strict(call), &r, op_id, reply);
+}
+
+const struct handler delete_documents_handler = {
+    .summary = "Deletes documents with all their chunks.",
+    .request = &documents_delete_type,
+    .reply = &documents_deleted_type,
+    .in_collection = true,
+    .run = delete_documents,
+    .example = "{\"documents\": [\"old.md\"]}",
+};
+
+static enum shoal_err set_readers(struct call *call, const void *request, void *reply)
+{
+    const enum shoal_err rc = documents_set_readers(call->gateway, call_strict(call), request,
+                                                    call->drawn_id, reply);
+    return rc == SHOAL_OK ? source_marks_hide(call, request) : rc;
+}
+
+const struct handler set_readers_handler = {
+    .summary = "Changes who may read documents, without embedding them again.",
+    .request = &documents_readers_type,
+    .reply = &documents_changed_type,
+    .in_collection = true,
+    .run = set_readers,
+    .example = "{\"documents\": [\"harbour.md\"], \"readers\": \"everybody\"}",
+};
+
+/* --- reading ---------------------------------------------------------------------------------- */
+
+static enum shoal_err get_backlog(struct call *call, const void *request, void *reply)
+{
+    struct collection *c = NULL;
+    (void)request;
+    call->ctx.latest = true;
+    const enum shoal_err rc = call_collection(call, &c);
+    return rc == SHOAL_OK ? backlog_status(call->gateway, c, &call->ctx, reply) : rc;
+}
+
+const struct handler get_backlog_handler = {
+    .summary = "Reports how many passages are not embedded yet, and the estimated time left.",
+    .reply = &backlog_status_type,
+    .run = get_backlog,
+};
+
+static enum shoal_err check(struct call *call, const void *request, void *reply)
+{
+    return documents_check(call_strict(call), request, reply);
+}
+
+const struct handler check_documents_handler = {
+    .summary = "Checks which documents are stored with the given hashes.",
+    .request = &documents_check_type,
+    .reply = &documents_unchanged_type,
+    .in_collection = true,
+    .run = check,
+    .example = "{\"documents\": [{\"id\": \"harbour.md\", \"hash\": \"1\"}]}",
+};
+
+static enum shoal_err list(struct call *call, const void *request, void *reply)
+{
+    return documents_list(call_strict(call), request, reply);
+}
+
+const struct handler list_documents_handler = {
+    .summary = "Lists a page of the documents that match a filter.",
+    .request = &documents_query_type,
+    .reply = &documents_page_type,
+    .in_collection = true,
+    .run = list,
+    .example = "{\"limit\": 10}",
+};
+
+static enum shoal_err refuse_offset(struct call *call)
+{
+    return err_set(&call->why, SHOAL_EINVAL, "offset: must be the \"next_offset\" of a page");
+}
+
+static enum shoal_err get_documents(struct call *call, const void *request, void *reply)
+{
+    const struct call_options *o = &call->options;
+    struct documents_query q = { .limit = o->limit == 0 ? DOCUMENTS_LIST_DEFAULT : o->limit,
+                                 .has_offset = o->offset.len > 0 };
+    struct collection *c = NULL;
+    (void)request;
+    if (q.has_offset && point_id_parse(o->offset, &q.offset) != SHOAL_OK) {
+        return refuse_offset(call);
+    }
+    const enum shoal_err rc = call_collection(call, &c);
+    return rc == SHOAL_OK ? list(call, &q, reply) : rc;
+}
+
+const struct handler get_documents_handler = {
+    .summary = "Lists a page of the documents.",
+    .reply = &documents_page_type,
+    .run = get_documents,
+};
+
+static enum shoal_err show(struct call *call, const void *request, void *reply)
+{
+    const struct show_request *r = request;
+    struct document_view *view = reply;
+    const enum shoal_err rc = documents_show(call_strict(call), r->document, r->part, view);
+    if (rc != SHOAL_OK || r->skip >= view->chunks_len) {
+        view->chunks_len = 0;
+        return rc;
+    }
+    const size_t rest = view->chunks_len - r->skip;
+    view->chunks += r->skip;
+    view->chunks_len = r->limit > 0 && r->limit < rest ? r->limit : rest;
+    view->chunks_left = rest - view->chunks_len;
+    return SHOAL_OK;
+}
+
+const struct handler show_document_handler = {
+    .summary = "Shows the document that the body names, with the passages of one of its parts.",
+    .request = &show_request_type,
+    .reply = &document_view_type,
+    .in_collection = true,
+    .run = show,
+    .example = "{\"document\": \"harbour.md\"}",
+};
+
+static enum shoal_err get_document(struct call *call, const void *request, void *reply)
+{
+    struct collection *c = NULL;
+    struct point_id part = point_id_num(0);
+    (void)request;
+    if (call->options.offset.len > 0 &&
+        (point_id_parse(call->options.offset, &part) != SHOAL_OK || part.kind != POINT_ID_NUM ||
+         part.value.num > DOCUMENT_PARTS_MAX)) {
+        return refuse_offset(call);
+    }
+    const struct show_request r = { .document = call->names[1], .part = (uint32_t)part.value.num };
+    const enum shoal_err rc = call_collection(call, &c);
+    return rc == SHOAL_OK ? show(call, &r, reply) : rc;
+}
+
+const struct handler get_document_handler = {
+    .summary = "Shows a document with the passages of one of its parts.",
+    .reply = &document_view_type,
+    .run = get_document,
+};

@@ -1,0 +1,27 @@
+/* The operations on documents. Their requests and replies are the structs of
+ * rag/ingest/documents.h, whose JSON is described in documents_json.c.
+ *
+ * Threads: all of this is constant. */
+#ifndef SHOAL_RAG_SERVICE_DOCUMENTS_DOCUMENTS_H
+#define SHOAL_RAG_SERVICE_DOCUMENTS_DOCUMENTS_H
+
+#include "rag/ingest/documents.h"
+#include "server/service/call.h"
+
+struct show_request {
+    struct slice document;
+    uint32_t part;
+    uint32_t skip, limit; /* of the part's passages; a limit of 0 is none */
+};
+
+/* Each of these four reads a struct documents_request. */
+extern const struct json_type documents_put_type, documents_check_type, documents_delete_type,
+    documents_readers_type;
+extern const struct json_type documents_query_type, show_request_type;
+
+extern const struct json_type documents_stored_type, document_outcome_type,
+    documents_unchanged_type;
+extern const struct json_type documents_deleted_type, documents_changed_type; /* a uint64_t */
+extern const struct json_type documents_page_type, document_view_type;
+
+#endif

@@ -1,0 +1,572 @@
+/* The JSON of the operations on documents. */
+#include "base/base64.h"
+#include "base/scope.h"
+#include "extract/extract.h"
+#include "query/readers.h"
+#include "rag/retrieve/passages.h"
+#include "rag/service/documents/documents.h"
+#include "server/service/reply.h"
+#include "server/service/request.h"
+
+#define METADATA_MAX (1u << 20)
+/* With the metadata and the ids of the chunks, an original fits into one payload. */
+#define ORIGINAL_MAX (6u << 20)
+
+/* These are struct slices that hold JSON text. */
+#define KEPT_TYPE(kind) REPLY_RAW("{" JSON_IS(kind) "}")
+static const struct json_type kept_text = { KEPT_TYPE("string") };
+static const struct json_type kept_number = { KEPT_TYPE("integer") };
+static const struct json_type kept_flag = { KEPT_TYPE("boolean") };
+static const struct json_type kept_object = { KEPT_TYPE("object") };
+static const struct json_type kept_file = {
+    /* clang-format off */
+    REPLY_RAW("{" JSON_IS("object") ",\"properties\":{"
+              JSON_PROPERTY("size", JSON_IS("integer"), "In bytes.") ","
+              JSON_PROPERTY("type", JSON_IS("string"), "Its media type.") "}}"),
+    /* clang-format on */
+    .description = "The original file, if it is kept.",
+};
+static const struct json_type kept_objects = {
+    REPLY_RAW("{\"type\":\"array\",\"items\":{\"type\":\"object\"}}"),
+};
+
+/* --- one document of a request ---------------------------------------------------------------- */
+
+static enum shoal_err take_object(struct json_reader *r, struct json_value v, unsigned max,
+                                  struct slice *out)
+{
+    if (json_kind(v) != JSON_OBJECT) {
+        return json_wrong(r, v, "an object");
+    }
+    struct buf text = buf_make(max);
+    (void)json_print(v, &text);
+    const enum shoal_err rc = buf_keep(&text, r->arena, out);
+    return rc != SHOAL_ETOOBIG ? rc : err_set(r->why, rc, "at most %u bytes", max);
+}
+
+static enum shoal_err take_metadata(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    const enum shoal_err rc = take_object(r, v, METADATA_MAX, slice_out);
+    return rc != SHOAL_ETOOBIG ? rc : err_at(r->why, rc, "metadata");
+}
+
+static enum shoal_err take_original(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    return take_object(r, v, ORIGINAL_MAX, slice_out);
+}
+
+static enum shoal_err take_warnings(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    struct json_value one;
+    struct slice line;
+    if (json_kind(v) != JSON_ARRAY) {
+        return json_wrong(r, v, "an array");
+    }
+    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &one);) {
+        if (json_len(v) > EXTRACT_WARNINGS_MAX || !json_string(one, &line) ||
+            line.len > EXTRACT_WARNING_BYTES_MAX) {
+            return err_set(r->why, SHOAL_EINVAL, "must be at most %d strings of at most %d bytes",
+                           EXTRACT_WARNINGS_MAX, EXTRACT_WARNING_BYTES_MAX);
+        }
+    }
+    return json_len(v) == 0 ? SHOAL_OK : json_keep(r, v, slice_out);
+}
+
+static const struct json_type readers_type = {
+    REPLY_RAW("{\"anyOf\":[{\"type\":\"array\",\"items\":{\"type\":\"string\"}},"
+              "{\"type\":\"string\",\"enum\":[" DOCUMENT_EVERYBODY "]}]}"),
+};
+
+/* A document is written in steps, each of which must see what the last has written. */
+static bool locks_out(const struct call *call, struct json_value readers)
+{
+    struct json_value v;
+    struct slice name;
+    if (call == NULL || !caller_obeys_readers(call->caller, call->names[0])) {
+        return false;
+    }
+    for (struct json_iter it = json_iter(readers);
+         json_next(&it, NULL, &v) && json_string(v, &name);) {
+        for (size_t i = 0; i < call->caller->readers_len; i++) {
+            if (slice_equal(name, call->caller->readers[i])) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static enum shoal_err take_readers(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    struct slice *out = slice_out;
+    if (json_string(v, out) && slice_is(*out, "everybody")) {
+        return json_keep(r, v, out);
+    }
+    if (readers_check(v, r->why) != SHOAL_OK) {
+        return SHOAL_EVALIDATION;
+    }
+    if (locks_out(r->context, v)) {
+        return err_set(
+            r->why, SHOAL_EDENIED,
+            "the readers must include the caller, unless its key manages the collection");
+    }
+    *out = SLICE_LIT(READERS_NOBODY);
+    return json_len(v) == 0 ? SHOAL_OK : json_keep(r, v, out);
+}
+
+#define READERS_OF(s) \
+    JSON_TO(struct slice, "readers", s, readers, take_readers), .type = &readers_type
+#define READERS_ARE "Up to 1,000 names, each `user:NAME` or `group:NAME`, or the word `everybody`."
+
+static enum shoal_err take_data(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    struct slice text;
+    return json_string(v, &text) ? base64_decode(text, r->arena, slice_out, r->why)
+                                 : json_wrong(r, v, "a string");
+}
+
+static enum shoal_err take_part(struct json_reader *r, struct json_value v, void *out)
+{
+    struct document_in *d = out;
+    uint64_t part = 0;
+    if (!json_u64(v, &part) || part > DOCUMENT_PARTS_MAX) {
+        return err_set(r->why, SHOAL_EINVAL, "must be a whole number from 0 to %u",
+                       DOCUMENT_PARTS_MAX);
+    }
+    d->part = (uint32_t)part;
+    d->is_part = true;
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_size(struct json_reader *r, struct json_value v, void *u64_out)
+{
+    uint64_t *out = u64_out;
+    return json_u64(v, out) ? SHOAL_OK : json_wrong(r, v, "a whole number of bytes");
+}
+
+static enum shoal_err take_line(struct json_reader *r, struct json_value v, void *u32_out)
+{
+    uint32_t *out = u32_out;
+    uint64_t line = 0;
+    if (!json_u64(v, &line) || line > UINT32_MAX) {
+        return json_wrong(r, v, "a whole number");
+    }
+    *out = (uint32_t)line;
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_pages(struct json_reader *r, struct json_value v, void *out)
+{
+    struct document_in *d = out;
+    d->has_pages = true;
+    return take_line(r, v, &d->pages);
+}
+
+static const struct json_key document_keys[] = {
+    { JSON_TO_TEXT("id", struct document_in, id),
+      .description = "Required; up to 1,024 bytes. It replaces the document with this id." },
+    { JSON_TO_TEXT("hash", struct document_in, hash),
+      .description = "Up to 128 bytes that change with the content; by default a hash of it. A "
+                     "last part needs that of the whole file." },
+    { JSON_TO_TEXT("text", struct document_in, text),
+      .description = "The content. Either this or `data` is given." },
+    { JSON_TO_TEXT("title", struct document_in, title),
+      .description = "It is stored with each chunk." },
+    { JSON_TO_TEXT("type", struct document_in, type),
+      .description =
+          "The type of `text`: `text/plain` (default), `text/markdown` or `text/html`." },
+    { JSON_TO_TEXT("name", struct document_in, name),
+      .description = "The name of the file in `data`, which helps to detect its kind." },
+    { JSON_TO_TEXT("source", struct document_in, source),
+      .description = "The file's address, up to 16,384 bytes. Citations show it." },
+    { JSON_TO(struct slice, "data", struct document_in, data, take_data), .type = &json_slice_type,
+      .description = "The bytes of a file in base64, instead of `text`." },
+    { JSON_TO(struct slice, "metadata", struct document_in, metadata, take_metadata),
+      .type = &kept_object,
+      .description = "Up to 1 MiB, stored with each chunk. Filters find it as `metadata.NAME`." },
+    { READERS_OF(struct document_in),
+      .description = READERS_ARE " By default the stored ones stay." },
+    { JSON_TO(struct slice, "original", struct document_in, original, take_original),
+      .type = &kept_object,
+      .description =
+          "An object of up to 6 MiB that is only stored. A document in parts has none." },
+    { JSON_TO_TEXT("ocr", struct document_in, ocr),
+      .description =
+          "For `data` and `reuse_ocr`: the languages of scans, `auto` or `off`; by default the "
+          "server's." },
+    { JSON_TO_BOOL("reuse_ocr", struct document_in, reuses_ocr),
+      .description = "With `true`, and with `hash` instead of `text`: reuses the OCR result of a "
+                     "stored file with that hash, or fails with `not_found`." },
+    { JSON_TO_TEXT("reader", struct document_in, reader),
+      .description = "How the file was read. The server sets it for `data`." },
+    { JSON_TO(struct slice, "warnings", struct document_in, warnings, take_warnings),
+      .type = &reply_texts_type,
+      .description = "Up to 32 notes on what was not read. The server sets them for `data`." },
+    { JSON_BY("pages", take_pages), .type = &json_u32_type,
+      .description = "The number of the file's pages. The server sets it for `data`." },
+    { JSON_TO(struct slice, "file", struct document_in, file, take_data), .type = &json_slice_type,
+      .description = "The file that `text` was read from, in base64, to keep as the original. With "
+                     "`hash` and no `text`, it is added to the stored version with that hash." },
+    { JSON_TO_BOOL("file_follows", struct document_in, file_follows),
+      .description = "With `true`, `file` is sent later. Until then, `grep` warns." },
+    { JSON_BY("part", take_part), .max = DOCUMENT_PARTS_MAX,
+      .description = "The number of this part, from 0, if the document comes in parts." },
+    { JSON_TO_BOOL("last", struct document_in, is_last),
+      .description = "Whether this is its last part." },
+    { JSON_TO(uint64_t, "size", struct document_in, size, take_size), .type = &json_u64_type,
+      .description = "The file's size in bytes; by default that of the content." },
+    { JSON_TO_U64("modified", struct document_in, modified, 0, UINT64_MAX),
+      .description = "When the file was last changed, in seconds since 1970." },
+    { JSON_TO(uint32_t, "line", struct document_in, line, take_line), .type = &json_u32_type,
+      .description = "The line of the file with which `text` begins." },
+};
+static const struct json_type document_type = {
+    .name = "NewDocument", JSON_OBJECT_TYPE(struct document_in, document_keys)
+};
+
+/* A document that cannot be decoded keeps its problem, since the request may skip errors. */
+static enum shoal_err take_document(struct json_reader *r, struct json_value v, void *out)
+{
+    struct document_in *d = out;
+    struct errbuf why = { 0 };
+    struct json_reader own = {
+        .arena = r->arena, .why = &why, .manner = r->manner, .context = r->context
+    };
+    why.code = JSON_READ_CLOSED(&own, v, document_keys, d);
+    if (why.code == SHOAL_OK) {
+        return SHOAL_OK;
+    }
+    struct errbuf *kept = arena_alloc(r->arena, sizeof(*kept));
+    TRY_ALLOC(kept);
+    *kept = why;
+    d->problem = kept;
+    return SHOAL_OK;
+}
+
+static const struct json_key hashed_keys[] = {
+    { JSON_FIELD("id", struct document_in, id), .description = "The document's id." },
+    { JSON_FIELD("hash", struct document_in, hash),
+      .description = "The hash that it would be stored with." },
+};
+static const struct json_type hashed_type = { JSON_OBJECT_TYPE(struct document_in, hashed_keys) };
+
+static enum shoal_err take_hashed(struct json_reader *r, struct json_value v, void *out)
+{
+    struct document_in *d = out;
+    TRY(JSON_READ_CLOSED(r, v, document_keys, d));
+    return json_len(v) == 2 && d->hash.data != NULL
+               ? document_check_lengths(d, r->why)
+               : err_set(r->why, SHOAL_EINVAL, "must be {\"id\", \"hash\"}");
+}
+
+static enum shoal_err take_id(struct json_reader *r, struct json_value v, void *out)
+{
+    struct document_in *d = out;
+    return json_string(v, &d->id) ? document_check_lengths(d, r->why) : json_wrong(r, v, "an id");
+}
+
+/* --- requests --------------------------------------------------------------------------------- */
+
+static enum shoal_err refuse_body(struct json_reader *r)
+{
+    return err_set(r->why, SHOAL_EINVAL,
+                   "the body must be {\"documents\": [..]}, with a \"shard_key\" if need be");
+}
+
+static enum shoal_err take_list(struct json_reader *r, struct json_value body, json_take_fn *take,
+                                struct documents_request *out)
+{
+    struct json_value list;
+    struct json_value v;
+    if (!json_get(body, "documents", &list) || json_kind(list) != JSON_ARRAY) {
+        return refuse_body(r);
+    }
+    if (json_len(list) > DOCUMENTS_MAX) {
+        return err_set(r->why, SHOAL_ETOOBIG, "%zu documents; send at most %d at a time",
+                       json_len(list), DOCUMENTS_MAX);
+    }
+    struct document_in *documents = arena_array(r->arena, json_len(list), sizeof(*documents));
+    TRY_ALLOC(documents);
+    out->list = documents;
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v); out->len++) {
+        const enum shoal_err rc = take(r, v, &documents[out->len]);
+        if (rc != SHOAL_OK) {
+            return err_at(r->why, rc, "documents[%zu]", out->len);
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* This is the entry for the list that take_list reads. */
+#define DOCUMENTS_OF(of) \
+    JSON_BY("documents", json_take_seen), .type = &(of), .form = JSON_LIST, .required = true
+
+static const struct json_key put_keys[] = {
+    { DOCUMENTS_OF(document_type), .description = "Up to 1,000 documents." },
+    { JSON_TO_U64("files_done", struct documents_request, files_done, 0, UINT64_MAX),
+      .description = "How many files the client has sent so far." },
+    { JSON_TO_U64("files_total", struct documents_request, files_total, 0, UINT64_MAX),
+      .description = "How many it will send. Until then, answers note that more are coming." },
+    { JSON_TO_BOOL("defer", struct documents_request, defers),
+      .description = "With `true`, the reply comes as soon as keyword search finds the documents. "
+                     "They are embedded in the background." },
+    { JSON_TO_TEXT("reuse_from", struct documents_request, reuse_from),
+      .description =
+          "Another collection, whose vectors and OCR results are reused where they match. Up to "
+          "four may be given, each followed by a slash; missing ones are then skipped." },
+    { JSON_TO_BOOL("skip_errors", struct documents_request, skip_errors),
+      .description = "With `true`, a bad document gets an `error` and the others are stored." },
+    { REQUEST_SHARD_KEY },
+};
+
+/* A collection that cannot hold documents is refused first, whatever the body has. */
+static enum shoal_err take_put(struct json_reader *r, struct json_value body, void *out)
+{
+    const struct call *call = r->context;
+    uint32_t space = 0;
+    if (call != NULL) {
+        TRY(passages_space(call->part, &space, r->why));
+    }
+    TRY(take_list(r, body, take_document, out));
+    struct slice unknown = { NULL, 0 };
+    struct json_reader own = { .why = r->why, .manner = r->manner, .ignored = &unknown };
+    TRY(JSON_READ(&own, body, put_keys, out));
+    return unknown.data != NULL ? refuse_body(r) : SHOAL_OK;
+}
+
+const struct json_type documents_put_type = { JSON_OBJECT_TYPE(struct documents_request, put_keys),
+                                              .manner = JSON_OF_SETTINGS, .take = take_put };
+
+static bool has_only_documents(struct json_value body)
+{
+    struct json_value key;
+    return json_len(body) == 1u + json_get(body, "shard_key", &key);
+}
+
+static enum shoal_err take_check(struct json_reader *r, struct json_value body, void *out)
+{
+    return has_only_documents(body) ? take_list(r, body, take_hashed, out) : refuse_body(r);
+}
+
+static const struct json_key check_keys[] = {
+    { DOCUMENTS_OF(hashed_type), .description = "Up to 1,000 documents." }, { REQUEST_SHARD_KEY }
+};
+const struct json_type documents_check_type = { JSON_OBJECT_TYPE(struct documents_request,
+                                                                 check_keys),
+                                                .manner = JSON_OF_SETTINGS, .take = take_check };
+
+static enum shoal_err take_delete(struct json_reader *r, struct json_value body, void *out)
+{
+    return has_only_documents(body) ? take_list(r, body, take_id, out) : refuse_body(r);
+}
+
+static const struct json_key delete_keys[] = {
+    { DOCUMENTS_OF(json_slice_type), .description = "The ids of up to 1,000 documents." },
+    { REQUEST_SHARD_KEY }
+};
+const struct json_type documents_delete_type = { JSON_OBJECT_TYPE(struct documents_request,
+                                                                  delete_keys),
+                                                 .manner = JSON_OF_SETTINGS, .take = take_delete };
+
+static const struct json_key readers_keys[] = {
+    { DOCUMENTS_OF(json_slice_type), .description = "The ids of up to 1,000 documents." },
+    { READERS_OF(struct documents_request), .required = true, .description = READERS_ARE },
+    { REQUEST_SHARD_KEY }
+};
+
+static enum shoal_err take_change(struct json_reader *r, struct json_value body, void *out)
+{
+    const enum shoal_err rc = JSON_READ_CLOSED(r, body, readers_keys, out);
+    return rc == SHOAL_OK ? take_list(r, body, take_id, out) : rc;
+}
+
+const struct json_type documents_readers_type = { JSON_OBJECT_TYPE(struct documents_request,
+                                                                   readers_keys),
+                                                  .manner = JSON_OF_SETTINGS, .take = take_change };
+
+static enum shoal_err take_offset(struct json_reader *r, struct json_value v, void *out)
+{
+    struct documents_query *q = out;
+    q->has_offset = true;
+    return request_take_id(r, v, &q->offset);
+}
+
+static enum shoal_err take_query_ids(struct json_reader *r, struct json_value v, void *out)
+{
+    struct document_ids *ids = &((struct documents_query *)out)->ids;
+    if (json_kind(v) != JSON_ARRAY) {
+        return json_wrong(r, v, "an array of ids");
+    }
+    ids->list = arena_array(r->arena, json_len(v), sizeof(*ids->list));
+    ids->len = 0;
+    enum shoal_err rc = ids->list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    for (struct json_iter it = json_iter(v); rc == SHOAL_OK && json_next(&it, NULL, &v);) {
+        struct document_in d = { 0 };
+        rc = take_id(r, v, &d);
+        ids->list[ids->len++] = d.id;
+    }
+    return rc;
+}
+
+static const struct json_key query_keys[] = {
+    { JSON_TO_U32("limit", struct documents_query, limit, 1, DOCUMENTS_MAX),
+      .description = "The page size; 100 by default." },
+    { JSON_BY("offset", take_offset), .type = &request_id_type,
+      .description = "The `next_offset` of the previous page." },
+    { REQUEST_FILTER("filter", struct documents_query, filter),
+      .description = "Only the documents whose first chunk matches." },
+    { JSON_BY("documents", take_query_ids), .type = &json_slice_type, .form = JSON_LIST,
+      .description = "Only the documents with these ids, instead of `filter` and `offset`." },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type documents_query_type = {
+    JSON_OBJECT_TYPE(struct documents_query, query_keys),
+    .defaults = &(const struct documents_query){ .limit = DOCUMENTS_LIST_DEFAULT },
+};
+
+static const struct json_key show_keys[] = {
+    { JSON_TO_TEXT("document", struct show_request, document), .required = true,
+      .description = "The document's id." },
+    { JSON_TO_U32("offset", struct show_request, part, 0, DOCUMENT_PARTS_MAX),
+      .description = "The part to show; 0 by default." },
+    { JSON_TO_U32("skip", struct show_request, skip, 0, UINT32_MAX),
+      .description = "How many passages of that part are skipped." },
+    { JSON_TO_U32("limit", struct show_request, limit, 1, UINT32_MAX),
+      .description = "The maximum number of passages that are returned; all by default." },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type show_request_type = { JSON_OBJECT_TYPE(struct show_request, show_keys) };
+
+/* --- replies ---------------------------------------------------------------------------------- */
+
+static bool is_stored(const void *outcome)
+{
+    return ((const struct document_outcome *)outcome)->error == NULL;
+}
+
+static const struct json_key outcome_keys[] = {
+    { JSON_FIELD("id", struct document_outcome, id), .if_empty = JSON_LEFT_OUT,
+      .description = "The document's id." },
+    { JSON_FIELD("chunks", struct document_outcome, chunks), .if_empty = JSON_LEFT_OUT,
+      .is_there = is_stored, .description = "How many chunks it has, if it was stored." },
+    { JSON_FIELD("truncated", struct document_outcome, truncated), .if_empty = JSON_LEFT_OUT,
+      .description = "How many of them were too long to be embedded whole." },
+    { JSON_FIELD_AS("warnings", struct document_outcome, warnings, reply_texts_type),
+      .if_empty = JSON_LEFT_OUT, .description = "The parts of the file that could not be read." },
+    { JSON_FIELD_AS("file", struct document_outcome, file, kept_file), .if_empty = JSON_LEFT_OUT },
+    { JSON_FIELD("error", struct document_outcome, error), .if_empty = JSON_LEFT_OUT,
+      .description = "Why it was skipped." },
+    { JSON_FIELD("code", struct document_outcome, code), .if_empty = JSON_LEFT_OUT,
+      .description = "The code of that error." },
+};
+const struct json_type document_outcome_type = {
+    .name = "DocumentOutcome", JSON_OBJECT_TYPE(struct document_outcome, outcome_keys)
+};
+
+static const struct json_key stored_keys[] = {
+    { JSON_FIELD_LIST("documents", struct documents_stored, list, len, document_outcome_type),
+      .description = "The outcome for each document, in the order of the request." },
+    { JSON_FIELD("chunks", struct documents_stored, chunks),
+      .description = "The sum of their chunks." },
+    { JSON_FIELD("tokens", struct documents_stored, tokens),
+      .description = "How many tokens were embedded." },
+    { JSON_FIELD("pending", struct documents_stored, pending), .if_empty = JSON_LEFT_OUT,
+      .description = "How many chunks were left without a vector, with `defer`." },
+};
+const struct json_type documents_stored_type = { JSON_OBJECT_TYPE(struct documents_stored,
+                                                                  stored_keys) };
+
+static const struct json_key unchanged_keys[] = {
+    { JSON_FIELD_LIST("unchanged", struct document_ids, list, len, json_slice_type),
+      .description = "The ids of those that are stored with the given hash." },
+};
+const struct json_type documents_unchanged_type = { JSON_OBJECT_TYPE(struct document_ids,
+                                                                     unchanged_keys) };
+
+static const struct json_key deleted_keys[] = {
+    { JSON_FIELD_BY("deleted", json_u64_type),
+      .description = "How many of the documents existed." }
+};
+const struct json_type documents_deleted_type = { JSON_OBJECT_TYPE(uint64_t, deleted_keys) };
+
+static const struct json_key changed_keys[] = {
+    { JSON_FIELD_BY("changed", json_u64_type),
+      .description = "How many of the documents exist." }
+};
+const struct json_type documents_changed_type = { JSON_OBJECT_TYPE(uint64_t, changed_keys) };
+
+#define KEPT(s, member, of) JSON_FIELD_AS(#member, s, member, of), .if_empty = JSON_LEFT_OUT
+
+static const struct json_key info_keys[] = {
+    { JSON_FIELD("id", struct document_info, id), .description = "The document's id." },
+    { KEPT(struct document_info, tenant, kept_text),
+      .description = "The tenant that has stored it, if the caller sees all points." },
+    { KEPT(struct document_info, title, kept_text), .description = "Its title." },
+    { KEPT(struct document_info, pages, kept_number),
+      .description = "The number of the file's pages." },
+    { KEPT(struct document_info, size, kept_number), .description = "The file's size in bytes." },
+    { KEPT(struct document_info, stored, kept_text),
+      .description = "When it was stored completely." },
+    { KEPT(struct document_info, hash, kept_text), .description = "The hash of its content." },
+    { KEPT(struct document_info, source, kept_text), .description = "The file's address." },
+    { KEPT(struct document_info, metadata, kept_object),
+      .description = "The object that was given." },
+    { KEPT(struct document_info, readers, reply_texts_type),
+      .description = "Its readers. The field is omitted if everybody may read it." },
+    { KEPT(struct document_info, chunks, kept_number), .description = "The number of its chunks." },
+    { KEPT(struct document_info, reader, kept_text), .description = "How the file was read." },
+    { KEPT(struct document_info, warnings, reply_texts_type),
+      .description = "The parts of the file that could not be read." },
+    { KEPT(struct document_info, file, kept_file) },
+    { JSON_FIELD("whole", struct document_info, is_whole),
+      .description = "Whether all its parts have arrived." },
+    { KEPT(struct document_info, original, kept_object),
+      .description = "The object that was given. Lists omit it." },
+};
+static const struct json_type info_type = { .name = "DocumentInfo",
+                                            JSON_OBJECT_TYPE(struct document_info, info_keys) };
+
+static bool has_next(const void *page)
+{
+    return ((const struct documents_page *)page)->has_next;
+}
+
+static const struct json_key page_keys[] = {
+    { JSON_FIELD_LIST("documents", struct documents_page, list, len, info_type),
+      .description = "The documents of this page." },
+    { JSON_FIELD_AS("next_offset", struct documents_page, next, request_id_type),
+      .if_empty = JSON_AS_NULL, .is_there = has_next,
+      .description = "The `offset` of the next page; null after the last." },
+};
+const struct json_type documents_page_type = { .name = "DocumentPage",
+                                               JSON_OBJECT_TYPE(struct documents_page, page_keys) };
+
+static const struct json_key chunk_keys[] = {
+    { KEPT(struct document_chunk, chunk, kept_number),
+      .description = "Its number in the document, from 0." },
+    { KEPT(struct document_chunk, section, kept_text), .description = "The headings above it." },
+    { KEPT(struct document_chunk, text, kept_text), .description = "Its text." },
+    { KEPT(struct document_chunk, page, kept_number),
+      .description = "The page on which it begins, from 1." },
+    { KEPT(struct document_chunk, line, kept_number),
+      .description = "The line on which it begins, from 1." },
+    { KEPT(struct document_chunk, boxes, kept_objects),
+      .description = "The bounding boxes on its pages." },
+    { KEPT(struct document_chunk, ocr, kept_flag), .description = "Whether it was read by OCR." },
+    { KEPT(struct document_chunk, begin, kept_number),
+      .description = "The byte at which it begins in the document's plain text." },
+    { KEPT(struct document_chunk, end, kept_number), .description = "The byte after its end." },
+};
+static const struct json_type chunk_type = { JSON_OBJECT_TYPE(struct document_chunk, chunk_keys) };
+
+static const struct json_key view_keys[] = {
+    { JSON_FIELD_POINTER(NULL, struct document_view, info, info_type), .if_empty = JSON_LEFT_OUT },
+    { JSON_FIELD_LIST("passages", struct document_view, chunks, chunks_len, chunk_type),
+      .description = "The chunks of this part, in their order." },
+    { JSON_FIELD("passages_left", struct document_view, chunks_left), .if_empty = JSON_LEFT_OUT,
+      .description = "How many more passages of this part follow." },
+    { JSON_FIELD("next_offset", struct document_view, next_part), .if_empty = JSON_AS_NULL,
+      .description = "The `offset` of the next part; null after the last." },
+};
+const struct json_type document_view_type = { .name = "Document",
+                                              JSON_OBJECT_TYPE(struct document_view, view_keys) };

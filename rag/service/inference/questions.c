@@ -1,0 +1,535 @@
+/* The operations that search documents by a text and answer questions from them. */
+#include "rag/service/inference/questions.h"
+
+#include "base/json/json_members.h"
+#include "base/json/json_record.h"
+#include "base/scope.h"
+#include "rag/answer/prompt.h"
+#include "rag/context/context.h"
+#include "rag/retrieve/excerpt.h"
+#include "rag/retrieve/signals.h"
+#include "rag/service/documents/source_left_out.h"
+#include "rag/service/inference/models.h"
+#include "rag/service/tools/tool_run.h"
+#include "server/service/request.h"
+#include "server/service/service.h"
+
+#define ANSWER_TOKENS_MAX 100000u
+#define CONTEXT_TOKENS_DEFAULT 2000
+#define CONTEXT_TOKENS_MAX 1000000
+/* A search whose best hit has less relevance tells which files it has not seen. */
+#define MISS_RELEVANCE 0.25F
+
+static enum shoal_err hold_to_strict_mode(struct call *call, uint32_t limit,
+                                          const struct filter *filter)
+{
+    const struct strict_request r = call_strict(call);
+    struct query_search q = { .k = limit, .filter = filter };
+    const enum shoal_err rc = passages_space(r.collection, &q.space, &call->why);
+    return rc == SHOAL_OK ? strict_hold_search(r, &q) : rc;
+}
+
+#define WEIGHTS_KEY(s, tuning)                                                   \
+    JSON_TO(struct passages_tuning, "weights", s, tuning, signals_take_weights), \
+        .type = &signals_type,                                                   \
+        .description = "A factor from 0 to 100 for each signal of the ranking; 1 by default."
+#define DEPTH_KEY(s, depth)                                 \
+    JSON_TO_U32("rerank_depth", s, depth, 1, PASSAGES_MAX), \
+        .description = "How many of the best passages the reranker reads in full."
+#define HIGHLIGHT_KEY(s, member) \
+    JSON_TO_BOOL("highlight", s, member), .description = "Adds an `excerpt` to each passage."
+
+/* --- search_passages -------------------------------------------------------------------------- */
+
+/* Clients of this operation know its refusals without the kind of value that was given instead. */
+static enum shoal_err wrong(struct json_reader *r, const char *wanted)
+{
+    return err_set(r->why, SHOAL_EPARSE, "must be %s", wanted);
+}
+
+static enum shoal_err take_text(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    return json_string(v, slice_out) ? SHOAL_OK : wrong(r, "a string");
+}
+
+static enum shoal_err take_limit(struct json_reader *r, struct json_value v, void *u32_out)
+{
+    uint64_t n = 0;
+    if (!json_u64(v, &n)) {
+        return wrong(r, "a whole number");
+    }
+    *(uint32_t *)u32_out = n < UINT32_MAX ? (uint32_t)n : UINT32_MAX;
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_rerank(struct json_reader *r, struct json_value v, void *out)
+{
+    struct passages_query *q = out;
+    bool rerank = false;
+    if (!json_bool(v, &rerank)) {
+        return wrong(r, "true or false");
+    }
+    q->rerank = rerank ? PASSAGES_RERANK : PASSAGES_RERANK_NOT;
+    return SHOAL_OK;
+}
+
+static const struct json_key search_keys[] = {
+    { JSON_TO(struct slice, "text", struct passages_query, text, take_text),
+      .type = &json_slice_type, .description = "The search text. It is required." },
+    { JSON_TO(uint32_t, "limit", struct passages_query, limit, take_limit), .min = 1,
+      .max = PASSAGES_MAX, .description = "How many passages are returned; 5 by default." },
+    { REQUEST_FILTER("filter", struct passages_query, filter) },
+    { JSON_BY("rerank", take_rerank), .type = &json_bool_type,
+      .description = "With `false`, reranking is skipped. With `true`, the search waits longer for "
+                     "a busy reranker." },
+    { DEPTH_KEY(struct passages_query, tuning.rerank_depth) },
+    { WEIGHTS_KEY(struct passages_query, tuning) },
+    { JSON_TO_BOOL("explain", struct passages_query, explains),
+      .description = "Adds `signals` to each passage." },
+    { HIGHLIGHT_KEY(struct passages_query, highlights) },
+    { REQUEST_SHARD_KEY },
+};
+
+static enum shoal_err take_search(struct json_reader *r, struct json_value body, void *out)
+{
+    return json_kind(body) == JSON_OBJECT
+               ? JSON_READ_CLOSED(r, body, search_keys, out)
+               : err_set(r->why, SHOAL_EPARSE, "the body must be an object with a \"text\"");
+}
+
+static const struct json_type search_type = {
+    JSON_OBJECT_TYPE(struct passages_query, search_keys),
+    .defaults = &(const struct passages_query){ .limit = PASSAGES_DEFAULT, .skips_parts = true },
+    .take = take_search,
+};
+
+static enum shoal_err search_passages(struct call *call, const void *request, void *reply)
+{
+    const struct passages_query *q = request;
+    struct passages_query wide = *q;
+    struct passages *found = reply;
+    wide.limit = q->is_unlimited ? PASSAGES_MAX : q->limit;
+    if (q->rerank == PASSAGES_RERANK_NOT && q->tuning.rerank_depth > 0) {
+        return err_set(&call->why, SHOAL_EVALIDATION,
+                       "rerank_depth: cannot be given if rerank is false");
+    }
+    TRY(hold_to_strict_mode(call, q->is_unlimited ? 1 : q->limit, q->filter));
+    backlog_enter(call->gateway);
+    const enum shoal_err rc = passages_find(call->gateway, call->part, &call->ctx, &wide, found,
+                                            &call->why);
+    backlog_leave(call->gateway);
+    TRY(rc);
+    if (found->len == 0 || found->list[0].relevance < MISS_RELEVANCE) {
+        TRY(source_left_out_warn(call, LEFT_OUT_ALL));
+    }
+    if (q->highlights) {
+        TRY(excerpt_choose_all(q->text, found, call->arena));
+    }
+    char note[BACKLOG_NOTE_MAX];
+    call->coverage = found->coverage;
+    const char *problem = found->rerank_problem.len > 0 ? found->rerank_problem.data : "";
+    if (backlog_note(&found->backlog, note)) {
+        /* If the embedder has failed too, its cause is enough. */
+        if (passages_are_by_words(found)) {
+            problem = "";
+        }
+        return call_warn(call, "%s%s%s", note, problem[0] != '\0' ? " " : "", problem);
+    }
+    return problem[0] != '\0' ? call_warn(call, "%s", problem) : SHOAL_OK;
+}
+
+const struct handler search_passages_handler = {
+    .summary = "Finds the passages of documents that are relevant to a text, by hybrid search and "
+               "reranking.",
+    .request = &search_type,
+    .reply = &passages_type,
+    .in_collection = true,
+    .run = search_passages,
+    .example = "{\"text\": \"opening hours\", \"limit\": 3}",
+};
+
+/* --- get_context ------------------------------------------------------------------------------ */
+
+struct context_request {
+    struct passages_query search; /* The functions that take its members expect it first. */
+    uint32_t max_tokens;
+};
+
+static const struct json_key context_keys[] = {
+    { JSON_FIELD("text", struct context_request, search.text), .required = true,
+      .description = "The question or search text." },
+    { JSON_FIELD("max_tokens", struct context_request, max_tokens), .min = 1,
+      .max = CONTEXT_TOKENS_MAX, .if_empty = JSON_LEFT_OUT,
+      .description = "The budget; 2,000 by default." },
+    { JSON_FIELD("limit", struct context_request, search.limit), .min = 1, .max = PASSAGES_MAX,
+      .if_empty = JSON_LEFT_OUT,
+      .description = "Takes only so many hits, which leaves room for their sections." },
+    { REQUEST_FILTER("filter", struct context_request, search.filter) },
+    { JSON_BY("rerank", take_rerank), .type = &json_bool_type, .description = "As in a search." },
+    { DEPTH_KEY(struct context_request, search.tuning.rerank_depth) },
+    { WEIGHTS_KEY(struct context_request, search.tuning) },
+    { REQUEST_SHARD_KEY },
+};
+
+static enum shoal_err take_context(struct json_reader *r, struct json_value body, void *out)
+{
+    return JSON_READ_CLOSED(r, body, context_keys, out);
+}
+
+static const struct json_type context_request_type = {
+    JSON_OBJECT_TYPE(struct context_request, context_keys),
+    .defaults = &(const struct context_request){ .search.skips_parts = true,
+                                                 .max_tokens = CONTEXT_TOKENS_DEFAULT },
+    .take = take_context,
+};
+
+struct context_reply {
+    struct slice text;
+    uint64_t tokens, left_out;
+    struct passages hits;
+    struct context_text context;
+};
+
+static const struct json_key context_reply_keys[] = {
+    { JSON_FIELD("text", struct context_reply, text),
+      .description = "The numbered passages, the best first, ready for a prompt." },
+    { JSON_FIELD("tokens", struct context_reply, tokens),
+      .description = "The estimated size of that text; at most `max_tokens`." },
+    { JSON_FIELD_ARRAY("passages", struct context_reply, context.passages.list,
+                       context.passages.len, passage_type),
+      .description = "The source of each number. It has the scores and the id of its best hit." },
+    { JSON_FIELD("left_out", struct context_reply, left_out),
+      .description = "How many hits have found no room." },
+    { JSON_FIELD("cut", struct context_reply, context.has_cut), .if_empty = JSON_LEFT_OUT,
+      .description = "The first passage alone exceeds the budget, so only a part of it is given." },
+    { JSON_FIELD("truncated", struct context_reply, hits.truncated), .if_empty = JSON_LEFT_OUT,
+      .description = "The search text was too long to be embedded whole." },
+    { JSON_FIELD_AS("backlog", struct context_reply, hits.backlog, backlog_status_type) },
+};
+static const struct json_type context_reply_type = {
+    .name = "Context", JSON_OBJECT_TYPE(struct context_reply, context_reply_keys)
+};
+
+static enum shoal_err get_context(struct call *call, const void *request, void *reply)
+{
+    const struct context_request *r = request;
+    struct context_reply *out = reply;
+    struct context_text *c = &out->context;
+    struct passages_query q = r->search;
+    q.is_unlimited = q.limit == 0;
+    TRY(search_passages(call, &q, &out->hits));
+    SCOPED(buf_release) struct buf text = buf_make(call->arena->max);
+    *c = (struct context_text){ call->part, &call->ctx, q.filter, q.text,
+                                piece_put,  &call->why, &text,    .tokens_max = r->max_tokens };
+    TRY(context_add_hits(c, out->hits.list, out->hits.len,
+                         q.is_unlimited ? CONTEXT_HITS_FIRST : q.limit, r->max_tokens));
+    c->out = NULL;
+    out->tokens = prompt_count_tokens(buf_slice(&text));
+    out->left_out = c->left_out;
+    if (c->passages.len == 0 && c->left_out > 0) {
+        TRY(call_warn(call, "max_tokens leaves no room for a passage"));
+    }
+    return buf_keep(&text, call->arena, &out->text);
+}
+
+const struct handler get_context_handler = {
+    .summary = "Fills a budget of tokens with the best passages, as numbered text for a prompt.",
+    .request = &context_request_type,
+    .reply = &context_reply_type,
+    .in_collection = true,
+    .run = get_context,
+    .example = "{\"text\": \"When does the harbour open?\", \"max_tokens\": 1000}",
+};
+
+/* --- a question from any front ---------------------------------------------------------------- */
+
+struct relay {
+    struct call *call;
+    service_answer_fn *on_event;
+    void *arg;
+    enum shoal_err rc;
+    bool is_gone;
+};
+
+static bool relay_event(void *arg, const struct answer_event *event)
+{
+    struct relay *r = arg;
+    if (event->kind == ANSWER_DONE && event->answer->abstained) {
+        r->rc = source_left_out_warn(r->call, LEFT_OUT_ALL);
+    }
+    return r->on_event == NULL || r->on_event(r->arg, event);
+}
+
+static bool relay_is_gone(void *arg)
+{
+    struct relay *r = arg;
+    r->is_gone = r->is_gone || call_is_abandoned(r->call);
+    return r->is_gone;
+}
+
+/* Appends the member "instructions" of the collection's metadata. */
+static enum shoal_err put_stored_instructions(struct call *call, struct buf *out)
+{
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    const struct catalog_collection *c = catalog_map_find(m,
+                                                          slice_from_str(call->collection->name));
+    struct json_value v;
+    if (c == NULL || strstr(c->settings, "instructions") == NULL) {
+        return SHOAL_OK;
+    }
+    TRY(json_parse(slice_from_str(c->settings), &doc, NULL));
+    return json_get(json_root(doc), "given", &v) && json_get(v, "metadata", &v)
+               ? buf_append_slice(out, json_string_or(v, "instructions", ""))
+               : SHOAL_OK;
+}
+
+/* Joins the collection's instructions, the system's messages and the request's own. */
+static enum shoal_err join_instructions(struct call *call, struct ask_request *r)
+{
+    SCOPED(buf_release) struct buf text = buf_make(call->arena->max);
+    TRY(put_stored_instructions(call, &text));
+    for (size_t i = 0; i < r->messages_len; i++) {
+        if (slice_is(r->history[i].role, "system") || slice_is(r->history[i].role, "developer")) {
+            (void)buf_append(&text, "\n", text.len > 0);
+            (void)buf_append_slice(&text, r->history[i].content);
+        }
+    }
+    r->has_own_instructions = r->instructions.len > 0;
+    (void)buf_append(&text, "\n", text.len > 0 && r->has_own_instructions);
+    (void)buf_append_slice(&text, r->instructions);
+    return buf_keep(&text, call->arena, &r->instructions);
+}
+
+/* A model that cannot be had is refused, since the answer would silently do without it. */
+static enum shoal_err check_model(struct call *call, struct ask_request *r)
+{
+    struct served_model model;
+    if (r->model.len == 0 || slice_is(r->model, "default")) {
+        r->model = SLICE_LIT("");
+        return SHOAL_OK;
+    }
+    if (r->effort == ASK_EFFORT_QUICK) {
+        return err_set(&call->why, SHOAL_EVALIDATION, "model: cannot be given if effort is quick");
+    }
+    return models_choose(call, MODEL_GENERATOR, r->model, &model);
+}
+
+enum shoal_err service_ask(struct call *call, const struct ask_request *request,
+                           service_answer_fn *on_event, void *arg, struct answer *out)
+{
+    if (request->question.len == 0 || request->question.len > ASK_QUESTION_MAX) {
+        return err_set(&call->why, SHOAL_EVALIDATION, "question: must have 1 to %d bytes",
+                       ASK_QUESTION_MAX);
+    }
+    TRY(hold_to_strict_mode(call, request->limit, request->filter));
+    struct ask_request granted = *request;
+    TRY(check_model(call, &granted));
+    struct tool_run pattern = { .request = call, .question = &granted };
+    granted.wants_trace = call->options.trace;
+    granted.toolbox = tool_run_toolbox(&pattern);
+    granted.cache_key = call_tenant_key(call);
+    granted.tokens_allowed = budget_left(call->ctx.budget, LIMIT_GENERATED_TOKENS);
+    TRY(join_instructions(call, &granted));
+    const uint32_t wanted = request->max_tokens != 0 ? request->max_tokens
+                                                     : PROMPT_ANSWER_TOKENS_DEFAULT;
+    uint32_t tokens = 0;
+    TRY(call_reserve_tokens(call, wanted, &tokens));
+    if (tokens < wanted) {
+        granted.max_tokens = tokens;
+    }
+    granted.tokens_allowed = granted.tokens_allowed > tokens ? granted.tokens_allowed : tokens;
+    struct relay relay = { .call = call, .on_event = on_event, .arg = arg };
+    const struct ask_listener listener = { relay_event, relay_is_gone, &relay };
+    backlog_enter(call->gateway);
+    const enum shoal_err rc = ask_run(call->gateway, &call->service->ingests,
+                                      call_strict(call).collection, &call->ctx, &granted, &listener,
+                                      out, &call->why);
+    backlog_leave(call->gateway);
+    call_settle_tokens(call, out->generation.generated_tokens);
+    if (relay.is_gone) {
+        return err_set(&call->why, SHOAL_ECANCELED, "the client has gone");
+    }
+    TRY(rc);
+    TRY(relay.rc);
+    return granted.instructions.len > 0 && out->step != ANSWER_STEP_WRITE && !out->abstained
+               ? call_warn(call, "%s", ASK_UNINSTRUCTED_TEXT)
+               : SHOAL_OK;
+}
+
+/* --- ask -------------------------------------------------------------------------------------- */
+
+struct ask_body {
+    struct ask_request ask;
+    bool stream;
+};
+
+static enum shoal_err take_question(struct json_reader *r, struct json_value v, void *slice_out)
+{
+    return json_string(v, slice_out) ? SHOAL_OK : json_wrong(r, v, "a text");
+}
+
+/* The user's last message is the question, and those before it are its conversation. */
+static enum shoal_err take_messages(struct json_reader *r, struct json_value list, void *out)
+{
+    struct ask_body *body = out;
+    struct json_value message;
+    size_t i = 0;
+    if (json_kind(list) != JSON_ARRAY) {
+        return json_wrong(r, list, "an array");
+    }
+    struct chat_message *all = arena_array(r->arena, json_len(list) + 1, sizeof(*all));
+    TRY_ALLOC(all);
+    body->ask.history = all;
+    body->ask.messages_len = json_len(list);
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &message); i++) {
+        if (!json_get_string(message, "role", &all[i].role) ||
+            !json_get_string(message, "content", &all[i].content)) {
+            return json_at_index(r, err_set(r->why, SHOAL_EINVAL, "wants a role and a content"), i);
+        }
+        if (slice_is(all[i].role, "user")) {
+            body->ask.history_len = i;
+            body->ask.question = all[i].content;
+        }
+    }
+    return SHOAL_OK;
+}
+
+static const char *const effort_words[] = { "auto", "quick", "thorough", NULL };
+static const struct json_type effort_type = { JSON_WORD_TYPE(effort_words) };
+static const struct json_words efforts = { "\"quick\", \"auto\" or \"thorough\"", effort_words, 3 };
+
+static const struct json_key message_keys[] = {
+    { .name = "role", .type = &json_slice_type, .description = "`user`, `assistant` or `system`." },
+    { .name = "content", .type = &json_slice_type, .description = "The message's text." },
+};
+static const struct json_type message_type = { JSON_OBJECT_TYPE(struct ask_body, message_keys) };
+
+static enum shoal_err take_number(struct json_reader *r, struct json_value v, void *u32_out)
+{
+    uint64_t n = 0;
+    if (!json_u64(v, &n)) {
+        return json_wrong(r, v, "a whole number");
+    }
+    if (n > r->key->max) {
+        return err_set(r->why, SHOAL_EVALIDATION, "must be at most %u", (unsigned)r->key->max);
+    }
+    *(uint32_t *)u32_out = (uint32_t)n;
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_temperature(struct json_reader *r, struct json_value v, void *float_out)
+{
+    double number = 0;
+    if (!json_f64(v, &number) || number < 0 || number > 2) {
+        return json_wrong(r, v, "a number from 0 to 2");
+    }
+    *(float *)float_out = (float)number;
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_given_limit(struct json_reader *r, struct json_value v, void *out)
+{
+    struct ask_body *body = out;
+    body->ask.has_limit = true;
+    return take_number(r, v, &body->ask.limit);
+}
+
+#define TO_NUMBER(key, member, most) \
+    JSON_TO(uint32_t, key, struct ask_body, member, take_number), .max = (most)
+
+static const struct json_key ask_keys[] = {
+    { JSON_TO(struct slice, "question", struct ask_body, ask.question, take_question),
+      .type = &json_slice_type,
+      .description = "Up to 8,192 bytes. Either this or `messages` must be given." },
+    { JSON_BY("messages", take_messages), .type = &message_type, .form = JSON_LIST,
+      .description = "A conversation that ends with the question." },
+    { JSON_TO(enum ask_effort, "effort", struct ask_body, ask.effort, json_take_word),
+      .of = &efforts, .type = &effort_type,
+      .description =
+          "When a language model writes the answer. `quick`: never. `auto`, the default: unless a "
+          "short fact or a calculation is verified, if the model has the answer mode `passages` or "
+          "`tools`. `thorough`: also then, and in any mode. A small model rewrites no code, steps, "
+          "lists or calculations. A capable one has tools, for 4 rounds or with `thorough` for "
+          "8." },
+    { JSON_TO(struct slice, "instructions", struct ask_body, ask.instructions, take_question),
+      .type = &json_slice_type,
+      .description = "Instructions for the language model. They follow the `instructions` in the "
+                     "collection's metadata, and any system messages." },
+    { JSON_TO(struct slice, "model", struct ask_body, ask.model, take_question),
+      .type = &json_slice_type,
+      .description = "A language model or an alias, instead of the default one." },
+    { JSON_BY("limit", take_given_limit), .min = 1, .max = PASSAGES_MAX,
+      .description =
+          "How many passages are retrieved; by default 5, and up to 40 for a capable model." },
+    { TO_NUMBER("max_tokens", ask.max_tokens, ANSWER_TOKENS_MAX),
+      .description = "The maximum number of tokens to generate; by default, and with 0, 2,048 for "
+                     "a capable model, otherwise 512, or 96 for a small model at a worker. A "
+                     "provider's reasoning tokens do not count." },
+    { TO_NUMBER("seed", ask.seed, UINT32_MAX),
+      .description = "The language model's sampling seed; 0 by default." },
+    { JSON_TO_BOOL("stream", struct ask_body, stream),
+      .description = "Sends the answer as server-sent events." },
+    { REQUEST_FILTER("filter", struct ask_body, ask.filter) },
+    { DEPTH_KEY(struct ask_body, ask.tuning.rerank_depth) },
+    { WEIGHTS_KEY(struct ask_body, ask.tuning) },
+    { HIGHLIGHT_KEY(struct ask_body, ask.highlights) },
+    { JSON_TO(float, "temperature", struct ask_body, ask.temperature, take_temperature),
+      .type = &json_f32_type,
+      .description = "The language model's sampling temperature, from 0 to 2; 0 by default." },
+    { REQUEST_SHARD_KEY },
+};
+
+static enum shoal_err take_ask(struct json_reader *r, struct json_value body, void *out)
+{
+    return json_kind(body) == JSON_OBJECT
+               ? JSON_READ_CLOSED(r, body, ask_keys, out)
+               : err_set(r->why, SHOAL_EINVAL, "the body must be an object with a \"question\"");
+}
+
+static const struct json_type ask_type = {
+    JSON_OBJECT_TYPE(struct ask_body, ask_keys),
+    .manner = JSON_OF_SETTINGS,
+    .defaults = &(const struct ask_body){ .ask.limit = PASSAGES_DEFAULT },
+    .take = take_ask,
+};
+
+struct emitter {
+    struct call *call;
+    struct answer *answer;
+    enum shoal_err rc;
+};
+
+static bool emit(void *arg, const struct answer_event *event)
+{
+    struct emitter *e = arg;
+    if (event->kind == ANSWER_DONE) {
+        e->answer->hint = models_take_hint(e->call);
+        e->answer->warning = e->call->warning;
+    }
+    e->rc = call_emit(e->call, event);
+    return e->rc == SHOAL_OK;
+}
+
+/* A client that stops listening to the events is no failure of the call. */
+static enum shoal_err ask(struct call *call, const void *request, void *reply)
+{
+    const struct ask_body *body = request;
+    struct emitter e = { .call = call, .answer = reply };
+    const bool streams = body->stream || call->wants_events;
+    const enum shoal_err rc = service_ask(call, &body->ask, streams ? emit : NULL, &e, reply);
+    if (rc == SHOAL_OK && !streams && call->method != NULL) { /* A tool of MCP would drop it. */
+        e.answer->hint = models_take_hint(call);
+    }
+    return e.rc != SHOAL_OK && e.rc != SHOAL_ECANCELED ? e.rc : rc;
+}
+
+const struct handler ask_handler = {
+    .summary = "Answers a question from the documents, with citations, or abstains.",
+    .request = &ask_type,
+    .reply = &answer_type,
+    .event = &answer_event_type,
+    .in_collection = true,
+    .run = ask,
+    .example = "{\"question\": \"When does the harbour open?\"}",
+};
