@@ -5,7 +5,7 @@
 #include "base/json/json_literal.h"
 #include "base/patience.h"
 #include "base/scope.h"
-#include "sync/shard_key.h"
+#include "base/shard_key.h"
 #include "text/render_html.h"
 
 #include <assert.h>

@@ -2,7 +2,7 @@
 
 #include "base/json/json_literal.h"
 #include "base/scope.h"
-#include "sync/shard_key.h"
+#include "base/shard_key.h"
 
 #include <time.h>
 

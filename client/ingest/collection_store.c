@@ -2,8 +2,8 @@
 
 #include "base/json/json_literal.h"
 #include "base/scope.h"
+#include "base/shard_key.h"
 #include "client/handle.h"
-#include "sync/shard_key.h"
 
 #define BODY_MAX (1u << 20)
 

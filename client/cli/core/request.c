@@ -1,9 +1,9 @@
 #include "client/cli/core/request.h"
 
+#include "base/shard_key.h"
 #include "base/zone.h"
 #include "client/cli/core/options.h"
 #include "client/handle.h"
-#include "sync/shard_key.h"
 
 #include <assert.h>
 #include <stdio.h>

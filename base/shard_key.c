@@ -1,4 +1,4 @@
-#include "sync/shard_key.h"
+#include "base/shard_key.h"
 
 #include <errno.h>
 #include <stdlib.h>

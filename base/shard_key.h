@@ -1,6 +1,6 @@
 /* Shard key: how one that was given as a text stands in a request. */
-#ifndef SHOAL_SYNC_SHARD_KEY_H
-#define SHOAL_SYNC_SHARD_KEY_H
+#ifndef SHOAL_BASE_SHARD_KEY_H
+#define SHOAL_BASE_SHARD_KEY_H
 
 #include "base/json/json_literal.h"
 
