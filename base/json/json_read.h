@@ -2,16 +2,16 @@
  * refusal says what is wrong and where.
  *
  *     static const struct json_key keys[] = {
- *         { JSON_TO_U32("limit", struct page, limit, 1, PAGE_MAX) },
- *         { JSON_TO_TEXT("name", struct page, name), .required = true },
+ *         { JSON_FIELD_OPT("limit", struct page, limit), .min = 1, .max = PAGE_MAX },
+ *         { JSON_FIELD("name", struct page, name), .required = true },
  *         { JSON_BY("offset", take_offset) },
  *     };
  *     rc = JSON_READ(r, v, keys, &page);
  *
- * Each value is read by a taker. JSON_TO_.. entries have one that fills the member they name; the
- * taker of a JSON_BY entry is given the whole struct. A taker says what is wrong with its value,
- * and its caller adds the place of the value, so that the place grows from the inside: first "id:
- * value -1 ..", then "[3]: id: value -1 ..", then "points[3]: id: value -1 ..".
+ * A JSON_FIELD entry (base/json/json_type.h) is read by its type, or by a taker that fills its
+ * member; the taker of a JSON_BY entry is given the whole struct. A taker says what is wrong with
+ * its value, and its caller adds the place of the value, so that the place grows from the inside:
+ * first "id: value -1 ..", then "[3]: id: value -1 ..", then "points[3]: id: value -1 ..".
  *
  * A null counts as not given: clients send nulls for everything they do not use.
  *
@@ -92,26 +92,8 @@ struct json_key {
 /* The member's offset. Does not compile when the member is of another type. */
 #define JSON_PLACE(type, s, member) (offsetof(s, member) + _Generic(((s *)0)->member, type : 0u))
 
-/* A whole number from `least` to `most`. */
-#define JSON_TO_U32(key, s, member, least, most)                                                 \
-    .name = (key), .take = json_take_u32, .at = JSON_PLACE(uint32_t, s, member), .min = (least), \
-    .max = (most)
-#define JSON_TO_U64(key, s, member, least, most)                                                 \
-    .name = (key), .take = json_take_u64, .at = JSON_PLACE(uint64_t, s, member), .min = (least), \
-    .max = (most)
-#define JSON_TO_BOOL(key, s, member) \
-    .name = (key), .take = json_take_bool, .at = JSON_PLACE(bool, s, member)
-/* A string, as a struct slice that lives as long as the document. */
-#define JSON_TO_TEXT(key, s, member) \
-    .name = (key), .take = json_take_text, .at = JSON_PLACE(struct slice, s, member)
-/* A number; SHOAL_EVALIDATION when it does not fit a float. */
-#define JSON_TO_F32(key, s, member) \
-    .name = (key), .take = json_take_f32, .at = JSON_PLACE(float, s, member)
 /* Any value, by a taker that is given the whole struct. */
 #define JSON_BY(key, taker) .name = (key), .take = (taker)
-/* Any value, by a taker that fills a member of this type. */
-#define JSON_TO(type, key, s, member, taker) \
-    .name = (key), .take = (taker), .at = JSON_PLACE(type, s, member)
 
 /* Reads every member of the object. SHOAL_EPARSE or SHOAL_EINVAL, depending on the manner: `v` is
  * no object, or a required key is missing. Otherwise what a taker returned. */

@@ -9,8 +9,8 @@
  *
  *     const struct json_type hit_type = {
  *         .name = "Hit",
- *         JSON_MEMBERS({ JSON_HAS("id", JSON_ANY_OF(&json_u64_type, &json_slice_type)) },
- *                      { JSON_MAY_HAVE("tags", JSON_ARRAY_OF(&json_slice_type)) }),
+ *         JSON_MEMBERS({ JSON_FIELD_BY("id", *JSON_ANY_OF(&json_u64_type, &json_slice_type)) },
+ *                      { JSON_FIELD_BY_OPT("tags", *JSON_ARRAY_OF(&json_slice_type)) }),
  *     };
  *
  * Threads: components belong to one thread. */
@@ -60,9 +60,5 @@ extern const struct json_type json_object_type; /* with any members */
 #define JSON_ARRAY_OF(of) JSON_TYPE(.items = (of))
 #define JSON_MAP_OF(of) JSON_TYPE(.values = (of))
 #define JSON_ENUM(...) JSON_TYPE(.words = JSON_NAMES(__VA_ARGS__))
-
-/* Members of a struct json_key. */
-#define JSON_HAS(key, of) .name = (key), .type = (of)
-#define JSON_MAY_HAVE(key, of) JSON_HAS(key, of), .if_empty = JSON_LEFT_OUT
 
 #endif

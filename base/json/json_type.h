@@ -9,8 +9,8 @@
  *
  * The JSON_FIELD entries below serve every direction. json_type_read reads a request strictly, and
  * base/json/json_codec.h reads a stored record or a peer's message leniently. In a request, a key
- * is either `required` or JSON_LEFT_OUT. A value with rules of its own has a taker
- * (base/json/json_read.h), and names its type in `.type` unless the taker is a standard one.
+ * is either `required` or JSON_LEFT_OUT, as JSON_FIELD_OPT makes it. A value with rules of its own
+ * has a taker in `.take` (base/json/json_read.h), and is optional unless it is `required`.
  *
  * Threads: types are constant. */
 #ifndef SHOAL_BASE_JSON_JSON_TYPE_H
@@ -108,10 +108,14 @@ extern const struct json_type json_time_type;  /* a uint64_t of seconds since 19
                 const char **: &json_str_type,                   \
                 char **: &json_str_type,                         \
                 char(*)[sizeof(((s *)0)->member)]: &json_chars_type)
+/* As JSON_FIELD, for a member that a request may lack and that is not written when empty. */
+#define JSON_FIELD_OPT(key, s, member) JSON_FIELD(key, s, member), .if_empty = JSON_LEFT_OUT
 /* A member of the given type. */
 #define JSON_FIELD_AS(key, s, member, of) .name = (key), JSON_MEMBER_OF(s, member), .type = &(of)
-/* A value that is made of the whole struct, by a type that is given that struct. */
+/* A value that is made of the whole struct, by a type that is given that struct; or one that is
+ * only described, because other code reads and writes it. */
 #define JSON_FIELD_BY(key, of) .name = (key), .type = &(of)
+#define JSON_FIELD_BY_OPT(key, of) JSON_FIELD_BY(key, of), .if_empty = JSON_LEFT_OUT
 /* A pointer to a value. NULL is empty. */
 #define JSON_FIELD_POINTER(key, s, member, of) \
     JSON_FIELD_AS(key, s, member, of), .form = JSON_POINTER

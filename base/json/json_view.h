@@ -23,20 +23,22 @@
 
 /* A member that is always this JSON text. */
 #define JSON_CONSTANT(key, schema, json) \
-    JSON_HAS(key, schema), .put = json_put_constant, .of = (json)
+    JSON_FIELD_BY(key, *(schema)), .put = json_put_constant, .of = (json)
 #define JSON_ALWAYS_NULL(key) JSON_CONSTANT(key, &json_null_type, "null")
 
 /* An object of further members of the same struct. */
-#define JSON_GROUP(key, list) JSON_HAS(key, JSON_TYPE(JSON_KEYS(list)))
+#define JSON_GROUP(key, list) JSON_FIELD_BY(key, *JSON_TYPE(JSON_KEYS(list)))
 
 /* A member that a function writes, which is given the whole struct. */
 typedef void json_write_fn(struct json_writer *w, const void *object);
-#define JSON_COMPUTED(key, schema, write) \
-    JSON_HAS(key, schema), .put = json_put_computed, .of = ((json_write_fn *const[]){ write })
+#define JSON_COMPUTED(key, schema, write)                    \
+    JSON_FIELD_BY(key, *(schema)), .put = json_put_computed, \
+                                   .of = ((json_write_fn *const[]){ write })
 
 /* A member that is written by one type, and described by another. It is empty if it is zeroed. */
-#define JSON_FIELD_DESCRIBED(key, s, member, written, schema) \
-    JSON_HAS(key, schema), JSON_MEMBER_OF(s, member), .put = json_put_described, .of = (written)
+#define JSON_FIELD_DESCRIBED(key, s, member, written, schema)                            \
+    JSON_FIELD_BY(key, *(schema)), JSON_MEMBER_OF(s, member), .put = json_put_described, \
+                                                              .of = (written)
 
 /* These leave a row out, or make it null, unless this bool of the struct is true. They do not go
  * with JSON_FIELD_LIST and its kin, whose `len_at` they use. */
@@ -51,9 +53,9 @@ struct json_rows {
 typedef void json_rows_fn(const struct json_rows *out, const void *object);
 
 #define JSON_FIELD_ROWS(key, each, row) \
-    JSON_HAS(key, JSON_ARRAY_OF(row)), .put = json_put_rows, .of = JSON_ROWS_OF(each)
+    JSON_FIELD_BY(key, *JSON_ARRAY_OF(row)), .put = json_put_rows, .of = JSON_ROWS_OF(each)
 #define JSON_FIELD_MAP(key, each, row) \
-    JSON_HAS(key, JSON_MAP_OF(row)), .put = json_put_rows, .of = JSON_ROWS_OF(each)
+    JSON_FIELD_BY(key, *JSON_MAP_OF(row)), .put = json_put_rows, .of = JSON_ROWS_OF(each)
 
 /* The first gives an element of an array, and the others give a member of a map. The value is
  * written at once, so it may be a local variable. */

@@ -51,9 +51,8 @@ static const struct json_type confidence_type = {
     .write = write_confidence
 };
 
-#define COUNT(member, most)                                                             \
-    JSON_TO_U32(#member, struct alias_target, member, 1, most), .type = &json_u32_type, \
-                                                                .if_empty = JSON_LEFT_OUT
+#define COUNT(member, most) \
+    JSON_FIELD_OPT(#member, struct alias_target, member), .min = 1, .max = (most)
 
 static const struct json_key target_keys[] = {
     { JSON_FIELD("model", struct alias_target, model), .take = take_model, .required = true,

@@ -15,12 +15,12 @@ static enum shoal_err take_way(struct json_reader *r, struct json_value v, void 
     return json_wrong(r, v, "\"sentence\", \"passages\" or \"tools\"");
 }
 
+/* With a taker, a request may lack what is always written. */
 #define NUMBER(member) \
-    JSON_TO_U32(#member, struct model_check, member, 0, UINT32_MAX), .type = &json_u32_type
+    JSON_FIELD(#member, struct model_check, member), .take = json_take_u32, .max = UINT32_MAX
 
 static const struct json_key check_keys[] = {
-    { JSON_TO(enum model_way, "way", struct model_check, way, take_way), .type = &way_type,
-      .required = true,
+    { JSON_FIELD_AS("way", struct model_check, way, way_type), .take = take_way, .required = true,
       .description = "The answer mode, which determines how much the model writes." },
     { NUMBER(weights), .description = "A hash of the weights to which this applies; 0 means any. "
                                       "By default it is that of the model, which must be served." },

@@ -3,9 +3,9 @@
 #include <string.h>
 #include <strings.h>
 
-#define PRICE(member)                                                              \
-    JSON_TO(uint64_t, #member, struct model_price, member, money_take_millionths), \
-        .type = &money_millionths_type
+#define PRICE(member)                                                          \
+    JSON_FIELD_AS(#member, struct model_price, member, money_millionths_type), \
+        .take = money_take_millionths
 
 static const struct json_key price_keys[] = {
     { PRICE(input), .required = true, .description = "The price per million input tokens." },

@@ -9,10 +9,9 @@
 #define ITEMS_MAX 4096
 #define REUSED_MAX 4 /* as put_documents */
 #define INTERVAL_S_MAX (30U * 24 * 3600)
-#define TEXT(key, s, member) \
-    JSON_TO(const char *, key, s, member, take_line), .type = &json_str_type
+#define TEXT(key, s, member) JSON_FIELD(key, s, member), .take = take_line
 #define LINES(key, member) \
-    JSON_TO(const char *, key, struct source_settings, member, take_lines), .type = &texts_type
+    JSON_FIELD_AS(key, struct source_settings, member, texts_type), .take = take_lines
 
 static enum shoal_err take_line(struct json_reader *r, struct json_value v, void *out)
 {
@@ -106,8 +105,8 @@ static const struct json_type readers_type = {
 static const struct json_key rule_keys[] = {
     { TEXT("path", struct source_rule, path), .required = true,
       .description = "A pattern as in .gitignore, but always from the top of the source." },
-    { JSON_TO(struct slice, "readers", struct source_rule, readers, take_readers),
-      .type = &readers_type, .required = true,
+    { JSON_FIELD_AS("readers", struct source_rule, readers, readers_type), .take = take_readers,
+      .required = true,
       .description = "Names such as `user:ada` and `group:sales`, or `everybody`." },
 };
 static const struct json_type rule_type = { JSON_OBJECT_TYPE(struct source_rule, rule_keys) };
@@ -157,23 +156,23 @@ static const struct json_key settings_keys[] = {
       .description = "The tenant that owns the documents." },
     { TEXT("ocr", struct source_settings, ocr),
       .description = "The languages of scans, `auto` or `off`." },
-    { JSON_TO_BOOL("originals", struct source_settings, originals),
+    { JSON_FIELD_OPT("originals", struct source_settings, originals),
       .description = "The collection also keeps the files." },
-    { JSON_TO_BOOL("tracked", struct source_settings, reads_tracked),
+    { JSON_FIELD_OPT("tracked", struct source_settings, reads_tracked),
       .description = "The files of a folder that Git tracks are read even if they are hidden or a "
                      ".gitignore matches them, and secret files are skipped." },
-    { JSON_TO_U32("interval_seconds", struct source_settings, interval_s, 1, INTERVAL_S_MAX),
-      .description = "The time between two listings." },
-    { JSON_TO_BOOL("mirror", struct source_settings, mirror),
+    { JSON_FIELD_OPT("interval_seconds", struct source_settings, interval_s), .min = 1,
+      .max = INTERVAL_S_MAX, .description = "The time between two listings." },
+    { JSON_FIELD_OPT("mirror", struct source_settings, mirror),
       .description = "All other documents of the collection are deleted." },
     { JSON_BY("paths", take_paths), .type = &paths_type,
       .description = "A mirror of a folder has only these, and its ids begin with them." },
-    { JSON_TO_BOOL("escaped", struct source_settings, is_escaped),
+    { JSON_FIELD_OPT("escaped", struct source_settings, is_escaped),
       .description = "`paths` and their address are percent-encoded, so they may have any bytes." },
-    { JSON_TO(const char *, "reuse_from", struct source_settings, reuse_from, take_collections),
-      .type = &texts_type,
+    { JSON_FIELD_AS("reuse_from", struct source_settings, reuse_from, texts_type),
+      .take = take_collections,
       .description = "Up to four collections, whose vectors and scans are used where they fit." },
-    { JSON_TO_BOOL("on_demand", struct source_settings, on_demand),
+    { JSON_FIELD_OPT("on_demand", struct source_settings, on_demand),
       .description = "For a single server: after each start the source is idle until it is used." },
 };
 

@@ -94,12 +94,12 @@ struct action {
 
 /* Two names, or one. */
 static const struct json_key create_keys[] = {
-    { JSON_TO_TEXT("alias_name", struct action, alias) },
-    { JSON_TO_TEXT("collection_name", struct action, other) },
+    { JSON_FIELD_OPT("alias_name", struct action, alias) },
+    { JSON_FIELD_OPT("collection_name", struct action, other) },
 };
 static const struct json_key rename_keys[] = {
-    { JSON_TO_TEXT("old_alias_name", struct action, alias) },
-    { JSON_TO_TEXT("new_alias_name", struct action, other) },
+    { JSON_FIELD_OPT("old_alias_name", struct action, alias) },
+    { JSON_FIELD_OPT("new_alias_name", struct action, other) },
 };
 
 static enum shoal_err take_create(struct json_reader *r, struct json_value v, void *action_out)

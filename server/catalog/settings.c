@@ -373,14 +373,15 @@ enum shoal_err settings_print(const struct collection_settings *s, struct buf *o
 
 /* What Shoal itself has added to the given settings. A refusal does not name its key. */
 static const struct json_key own_keys[] = {
-    { JSON_TO(struct slice, "access_rules", struct collection_settings, access.rules,
-              settings_take_json) },
-    { JSON_TO(struct slice, "access_stamps", struct collection_settings, access.stamps,
-              settings_take_json) },
-    { JSON_TO(struct slice, "access_marks", struct collection_settings, access.marks,
-              settings_take_json) },
-    { JSON_TO_U64("created_s", struct collection_settings, created_s, 1, UINT64_MAX) },
-    { JSON_TO_U64("copier", struct collection_settings, copier, 1, UINT64_MAX) },
+    { JSON_FIELD("access_rules", struct collection_settings, access.rules),
+      .take = settings_take_json },
+    { JSON_FIELD("access_stamps", struct collection_settings, access.stamps),
+      .take = settings_take_json },
+    { JSON_FIELD("access_marks", struct collection_settings, access.marks),
+      .take = settings_take_json },
+    { JSON_FIELD_OPT("created_s", struct collection_settings, created_s), .min = 1,
+      .max = UINT64_MAX },
+    { JSON_FIELD_OPT("copier", struct collection_settings, copier), .min = 1, .max = UINT64_MAX },
     { JSON_KEEP_TEXT("backlog_key", struct collection_settings, backlog_key) },
 };
 

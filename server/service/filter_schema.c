@@ -4,12 +4,12 @@
 
 /* A filter refuses unknown keys at every level. */
 #define CLOSED(...) JSON_TYPE(.is_closed = true, JSON_MEMBERS(__VA_ARGS__))
-#define BOUNDS(of)                                                     \
-    { JSON_MAY_HAVE("lt", of), .description = "Less than this." },     \
-        { JSON_MAY_HAVE("lte", of), .description = "At most this." },  \
-        { JSON_MAY_HAVE("gt", of), .description = "More than this." }, \
-    {                                                                  \
-        JSON_MAY_HAVE("gte", of), .description = "At least this."      \
+#define BOUNDS(of)                                                          \
+    { JSON_FIELD_BY_OPT("lt", *of), .description = "Less than this." },     \
+        { JSON_FIELD_BY_OPT("lte", *of), .description = "At most this." },  \
+        { JSON_FIELD_BY_OPT("gt", *of), .description = "More than this." }, \
+    {                                                                       \
+        JSON_FIELD_BY_OPT("gte", *of), .description = "At least this."      \
     }
 
 const struct json_type filter_path_type = {
@@ -27,20 +27,20 @@ static const struct json_type values_type = {
 };
 
 static const struct json_key match_keys[] = {
-    { JSON_MAY_HAVE("value", JSON_ANY_OF(&json_slice_type, &integer_type, &json_bool_type)),
+    { JSON_FIELD_BY_OPT("value", *JSON_ANY_OF(&json_slice_type, &integer_type, &json_bool_type)),
       .description = "A value equals this one, and has its type." },
-    { JSON_MAY_HAVE("any", &values_type), .description = "A value is among these." },
-    { JSON_MAY_HAVE("except", &values_type), .description = "A value is not among these." },
-    { JSON_MAY_HAVE("prefix", &json_slice_type),
+    { JSON_FIELD_BY_OPT("any", values_type), .description = "A value is among these." },
+    { JSON_FIELD_BY_OPT("except", values_type), .description = "A value is not among these." },
+    { JSON_FIELD_BY_OPT("prefix", json_slice_type),
       .description = "A string begins with these bytes." },
-    { JSON_MAY_HAVE("substring", &json_slice_type),
+    { JSON_FIELD_BY_OPT("substring", json_slice_type),
       .description = "A string contains these bytes." },
-    { JSON_MAY_HAVE("glob", &json_slice_type),
+    { JSON_FIELD_BY_OPT("glob", json_slice_type),
       .description =
           "A path or a folder above it matches these gitignore patterns, ignoring case." },
-    { JSON_MAY_HAVE("text", &json_slice_type), .description = "All of these words." },
-    { JSON_MAY_HAVE("text_any", &json_slice_type), .description = "One of these words." },
-    { JSON_MAY_HAVE("phrase", &json_slice_type), .description = "These words in this order." },
+    { JSON_FIELD_BY_OPT("text", json_slice_type), .description = "All of these words." },
+    { JSON_FIELD_BY_OPT("text_any", json_slice_type), .description = "One of these words." },
+    { JSON_FIELD_BY_OPT("phrase", json_slice_type), .description = "These words in this order." },
 };
 static const struct json_type match_type = {
     .name = "Match",
@@ -60,41 +60,45 @@ static const struct json_type range_type = {
 const struct json_type filter_location_type = {
     .name = "GeoPoint",
     .is_closed = true,
-    JSON_MEMBERS({ JSON_HAS("lon", &json_f64_type), .description = "The longitude in degrees." },
-                 { JSON_HAS("lat", &json_f64_type), .description = "The latitude in degrees." }),
+    JSON_MEMBERS(
+        { JSON_FIELD_BY("lon", json_f64_type), .description = "The longitude in degrees." },
+        { JSON_FIELD_BY("lat", json_f64_type), .description = "The latitude in degrees." }),
 };
 static const struct json_type ring_type = {
     .name = "GeoRing",
     .description = "Its last point repeats its first.",
     .is_closed = true,
-    JSON_MEMBERS({ JSON_HAS("points", JSON_ARRAY_OF(&filter_location_type)),
+    JSON_MEMBERS({ JSON_FIELD_BY("points", *JSON_ARRAY_OF(&filter_location_type)),
                    .description = "The corners in their order." }),
 };
 
 static const struct json_key field_keys[] = {
-    { JSON_HAS("key", &filter_path_type), .description = "The field that is tested." },
-    { JSON_MAY_HAVE("match", &match_type) },
-    { JSON_MAY_HAVE("range", &range_type) },
-    { JSON_MAY_HAVE("values_count", CLOSED(BOUNDS(&json_u64_type))),
+    { JSON_FIELD_BY("key", filter_path_type), .description = "The field that is tested." },
+    { JSON_FIELD_BY_OPT("match", match_type) },
+    { JSON_FIELD_BY_OPT("range", range_type) },
+    { JSON_FIELD_BY_OPT("values_count", *CLOSED(BOUNDS(&json_u64_type))),
       .description = "The number of values is within these bounds. A missing field has 0." },
-    { JSON_MAY_HAVE("geo_radius",
-                    CLOSED({ JSON_HAS("center", &filter_location_type),
-                             .description = "The centre of the circle." },
-                           { JSON_HAS("radius", &json_f64_type), .description = "In metres." })),
+    { JSON_FIELD_BY_OPT("geo_radius", *CLOSED({ JSON_FIELD_BY("center", filter_location_type),
+                                                .description = "The centre of the circle." },
+                                              { JSON_FIELD_BY("radius", json_f64_type),
+                                                .description = "In metres." })),
       .description = "A location lies in this circle." },
-    { JSON_MAY_HAVE("geo_bounding_box", CLOSED({ JSON_HAS("top_left", &filter_location_type),
-                                                 .description = "Its north-western corner." },
-                                               { JSON_HAS("bottom_right", &filter_location_type),
-                                                 .description = "Its south-eastern corner." })),
+    { JSON_FIELD_BY_OPT("geo_bounding_box",
+                        *CLOSED({ JSON_FIELD_BY("top_left", filter_location_type),
+                                  .description = "Its north-western corner." },
+                                { JSON_FIELD_BY("bottom_right", filter_location_type),
+                                  .description = "Its south-eastern corner." })),
       .description = "A location lies in this rectangle." },
-    { JSON_MAY_HAVE("geo_polygon",
-                    CLOSED({ JSON_HAS("exterior", &ring_type), .description = "Its outline." },
-                           { JSON_MAY_HAVE("interiors", JSON_ARRAY_OF(&ring_type)),
-                             .description = "Its holes." })),
+    { JSON_FIELD_BY_OPT(
+          "geo_polygon",
+          *CLOSED({ JSON_FIELD_BY("exterior", ring_type), .description = "Its outline." },
+                  { JSON_FIELD_BY_OPT("interiors", *JSON_ARRAY_OF(&ring_type)),
+                    .description = "Its holes." })),
       .description = "A location lies in this polygon." },
-    { JSON_MAY_HAVE("is_empty", &json_bool_type),
+    { JSON_FIELD_BY_OPT("is_empty", json_bool_type),
       .description = "Whether the field has no value." },
-    { JSON_MAY_HAVE("is_null", &json_bool_type), .description = "Whether the field has a null." },
+    { JSON_FIELD_BY_OPT("is_null", json_bool_type),
+      .description = "Whether the field has a null." },
 };
 static const struct json_type field_type = {
     .name = "FieldCondition",
@@ -107,33 +111,34 @@ static const struct json_type field_type = {
 
 static const struct json_type key_type = { .is_closed = true,
                                            JSON_MEMBERS(
-                                               { JSON_HAS("key", &filter_path_type),
+                                               { JSON_FIELD_BY("key", filter_path_type),
                                                  .description = "The field that is tested." }) };
 static const struct json_type nested_type = {
     .is_closed = true,
     JSON_MEMBERS(
-        { JSON_HAS("key", &filter_path_type), .description = "The path of an array of objects." },
-        { JSON_HAS("filter", &filter_clauses_type),
+        { JSON_FIELD_BY("key", filter_path_type),
+          .description = "The path of an array of objects." },
+        { JSON_FIELD_BY("filter", filter_clauses_type),
           .description = "One element must match all of it. Its paths begin at the element." }),
 };
 static const struct json_type part_type = {
     .is_closed = true,
     JSON_MEMBERS(
-        { JSON_HAS("total", &json_u64_type), .description = "The number of parts, from 1." },
-        { JSON_HAS("index", &json_u64_type), .description = "The part to select, from 0." }),
+        { JSON_FIELD_BY("total", json_u64_type), .description = "The number of parts, from 1." },
+        { JSON_FIELD_BY("index", json_u64_type), .description = "The part to select, from 0." }),
 };
 static const struct json_type path_rules_type = {
-    JSON_MEMBERS(
-        { JSON_HAS("roots", JSON_ARRAY_OF(&json_slice_type)),
-          .description = "The folders of ids that the patterns apply to." },
-        { JSON_HAS("patterns", JSON_ARRAY_OF(&json_slice_type)),
-          .description = "Each begins with a slash. The last that matches wins." },
-        { JSON_HAS("opens", &json_slice_type), .description = "A `1` or a `0` for each pattern." }),
+    JSON_MEMBERS({ JSON_FIELD_BY("roots", *JSON_ARRAY_OF(&json_slice_type)),
+                   .description = "The folders of ids that the patterns apply to." },
+                 { JSON_FIELD_BY("patterns", *JSON_ARRAY_OF(&json_slice_type)),
+                   .description = "Each begins with a slash. The last that matches wins." },
+                 { JSON_FIELD_BY("opens", json_slice_type),
+                   .description = "A `1` or a `0` for each pattern." }),
 };
 
 #define CONDITION(title, key, of, text)           \
     JSON_TYPE(.name = (title), .is_closed = true, \
-              JSON_MEMBERS({ JSON_HAS(key, of), .description = (text) }))
+              JSON_MEMBERS({ JSON_FIELD_BY(key, *of), .description = (text) }))
 const struct json_type filter_condition_type = {
     .name = "Condition",
     JSON_CHOICES(&field_type,
@@ -158,13 +163,13 @@ static const struct json_type conditions_type = { JSON_CHOICES(&list_type,
                                                                &filter_condition_type) };
 
 static const struct json_key clause_keys[] = {
-    { JSON_MAY_HAVE("must", &conditions_type), .description = "All hold." },
-    { JSON_MAY_HAVE("should", &conditions_type), .description = "At least one holds." },
-    { JSON_MAY_HAVE("must_not", &conditions_type), .description = "None holds." },
-    { JSON_MAY_HAVE("min_should", CLOSED({ JSON_HAS("conditions", &list_type),
-                                           .description = "The conditions that are counted." },
-                                         { JSON_HAS("min_count", &json_u64_type),
-                                           .description = "How many must hold." })),
+    { JSON_FIELD_BY_OPT("must", conditions_type), .description = "All hold." },
+    { JSON_FIELD_BY_OPT("should", conditions_type), .description = "At least one holds." },
+    { JSON_FIELD_BY_OPT("must_not", conditions_type), .description = "None holds." },
+    { JSON_FIELD_BY_OPT("min_should", *CLOSED({ JSON_FIELD_BY("conditions", list_type),
+                                                .description = "The conditions that are counted." },
+                                              { JSON_FIELD_BY("min_count", json_u64_type),
+                                                .description = "How many must hold." })),
       .description = "At least `min_count` hold." },
 };
 const struct json_type filter_clauses_type = {

@@ -80,12 +80,11 @@ struct shard_choice {
 };
 
 static const struct json_key choice_keys[] = {
-    { JSON_TO(struct slice, "target", struct shard_choice, target, take_shard_key),
-      .required = true, .type = &request_one_shard_key_type,
+    { JSON_FIELD_AS("target", struct shard_choice, target, request_one_shard_key_type),
+      .take = take_shard_key, .required = true,
       .description = "The key that is used if the collection has it." },
-    { JSON_TO(struct slice, "fallback", struct shard_choice, fallback, take_shard_key),
-      .required = true, .type = &request_one_shard_key_type,
-      .description = "The key that is used otherwise." },
+    { JSON_FIELD_AS("fallback", struct shard_choice, fallback, request_one_shard_key_type),
+      .take = take_shard_key, .required = true, .description = "The key that is used otherwise." },
 };
 static const struct json_type shard_keys_type = {
     .name = "ShardKeySelector",

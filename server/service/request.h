@@ -40,8 +40,7 @@ extern const struct json_type request_id_type;
 
 json_take_fn request_take_filter;
 extern const struct json_type request_filter_type;
-#define REQUEST_FILTER(key, s, member)                                   \
-    JSON_TO(const struct filter *, key, s, member, request_take_filter), \
-        .type = &request_filter_type
+#define REQUEST_FILTER(key, s, member) \
+    JSON_FIELD_AS(key, s, member, request_filter_type), .take = request_take_filter
 
 #endif

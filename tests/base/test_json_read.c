@@ -28,7 +28,7 @@ struct outer {
     size_t list_len;
 };
 
-static const struct json_key inner_keys[] = { { JSON_TO_BOOL("flag", struct inner, flag) } };
+static const struct json_key inner_keys[] = { { JSON_FIELD_OPT("flag", struct inner, flag) } };
 
 static enum shoal_err take_inner(struct json_reader *r, struct json_value v, void *inner_out)
 {
@@ -48,12 +48,12 @@ static enum shoal_err take_list(struct json_reader *r, struct json_value v, void
 }
 
 static const struct json_key keys[] = {
-    { JSON_TO_U32("small", struct outer, small, 1, 9), .required = true },
-    { JSON_TO_U32("tiny", struct outer, small, 1, 9), .alias = true },
-    { JSON_TO_U64("large", struct outer, large, 0, UINT64_MAX) },
-    { JSON_TO_F32("number", struct outer, number) },
-    { JSON_TO_TEXT("name", struct outer, name) },
-    { JSON_TO(struct inner, "inner", struct outer, inner, take_inner) },
+    { JSON_FIELD("small", struct outer, small), .min = 1, .max = 9, .required = true },
+    { JSON_FIELD_OPT("tiny", struct outer, small), .min = 1, .max = 9, .alias = true },
+    { JSON_FIELD_OPT("large", struct outer, large), .max = UINT64_MAX },
+    { JSON_FIELD_OPT("number", struct outer, number) },
+    { JSON_FIELD_OPT("name", struct outer, name) },
+    { JSON_FIELD("inner", struct outer, inner), .take = take_inner },
     { JSON_BY("list", take_list) },
     { JSON_BY("later", NULL) },
 };

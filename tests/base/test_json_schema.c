@@ -34,8 +34,8 @@ static void expect_alone(const struct json_type *type, const char *expected)
 static const struct json_type tree_type = {
     .name = "Tree",
     .is_closed = true,
-    JSON_MEMBERS({ JSON_HAS("size", &json_u64_type), .description = "Bytes." },
-                 { JSON_MAY_HAVE("below", JSON_MAP_OF(&tree_type)) }),
+    JSON_MEMBERS({ JSON_FIELD_BY("size", json_u64_type), .description = "Bytes." },
+                 { JSON_FIELD_BY_OPT("below", *JSON_MAP_OF(&tree_type)) }),
 };
 static const struct json_type short_tree_type = { .schema = "{\"type\":\"object\"}",
                                                   .in_full = &tree_type };

@@ -108,8 +108,8 @@ static void test_a_request_is_read_over_its_defaults(void **state)
 {
     (void)state;
     static const struct json_key keys[] = {
-        { JSON_TO_TEXT("name", struct page, name), .required = true },
-        { JSON_TO_U32("limit", struct page, limit, 1, 9) },
+        { JSON_FIELD("name", struct page, name), .required = true },
+        { JSON_FIELD_OPT("limit", struct page, limit), .min = 1, .max = 9 },
     };
     static const struct page defaults = { .limit = 5 };
     static const struct json_type type = { JSON_OBJECT_TYPE(struct page, keys),

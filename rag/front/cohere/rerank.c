@@ -49,17 +49,17 @@ static enum shoal_err take_fields(struct json_reader *r, struct json_value v, vo
 static const struct json_type document_type = { .schema = "{\"type\":[\"string\",\"object\"]}" };
 
 static const struct json_key request_keys[] = {
-    { JSON_TO_TEXT("model", struct cohere_request, base.model),
+    { JSON_FIELD_OPT("model", struct cohere_request, base.model),
       .description = "The reranker; by default the server's first." },
-    { JSON_TO_TEXT("query", struct cohere_request, base.question), .required = true,
+    { JSON_FIELD("query", struct cohere_request, base.question), .required = true,
       .description = "The question. It must not be empty." },
     { JSON_BY("documents", json_take_seen), .type = &document_type, .form = JSON_LIST,
       .required = true, .description = "Up to 1,000 texts, or objects that contain them." },
-    { JSON_TO_U32("top_n", struct cohere_request, base.limit, 0, UINT32_MAX),
+    { JSON_FIELD_OPT("top_n", struct cohere_request, base.limit), .max = UINT32_MAX,
       .description = "How many results are returned; all by default, and with 0." },
     { JSON_BY("rank_fields", take_fields), .type = &openai_texts_type,
       .description = "Up to 16 members of an object that are read; `text` by default." },
-    { JSON_TO_BOOL("return_documents", struct cohere_request, returns_documents),
+    { JSON_FIELD_OPT("return_documents", struct cohere_request, returns_documents),
       .description = "With `true`, each result has its `document`." },
 };
 

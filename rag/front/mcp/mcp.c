@@ -426,20 +426,22 @@ static const struct json_type version_type = { .words = JSON_NAMES("2.0") };
 static const struct json_type id_type = { .schema = "{\"type\":[\"string\",\"integer\"]}" };
 static const struct json_type request_type = {
     JSON_MEMBERS(
-        { JSON_HAS("jsonrpc", &version_type), .description = "The version of JSON-RPC." },
-        { JSON_MAY_HAVE("id", &id_type),
+        { JSON_FIELD_BY("jsonrpc", version_type), .description = "The version of JSON-RPC." },
+        { JSON_FIELD_BY_OPT("id", id_type),
           .description = "The reply repeats it. A message without one gets no reply." },
-        { JSON_HAS("method", &json_slice_type),
+        { JSON_FIELD_BY("method", json_slice_type),
           .description = "Such as `initialize`, `tools/list` or `tools/call`." },
-        { JSON_MAY_HAVE("params", &json_object_type), .description = "The method's arguments." }),
+        { JSON_FIELD_BY_OPT("params", json_object_type),
+          .description = "The method's arguments." }),
 };
 static const struct json_type response_type = {
-    JSON_MEMBERS({ JSON_HAS("jsonrpc", &version_type), .description = "The version of JSON-RPC." },
-                 { JSON_MAY_HAVE("id", &id_type), .description = "The request's id." },
-                 { JSON_MAY_HAVE("result", &json_object_type),
-                   .description = "What the method returns, if it succeeded." },
-                 { JSON_MAY_HAVE("error", &json_object_type),
-                   .description = "The error, with its `code` and `message`." }),
+    JSON_MEMBERS(
+        { JSON_FIELD_BY("jsonrpc", version_type), .description = "The version of JSON-RPC." },
+        { JSON_FIELD_BY_OPT("id", id_type), .description = "The request's id." },
+        { JSON_FIELD_BY_OPT("result", json_object_type),
+          .description = "What the method returns, if it succeeded." },
+        { JSON_FIELD_BY_OPT("error", json_object_type),
+          .description = "The error, with its `code` and `message`." }),
 };
 
 const struct handler mcp_handler = {

@@ -96,9 +96,9 @@ static const struct json_type format_type = {
 
 /* clang-format off */
 #define COMMON_KEYS                                                                                \
-    { JSON_TO_TEXT("model", struct chat_request, model),                                           \
+    { JSON_FIELD_OPT("model", struct chat_request, model),                                         \
       .description = "A language model, an alias or a collection; by default `default`." },        \
-    { JSON_TO_BOOL("stream", struct ollama_request, stream),                                       \
+    { JSON_FIELD_OPT("stream", struct ollama_request, stream),                                     \
       .description = "With `false`, the reply is not streamed; `true` by default." },              \
     { JSON_BY("options", take_options), .type = &options_type,                                     \
       .description = "Sampling options. Options that are not listed have no effect." },            \
@@ -106,7 +106,7 @@ static const struct json_type format_type = {
       .description = "`json`, or a JSON Schema that the text must match." },                       \
     { JSON_BY("think", take_think), .type = &think_type,                                           \
       .description = "`true` or an effort shows a provider's reasoning. Workers refuse both." },   \
-    { JSON_TO_BOOL("logprobs", struct chat_request, wants_logprobs),                               \
+    { JSON_FIELD_OPT("logprobs", struct chat_request, wants_logprobs),                             \
       .description = "With `true`, the reply has the probability of each token." },                \
     { OPENAI_TOP_LOGPROBS }
 /* clang-format on */
@@ -174,11 +174,11 @@ static enum shoal_err take_images(struct json_reader *r, struct json_value v, vo
 
 static const struct json_key generate_keys[] = {
     COMMON_KEYS,
-    { JSON_TO_TEXT("prompt", struct ollama_request, prompt),
+    { JSON_FIELD_OPT("prompt", struct ollama_request, prompt),
       .description = "The user's message. Without one, the model is only loaded." },
-    { JSON_TO_TEXT("system", struct ollama_request, system),
+    { JSON_FIELD_OPT("system", struct ollama_request, system),
       .description = "The system message. A raw prompt cannot have one." },
-    { JSON_TO_BOOL("raw", struct ollama_request, is_raw),
+    { JSON_FIELD_OPT("raw", struct ollama_request, is_raw),
       .description = "With `true`, the prompt is continued without a chat template." },
     { OPENAI_ONLY_EMPTY("suffix") },
     { OPENAI_ONLY_EMPTY("template") },

@@ -38,10 +38,10 @@ static const struct json_type options_type = { .schema = "{\"type\":\"object\"}"
                                                .description = "It has no effect." };
 
 static const struct json_key embed_keys[] = {
-    { JSON_TO_TEXT("model", struct embeddings_request, model), .description = "The embedder." },
+    { JSON_FIELD_OPT("model", struct embeddings_request, model), .description = "The embedder." },
     { JSON_BY("input", take_input), .type = &openai_texts_type,
       .description = "A text, or up to 2,048 of them." },
-    { JSON_TO_U64("dimensions", struct embeddings_request, dimensions, 0, UINT32_MAX),
+    { JSON_FIELD_OPT("dimensions", struct embeddings_request, dimensions), .max = UINT32_MAX,
       .description =
           "A worker accepts only its model's dimension, or 0; a provider may shorten vectors." },
     { JSON_BY("options", take_options), .type = &options_type },
@@ -51,7 +51,7 @@ static const struct json_key embed_keys[] = {
 };
 
 static const struct json_key embeddings_keys[] = {
-    { JSON_TO_TEXT("model", struct embeddings_request, model), .description = "The embedder." },
+    { JSON_FIELD_OPT("model", struct embeddings_request, model), .description = "The embedder." },
     { JSON_BY("prompt", take_prompt), .type = &json_slice_type, .required = true,
       .description = "The text." },
     { JSON_BY("options", take_options), .type = &options_type },

@@ -170,9 +170,9 @@ struct ollama_show {
 };
 
 static const struct json_key show_request_keys[] = {
-    { JSON_TO_TEXT("model", struct ollama_show, model), .required = true,
+    { JSON_FIELD("model", struct ollama_show, model), .required = true,
       .description = "The name of a model or a collection." },
-    { JSON_TO_TEXT("name", struct ollama_show, model), .alias = true },
+    { JSON_FIELD_OPT("name", struct ollama_show, model), .alias = true },
     { OPENAI_UNUSED("verbose") },
 };
 

@@ -100,12 +100,12 @@ enum shoal_err openai_read_translated(struct json_reader *r, struct json_value b
 static enum shoal_err take_for_routing(struct json_reader *r, struct json_value body, void *out)
 {
     static const struct json_key keys[] = {
-        { JSON_TO_TEXT("model", struct chat_request, model) },
+        { JSON_FIELD_OPT("model", struct chat_request, model) },
         { JSON_BY("max_tokens", openai_take_max_tokens) },
         { JSON_BY("max_completion_tokens", openai_take_max_tokens) },
         { JSON_BY("n_predict", openai_take_max_tokens) },
-        { JSON_TO_U32("n", struct chat_request, n, 1, CHAT_CHOICES_MAX) },
-        { JSON_TO_BOOL("stream", struct openai_request, stream) },
+        { JSON_FIELD_OPT("n", struct chat_request, n), .min = 1, .max = CHAT_CHOICES_MAX },
+        { JSON_FIELD_OPT("stream", struct openai_request, stream) },
         { JSON_BY("stream_options", openai_take_stream_options) },
     };
     struct chat_request *chat = out;

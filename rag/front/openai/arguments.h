@@ -76,12 +76,12 @@ extern const struct json_type openai_unused_type, openai_empty_type, openai_fals
 #define OPENAI_ONLY_FALSE(key) JSON_BY(key, openai_take_false), .type = &openai_false_type
 #define OPENAI_INTEGER(key, taker) JSON_BY(key, taker), .type = &json_u64_type
 #define OPENAI_NUMBER(key, taker) JSON_BY(key, taker), .type = &json_f32_type
-#define OPENAI_PENALTY(key, member)                                                 \
-    JSON_TO(float, key, struct chat_request, sampling.member, openai_take_penalty), \
-        .type = &json_f32_type
-#define OPENAI_TOP_LOGPROBS                                                                   \
-    JSON_TO_U32("top_logprobs", struct chat_request, top_logprobs, 0, CHAT_TOP_LOGPROBS_MAX), \
-        .description =                                                                        \
+#define OPENAI_PENALTY(key, member) \
+    JSON_FIELD(key, struct chat_request, sampling.member), .take = openai_take_penalty
+#define OPENAI_TOP_LOGPROBS                                            \
+    JSON_FIELD_OPT("top_logprobs", struct chat_request, top_logprobs), \
+        .max = CHAT_TOP_LOGPROBS_MAX,                                  \
+        .description =                                                 \
             "How many alternatives are shown for each token. A chat needs `logprobs` too."
 
 /* clang-format off */
@@ -110,7 +110,7 @@ extern const struct json_type openai_unused_type, openai_empty_type, openai_fals
 /* Chats and completions both have these keys, in a struct openai_request. Some are the names that
  * llama.cpp and vLLM use. Those that must be empty constrain the form of the answer there. */
 #define OPENAI_REQUEST_KEYS                                                                        \
-    { JSON_TO_TEXT("model", struct chat_request, model),                                           \
+    { JSON_FIELD_OPT("model", struct chat_request, model),                                         \
       .description = "A language model, an alias or, in a chat, a collection; by default "         \
                      "`default`." },                                                               \
     { OPENAI_INTEGER("max_tokens", openai_take_max_tokens),                                        \
@@ -120,7 +120,7 @@ extern const struct json_type openai_unused_type, openai_empty_type, openai_fals
                      "capable model." },                                                           \
     { OPENAI_INTEGER("n_predict", openai_take_max_tokens),                                         \
       .description = "Another name for `max_tokens`." },                                           \
-    { JSON_TO_U32("n", struct chat_request, n, 1, CHAT_CHOICES_MAX),                               \
+    { JSON_FIELD_OPT("n", struct chat_request, n), .min = 1, .max = CHAT_CHOICES_MAX,              \
       .description = "How many answers are written, one after the other; 1 by default." },         \
     OPENAI_SAMPLING_KEYS,                                                                          \
     { OPENAI_NUMBER("repetition_penalty", openai_take_repeat_penalty),                             \
@@ -130,7 +130,7 @@ extern const struct json_type openai_unused_type, openai_empty_type, openai_fals
     { JSON_BY("logit_bias", openai_take_logit_bias), .type = &openai_logit_bias_type,              \
       .description = "What is added to the logits of up to 1,024 tokens, by their numbers." },     \
     { JSON_BY("response_format", openai_take_format), .type = &openai_format_type },               \
-    { JSON_TO_BOOL("stream", struct openai_request, stream),                                       \
+    { JSON_FIELD_OPT("stream", struct openai_request, stream),                                     \
       .description = "Sends the answer as server-sent events." },                                  \
     { JSON_BY("stream_options", openai_take_stream_options), .type = &openai_stream_options_type },\
     { OPENAI_ONLY_EMPTY("grammar") },                                                              \

@@ -34,7 +34,7 @@ static const struct json_key request_keys[] = {
     { OPENAI_MESSAGES(openai_take_messages) },
     { OPENAI_INTEGER("max_completion_tokens", openai_take_max_tokens),
       .description = "Another name for `max_tokens`." },
-    { JSON_TO_BOOL("logprobs", struct chat_request, wants_logprobs),
+    { JSON_FIELD_OPT("logprobs", struct chat_request, wants_logprobs),
       .description = "With `true`, the reply has the probability of each token." },
     { OPENAI_TOP_LOGPROBS },
     { OPENAI_TOOLS },

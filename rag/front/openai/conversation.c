@@ -275,10 +275,10 @@ enum shoal_err openai_take_tool(struct json_reader *r, struct json_value v, void
 {
     static const struct json_key keys[] = {
         { JSON_BY("type", json_take_seen) },
-        { JSON_TO_TEXT("name", struct chat_tool, name), .required = true },
-        { JSON_TO_TEXT("description", struct chat_tool, description) },
-        { JSON_TO(struct slice, "parameters", struct chat_tool, parameters, take_schema) },
-        { JSON_TO_BOOL("strict", struct chat_tool, is_strict) },
+        { JSON_FIELD("name", struct chat_tool, name), .required = true },
+        { JSON_FIELD_OPT("description", struct chat_tool, description) },
+        { JSON_FIELD("parameters", struct chat_tool, parameters), .take = take_schema },
+        { JSON_FIELD_OPT("strict", struct chat_tool, is_strict) },
     };
     struct json_value function;
     TRY(find_function(r, v, &function));

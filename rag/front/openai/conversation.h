@@ -34,8 +34,8 @@ extern const struct json_type openai_message_type, openai_tool_type, openai_tool
     JSON_BY("tool_choice", openai_take_tool_choice), \
         .type = &openai_tool_choice_type,            \
         .description = "Whether the model must call a tool, or which one; `auto` by default."
-#define OPENAI_PARALLEL_CALLS                                                        \
-    JSON_TO_BOOL("parallel_tool_calls", struct chat_request, tools.allows_parallel), \
+#define OPENAI_PARALLEL_CALLS                                                          \
+    JSON_FIELD_OPT("parallel_tool_calls", struct chat_request, tools.allows_parallel), \
         .description = "Whether an answer may have several calls; `true` by default."
 
 #endif

@@ -36,12 +36,12 @@ static const struct json_type encoding_type = { .schema = "{\"enum\":[\"float\",
 static const struct json_key request_keys[] = {
     { JSON_BY("input", take_input), .type = &openai_texts_type,
       .description = "A text, or up to 2,048 of them. Only a provider accepts token ids." },
-    { JSON_TO_TEXT("model", struct embeddings_request, model),
+    { JSON_FIELD_OPT("model", struct embeddings_request, model),
       .description = "The embedder; by default the server's first." },
-    { JSON_TO(bool, "encoding_format", struct embeddings_request, as_base64, take_encoding),
-      .type = &encoding_type, .description = "How vectors are written; `float` by default." },
-    { JSON_TO(uint64_t, "dimensions", struct embeddings_request, dimensions, take_dimensions),
-      .type = &json_u64_type, .description = "A worker accepts only its model's dimension." },
+    { JSON_FIELD_AS("encoding_format", struct embeddings_request, as_base64, encoding_type),
+      .take = take_encoding, .description = "How vectors are written; `float` by default." },
+    { JSON_FIELD("dimensions", struct embeddings_request, dimensions), .take = take_dimensions,
+      .description = "A worker accepts only its model's dimension." },
     { OPENAI_UNUSED("user") },
     { .name = "input", .required = true },
 };
@@ -58,7 +58,7 @@ static enum shoal_err take_for_worker(struct json_reader *r, struct json_value b
 static enum shoal_err take_for_routing(struct json_reader *r, struct json_value body, void *out)
 {
     static const struct json_key keys[] = {
-        { JSON_TO_TEXT("model", struct embeddings_request, model) },
+        { JSON_FIELD_OPT("model", struct embeddings_request, model) },
         { JSON_BY("input", json_take_seen), .required = true },
     };
     return JSON_READ(r, body, keys, out);

@@ -100,9 +100,10 @@ const struct handler create_upload_handler = {
     .summary = "Uploads a file for vector stores. The form has `file`, `purpose` and optionally "
                "`expires_after[seconds]`.",
     .request = JSON_OBJECT_OF(
-        { JSON_HAS("file", JSON_TYPE(.schema = "{\"type\":\"string\",\"format\":\"binary\"}")),
+        { JSON_FIELD_BY("file",
+                        *JSON_TYPE(.schema = "{\"type\":\"string\",\"format\":\"binary\"}")),
           .description = "Up to 31 MiB." },
-        { JSON_HAS("purpose", JSON_ENUM("assistants", "user_data")),
+        { JSON_FIELD_BY("purpose", *JSON_ENUM("assistants", "user_data")),
           .description = "Both values mean the same." }),
     .request_media = "multipart/form-data",
     .reply = &file_type,
@@ -128,7 +129,7 @@ static enum shoal_err list(struct call *call, const void *request, void *reply)
 
 static const struct json_key list_keys[] = {
     PAGE_KEYS(FILES_PAGE_MAX),
-    { JSON_TO_TEXT("purpose", struct resource_query, purpose), .type = &json_slice_type,
+    { JSON_FIELD_OPT("purpose", struct resource_query, purpose),
       .description = "Only the files with this purpose." },
 };
 

@@ -11,8 +11,8 @@
 
 /* This key reads one of the words as its index, into an unsigned member. */
 #define WORD_KEY(key, s, member, ...)                                                      \
-    JSON_TO(unsigned, key, s, member, json_take_word),                                     \
-        .type = JSON_ENUM(__VA_ARGS__),                                                    \
+    JSON_FIELD_AS(key, s, member, *JSON_ENUM(__VA_ARGS__)),                                \
+        .take = json_take_word,                                                            \
         .of = &(const struct json_words)JSON_WORDS(((const char *const[]){ __VA_ARGS__ }), \
                                                    "one of " #__VA_ARGS__)
 /* This key reads an object of the type into the same struct, and refuses unknown members. */
@@ -26,16 +26,16 @@ struct resource_names {
 
 /* Reads from `least` to `most` strings, or a single one, into a struct resource_names. */
 json_take_fn resource_take_names;
-#define NAMES_KEY(key, s, member, least, most)                           \
-    JSON_TO(struct resource_names, key, s, member, resource_take_names), \
-        .of = (const unsigned[]){ least, most },                         \
-        .type = JSON_ANY_OF(JSON_ARRAY_OF(&json_slice_type), &json_slice_type)
+#define NAMES_KEY(key, s, member, least, most)                                      \
+    JSON_FIELD_AS(key, s, member,                                                   \
+                  *JSON_ANY_OF(JSON_ARRAY_OF(&json_slice_type), &json_slice_type)), \
+        .of = (const unsigned[]){ least, most }, .take = resource_take_names
 
 /* A map is a struct slice of JSON text. An empty one is written as {}. */
 extern const struct json_type resource_map_type;
 json_take_fn resource_take_map;
 #define MAP_KEY(key, s, member) \
-    JSON_TO(struct slice, key, s, member, resource_take_map), .type = &resource_map_type
+    JSON_FIELD_AS(key, s, member, resource_map_type), .take = resource_take_map
 
 struct resource_query {
     uint32_t limit;
@@ -47,13 +47,13 @@ struct resource_query {
 
 /* clang-format off */
 #define PAGE_KEYS(most)                                                                          \
-    { JSON_TO_U32("limit", struct resource_query, limit, 1, most), .type = &json_u32_type,       \
+    { JSON_FIELD_OPT("limit", struct resource_query, limit), .min = 1, .max = most,              \
       .description = "The length of a page." },                                                  \
     { WORD_KEY("order", struct resource_query, is_ascending, "desc", "asc"),                     \
       .description = "By default the newest comes first." },                                     \
-    { JSON_TO_TEXT("after", struct resource_query, after), .type = &json_slice_type,             \
+    { JSON_FIELD_OPT("after", struct resource_query, after),                                     \
       .description = "The page begins after this id." },                                        \
-    { JSON_TO_TEXT("before", struct resource_query, before), .type = &json_slice_type,           \
+    { JSON_FIELD_OPT("before", struct resource_query, before),                                   \
       .description = "The page ends before this id." }
 /* clang-format on */
 

@@ -23,9 +23,9 @@ struct input_items {
 static enum shoal_err take_call(struct json_reader *r, struct json_value v, struct input_items *in)
 {
     static const struct json_key keys[] = {
-        { JSON_TO_TEXT("call_id", struct tool_call, id), .required = true },
-        { JSON_TO_TEXT("name", struct tool_call, name), .required = true },
-        { JSON_TO_TEXT("arguments", struct tool_call, arguments) },
+        { JSON_FIELD("call_id", struct tool_call, id), .required = true },
+        { JSON_FIELD("name", struct tool_call, name), .required = true },
+        { JSON_FIELD_OPT("arguments", struct tool_call, arguments) },
         { JSON_BY("type", json_take_seen) },
         { JSON_BY("id", json_take_seen) },
         { JSON_BY("status", json_take_seen) },
@@ -46,8 +46,8 @@ static enum shoal_err take_result(struct json_reader *r, struct json_value v,
                                   struct input_items *in)
 {
     static const struct json_key keys[] = {
-        { JSON_TO_TEXT("call_id", struct chat_message, tool_call_id), .required = true },
-        { JSON_TO(struct slice, "output", struct chat_message, content, openai_take_content),
+        { JSON_FIELD("call_id", struct chat_message, tool_call_id), .required = true },
+        { JSON_FIELD("output", struct chat_message, content), .take = openai_take_content,
           .required = true },
         { JSON_BY("type", json_take_seen) },
         { JSON_BY("id", json_take_seen) },
@@ -168,7 +168,7 @@ void responses_request_put_input(struct json_writer *w, const void *request)
 /* --- tools ------------------------------------------------------------------------------------ */
 
 static const struct json_type search_choice_type = { JSON_MEMBERS(
-    { JSON_HAS("type", JSON_ENUM(RESPONSES_FILE_SEARCH)),
+    { JSON_FIELD_BY("type", *JSON_ENUM(RESPONSES_FILE_SEARCH)),
       .description = "The model must search." }) };
 
 static enum shoal_err take_tool_choice(struct json_reader *r, struct json_value v, void *out)
@@ -303,11 +303,11 @@ static const struct json_type input_type = {
 };
 
 static const struct json_key request_keys[] = {
-    { JSON_TO_TEXT("model", struct chat_request, model),
+    { JSON_FIELD_OPT("model", struct chat_request, model),
       .description = "A language model, an alias or a collection; by default `default`." },
     { JSON_BY("input", json_take_seen), .type = &input_type,
       .description = "The user's message, or the whole conversation as up to 1,024 items." },
-    { JSON_TO_TEXT("instructions", struct responses_request, instructions),
+    { JSON_FIELD_OPT("instructions", struct responses_request, instructions),
       .description = "The system message." },
     { OPENAI_INTEGER("max_output_tokens", openai_take_max_tokens),
       .description = "The maximum number of tokens to generate, up to 1,000,000. By default it is "
@@ -323,7 +323,8 @@ static const struct json_key request_keys[] = {
     { JSON_BY("tool_choice", take_tool_choice),
       .type = JSON_ANY_OF(&openai_tool_choice_type, &search_choice_type),
       .description = "Whether the model must call a tool, or which one; `auto` by default." },
-    { JSON_TO_U32("max_tool_calls", struct responses_request, searches_max, 1, UINT32_MAX),
+    { JSON_FIELD_OPT("max_tool_calls", struct responses_request, searches_max), .min = 1,
+      .max = UINT32_MAX,
       .description = "The maximum number of `file_search` calls. There are never more than four." },
     { OPENAI_PARALLEL_CALLS },
     { JSON_BY("text", take_text), .type = &text_type, .description = "Options of the text." },
@@ -331,15 +332,15 @@ static const struct json_key request_keys[] = {
       .description = "`message.output_text.logprobs` adds the probabilities, and "
                      "`file_search_call.results` the passages." },
     { OPENAI_TOP_LOGPROBS },
-    { JSON_TO_BOOL("stream", struct responses_request, stream),
+    { JSON_FIELD_OPT("stream", struct responses_request, stream),
       .description = "Sends the response as server-sent events." },
     { JSON_BY("metadata", json_take_object_hint), .type = &object_type,
       .description = "The response repeats it." },
     { JSON_BY("truncation", take_truncation), .type = &openai_unused_type },
-    { JSON_TO_BOOL("store", struct responses_request, stores),
+    { JSON_FIELD_OPT("store", struct responses_request, stores),
       .description = "Whether the response is stored. By default it is, where that is possible." },
     { JSON_BY("background", take_unwanted), .type = &unwanted_type },
-    { JSON_TO_TEXT("previous_response_id", struct responses_request, previous_id),
+    { JSON_FIELD_OPT("previous_response_id", struct responses_request, previous_id),
       .description = "The stored response whose conversation this one continues." },
     { JSON_BY("conversation", take_unwanted), .type = &unwanted_type },
     { OPENAI_ONLY_EMPTY("prompt") },

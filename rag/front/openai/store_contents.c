@@ -34,7 +34,7 @@ static enum shoal_err add_file(struct call *call, const void *request, void *rep
 }
 
 static const struct json_key new_file_keys[] = {
-    { JSON_TO_TEXT("file_id", struct store_file, id), .required = true,
+    { JSON_FIELD("file_id", struct store_file, id), .required = true,
       .description = "The id of an upload." },
     { MAP_KEY("attributes", struct store_file, attributes) },
     { CHUNKING_KEY(struct store_file, chunking) },

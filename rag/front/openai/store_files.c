@@ -55,11 +55,10 @@ const struct json_type store_filename_type = { .schema = "{\"type\":\"string\"}"
                                                .description = "The file's name." };
 
 static const struct json_key size_keys[] = {
-    { JSON_TO_U32("max_chunk_size_tokens", struct store_chunking, tokens, 100, 4096),
-      .type = &json_u32_type, .required = true, .description = "The maximum size of a chunk." },
-    { JSON_TO_U32("chunk_overlap_tokens", struct store_chunking, overlap, 0, 2048),
-      .type = &json_u32_type, .required = true,
-      .description = "The maximum overlap of chunks, in whole sentences." },
+    { JSON_FIELD("max_chunk_size_tokens", struct store_chunking, tokens), .min = 100, .max = 4096,
+      .required = true, .description = "The maximum size of a chunk." },
+    { JSON_FIELD("chunk_overlap_tokens", struct store_chunking, overlap), .max = 2048,
+      .required = true, .description = "The maximum overlap of chunks, in whole sentences." },
 };
 static const struct json_type size_type = { JSON_OBJECT_TYPE(struct store_chunking, size_keys) };
 static const struct json_key chunking_keys[] = {
@@ -87,7 +86,7 @@ enum shoal_err store_take_chunking(struct json_reader *r, struct json_value v, v
 static const struct json_type chunked_kind_type = { .words = JSON_NAMES("other", "static") };
 static const struct json_type chunked_type = { JSON_MEMBERS(
     { JSON_FIELD_BY("type", chunked_kind_type), .description = "`other`: Shoal's own chunks." },
-    { JSON_MAY_HAVE("static", &size_type), .description = "The sizes that were given." }) };
+    { JSON_FIELD_BY_OPT("static", size_type), .description = "The sizes that were given." }) };
 static const struct json_type error_type = { JSON_MEMBERS(
     { JSON_FIELD("code", struct store_file, code), .description = "OpenAI's code for the error." },
     { JSON_FIELD("message", struct store_file, message), .description = "The cause." }) };

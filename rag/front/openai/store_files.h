@@ -54,9 +54,8 @@ extern const struct json_type store_file_id_type, store_filename_type;
 struct slice store_filename(struct slice document);
 
 json_take_fn store_take_chunking;
-#define CHUNKING_KEY(s, member)                                                          \
-    JSON_TO(struct store_chunking, "chunking_strategy", s, member, store_take_chunking), \
-        .type = &store_chunking_type
+#define CHUNKING_KEY(s, member) \
+    JSON_FIELD_AS("chunking_strategy", s, member, store_chunking_type), .take = store_take_chunking
 
 enum store_selection { STORE_ALL_FILES, STORE_ONE_FILE, STORE_ONE_BATCH };
 

@@ -134,14 +134,14 @@ static enum shoal_err take_rewrite(struct json_reader *r, struct json_value v, v
 }
 
 static const struct json_type weights_type = { JSON_MEMBERS(
-    { JSON_TO_F32("embedding_weight", struct store_query, vector_weight), .required = true,
+    { JSON_FIELD("embedding_weight", struct store_query, vector_weight), .required = true,
       .description = "The weight of vector search." },
-    { JSON_TO_F32("text_weight", struct store_query, word_weight), .required = true,
+    { JSON_FIELD("text_weight", struct store_query, word_weight), .required = true,
       .description = "The weight of keyword search." }) };
 static const struct json_key ranking_keys[] = {
     { WORD_KEY("ranker", struct store_query, ranker, "auto", "none", "default-2024-11-15"),
       .description = "With `none`, no reranker reads the passages." },
-    { JSON_TO_F32("score_threshold", struct store_query, threshold),
+    { JSON_FIELD_OPT("score_threshold", struct store_query, threshold),
       .description = "The minimum score of a result, from 0 to 1." },
     { NESTED_KEY("hybrid_search", &weights_type),
       .description = "Only the ratio of the weights matters." },
@@ -157,7 +157,7 @@ static const struct json_key query_keys[] = {
       .description = "Up to 8 vector stores or collections of documents." },
     { JSON_BY("filters", take_filters), .type = &json_object_type,
       .description = "A comparison of an attribute, or `and` or `or` over such filters." },
-    { JSON_TO_U32("max_num_results", struct store_query, limit, 1, HITS_MAX),
+    { JSON_FIELD_OPT("max_num_results", struct store_query, limit), .min = 1, .max = HITS_MAX,
       .description = "How many passages are returned." },
     { JSON_BY("ranking_options", take_ranking), .type = &ranking_type,
       .description = "How passages are ranked." },

@@ -42,15 +42,15 @@ static const struct json_type expiry_type = {
     .description = "The store expires when it has not been used for this long.",
     JSON_MEMBERS({ WORD_KEY("anchor", struct vector_store, anchor, "last_active_at"),
                    .required = true, .description = "The only supported anchor." },
-                 { JSON_TO_U32("days", struct vector_store, days, 1, 365), .type = &json_u32_type,
+                 { JSON_FIELD("days", struct vector_store, days), .min = 1, .max = 365,
                    .required = true, .description = "The number of days." }),
 };
 
 /* A change takes only the first UPDATE_KEYS_LEN of these. */
 #define UPDATE_KEYS_LEN 4
 static const struct json_key request_keys[] = {
-    { JSON_TO_TEXT("name", struct vector_store, name), .description = "Any text." },
-    { JSON_TO_TEXT("description", struct vector_store, description), .description = "Any text." },
+    { JSON_FIELD_OPT("name", struct vector_store, name), .description = "Any text." },
+    { JSON_FIELD_OPT("description", struct vector_store, description), .description = "Any text." },
     { MAP_KEY("metadata", struct vector_store, metadata) },
     { NESTED_KEY("expires_after", &expiry_type) },
     { NAMES_KEY("file_ids", struct vector_store, file_ids, 0, STORE_BATCH_MAX),

@@ -172,14 +172,14 @@ static const char *const orders[] = { "name", "date", "size", NULL };
 static const struct json_words order_words = { "name, date or size", orders, 3 };
 static const struct json_type order_type = { JSON_WORD_TYPE(orders) };
 static const struct json_key request_keys[] = {
-    { JSON_TO(enum browse_order, "order", struct browse_request, order, json_take_word),
-      .of = &order_words, .type = &order_type,
+    { JSON_FIELD_AS("order", struct browse_request, order, order_type), .take = json_take_word,
+      .of = &order_words,
       .description = "`name` by default. Otherwise the newest or the largest come first." },
-    { JSON_TO_U32("limit", struct browse_request, limit, 1, DOCUMENTS_MAX),
+    { JSON_FIELD_OPT("limit", struct browse_request, limit), .min = 1, .max = DOCUMENTS_MAX,
       .description = "The page size; 100 by default." },
-    { JSON_TO_U32("offset", struct browse_request, offset, 0, UINT32_MAX),
+    { JSON_FIELD_OPT("offset", struct browse_request, offset), .max = UINT32_MAX,
       .description = "How many documents are skipped." },
-    { JSON_TO_U32("sample", struct browse_request, sample, 1, SCANNED_MAX),
+    { JSON_FIELD_OPT("sample", struct browse_request, sample), .min = 1, .max = SCANNED_MAX,
       .description = "Only this many documents are read. Without it, at most 200,000 may match." },
     { REQUEST_FILTER("filter", struct browse_request, filter),
       .description = "Only the documents whose first chunk matches." },

@@ -114,8 +114,7 @@ static enum shoal_err take_readers(struct json_reader *r, struct json_value v, v
     return json_len(v) == 0 ? SHOAL_OK : json_keep(r, v, out);
 }
 
-#define READERS_OF(s) \
-    JSON_TO(struct slice, "readers", s, readers, take_readers), .type = &readers_type
+#define READERS_OF(s) JSON_FIELD_AS("readers", s, readers, readers_type), .take = take_readers
 #define READERS_ARE "Up to 1,000 names, each `user:NAME` or `group:NAME`, or the word `everybody`."
 
 static enum shoal_err take_data(struct json_reader *r, struct json_value v, void *slice_out)
@@ -163,61 +162,59 @@ static enum shoal_err take_pages(struct json_reader *r, struct json_value v, voi
 }
 
 static const struct json_key document_keys[] = {
-    { JSON_TO_TEXT("id", struct document_in, id),
+    { JSON_FIELD_OPT("id", struct document_in, id),
       .description = "Required; up to 1,024 bytes. It replaces the document with this id." },
-    { JSON_TO_TEXT("hash", struct document_in, hash),
+    { JSON_FIELD_OPT("hash", struct document_in, hash),
       .description = "Up to 128 bytes that change with the content; by default a hash of it. A "
                      "last part needs that of the whole file." },
-    { JSON_TO_TEXT("text", struct document_in, text),
+    { JSON_FIELD_OPT("text", struct document_in, text),
       .description = "The content. Either this or `data` is given." },
-    { JSON_TO_TEXT("title", struct document_in, title),
+    { JSON_FIELD_OPT("title", struct document_in, title),
       .description = "It is stored with each chunk." },
-    { JSON_TO_TEXT("type", struct document_in, type),
+    { JSON_FIELD_OPT("type", struct document_in, type),
       .description =
           "The type of `text`: `text/plain` (default), `text/markdown` or `text/html`." },
-    { JSON_TO_TEXT("name", struct document_in, name),
+    { JSON_FIELD_OPT("name", struct document_in, name),
       .description = "The name of the file in `data`, which helps to detect its kind." },
-    { JSON_TO_TEXT("source", struct document_in, source),
+    { JSON_FIELD_OPT("source", struct document_in, source),
       .description = "The file's address, up to 16,384 bytes. Citations show it." },
-    { JSON_TO(struct slice, "data", struct document_in, data, take_data), .type = &json_slice_type,
+    { JSON_FIELD("data", struct document_in, data), .take = take_data,
       .description = "The bytes of a file in base64, instead of `text`." },
-    { JSON_TO(struct slice, "metadata", struct document_in, metadata, take_metadata),
-      .type = &kept_object,
+    { JSON_FIELD_AS("metadata", struct document_in, metadata, kept_object), .take = take_metadata,
       .description = "Up to 1 MiB, stored with each chunk. Filters find it as `metadata.NAME`." },
     { READERS_OF(struct document_in),
       .description = READERS_ARE " By default the stored ones stay." },
-    { JSON_TO(struct slice, "original", struct document_in, original, take_original),
-      .type = &kept_object,
+    { JSON_FIELD_AS("original", struct document_in, original, kept_object), .take = take_original,
       .description =
           "An object of up to 6 MiB that is only stored. A document in parts has none." },
-    { JSON_TO_TEXT("ocr", struct document_in, ocr),
+    { JSON_FIELD_OPT("ocr", struct document_in, ocr),
       .description =
           "For `data` and `reuse_ocr`: the languages of scans, `auto` or `off`; by default the "
           "server's." },
-    { JSON_TO_BOOL("reuse_ocr", struct document_in, reuses_ocr),
+    { JSON_FIELD_OPT("reuse_ocr", struct document_in, reuses_ocr),
       .description = "With `true`, and with `hash` instead of `text`: reuses the OCR result of a "
                      "stored file with that hash, or fails with `not_found`." },
-    { JSON_TO_TEXT("reader", struct document_in, reader),
+    { JSON_FIELD_OPT("reader", struct document_in, reader),
       .description = "How the file was read. The server sets it for `data`." },
-    { JSON_TO(struct slice, "warnings", struct document_in, warnings, take_warnings),
-      .type = &reply_texts_type,
+    { JSON_FIELD_AS("warnings", struct document_in, warnings, reply_texts_type),
+      .take = take_warnings,
       .description = "Up to 32 notes on what was not read. The server sets them for `data`." },
     { JSON_BY("pages", take_pages), .type = &json_u32_type,
       .description = "The number of the file's pages. The server sets it for `data`." },
-    { JSON_TO(struct slice, "file", struct document_in, file, take_data), .type = &json_slice_type,
+    { JSON_FIELD("file", struct document_in, file), .take = take_data,
       .description = "The file that `text` was read from, in base64, to keep as the original. With "
                      "`hash` and no `text`, it is added to the stored version with that hash." },
-    { JSON_TO_BOOL("file_follows", struct document_in, file_follows),
+    { JSON_FIELD_OPT("file_follows", struct document_in, file_follows),
       .description = "With `true`, `file` is sent later. Until then, `grep` warns." },
     { JSON_BY("part", take_part), .max = DOCUMENT_PARTS_MAX,
       .description = "The number of this part, from 0, if the document comes in parts." },
-    { JSON_TO_BOOL("last", struct document_in, is_last),
+    { JSON_FIELD_OPT("last", struct document_in, is_last),
       .description = "Whether this is its last part." },
-    { JSON_TO(uint64_t, "size", struct document_in, size, take_size), .type = &json_u64_type,
+    { JSON_FIELD("size", struct document_in, size), .take = take_size,
       .description = "The file's size in bytes; by default that of the content." },
-    { JSON_TO_U64("modified", struct document_in, modified, 0, UINT64_MAX),
+    { JSON_FIELD_OPT("modified", struct document_in, modified), .max = UINT64_MAX,
       .description = "When the file was last changed, in seconds since 1970." },
-    { JSON_TO(uint32_t, "line", struct document_in, line, take_line), .type = &json_u32_type,
+    { JSON_FIELD("line", struct document_in, line), .take = take_line,
       .description = "The line of the file with which `text` begins." },
 };
 static const struct json_type document_type = {
@@ -303,18 +300,18 @@ static enum shoal_err take_list(struct json_reader *r, struct json_value body, j
 
 static const struct json_key put_keys[] = {
     { DOCUMENTS_OF(document_type), .description = "Up to 1,000 documents." },
-    { JSON_TO_U64("files_done", struct documents_request, files_done, 0, UINT64_MAX),
+    { JSON_FIELD_OPT("files_done", struct documents_request, files_done), .max = UINT64_MAX,
       .description = "How many files the client has sent so far." },
-    { JSON_TO_U64("files_total", struct documents_request, files_total, 0, UINT64_MAX),
+    { JSON_FIELD_OPT("files_total", struct documents_request, files_total), .max = UINT64_MAX,
       .description = "How many it will send. Until then, answers note that more are coming." },
-    { JSON_TO_BOOL("defer", struct documents_request, defers),
+    { JSON_FIELD_OPT("defer", struct documents_request, defers),
       .description = "With `true`, the reply comes as soon as keyword search finds the documents. "
                      "They are embedded in the background." },
-    { JSON_TO_TEXT("reuse_from", struct documents_request, reuse_from),
+    { JSON_FIELD_OPT("reuse_from", struct documents_request, reuse_from),
       .description =
           "Another collection, whose vectors and OCR results are reused where they match. Up to "
           "four may be given, each followed by a slash; missing ones are then skipped." },
-    { JSON_TO_BOOL("skip_errors", struct documents_request, skip_errors),
+    { JSON_FIELD_OPT("skip_errors", struct documents_request, skip_errors),
       .description = "With `true`, a bad document gets an `error` and the others are stored." },
     { REQUEST_SHARD_KEY },
 };
@@ -409,7 +406,7 @@ static enum shoal_err take_query_ids(struct json_reader *r, struct json_value v,
 }
 
 static const struct json_key query_keys[] = {
-    { JSON_TO_U32("limit", struct documents_query, limit, 1, DOCUMENTS_MAX),
+    { JSON_FIELD_OPT("limit", struct documents_query, limit), .min = 1, .max = DOCUMENTS_MAX,
       .description = "The page size; 100 by default." },
     { JSON_BY("offset", take_offset), .type = &request_id_type,
       .description = "The `next_offset` of the previous page." },
@@ -425,13 +422,13 @@ const struct json_type documents_query_type = {
 };
 
 static const struct json_key show_keys[] = {
-    { JSON_TO_TEXT("document", struct show_request, document), .required = true,
+    { JSON_FIELD("document", struct show_request, document), .required = true,
       .description = "The document's id." },
-    { JSON_TO_U32("offset", struct show_request, part, 0, DOCUMENT_PARTS_MAX),
+    { JSON_FIELD_OPT("offset", struct show_request, part), .max = DOCUMENT_PARTS_MAX,
       .description = "The part to show; 0 by default." },
-    { JSON_TO_U32("skip", struct show_request, skip, 0, UINT32_MAX),
+    { JSON_FIELD_OPT("skip", struct show_request, skip), .max = UINT32_MAX,
       .description = "How many passages of that part are skipped." },
-    { JSON_TO_U32("limit", struct show_request, limit, 1, UINT32_MAX),
+    { JSON_FIELD_OPT("limit", struct show_request, limit), .min = 1, .max = UINT32_MAX,
       .description = "The maximum number of passages that are returned; all by default." },
     { REQUEST_SHARD_KEY },
 };

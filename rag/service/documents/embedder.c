@@ -66,17 +66,17 @@ static const struct json_words actions = {
 };
 
 static const struct json_key change_keys[] = {
-    { JSON_TO(unsigned, "action", struct standby_request, action, json_take_word), .of = &actions,
-      .type = &action_type, .required = true,
+    { JSON_FIELD_AS("action", struct standby_request, action, action_type), .take = json_take_word,
+      .of = &actions, .required = true,
       .description = "`start` adds a standby. `switch` and `rollback` exchange the two. `finish` "
                      "drops the old one, `cancel` the new one." },
-    { JSON_TO_TEXT("model", struct standby_request, model),
+    { JSON_FIELD_OPT("model", struct standby_request, model),
       .description = "For `start`: the new embedder." },
-    { JSON_TO_TEXT("query_prefix", struct standby_request, query_prefix),
+    { JSON_FIELD_OPT("query_prefix", struct standby_request, query_prefix),
       .description = "For `start`: the text before each question; by default the model's own." },
-    { JSON_TO_TEXT("passage_prefix", struct standby_request, passage_prefix),
+    { JSON_FIELD_OPT("passage_prefix", struct standby_request, passage_prefix),
       .description = "For `start`: the text before each passage; by default the model's own." },
-    { JSON_TO_BOOL("force", struct standby_request, force),
+    { JSON_FIELD_OPT("force", struct standby_request, force),
       .description = "Switches or rolls back even if points lack their vector." },
 };
 static const struct json_type change_type = { JSON_OBJECT_TYPE(struct standby_request, change_keys),

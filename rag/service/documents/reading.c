@@ -11,12 +11,12 @@
 #define ENTRIES_DEFAULT 200
 #define ENTRIES_MAX 10000
 
-#define DOCUMENT_KEY                                          \
-    JSON_TO_TEXT("document", struct reading_query, document), \
-        .required = true,                                     \
+#define DOCUMENT_KEY                                        \
+    JSON_FIELD("document", struct reading_query, document), \
+        .required = true,                                   \
         .description = "The document's id, its source, or a unique suffix of its path."
-#define OFFSET_KEY                                        \
-    JSON_TO_TEXT("offset", struct reading_query, offset), \
+#define OFFSET_KEY                                          \
+    JSON_FIELD_OPT("offset", struct reading_query, offset), \
         .description = "The `next_offset` of the previous reply."
 #define FILTER_KEY                                          \
     REQUEST_FILTER("filter", struct reading_query, filter), \
@@ -53,7 +53,7 @@ static enum shoal_err run(struct call *call, const struct reading_query *request
 
 static const struct json_key outline_query_keys[] = {
     { DOCUMENT_KEY },
-    { JSON_TO_U32("limit", struct reading_query, limit, 1, ENTRIES_MAX),
+    { JSON_FIELD_OPT("limit", struct reading_query, limit), .min = 1, .max = ENTRIES_MAX,
       .description = "The maximum number of entries of a reply; 200 by default." },
     { OFFSET_KEY },
     { FILTER_KEY },
@@ -113,30 +113,32 @@ static const struct json_words unit_words = { "none, block or section", units, 3
 static const struct json_type format_type = { JSON_WORD_TYPE(formats) };
 static const struct json_type unit_type = { JSON_WORD_TYPE(units) };
 
-#define PLACE_KEY(member) JSON_TO_U32(#member, struct reading_query, places.member, 1, UINT32_MAX)
+#define PLACE_KEY(member) \
+    JSON_FIELD_OPT(#member, struct reading_query, places.member), .min = 1, .max = UINT32_MAX
 
 static const struct json_key read_query_keys[] = {
     { DOCUMENT_KEY },
-    { JSON_TO_TEXT("section", struct reading_query, section),
+    { JSON_FIELD_OPT("section", struct reading_query, section),
       .description = "The name of a heading, definition or table, or a path: `Setup > Linux`." },
-    { JSON_TO_U64("begin", struct reading_query, range.begin, 0, INT64_MAX),
+    { JSON_FIELD_OPT("begin", struct reading_query, range.begin), .max = INT64_MAX,
       .description = "The `begin` of a passage or of an outline's entry." },
-    { JSON_TO_U64("end", struct reading_query, range.end, 1, INT64_MAX),
+    { JSON_FIELD_OPT("end", struct reading_query, range.end), .min = 1, .max = INT64_MAX,
       .description = "Its `end`; by default that of the document." },
     { PLACE_KEY(page), .description = "The first page, from 1." },
     { PLACE_KEY(last_page), .description = "The last page; by default `page`." },
     { PLACE_KEY(line), .description = "The first line, from 1." },
     { PLACE_KEY(last_line), .description = "The last line; by default `line`." },
-    { JSON_TO(enum contents_unit, "expand", struct reading_query, expand, json_take_word),
-      .of = &unit_words, .type = &unit_type,
+    { JSON_FIELD_AS("expand", struct reading_query, expand, unit_type), .take = json_take_word,
+      .of = &unit_words,
       .description = "Widens the range. `block`: to whole lists, tables, listings and paragraphs. "
                      "`section`: to whole sections or definitions." },
-    { JSON_TO(enum reading_format, "format", struct reading_query, format, json_take_word),
-      .of = &format_words, .type = &format_type, .description = "`markdown` by default." },
-    { JSON_TO_BOOL("verbatim", struct reading_query, is_verbatim),
+    { JSON_FIELD_AS("format", struct reading_query, format, format_type), .take = json_take_word,
+      .of = &format_words, .description = "`markdown` by default." },
+    { JSON_FIELD_OPT("verbatim", struct reading_query, is_verbatim),
       .description = "Returns a range of lines exactly as in the file, if its original is text and "
                      "is kept. `begin` and `end` are then 0." },
-    { JSON_TO_U32("max_bytes", struct reading_query, limit, READING_BYTES_MIN, READING_BYTES_MAX),
+    { JSON_FIELD_OPT("max_bytes", struct reading_query, limit), .min = READING_BYTES_MIN,
+      .max = READING_BYTES_MAX,
       .description =
           "The maximum number of bytes of plain text that a reply covers; 16,384 by default." },
     { OFFSET_KEY },

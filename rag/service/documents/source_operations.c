@@ -300,13 +300,13 @@ static const struct json_key sync_keys[] = {
     { JSON_BY("until", take_until), .type = &until_type,
       .description = "`current`: removals and edits are stored. `words`, the default: all files "
                      "are read. `all`: scans, originals and vectors are stored too." },
-    { JSON_TO_U32("wait_ms", struct sync_request, wait_ms, 0, WAIT_MS_MAX),
+    { JSON_FIELD_OPT("wait_ms", struct sync_request, wait_ms), .max = WAIT_MS_MAX,
       .description = "How long the reply waits for that." },
-    { JSON_TO_BOOL("rescan", struct sync_request, rescan),
+    { JSON_FIELD_OPT("rescan", struct sync_request, rescan),
       .description = "Lists everything now, and retries the failed files." },
-    { JSON_TO_U64("cursor", struct sync_request, cursor, 0, UINT64_MAX),
+    { JSON_FIELD_OPT("cursor", struct sync_request, cursor), .max = UINT64_MAX,
       .description = "The cursor of the last reply, whose notes are not repeated." },
-    { JSON_TO_BOOL("unseen", struct sync_request, unseen),
+    { JSON_FIELD_OPT("unseen", struct sync_request, unseen),
       .description = "Returns the notes and the totals since the last request with `unseen`." },
 };
 static const struct sync_request sync_defaults = { .until = FOLLOWER_WORDS, .wait_ms = 10000 };

@@ -36,9 +36,9 @@ static enum shoal_err open_scope(struct call *call, const struct tables_request 
 /* --- the list --------------------------------------------------------------------------------- */
 
 static const struct json_key list_keys[] = {
-    { JSON_TO_U32("limit", struct tables_request, limit, 1, PAGE_TABLES_MAX),
+    { JSON_FIELD_OPT("limit", struct tables_request, limit), .min = 1, .max = PAGE_TABLES_MAX,
       .description = "The maximum number of tables of a page; 100 by default." },
-    { JSON_TO_TEXT("offset", struct tables_request, offset),
+    { JSON_FIELD_OPT("offset", struct tables_request, offset),
       .description = "The `next_offset` of the previous page, or the name to begin with." },
     { REQUEST_FILTER("filter", struct tables_request, filter),
       .description = "Only the rows whose chunk matches, in documents whose first chunk does." },
@@ -330,11 +330,11 @@ const struct handler list_tables_handler = {
 /* --- SQL -------------------------------------------------------------------------------------- */
 
 static const struct json_key sql_keys[] = {
-    { JSON_TO_TEXT("query", struct tables_request, query), .required = true,
+    { JSON_FIELD("query", struct tables_request, query), .required = true,
       .description =
           "One SELECT in SQLite's dialect. The hidden columns `_document`, `_sheet`, `_page` and "
           "`_line` give a row's source. Total rows are left out unless it uses `_total`." },
-    { JSON_TO_U32("limit", struct tables_request, limit, 1, SQL_ROWS_MAX),
+    { JSON_FIELD_OPT("limit", struct tables_request, limit), .min = 1, .max = SQL_ROWS_MAX,
       .description = "The maximum number of rows of the result; 100 by default." },
     { REQUEST_FILTER("filter", struct tables_request, filter),
       .description = "Only the rows whose chunk matches, in documents whose first chunk does." },

@@ -343,7 +343,7 @@ struct exam_body {
 };
 
 static const struct json_key exam_keys[] = {
-    { JSON_TO_BOOL("stream", struct exam_body, stream),
+    { JSON_FIELD_OPT("stream", struct exam_body, stream),
       .description = "Sends the report as a server-sent event before each item, and at the end." },
 };
 static const struct json_type exam_type = { JSON_OBJECT_TYPE(struct exam_body, exam_keys) };

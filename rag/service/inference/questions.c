@@ -29,15 +29,16 @@ static enum shoal_err hold_to_strict_mode(struct call *call, uint32_t limit,
     return rc == SHOAL_OK ? strict_hold_search(r, &q) : rc;
 }
 
-#define WEIGHTS_KEY(s, tuning)                                                   \
-    JSON_TO(struct passages_tuning, "weights", s, tuning, signals_take_weights), \
-        .type = &signals_type,                                                   \
+#define WEIGHTS_KEY(s, tuning)                         \
+    JSON_FIELD_AS("weights", s, tuning, signals_type), \
+        .take = signals_take_weights,                  \
         .description = "A factor from 0 to 100 for each signal of the ranking; 1 by default."
-#define DEPTH_KEY(s, depth)                                 \
-    JSON_TO_U32("rerank_depth", s, depth, 1, PASSAGES_MAX), \
+#define DEPTH_KEY(s, depth)                   \
+    JSON_FIELD_OPT("rerank_depth", s, depth), \
+        .min = 1, .max = PASSAGES_MAX,        \
         .description = "How many of the best passages the reranker reads in full."
 #define HIGHLIGHT_KEY(s, member) \
-    JSON_TO_BOOL("highlight", s, member), .description = "Adds an `excerpt` to each passage."
+    JSON_FIELD_OPT("highlight", s, member), .description = "Adds an `excerpt` to each passage."
 
 /* --- search_passages -------------------------------------------------------------------------- */
 
@@ -74,9 +75,9 @@ static enum shoal_err take_rerank(struct json_reader *r, struct json_value v, vo
 }
 
 static const struct json_key search_keys[] = {
-    { JSON_TO(struct slice, "text", struct passages_query, text, take_text),
-      .type = &json_slice_type, .description = "The search text. It is required." },
-    { JSON_TO(uint32_t, "limit", struct passages_query, limit, take_limit), .min = 1,
+    { JSON_FIELD("text", struct passages_query, text), .take = take_text,
+      .description = "The search text. It is required." },
+    { JSON_FIELD("limit", struct passages_query, limit), .take = take_limit, .min = 1,
       .max = PASSAGES_MAX, .description = "How many passages are returned; 5 by default." },
     { REQUEST_FILTER("filter", struct passages_query, filter) },
     { JSON_BY("rerank", take_rerank), .type = &json_bool_type,
@@ -84,7 +85,7 @@ static const struct json_key search_keys[] = {
                      "a busy reranker." },
     { DEPTH_KEY(struct passages_query, tuning.rerank_depth) },
     { WEIGHTS_KEY(struct passages_query, tuning) },
-    { JSON_TO_BOOL("explain", struct passages_query, explains),
+    { JSON_FIELD_OPT("explain", struct passages_query, explains),
       .description = "Adds `signals` to each passage." },
     { HIGHLIGHT_KEY(struct passages_query, highlights) },
     { REQUEST_SHARD_KEY },
@@ -436,28 +437,25 @@ static enum shoal_err take_given_limit(struct json_reader *r, struct json_value 
 }
 
 #define TO_NUMBER(key, member, most) \
-    JSON_TO(uint32_t, key, struct ask_body, member, take_number), .max = (most)
+    JSON_FIELD(key, struct ask_body, member), .take = take_number, .max = (most)
 
 static const struct json_key ask_keys[] = {
-    { JSON_TO(struct slice, "question", struct ask_body, ask.question, take_question),
-      .type = &json_slice_type,
+    { JSON_FIELD("question", struct ask_body, ask.question), .take = take_question,
       .description = "Up to 8,192 bytes. Either this or `messages` must be given." },
     { JSON_BY("messages", take_messages), .type = &message_type, .form = JSON_LIST,
       .description = "A conversation that ends with the question." },
-    { JSON_TO(enum ask_effort, "effort", struct ask_body, ask.effort, json_take_word),
-      .of = &efforts, .type = &effort_type,
+    { JSON_FIELD_AS("effort", struct ask_body, ask.effort, effort_type), .take = json_take_word,
+      .of = &efforts,
       .description =
           "When a language model writes the answer. `quick`: never. `auto`, the default: unless a "
           "short fact or a calculation is verified, if the model has the answer mode `passages` or "
           "`tools`. `thorough`: also then, and in any mode. A small model rewrites no code, steps, "
           "lists or calculations. A capable one has tools, for 4 rounds or with `thorough` for "
           "8." },
-    { JSON_TO(struct slice, "instructions", struct ask_body, ask.instructions, take_question),
-      .type = &json_slice_type,
+    { JSON_FIELD("instructions", struct ask_body, ask.instructions), .take = take_question,
       .description = "Instructions for the language model. They follow the `instructions` in the "
                      "collection's metadata, and any system messages." },
-    { JSON_TO(struct slice, "model", struct ask_body, ask.model, take_question),
-      .type = &json_slice_type,
+    { JSON_FIELD("model", struct ask_body, ask.model), .take = take_question,
       .description = "A language model or an alias, instead of the default one." },
     { JSON_BY("limit", take_given_limit), .min = 1, .max = PASSAGES_MAX,
       .description =
@@ -468,14 +466,13 @@ static const struct json_key ask_keys[] = {
                      "provider's reasoning tokens do not count." },
     { TO_NUMBER("seed", ask.seed, UINT32_MAX),
       .description = "The language model's sampling seed; 0 by default." },
-    { JSON_TO_BOOL("stream", struct ask_body, stream),
+    { JSON_FIELD_OPT("stream", struct ask_body, stream),
       .description = "Sends the answer as server-sent events." },
     { REQUEST_FILTER("filter", struct ask_body, ask.filter) },
     { DEPTH_KEY(struct ask_body, ask.tuning.rerank_depth) },
     { WEIGHTS_KEY(struct ask_body, ask.tuning) },
     { HIGHLIGHT_KEY(struct ask_body, ask.highlights) },
-    { JSON_TO(float, "temperature", struct ask_body, ask.temperature, take_temperature),
-      .type = &json_f32_type,
+    { JSON_FIELD("temperature", struct ask_body, ask.temperature), .take = take_temperature,
       .description = "The language model's sampling temperature, from 0 to 2; 0 by default." },
     { REQUEST_SHARD_KEY },
 };

@@ -43,15 +43,16 @@ struct rollout_request {
 };
 
 static const struct json_key start_keys[] = {
-    { JSON_TO_TEXT("model", struct rollout_request, model), .required = true,
+    { JSON_FIELD("model", struct rollout_request, model), .required = true,
       .description = "The new language model." },
-    { JSON_TO_TEXT("replaces", struct rollout_request, replaces),
+    { JSON_FIELD_OPT("replaces", struct rollout_request, replaces),
       .description = "The old model; by default the default language model." },
-    { JSON_TO_U32("share", struct rollout_request, share, 1, ROLLOUT_SHARE_MAX),
+    { JSON_FIELD_OPT("share", struct rollout_request, share), .min = 1, .max = ROLLOUT_SHARE_MAX,
       .description = "The percentage of the requests that it gets at first; 3 by default." },
-    { JSON_TO_F32("slower", struct rollout_request, slower),
+    { JSON_FIELD_OPT("slower", struct rollout_request, slower),
       .description = "It may be slower by up to this factor, from 1 to 1,000; 2 by default." },
-    { JSON_TO_U32("max_wait_s", struct rollout_request, max_wait_s, 1, CALL_TIMEOUT_S_MAX),
+    { JSON_FIELD_OPT("max_wait_s", struct rollout_request, max_wait_s), .min = 1,
+      .max = CALL_TIMEOUT_S_MAX,
       .description = "The old model is tried after this long without output; 30 by default." },
 };
 static const struct json_type start_type = {
@@ -173,7 +174,7 @@ const struct handler start_rollout_handler = {
 /* --- roll back -------------------------------------------------------------------------------- */
 
 static const struct json_key back_keys[] = {
-    { JSON_TO_TEXT("model", struct rollout_request, model), .required = true,
+    { JSON_FIELD("model", struct rollout_request, model), .required = true,
       .description = "The new language model." },
 };
 static const struct json_type back_type = { JSON_OBJECT_TYPE(struct rollout_request, back_keys),

@@ -211,7 +211,7 @@ struct shared_indexing {
 };
 
 static const struct json_key shared_indexing_keys[] = {
-    { JSON_TO_BOOL("enabled", struct shared_indexing, enabled), .required = true,
+    { JSON_FIELD("enabled", struct shared_indexing, enabled), .required = true,
       .description = "`true` is not supported." },
 };
 const struct json_type qdrant_shared_indexing_type = { JSON_KEYS(shared_indexing_keys) };

@@ -28,7 +28,7 @@
 
 const struct json_type qdrant_exists_type = {
     JSON_MEMBERS(
-        { JSON_HAS("exists", &json_bool_type), .description = "Whether the name is in use." }),
+        { JSON_FIELD_BY("exists", json_bool_type), .description = "Whether the name is in use." }),
 };
 
 enum shoal_err rest_collection_exists(struct rest_call *call)
@@ -140,7 +140,7 @@ struct collection_report {
 #define SUM(key, member) JSON_FIELD(key, struct collection_report, info.sum.member)
 
 static const struct json_type error_type = {
-    JSON_MEMBERS({ JSON_HAS("error", &json_chars_type), .description = "What has failed." }),
+    JSON_MEMBERS({ JSON_FIELD_BY("error", json_chars_type), .description = "What has failed." }),
 };
 
 static void write_trouble(struct json_writer *w, const void *text)

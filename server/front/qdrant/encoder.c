@@ -33,33 +33,33 @@ static const struct json_type query_error_type = { .name = "QueryBatchError",
 
 const struct json_type qdrant_hits_type = {
     .name = "QueryResult",
-    JSON_MEMBERS({ JSON_HAS("points", JSON_ARRAY_OF(&qdrant_hit_type)),
+    JSON_MEMBERS({ JSON_FIELD_BY("points", *JSON_ARRAY_OF(&qdrant_hit_type)),
                    .description = "The hits, the best first." },
-                 { JSON_MAY_HAVE("error", &query_error_type),
+                 { JSON_FIELD_BY_OPT("error", query_error_type),
                    .description = "Why this query has failed, in a batch with `fail_query`." }),
 };
 
 static const struct json_key group_keys[] = {
-    { JSON_HAS("id", JSON_ANY_OF(&json_slice_type, &json_f64_type)),
+    { JSON_FIELD_BY("id", *JSON_ANY_OF(&json_slice_type, &json_f64_type)),
       .description = "The value of `group_by` that its hits share." },
-    { JSON_HAS("hits", JSON_ARRAY_OF(&qdrant_hit_type)),
+    { JSON_FIELD_BY("hits", *JSON_ARRAY_OF(&qdrant_hit_type)),
       .description = "Its hits, the best first." },
-    { JSON_MAY_HAVE("lookup", &qdrant_point_type),
+    { JSON_FIELD_BY_OPT("lookup", qdrant_point_type),
       .description = "The point that `with_lookup` found." },
 };
 static const struct json_type group_type = { .name = "PointGroup", JSON_KEYS(group_keys) };
 
 const struct json_type qdrant_groups_type = {
     .name = "GroupsResult",
-    JSON_MEMBERS({ JSON_HAS("groups", JSON_ARRAY_OF(&group_type)),
+    JSON_MEMBERS({ JSON_FIELD_BY("groups", *JSON_ARRAY_OF(&group_type)),
                    .description = "The groups, by their best hits." }),
 };
 
 const struct json_type qdrant_page_type = {
     JSON_MEMBERS(
-        { JSON_HAS("points", JSON_ARRAY_OF(&qdrant_point_type)),
+        { JSON_FIELD_BY("points", *JSON_ARRAY_OF(&qdrant_point_type)),
           .description = "The points of this page." },
-        { JSON_HAS("next_page_offset", JSON_OR_NULL(&request_id_type)),
+        { JSON_FIELD_BY("next_page_offset", *JSON_OR_NULL(&request_id_type)),
           .description =
               "The `offset` of the next page; null after the last, and with `order_by`." }),
 };

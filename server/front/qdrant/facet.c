@@ -35,7 +35,7 @@ static const struct json_key facet_keys[] = {
     { REST_TO_LIMIT("limit", struct query_facet, limit),
       .description = "How many values are returned; 10 by default." },
     { REQUEST_FILTER("filter", struct query_facet, filter) },
-    { JSON_TO_BOOL("exact", struct facet_body, exact),
+    { JSON_FIELD_OPT("exact", struct facet_body, exact),
       .description = "Counts are always exact. Strict mode may refuse `true`." },
     { REQUEST_SHARD_KEY },
 };

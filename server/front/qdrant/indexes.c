@@ -27,7 +27,7 @@ static enum shoal_err take_schema(struct json_reader *r, struct json_value v, vo
 }
 
 static const struct json_key keys[] = {
-    { JSON_TO_TEXT("field_name", struct index_body, name), .required = true,
+    { JSON_FIELD("field_name", struct index_body, name), .required = true,
       .description = "The path of the payload field." },
     { JSON_BY("field_schema", take_schema), .required = true, .type = &qdrant_field_schema_type,
       .description = "The type of the index, or the type with its parameters." },

@@ -15,12 +15,11 @@
 
 static const struct json_key matrix_keys[] = {
     { REQUEST_FILTER("filter", struct query_sample, filter) },
-    { JSON_TO_U32("sample", struct query_sample, len, 2, SEARCH_K_MAX),
+    { JSON_FIELD_OPT("sample", struct query_sample, len), .min = 2, .max = SEARCH_K_MAX,
       .description = "How many points are sampled; 10 by default." },
     { REST_TO_LIMIT("limit", struct query_sample, near),
       .description = "How many neighbours each gets among them; 3 by default." },
-    { JSON_TO(uint32_t, "using", struct query_sample, space, rest_take_using),
-      .type = &json_slice_type,
+    { JSON_FIELD_AS("using", struct query_sample, space, json_slice_type), .take = rest_take_using,
       .description = "The name of the vector; by default the one without a name." },
     { REQUEST_SHARD_KEY },
 };

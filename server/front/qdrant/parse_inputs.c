@@ -209,9 +209,9 @@ struct input_lookup {
 };
 
 static const struct json_key lookup_keys[] = {
-    { JSON_TO_TEXT("collection", struct input_lookup, collection), .required = true,
+    { JSON_FIELD("collection", struct input_lookup, collection), .required = true,
       .description = "The name of the collection that has them." },
-    { JSON_TO_TEXT("vector", struct input_lookup, vector),
+    { JSON_FIELD_OPT("vector", struct input_lookup, vector),
       .description = "The name of their vector; by default the one that is searched." },
     { REQUEST_SHARD_KEY },
 };

@@ -22,7 +22,7 @@ static enum shoal_err take_diversity(struct json_reader *r, struct json_value v,
 static const struct json_key mmr_keys[] = {
     { JSON_BY("diversity", take_diversity), .type = &qdrant_share_type,
       .description = "0 weighs only nearness to the query, 1 only difference; 0.5 by default." },
-    { JSON_TO_U32("candidates_limit", struct query_mmr, candidates, 0, SEARCH_K_MAX),
+    { JSON_FIELD_OPT("candidates_limit", struct query_mmr, candidates), .max = SEARCH_K_MAX,
       .description = "The number of nearest points that it chooses from; by default `limit`." },
 };
 static const struct json_type mmr_type = {
@@ -124,7 +124,7 @@ static enum shoal_err item_example(struct json_reader *r, struct json_value v, v
 static const struct json_key item_keys[] = {
     { JSON_BY("example", item_example), .required = true, .type = &qdrant_input_type,
       .description = "A vector, or the id of a point." },
-    { JSON_TO_F32("score", struct feedback_item, score), .required = true,
+    { JSON_FIELD("score", struct feedback_item, score), .required = true,
       .description = "How relevant it is. Only differences between scores count." },
 };
 static const struct json_type item_type = { JSON_KEYS(item_keys) };
@@ -158,11 +158,11 @@ static enum shoal_err take_b(struct json_reader *r, struct json_value v, void *o
 }
 
 static const struct json_key naive_keys[] = {
-    { JSON_TO_F32("a", struct query_node, a), .required = true,
+    { JSON_FIELD("a", struct query_node, a), .required = true,
       .description = "The weight of the similarity to the target." },
     { JSON_BY("b", take_b), .required = true, .type = &json_f32_type,
       .description = "The power, from 0, to which a pair's difference of scores is raised." },
-    { JSON_TO_F32("c", struct query_node, c), .required = true,
+    { JSON_FIELD("c", struct query_node, c), .required = true,
       .description = "The weight of the pairs." },
 };
 static const struct json_type naive_type = { JSON_KEYS(naive_keys) };
@@ -301,9 +301,9 @@ static enum shoal_err text_b(struct json_reader *r, struct json_value v, void *f
 }
 
 static const struct json_key bm25_keys[] = {
-    { JSON_TO(float, "k", struct query_text, k, text_k), .type = &json_f32_type,
+    { JSON_FIELD("k", struct query_text, k), .take = text_k,
       .description = "Term frequency saturation, from 0 to 1,000,000; 1.2 by default." },
-    { JSON_TO(float, "b", struct query_text, b, text_b), .type = &qdrant_share_type,
+    { JSON_FIELD_AS("b", struct query_text, b, qdrant_share_type), .take = text_b,
       .description = "Length normalisation; 0.75 by default." },
 };
 static const struct json_type bm25_type = { JSON_KEYS(bm25_keys) };
@@ -314,7 +314,7 @@ static const struct json_key scoring_keys[] = {
 static const struct json_type scoring_type = { JSON_KEYS(scoring_keys) };
 
 static const struct json_key text_keys[] = {
-    { JSON_TO_TEXT("query", struct query_text, text), .required = true,
+    { JSON_FIELD("query", struct query_text, text), .required = true,
       .description = "The keywords. A point must have at least one." },
     { REST_MEMBERS("scoring", scoring_type), .description = "How points are scored." },
 };
@@ -370,9 +370,9 @@ static const struct json_type formula_type = {
                    "payload lacks.",
     .take = take_formula,
     JSON_MEMBERS(
-        { JSON_HAS("formula", &qdrant_expression_type),
+        { JSON_FIELD_BY("formula", qdrant_expression_type),
           .description = "The new score. `$score[i]` is the score from prefetch i." },
-        { JSON_MAY_HAVE("defaults", &json_object_type),
+        { JSON_FIELD_BY_OPT("defaults", json_object_type),
           .description = "Values by path, or by `$score[i]`, for points that lack them." }),
 };
 

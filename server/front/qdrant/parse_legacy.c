@@ -10,7 +10,7 @@
           .description =                                                                     \
               "The maximum number of hits that are returned; up to 16,384 with `offset`." }, \
         { REST_TO_LIMIT("top", struct query_node, limit), .alias = true },                   \
-        { JSON_TO_U32("offset", struct rest_query, plan.offset, 0, UINT32_MAX),              \
+        { JSON_FIELD_OPT("offset", struct rest_query, plan.offset), .max = UINT32_MAX,       \
           .description = "How many of the best hits are skipped; 0 by default." },           \
         REST_ANSWER_KEYS
 

@@ -42,7 +42,7 @@ static enum shoal_err take_oversampling(struct json_reader *r, struct json_value
 }
 
 static const struct json_key quantization_keys[] = {
-    { JSON_TO_BOOL("ignore", struct query_params, search.ignore_codes),
+    { JSON_FIELD_OPT("ignore", struct query_params, search.ignore_codes),
       .description = "With `true`, only full vectors are compared." },
     { JSON_BY("rescore", take_rescore), .type = &json_bool_type,
       .description = "With `false`, hits keep the estimated scores of the quantized vectors." },
@@ -98,13 +98,13 @@ void rest_ignore_sparse_dims(struct json_reader *r, struct query_params *params)
 static const struct json_key params_keys[] = {
     { REST_TO_LIMIT("hnsw_ef", struct query_params, search.ef),
       .description = "How many candidates an HNSW search keeps." },
-    { JSON_TO_U32("nprobe", struct query_params, search.nprobe, 1, INDEX_NLIST_MAX),
-      .description = "How many lists an IVF search probes." },
+    { JSON_FIELD_OPT("nprobe", struct query_params, search.nprobe), .min = 1,
+      .max = INDEX_NLIST_MAX, .description = "How many lists an IVF search probes." },
     { JSON_BY("min_recall", take_min_recall), .type = &qdrant_share_type,
       .description = "The target recall: the fraction of the true neighbours to find; above 0." },
-    { JSON_TO_BOOL("exact", struct query_params, search.exact),
+    { JSON_FIELD_OPT("exact", struct query_params, search.exact),
       .description = "Compares every point." },
-    { JSON_TO_BOOL("indexed_only", struct query_params, search.indexed_only),
+    { JSON_FIELD_OPT("indexed_only", struct query_params, search.indexed_only),
       .description =
           "Skips points that have no index yet, where a shard has over 10,000 KiB of them." },
     { REST_MEMBERS("quantization", quantization_type) },

@@ -156,12 +156,12 @@ static enum shoal_err take_question(struct json_reader *r, struct json_value v, 
 }
 
 static const struct json_key rerank_keys[] = {
-    { JSON_TO(struct slice, "question", struct rest_query, rerank.question, take_question),
-      .required = true, .type = &json_slice_type, .description = "It must not be empty." },
+    { JSON_FIELD("question", struct rest_query, rerank.question), .take = take_question,
+      .required = true, .description = "It must not be empty." },
     { REST_TO_PATH("field", struct rest_query, rerank.field), .required = true,
       .description = "The payload field that has the text." },
-    { JSON_TO_U32("candidates", struct rest_query, rerank.candidates, 1, RANKING_TEXTS_MAX),
-      .description = "How many points are reranked; 10 by default." },
+    { JSON_FIELD_OPT("candidates", struct rest_query, rerank.candidates), .min = 1,
+      .max = RANKING_TEXTS_MAX, .description = "How many points are reranked; 10 by default." },
 };
 static const struct json_type rerank_type = {
     .name = "Rerank",
@@ -173,9 +173,9 @@ static const struct json_type rerank_type = {
 static const struct json_key query_keys[] = {
     REST_NODE_KEYS,
     REST_ANSWER_KEYS,
-    { JSON_TO_U32("offset", struct rest_query, plan.offset, 0, UINT32_MAX),
+    { JSON_FIELD_OPT("offset", struct rest_query, plan.offset), .max = UINT32_MAX,
       .description = "How many of the best hits are skipped; 0 by default." },
-    { JSON_TO_BOOL("with_prefetch_scores", struct rest_query, plan.with_prefetches),
+    { JSON_FIELD_OPT("with_prefetch_scores", struct rest_query, plan.with_prefetches),
       .description = "With `true`, each hit reports its score in each prefetch." },
     /* Qdrant's API has no such member, but the reply keeps the form that its clients know. */
     { REST_MEMBERS("rerank", rerank_type) },

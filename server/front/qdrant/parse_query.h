@@ -33,7 +33,7 @@ SHOAL_MUST_CHECK enum shoal_err rest_read_query(struct json_reader *r, struct js
 
 /* Keys of a node: of the query and of a prefetch; and of what is answered. */
 #define REST_TO_PARAMS(key, s, member) \
-    JSON_TO(struct query_params, key, s, member, rest_take_members), .type = &qdrant_params_type
+    JSON_FIELD_AS(key, s, member, qdrant_params_type), .take = rest_take_members
 #define REST_USING                                                                                 \
     JSON_BY("using", json_take_seen),                                                              \
         .type = &json_slice_type,                                                                  \

@@ -5,8 +5,8 @@
 /* --- retrieve ------------------------------------------------------------------------------- */
 
 static const struct json_key retrieve_keys[] = {
-    { JSON_TO(struct rest_ids, "ids", struct rest_retrieve, ids, rest_take_ids), .required = true,
-      .type = &qdrant_ids_type,
+    { JSON_FIELD_AS("ids", struct rest_retrieve, ids, qdrant_ids_type), .take = rest_take_ids,
+      .required = true,
       .description = "The points to read. Those that do not exist are left out." },
     { REST_TO_SELECT("with_payload", struct rest_retrieve, payload),
       .description = "What is returned of each payload; nothing by default." },
@@ -42,8 +42,8 @@ static const struct json_key scroll_keys[] = {
       .description = "What is returned of each payload; all by default." },
     { REST_TO_SPACES("with_vector", struct rest_scroll, spaces) },
     { REST_TO_SPACES("with_vectors", struct rest_scroll, spaces), .alias = true },
-    { JSON_TO(struct shard_order, "order_by", struct rest_scroll, order, rest_take_order_by),
-      .type = &qdrant_order_by_type,
+    { JSON_FIELD_AS("order_by", struct rest_scroll, order, qdrant_order_by_type),
+      .take = rest_take_order_by,
       .description = "Orders by a field instead of by id. It cannot be combined with `offset`." },
     { REQUEST_SHARD_KEY },
 };
@@ -68,7 +68,7 @@ enum shoal_err rest_parse_scroll(struct json_reader *r, struct json_value body,
 
 static const struct json_key count_keys[] = {
     { REQUEST_FILTER("filter", struct rest_count, filter) },
-    { JSON_TO_BOOL("exact", struct rest_count, exact),
+    { JSON_FIELD_OPT("exact", struct rest_count, exact),
       .description = "Counts are always exact. Strict mode may refuse `true`, the default." },
     { REQUEST_SHARD_KEY },
 };

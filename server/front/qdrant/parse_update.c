@@ -100,13 +100,13 @@ static enum shoal_err take_list(struct json_reader *r, struct json_value v, json
 }
 
 static const struct json_key point_keys[] = {
-    { JSON_TO(struct point_id, "id", struct point, id, request_take_id), .required = true,
-      .type = &request_id_type, .description = "The point's id." },
-    { JSON_TO(struct vectors, "vector", struct point, vectors, rest_take_vectors), .required = true,
-      .type = &qdrant_vectors_type,
+    { JSON_FIELD_AS("id", struct point, id, request_id_type), .take = request_take_id,
+      .required = true, .description = "The point's id." },
+    { JSON_FIELD_AS("vector", struct point, vectors, qdrant_vectors_type),
+      .take = rest_take_vectors, .required = true,
       .description = "Its vector, or its vectors by name. With `{}` it has none." },
-    { JSON_TO(struct vectors, "vectors", struct point, vectors, rest_take_vectors), .alias = true,
-      .type = &qdrant_vectors_type },
+    { JSON_FIELD_AS("vectors", struct point, vectors, qdrant_vectors_type),
+      .take = rest_take_vectors, .alias = true },
     { JSON_BY("payload", point_payload), .type = &qdrant_payload_type,
       .description = "Any JSON object, which filters can test." },
 };
@@ -224,8 +224,8 @@ static enum shoal_err join_payloads(struct json_reader *r, const struct point_co
 }
 
 static const struct json_key batch_keys[] = {
-    { JSON_TO(struct rest_ids, "ids", struct point_columns, ids, rest_take_ids), .required = true,
-      .type = &qdrant_ids_type, .description = "The id of each point; up to 65,536." },
+    { JSON_FIELD_AS("ids", struct point_columns, ids, qdrant_ids_type), .take = rest_take_ids,
+      .required = true, .description = "The id of each point; up to 65,536." },
     { JSON_BY("vectors", batch_vectors), .required = true,
       .type = JSON_ANY_OF(JSON_ARRAY_OF(&qdrant_vector_type),
                           JSON_MAP_OF(JSON_ARRAY_OF(&qdrant_vector_type))),
@@ -316,10 +316,10 @@ static enum shoal_err new_vectors(struct json_reader *r, struct json_value v, vo
 }
 
 static const struct json_key new_point_keys[] = {
-    { JSON_TO(struct point_id, "id", struct point, id, request_take_id), .required = true,
-      .type = &request_id_type, .description = "The point's id." },
-    { JSON_TO(struct vectors, "vector", struct point, vectors, new_vectors), .required = true,
-      .type = &qdrant_vectors_type, .description = "The vectors to replace; at least one." },
+    { JSON_FIELD_AS("id", struct point, id, request_id_type), .take = request_take_id,
+      .required = true, .description = "The point's id." },
+    { JSON_FIELD_AS("vector", struct point, vectors, qdrant_vectors_type), .take = new_vectors,
+      .required = true, .description = "The vectors to replace; at least one." },
 };
 static const struct json_type new_point_type = { .name = "PointVectors",
                                                  JSON_KEYS(new_point_keys) };

@@ -64,40 +64,40 @@ enum shoal_err rest_payload_failed(struct rest_call *call, const struct point_id
 /* Searches spend their time here, so these are written by hand and their types only describe them.
  * A score that is not finite is written as null. */
 
-#define POINT_ID JSON_HAS("id", &request_id_type), .description = "The point's id."
+#define POINT_ID JSON_FIELD_BY("id", request_id_type), .description = "The point's id."
 static const struct json_key part_keys[] = {
-    { JSON_MAY_HAVE("payload", &qdrant_payload_type),
+    { JSON_FIELD_BY_OPT("payload", qdrant_payload_type),
       .description = "The requested part of its payload." },
-    { JSON_MAY_HAVE("vector", &qdrant_vectors_type),
+    { JSON_FIELD_BY_OPT("vector", qdrant_vectors_type),
       .description = "The vectors that were asked for." },
-    { JSON_MAY_HAVE("shard_key", &request_one_shard_key_type),
+    { JSON_FIELD_BY_OPT("shard_key", request_one_shard_key_type),
       .description = "Its shard key, with custom sharding." },
-    { JSON_MAY_HAVE("order_value", &json_f64_type),
+    { JSON_FIELD_BY_OPT("order_value", json_f64_type),
       .description = "Its value of the `order_by` field." },
 };
 static const struct json_type parts_type = { JSON_KEYS(part_keys) };
 const struct json_type qdrant_point_type = {
     .name = "Point",
-    JSON_MEMBERS({ POINT_ID }, { JSON_HAS(NULL, &parts_type) }),
+    JSON_MEMBERS({ POINT_ID }, { JSON_FIELD_BY(NULL, parts_type) }),
 };
 
 static const struct json_type prefetch_result_type;
 #define PREFETCH_RESULTS \
-    JSON_MAY_HAVE("prefetch", JSON_ARRAY_OF(JSON_OR_NULL(&prefetch_result_type)))
+    JSON_FIELD_BY_OPT("prefetch", *JSON_ARRAY_OF(JSON_OR_NULL(&prefetch_result_type)))
 static const struct json_type prefetch_result_type = {
     .name = "PrefetchResult",
-    JSON_MEMBERS({ JSON_HAS("score", JSON_OR_NULL(&json_f64_type)),
+    JSON_MEMBERS({ JSON_FIELD_BY("score", *JSON_OR_NULL(&json_f64_type)),
                    .description = "The point's score there; null if the prefetch gives none." },
                  { PREFETCH_RESULTS, .description = "The scores in its nested prefetches." }),
 };
 
 static const struct json_key hit_keys[] = {
     { POINT_ID },
-    { JSON_HAS("version", &json_u64_type),
+    { JSON_FIELD_BY("version", json_u64_type),
       .description = "The `operation_id`, in its shard, of the write that made this version." },
-    { JSON_HAS("score", JSON_OR_NULL(&json_f64_type)),
+    { JSON_FIELD_BY("score", *JSON_OR_NULL(&json_f64_type)),
       .description = "Higher is better, except for the distances `Euclid` and `Manhattan`." },
-    { JSON_HAS(NULL, &parts_type) },
+    { JSON_FIELD_BY(NULL, parts_type) },
     { PREFETCH_RESULTS, .description = "With `with_prefetch_scores`, one for each prefetch; null "
                                        "if that has not found the point." },
 };

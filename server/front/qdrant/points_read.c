@@ -61,7 +61,8 @@ enum shoal_err rest_scroll_points(struct rest_call *call)
 }
 
 const struct json_type qdrant_counted_type = {
-    JSON_MEMBERS({ JSON_HAS("count", &json_u64_type), .description = "How many points match." }),
+    JSON_MEMBERS(
+        { JSON_FIELD_BY("count", json_u64_type), .description = "How many points match." }),
 };
 
 enum shoal_err rest_count_points(struct rest_call *call)

@@ -19,13 +19,14 @@ struct quota_config {
 };
 
 static const struct json_key keys[] = {
-    { JSON_TO_BOOL("enabled", struct quota_config, is_enabled),
+    { JSON_FIELD_OPT("enabled", struct quota_config, is_enabled),
       .description = "With `true`, the limits apply to every node." },
-    { JSON_TO_U32("max_resident_memory_percent", struct quota_config, memory_percent, 1, 100),
-      .description = "A node counts as full when it uses this share of its memory." },
-    { JSON_TO_U32("max_disk_usage_percent", struct quota_config, disk_percent, 1, 100),
+    { JSON_FIELD_OPT("max_resident_memory_percent", struct quota_config, memory_percent), .min = 1,
+      .max = 100, .description = "A node counts as full when it uses this share of its memory." },
+    { JSON_FIELD_OPT("max_disk_usage_percent", struct quota_config, disk_percent), .min = 1,
+      .max = 100,
       .description = "A node counts as full when this share of its file system is used." },
-    { JSON_TO_U32("release_margin_percent", struct quota_config, margin_percent, 0, 100),
+    { JSON_FIELD_OPT("release_margin_percent", struct quota_config, margin_percent), .max = 100,
       .description =
           "It stays full until it is this many percentage points below the limit; 5 by default." },
 };

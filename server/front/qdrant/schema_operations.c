@@ -5,7 +5,8 @@
 #include <string.h>
 
 #define BATCH_OF(type) \
-    JSON_OBJECT_OF({ JSON_HAS("searches", JSON_ARRAY_OF(&(type))), .description = QDRANT_SEARCHES })
+    JSON_OBJECT_OF(    \
+        { JSON_FIELD_BY("searches", *JSON_ARRAY_OF(&(type))), .description = QDRANT_SEARCHES })
 
 static const struct {
     const char *operation;

@@ -18,11 +18,11 @@ static const struct json_type paths_type = { .items = &filter_path_type };
 const struct json_type qdrant_with_payload_type = {
     .name = "WithPayload",
     .description = "The whole payload, none of it, or the paths to include or exclude.",
-    JSON_CHOICES(
-        &json_bool_type, &paths_type,
-        JSON_OBJECT_OF({ JSON_HAS("include", &paths_type), .description = "Only these fields." }),
-        JSON_OBJECT_OF(
-            { JSON_HAS("exclude", &paths_type), .description = "All fields but these." })),
+    JSON_CHOICES(&json_bool_type, &paths_type,
+                 JSON_OBJECT_OF(
+                     { JSON_FIELD_BY("include", paths_type), .description = "Only these fields." }),
+                 JSON_OBJECT_OF({ JSON_FIELD_BY("exclude", paths_type),
+                                  .description = "All fields but these." })),
 };
 const struct json_type qdrant_with_vector_type = {
     .name = "WithVector",
@@ -33,9 +33,10 @@ const struct json_type qdrant_with_vector_type = {
 static const struct json_type numbers_type = { .items = &json_f32_type };
 static const struct json_type sparse_vector_type = {
     .name = "SparseVector",
-    JSON_MEMBERS({ JSON_HAS("indices", JSON_ARRAY_OF(&json_u64_type)),
-                   .description = "The dimensions that have a value, each once." },
-                 { JSON_HAS("values", &numbers_type), .description = "The value at each index." }),
+    JSON_MEMBERS(
+        { JSON_FIELD_BY("indices", *JSON_ARRAY_OF(&json_u64_type)),
+          .description = "The dimensions that have a value, each once." },
+        { JSON_FIELD_BY("values", numbers_type), .description = "The value at each index." }),
 };
 const struct json_type qdrant_vector_type = {
     .name = "Vector",
@@ -58,57 +59,62 @@ const struct json_type qdrant_input_type = {
 /* --- formulas --------------------------------------------------------------------------------- */
 
 static const struct json_key decay_keys[] = {
-    { JSON_HAS("x", &qdrant_expression_type),
+    { JSON_FIELD_BY("x", qdrant_expression_type),
       .description = "The value whose distance from the target is measured." },
-    { JSON_MAY_HAVE("target", &qdrant_expression_type),
+    { JSON_FIELD_BY_OPT("target", qdrant_expression_type),
       .description = "Where the result is 1; 0 by default." },
-    { JSON_MAY_HAVE("scale", &json_f32_type),
+    { JSON_FIELD_BY_OPT("scale", json_f32_type),
       .description = "The distance at which the result is `midpoint`; 1 by default." },
-    { JSON_MAY_HAVE("midpoint", &json_f32_type),
+    { JSON_FIELD_BY_OPT("midpoint", json_f32_type),
       .description = "Between 0 and 1; 0.5 by default." },
 };
 static const struct json_type decay_type = { .name = "Decay", JSON_KEYS(decay_keys) };
 
 static const struct json_key operator_keys[] = {
-    { JSON_MAY_HAVE("sum", JSON_ARRAY_OF(&qdrant_expression_type)), .description = "The sum." },
-    { JSON_MAY_HAVE("mult", JSON_ARRAY_OF(&qdrant_expression_type)),
+    { JSON_FIELD_BY_OPT("sum", *JSON_ARRAY_OF(&qdrant_expression_type)),
+      .description = "The sum." },
+    { JSON_FIELD_BY_OPT("mult", *JSON_ARRAY_OF(&qdrant_expression_type)),
       .description = "The product." },
-    { JSON_MAY_HAVE("max", JSON_ARRAY_OF(&qdrant_expression_type)), .description = "The largest." },
-    { JSON_MAY_HAVE("min", JSON_ARRAY_OF(&qdrant_expression_type)), .description = "The least." },
-    { JSON_MAY_HAVE("neg", &qdrant_expression_type), .description = "The negative." },
-    { JSON_MAY_HAVE("abs", &qdrant_expression_type), .description = "The absolute value." },
-    { JSON_MAY_HAVE("sqrt", &qdrant_expression_type), .description = "The square root." },
-    { JSON_MAY_HAVE("exp", &qdrant_expression_type), .description = "e to this power." },
-    { JSON_MAY_HAVE("ln", &qdrant_expression_type), .description = "The natural logarithm." },
-    { JSON_MAY_HAVE("log10", &qdrant_expression_type), .description = "The logarithm to base 10." },
-    { JSON_MAY_HAVE("acosh", &qdrant_expression_type),
+    { JSON_FIELD_BY_OPT("max", *JSON_ARRAY_OF(&qdrant_expression_type)),
+      .description = "The largest." },
+    { JSON_FIELD_BY_OPT("min", *JSON_ARRAY_OF(&qdrant_expression_type)),
+      .description = "The least." },
+    { JSON_FIELD_BY_OPT("neg", qdrant_expression_type), .description = "The negative." },
+    { JSON_FIELD_BY_OPT("abs", qdrant_expression_type), .description = "The absolute value." },
+    { JSON_FIELD_BY_OPT("sqrt", qdrant_expression_type), .description = "The square root." },
+    { JSON_FIELD_BY_OPT("exp", qdrant_expression_type), .description = "e to this power." },
+    { JSON_FIELD_BY_OPT("ln", qdrant_expression_type), .description = "The natural logarithm." },
+    { JSON_FIELD_BY_OPT("log10", qdrant_expression_type),
+      .description = "The logarithm to base 10." },
+    { JSON_FIELD_BY_OPT("acosh", qdrant_expression_type),
       .description = "The inverse hyperbolic cosine." },
-    { JSON_MAY_HAVE(
+    { JSON_FIELD_BY_OPT(
           "div",
-          JSON_OBJECT_OF(
-              { JSON_HAS("left", &qdrant_expression_type), .description = "The dividend." },
-              { JSON_HAS("right", &qdrant_expression_type), .description = "The divisor." },
-              { JSON_MAY_HAVE("by_zero_default", &json_f32_type),
+          *JSON_OBJECT_OF(
+              { JSON_FIELD_BY("left", qdrant_expression_type), .description = "The dividend." },
+              { JSON_FIELD_BY("right", qdrant_expression_type), .description = "The divisor." },
+              { JSON_FIELD_BY_OPT("by_zero_default", json_f32_type),
                 .description = "The result if the divisor is 0, which is otherwise an error." })),
       .description = "A quotient." },
-    { JSON_MAY_HAVE("pow", JSON_OBJECT_OF({ JSON_HAS("base", &qdrant_expression_type),
-                                            .description = "The base." },
-                                          { JSON_HAS("exponent", &qdrant_expression_type),
-                                            .description = "The exponent." })),
+    { JSON_FIELD_BY_OPT("pow", *JSON_OBJECT_OF({ JSON_FIELD_BY("base", qdrant_expression_type),
+                                                 .description = "The base." },
+                                               { JSON_FIELD_BY("exponent", qdrant_expression_type),
+                                                 .description = "The exponent." })),
       .description = "A power." },
-    { JSON_MAY_HAVE("lin_decay", &decay_type), .description = "Decays linearly from 1 to 0." },
-    { JSON_MAY_HAVE("exp_decay", &decay_type), .description = "Decays exponentially from 1." },
-    { JSON_MAY_HAVE("gauss_decay", &decay_type),
+    { JSON_FIELD_BY_OPT("lin_decay", decay_type), .description = "Decays linearly from 1 to 0." },
+    { JSON_FIELD_BY_OPT("exp_decay", decay_type), .description = "Decays exponentially from 1." },
+    { JSON_FIELD_BY_OPT("gauss_decay", decay_type),
       .description = "Decays from 1 along a Gaussian curve." },
-    { JSON_MAY_HAVE("geo_distance",
-                    JSON_OBJECT_OF({ JSON_HAS("origin", &filter_location_type),
-                                     .description = "A fixed location." },
-                                   { JSON_HAS("to", &filter_path_type),
-                                     .description = "The field that has the other location." })),
+    { JSON_FIELD_BY_OPT(
+          "geo_distance",
+          *JSON_OBJECT_OF(
+              { JSON_FIELD_BY("origin", filter_location_type), .description = "A fixed location." },
+              { JSON_FIELD_BY("to", filter_path_type),
+                .description = "The field that has the other location." })),
       .description = "The distance between two locations, in metres." },
-    { JSON_MAY_HAVE("datetime_key", &filter_path_type),
+    { JSON_FIELD_BY_OPT("datetime_key", filter_path_type),
       .description = "The date in this field, as seconds since 1970." },
-    { JSON_MAY_HAVE("datetime", &json_slice_type),
+    { JSON_FIELD_BY_OPT("datetime", json_slice_type),
       .description = "This date, as seconds since 1970." },
 };
 static const struct json_type operator_type = {
@@ -132,24 +138,25 @@ const struct json_type qdrant_field_kind_type = {
 };
 
 static const struct json_type stopwords_type = {
-    JSON_MEMBERS({ JSON_MAY_HAVE("languages", JSON_ARRAY_OF(&json_slice_type)),
+    JSON_MEMBERS({ JSON_FIELD_BY_OPT("languages", *JSON_ARRAY_OF(&json_slice_type)),
                    .description = "The languages whose stop words are dropped." },
-                 { JSON_MAY_HAVE("custom", JSON_ARRAY_OF(&json_slice_type)),
+                 { JSON_FIELD_BY_OPT("custom", *JSON_ARRAY_OF(&json_slice_type)),
                    .description = "Additional stop words." }),
 };
 static const struct json_type stemmer_type = {
-    JSON_MEMBERS({ JSON_HAS("type", JSON_ENUM("snowball", "none")),
+    JSON_MEMBERS({ JSON_FIELD_BY("type", *JSON_ENUM("snowball", "none")),
                    .description = "With `none`, words are not stemmed." },
-                 { JSON_MAY_HAVE("language", &json_slice_type),
+                 { JSON_FIELD_BY_OPT("language", json_slice_type),
                    .description = "A language of Snowball, such as `english`." }),
 };
 static const struct json_type scoring_type = { JSON_MEMBERS(
-    { JSON_MAY_HAVE("type", JSON_ENUM("bm25")), .description = "The only method." }) };
+    { JSON_FIELD_BY_OPT("type", *JSON_ENUM("bm25")), .description = "The only method." }) };
 
 /* A collection's info shows a definition as it was given, with its nulls. */
-#define PARAMETER(key, of, text) JSON_MAY_HAVE(key, JSON_OR_NULL(of)), .description = (text)
+#define PARAMETER(key, of, text) JSON_FIELD_BY_OPT(key, *JSON_OR_NULL(of)), .description = (text)
 static const struct json_key field_params_keys[] = {
-    { JSON_HAS("type", &qdrant_field_kind_type), .description = "The type of the field's values." },
+    { JSON_FIELD_BY("type", qdrant_field_kind_type),
+      .description = "The type of the field's values." },
     { PARAMETER("on_disk", &json_bool_type, "It has no effect.") },
     { PARAMETER("memory", &json_raw_type, "It has no effect.") },
     { PARAMETER("enable_hnsw", &json_bool_type, "It has no effect.") },
@@ -224,21 +231,23 @@ const struct json_type qdrant_embedder_type = {
 
 const struct json_type qdrant_new_vector_type = {
     .description = "It has one of these.",
-    JSON_MEMBERS({ JSON_MAY_HAVE("dense", &qdrant_dense_type) },
-                 { JSON_MAY_HAVE("sparse", &qdrant_sparse_type),
+    JSON_MEMBERS({ JSON_FIELD_BY_OPT("dense", qdrant_dense_type) },
+                 { JSON_FIELD_BY_OPT("sparse", qdrant_sparse_type),
                    .description = "The settings of a sparse vector." }),
 };
 
 static const struct json_key action_keys[] = {
-    { JSON_MAY_HAVE("create_alias", &qdrant_alias_type),
+    { JSON_FIELD_BY_OPT("create_alias", qdrant_alias_type),
       .description = "Gives a collection an additional name." },
-    { JSON_MAY_HAVE("delete_alias", JSON_OBJECT_OF({ JSON_HAS("alias_name", &json_slice_type),
-                                                     .description = "The alias." })),
+    { JSON_FIELD_BY_OPT("delete_alias",
+                        *JSON_OBJECT_OF({ JSON_FIELD_BY("alias_name", json_slice_type),
+                                          .description = "The alias." })),
       .description = "Removes an alias." },
-    { JSON_MAY_HAVE("rename_alias", JSON_OBJECT_OF({ JSON_HAS("old_alias_name", &json_slice_type),
-                                                     .description = "Its current name." },
-                                                   { JSON_HAS("new_alias_name", &json_slice_type),
-                                                     .description = "Its new name." })),
+    { JSON_FIELD_BY_OPT("rename_alias",
+                        *JSON_OBJECT_OF({ JSON_FIELD_BY("old_alias_name", json_slice_type),
+                                          .description = "Its current name." },
+                                        { JSON_FIELD_BY("new_alias_name", json_slice_type),
+                                          .description = "Its new name." })),
       .description = "Renames an alias." },
 };
 static const struct json_type action_type = {
@@ -247,16 +256,16 @@ static const struct json_type action_type = {
     JSON_KEYS(action_keys),
 };
 const struct json_type qdrant_alias_changes_type = { JSON_MEMBERS(
-    { JSON_HAS("actions", JSON_ARRAY_OF(&action_type)),
+    { JSON_FIELD_BY("actions", *JSON_ARRAY_OF(&action_type)),
       .description = "The actions are applied atomically, in this order." }) };
 
 /* --- snapshots and the cluster ---------------------------------------------------------------- */
 
 static const struct json_key recover_keys[] = {
-    { JSON_HAS("location", &json_slice_type),
+    { JSON_FIELD_BY("location", json_slice_type),
       .description = "A `file://` address in the server's directory of snapshots." },
-    { JSON_MAY_HAVE("checksum", &json_slice_type), .description = "The file's SHA-256." },
-    { JSON_MAY_HAVE("priority", JSON_ENUM("no_sync", "snapshot", "replica")),
+    { JSON_FIELD_BY_OPT("checksum", json_slice_type), .description = "The file's SHA-256." },
+    { JSON_FIELD_BY_OPT("priority", *JSON_ENUM("no_sync", "snapshot", "replica")),
       .description = "It has no effect." },
 };
 const struct json_type qdrant_recover_type = { JSON_KEYS(recover_keys) };
@@ -264,4 +273,4 @@ const struct json_type qdrant_recover_type = { JSON_KEYS(recover_keys) };
 static const struct json_type file_type = { .schema =
                                                 "{\"type\":\"string\",\"format\":\"binary\"}" };
 const struct json_type qdrant_upload_type = { JSON_MEMBERS(
-    { JSON_HAS(REST_UPLOAD_FIELD, &file_type), .description = "The snapshot file." }) };
+    { JSON_FIELD_BY(REST_UPLOAD_FIELD, file_type), .description = "The snapshot file." }) };

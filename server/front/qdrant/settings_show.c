@@ -125,7 +125,7 @@ static bool has_zones(const void *collection)
 
 /* A row that is not computed shows the setting of its name as that was given. Otherwise it is left
  * out, unless it has a default. */
-#define OR_DEFAULT(key, type, json) JSON_HAS(key, type), .of = (json)
+#define OR_DEFAULT(key, type, json) JSON_FIELD_BY(key, *type), .of = (json)
 
 static void put_rows(struct json_writer *w, const struct json_type *t, const void *collection)
 {
@@ -153,7 +153,7 @@ static void write_config(struct json_writer *w, const void *collection)
 
 static const struct json_key params_keys[] = {
     { OR_DEFAULT("vectors", &qdrant_vectors_config_type, "{}") },
-    { JSON_MAY_HAVE("sparse_vectors", JSON_MAP_OF(&qdrant_sparse_type)),
+    { JSON_FIELD_BY_OPT("sparse_vectors", *JSON_MAP_OF(&qdrant_sparse_type)),
       .description = "The sparse vectors by name." },
     { OR_DEFAULT("shard_number", &json_u64_type, "1"),
       .description = "The number of shards, or that of each shard key." },
@@ -162,12 +162,13 @@ static const struct json_key params_keys[] = {
     { OR_DEFAULT("write_consistency_factor", &json_u64_type, "1"),
       .description = "It has no effect." },
     { OR_DEFAULT("on_disk_payload", &json_bool_type, "true"), .description = "It has no effect." },
-    { JSON_MAY_HAVE("sharding_method", JSON_ENUM("auto", "custom")),
+    { JSON_FIELD_BY_OPT("sharding_method", *JSON_ENUM("auto", "custom")),
       .description = "`auto` distributes points by id, `custom` by shard key." },
-    { JSON_MAY_HAVE("read_fan_out_factor", &json_u64_type), .description = "It has no effect." },
-    { JSON_MAY_HAVE("read_fan_out_delay_ms", &json_u64_type), .description = "It has no effect." },
-    { JSON_MAY_HAVE("payload", &qdrant_payload_config_type) },
-    { JSON_MAY_HAVE("id_tracker", &json_raw_type), .description = "It has no effect." },
+    { JSON_FIELD_BY_OPT("read_fan_out_factor", json_u64_type), .description = "It has no effect." },
+    { JSON_FIELD_BY_OPT("read_fan_out_delay_ms", json_u64_type),
+      .description = "It has no effect." },
+    { JSON_FIELD_BY_OPT("payload", qdrant_payload_config_type) },
+    { JSON_FIELD_BY_OPT("id_tracker", json_raw_type), .description = "It has no effect." },
 };
 const struct json_type rest_params_type = { .name = "CollectionParams",
                                             JSON_KEYS(params_keys),
@@ -183,19 +184,20 @@ static const struct json_key config_keys[] = {
     { JSON_COMPUTED("quantization_config", &qdrant_codes_type, write_codes),
       .if_empty = JSON_AS_NULL, .is_there = has_codes,
       .description = "The requested quantization, or null." },
-    { JSON_MAY_HAVE("strict_mode_config", &qdrant_strict_type) },
-    { JSON_MAY_HAVE("metadata", &json_object_type), .description = "The object that was given." },
-    { JSON_MAY_HAVE("rescoring_strategy", &json_raw_type), .description = "It has no effect." },
-    { JSON_MAY_HAVE("embedder", &json_slice_type),
+    { JSON_FIELD_BY_OPT("strict_mode_config", qdrant_strict_type) },
+    { JSON_FIELD_BY_OPT("metadata", json_object_type),
+      .description = "The object that was given." },
+    { JSON_FIELD_BY_OPT("rescoring_strategy", json_raw_type), .description = "It has no effect." },
+    { JSON_FIELD_BY_OPT("embedder", json_slice_type),
       .description = "The model that embeds documents and questions." },
-    { JSON_MAY_HAVE("embedder_config", &qdrant_embedder_type) },
-    { JSON_MAY_HAVE("local_only", &json_bool_type),
+    { JSON_FIELD_BY_OPT("embedder_config", qdrant_embedder_type) },
+    { JSON_FIELD_BY_OPT("local_only", json_bool_type),
       .description = "With `true`, none of its texts goes to a model provider." },
     { JSON_COMPUTED("zones", &zones_json_type, write_zones), .if_empty = JSON_LEFT_OUT,
       .is_there = has_zones },
-    { JSON_MAY_HAVE("keep_originals", &json_bool_type),
+    { JSON_FIELD_BY_OPT("keep_originals", json_bool_type),
       .description = "With `false`, uploaded files are not kept." },
-    { JSON_MAY_HAVE("shoal", &qdrant_tuning_type) },
+    { JSON_FIELD_BY_OPT("shoal", qdrant_tuning_type) },
 };
 const struct json_type rest_config_type = { .name = "CollectionConfig",
                                             JSON_KEYS(config_keys),

@@ -98,12 +98,13 @@ static enum shoal_err take_state(struct json_reader *r, struct json_value v, voi
 static const struct json_key body_keys[] = {
     { JSON_BY("shard_key", take_key), .type = &request_one_shard_key_type,
       .description = "The key to create or delete." },
-    { JSON_TO_U32("shards_number", struct key_body, shards, 1, COLLECTION_SHARDS_MAX - 1),
+    { JSON_FIELD_OPT("shards_number", struct key_body, shards), .min = 1,
+      .max = COLLECTION_SHARDS_MAX - 1,
       .description =
           "How many shards a new key gets; by default the collection's `shard_number`." },
-    { JSON_TO_U32("shard_number", struct key_body, shards, 1, COLLECTION_SHARDS_MAX - 1),
-      .description = "Another name for `shards_number`." },
-    { JSON_TO_U64("replication_factor", struct key_body, replicas, 1, UINT64_MAX),
+    { JSON_FIELD_OPT("shard_number", struct key_body, shards), .min = 1,
+      .max = COLLECTION_SHARDS_MAX - 1, .description = "Another name for `shards_number`." },
+    { JSON_FIELD_OPT("replication_factor", struct key_body, replicas), .min = 1, .max = UINT64_MAX,
       .description = "It has no effect: the collection's setting applies." },
     { JSON_BY("placement", take_placement), .type = JSON_ARRAY_OF(&json_u64_type),
       .description = "The nodes for its shards." },

@@ -124,7 +124,7 @@ const struct json_type qdrant_snapshot_type = { .name = "Snapshot", JSON_KEYS(fi
 
 /* A uint64_t, which stands beside the result. */
 const struct json_type qdrant_recovered_type = {
-    JSON_MEMBERS({ JSON_MAY_HAVE("shards_short_of_copies", &json_u64_type),
+    JSON_MEMBERS({ JSON_FIELD_BY_OPT("shards_short_of_copies", json_u64_type),
                    .description = "How many shards still lack replicas, if any do." }),
 };
 

@@ -37,14 +37,13 @@ json_take_fn rest_take_ignored;
 /* Entries of tables of keys for these. */
 #define REST_MEMBERS(key, of) JSON_BY(key, rest_take_members), .type = &(of)
 #define REST_TO_LIMIT(key, s, member) \
-    JSON_TO(uint32_t, key, s, member, rest_take_limit), .type = &qdrant_limit_type
+    JSON_FIELD_AS(key, s, member, qdrant_limit_type), .take = rest_take_limit
 #define REST_TO_PATH(key, s, member) \
-    JSON_TO(struct slice, key, s, member, rest_take_path), .type = &filter_path_type
-#define REST_TO_SELECT(key, s, member)                                   \
-    JSON_TO(struct rest_select, key, s, member, rest_take_with_payload), \
-        .type = &qdrant_with_payload_type
+    JSON_FIELD_AS(key, s, member, filter_path_type), .take = rest_take_path
+#define REST_TO_SELECT(key, s, member) \
+    JSON_FIELD_AS(key, s, member, qdrant_with_payload_type), .take = rest_take_with_payload
 #define REST_TO_SPACES(key, s, member) \
-    JSON_TO(uint32_t, key, s, member, rest_take_with_vector), .type = &qdrant_with_vector_type
+    JSON_FIELD_AS(key, s, member, qdrant_with_vector_type), .take = rest_take_with_vector
 
 /* --- vectors -------------------------------------------------------------------------------- */
 

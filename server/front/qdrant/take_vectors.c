@@ -70,9 +70,9 @@ static enum shoal_err keep_bm25(struct json_reader *r, struct json_value v, bool
 }
 
 static const struct json_key document_keys[] = {
-    { JSON_TO_TEXT("text", struct text_vector, text), .required = true,
+    { JSON_FIELD("text", struct text_vector, text), .required = true,
       .description = "The text to embed." },
-    { JSON_TO_TEXT("model", struct text_vector, model), .required = true,
+    { JSON_FIELD("model", struct text_vector, model), .required = true,
       .description = "A model that the server runs, or `qdrant/bm25` for a sparse vector." },
     { JSON_BY("options", rest_take_ignored), .type = &json_object_type,
       .description =
@@ -109,7 +109,7 @@ static const struct json_key image_keys[] = {
       .type = &json_slice_type,
       .required = true,
       .description = "A file in base64, a data URL, or a URL that the provider fetches." },
-    { JSON_TO_TEXT("model", struct text_vector, model), .required = true,
+    { JSON_FIELD("model", struct text_vector, model), .required = true,
       .description = "A provider's model that embeds images and texts, such as CLIP." },
     { JSON_BY("options", rest_take_ignored), .type = &json_object_type,
       .description = "Has no effect." },

@@ -95,15 +95,16 @@ static enum shoal_err take_method(struct json_reader *r, struct json_value v, vo
     return json_string(v, &method) ? SHOAL_OK : json_wrong(r, v, "a text");
 }
 
-#define SHARD_ID                                                                     \
-    {                                                                                \
-        JSON_TO_U64("shard_id", struct transfer, shard, 0, UINT64_MAX),              \
-            .required = true, .description = "The shard's number in its collection." \
+#define SHARD_ID                                                   \
+    {                                                              \
+        JSON_FIELD("shard_id", struct transfer, shard),            \
+            .max = UINT64_MAX, .required = true,                   \
+            .description = "The shard's number in its collection." \
     }
-#define NODE_ID(key, member, text)                                                      \
-    {                                                                                   \
-        JSON_TO_U64(key, struct transfer, member, 1, UINT64_MAX), .required = true,     \
-                                                                  .description = (text) \
+#define NODE_ID(key, member, text)                                                               \
+    {                                                                                            \
+        JSON_FIELD(key, struct transfer, member), .min = 1, .max = UINT64_MAX, .required = true, \
+                                                  .description = (text)                          \
     }
 
 static const struct json_key transfer_keys[] = {
@@ -170,9 +171,9 @@ static enum shoal_err take_key(struct json_reader *r, struct json_value v, void 
 }
 
 static const struct json_key start_keys[] = {
-    { JSON_TO_TEXT("direction", struct resharding, direction), .required = true,
+    { JSON_FIELD("direction", struct resharding, direction), .required = true,
       .description = "It must be `up`: shards are not merged." },
-    { JSON_TO_U64("peer_id", struct resharding, peer, 1, UINT64_MAX),
+    { JSON_FIELD_OPT("peer_id", struct resharding, peer), .min = 1, .max = UINT64_MAX,
       .description = "It has no effect." },
     { JSON_BY("shard_key", take_key), .type = &request_one_shard_key_type,
       .description = "The key whose largest shard is split." },

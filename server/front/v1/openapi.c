@@ -78,18 +78,18 @@ static const struct json_type bytes_type = { .schema =
 
 /* What rest_form_end writes beside the result. */
 static const struct json_key envelope_keys[] = {
-    { JSON_HAS("status", JSON_ENUM("ok", "accepted")),
+    { JSON_FIELD_BY("status", *JSON_ENUM("ok", "accepted")),
       .description = "`accepted` if the work continues after the reply." },
-    { JSON_HAS("time", &json_f64_type), .description = "The seconds that the request took." },
-    { JSON_MAY_HAVE("coverage", &coverage_type),
+    { JSON_FIELD_BY("time", json_f64_type), .description = "The seconds that the request took." },
+    { JSON_FIELD_BY_OPT("coverage", coverage_type),
       .description = "With `shards_missing`, a shard did not answer and the result is partial." },
-    { JSON_MAY_HAVE("truncated", &json_u64_type),
+    { JSON_FIELD_BY_OPT("truncated", json_u64_type),
       .description = "How many texts were too long for a model to read whole." },
-    { JSON_MAY_HAVE("warning", &json_slice_type),
+    { JSON_FIELD_BY_OPT("warning", json_slice_type),
       .description = "Something that was done as requested, but is probably a mistake." },
-    { JSON_MAY_HAVE("ignored", &json_slice_type),
+    { JSON_FIELD_BY_OPT("ignored", json_slice_type),
       .description = "The first key of the body that had no effect." },
-    { JSON_MAY_HAVE("trace", JSON_ARRAY_OF(&passages_timings_type)),
+    { JSON_FIELD_BY_OPT("trace", *JSON_ARRAY_OF(&passages_timings_type)),
       .description = "With `?trace=true`, for each search the time of each step, and how each "
                      "shard filtered and which index it used." },
 };
@@ -127,9 +127,9 @@ static void put_request(struct json_writer *w, const void *entry)
 static void put_result(struct json_writer *w, const struct json_type *result,
                        const struct json_type *beside, struct json_components *c)
 {
-    const struct json_key keys[] = { { JSON_HAS("result", result),
+    const struct json_key keys[] = { { JSON_FIELD_BY("result", *result),
                                        .description = "What the operation returns." },
-                                     { JSON_HAS(NULL, beside) } };
+                                     { JSON_FIELD_BY(NULL, *beside) } };
     const struct json_type own = { .keys = keys, .keys_len = beside != NULL ? 2 : 1 };
     JSON_ADD(w, KV_OBJECT("application/json",
                           KV_OBJECT("schema", KV_ARRAY("allOf", KV_SCHEMA(NULL, &envelope_type, c),

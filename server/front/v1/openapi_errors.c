@@ -12,40 +12,41 @@ static const char *const code_words[] = { SHOAL_ERR_LIST(WORD) NULL };
 static const struct json_type code_type = { .words = code_words + 1 }; /* The first is "ok". */
 
 static const struct json_key status_keys[] = {
-    { JSON_HAS("error", &json_slice_type), .description = "What went wrong." },
-    { JSON_HAS("code", &code_type), .description = "The kind of error, for programs." },
-    { JSON_MAY_HAVE("at", &json_slice_type),
+    { JSON_FIELD_BY("error", json_slice_type), .description = "What went wrong." },
+    { JSON_FIELD_BY("code", code_type), .description = "The kind of error, for programs." },
+    { JSON_FIELD_BY_OPT("at", json_slice_type),
       .description = "The location in the request, if the text does not name it." },
 };
 static const struct json_type error_type = {
     .name = "Error",
-    JSON_MEMBERS(
-        { JSON_HAS("status", JSON_TYPE(JSON_KEYS(status_keys))), .description = "The error." },
-        { JSON_HAS("time", &json_f64_type), .description = "The seconds that the request took." }),
+    JSON_MEMBERS({ JSON_FIELD_BY("status", *JSON_TYPE(JSON_KEYS(status_keys))),
+                   .description = "The error." },
+                 { JSON_FIELD_BY("time", json_f64_type),
+                   .description = "The seconds that the request took." }),
 };
 
 static const struct json_key openai_keys[] = {
-    { JSON_HAS("message", &json_slice_type), .description = "What went wrong." },
-    { JSON_HAS("type", &json_slice_type), .description = "OpenAI's class of the error." },
-    { JSON_HAS("param", &json_null_type) },
-    { JSON_HAS("code", &json_slice_type), .description = "The kind of error, for programs." },
+    { JSON_FIELD_BY("message", json_slice_type), .description = "What went wrong." },
+    { JSON_FIELD_BY("type", json_slice_type), .description = "OpenAI's class of the error." },
+    { JSON_FIELD_BY("param", json_null_type) },
+    { JSON_FIELD_BY("code", json_slice_type), .description = "The kind of error, for programs." },
 };
 static const struct json_type openai_type = {
     .name = "OpenAiError",
-    JSON_MEMBERS(
-        { JSON_HAS("error", JSON_TYPE(JSON_KEYS(openai_keys))), .description = "The error." }),
+    JSON_MEMBERS({ JSON_FIELD_BY("error", *JSON_TYPE(JSON_KEYS(openai_keys))),
+                   .description = "The error." }),
 };
 static const struct json_type ollama_type = {
     .name = "OllamaError",
-    JSON_MEMBERS({ JSON_HAS("error", &json_slice_type), .description = "What went wrong." }),
+    JSON_MEMBERS({ JSON_FIELD_BY("error", json_slice_type), .description = "What went wrong." }),
 };
 static const struct json_type either_type = { JSON_CHOICES(&error_type, &openai_type) };
 static const struct json_type rpc_type = {
     .name = "JsonRpcError",
-    JSON_MEMBERS({ JSON_HAS("jsonrpc", &json_slice_type), .description = "Always `2.0`." },
-                 { JSON_MAY_HAVE("id", &json_raw_type),
+    JSON_MEMBERS({ JSON_FIELD_BY("jsonrpc", json_slice_type), .description = "Always `2.0`." },
+                 { JSON_FIELD_BY_OPT("id", json_raw_type),
                    .description = "The request's id, if it could be read." },
-                 { JSON_HAS("error", &json_object_type),
+                 { JSON_FIELD_BY("error", json_object_type),
                    .description = "The error, with its `code` and `message`." }),
 };
 static const struct json_type mcp_type = { JSON_CHOICES(&error_type, &rpc_type) };

@@ -200,9 +200,9 @@ const struct handler list_backups_handler = {
 /* --- create ----------------------------------------------------------------------------------- */
 
 static const struct json_key create_keys[] = {
-    { JSON_TO_TEXT("collection", struct backup_request, collection),
+    { JSON_FIELD_OPT("collection", struct backup_request, collection),
       .description = "The only collection to back up; by default all." },
-    { JSON_TO_BOOL("adopt", struct backup_request, adopts),
+    { JSON_FIELD_OPT("adopt", struct backup_request, adopts),
       .description = "With `true`, this cluster first becomes the owner of the store." },
 };
 static const struct json_type create_type = {
@@ -267,9 +267,9 @@ const struct handler create_backup_handler = {
 /* --- restore and delete ----------------------------------------------------------------------- */
 
 static const struct json_key restore_keys[] = {
-    { JSON_TO_TEXT("collection", struct restore_request, collection),
+    { JSON_FIELD_OPT("collection", struct restore_request, collection),
       .description = "The only collection to restore; by default all, with the tenants." },
-    { JSON_TO_BOOL("tenants_only", struct restore_request, tenants_only),
+    { JSON_FIELD_OPT("tenants_only", struct restore_request, tenants_only),
       .description = "Restores only tenants and keys. It cannot be combined with `collection`." },
 };
 static const struct json_type restore_type = {

@@ -118,9 +118,9 @@ struct change_request {
     struct recovery_consent consent; /* without names if the request has no "lost" */
 };
 
-#define TEXT(key, member) JSON_TO_TEXT(key, struct change_request, change.member), .required = true
+#define TEXT(key, member) JSON_FIELD(key, struct change_request, change.member), .required = true
 #define SHARD \
-    JSON_TO_U64("shard", struct change_request, change.shard, 0, UINT64_MAX), .required = true
+    JSON_FIELD("shard", struct change_request, change.shard), .max = UINT64_MAX, .required = true
 
 static const struct json_key move_keys[] = {
     { TEXT("collection", collection), .description = "The collection's name." },
@@ -131,8 +131,8 @@ static const struct json_key move_keys[] = {
 static const struct json_key split_request_keys[] = {
     { TEXT("collection", collection), .description = "The collection's name." },
     { SHARD, .description = "The shard's number in the collection." },
-    { JSON_TO_U64("parts", struct change_request, change.parts, 2, COLLECTION_SHARDS_MAX),
-      .description = "How many shards it becomes; 2 by default." },
+    { JSON_FIELD_OPT("parts", struct change_request, change.parts), .min = 2,
+      .max = COLLECTION_SHARDS_MAX, .description = "How many shards it becomes; 2 by default." },
 };
 static const struct json_key leave_keys[] = { { TEXT("node", node),
                                                 .description = "The node's name." } };
@@ -199,7 +199,7 @@ static const struct json_key change_keys[] = {
                              "Cancels all running and planned changes. Its value is ignored." },
     { JSON_BY("recover", take_recover), .type = &recover_type,
       .description = "Continues with the nodes that answer, after a majority was lost." },
-    { JSON_TO_BOOL("dry_run", struct change_request, change.dry_run),
+    { JSON_FIELD_OPT("dry_run", struct change_request, change.dry_run),
       .description = "With `true`, nothing is changed." },
 };
 

@@ -108,15 +108,15 @@ struct check_request {
 };
 
 static const struct json_key check_keys[] = {
-    { JSON_TO_TEXT("key", struct check_request, key),
+    { JSON_FIELD_OPT("key", struct check_request, key),
       .description = "Any name of up to 200 bytes; by default the caller's own budget is used." },
-    { JSON_TO_TEXT("limits", struct check_request, limits),
+    { JSON_FIELD_OPT("limits", struct check_request, limits),
       .description = "The rules for `key`, as `api=requests:10/s`; by default the tenant's." },
-    { JSON_TO(struct limit_cost, "cost", struct check_request, cost, take_cost), .type = &cost_type,
+    { JSON_FIELD_AS("cost", struct check_request, cost, cost_type), .take = take_cost,
       .description = "The amounts to charge, by unit; by default one request." },
-    { JSON_TO_BOOL("reserve", struct check_request, reserve),
+    { JSON_FIELD_OPT("reserve", struct check_request, reserve),
       .description = "The cost is an estimate, and the result has a `reservation` to settle." },
-    { JSON_TO_BOOL("refuse", struct check_request, refuse),
+    { JSON_FIELD_OPT("refuse", struct check_request, refuse),
       .description = "With `true`, a refusal is an error with status 429." },
 };
 
@@ -278,11 +278,10 @@ struct settle_request {
 };
 
 static const struct json_key settle_keys[] = {
-    { JSON_TO_TEXT("reservation", struct settle_request, reservation), .required = true,
+    { JSON_FIELD("reservation", struct settle_request, reservation), .required = true,
       .description = "The id that a check at this server returned." },
-    { JSON_TO(struct limit_cost, "used", struct settle_request, used, take_cost),
-      .type = &cost_type, .required = true,
-      .description = "The amounts that were actually used, by unit." },
+    { JSON_FIELD_AS("used", struct settle_request, used, cost_type), .take = take_cost,
+      .required = true, .description = "The amounts that were actually used, by unit." },
 };
 static const struct json_type settle_type = { JSON_OBJECT_TYPE(struct settle_request, settle_keys),
                                               .manner = JSON_OF_SETTINGS };

@@ -25,15 +25,15 @@ struct console_session {
 
 /* A sign-out takes only the first two. */
 static const struct json_key grant_keys[] = {
-    { JSON_TO_TEXT("refresh_token", struct oauth_grant, refresh_token),
+    { JSON_FIELD_OPT("refresh_token", struct oauth_grant, refresh_token),
       .description = "The session's latest refresh token." },
-    { JSON_TO_TEXT("redirect_uri", struct oauth_grant, redirect_uri), .required = true,
+    { JSON_FIELD("redirect_uri", struct oauth_grant, redirect_uri), .required = true,
       .description = "The console's address." },
-    { JSON_TO_TEXT("code_verifier", struct oauth_grant, code_verifier), .required = true,
+    { JSON_FIELD("code_verifier", struct oauth_grant, code_verifier), .required = true,
       .description = "The PKCE verifier. Its SHA-256, in hex, is the sign-in's nonce." },
-    { JSON_TO_TEXT("code", struct oauth_grant, code),
+    { JSON_FIELD_OPT("code", struct oauth_grant, code),
       .description = "The authorization code. Without one the session is renewed." },
-    { JSON_TO_TEXT("id_token", struct oauth_grant, id_token),
+    { JSON_FIELD_OPT("id_token", struct oauth_grant, id_token),
       .description = "The ID token of the sign-in, for a renewal." },
 };
 

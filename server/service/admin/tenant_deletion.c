@@ -82,7 +82,7 @@ struct tenant_erasure_request {
 };
 
 static const struct json_key erasure_request_keys[] = {
-    { JSON_TO_BOOL("from_disks", struct tenant_erasure_request, from_disks),
+    { JSON_FIELD_OPT("from_disks", struct tenant_erasure_request, from_disks),
       .description =
           "Also erases its data from the disks of all nodes now, and returns a receipt." },
 };

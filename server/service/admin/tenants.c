@@ -159,13 +159,13 @@ struct tenant_request {
 
 /* clang-format off */
 #define TENANT_KEYS                                                                            \
-    { JSON_TO_TEXT("limits", struct tenant_request, limits),                                   \
+    { JSON_FIELD_OPT("limits", struct tenant_request, limits),                                 \
       .description = "Rate limits, as `api=requests:10/s`; by default those of `--limits`." }, \
-    { JSON_TO_TEXT("parent", struct tenant_request, parent),                                   \
+    { JSON_FIELD_OPT("parent", struct tenant_request, parent),                                 \
       .description = "Another tenant, whose limits its children share." },                     \
-    { JSON_TO(struct slice, "zones", struct tenant_request, zones, zones_json_take),           \
-      .type = &zones_json_type },                                                              \
-    { JSON_TO_U32("weight", struct tenant_request, weight, 1, FLOW_WEIGHT_MAX),                \
+    { JSON_FIELD_AS("zones", struct tenant_request, zones, zones_json_type),                   \
+      .take = zones_json_take },                                                               \
+    { JSON_FIELD_OPT("weight", struct tenant_request, weight), .min = 1, .max = FLOW_WEIGHT_MAX,\
       .description = "How many of its queued requests start in each round of fair queuing; "   \
                      "1 by default." }
 /* clang-format on */
@@ -177,7 +177,7 @@ static const struct json_type tenant_request_type = {
 
 static const struct json_key new_tenant_keys[] = {
     TENANT_KEYS,
-    { JSON_TO_BOOL("inherit", struct tenant_request, inherits),
+    { JSON_FIELD_OPT("inherit", struct tenant_request, inherits),
       .description = "With `true`, it gets the points, quotas and costs of a deleted tenant of its "
                      "name. Otherwise such points make the request fail." },
 };
@@ -321,16 +321,16 @@ static enum shoal_err take_patterns(struct json_reader *r, struct json_value v, 
 }
 
 static const struct json_key key_request_keys[] = {
-    { JSON_TO_TEXT("access", struct key_request, access), .type = &right_type,
+    { JSON_FIELD_AS("access", struct key_request, access, right_type), .take = json_take_text,
       .description = "What it may do; `write` by default. `manage` needs `all_points`." },
-    { JSON_TO(const char *, "collections", struct key_request, patterns, take_patterns),
-      .type = &patterns_type,
+    { JSON_FIELD_AS("collections", struct key_request, patterns, patterns_type),
+      .take = take_patterns,
       .description = "Up to 64 names, in which `*` matches any text; all by default." },
-    { JSON_TO_TEXT("limits", struct key_request, limits),
+    { JSON_FIELD_OPT("limits", struct key_request, limits),
       .description = "Its own rate limits, in addition to those of its tenant." },
-    { JSON_TO_U64("expires_in_s", struct key_request, expires_in_s, 1, LIFETIME_MAX_S),
-      .description = "Its lifetime; by default it never expires." },
-    { JSON_TO_BOOL("all_points", struct key_request, all_points),
+    { JSON_FIELD_OPT("expires_in_s", struct key_request, expires_in_s), .min = 1,
+      .max = LIFETIME_MAX_S, .description = "Its lifetime; by default it never expires." },
+    { JSON_FIELD_OPT("all_points", struct key_request, all_points),
       .description = "With `true`, it also sees the points of other tenants." },
 };
 static const struct json_type key_request_type = {
@@ -392,7 +392,7 @@ struct rotate_request {
 };
 
 static const struct json_key rotate_keys[] = {
-    { JSON_TO_U64("grace_s", struct rotate_request, grace_s, 0, LIFETIME_MAX_S),
+    { JSON_FIELD_OPT("grace_s", struct rotate_request, grace_s), .max = LIFETIME_MAX_S,
       .description = "How long the old secret stays valid; a week by default." },
 };
 static const struct json_type rotate_type = {
