@@ -5,6 +5,7 @@
 #define SHOAL_RAG_SOURCE_ORIGIN_REMOTE_H
 
 #include "base/clock.h"
+#include "base/scope.h"
 #include "rag/source/source_roots.h"
 #include "sync/origin.h"
 
