@@ -18,6 +18,11 @@
 #define HANDLE_BODY_MAX (32u << 20)
 #define HANDLE_PATH_MAX 1024
 
+/* The refusal of the core build (`make core`), with a place for the feature. */
+#define CORE_LACKS                                                                              \
+    "this build of Shoal is the database alone, without %s; `make` or the package shoal gives " \
+    "the whole product"
+
 /* Immutable once open, but for `latest`. */
 struct shoal {
     struct backend *backend;

@@ -340,6 +340,25 @@ bool id__get(struct json_value v, struct shoal_id *out)
     return true;
 }
 
+/* --- files ------------------------------------------------------------------------------------ */
+
+int shoal_ingest(struct shoal *db, const char *collection, const struct shoal_ingest *what,
+                 bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
+                 struct shoal_ingested *out, char *why)
+{
+    const struct shoal_patterns none = { NULL, NULL };
+    return shoal_ingest_matching(db, collection, what, &none, event, arg, out, why);
+}
+
+int shoal_ingest_matching(struct shoal *db, const char *collection, const struct shoal_ingest *what,
+                          const struct shoal_patterns *patterns,
+                          bool (*event)(void *arg, const struct shoal_ingest_event *event),
+                          void *arg, struct shoal_ingested *out, char *why)
+{
+    const struct shoal_ingest_options options = { .patterns = *patterns };
+    return shoal_ingest_with(db, collection, what, &options, event, arg, out, why);
+}
+
 /* --- contexts ------------------------------------------------------------------------------- */
 
 static enum shoal_err get_context(struct shoal *db, const char *collection,

@@ -3,8 +3,14 @@
 # has no fit package for and tells here where it is.
 
 if(NOT PROJECT_IS_TOP_LEVEL)
+    set(_core OFF)
+    if(SHOAL_CORE)
+        set(_core ON)
+    endif()
     # Who takes Shoal into a build of their own has no moment to run this by hand.
-    execute_process(COMMAND "${PROJECT_SOURCE_DIR}/deps/install.sh" COMMAND_ERROR_IS_FATAL ANY)
+    execute_process(
+        COMMAND env SHOAL_CORE=${_core} "${PROJECT_SOURCE_DIR}/deps/install.sh"
+        COMMAND_ERROR_IS_FATAL ANY)
 endif()
 execute_process(
     COMMAND "${PROJECT_SOURCE_DIR}/deps/install.sh" paths
@@ -56,8 +62,10 @@ if(SHOAL_CCACHE AND NOT CMAKE_C_COMPILER_LAUNCHER)
 endif()
 
 # Where the programs of the build tree look for models: beside bin/. The target "models" fills it.
-file(MAKE_DIRECTORY "${SHOAL_OUTPUT_DIR}")
-file(CREATE_LINK "${SHOAL_MODELS_DIR}" "${SHOAL_OUTPUT_DIR}/models" SYMBOLIC)
+if(NOT SHOAL_CORE)
+    file(MAKE_DIRECTORY "${SHOAL_OUTPUT_DIR}")
+    file(CREATE_LINK "${SHOAL_MODELS_DIR}" "${SHOAL_OUTPUT_DIR}/models" SYMBOLIC)
+endif()
 
 find_package(Threads REQUIRED)
 # FAISS and ggml are built by GCC, so they want its OpenMP runtime whichever compiler builds Shoal.
@@ -68,8 +76,10 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
         INTERFACE_INCLUDE_DIRECTORIES "${PROJECT_SOURCE_DIR}/cmake/omp")
 endif()
 set(_libraries Lmdb OpenBlas Microhttpd Gnutls Deflate Zstd Simdjson Xxhash Utf8proc
-    Stemmer Sqlite CmarkExtensions Cmark Gumbo Nettle Curl Hiredis Expat Minizip Pdfium Faiss Nng
-    Llama Nghttp2 Edit Hogweed)
+    Stemmer Nettle Curl Hiredis Faiss Nng Nghttp2 Hogweed)
+if(NOT SHOAL_CORE)
+    list(APPEND _libraries Sqlite CmarkExtensions Cmark Gumbo Expat Minizip Pdfium Llama Edit)
+endif()
 if(SHOAL_TESTS)
     list(APPEND _libraries Cmocka)
 endif()
@@ -105,7 +115,9 @@ function(shoal_face crate)
 endfunction()
 
 shoal_face(raft)
-shoal_face(parquet zstd)
-shoal_face(encoding)
-shoal_face(compound)
-shoal_face(regex)
+if(NOT SHOAL_CORE)
+    shoal_face(parquet zstd)
+    shoal_face(encoding)
+    shoal_face(compound)
+    shoal_face(regex)
+endif()

@@ -8,6 +8,7 @@ set(SHOAL_SANITIZE "" CACHE STRING "Sanitizers for -fsanitize=, comma separated;
 set(SHOAL_OUTPUT_DIR "${PROJECT_BINARY_DIR}" CACHE PATH "Where bin/ and lib/ are filled")
 set(SHOAL_DEBUG_INFO 1 CACHE STRING "1 gives a debug build stack traces, 3 also variables")
 option(SHOAL_TESTS "Have targets for the tests and benchmarks" ${PROJECT_IS_TOP_LEVEL})
+option(SHOAL_CORE "Only the database, which needs no libraries for documents and models" OFF)
 option(SHOAL_PARQUET "Have shoal read and write .parquet, whose crate takes a minute to build" ON)
 option(SHOAL_QUICK "Only what a first answer needs, with the search engine unoptimised" OFF)
 option(SHOAL_FUZZ "Build the libFuzzer targets (needs clang)" OFF)

@@ -73,15 +73,19 @@ endfunction()
 #
 # Installs a program or library. In an optimised build its debug information lies in a file of its
 # own beside it, where debuggers look for it; that is installed by `--component debug` alone.
+# The core's targets set SHOAL_COMPONENT, and install no debug information.
 function(shoal_install target directory)
     install(TARGETS ${target} ${ARGN}
-        RUNTIME DESTINATION "${directory}" LIBRARY DESTINATION "${directory}")
+        RUNTIME DESTINATION "${directory}" ${SHOAL_COMPONENT}
+        LIBRARY DESTINATION "${directory}" ${SHOAL_COMPONENT})
     if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" AND NOT SHOAL_SANITIZE AND NOT SHOAL_QUICK)
         set(launcher "${PROJECT_SOURCE_DIR}/cmake/link_and_strip.sh" "${CMAKE_OBJCOPY}")
         set_target_properties(${target} PROPERTIES
             C_LINKER_LAUNCHER "${launcher}" CXX_LINKER_LAUNCHER "${launcher}")
-        install(FILES "$<TARGET_FILE:${target}>.debug" DESTINATION "${directory}/.debug"
-            COMPONENT debug EXCLUDE_FROM_ALL)
+        if(NOT SHOAL_COMPONENT)
+            install(FILES "$<TARGET_FILE:${target}>.debug" DESTINATION "${directory}/.debug"
+                COMPONENT debug EXCLUDE_FROM_ALL)
+        endif()
     endif()
 endfunction()
 

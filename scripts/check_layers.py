@@ -37,7 +37,7 @@ ALLOWED = {
 }
 # The directories of a room; each may see those before it. "" is the room's own.
 DIRECTORIES = {
-    "client/cli": ("core", "display", "folders", "models", "admin", "documents", "transfer",
+    "client/cli": ("core", "admin", "transfer", "display", "folders", "models", "documents",
                    "answers", ""),
     "shard": ("store", "log", "field", "segment", "state", "filter", "upkeep", ""),
     "server": ("catalog", "catalog/control", "directory", "collection", "node", "gateway",

@@ -2,7 +2,6 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/core/options.h"
-#include "client/cli/folders/refresh.h"
 #include "client/cli/help.h"
 
 #include <string.h>
@@ -10,14 +9,13 @@
 
 #define TEXT_BYTES_MAX (1U << 20)
 
-static bool is_one_of(const char *word, const char *const *list)
+bool arguments_is_one_of(const char *word, const char *const *list)
 {
     while (*list != NULL && strcmp(word, *list) != 0) {
         list++;
     }
     return *list != NULL;
 }
-#define IS_ONE_OF(word, ...) is_one_of(word, (const char *const[]){ __VA_ARGS__, NULL })
 
 static int check_flag(const struct config_option *option, const char *const *words, size_t len)
 {
@@ -180,5 +178,6 @@ int arguments_run(struct cli *cli, const struct cli_command *command, bool has_p
         own.words_len = 2;
     }
     CLI_TRY(cli_report(text.failed, NULL));
-    return has_paths ? cli_run_on_paths(&own, cli->words, paths_len, cli_run) : cli_run(&own);
+    return has_paths ? cli_module.run_on_paths(&own, cli->words, paths_len, cli_run)
+                     : cli_run(&own);
 }

@@ -22,4 +22,8 @@ bool arguments_have_paths_last(const struct cli *cli, const struct cli_command *
 int arguments_refuse_order(const struct cli *cli, const struct cli_command *command,
                            const char *cause);
 
+/* The list ends with NULL. */
+bool arguments_is_one_of(const char *word, const char *const *list);
+#define IS_ONE_OF(word, ...) arguments_is_one_of(word, (const char *const[]){ __VA_ARGS__, NULL })
+
 #endif

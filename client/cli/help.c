@@ -3,7 +3,6 @@
 #include "base/scan.h"
 #include "client/cli/commands.h"
 #include "client/cli/core/options.h"
-#include "client/cli/core/terminal.h"
 #include "client/cli/short_options.h"
 
 #include <stdio.h>
@@ -21,8 +20,8 @@
 static const struct cli_form *usage_at(size_t i)
 {
     const struct cli_form *form;
-    for (size_t c = 0; c < cli_commands_len; c++) {
-        for (size_t k = 0; (form = cli_form_at(cli_commands[c], k)) != NULL; k++) {
+    for (size_t c = 0; cli_module.commands[c] != NULL; c++) {
+        for (size_t k = 0; (form = cli_form_at(cli_module.commands[c], k)) != NULL; k++) {
             if (form->help != NULL && i-- == 0) {
                 return form;
             }
@@ -54,59 +53,10 @@ static void print_usage(FILE *to, const struct cli_form *u)
     fputc('\n', to);
 }
 
-void help_print_first_screen(FILE *to)
-{
-    static const struct {
-        const char *words, *help;
-    } examples[] = {
-        { "ask ./notes \"When does the harbour open?\"", "Ask a folder, and get a cited answer" },
-        { "chat ./notes", "Hold a conversation about it" },
-        { "ui ./notes", "Open it in the browser" },
-        { "mcp ./notes", "Let an assistant search it, as an MCP server" },
-        { "ingest handbook ./notes", "Store it in a collection of a running shoald" },
-    };
-    fputs("Usage: shoal [OPTIONS] COMMAND\n\n"
-          "Shoal answers questions from your documents, and cites them.\n",
-          to);
-    for (size_t i = 0; i < sizeof(examples) / sizeof(examples[0]); i++) {
-        fprintf(to, "\n%s:\n  %sshoal %s%s\n", examples[i].help, terminal_style(to, STYLE_BOLD),
-                examples[i].words, terminal_style(to, STYLE_PLAIN));
-    }
-    fputs("\n`shoal --help` lists the commands, and `shoal ask --help` explains one.\n", to);
-}
-
 void help_print_summary(FILE *to)
 {
-    fputs("Usage: shoal [OPTIONS] COMMAND\n"
-          "\n"
-          "Shoal answers questions from your documents, and cites them. A FOLDER is a path\n"
-          "with a slash, such as ./notes; a word without one names a server's collection.\n"
-          "\n"
-          "Ask and search:\n"
-          "  ask FOLDER QUESTION       answers with citations\n"
-          "  search FOLDER TEXT        finds the best passages\n"
-          "  context FOLDER TEXT       prints them for your own model's prompt\n"
-          "  grep FOLDER PATTERN       prints the lines that contain a text\n"
-          "  chat FOLDER               holds a conversation\n"
-          "  ui FOLDER                 opens the console in a browser\n"
-          "  mcp FOLDER                serves an assistant\n"
-          "\n"
-          "Inspect documents:\n"
-          "  documents FOLDER          lists them\n"
-          "  outline, read             show a document's headings, and print a part\n"
-          "  tables, sql               list their tables, and query them\n"
-          "\n"
-          "Set up:\n"
-          "  config                    shows and changes your model, provider and threads\n"
-          "  folders, forget           list and erase the indexes of your folders\n"
-          "  model, provider           manage models, and test a model provider\n"
-          "  eval, examples            evaluate answers, and export training data\n"
-          "\n"
-          "Work with a server:\n"
-          "  status, cluster           show its status, and move its shards\n"
-          "  collection, embedder      manage collections, and change their embedders\n"
-          "  ingest, source, erase     store, sync and erase documents\n"
-          "  import, export, snapshot  import and export points, and make backups\n"
+    fprintf(to, "Usage: shoal [OPTIONS] COMMAND\n\n%s", cli_module.summary);
+    fputs("  import, export, snapshot  import and export points, and make backups\n"
           "  tenant, key, limits       manage access\n"
           "\n"
           "Options:\n"
@@ -150,12 +100,7 @@ void help_print_short_options(FILE *to)
 
 void help_print_commands(FILE *to)
 {
-    fputs("Usage: shoal [OPTIONS] COMMAND\n\n"
-          "The command line of Shoal, a vector database that answers questions from documents. It\n"
-          "talks to a running shoald, or opens a data directory that no server uses. A FOLDER\n"
-          "has a slash, as in ./notes, and needs neither. A NAME names a collection.\n\n"
-          "Commands:\n",
-          to);
+    fprintf(to, "Usage: shoal [OPTIONS] COMMAND\n\n%s\nCommands:\n", cli_module.about);
     for (size_t i = 0; usage_at(i) != NULL; i++) {
         print_usage(to, usage_at(i));
     }

@@ -9,8 +9,6 @@
 
 #include <stdio.h>
 
-/* What `shoal` alone shows: the five things that most people want, with examples. */
-void help_print_first_screen(FILE *to);
 /* What --help shows: one screen with the commands, by task. */
 void help_print_summary(FILE *to);
 /* What the program does, and every form of each command: the part of `shoal help` above the

@@ -3,10 +3,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/commands.h"
 #include "client/cli/core/options.h"
-#include "client/cli/folders/refresh.h"
-#include "client/cli/folders/settings_file.h"
 #include "client/cli/help.h"
-#include "client/cli/models/model.h"
 #include "client/cli/short_options.h"
 
 #include <errno.h>
@@ -23,11 +20,15 @@ static int refuse_command(const char *name)
 {
     const char *nearest = NULL;
     size_t best = TYPO_NONE;
-    for (size_t i = 0; i < cli_commands_len; i++) {
-        const size_t distance = typo_distance(slice_from_str(name), cli_commands[i]->name);
+    const struct cli_command *known = cli_find_command(name);
+    if (known != NULL && known->lacks != NULL) {
+        return cli_lack(known->lacks);
+    }
+    for (const struct cli_command *const *at = cli_module.commands; *at != NULL; at++) {
+        const size_t distance = typo_distance(slice_from_str(name), (*at)->name);
         if (distance < best) {
             best = distance;
-            nearest = cli_commands[i]->name;
+            nearest = (*at)->name;
         }
     }
     if (nearest == NULL) {
@@ -41,7 +42,7 @@ static int refuse_command(const char *name)
 /* What reads would find an empty database in any directory whose name is mistyped. */
 static bool begins_database(const struct cli *cli, const struct cli_command *command)
 {
-    return command == &cli_import_command || command == &cli_ingest_command ||
+    return IS_ONE_OF(command->name, "import", "ingest") ||
            (command == &cli_collection_command && cli->words_len > 0 &&
             strcmp(cli->words[0], "create") == 0);
 }
@@ -82,8 +83,9 @@ static int run_on_url(struct cli *cli, const struct cli_command *command)
     }
     shoal_read_latest(cli->db, cli->latest);
     const int code = arguments_run(cli, command, false);
-    if (strncmp(url, "file://", strlen("file://")) == 0 && !command->lasts) {
-        cli_finish_fetch(cli);
+    if (strncmp(url, "file://", strlen("file://")) == 0 && !command->lasts &&
+        cli_module.finish != NULL) {
+        cli_module.finish(cli);
     }
     shoal_close(cli->db);
     return code;
@@ -131,29 +133,8 @@ static bool takes_zones(const struct cli_command *command, const char *what)
 /* Elsewhere the command would act on the data of all tenants. */
 static bool takes_tenant(const struct cli_command *command)
 {
-    return command == &cli_documents_command || command == &cli_search_command ||
-           command == &cli_context_command || command == &cli_ask_command ||
-           command == &cli_chat_command || command == &cli_eval_command ||
-           command == &cli_erase_command || command == &cli_grep_command ||
-           command == &cli_outline_command || command == &cli_read_command ||
-           command == &cli_tables_command || command == &cli_sql_command ||
-           command == &cli_source_command;
-}
-
-/* A command on a folder reads the settings file at each request, and reports its faults then. */
-static int export_settings(const struct cli *cli, const struct cli_command *command)
-{
-    struct errbuf why = { 0 };
-    const bool is_local = (command == &cli_provider_command && cli->words_len == 1) ||
-                          (command == &cli_model_command && !cli_model_asks_server(cli) &&
-                           !config_bool(cli->options, "folders"));
-    const enum shoal_err rc = command == &cli_config_command
-                                  ? SHOAL_OK
-                                  : settings_file_export(is_local ? "" : "XDG_DATA_HOME", &why);
-    if (rc != SHOAL_OK && (command == &cli_folders_command || command == &cli_forget_command)) {
-        cli_note(err_why(&why, rc));
-    }
-    return rc != SHOAL_OK && is_local ? cli_fail(err_why(&why, rc)) : CLI_OK;
+    return IS_ONE_OF(command->name, "documents", "search", "context", "ask", "chat", "eval",
+                     "erase", "grep", "outline", "read", "tables", "sql", "source");
 }
 
 /* Runs a command on a folder, or on a collection. */
@@ -161,7 +142,8 @@ static int run_on_source(struct cli *cli, const struct cli_command *command)
 {
     const bool may_be_folder = command->takes_folder && cli->words_len > 0;
     if (may_be_folder && folder_is_path(cli->words[0])) {
-        return arguments_run(cli, command, true);
+        return cli_module.run_on_paths != NULL ? arguments_run(cli, command, true)
+                                               : cli_lack("folders");
     }
     const char *cause = arguments_have_paths_last(cli, command) ? find_no_collection(cli) : NULL;
     if (cause != NULL) {
@@ -179,11 +161,11 @@ static int run_command(const struct config *options)
     const char *const *words = NULL;
     size_t n = config_args(options, &words);
     if (n == 0) {
-        help_print_first_screen(stderr);
+        cli_module.print_first_screen(stderr);
         return CLI_USAGE;
     }
     const struct cli_command *command = cli_find_command(words[0]);
-    if (command == NULL) {
+    if (command == NULL || command->lacks != NULL) {
         return refuse_command(words[0]);
     }
     if (command->name_at > 0 && n > command->name_at && words[command->name_at][0] == '\0') {
@@ -204,18 +186,16 @@ static int run_command(const struct config *options)
     if (command->timeout_ms != 0 && !config_is_set(options, "timeout")) {
         cli.timeout_ms = command->timeout_ms;
     }
-    if (export_settings(&cli, command) != CLI_OK) {
+    if (cli_module.prepare != NULL && cli_module.prepare(&cli) != CLI_OK) {
         return CLI_FAILED;
     }
-    if ((command == &cli_model_command && !cli_model_asks_server(&cli)) ||
-        command == &cli_provider_command || command == &cli_folders_command ||
-        command == &cli_forget_command || command == &cli_config_command) {
-        return cli_run(&cli); /* These need no server of --url. */
+    if (cli_module.is_local != NULL && cli_module.is_local(&cli)) {
+        return cli_run(&cli);
     }
     if (!take_consistency(&cli)) {
         return cli_fail("--consistency: one, majority or leader");
     }
-    if ((command == &cli_ingest_command || command == &cli_import_command) &&
+    if (IS_ONE_OF(command->name, "import", "ingest") &&
         (config_bool(options, "local-only") || config_is_set(options, "embedder"))) {
         return cli_fail("give --local-only and --embedder to `shoal collection create` first");
     }

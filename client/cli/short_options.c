@@ -4,7 +4,6 @@
 #include "client/cli/commands.h"
 #include "client/cli/core/options.h"
 #include "client/cli/core/terminal.h"
-#include "client/cli/folders/folder.h"
 #include "client/cli/help.h"
 
 #include <ctype.h>

@@ -29,23 +29,6 @@ static bool pass_on(void *arg, const struct ingest_event *e)
     return to->event(to->arg, &event);
 }
 
-int shoal_ingest(struct shoal *db, const char *collection, const struct shoal_ingest *what,
-                 bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
-                 struct shoal_ingested *out, char *why)
-{
-    const struct shoal_patterns none = { NULL, NULL };
-    return shoal_ingest_matching(db, collection, what, &none, event, arg, out, why);
-}
-
-int shoal_ingest_matching(struct shoal *db, const char *collection, const struct shoal_ingest *what,
-                          const struct shoal_patterns *patterns,
-                          bool (*event)(void *arg, const struct shoal_ingest_event *event),
-                          void *arg, struct shoal_ingested *out, char *why)
-{
-    const struct shoal_ingest_options options = { .patterns = *patterns };
-    return shoal_ingest_with(db, collection, what, &options, event, arg, out, why);
-}
-
 int shoal_ingest_with(struct shoal *db, const char *collection, const struct shoal_ingest *what,
                       const struct shoal_ingest_options *options,
                       bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,

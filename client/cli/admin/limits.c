@@ -1,5 +1,7 @@
 /* shoal limits: who has used most of what the rate limits hold. */
-#include "client/cli/models/model.h"
+#include "client/cli/admin/limits.h"
+
+#include <stdio.h>
 
 /* Money is counted in millionths. */
 #define MILLIONTHS 1000000u
@@ -40,11 +42,46 @@ static const struct cli_listing uses = {
     .empty = "Nobody has used anything that has a limit.",
 };
 
+static int print_costs(struct json_value result)
+{
+    static const struct cli_listing costs = {
+        .list = "costs",
+        .columns = { { "tenant", .cell = "{tenant|(none)}" },
+                     { "month", .cell = "{month|?}" },
+                     { "cost", .cell = "{cost:.6f}" } },
+        .empty = "Nothing has cost anything.",
+    };
+    if (cli_text(result, "next_offset", "").len > 0) {
+        cli_note("these are the costs of the first 1,000 tenants; GET /v1/costs has further pages");
+    }
+    return table_print_listing(&costs, result);
+}
+
+int limits_show_costs(struct cli *cli)
+{
+    const char *route = cli->subject != NULL ? "GET /v1/tenants/{tenant}/costs"
+                                             : "GET /v1/costs?limit=1000";
+    return cli_perform(cli, &(struct cli_form){ .route = route, .print = print_costs });
+}
+
+/* A server without prices is not asked for costs, which need the catalog's leader. One of an
+ * earlier version has neither. */
+static int append_costs(struct cli *cli)
+{
+    SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
+    if (cli_wants_json(cli) || cli_fetch(cli, "GET /v1/prices", NULL, &reply, NULL) != SHOAL_OK ||
+        json_len(reply.result) == 0) {
+        return CLI_OK;
+    }
+    putchar('\n');
+    return limits_show_costs(cli);
+}
+
 static const struct cli_form forms[] = {
     { "limits TENANT", .route = "GET /v1/tenants/{tenant}/limits", .listing = &uses,
-      .then = model_costs_append },
+      .then = append_costs },
     { "limits [TENANT]", "shows the usage of rate limits, the highest first",
-      .route = "GET /v1/limits", .listing = &uses, .then = model_costs_append },
+      .route = "GET /v1/limits", .listing = &uses, .then = append_costs },
     { 0 },
 };
 

@@ -6,6 +6,7 @@
 #include "base/scan.h"
 #include "client/cli/answers/model_offer.h"
 #include "client/cli/core/command.h"
+#include "client/cli/core/hints.h"
 #include "client/cli/display/answer_display.h"
 #include "client/cli/display/cite.h"
 #include "client/cli/display/hit_display.h"

@@ -5,6 +5,7 @@
 #include "base/scan.h"
 #include "client/cli/answers/ask.h"
 #include "client/cli/core/command.h"
+#include "client/cli/core/hints.h"
 #include "client/cli/core/terminal.h"
 #include "client/cli/folders/refresh.h"
 

@@ -1,6 +1,7 @@
 /* shoal ui: opens the console in a browser. For a folder it stays, to keep the server running. */
 #include "base/old_glibc.h"
 #include "client/cli/core/command.h"
+#include "client/cli/core/hints.h"
 #include "client/cli/core/options.h"
 #include "client/cli/core/progress.h"
 #include "client/cli/core/terminal.h"

@@ -12,6 +12,8 @@
 #include "base/json/json_literal.h"
 #include "client/shoal.h"
 
+#include <string.h>
+
 struct cli_command;
 struct cli_form;
 struct folder;
@@ -48,6 +50,12 @@ struct cli {
         }                            \
     } while (0)
 
+/* Returns whether the word is a path. A collection's name never is one. */
+static inline bool folder_is_path(const char *word)
+{
+    return strchr(word, '/') != NULL || strcmp(word, ".") == 0 || strcmp(word, "..") == 0;
+}
+
 static inline bool cli_wants_json(const struct cli *cli)
 {
     return config_bool(cli->options, "json");
@@ -63,6 +71,8 @@ int cli_report(enum shoal_err rc, const struct errbuf *why);
 void cli_warn(const char *text);
 /* Prints how the command is used and gives CLI_USAGE. */
 int cli_usage(const char *usage);
+/* Says that the core build lacks this feature, and gives CLI_FAILED. */
+int cli_lack(const char *feature);
 /* Reads a line of standard input, without its end. False: there is none. A line that is too long
  * for `line` is read to its end, and sets line->failed. */
 bool cli_read_line(struct buf *line);

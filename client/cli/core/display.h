@@ -7,21 +7,20 @@
 #ifndef SHOAL_CLIENT_CLI_DISPLAY_H
 #define SHOAL_CLIENT_CLI_DISPLAY_H
 
+#include "base/arena.h"
+#include "base/buf.h"
 #include "client/cli/core/terminal.h"
-#include "text/window.h"
-#include "text/words.h"
+
+struct display_range {
+    uint64_t begin, end;
+};
 
 struct display_text {
     struct slice text;
-    const struct offset_range *marks; /* the matches, in order */
+    const struct display_range *marks; /* the matches, in order */
     size_t marks_len;
     enum terminal_style style; /* of the rest */
 };
-
-/* Marks the words of the text that have the stem of a keyword, also within a name such as
- * DefaultSyncInterval. The marks lie in the arena. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err display_mark(struct display_text *t, const struct words *keywords,
-                                             struct arena *arena);
 
 /* Returns the columns that a text takes: two for a wide character, none for a combining one. */
 size_t display_width(struct slice text);

@@ -2,6 +2,7 @@
 #include "client/cli/core/cli.h"
 #include "client/cli/core/progress.h"
 #include "client/cli/core/terminal.h"
+#include "client/handle.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -169,6 +170,12 @@ int cli_report(enum shoal_err rc, const struct errbuf *why)
 void cli_warn(const char *text)
 {
     tell(STYLE_WARNING, text);
+}
+
+int cli_lack(const char *feature)
+{
+    cli_notef(CORE_LACKS, feature);
+    return CLI_FAILED;
 }
 
 int cli_usage(const char *usage)

@@ -9,6 +9,7 @@
 #define SHOAL_CLIENT_CLI_ANSWER_DISPLAY_H
 
 #include "client/cli/display/table_display.h"
+#include "text/document.h"
 
 struct answer_display {
     struct arena *arena;

@@ -7,6 +7,7 @@
 #include "base/json/json.h"
 #include "client/cli/core/display.h"
 #include "text/hit_text.h"
+#include "text/words.h"
 
 #define HIT_DISPLAY_BYTES_MAX (512U << 20)
 

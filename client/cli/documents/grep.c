@@ -39,13 +39,13 @@ static void show_line(struct json_value line, bool names_only, uint64_t *shown)
         cite_show_label(line, page, number, label);
         putchar(':');
     }
-    struct offset_range marks[MATCHES_MAX];
+    struct display_range marks[MATCHES_MAX];
     struct display_text text = { .text = cli_text(line, "text", ""), .marks = marks };
     struct json_value v;
     for (struct json_iter it = cli_iter(line, "matches");
          text.marks_len < MATCHES_MAX && json_next(&it, NULL, &v);) {
-        marks[text.marks_len++] = (struct offset_range){ json_u64_or(v, "begin", 0),
-                                                         json_u64_or(v, "end", 0) };
+        marks[text.marks_len++] = (struct display_range){ json_u64_or(v, "begin", 0),
+                                                          json_u64_or(v, "end", 0) };
     }
     display_put_code(&text);
     puts(json_is_true(line, "truncated") ? " [truncated]" : "");

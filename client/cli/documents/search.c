@@ -4,20 +4,19 @@
 
 #include "base/err_cause.h"
 #include "base/hash.h"
+#include "client/cli/admin/nearest.h"
 #include "client/cli/core/command.h"
+#include "client/cli/core/hints.h"
 #include "client/cli/display/cite.h"
 #include "client/cli/display/hit_display.h"
 #include "client/cli/folders/refresh.h"
 
-#include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define HITS_DEFAULT 5
 #define HITS_ALWAYS_SHOWN 3
-#define BODY_MAX (4u << 20)
 #define ANSWER_BYTES_MAX (64u << 20)
 
 /* A weight that is no number is sent as a text, so the server's refusal names it. */
@@ -86,18 +85,6 @@ void search_call_warn(struct search_call *call, const struct cli_reply *reply)
     }
 }
 
-/* "[0.2, 0.8]", or the same without brackets. */
-static enum shoal_err parse_vector(const char *text, struct json_doc **doc, struct errbuf *why)
-{
-    SCOPED(buf_release) struct buf json = buf_make(BODY_MAX);
-    TRY(buf_printf(&json, strchr(text, '[') == NULL && strchr(text, ',') != NULL ? "[%s]" : "%s",
-                   text));
-    TRY(json_parse(buf_slice(&json), doc, why));
-    return json_kind(json_root(*doc)) == JSON_ARRAY
-               ? SHOAL_OK
-               : err_set(why, SHOAL_EPARSE, "it is not a JSON array of numbers");
-}
-
 /* Scripts read this table. */
 static int print_passages(struct json_value list)
 {
@@ -144,32 +131,6 @@ static int show_passages(struct json_value list, struct slice question, bool sho
     return CLI_OK;
 }
 
-static void put_id(struct cli_table *t, struct json_value point)
-{
-    uint64_t number;
-    if (json_get_u64(point, "id", &number)) {
-        table_printf(t, "%" PRIu64, number);
-    } else {
-        table_put(t, cli_text(point, "id", "?"));
-    }
-}
-
-static void put_payload(struct cli_table *t, struct json_value point)
-{
-    SCOPED(buf_release) struct buf text = buf_make(ANSWER_BYTES_MAX);
-    struct json_value payload;
-    if (json_get(point, "payload", &payload) && json_kind(payload) == JSON_OBJECT) {
-        (void)json_print(payload, &text);
-    }
-    table_put(t, buf_slice(&text));
-}
-
-static const struct cli_listing points = {
-    .columns = { { "SCORE", .cell = "{score:.4f}" },
-                 { "ID", .put = put_id },
-                 { "PAYLOAD", TABLE_CUT_END, .put = put_payload } },
-};
-
 /* Nothing but the context goes into a pipe, which may lead to a prompt. */
 static int print_context(struct cli *cli, struct slice text)
 {
@@ -191,31 +152,19 @@ static int print_answer(struct cli *cli, struct json_value result)
     if (json_get_string(result, "text", &context)) {
         return print_context(cli, context);
     }
-    const bool has_passages = json_get(result, "passages", &list);
-    if (!has_passages && !json_get(result, "points", &list)) {
-        return cli_fail("the server's answer has neither passages nor points");
+    if (!json_get(result, "passages", &list)) {
+        return cli_fail("the server's answer has no passages");
     }
     if (json_len(list) == 0) {
         printf("Nothing found.\n");
         cli_hint_if_empty(cli);
         return CLI_OK;
     }
-    if (has_passages && terminal_is(stdout)) {
+    if (terminal_is(stdout)) {
         return show_passages(list, slice_from_str(cli->words[1]),
                              config_is_set(cli->options, "limit"));
     }
-    return has_passages ? print_passages(list) : table_print_listing(&points, list);
-}
-
-/* What a node that is away has would be missed without a word otherwise. */
-static void tell_missing(struct json_value answer)
-{
-    const double asked = cli_number(answer, "coverage.shards_asked");
-    const double missing = asked - cli_number(answer, "coverage.shards_answered");
-    if (missing > 0) {
-        fprintf(stderr, "shoal: %.0f of %.0f shards did not answer: what they have is not in it\n",
-                missing, asked);
-    }
+    return print_passages(list);
 }
 
 /* Returns whether the words have found nothing, while some passages still lack their vectors. */
@@ -238,7 +187,7 @@ static int search(struct search_call *call, const struct json_kv *query)
     }
     const int code = print_answer(cli, reply.result);
     search_call_warn(call, &reply);
-    tell_missing(json_root(reply.doc));
+    cli_hint_missing_shards(json_root(reply.doc));
     if (json_is_true(reply.result, "truncated")) {
         fprintf(stderr, "shoal: the text is too long for the embedder, which has cut it\n");
     }
@@ -248,36 +197,22 @@ static int search(struct search_call *call, const struct json_kv *query)
 static int run_search(struct cli *cli)
 {
     const char *vector = config_string(cli->options, "vector");
-    const struct json_kv limit = config_is_set(cli->options, "limit")
-                                     ? cli_option(cli, "limit", "limit")
-                                     : KV_INT("limit", HITS_DEFAULT);
     if (cli->words_len != (vector != NULL ? 1 : 2)) {
         return cli_usage("search NAME TEXT, or shoal search NAME --vector JSON");
     }
     CLI_TRY(cli_refresh(cli, NULL));
-    if (vector == NULL) {
-        struct search_call call = search_call_of(cli, CLI_POST("/search{consistency}"));
-        return search(&call, JSON_KVS(KV("text", cli->words[1]), limit,
-                                      cli_option(cli, "rerank", "rerank"), search_tuning(cli)));
+    if (vector != NULL) {
+        return nearest_search(cli);
     }
-    SCOPED(json_free) struct json_doc *doc = NULL;
-    struct errbuf why = { 0 };
-    const enum shoal_err rc = parse_vector(vector, &doc, &why);
-    if (rc != SHOAL_OK) {
-        (void)cli_report(err_prefix(&why, rc, "--vector"), &why);
-        return CLI_USAGE;
-    }
-    struct search_call call = {
-        .cli = cli, .route = "POST /collections/{collection}/points/query{consistency}"
-    };
-    return search(&call,
-                  JSON_KVS(KV("query", json_root(doc)), limit, KV_BOOL("with_payload", true)));
+    struct search_call call = search_call_of(cli, CLI_POST("/search{consistency}"));
+    return search(&call, JSON_KVS(KV("text", cli->words[1]), nearest_limit(cli),
+                                  cli_option(cli, "rerank", "rerank"), search_tuning(cli)));
 }
 
 static const struct cli_form forms[] = {
     { "search FOLDER TEXT", .help = "finds the most relevant passages of a folder" },
     { "search NAME TEXT", .help = "finds the most relevant passages of a collection" },
-    { "search NAME --vector JSON", .help = "finds the points nearest to a vector" },
+    { NEAREST_FORM },
     { 0 },
 };
 

@@ -38,11 +38,6 @@ struct folder {
 
 /* --- paths ------------------------------------------------------------------------------------ */
 
-bool folder_is_path(const char *word)
-{
-    return strchr(word, '/') != NULL || strcmp(word, ".") == 0 || strcmp(word, "..") == 0;
-}
-
 enum shoal_err folder_data_path(const char *name, char out[DISK_PATH_MAX], struct errbuf *why)
 {
     const char *data = getenv("XDG_DATA_HOME");

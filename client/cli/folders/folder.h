@@ -24,8 +24,6 @@ struct folder_session {
     bool has_scans_left; /* after folder_await */
 };
 
-/* Returns whether the word is a path. A collection's name never is one. */
-bool folder_is_path(const char *word);
 /* Gives the path of `name` in ~/.local/share/shoal, or where XDG_DATA_HOME says. */
 SHOAL_MUST_CHECK enum shoal_err folder_data_path(const char *name, char out[DISK_PATH_MAX],
                                                  struct errbuf *why);

@@ -66,34 +66,3 @@ int cli_refresh_to_ask(struct cli *cli, const char *question, bool (*is_canceled
     }
     return wait.has_fetched ? cli_refresh(cli, &wait) : CLI_OK;
 }
-
-static enum shoal_err hint_if_empty(const struct cli *cli, struct errbuf *why)
-{
-    SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
-    const bool has_vectors = config_is_set(cli->options, "vector");
-    TRY(cli_fetch(cli, "GET /collections/{collection}", NULL, &reply, why));
-    if (!json_has_string(reply.result, "status", "green") ||
-        json_u64_or(reply.result, "points_count", 1) > 0) {
-        return SHOAL_OK;
-    }
-    if (cli->folder != NULL) {
-        cli_note("no file with text that can be read is among those named");
-    } else {
-        cli_notef("%s is empty; `shoal %s %s %s` fills it", cli->subject,
-                  has_vectors ? "import" : "ingest", cli->subject,
-                  has_vectors ? "FILE" : "PATH...");
-    }
-    return SHOAL_OK;
-}
-
-int cli_check_collection(struct cli *cli)
-{
-    struct errbuf why = { 0 };
-    return cli_report(hint_if_empty(cli, &why), &why);
-}
-
-void cli_hint_if_empty(const struct cli *cli)
-{
-    (void)fflush(stdout);
-    (void)hint_if_empty(cli, NULL);
-}

@@ -1,4 +1,4 @@
-/* Refresh: what a command does before it asks a collection or a folder, and when it finds nothing.
+/* Refresh: what a command does before it asks a collection or a folder.
  *
  * Threads: the main one. */
 #ifndef SHOAL_CLIENT_CLI_REFRESH_H
@@ -14,10 +14,6 @@ int cli_run_on_paths(const struct cli *cli, const char *const *paths, size_t len
 int cli_refresh(struct cli *cli, const struct folder_wait *wait);
 /* Does that for a question, which also waits for its models. The last two may be NULL. */
 int cli_refresh_to_ask(struct cli *cli, const char *question, bool (*is_canceled)(void *arg));
-/* Fails unless the collection of the first word exists, and says so if it is empty. */
-int cli_check_collection(struct cli *cli);
-/* Says so if that collection is empty. Call it when nothing was found. */
-void cli_hint_if_empty(const struct cli *cli);
 
 /* Waits for the models that the engine of a directory is fetching: that would end with the program.
  */

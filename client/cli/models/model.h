@@ -19,11 +19,8 @@ void model_await_server(const struct cli *cli);
 /* Puts a cell that says who has signed the model, or what is wrong with its signature. */
 void model_signer_put(struct cli_table *t, const struct listed_model *model);
 
-/* The following give the exit code. This one runs `check`, `checks` or `uncheck` on the server of
- * the folders, and saves its checks (folders/folder_checks.h). */
+/* Runs `check`, `checks` or `uncheck` on the server of the folders, and saves its checks
+ * (folders/folder_checks.h). Gives the exit code. */
 int model_check_for_folders(struct cli *cli);
-/* Prints the costs of the subject, or of all tenants, below other output. It prints nothing with
- * --json, or without any prices. */
-int model_costs_append(struct cli *cli);
 
 #endif

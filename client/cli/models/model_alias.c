@@ -1,4 +1,5 @@
 /* shoal model alias, price and costs: which models answer to a name, and what they cost. */
+#include "client/cli/admin/limits.h"
 #include "client/cli/models/model.h"
 
 #include <stdio.h>
@@ -109,41 +110,6 @@ static const struct cli_listing prices = {
     .empty = "No model has a price.",
 };
 
-static int print_costs(struct json_value result)
-{
-    static const struct cli_listing costs = {
-        .list = "costs",
-        .columns = { { "tenant", .cell = "{tenant|(none)}" },
-                     { "month", .cell = "{month|?}" },
-                     { "cost", .cell = "{cost:.6f}" } },
-        .empty = "Nothing has cost anything.",
-    };
-    if (cli_text(result, "next_offset", "").len > 0) {
-        cli_note("these are the costs of the first 1,000 tenants; GET /v1/costs has further pages");
-    }
-    return table_print_listing(&costs, result);
-}
-
-static int show_costs(struct cli *cli)
-{
-    const char *route = cli->subject != NULL ? "GET /v1/tenants/{tenant}/costs"
-                                             : "GET /v1/costs?limit=1000";
-    return cli_perform(cli, &(struct cli_form){ .route = route, .print = print_costs });
-}
-
-/* A server without prices is not asked for costs, which need the catalog's leader. One of an
- * earlier version has neither. */
-int model_costs_append(struct cli *cli)
-{
-    SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
-    if (cli_wants_json(cli) || cli_fetch(cli, "GET /v1/prices", NULL, &reply, NULL) != SHOAL_OK ||
-        json_len(reply.result) == 0) {
-        return CLI_OK;
-    }
-    putchar('\n');
-    return show_costs(cli);
-}
-
 const struct cli_form model_alias_forms[] = {
     { "model alias", .route = "GET /v1/model-aliases", .listing = &model_aliases,
       .usage = "model alias list | set NAME MODEL[,CONDITION=N]... | remove NAME" },
@@ -164,7 +130,7 @@ const struct cli_form model_alias_forms[] = {
       .body = price_body },
     { "model price remove MODEL", "makes a model free again",
       .route = "DELETE /v1/prices/{model}" },
-    { "model costs [TENANT]", "shows what requests have cost, by month", .run = show_costs,
+    { "model costs [TENANT]", "shows what requests have cost, by month", .run = limits_show_costs,
       .usage = "model costs [TENANT]" },
     { 0 },
 };

@@ -1,0 +1,15 @@
+/* Erasure: the part of `shoal erase` that needs no documents. Threads: one. */
+#ifndef SHOAL_CLIENT_CLI_ERASURE_H
+#define SHOAL_CLIENT_CLI_ERASURE_H
+
+#include "client/cli/core/command.h"
+
+#define ERASURE_TIMEOUT_MS 3600000U
+#define ERASURE_FORM \
+    "erase --tenant TENANT", .help = "deletes a tenant with all its data from all disks"
+
+/* These print the receipt, and give the exit code. */
+int erasure_request(const struct cli *cli, const char *route, const struct json_kv *body);
+int erasure_of_tenant(struct cli *cli);
+
+#endif

@@ -1,0 +1,120 @@
+/* The descriptor of the whole product: the commands for folders, documents, answers and models. */
+#include "client/cli/arguments.h"
+#include "client/cli/commands.h"
+#include "client/cli/core/terminal.h"
+#include "client/cli/folders/refresh.h"
+#include "client/cli/folders/settings_file.h"
+#include "client/cli/models/model.h"
+
+extern const struct cli_command cli_ask_command, cli_chat_command, cli_config_command,
+    cli_context_command, cli_documents_command, cli_embedder_command, cli_erase_command,
+    cli_eval_command, cli_examples_command, cli_folders_command, cli_forget_command,
+    cli_grep_command, cli_ingest_command, cli_mcp_command, cli_model_command, cli_outline_command,
+    cli_provider_command, cli_read_command, cli_search_command, cli_source_command, cli_sql_command,
+    cli_tables_command, cli_ui_command;
+
+static const struct cli_command *const commands[] = {
+    &cli_ask_command,       &cli_chat_command,
+    &cli_ui_command,        &cli_mcp_command,
+    &cli_search_command,    &cli_context_command,
+    &cli_grep_command,      &cli_outline_command,
+    &cli_read_command,      &cli_tables_command,
+    &cli_sql_command,       &cli_folders_command,
+    &cli_forget_command,    &cli_ingest_command,
+    &cli_documents_command, &cli_eval_command,
+    &cli_examples_command,  CLI_DATA_COMMANDS,
+    &cli_model_command,     CLI_ADMIN_COMMANDS,
+    &cli_embedder_command,  &cli_provider_command,
+    &cli_erase_command,     &cli_source_command,
+    &cli_config_command,    NULL,
+};
+
+static const char about[] =
+    "The command line of Shoal, a vector database that answers questions from documents. It\n"
+    "talks to a running shoald, or opens a data directory that no server uses. A FOLDER\n"
+    "has a slash, as in ./notes, and needs neither. A NAME names a collection.\n";
+
+static const char summary[] =
+    "Shoal answers questions from your documents, and cites them. A FOLDER is a path\n"
+    "with a slash, such as ./notes; a word without one names a server's collection.\n"
+    "\n"
+    "Ask and search:\n"
+    "  ask FOLDER QUESTION       answers with citations\n"
+    "  search FOLDER TEXT        finds the best passages\n"
+    "  context FOLDER TEXT       prints them for your own model's prompt\n"
+    "  grep FOLDER PATTERN       prints the lines that contain a text\n"
+    "  chat FOLDER               holds a conversation\n"
+    "  ui FOLDER                 opens the console in a browser\n"
+    "  mcp FOLDER                serves an assistant\n"
+    "\n"
+    "Inspect documents:\n"
+    "  documents FOLDER          lists them\n"
+    "  outline, read             show a document's headings, and print a part\n"
+    "  tables, sql               list their tables, and query them\n"
+    "\n"
+    "Set up:\n"
+    "  config                    shows and changes your model, provider and threads\n"
+    "  folders, forget           list and erase the indexes of your folders\n"
+    "  model, provider           manage models, and test a model provider\n"
+    "  eval, examples            evaluate answers, and export training data\n"
+    "\n"
+    "Work with a server:\n"
+    "  status, cluster           show its status, and move its shards\n"
+    "  collection, embedder      manage collections, and change their embedders\n"
+    "  ingest, source, erase     store, sync and erase documents\n";
+
+/* The five things that most people want, with examples. */
+static void print_first_screen(FILE *to)
+{
+    static const struct {
+        const char *words, *help;
+    } examples[] = {
+        { "ask ./notes \"When does the harbour open?\"", "Ask a folder, and get a cited answer" },
+        { "chat ./notes", "Hold a conversation about it" },
+        { "ui ./notes", "Open it in the browser" },
+        { "mcp ./notes", "Let an assistant search it, as an MCP server" },
+        { "ingest handbook ./notes", "Store it in a collection of a running shoald" },
+    };
+    fputs("Usage: shoal [OPTIONS] COMMAND\n\n"
+          "Shoal answers questions from your documents, and cites them.\n",
+          to);
+    for (size_t i = 0; i < sizeof(examples) / sizeof(examples[0]); i++) {
+        fprintf(to, "\n%s:\n  %sshoal %s%s\n", examples[i].help, terminal_style(to, STYLE_BOLD),
+                examples[i].words, terminal_style(to, STYLE_PLAIN));
+    }
+    fputs("\n`shoal --help` lists the commands, and `shoal ask --help` explains one.\n", to);
+}
+
+/* A command on a folder reads the settings file at each request, and reports its faults then. */
+static int export_settings(const struct cli *cli)
+{
+    const struct cli_command *command = cli->command;
+    struct errbuf why = { 0 };
+    const bool is_local = (command == &cli_provider_command && cli->words_len == 1) ||
+                          (command == &cli_model_command && !cli_model_asks_server(cli) &&
+                           !config_bool(cli->options, "folders"));
+    const enum shoal_err rc = command == &cli_config_command
+                                  ? SHOAL_OK
+                                  : settings_file_export(is_local ? "" : "XDG_DATA_HOME", &why);
+    if (rc != SHOAL_OK && (command == &cli_folders_command || command == &cli_forget_command)) {
+        cli_note(err_why(&why, rc));
+    }
+    return rc != SHOAL_OK && is_local ? cli_fail(err_why(&why, rc)) : CLI_OK;
+}
+
+static bool is_local(const struct cli *cli)
+{
+    return (cli->command == &cli_model_command && !cli_model_asks_server(cli)) ||
+           IS_ONE_OF(cli->command->name, "provider", "folders", "forget", "config");
+}
+
+const struct cli_module cli_module = {
+    .commands = commands,
+    .about = about,
+    .summary = summary,
+    .print_first_screen = print_first_screen,
+    .prepare = export_settings,
+    .is_local = is_local,
+    .run_on_paths = cli_run_on_paths,
+    .finish = cli_finish_fetch,
+};

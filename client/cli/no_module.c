@@ -1,0 +1,84 @@
+/* The descriptor of the core: the database alone. The other commands keep their names, so that each
+ * can say what it lacks. */
+#include "client/cli/admin/erasure.h"
+#include "client/cli/admin/nearest.h"
+#include "client/cli/commands.h"
+#include "client/cli/help.h"
+
+static int run_search(struct cli *cli)
+{
+    if (cli->words_len > 1) {
+        return cli_lack("documents");
+    }
+    return cli->words_len == 1 && config_is_set(cli->options, "vector")
+               ? nearest_search(cli)
+               : cli_usage("search NAME --vector JSON");
+}
+
+static const struct cli_command search = {
+    .name = "search",
+    .run = run_search,
+    .forms = { (const struct cli_form[]){ { NEAREST_FORM }, { 0 } } },
+    .name_at = 1,
+    .takes_folder = true,
+};
+
+static int run_erase(struct cli *cli)
+{
+    if (cli->words_len > 0) {
+        return cli_lack("documents");
+    }
+    return config_is_set(cli->options, "tenant") ? erasure_of_tenant(cli)
+                                                 : cli_usage("erase --tenant TENANT");
+}
+
+static const struct cli_command erase = {
+    .name = "erase",
+    .run = run_erase,
+    .forms = { (const struct cli_form[]){ { ERASURE_FORM }, { 0 } } },
+    .timeout_ms = ERASURE_TIMEOUT_MS,
+};
+
+#define ABSENT(word, feature) (&(const struct cli_command){ .name = (word), .lacks = (feature) })
+
+static const struct cli_command *const commands[] = {
+    &search,
+    CLI_DATA_COMMANDS,
+    CLI_ADMIN_COMMANDS,
+    &erase,
+    ABSENT("ask", "answers"),
+    ABSENT("chat", "answers"),
+    ABSENT("eval", "answers"),
+    ABSENT("examples", "answers"),
+    ABSENT("mcp", "MCP"),
+    ABSENT("ui", "documents"),
+    ABSENT("context", "documents"),
+    ABSENT("documents", "documents"),
+    ABSENT("grep", "documents"),
+    ABSENT("ingest", "documents"),
+    ABSENT("outline", "documents"),
+    ABSENT("read", "documents"),
+    ABSENT("sql", "documents"),
+    ABSENT("tables", "documents"),
+    ABSENT("source", "sources"),
+    ABSENT("config", "folders"),
+    ABSENT("folders", "folders"),
+    ABSENT("forget", "folders"),
+    ABSENT("model", "models"),
+    ABSENT("provider", "models"),
+    ABSENT("embedder", "models"),
+    NULL,
+};
+
+const struct cli_module cli_module = {
+    .commands = commands,
+    .about =
+        "The command line of Shoal's core, a vector database. It talks to a running shoald, or\n"
+        "opens a data directory that no server uses. A NAME names a collection.\n",
+    .summary = "This build of Shoal is the database alone, without documents or models.\n"
+               "\n"
+               "Work with a server:\n"
+               "  status, cluster           show its status, and move its shards\n"
+               "  collection, search        manage collections, and find the nearest points\n",
+    .print_first_screen = help_print_summary,
+};

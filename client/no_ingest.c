@@ -1,0 +1,15 @@
+/* Stands in the core build for ingest/. */
+#include "client/handle.h"
+
+int shoal_ingest_with(struct shoal *db, const char *collection, const struct shoal_ingest *what,
+                      const struct shoal_ingest_options *options,
+                      bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
+                      struct shoal_ingested *out, char *why)
+{
+    struct errbuf err = { 0 };
+    (void)db, (void)collection, (void)what, (void)options, (void)event, (void)arg;
+    if (out != NULL) {
+        *out = (struct shoal_ingested){ 0 };
+    }
+    return handle__finish(err_set(&err, SHOAL_EUNSUPPORTED, CORE_LACKS, "documents"), &err, why);
+}
