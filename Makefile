@@ -19,8 +19,10 @@ export PATH := $(shell deps/install.sh cache)/tools/bin:$(PATH)
 
 configure = cmake --preset release --log-level=WARNING
 build = cmake --build --preset release -j $(JOBS) --target $(1)
+install = DESTDIR="$(DESTDIR)" "$$(sed -n 's/^CMAKE_COMMAND:INTERNAL=//p' build/release/CMakeCache.txt)" \
+	--install build/release --prefix "$(PREFIX)"
 
-.PHONY: all ask deps test-deps release portable deb arm demo run test test-sanitized test-clients test-released test-packages test-publishers test-arm test-vnni test-gpu release-check wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install uninstall pins clean help
+.PHONY: all ask deps test-deps release portable core deb deb-core arm demo run test test-core test-sanitized test-clients test-released test-packages test-publishers test-arm test-vnni test-gpu release-check wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install install-core uninstall pins clean help
 
 all: release ## build/bin/shoald, build/bin/shoal, build/lib/libshoal.so (the default)
 
@@ -36,8 +38,14 @@ release: ## the optimised build, one for every CPU since 2010, with the models
 portable: ## the same without the models, as packages carry it
 	@scripts/build.sh programs
 
+core: ## the vector database alone, without documents and models: build/core/{bin,lib}
+	@scripts/build.sh core
+
 deb: portable ## Debian packages with it, in build/packages
 	@packaging/deb.sh build/release
+
+deb-core: core ## the Debian package shoal-core, in build/packages
+	@packaging/deb.sh build/release shoal-core
 
 arm: ## all of Shoal for 64-bit ARM, with its Debian packages and its wheel: build/arm64/{bin,lib,packages}
 	@deps/arm.sh scripts/build_arm.sh
@@ -60,6 +68,10 @@ run: ## the demo's cluster, kept running until Ctrl-C
 
 test: test-deps ## the checks and tests, with the programs and the wheel that users get; CI runs it
 	@scripts/test.sh
+
+test-core: ## the database's unit tests, and its end-to-end tests against the programs of `make core`
+	@SHOAL_CORE=ON deps/install.sh test
+	@scripts/test.sh core
 
 test-sanitized: test-deps ## the unit tests again, under AddressSanitizer and UndefinedBehaviorSanitizer; CI runs it
 	@scripts/test.sh sanitized
@@ -133,9 +145,13 @@ format: ## rewrite the C and C++ sources as .clang-format says
 	@git ls-files '*.c' '*.h' '*.cpp' '*.hpp' | xargs clang-format -i
 
 install: ## programs, libraries, headers and package files under DESTDIR and PREFIX
-	@test -e build/lib/libshoal.so || $(MAKE) release
-	@DESTDIR="$(DESTDIR)" "$$(sed -n 's/^CMAKE_COMMAND:INTERNAL=//p' build/release/CMakeCache.txt)" \
-		--install build/release --prefix "$(PREFIX)"
+	@test -e build/lib/libshoal.so && ! grep -q '^SHOAL_CORE:BOOL=ON' build/release/CMakeCache.txt || $(MAKE) release
+	@$(install)
+
+install-core: ## the same of `make core`
+	@test -e build/core/lib/libshoal.so || $(MAKE) core
+	@$(install) --component core
+	@mv build/release/install_manifest_core.txt build/release/install_manifest.txt
 
 uninstall: ## removes what the last install of this build has put there
 	@test -f build/release/install_manifest.txt || { echo "Nothing was installed from here."; exit 1; }

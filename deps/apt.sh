@@ -12,7 +12,7 @@ LIST="$DEPS_DIR/${1:?usage: apt.sh LIST [PACKAGE]... | missing | update}"
 FURTHER=("${@:2}")
 
 wanted() {
-    awk '/^[^# ]/ { print $1 }' "$LIST"
+    needed_packages "$LIST" | awk '{ print $1 }'
     [ ${#FURTHER[@]} -eq 0 ] || printf '%s\n' "${FURTHER[@]}"
 }
 

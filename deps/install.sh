@@ -9,7 +9,8 @@
 #   install.sh cache      prints the directory of the cache
 #
 # SHOAL_PARQUET=OFF leaves out the crate for .parquet files, and SHOAL_QUICK=ON also llama.cpp's
-# extras. deps/README.md describes SHOAL_CACHE, SHOAL_CC, SHOAL_CXX and SHOAL_PYTHON.
+# extras. SHOAL_CORE=ON leaves out all that the database does not need.
+# deps/README.md describes SHOAL_CACHE, SHOAL_CC, SHOAL_CXX and SHOAL_PYTHON.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 # A step is missing when the directory that it fills is. Those that take longest begin first.
@@ -19,7 +20,9 @@ missing() {
         steps+=("llama extras")
         [ "${SHOAL_PARQUET:-ON}" = OFF ] || steps+=("face parquet")
     fi
-    for step in "${steps[@]}" "face encoding" "face compound" "face regex" pdfium qdrant; do
+    steps+=("face encoding" "face compound" "face regex" pdfium qdrant)
+    [ "$SHOAL_CORE" = OFF ] || steps=(native "face raft" qdrant)
+    for step in "${steps[@]}"; do
         # shellcheck disable=SC2086 # a script and its word
         set -- $step
         step=${step#face }
@@ -57,7 +60,7 @@ all) build_all ;;
 test)
     build_all
     "$DEPS_DIR/apt.sh" apt_test.txt
-    "$DEPS_DIR/apt.sh" apt_browser.txt
+    [ "$SHOAL_CORE" = ON ] || "$DEPS_DIR/apt.sh" apt_browser.txt
     ;;
 *) die "usage: install.sh [all | test | missing | paths | cache]" ;;
 esac

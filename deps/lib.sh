@@ -10,6 +10,7 @@ set -euo pipefail
 
 DEPS_DIR=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 SHOAL_CACHE=${SHOAL_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/shoal}
+SHOAL_CORE=${SHOAL_CORE:-OFF}
 SHOAL_QUICK=${SHOAL_QUICK:-OFF}
 SHOAL_PYTHON=${SHOAL_PYTHON:-python3}
 SHOAL_CC=${SHOAL_CC:-cc}
@@ -41,6 +42,11 @@ die() {
 # Whether packages can be installed beside other steps: sudo will not ask for a password.
 may_install_unasked() {
     [ "$(id -u)" -eq 0 ] || sudo -n true 2>/dev/null
+}
+
+# needed_packages <list>: its lines, without those that a build of the core alone does not need.
+needed_packages() {
+    awk -v core="$SHOAL_CORE" '/^[^# ]/ && !(core == "ON" && /# not core$/)' "$1"
 }
 
 # Shells know micromamba and conda as functions, and export where the programs are.

@@ -31,7 +31,7 @@ lacking_program() {
 # Asks the preprocessor for all headers at once. Fedora keeps OpenBLAS's in a directory.
 lacking_headers() {
     local headers
-    headers=$(awk '!/^#/ && $2 ~ /\.h$/ { print $2 }' "$DEPS_DIR/packages.txt")
+    headers=$(needed_packages "$DEPS_DIR/packages.txt" | awk '$2 ~ /\.h$/ { print $2 }')
     awk '{ print "#if !__has_include(<" $1 ">) && !__has_include(<openblas/" $1 ">)"
            print $1 "\n#endif" }' <<<"$headers" |
         "$SHOAL_CXX" ${SHOAL_CROSS:+"--sysroot=$SHOAL_SYSROOT"} -E -P -x c++ - 2>/dev/null ||

@@ -3,6 +3,7 @@
 #
 #   build.sh            makes what is missing
 #   build.sh programs   the same without the models
+#   build.sh core       only the database, in build/core/{bin,lib}, from the same objects
 #   build.sh rest       completes a quick build
 #   build.sh missing    prints the steps that this would take, for deps/plan.sh
 #
@@ -13,6 +14,7 @@
 # SHOAL_GPU_BACKEND is vulkan, cuda or off. Without it the build keeps what it had, and so it does
 # with SHOAL_TESTS, which adds the targets of tests and benchmarks.
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+export SHOAL_CORE=OFF
 . deps/lib.sh
 
 if [ "${1:-}" = rest ]; then
@@ -27,8 +29,8 @@ fi
 
 missing() {
     deps/install.sh missing
-    [ "$GPU" = off ] || [ -d "$(deps/gpu.sh "$GPU" path 2>/dev/null)" ] || echo "$GPU"
-    is_built || echo shoal
+    ! needs_gpu || [ -d "$(deps/gpu.sh "$GPU" path 2>/dev/null)" ] || echo "$GPU"
+    is_built || echo "$STEP"
     [ "$WITH_MODELS" = no ] || [ -z "$(deps/models.sh missing)" ] || echo models
 }
 
@@ -38,6 +40,9 @@ TARGETS=(product)
 [ "$SHOAL_PARQUET" = ON ] || TARGETS=(shoald shoal shoal-extract)
 
 WITH_MODELS=yes
+STEP=shoal
+BIN=build/bin
+ONLY_CORE=OFF
 
 # configured <variable> <default>: its value in the build so far.
 configured() {
@@ -49,8 +54,12 @@ GPU=${SHOAL_GPU_BACKEND:-$(configured SHOAL_GPU_BACKEND off)}
 TESTS=${SHOAL_TESTS:-$(configured SHOAL_TESTS OFF)}
 [ "$SHOAL_QUICK" = OFF ] || TESTS=OFF
 
+needs_gpu() {
+    [ "$GPU" != off ] && [ "$SHOAL_CORE" = OFF ]
+}
+
 is_built() {
-    [ -x build/bin/shoald ] && [ "$(configured SHOAL_QUICK OFF)" = "$SHOAL_QUICK" ]
+    [ -x "$BIN/shoald" ] && [ "$(configured SHOAL_QUICK OFF)" = "$SHOAL_QUICK" ]
 }
 
 compile() {
@@ -61,7 +70,7 @@ build_all() {
     local steps fetching=
     deps/tools.sh
     # A toolkit that is missing is told before anything is compiled.
-    [ "$GPU" = off ] || [ "$GPU" = vulkan ] || deps/gpu.sh "$GPU" path >/dev/null
+    ! needs_gpu || [ "$GPU" = vulkan ] || deps/gpu.sh "$GPU" path >/dev/null
     mapfile -t steps < <(missing)
     if [ ${#steps[@]} -gt 0 ] && [ -z "${SHOAL_PLAN:-}" ]; then
         plan "${steps[@]}"
@@ -72,13 +81,14 @@ build_all() {
         fetching=$!
     fi
     deps/install.sh
-    [ "$GPU" = off ] || deps/gpu.sh "$GPU" build
+    ! needs_gpu || deps/gpu.sh "$GPU" build
     cmake --preset release -DSHOAL_TESTS="$TESTS" -DSHOAL_PARQUET="$SHOAL_PARQUET" \
-        -DSHOAL_QUICK="$SHOAL_QUICK" -DSHOAL_GPU_BACKEND="$GPU" --log-level=WARNING >/dev/null
-    if [[ " ${steps[*]} " != *" shoal "* ]]; then
+        -DSHOAL_QUICK="$SHOAL_QUICK" -DSHOAL_GPU_BACKEND="$GPU" -DSHOAL_CORE="$ONLY_CORE" \
+        --log-level=WARNING >/dev/null
+    if [[ " ${steps[*]} " != *" $STEP "* ]]; then
         compile # what has changed: ninja tells it best
     else
-        run_logged Shoal "$PWD/build/shoal.log" compile
+        run_logged Shoal "$PWD/build/$STEP.log" compile
     fi
     [ -z "$fetching" ] || wait "$fetching" || true
     [ "$WITH_MODELS" = no ] || deps/models.sh build build/bin/shoal ||
@@ -86,9 +96,20 @@ build_all() {
             "it searches by keywords."
 }
 
+# A tree of the whole product has the core's targets too. It stays whole while it lacks nothing,
+# because Ninja forgets what it knew about objects that leave the tree.
+build_core() {
+    if [ "$(configured SHOAL_CORE OFF)" = ON ] || [ -n "$(WITH_MODELS=no missing)" ]; then
+        ONLY_CORE=ON
+    fi
+    TARGETS=(core)
+    SHOAL_CORE=ON WITH_MODELS=no STEP=core BIN=build/core/bin build_all
+}
+
 case ${1:-all} in
 missing) missing ;;
 all) build_all ;;
+core) build_core ;;
 programs) WITH_MODELS=no build_all ;;
-*) die "usage: build.sh [programs | rest | missing]" ;;
+*) die "usage: build.sh [programs | core | rest | missing]" ;;
 esac
