@@ -272,6 +272,7 @@ static void begin_paragraph(struct docx *d, struct xml *xml)
     buf_reset(&p->content.text);
     p->content.style = docx_styles__find(&d->styles, NULL);
     p->content.bold = 0;
+    p->content.counts_if_empty = true;
     p->link_begin = 0;
     p->stands_out = false;
     p->link = NULL;
@@ -495,6 +496,9 @@ static void open_element(void *arg, struct xml *xml, const char *name)
 {
     struct docx *d = arg;
     struct docx_paragraph *p = d->depth == 0 ? NULL : &d->paragraphs[d->depth - 1];
+    if (p != NULL && line_is_one_of(slice_from_str(name), "w:del w:moveFrom w:sectPr w:vanish")) {
+        p->content.counts_if_empty = false;
+    }
     if (is_left_out(name)) {
         xml__skip(xml);
     } else if (d->flow.rc != SHOAL_OK || !markup_is_wanted(d->flow.out)) {

@@ -1,6 +1,7 @@
 #include "extract/office/docx_list.h"
 
 #include "base/buf.h"
+#include "extract/office/docx_style.h"
 #include "extract/xml.h"
 
 #include <assert.h>
@@ -34,7 +35,8 @@ static char find_format(const char *name)
         const char *name;
         char format;
     } formats[] = { { "bullet", '\0' },     { "none", '\0' },      { "lowerLetter", 'a' },
-                    { "upperLetter", 'A' }, { "lowerRoman", 'i' }, { "upperRoman", 'I' } };
+                    { "upperLetter", 'A' }, { "lowerRoman", 'i' }, { "upperRoman", 'I' },
+                    { "decimalZero", '0' } };
     for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]) && name != NULL; i++) {
         if (strcmp(formats[i].name, name) == 0) {
             return formats[i].format;
@@ -64,7 +66,7 @@ static void open_element(void *arg, struct xml *xml, const char *name)
 {
     struct number_listing *l = arg;
     const char *value = xml__get(xml, "w:val");
-    struct docx_level *level = &l->look.levels[l->level];
+    struct docx_level *level = &(l->in_override ? l->list.own : l->look.levels)[l->level];
     if (strcmp(name, "w:abstractNum") == 0) {
         begin_look(l, xml);
     } else if (strcmp(name, "w:num") == 0) {
@@ -77,8 +79,10 @@ static void open_element(void *arg, struct xml *xml, const char *name)
         l->in_override = l->in_override || name[5] == 'O';
     } else if (strcmp(name, "w:startOverride") == 0) {
         l->list.restart[l->level] = number(value, 1);
-    } else if (l->in_override) {
-        return; /* a look of its own, which is rare */
+    } else if (strcmp(name, "w:isLgl") == 0) {
+        level->is_legal = docx_style__is_on(value);
+    } else if (strcmp(name, "w:lvlRestart") == 0 && number(value, DOCX_LEVELS) < DOCX_LEVELS) {
+        level->survives = (uint16_t)(0xFFFFu << number(value, 0));
     } else if (strcmp(name, "w:start") == 0) {
         level->start = number(value, 1);
     } else if (strcmp(name, "w:numFmt") == 0) {
@@ -174,8 +178,8 @@ static void write_number(long n, char format, char *out, size_t size)
     char text[32] = "";
     size_t len = 0;
     bool is_letter = format == 'a' || format == 'A';
-    if (format == '1' || n < 1 || n > 3999) {
-        snprintf(out, size, "%ld", n);
+    if (format == '1' || format == '0' || n < 1 || n > 3999) {
+        snprintf(out, size, "%0*ld", format == '0' ? 2 : 1, n);
         return;
     }
     for (long left = (n - 1) / 26 + 1; is_letter && left > 0 && len < 8; left--) {
@@ -196,15 +200,23 @@ static void write_number(long n, char format, char *out, size_t size)
     snprintf(out, size, "%.*s", (int)len, text);
 }
 
-static void write_marker(const struct docx_look *look, unsigned level, char out[DOCX_MARKER_MAX])
+static const struct docx_level *level_of(const struct docx_list *list, unsigned level)
 {
+    return list->own[level].text[0] != '\0' ? &list->own[level] : &list->look->levels[level];
+}
+
+static void write_marker(const struct docx_list *list, unsigned level, char out[DOCX_MARKER_MAX])
+{
+    const struct docx_level *own = level_of(list, level);
     size_t len = 0;
-    for (const char *c = look->levels[level].text; *c != '\0' && len + 1 < DOCX_MARKER_MAX; c++) {
+    for (const char *c = own->text; *c != '\0' && len + 1 < DOCX_MARKER_MAX; c++) {
         if (*c == '%' && c[1] >= '1' && c[1] <= '9') {
-            unsigned of = (unsigned)(c[1] - '1');
-            char format = of == level || look->levels[of].format != '\0' ? look->levels[of].format
-                                                                         : '1';
-            write_number(look->numbers[of], format, out + len, DOCX_MARKER_MAX - len);
+            const unsigned of = (unsigned)(c[1] - '1');
+            char format = level_of(list, of)->format;
+            if (format == '\0' || (own->is_legal && format != '0')) {
+                format = '1';
+            }
+            write_number(list->look->numbers[of], format, out + len, DOCX_MARKER_MAX - len);
             len += strlen(out + len);
             c++;
         } else {
@@ -227,21 +239,19 @@ bool docx_lists__next(struct docx_lists *lists, long id, unsigned level, char ou
         return false;
     }
     struct docx_look *look = list->look;
-    for (unsigned i = 0; i < DOCX_LEVELS && !list->has_begun; i++) {
-        look->numbers[i] = list->restart[i] >= 0 ? list->restart[i] - 1 : look->numbers[i];
-    }
-    list->has_begun = true;
+    /* Only the item's own level counts on. Those above it begin if they have not yet. */
     for (unsigned i = 0; i <= level; i++) {
-        long start = look->levels[i].start;
-        look->numbers[i] = look->numbers[i] < start - (i == level) ? start - (i == level)
-                                                                   : look->numbers[i];
+        look->numbers[i] = list->restart[i] >= 0 ? list->restart[i]
+                           : look->has_begun[i]  ? look->numbers[i] + (i == level)
+                                                 : level_of(list, i)->start;
+        look->has_begun[i] = true;
+        list->restart[i] = -1;
     }
-    look->numbers[level]++;
     for (unsigned i = level + 1; i < DOCX_LEVELS; i++) {
-        look->numbers[i] = look->levels[i].start - 1;
+        look->has_begun[i] = look->has_begun[i] && (level_of(list, i)->survives >> level & 1) != 0;
     }
-    if (look->levels[level].format != '\0') {
-        write_marker(look, level, out);
+    if (level_of(list, level)->format != '\0') {
+        write_marker(list, level, out);
     }
     return true;
 }

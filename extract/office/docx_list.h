@@ -11,13 +11,16 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #define DOCX_LEVELS 9
 #define DOCX_MARKER_MAX 64
 
 struct docx_level {
     long start;
-    char format;                /* '1', 'a', 'A', 'i', 'I'; '\0' for a bullet */
+    char format;                /* '1', 'a', 'A', 'i', 'I', '0' for "01"; '\0' for a bullet */
+    bool is_legal;              /* It writes the numbers of all levels in digits. */
+    uint16_t survives;          /* a bit for each level above it that does not restart it */
     char text[DOCX_MARKER_MAX]; /* "%1.%2": the numbers of the levels up to its own */
 };
 
@@ -25,14 +28,15 @@ struct docx_level {
 struct docx_look {
     long id;
     struct docx_level levels[DOCX_LEVELS];
-    long numbers[DOCX_LEVELS]; /* of the last item; below the start: none yet */
+    long numbers[DOCX_LEVELS]; /* of the last item */
+    bool has_begun[DOCX_LEVELS];
 };
 
 struct docx_list {
     long id;
     struct docx_look *look;
-    long restart[DOCX_LEVELS]; /* -1: goes on */
-    bool has_begun;
+    long restart[DOCX_LEVELS];          /* the next number of a level; -1: it goes on */
+    struct docx_level own[DOCX_LEVELS]; /* Those with a text replace the look's. */
 };
 
 struct docx_lists {

@@ -121,17 +121,25 @@ bool word_flow__paragraph(struct word_flow *f, struct word_paragraph *p)
     styled_resolve(&p->text, 0);
     p->bold = is_bold ? p->text.len : 0;
     f->rc = f->rc == SHOAL_OK ? p->text.failed : f->rc;
-    if (is_contents_entry(p) ||
-        (line_is_blank(buf_slice(&p->text)) && p->style.role != DOCX_CODE)) {
+    const bool is_empty = line_is_blank(buf_slice(&p->text)) && p->style.role != DOCX_CODE;
+    if (is_contents_entry(p) || (is_empty && !p->counts_if_empty)) {
         return false;
     }
     const unsigned level = p->style.level < 0 ? 0 : (unsigned)p->style.level;
     const bool is_item = p->style.list > 0 &&
                          docx_lists__next(&f->lists, p->style.list, level, marker);
+    if (is_empty) { /* Its number may be all that it says: "Exhibit A". */
+        buf_reset(&p->text);
+        buf_append_str(&p->text, marker);
+        marker[0] = '\0';
+        if (p->text.len == 0) {
+            return false;
+        }
+    }
     if (f->tables > 0) {
         write_in_cell(f, p, marker);
     } else {
-        write_outside(f, p, marker, is_item);
+        write_outside(f, p, marker, is_item && !is_empty);
     }
     return true;
 }

@@ -18,7 +18,8 @@
 struct word_paragraph {
     struct buf text; /* not yet resolved (styled.h) */
     struct docx_style style;
-    size_t bold; /* bytes of the text */
+    size_t bold;          /* bytes of the text */
+    bool counts_if_empty; /* in its list. A deleted or hidden one does not, nor a section break. */
 };
 
 struct word_flow {

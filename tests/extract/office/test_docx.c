@@ -74,6 +74,46 @@ static void test_styles_and_lists_are_told(void **state)
                   "<li>b) rest</li>\n</ul>\n<pre>\nif x:\n  rest()</pre>\n");
 }
 
+/* clang-format off */
+#define LEVEL(n, format, text, more) \
+    "<w:lvl w:ilvl='" #n "'><w:numFmt w:val='" format "'/>" more "<w:lvlText w:val='" text "'/>" \
+    "</w:lvl>"
+#define START(n, value) \
+    "<w:lvlOverride w:ilvl='" #n "'><w:startOverride w:val='" #value "'/></w:lvlOverride>"
+#define LIST(id, more) "<w:num w:numId='" #id "'><w:abstractNumId w:val='0'/>" more "</w:num>"
+#define ITEM_WITH(list, level, text, more) \
+    "<w:p><w:pPr><w:numPr><w:ilvl w:val='" #level "'/><w:numId w:val='" #list "'/></w:numPr>" more \
+    "</w:pPr><w:r><w:t>" text "</w:t></w:r></w:p>"
+#define ITEM(list, level, text) ITEM_WITH(list, level, text, "")
+
+static void test_numbers_are_counted_as_word_does(void **state)
+{
+    (void)state;
+    static const struct zip_file files[] = {
+        MAIN,
+        { "word/_rels/document.xml.rels", LINKS(LINK("n", "numbering", "numbering.xml")) },
+        { "word/numbering.xml",
+          "<w:numbering " WORD "><w:abstractNum w:abstractNumId='0'>"
+          LEVEL(0, "upperRoman", "(%1)", "") LEVEL(1, "decimalZero", "(%1.%2)", "<w:isLgl/>")
+          LEVEL(2, "lowerLetter", "(%3)", "<w:lvlRestart w:val='1'/>") "</w:abstractNum>"
+          LIST(1, "") LIST(2, START(0, 4) START(1, 7))
+          LIST(3, "<w:lvlOverride w:ilvl='0'>" LEVEL(0, "upperLetter", "Annex %1", "")
+                  "</w:lvlOverride>") "</w:numbering>" },
+        { "word/document.xml",
+          "<w:document " WORD "><w:body>"
+          ITEM(1, 0, "one") ITEM(2, 1, "set") ITEM(1, 2, "first") ITEM(1, 1, "next")
+          ITEM(1, 2, "second") ITEM_WITH(1, 0, "", "<w:rPr><w:del/></w:rPr>") ITEM(1, 0, "five")
+          ITEM(1, 2, "anew") ITEM(3, 0, "") ITEM(1, 0, "seven") "</w:body></w:document>" },
+        END
+    };
+    check_archive("test.docx", files,
+                  "<ul><li>(I) one</li>\n<ul><li>(4.07) set</li>\n<ul><li>(a) first</li>\n</ul>\n"
+                  "<li>(4.08) next</li>\n<ul><li>(b) second</li>\n</ul>\n</ul>\n"
+                  "<li>(V) five</li>\n<ul><ul><li>(a) anew</li>\n</ul>\n</ul>\n</ul>\n"
+                  "<p>Annex F</p>\n<ul><li>(VII) seven</li>\n</ul>\n");
+}
+/* clang-format on */
+
 static void test_only_what_stands_there_is_read(void **state)
 {
     (void)state;
@@ -306,6 +346,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_styles_and_lists_are_told),
+        cmocka_unit_test(test_numbers_are_counted_as_word_does),
         cmocka_unit_test(test_only_what_stands_there_is_read),
         cmocka_unit_test(test_notes_and_links_stand_with_their_text),
         cmocka_unit_test(test_merged_cells_are_filled),
