@@ -192,9 +192,8 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         :param weights: factors for "vectors", "words", "name" and "reranker"; each is 1 by default.
         :param rerank_depth: has the model read so many passages whole, up to 64.
         """
-        body: dict[str, Any] = {"text": query, **_key(shard_key), **_tuning(weights, rerank_depth)}
-        body.update({"filter": filter} if filter else {})
-        body.update({} if rerank is None else {"rerank": rerank})
+        body = _request(filter, weights, rerank_depth, rerank=rerank)
+        body.update(text=query, **_key(shard_key))
         found: list[dict[str, Any]] = []
         while True:
             body["limit"] = min(limit - len(found), PASSAGES_MAX)
@@ -229,10 +228,9 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
 
         The other parameters are those of :meth:`search`.
         """
-        body: dict[str, Any] = {"text": query, "max_tokens": max_tokens, **_key(shard_key)}
-        given = {"limit": limit, "filter": filter or None, "rerank": rerank}
-        body.update({name: value for name, value in given.items() if value is not None})
-        result = self._call("POST", "/context", {**body, **_tuning(weights, rerank_depth)})
+        body = _request(filter, weights, rerank_depth, rerank=rerank, limit=limit)
+        body.update(text=query, max_tokens=max_tokens, **_key(shard_key))
+        result = self._call("POST", "/context", body)
         if result.get("truncated"):
             warnings.warn(_texts.QUERY_CUT, stacklevel=2)
         return Context.of(result)
@@ -256,11 +254,9 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
             print(text, end="")
         """
         asked = {"question" if isinstance(question, str) else "messages": question}
-        request: dict[str, Any] = {**asked, **_key(shard_key), **_tuning(weights, rerank_depth)}
-        request.update({"limit": limit} if limit is not None else {})
+        request = _request(filter, weights, rerank_depth, limit=limit, effort=effort)
+        request.update(asked, **_key(shard_key))
         request.update({"instructions": instructions} if instructions else {})
-        request.update({"filter": filter} if filter else {})
-        request.update({"effort": effort} if effort is not None else {})
         return AnswerStream(self._connected(), self.name, request, trace)
 
     def ask(
@@ -650,8 +646,11 @@ def _create(connection: Connection, name: str, body: Mapping[str, Any]) -> None:
     connection.call("PUT", f"/collections/{quote(name, safe='')}", body)
 
 
-def _tuning(weights: Mapping[str, float] | None, rerank_depth: int | None) -> dict[str, Any]:
-    given = {"weights": dict(weights) if weights else None, "rerank_depth": rerank_depth}
+def _request(
+    filter: Filter | None, weights: Mapping[str, float] | None, depth: int | None, **given: Any
+) -> dict[str, Any]:
+    """Returns the members of a search or a question that are set."""
+    given.update(filter=filter or None, weights=dict(weights or {}) or None, rerank_depth=depth)
     return {name: value for name, value in given.items() if value is not None}
 
 
