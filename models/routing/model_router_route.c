@@ -45,7 +45,9 @@ static enum shoal_err refuse(const struct worker_registry *r,
                   kinds[wanted->kind], name.len > 0 ? " " : "", (int)name.len,
                   name.data == NULL ? "" : name.data,
                   name.len > 0 ? "check the name with `shoal status`, or " : "");
-    return err_because(why, name.len > 0 ? ERR_CAUSE_MODEL_UNKNOWN : ERR_CAUSE_NONE,
+    /* A server is complete without a reranker. */
+    const bool is_unknown = name.len > 0 || wanted->kind == MODEL_RERANKER;
+    return err_because(why, is_unknown ? ERR_CAUSE_MODEL_UNKNOWN : ERR_CAUSE_NONE,
                        SHOAL_EUNAVAILABLE);
 }
 

@@ -225,13 +225,15 @@ def test_another_gateway_gives_up_the_copy_of_a_silent_one(cluster: tuple[Shoald
 
 def test_requests_that_keep_failing_and_their_provider_are_listed(tmp_path: Path) -> None:
     body = {"model": "big-chat", "messages": [{"role": "user", "content": "Hi"}], "stream": True}
-    with (Provider() as provider, Shoald(tmp_path / "a", args=["--provider", provider.url]) as a,
+    with (Provider(["big-chat"]) as provider,
+          Shoald(tmp_path / "a", args=["--provider", provider.url]) as a,
           Shoald(tmp_path / "b", roles="gateway", join=a.nng) as b):
         def chat() -> int:
             return int(a.call("POST", "/v1/chat/completions", body)[0])
 
         def fails_long_enough() -> bool:
             assert a.call("PUT", "/v1/collections/x", {"embedder": "mistyped"})[0] == 503
+            assert a.call("POST", "/v1/rerank", {"query": "Hi", "documents": ["Ho"]})[0] == 503
             provider.plan("chat/completions", whole(401, {}))
             assert chat() == 503
             assert a.call("POST", "/collections/none/points/count", {})[0] == 404
