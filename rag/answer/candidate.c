@@ -1,6 +1,7 @@
 #include "rag/answer/candidate.h"
 
 #include "base/scan.h"
+#include "base/scope.h"
 #include "rag/answer/quote.h"
 #include "rag/answer/verify.h"
 #include "rag/compute/terms.h"
@@ -131,27 +132,22 @@ static enum shoal_err measure_rest(const struct candidates *all, const struct pa
     return rc;
 }
 
-enum shoal_err candidates_is_echo(const struct candidates *all, struct slice text, bool *out)
+/* The reader takes a short section's heading for the answer to nearly anything. So its words must
+ * be both new and of the wanted kind. Any heading may be a name. */
+enum shoal_err candidates_words_fit(const struct candidates *all, struct slice words,
+                                    bool is_heading, bool *out)
 {
     struct words said;
-    const enum shoal_err rc = words_of(text, all->ctx->arena, &said);
-    *out = true;
-    for (size_t i = 0; rc == SHOAL_OK && i < said.len; i++) {
-        *out = *out && (!said.list[i].content || words_has(&all->asked, said.list[i].stem));
+    bool is_new = false;
+    TRY(words_of(words, all->ctx->arena, &said));
+    for (size_t i = 0; i < said.len; i++) {
+        is_new |= said.list[i].content && !words_has(&all->asked, said.list[i].stem);
     }
-    return rc;
-}
-
-static enum shoal_err are_words_unfit(const struct candidates *all, struct slice words, bool *out)
-{
-    bool is_echo = false;
-    enum shoal_err rc = candidates_is_echo(all, words, &is_echo);
-    bool fits = !is_echo;
-    if (rc == SHOAL_OK && answer_kind_is_seen(all->kind)) {
-        rc = answer_kind_is_in(all->kind, &all->asked, words, all->ctx->arena, &fits);
-    }
-    *out = words.len > 0 && !fits;
-    return rc;
+    *out = is_new;
+    return !answer_kind_is_seen(all->kind) ||
+                   (is_heading && (!is_new || all->kind == ANSWER_KIND_NAME))
+               ? SHOAL_OK
+               : answer_kind_is_in(all->kind, &all->asked, words, all->ctx->arena, out);
 }
 
 static bool role_calculates(enum word_role role)
@@ -180,10 +176,10 @@ static enum shoal_err describe(const struct candidates *all, struct answer_candi
     struct slice whole;
     struct words whole_words;
     bool has_kind = false;
-    bool is_unfit = false;
+    bool fits = false;
     enum shoal_err rc = join(c, SCOPE_SAID, arena, &said);
     rc = rc == SHOAL_OK ? join(c, SCOPE_HEADED, arena, &headed) : rc;
-    rc = rc == SHOAL_OK ? are_words_unfit(all, c->words, &is_unfit) : rc;
+    rc = rc == SHOAL_OK ? candidates_words_fit(all, c->words, false, &fits) : rc;
     rc = rc == SHOAL_OK ? join(c, SCOPE_PASSAGE, arena, &whole) : rc;
     rc = rc == SHOAL_OK ? words_of(whole, arena, &whole_words) : rc;
     rc = rc == SHOAL_OK ? answer_kind_is_in(all->kind, &all->asked, said, arena, &has_kind) : rc;
@@ -204,7 +200,7 @@ static enum shoal_err describe(const struct candidates *all, struct answer_candi
     f[FEATURE_HAS_CODE] = (float)code_is_in(all->question, headed);
     f[FEATURE_NOT_PROSE] = (float)!is_prose;
     f[FEATURE_ROW_OVERLAP] = is_prose ? 0 : f[FEATURE_REST_OVERLAP];
-    f[FEATURE_WORDS_UNFIT] = (float)is_unfit;
+    f[FEATURE_WORDS_UNFIT] = (float)(c->words.len > 0 && !fits);
     f[FEATURE_IS_OPEN] = (float)answer_kind_is_open(all->kind);
     f[FEATURE_OPEN_WORDS] = f[FEATURE_IS_OPEN] * f[FEATURE_HAS_WORDS];
     f[FEATURE_OPEN_SHARE] = f[FEATURE_IS_OPEN] * f[FEATURE_QUOTE_SHARE];

@@ -74,9 +74,11 @@ SHOAL_MUST_CHECK enum shoal_err candidate_check_words(const struct candidates *a
                                                       struct answer_candidate *c,
                                                       struct errbuf *why);
 float candidate_logit_feature(float probability);
-/* Tells whether the question has every word of the text that tells something. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err candidates_is_echo(const struct candidates *all, struct slice text,
-                                                   bool *out);
+/* Tells whether the reader's words may be an answer: they are of the kind that is wanted or, if
+ * that cannot be seen, they add to the question's. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err candidates_words_fit(const struct candidates *all,
+                                                     struct slice words, bool is_heading,
+                                                     bool *out);
 
 /* Tells whether a model is missing, busy or late, so that an answer goes on without it. Then the
  * cause is cleared. */

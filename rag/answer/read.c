@@ -360,19 +360,6 @@ static struct slice quote_of(const struct passage_reading *r, const struct read_
                     r->has_reranker && !is_pointed ? is_likely : NULL);
 }
 
-/* The reader takes a short section's heading for the answer to nearly anything. Its words must be
- * new, and of the kind that is wanted. Any heading may be a name. */
-static enum shoal_err check_heading_words(const struct candidates *all, struct slice words,
-                                          bool *out)
-{
-    bool is_echo = false;
-    TRY(candidates_is_echo(all, words, &is_echo));
-    *out = !is_echo;
-    return *out && answer_kind_is_seen(all->kind) && all->kind != ANSWER_KIND_NAME
-               ? answer_kind_is_in(all->kind, &all->asked, words, all->ctx->arena, out)
-               : SHOAL_OK;
-}
-
 static enum shoal_err propose(const struct passage_reading *r, size_t i, struct errbuf *why)
 {
     const struct read_sentence *s = &r->sentences[i];
@@ -389,7 +376,7 @@ static enum shoal_err propose(const struct passage_reading *r, size_t i, struct 
                                      ? heading_with_words(p, &r->snippets[i])
                                      : q->heading;
     bool answers = false;
-    enum shoal_err rc = heading.len > 0 ? check_heading_words(r->all, p->words, &answers)
+    enum shoal_err rc = heading.len > 0 ? candidates_words_fit(r->all, p->words, true, &answers)
                                         : SHOAL_OK;
     q->heading = p->score > 0 && answers ? heading : q->heading;
     rc = rc == SHOAL_OK ? quote_heading_set(r->all, &r->snippets[i], q) : rc;
