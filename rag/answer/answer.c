@@ -179,6 +179,12 @@ static const char *const verdict_words[] = { "no_answer", "unverified", "conflic
                                              NULL };
 static const struct json_type verdict_type = { JSON_WORD_TYPE(verdict_words) };
 
+static const struct json_key unsure_keys[] = {
+    { JSON_FIELD("unsure", struct answer, is_unsure), .if_empty = JSON_LEFT_OUT,
+      .description = "The text only refers to the sources, or is an unverified quote." },
+};
+static const struct json_type unsure_part = { JSON_OBJECT_TYPE(struct answer, unsure_keys) };
+
 static const struct json_key done_keys[] = {
     { JSON_FIELD("abstained", struct answer, abstained),
       .description = "Whether no answer was found in the documents." },
@@ -188,6 +194,7 @@ static const struct json_key done_keys[] = {
     { JSON_FIELD_AS("verdict", struct answer, verdict, verdict_type),
       .description = "`verified`: passages support each sentence, and the confidence is high. "
                      "`unverified`: read the citations. `conflicting`: documents disagree." },
+    { JSON_FIELD_BY(NULL, unsure_part) },
     { JSON_FIELD("confidence", struct answer, confidence),
       .description = "The probability that the answer is correct, from 0 to 1; without an answer, "
                      "that of the best draft." },
@@ -237,7 +244,8 @@ const struct json_type answer_type = { .name = "Answer",
 
 static const struct json_key token_keys[] = {
     { JSON_FIELD("text", struct answer_event, token),
-      .description = "The next fragment of the answer." }
+      .description = "The next fragment of the answer." },
+    { JSON_FIELD_POINTER(NULL, struct answer_event, answer, unsure_part) },
 };
 static const struct json_type token_type = { JSON_OBJECT_TYPE(struct answer_event, token_keys) };
 

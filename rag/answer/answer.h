@@ -94,6 +94,7 @@ struct answer {
     size_t sentences_len;
     uint64_t supported, unsupported; /* counts of sentences */
     bool abstained;
+    bool is_unsure; /* Its text tells no more than the best passages do. */
     enum answer_verdict verdict;
     float confidence; /* 0..1: how likely it is right; without an answer, that of the best try */
     enum answer_step step; /* that has given it, or that try */

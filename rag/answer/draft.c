@@ -40,6 +40,11 @@ struct quote_form answer_draft_form(const struct answer_draft *d, const struct a
 }
 
 /* Steps and commands are never put into a model's words, nor is what has been calculated. */
+bool answer_draft_is_quoted(const struct answer_draft *d)
+{
+    return d->step >= ANSWER_STEP_READ && d->step <= ANSWER_STEP_ENTAIL && !d->has_computed;
+}
+
 bool answer_draft_is_verbatim(const struct answer_draft *d)
 {
     const bool has_code = d->sentences_len > 0 && answer_draft_form(d, d->sentences).has_code;

@@ -38,9 +38,10 @@ static enum shoal_err say_draft(struct answer_run *a)
         if (passages_are_by_words(&out->passages) && !a->needs_calculation) {
             return answer__say(a, SLICE_LIT(ASK_BY_WORDS_TEXT));
         }
-        return answer__say(a, slice_from_str(a->needs_calculation   ? ASK_UNCALCULATED_TEXT
-                                             : out->sources_len > 0 ? ASK_UNSURE_TEXT
-                                                                    : ASK_ABSTAIN_TEXT));
+        out->is_unsure = !a->needs_calculation && out->sources_len > 0;
+        return answer__say(a, slice_from_str(a->needs_calculation ? ASK_UNCALCULATED_TEXT
+                                             : out->is_unsure     ? ASK_UNSURE_TEXT
+                                                                  : ASK_ABSTAIN_TEXT));
     }
     for (size_t i = 0; i < d->sentences_len; i++) {
         out->sentences[i] = d->sentences[i];
@@ -135,6 +136,8 @@ static void give_verdict(struct answer_run *a)
                    : a->draft.is_conflict             ? VERDICT_CONFLICTING
                    : answers && out->unsupported == 0 ? VERDICT_VERIFIED
                                                       : VERDICT_UNVERIFIED;
+    out->is_unsure |= out->verdict == VERDICT_UNVERIFIED && !out->is_generated &&
+                      answer_draft_is_quoted(&a->draft);
     (void)answer__trace(a, ANSWER_STEP_VERIFY,
                         "the confidence is %.2f; an answer needs %.2f, and a verified one %.2f",
                         (double)out->confidence, (double)calibration.fitted.answer_min,

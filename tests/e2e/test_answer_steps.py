@@ -123,7 +123,7 @@ def test_the_floor_of_quality(ask):
 
 def test_without_an_answer_the_nearest_passage_is_shown_as_such(ask):
     answer = ask("How many passengers does the ferry carry?")
-    assert (answer["verdict"], answer["answer"]) == ("no_answer", UNSURE)
+    assert (answer["verdict"], answer["answer"], answer["unsure"]) == ("no_answer", UNSURE, True)
     assert answer["nearest"]["document"] == "ferry.md" and answer["citations"] == []
 
 

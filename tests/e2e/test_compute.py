@@ -68,6 +68,13 @@ def test_a_sum_has_all_rows_of_a_sheet_in_several_parts(running, ask):
     assert answer["verdict"] == "verified"
 
 
+def test_an_unverified_quote_is_unsure_unless_a_calculation_comes_with_it(ask):
+    question = "Whom do I call if the recycling was not collected?"
+    alone, both = ask(question), ask(f"{question} What is the total amount for Birch Cafe?")
+    assert [(a["verdict"], a["step"]) for a in (alone, both)] == [("unverified", "read")] * 2
+    assert alone["unsure"] and "unsure" not in both and "Sum of Amount" in both["answer"]
+
+
 def test_late_rows_of_a_sheet_are_embedded_without_their_numbers(running):
     texts = [text for body in running[1].sent("embeddings") for text in body["input"]]
     of_sales = [text for text in texts if "Sale: " in text]

@@ -179,7 +179,8 @@ def reply(text, cited=None, notes=(), writing=False, sentences=(), **done):
     first = {"type": "passages", "passages": [HITS[1], HITS[0]], "sources": HITS}
     quotes = [{"text": cited, "quote": GATE, "passage": 1}] if cited else []
     return [{**first, "writing": writing},
-            *({"type": "token", "text": t} for t in [text, *(f"\n\n{note}" for note in notes)]),
+            *({"type": "token", "text": t, "unsure": text == UNSURE}
+              for t in [text, *(f"\n\n{note}" for note in notes)]),
             {"type": "citations", "citations": [{**HITS[1], "quote": GATE}] if cited else [],
              "sentences": [*quotes, *sentences]},
             {"type": "done", "abstained": not cited, "notes": notes, "step": "read",
@@ -187,11 +188,11 @@ def reply(text, cited=None, notes=(), writing=False, sentences=(), **done):
 
 
 REPLIES = {
-    "abstains": reply(UNSURE, notes=["(A note.)"]),
-    "refuses": reply(UNSURE, writing=True),
+    "abstains": reply(UNSURE, notes=["(A note.)"], unsure=True),
+    "refuses": reply(UNSURE, writing=True, unsure=True),
     "fails": reply("There is no answer, since the language model has failed."),
-    "quotes": reply(GATE, GATE),
-    "guesses": reply(f"No. {GATE}", f"No. {GATE}", step="entail"),
+    "quotes": reply(GATE, GATE, unsure=True),
+    "guesses": reply(f"No. {GATE}", f"No. {GATE}", step="entail", unsure=True),
     "is sure": reply(GATE, GATE, verdict="verified"),
     "adds up": reply(f"{GATE} [1]\n\nSum of Fee: 245 [2]", GATE,
                      sentences=[{"text": "Sum of Fee: 245", "passage": 2, "cells": [{}]}]),

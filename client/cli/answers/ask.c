@@ -24,9 +24,6 @@
 #define VERDICT_MAX 128
 /* The process of the folders has this one worker, whose name tells a user nothing. */
 #define FOLDER_WORKER "folder-generator"
-/* An answer that abstains begins so, unless it has a reason to tell. */
-#define UNSURE_TEXT "I am not sure of an answer. The sources may have it."
-#define MARK_BYTES_MAX 8 /* of a citation's number behind a sentence, with the blanks around it */
 
 enum shoal_err ask_send(const struct cli *cli, const struct json_kv *question,
                         bool (*event)(void *arg, const char *json), void *arg, struct errbuf *why)
@@ -299,25 +296,6 @@ static struct slice notes_of(const struct printed_answer *a, struct json_value d
     return line_from(buf_slice(&a->said), len < a->said.len ? a->said.len - len : 0);
 }
 
-/* Tells whether the reply has no more to offer than its passages: it abstains, or it has nothing
- * but a reader's unverified quotes. A message of several questions may have a calculation too. */
-static bool is_unsure(const struct printed_answer *a, struct json_value done)
-{
-    if (json_is_true(done, "abstained")) {
-        return true;
-    }
-    size_t quoted = notes_of(a, done).len;
-    CLI_EACH (sentence, json_root(a->cited), "sentences") {
-        struct json_value cells;
-        quoted += json_get(sentence, "cells", &cells)
-                      ? 0
-                      : cli_text(sentence, "text", "").len + MARK_BYTES_MAX;
-    }
-    return json_has_string(done, "verdict", "unverified") && quoted >= a->said.len &&
-           (json_has_string(done, "step", "read") || json_has_string(done, "step", "hop") ||
-            json_has_string(done, "step", "entail"));
-}
-
 /* The best passages are those that the reader has quoted, or else the first hit. */
 static void print_best_passages(struct printed_answer *a, struct json_value done)
 {
@@ -349,7 +327,7 @@ static void print_best_passages(struct printed_answer *a, struct json_value done
 static void print_unsure(struct printed_answer *a, struct json_value done)
 {
     const struct slice text = buf_slice(&a->said);
-    const bool has_reason = json_is_true(done, "abstained") && !line_begins(text, UNSURE_TEXT);
+    const bool has_reason = json_is_true(done, "abstained") && !json_is_true(done, "unsure");
     const struct slice rest = line_strip(has_reason ? text : notes_of(a, done), "\n");
     const char *guess = !json_has_string(done, "step", "entail") ? ""
                         : line_begins(text, "Yes.")              ? "; it suggests yes"
@@ -374,7 +352,8 @@ static void print_unsure(struct printed_answer *a, struct json_value done)
 static void print_end(struct printed_answer *a, struct json_value v)
 {
     const struct slice warning = cli_text(v, "warning", "");
-    const bool leads_with_passage = a->is_held && a->cited != NULL && is_unsure(a, v);
+    const bool leads_with_passage = a->is_held && a->cited != NULL &&
+                                    (json_is_true(v, "abstained") || json_is_true(v, "unsure"));
     if (leads_with_passage) {
         print_unsure(a, v);
     } else {
@@ -405,7 +384,7 @@ static void print_event(struct printed_answer *a, struct json_value v)
     const struct slice type = cli_text(v, "type", "");
     if (slice_is(type, "token") && a->is_terminal) {
         const struct slice text = cli_text(v, "text", "");
-        a->is_held |= a->said.len == 0 && a->sources.len > 0 && slice_is(text, UNSURE_TEXT);
+        a->is_held |= a->said.len == 0 && a->sources.len > 0 && json_is_true(v, "unsure");
         keep_error(a, buf_append_slice(&a->said, text));
         answer_display_put(&a->screen, a->is_held ? SLICE_LIT("") : text);
     } else if (slice_is(type, "token")) {
