@@ -69,12 +69,6 @@ void prompt_put_instructions(struct slice instructions, struct buf *out)
 
 void prompt_put_source(const struct passage *p, size_t number, struct slice text, struct buf *out)
 {
-    prompt_put_pages(p, number, 0, text, out);
-}
-
-void prompt_put_pages(const struct passage *p, size_t number, uint64_t last_page, struct slice text,
-                      struct buf *out)
-{
     const struct slice title = passage_own_title(p->title, p->document);
     const bool is_in_section = title.len > 0 && title.len <= p->section.len &&
                                memcmp(title.data, p->section.data, title.len) == 0;
@@ -89,8 +83,8 @@ void prompt_put_pages(const struct passage *p, size_t number, uint64_t last_page
             (void)buf_append_char(out, '"');
         }
     }
-    if (p->page > 0 && last_page > p->page) {
-        (void)buf_printf(out, ", pages %" PRIu64 "-%" PRIu64, p->page, last_page);
+    if (p->page > 0 && p->last_page > p->page) {
+        (void)buf_printf(out, ", pages %" PRIu64 "-%" PRIu64, p->page, p->last_page);
     } else if (p->page + p->line > 0) {
         (void)buf_printf(out, ", %s %" PRIu64, p->page > 0 ? "page" : "line",
                          p->page > 0 ? p->page : p->line);

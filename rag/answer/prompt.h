@@ -28,9 +28,6 @@
 const char *prompt_instruction(bool has_tools);
 void prompt_put_instructions(struct slice instructions, struct buf *out);
 void prompt_put_source(const struct passage *p, size_t number, struct slice text, struct buf *out);
-/* Does that for a passage that may go on to a later page. */
-void prompt_put_pages(const struct passage *p, size_t number, uint64_t last_page, struct slice text,
-                      struct buf *out);
 /* Appends the question, and the form that its answer must have. */
 void prompt_put_question(struct slice question, bool has_several, struct buf *out);
 

@@ -1,6 +1,7 @@
 #include "rag/context/context.h"
 
 #include "base/mem.h"
+#include "base/scan.h"
 #include "base/scope.h"
 #include "rag/answer/prompt.h"
 #include "rag/retrieve/keywords.h"
@@ -309,9 +310,14 @@ static enum shoal_err add_hit(struct filling *f, const struct passage *hits, siz
     if (is_there) {
         return SHOAL_OK;
     }
+    /* Once the budget is short, a hit of twice the room is neither joined nor printed on trial. */
+    const uint64_t tokens = prompt_count_tokens(line_from(hit->text, hit->context.len));
+    const bool may_fit = !f->is_full && (c->left_out == 0 || f->len == 0 ||
+                                         f->tokens + (tokens / 2) <= c->tokens_max);
     struct open_document *d = find_document(f, hit);
     for (const struct context_entry *e = f->entries; d == NULL && e < f->entries + f->len; e++) {
-        if (passages_share_document(e->hit, hit) && slice_equal(e->hit->section, hit->section)) {
+        if (may_fit && passages_share_document(e->hit, hit) &&
+            slice_equal(e->hit->section, hit->section)) {
             TRY(open_document(f, hit, &d));
         }
     }
@@ -321,7 +327,7 @@ static enum shoal_err add_hit(struct filling *f, const struct passage *hits, siz
         is_there |= passages_share_document(e->hit, hit) && chunks.first < chunks.end &&
                     e->chunks.first <= chunks.first && chunks.end <= e->chunks.end;
     }
-    if (!is_there && !f->is_full) {
+    if (!is_there && may_fit) {
         TRY(try_adding(f, hit, chunks, c->tokens_max, false, &is_there));
     }
     if (!is_there && f->len == 0 && !f->is_full && c->passages.len < PASSAGES_MAX) {

@@ -20,7 +20,14 @@ static enum shoal_err select_text(const struct document *d, size_t from, size_t 
                                   struct arena *scratch, struct piece *p)
 {
     p->text = slice_make(d->text.data + from, to - from);
-    return selection_blocks(d, from, to, scratch, &p->blocks);
+    TRY(selection_blocks(d, from, to, scratch, &p->blocks));
+    p->head.last_page = 0;
+    for (uint32_t i = 0; i < p->blocks.blocks_len; i++) {
+        const struct block *b = &p->blocks.blocks[i];
+        const uint32_t page = b->is_cut_after ? b->page : b->last_page;
+        p->head.last_page = page > p->head.last_page ? page : p->head.last_page;
+    }
+    return SHOAL_OK;
 }
 
 enum shoal_err piece_of_hit(const struct passage *hit, struct arena *scratch, struct piece *out)
@@ -110,17 +117,6 @@ enum shoal_err piece_cut(const struct piece *whole, struct slice match, struct s
     return SHOAL_OK;
 }
 
-uint64_t piece_last_page(const struct piece *p)
-{
-    uint64_t last = 0;
-    for (uint32_t i = 0; i < p->blocks.blocks_len; i++) {
-        const struct block *b = &p->blocks.blocks[i];
-        const uint32_t page = b->is_cut_after ? b->page : b->last_page;
-        last = page > last ? page : last;
-    }
-    return last;
-}
-
 /* A torn row is not rendered, since it would look whole. */
 void piece_put(const struct piece *p, struct arena *scratch, struct buf *out)
 {
@@ -141,7 +137,7 @@ void piece_put(const struct piece *p, struct arena *scratch, struct buf *out)
         (void)buf_append_str(&text, p->is_cut ? "\n(This passage is cut.)"
                                               : "\n(These are not all rows of the table.)");
     }
-    prompt_put_pages(&p->head, p->head.number, piece_last_page(p), buf_slice(&text), out);
+    prompt_put_source(&p->head, p->head.number, buf_slice(&text), out);
     out->failed = text.failed != SHOAL_OK ? text.failed : out->failed;
 }
 

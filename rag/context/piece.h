@@ -49,8 +49,6 @@ SHOAL_MUST_CHECK enum shoal_err piece_of_run(const struct passage *hit, const st
 SHOAL_MUST_CHECK enum shoal_err piece_cut(const struct piece *whole, struct slice match,
                                           struct slice word, size_t bytes, struct arena *scratch,
                                           struct piece *out);
-/* Returns the page on which it ends, or 0. */
-uint64_t piece_last_page(const struct piece *p);
 /* Makes its passage in the arena. A piece that is cut or plain has no chunks. */
 SHOAL_MUST_CHECK enum shoal_err piece_keep(const struct piece *p, const struct collection *c,
                                            struct arena *arena, struct passage *out,

@@ -126,7 +126,7 @@ size_t excerpt_chunk_at(const struct excerpt *e, size_t offset)
     size_t first = 0;
     for (size_t last = e->len - (e->len > 0); first < last;) {
         const size_t middle = first + (last - first) / 2;
-        if (e->fragments[middle].at + fragment_own_text(&e->fragments[middle]).len <= offset) {
+        if (excerpt_chunk_end(e, middle) <= offset) {
             first = middle + 1;
         } else {
             last = middle;

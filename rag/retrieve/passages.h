@@ -50,6 +50,7 @@ struct passage {
     struct slice source;  /* the document's address; empty: not known */
     uint64_t begin, end;  /* of the text, without its context, in the document's plain text */
     uint64_t page, line;  /* of the source, from 1, where it begins; 0: not known */
+    uint64_t last_page;   /* on which it ends; only a context sets it */
     const struct passage_box *boxes; /* that its text fills; in a citation, its quotes */
     size_t boxes_len;
     struct slice spans;   /* as its payload has them (spans.h); empty: none */

@@ -134,6 +134,11 @@ def test_a_line_without_sentences_is_cut_around_the_match_and_a_place_has_all_pa
     assert found["content"][0]["text"].startswith("lease.pdf p1-2 ")
 
 
+def test_a_blank_question_is_refused(server):
+    status, reply = server.call("POST", API + "c/context", {"text": " \t\n"})
+    assert status == 422 and "is empty" in reply["status"]["error"]
+
+
 def test_no_text_can_pose_as_a_passage(server):
     lines = context(server, "tide", filter=only("order.txt"))["text"].splitlines()
     assert len(lines) > 3 and all(line.startswith("  ") for line in lines[1:] if line)

@@ -3,6 +3,7 @@
 
 #include "base/json/json_members.h"
 #include "base/json/json_record.h"
+#include "base/scan.h"
 #include "base/scope.h"
 #include "rag/answer/prompt.h"
 #include "rag/context/context.h"
@@ -217,6 +218,7 @@ static enum shoal_err get_context(struct call *call, const void *request, void *
     struct context_reply *out = reply;
     struct context_text *c = &out->context;
     struct passages_query q = r->search;
+    q.text = line_strip(q.text, " \t\r\n");
     q.is_unlimited = q.limit == 0;
     TRY(search_passages(call, &q, &out->hits));
     SCOPED(buf_release) struct buf text = buf_make(call->arena->max);

@@ -58,9 +58,11 @@ static enum shoal_err write_result(struct tool_run *c, struct json_value argumen
                                    const void *request)
 {
     SCOPED(buf_release) struct buf text = buf_make(JSON_BYTES_MAX);
-    struct json_value v;
-    TRY(json_encode(c->base.operation->handler->reply, c->reply, &text));
-    TRY(request_parse(&c->base, buf_slice(&text), &v));
+    struct json_value v = { 0 };
+    if (!c->is_text || c->tool->text != tool_text_hits) { /* That one reads few of its 64 hits. */
+        TRY(json_encode(c->base.operation->handler->reply, c->reply, &text));
+        TRY(request_parse(&c->base, buf_slice(&text), &v));
+    }
     if (c->is_text) {
         c->tool->text(&(struct tool_text){ arguments, &c->base, request, c->reply, v, c->base.arena,
                                            &c->result });

@@ -59,7 +59,6 @@ static void put_places(struct place_range p, struct buf *out)
 
 struct printed_passage {
     const struct passage *passage;
-    uint64_t last_page;
     struct buf *out;
 };
 
@@ -68,7 +67,7 @@ static void put_head(void *arg, uint64_t line, uint64_t last_line, struct slice 
     struct printed_passage *printed = arg;
     const struct passage *p = printed->passage;
     put_id(p->document, printed->out);
-    put_range(" p", p->page, printed->last_page, printed->out);
+    put_range(" p", p->page, p->last_page, printed->out);
     put_range(" L", line, last_line, printed->out);
     if (p->line == 0 && p->end > 0) {
         buf_printf(printed->out, " @%" PRIu64 "-%" PRIu64, p->begin, p->end);
@@ -86,10 +85,9 @@ static void put_indented(void *arg, const struct hit_line *line)
 }
 
 /* Writes hit.piece below the place of its passage. */
-static void put_passage(const struct passage *p, uint64_t last_page, struct hit_text hit,
-                        struct buf *out)
+static void put_passage(const struct passage *p, struct hit_text hit, struct buf *out)
 {
-    struct printed_passage printed = { p, last_page, out };
+    struct printed_passage printed = { p, out };
     hit.section = p->section;
     hit.line = p->line;
     hit.is_ocr = p->is_ocr;
@@ -117,7 +115,7 @@ static void put_hit(const struct piece *p, struct arena *scratch, struct buf *ou
     (void)scratch;
     (void)snprintf(remark, sizeof(remark), " (%.2f%s)", (double)p->head.relevance,
                    p->is_cut ? ", excerpt" : "");
-    put_passage(&p->head, piece_last_page(p),
+    put_passage(&p->head,
                 (struct hit_text){ .blocks = p->blocks, .piece = p->text, .remark = remark }, out);
     buf_append_str(out, p->is_torn ? "…\n" : "\n");
 }
@@ -192,7 +190,8 @@ static void put_citation(const struct tool_text *t, const struct passage *cited,
         return;
     }
     p.context = SLICE_LIT("");
-    put_passage(&p, 0, hit, t->out);
+    p.last_page = 0; /* The quote may end earlier. */
+    put_passage(&p, hit, t->out);
 }
 
 void tool_text_answer(const struct tool_text *t)

@@ -16,7 +16,7 @@ struct tool_text {
     struct json_value arguments;
     struct call *call;
     const void *request, *reply; /* of the tool's operation */
-    struct json_value json;      /* the same reply */
+    struct json_value json;      /* the same reply; tool_text_hits does not get it */
     struct arena *arena;
     struct buf *out;
 };
