@@ -2,10 +2,10 @@
 
     word_numbers.py --extract build/bin/shoal-extract FILE.docx...
 
-Word stores a paragraph's number in the table of contents and in each cross-reference to it. A stored
-number agrees with ours if one ends with the other, as "2.1(a)" and "(a)" do. Word updates these
-fields only on request, so some of them are out of date. The figures in docs/BENCHMARK.md are
-of the two ILPA agreements and nvca-regression/source.docx in UseJunior/safe-docx.
+Word stores a paragraph's number in the table of contents and in each cross-reference to it. A
+stored number agrees with ours if one ends with the other, as "2.1(a)" and "(a)" do. Word updates
+these fields only on request, so some are out of date. docs/BENCHMARK.md gives the result for the
+two ILPA agreements and nvca-regression/source.docx in UseJunior/safe-docx.
 """
 
 from __future__ import annotations
