@@ -110,6 +110,7 @@ def document_requests(draw, names, question):
     texts = [" ".join(draw.sample(WORDS, draw.randint(1, 4))) for _ in range(3)]
     texts += [" ".join(draw.sample(HIDDEN_WORDS, 2)), "zeppelni"]
     chat = {"model": "docs", "messages": [{"role": "user", "content": question}], "stream": False}
+    wide = {"filter": {"should": [{"key": "document", "match": {"any": names}}]}}
     return [
         *(("POST", f"{DOCS}/search", {"text": t, "rerank": draw.random() < 0.5}) for t in texts),
         *(("POST", "/collections/docs/points/query", {"query": {"text": t}, "using": "text"})
@@ -117,6 +118,7 @@ def document_requests(draw, names, question):
         *(("POST", f"{DOCS}/ask", {"question": q}) for q in (
             question, "What is the total amount?", "How many documents are there?")),
         ("POST", "/v1/chat/completions", chat), ("POST", "/api/chat", chat),
+        ("POST", "/v1/chat/completions", {**chat, **wide}),
         ("POST", "/v1/vector_stores/docs/search", {"query": question}),
         ("POST", f"{DOCS}/grep", {"pattern": draw.choice(WORDS)}),
         ("POST", f"{DOCS}/tables", {}), ("POST", f"{DOCS}/browse", {"order": "name"}),
@@ -150,7 +152,7 @@ def document_replies(world, provider, requests, question):
 def check_answered(replies, requests, hidden):
     """Equal replies would prove nothing if they were all refusals."""
     for request in map(json.dumps, requests):
-        is_refused = hidden.rpartition("/")[2] in request and "check" not in request
+        is_refused = hidden.rpartition("/")[2] in request and not re.search("check|should", request)
         assert replies[request][0] == (404 if is_refused else 200), (request, replies[request])
     assert replies["prompts"] and "sources: " in str(replies["status"])
     for front in ("search", "list_documents", "resources/list", "nng"):

@@ -108,7 +108,8 @@ static const struct json_type format_type = {
       .description = "`true` or an effort shows a provider's reasoning. Workers refuse both." },   \
     { JSON_FIELD_OPT("logprobs", struct chat_request, wants_logprobs),                             \
       .description = "With `true`, the reply has the probability of each token." },                \
-    { OPENAI_TOP_LOGPROBS }
+    { OPENAI_TOP_LOGPROBS },                                                                       \
+    OPENAI_COLLECTION_KEYS
 /* clang-format on */
 
 static const struct ollama_request defaults = { .stream = true,

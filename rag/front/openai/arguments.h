@@ -12,6 +12,7 @@
 #define SHOAL_RAG_FRONT_OPENAI_ARGUMENTS_H
 
 #include "rag/service/inference/chat.h"
+#include "server/service/request.h"
 
 /* Reads the body by the type's keys. The last key only tells the schema which member is required.
  * It is not read, because the operation itself refuses a request without that member. */
@@ -140,6 +141,11 @@ extern const struct json_type openai_unused_type, openai_empty_type, openai_fals
     { OPENAI_ONLY_EMPTY("guided_regex") },                                                         \
     { OPENAI_ONLY_EMPTY("guided_choice") },                                                        \
     { OPENAI_ONLY_EMPTY("guided_grammar") }
+
+/* Only a collection reads these keys, from the body as it was sent (chat.h). */
+#define OPENAI_COLLECTION_KEYS                                                                     \
+    { JSON_BY("filter", json_take_seen), .type = &request_filter_type,                             \
+      .description = "A collection answers only from the documents that match it." }
 
 /* These keys are about billing. They change nothing in an answer, and are accepted in silence. */
 #define OPENAI_BILLING_KEYS                                                                        \

@@ -45,6 +45,7 @@ static const struct json_key request_keys[] = {
     { JSON_BY("modalities", take_modalities), .type = &modalities_type,
       .description = "Only text is supported." },
     { OPENAI_ONLY_EMPTY("web_search_options") },
+    OPENAI_COLLECTION_KEYS,
     OPENAI_BILLING_KEYS,
     { OPENAI_UNUSED("metadata") },
     { OPENAI_UNUSED("store") },

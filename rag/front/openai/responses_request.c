@@ -345,6 +345,7 @@ static const struct json_key request_keys[] = {
     { JSON_BY("conversation", take_unwanted), .type = &unwanted_type },
     { OPENAI_ONLY_EMPTY("prompt") },
     { OPENAI_UNUSED("stream_options") },
+    OPENAI_COLLECTION_KEYS,
     OPENAI_BILLING_KEYS,
     { .name = "input", .required = true },
 };
@@ -380,6 +381,9 @@ static enum shoal_err take_arguments(struct json_reader *r, struct json_value bo
     chat->tools.allows_parallel = true;
     TRY(openai_read_body(r, body, &responses_request_type, out));
     chat->takes_default |= offers_search(body);
+    if (offers_search(body) && json_given(body, "filter", &input)) {
+        return err_set(r->why, SHOAL_EINVAL, "filter: file_search takes `filters` in its tool");
+    }
     chat->wants_logprobs = chat->wants_logprobs || chat->top_logprobs > 0;
     if (!json_given(body, "input", &input)) {
         return json_at(r, err_set(r->why, SHOAL_EINVAL, "missing"), SLICE_LIT("input"));

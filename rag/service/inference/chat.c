@@ -8,6 +8,7 @@
 #include "rag/service/inference/chat_target.h"
 #include "rag/service/inference/models.h"
 #include "rag/service/inference/questions.h"
+#include "server/service/request.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -433,6 +434,29 @@ static const char *unused_by_documents(const struct chat_request *r)
                                                 : NULL;
 }
 
+static const struct json_key collection_keys[] = {
+    { REQUEST_FILTER("filter", struct ask_request, filter) },
+};
+
+static enum shoal_err read_collection_keys(const struct chat_run *run, struct ask_request *out)
+{
+    const struct json_value *sent = run->request->sent;
+    struct json_reader r = { run->call->arena, &run->call->why, .manner = JSON_OF_SETTINGS };
+    return sent == NULL ? SHOAL_OK : JSON_READ(&r, *sent, collection_keys, out);
+}
+
+/* A model has no use for those keys. */
+static void ignore_collection_keys(const struct chat_request *r, struct slice *ignored)
+{
+    struct json_value v;
+    for (size_t i = 0; i < sizeof(collection_keys) / sizeof(*collection_keys); i++) {
+        const char *name = collection_keys[i].name;
+        if (ignored->data == NULL && r->sent != NULL && json_given(*r->sent, name, &v)) {
+            *ignored = slice_from_str(name);
+        }
+    }
+}
+
 /* The user's last message is the question. */
 static enum shoal_err answer_from_documents(struct chat_run *run)
 {
@@ -454,6 +478,7 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
                        "%s with the collection `%s` as the model; name a language model",
                        beyond_documents(r), out->model);
     }
+    TRY(read_collection_keys(run, &question));
     if (out->ignored.data == NULL && unused_by_documents(r) != NULL) {
         out->ignored = slice_from_str(unused_by_documents(r));
     }
@@ -570,6 +595,9 @@ enum shoal_err chat_complete(struct call *call, const struct chat_request *reque
     TRY(chat_target_find(call, request, &target));
     out->model = target.name;
     run.models = target.models;
+    if (call->collection == NULL) {
+        ignore_collection_keys(request, &out->ignored);
+    }
     TRY(call->collection != NULL ? answer_from_documents(&run) : answer_by_model(&run));
     end_chat(&run);
     return run.is_unheard ? SHOAL_OK : run.rc;

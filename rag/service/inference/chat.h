@@ -45,7 +45,8 @@ struct chat_request {
     bool wants_logprobs;
     uint32_t top_logprobs;
     struct slice ignored; /* an argument without effect, which the reply names; no data: none */
-    /* The body as it was sent, or NULL. It is passed on if `is_verbatim`. */
+    /* The body as it was sent, or NULL. It is passed on if `is_verbatim`. The members that only
+     * a collection reads are taken from it, since a provider may have its own of these names. */
     const struct json_value *sent;
     bool is_verbatim;
     bool is_local_only; /* The messages have text that must not go to a provider. */
