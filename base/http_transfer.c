@@ -4,6 +4,7 @@
 
 #include "base/certificates.h"
 #include "base/mem.h"
+#include "base/percent.h"
 #include "base/pool_wait.h"
 #include "base/scan.h"
 #include "base/scope.h"
@@ -281,21 +282,8 @@ uint64_t http_backoff_ms(const struct http_backoff *b, unsigned repeats, uint64_
     return told_ms > drawn_ms ? told_ms : drawn_ms;
 }
 
-void http_escape(struct buf *out, struct slice text)
-{
-    for (size_t i = 0; i < text.len; i++) {
-        const unsigned char c = (unsigned char)text.data[i];
-        const bool is_letter = (c | 0x20) >= 'a' && (c | 0x20) <= 'z';
-        if (is_letter || line_has_only(slice_make(&c, 1), "0123456789-._~")) {
-            (void)buf_append_char(out, (char)c);
-        } else {
-            (void)buf_printf(out, "%%%02X", c);
-        }
-    }
-}
-
 void http_form_add(struct buf *form, const char *name, struct slice value)
 {
     (void)buf_printf(form, "%s%s=", form->len > 0 ? "&" : "", name);
-    http_escape(form, value);
+    percent_encode(form, value);
 }

@@ -137,9 +137,8 @@ struct http_backoff {
 /* Returns the pause after a try that was itself the repeat number `repeats`, from 0. */
 uint64_t http_backoff_ms(const struct http_backoff *b, unsigned repeats, uint64_t retry_after_s);
 
-/* Appends the text with percent-encoding. A failure is kept in out->failed, as with the next. */
-void http_escape(struct buf *out, struct slice text);
-/* Appends a field to a body of the type application/x-www-form-urlencoded. */
+/* Appends a field to a body of the type application/x-www-form-urlencoded. A failure is kept in
+ * form->failed. */
 void http_form_add(struct buf *form, const char *name, struct slice value);
 
 #endif

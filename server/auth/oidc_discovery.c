@@ -2,6 +2,7 @@
 
 #include "base/http_transfer.h"
 #include "base/json/json_members.h"
+#include "base/percent.h"
 #include "base/scope.h"
 
 #include <arpa/inet.h>
@@ -80,8 +81,8 @@ enum shoal_err oidc_fetch(const char *url, const struct oidc_form *form, atomic_
         t.body = form->fields.len > 0 ? form->fields : SLICE_LIT("");
     }
     if (form != NULL && form->secret != NULL) { /* RFC 6749, section 2.3.1, has both escaped. */
-        http_escape(&user, slice_from_str(form->user));
-        http_escape(&secret, slice_from_str(form->secret));
+        percent_encode(&user, slice_from_str(form->user));
+        percent_encode(&secret, slice_from_str(form->secret));
         t.user = buf_cstr(&user);
         t.password = buf_cstr(&secret);
         TRY_ALLOC(t.user);

@@ -1,6 +1,6 @@
 #include "server/front/http/http_request.h"
 
-#include "base/json/json.h"
+#include "base/percent.h"
 
 #include <assert.h>
 #include <strings.h>
@@ -29,76 +29,6 @@ const char *http_method_name(enum http_method method)
 
 /* --- target --------------------------------------------------------------------------------- */
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    if (c >= 'a' && c <= 'f') {
-        return c - 'a' + 10;
-    }
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
-/* Writes what `in` stands for, which is no longer than `in`; *n_out is its length. */
-static enum shoal_err unescape(struct slice in, bool plus, char *out, size_t *n_out,
-                               struct errbuf *why)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < in.len; i++) {
-        char c = in.data[i];
-        if (c == '%') {
-            int high = i + 2 < in.len ? hex_digit(in.data[i + 1]) : -1;
-            int low = i + 2 < in.len ? hex_digit(in.data[i + 2]) : -1;
-            if (high < 0 || low < 0) {
-                return err_set(why, SHOAL_EPARSE, "the address has a broken percent sequence");
-            }
-            c = (char)(high * 16 + low);
-            i += 2;
-            if (c == '\0') {
-                return err_set(why, SHOAL_EPARSE, "the address holds a NUL");
-            }
-        } else if (plus && c == '+') {
-            c = ' ';
-        }
-        out[n++] = c;
-    }
-    *n_out = n;
-    return SHOAL_OK;
-}
-
-/* Into the arena, unless there is nothing to decode. `plus` makes '+' a space. */
-static enum shoal_err decode(struct http_request *req, struct slice in, bool plus,
-                             struct slice *out, struct errbuf *why)
-{
-    *out = in;
-    if (in.len > 0 &&
-        (memchr(in.data, '%', in.len) != NULL || (plus && memchr(in.data, '+', in.len) != NULL))) {
-        char *text = arena_alloc(req->arena, in.len);
-        size_t n = 0;
-        enum shoal_err rc = text == NULL ? SHOAL_ENOMEM : unescape(in, plus, text, &n, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        *out = slice_make(text, n);
-    }
-    return json_is_utf8(*out) ? SHOAL_OK : err_set(why, SHOAL_EPARSE, "the address is not UTF-8");
-}
-
-/* Up to `separator`; moves *rest behind it, or sets its data to NULL at the end. */
-static struct slice cut(struct slice *rest, char separator)
-{
-    const char *at = rest->len == 0 ? NULL : memchr(rest->data, separator, rest->len);
-    struct slice head = *rest;
-    if (at == NULL) {
-        *rest = (struct slice){ 0 };
-    } else {
-        head.len = (size_t)(at - rest->data);
-        *rest = slice_make(at + 1, rest->len - head.len - 1);
-    }
-    return head;
-}
-
 static enum shoal_err split_path(struct http_request *req, struct slice path, struct errbuf *why)
 {
     while (path.len > 0 && path.data[path.len - 1] == '/') {
@@ -113,7 +43,7 @@ static enum shoal_err split_path(struct http_request *req, struct slice path, st
                 return err_set(why, SHOAL_EPARSE, "the path has more than %d parts",
                                HTTP_SEGMENTS_MAX);
             }
-            raw[n++] = cut(&path, '/');
+            raw[n++] = percent_split(&path, '/');
         }
     }
     struct slice *segments = arena_array(req->arena, n, sizeof(*segments));
@@ -121,7 +51,7 @@ static enum shoal_err split_path(struct http_request *req, struct slice path, st
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < n; i++) {
-        enum shoal_err rc = decode(req, raw[i], false, &segments[i], why);
+        enum shoal_err rc = percent_decode(raw[i], false, req->arena, &segments[i], why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -136,7 +66,7 @@ static enum shoal_err split_args(struct http_request *req, struct slice query, s
     struct http_field found[HTTP_ARGS_MAX];
     size_t n = 0;
     while (query.data != NULL) {
-        struct slice value = cut(&query, '&');
+        struct slice value = percent_split(&query, '&');
         if (value.len == 0) {
             continue;
         }
@@ -144,12 +74,12 @@ static enum shoal_err split_args(struct http_request *req, struct slice query, s
             return err_set(why, SHOAL_EPARSE, "the query string has more than %d arguments",
                            HTTP_ARGS_MAX);
         }
-        struct slice name = cut(&value, '=');
-        enum shoal_err rc = decode(req, name, true, &found[n].name, why);
+        struct slice name = percent_split(&value, '=');
+        enum shoal_err rc = percent_decode(name, true, req->arena, &found[n].name, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
-        rc = decode(req, value, true, &found[n].value, why);
+        rc = percent_decode(value, true, req->arena, &found[n].value, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -195,7 +125,7 @@ enum shoal_err http_request_set_target(struct http_request *req, struct slice ta
         return err_set(why, SHOAL_EPARSE, "the address holds a NUL"); /* over the wire it can */
     }
     struct slice query = strip_authority(target);
-    struct slice path = cut(&query, '?');
+    struct slice path = percent_split(&query, '?');
     if (path.len > 0 && path.data[0] != '/' && !slice_is(path, "*")) {
         return err_set(why, SHOAL_EPARSE, "the address does not begin with a slash");
     }
