@@ -80,11 +80,11 @@ static struct slice hashed_name(const char *prefix, struct slice text, char out[
 }
 
 /* A person stays the owner when their groups change, and the keys of a tenant are one owner. A
- * token that names no person is known only by its rights. */
+ * token that names no person is known only by its rights. Each user of a backend is an owner. */
 static enum shoal_err digest_list(struct call *call, enum retained_kind kind,
                                   char out[DIGEST_HEX_LEN + 1])
 {
-    const struct caller *c = call->caller;
+    const struct caller *c = caller_backend(call->caller);
     struct slice rights = SLICE_LIT("");
     for (size_t i = 0; c->subject.len > 0 && rights.len == 0 && i < c->grants_len; i++) {
         rights = c->grants[i].own;
@@ -95,10 +95,10 @@ static enum shoal_err digest_list(struct call *call, enum retained_kind kind,
             return SHOAL_ENOMEM;
         }
     }
-    const struct slice parts[] = { c->tenant, c->subject, rights };
+    const struct slice parts[] = { c->tenant, c->subject, rights, call->caller->acts_for };
     struct digest d;
     digest_init(&d);
-    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+    for (size_t i = 0; i < (c == call->caller ? 3U : 4U); i++) {
         const uint64_t head[] = { kind, parts[i].len };
         digest_update(&d, head, sizeof(head));
         digest_update(&d, parts[i].len > 0 ? parts[i].data : "", parts[i].len);

@@ -30,6 +30,7 @@ struct auth_method {
                                struct errbuf *why);
 };
 
+extern const struct auth_method auth_acting;
 extern const struct auth_method auth_tenant_key;
 extern const struct auth_method auth_operator_key;
 extern const struct auth_method auth_oidc;

@@ -11,10 +11,10 @@
 
 /* --- authentication --------------------------------------------------------------------------- */
 
-/* The methods are tried in this order. A tenant's key comes first, because it confines its caller
- * even on a server that is open to everybody. */
-static const struct auth_method *const methods[] = { &auth_tenant_key, &auth_operator_key,
-                                                     &auth_oidc, &auth_jwt };
+/* The methods are tried in this order. The first two confine their caller even on a server that is
+ * open to everybody. */
+static const struct auth_method *const methods[] = { &auth_acting, &auth_tenant_key,
+                                                     &auth_operator_key, &auth_oidc, &auth_jwt };
 #define METHODS_LEN (sizeof(methods) / sizeof(methods[0]))
 
 bool caller_wants_map(struct slice credential)
@@ -43,6 +43,16 @@ enum shoal_err caller_identify(const struct operator_keys *keys, const struct ca
         }
     }
     return err_set(why, SHOAL_ENOKEY, "Invalid API key or JWT");
+}
+
+const struct caller *caller_backend(const struct caller *c)
+{
+    return c->backend != NULL ? c->backend : c;
+}
+
+const struct caller *caller_payer(const struct caller *c)
+{
+    return slice_equal(c->tenant, caller_backend(c)->tenant) ? caller_backend(c) : c;
 }
 
 static bool add_reader(struct slice prefix, struct slice name, struct arena *arena,

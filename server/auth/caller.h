@@ -13,6 +13,8 @@
  * Where points have readers (query/readers.h), a tenant sees those that list one of its names, and
  * those without any. Only a key of the catalog that may manage the collection is exempt.
  *
+ * A backend that acts for a user (wire/acting.h) is a tenant here, whatever its own key is.
+ *
  * An operation names its right in server/service/operations.c. A caller is made once, where the
  * request comes in, and lives in the request's arena.
  *
@@ -83,6 +85,8 @@ struct caller {
      */
     uint64_t flow;
     const struct zone_set *zones; /* its tenant's and the parent's together; NULL: anywhere */
+    const struct caller *backend; /* the key's own caller, if it acts for a user; else NULL */
+    struct slice acts_for;        /* tells that backend's users apart */
 };
 
 /* Whether caller_identify needs the catalog's map; else it may be NULL. */
@@ -93,6 +97,12 @@ SHOAL_MUST_CHECK enum shoal_err caller_identify(const struct operator_keys *keys
                                                 struct slice credential, uint64_t now_s,
                                                 struct arena *arena, struct caller *out,
                                                 struct errbuf *why);
+/* Returns the credential without the names of a user for whom it acts. */
+struct slice caller_own_credential(struct slice credential);
+/* Returns the caller as its key alone makes it. */
+const struct caller *caller_backend(const struct caller *c);
+/* Returns the caller, or its backend if that one's budget pays. */
+const struct caller *caller_payer(const struct caller *c);
 /* Who is trusted without a credential. */
 void caller_trust(struct caller *out);
 /* Sets `subject` and `readers` to copies of the names, which have no prefix. `user` may be empty.

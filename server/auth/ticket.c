@@ -26,6 +26,7 @@ enum shoal_err ticket_make(struct slice key, const struct caller *payer, struct 
     struct buf text;
     struct json_writer w;
     char signature[SIGNATURE_LEN + 1] = "";
+    payer = caller_payer(payer);
     buf_init(&text, TICKET_BYTES_MAX);
     (void)buf_append(&text, signature, SIGNATURE_LEN);
     json_writer_init(&w, &text);

@@ -227,7 +227,7 @@ static void digest_field(struct digest *d, struct slice field)
 /* The grants count because JWTs without a subject all have one name, whoever holds them. */
 struct slice call_tenant_key(struct call *call)
 {
-    const struct caller *c = call->caller;
+    const struct caller *c = caller_backend(call->caller);
     const uint8_t kind = (uint8_t)c->kind;
     char *key = arena_alloc(call->arena, DIGEST_HEX_LEN + 1);
     if (key == NULL) {
@@ -246,6 +246,9 @@ struct slice call_tenant_key(struct call *call)
     }
     for (size_t i = 0; i < c->readers_len; i++) {
         digest_field(&d, c->readers[i]);
+    }
+    if (c != call->caller) {
+        digest_field(&d, call->caller->acts_for);
     }
     digest_end(&d, key);
     return slice_make(key, DIGEST_HEX_LEN);

@@ -170,8 +170,8 @@ enum shard_until call_until(const struct call *call);
 struct strict_request call_strict(struct call *call);
 
 /* Returns the name under which a language model keeps the caller's conversations, in the call's
- * arena. Two callers have the same one only if they are the same tenant with the same rights.
- * Without memory it is empty, and nothing is kept. */
+ * arena. Two callers have the same one only if they are the same tenant with the same rights, and
+ * act for the same user. Without memory it is empty, and nothing is kept. */
 struct slice call_tenant_key(struct call *call);
 
 /* Fewer generated tokens than this are no answer. */

@@ -27,6 +27,9 @@ void operation_id_bind(const struct caller *caller, const struct collection *c,
         if (caller->subject.len > 0) {
             mix(caller->subject, id);
         }
+        if (caller->acts_for.len > 0) {
+            mix(caller->acts_for, id);
+        }
     }
 }
 

@@ -52,8 +52,9 @@ void service_begin(struct service *s, struct call *call, const struct operation 
 
 /* --- admit ------------------------------------------------------------------------------------ */
 
-enum shoal_err service_identify(struct service *s, struct slice credential, struct arena *arena,
-                                struct caller *out, struct errbuf *why)
+static enum shoal_err identify(struct service *s, const struct operator_keys *keys,
+                               struct slice credential, struct arena *arena, struct caller *out,
+                               struct errbuf *why)
 {
     struct catalog_map *m = caller_wants_map(credential) ? gateway_map(s->config.gateway) : NULL;
     if (m != NULL && m->epoch == 0) { /* A client that is told 401 gives its key up. */
@@ -63,10 +64,11 @@ enum shoal_err service_identify(struct service *s, struct slice credential, stru
                        "this process is starting and knows no tenants yet; repeat later");
     }
     (void)pthread_rwlock_rdlock(&s->keys_lock);
-    enum shoal_err rc = caller_identify(&s->config.keys, m, credential, wall_s(s), arena, out, why);
+    enum shoal_err rc = caller_identify(keys, m, credential, wall_s(s), arena, out, why);
     (void)pthread_rwlock_unlock(&s->keys_lock);
     /* An old map may have a key that was revoked, and may lack one that was made. */
-    const bool is_by_map = rc == SHOAL_OK ? out->kind == CALLER_TENANT : access_is_key(credential);
+    const bool is_by_map = rc == SHOAL_OK ? out->kind == CALLER_TENANT
+                                          : access_is_key(caller_own_credential(credential));
     if (is_by_map && gateway_check_keys(s->config.gateway, why) != SHOAL_OK) {
         rc = SHOAL_EUNAVAILABLE;
     }
@@ -77,8 +79,15 @@ enum shoal_err service_identify(struct service *s, struct slice credential, stru
     return rc;
 }
 
+enum shoal_err service_identify(struct service *s, struct slice credential, struct arena *arena,
+                                struct caller *out, struct errbuf *why)
+{
+    return identify(s, &s->config.keys, credential, arena, out, why);
+}
+
 static enum shoal_err authenticate(struct call *call, struct slice credential, bool is_trusted)
 {
+    static const struct operator_keys none; /* A trusted backend needs no key to act for a user. */
     struct caller *caller = arena_array(call->arena, 1, sizeof(*caller));
     call->ctx.used = arena_array(call->arena, 1, sizeof(*call->ctx.used));
     if (caller == NULL || call->ctx.used == NULL) {
@@ -90,7 +99,9 @@ static enum shoal_err authenticate(struct call *call, struct slice credential, b
         caller_trust(caller);
         return SHOAL_OK;
     }
-    return service_identify(call->service, credential, call->arena, caller, &call->why);
+    const bool needs_key = !is_trusted || caller_own_credential(credential).len > 0;
+    return identify(call->service, needs_key ? &call->service->config.keys : &none, credential,
+                    call->arena, caller, &call->why);
 }
 
 enum shoal_err service_authorise(struct call *call)
@@ -99,12 +110,9 @@ enum shoal_err service_authorise(struct call *call)
     if (op->right == NEEDS_NOTHING || call->caller->kind == CALLER_OPERATOR) {
         return SHOAL_OK;
     }
-    if (call->caller->kind == CALLER_READER) {
-        return has_flag(call, OPERATION_READS)
-                   ? SHOAL_OK
-                   : err_set(&call->why, SHOAL_EDENIED,
-                             "this key is for reading; %s %s needs the other one", op->method,
-                             op->path);
+    if (caller_backend(call->caller)->kind == CALLER_READER && !has_flag(call, OPERATION_READS)) {
+        return err_set(&call->why, SHOAL_EDENIED,
+                       "this key is for reading; %s %s needs the other one", op->method, op->path);
     }
     return caller_check(call->caller, op->right, call_collection_name(call), &call->why);
 }
@@ -356,7 +364,8 @@ static enum shoal_err run_work(struct call *call, service_work_fn *work)
 
 struct slice service_payer(const struct call *call)
 {
-    return call->caller->kind == CALLER_TENANT ? call->caller->tenant : SLICE_LIT("");
+    const struct caller *payer = caller_payer(call->caller);
+    return payer->kind == CALLER_TENANT ? payer->tenant : SLICE_LIT("");
 }
 
 static enum shoal_err run_in_budget(struct call *call, service_work_fn *work)

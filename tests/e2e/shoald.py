@@ -12,6 +12,7 @@ import signal
 import subprocess
 import threading
 import time
+import urllib.parse
 
 import pytest
 
@@ -62,6 +63,11 @@ def until(has_come, nodes=(), seconds=90):
             [f"waited {waited:.0f} s in vain", *(f"{n.data}:\n{n.tail()}" for n in nodes)])
         time.sleep(min(0.005 + waited / 8, 0.1))  # A long wait leaves the processor to others.
     return found
+
+
+def acting(key, **names):
+    """The credential of a backend with this key that acts for a `tenant`, `user` or `group`."""
+    return f"shoal_for:{urllib.parse.urlencode(names, doseq=True)}:{key}"
 
 
 def link_models(folder, kinds, with_document_embedder=False):

@@ -1,7 +1,7 @@
 """Two tenants share a collection and have the same vectors. One asks every route for what is the
 other's: by names, ids, cursors and filters, over HTTP, NNG and gRPC. No answer has a byte of it,
 and none of it changes, also while nodes fail. SHOAL_TEST_SEED repeats a run; SHOAL_TEST_ROUNDS
-sends 5,000 requests each."""
+sends 5,000 requests each. The one that asks has a key, or a backend acts for it."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ import pytest
 from every_route import COLLECTION, FIELDS, POINTS, REQUESTS, requests_of
 from mcp_messages import call_tool, message, post
 from mutate import mutated, unchanged
-from shoald import ALL_ROLES, Shoald, processes, scaled, until
+from shoald import ALL_ROLES, Shoald, acting, processes, scaled, until
 
 from wire import KINDS, Requester, frame
 
@@ -33,6 +33,15 @@ NUMBER = 987654000  # the same, for numbers
 IDS = [f"b0b00000-0000-4000-8000-{i:012}" for i in range(1, 16)]
 POINT_ROUTES = [name for name in REQUESTS if re.search("{c}(/points|/facet|$)", name)]
 NAMES = ["bobs", "victim", "bobs-alias"]
+WAYS = ["own key", "backend"]
+
+
+def backend_for(server: Shoald, tenant: str, collections: list[str]) -> str:
+    """Its own key may do everything to all points of these collections."""
+    server.ok("PUT", "/v1/tenants/backend", headers=OPERATOR)
+    rights = {"access": "manage", "all_points": True, "collections": collections}
+    key = server.ok("POST", "/v1/tenants/backend/keys", rights, headers=OPERATOR)["key"]
+    return str(acting(key, tenant=tenant))
 
 
 def points_of_other() -> list[dict[str, Any]]:
@@ -46,7 +55,7 @@ def points_of_other() -> list[dict[str, Any]]:
 
 
 class Tenants:
-    def __init__(self, server: Shoald, replicas: int = 1) -> None:
+    def __init__(self, server: Shoald, replicas: int = 1, way: str = "own key") -> None:
         self.server = server
         self.requests = requests_of(self.operate("GET", "/v1/operations")["operations"])
         for name in ("victim", "bobs"):
@@ -57,7 +66,8 @@ class Tenants:
                              {"field_name": field, "field_schema": schema})
         self.operate("POST", "/collections/aliases", {"actions": [
             {"create_alias": {"collection_name": "bobs", "alias_name": "bobs-alias"}}]})
-        self.ada = self.key("ada", ["victim"])
+        self.ada = (backend_for(server, "ada", ["victim"]) if way == "backend"
+                    else self.key("ada", ["victim"]))
         self.bob = self.key("bob", ["victim", "bobs*"])
         for name in ("victim", "bobs"):
             self.write(self.bob, name, points_of_other())
@@ -115,12 +125,13 @@ class Tenants:
         return status, head.decode(errors="replace")
 
 
-@pytest.fixture(scope="module")
-def tenants(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Tenants]:
+@pytest.fixture(scope="module", params=WAYS)
+def tenants(request: pytest.FixtureRequest,
+            tmp_path_factory: pytest.TempPathFactory) -> Iterator[Tenants]:
     data = tmp_path_factory.mktemp("isolation") / "data"
     args = ["--api-key", OPERATOR["api-key"], "--log-level", "error"]
     with Shoald(data, args=args) as server:
-        yield Tenants(server)
+        yield Tenants(server, way=request.param)
 
 
 def reach(r: random.Random, text: str) -> str:
@@ -271,7 +282,8 @@ def test_what_would_take_or_give_a_point_is_refused(tenants: Tenants) -> None:
     assert tenants.state() == tenants.before
 
 
-def test_no_tool_of_mcp_shows_or_changes_what_is_anothers(tmp_path: pathlib.Path) -> None:
+@pytest.mark.parametrize("way", WAYS)
+def test_no_tool_of_mcp_shows_or_changes_what_is_anothers(tmp_path: pathlib.Path, way: str) -> None:
     with Shoald(tmp_path / "data", roles=ALL_ROLES, kinds=["embedder"],
                 args=["--api-key", OPERATOR["api-key"]]) as server:
         until(lambda: server.ok("GET", "/v1/status", headers=OPERATOR)["models"], [server])
@@ -282,6 +294,9 @@ def test_no_tool_of_mcp_shows_or_changes_what_is_anothers(tmp_path: pathlib.Path
             server.ok("PUT", f"/v1/tenants/{tenant}", headers=OPERATOR)
             keys[tenant] = server.ok("POST", f"/v1/tenants/{tenant}/keys", {"collections": names},
                                      headers=OPERATOR)["key"]
+        if way == "backend":
+            keys = {"ada": backend_for(server, "ada", ["victim"]),
+                    "bob": acting(OPERATOR["api-key"], tenant="bob")}
 
         def use(tenant: str, tool: str, **arguments: object) -> Any:
             return call_tool(server, tool, arguments, "/mcp?write=true", {"api-key": keys[tenant]})

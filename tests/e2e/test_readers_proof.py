@@ -1,6 +1,7 @@
 """A caller's replies, scores included, do not change when what it may not read is added, changed or
 deleted, nor through restarts and restores. Documents, groups and requests are drawn by
-SHOAL_TEST_SEED; SHOAL_TEST_LONG=1 draws more.
+SHOAL_TEST_SEED; SHOAL_TEST_LONG=1 draws more. The caller has a token in even rounds, and a
+backend acts for it in odd ones.
 """
 
 import base64
@@ -19,7 +20,7 @@ from followed import fill
 from mcp_messages import call_tool, message, post
 from provider import Provider
 from s3 import Bucket
-from shoald import Shoald, rounds, scaled, until
+from shoald import Shoald, acting, rounds, scaled, until
 from test_access import OPERATOR, shoal, token
 
 WORDS = ["anchor", "barrel", "candle", "compass", "engine", "harbour", "island", "kettle", "ladder",
@@ -59,6 +60,9 @@ class World:
         self.names = ["user:ada", *self.draw.sample(GROUPS, self.draw.randint(1, 4))]
         self.others = ["user:bob", "group:ada", *(g for g in GROUPS if g not in self.names)]
         self.key = token({"access": "r", "readers": self.names})
+        if number % 2 == 1:
+            self.key = acting(OPERATOR["api-key"], user="ada",
+                              group=[name.removeprefix("group:") for name in self.names[1:]])
         self.headers = {"api-key": self.key}
 
     def write(self, method, path, body=None):
@@ -159,7 +163,7 @@ def check_answered(replies, requests, hidden):
         assert "note" in str(replies[front]), replies[front]
 
 
-@pytest.mark.parametrize("number", range(rounds(1, 12)))
+@pytest.mark.parametrize("number", range(rounds(2, 12)))
 def test_hidden_documents_change_no_reply(running, number):
     server, provider, *_ = running
     world = World(server, number)
@@ -191,7 +195,7 @@ def test_hidden_documents_change_no_reply(running, number):
     check_answered(before, requests, hidden[-1])
 
 
-@pytest.mark.parametrize("number", range(rounds(1, 6)))
+@pytest.mark.parametrize("number", range(rounds(2, 6)))
 def test_hidden_files_of_sources_change_no_reply(running, number, monkeypatch):
     """Hidden files also fail, or stay unread."""
     server, provider, bucket, drives = running
@@ -260,7 +264,7 @@ def test_hidden_files_of_sources_change_no_reply(running, number, monkeypatch):
     check_answered(before, requests, hidden[-1])
 
 
-@pytest.mark.parametrize("number", range(rounds(1, 6)))
+@pytest.mark.parametrize("number", range(rounds(2, 6)))
 def test_what_rules_hide_changes_no_reply_through_the_life_of_a_collection(running, number):
     server, provider, _, drives = running
     world = World(server, number)
@@ -350,7 +354,7 @@ def point(world, number, is_hidden):
             "payload": {**payload, "_readers": world.readers(is_hidden)}}
 
 
-@pytest.mark.parametrize("number", range(rounds(1, 12)))
+@pytest.mark.parametrize("number", range(rounds(2, 12)))
 def test_hidden_points_change_no_reply(running, number):
     server = running[0]
     world = World(server, number)

@@ -208,7 +208,7 @@ enum shoal_err stored_responses_check(const struct call *call, struct errbuf *wh
     if (retention_keep_s(call, RETAINED_RESPONSE) == 0) {
         return err_set(why, SHOAL_EUNSUPPORTED, "no response is stored here (--keep-responses)");
     }
-    return call->caller->kind == CALLER_READER
+    return caller_backend(call->caller)->kind == CALLER_READER
                ? err_set(why, SHOAL_EDENIED, "no response is stored for the read-only key")
                : SHOAL_OK;
 }
