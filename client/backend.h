@@ -15,19 +15,27 @@
 
 struct backend;
 
+/* What a request gets from its handle. */
+struct backend_terms {
+    const char *key; /* the credential; NULL: none */
+    uint32_t timeout_ms;
+};
+
 struct backend_ops {
     /* A route of the HTTP API without HTTP. *json by mem_alloc, terminated. */
     enum shoal_err (*call)(struct backend *b, const char *method, const char *path,
-                           struct slice body, uint32_t timeout_ms, char **json, struct errbuf *why);
+                           struct slice body, struct backend_terms terms, char **json,
+                           struct errbuf *why);
     enum shoal_err (*upsert)(struct backend *b, const char *collection,
                              const struct shoal_points *points, const uint8_t op_id[16],
-                             uint32_t timeout_ms, struct errbuf *why);
+                             struct backend_terms terms, struct errbuf *why);
     enum shoal_err (*search)(struct backend *b, const char *collection,
-                             const struct shoal_search *search, bool latest, uint32_t timeout_ms,
-                             struct shoal_hits **out, struct errbuf *why);
+                             const struct shoal_search *search, bool latest,
+                             struct backend_terms terms, struct shoal_hits **out,
+                             struct errbuf *why);
     /* A route whose answer comes in pieces; each goes to `piece`, which may end it. */
     enum shoal_err (*stream)(struct backend *b, const char *method, const char *path,
-                             struct slice body, uint32_t timeout_ms,
+                             struct slice body, struct backend_terms terms,
                              bool (*piece)(void *arg, struct slice json), void *arg,
                              struct errbuf *why);
     void (*close)(struct backend *b);
@@ -35,7 +43,8 @@ struct backend_ops {
 
 struct backend {
     const struct backend_ops *ops;
-    atomic_uint shares; /* handles beyond the first (shoal_share) */
+    atomic_uint shares;  /* handles beyond the first (shoal_share) */
+    atomic_bool can_act; /* The server has shown that it obeys wire/acting.h. */
 };
 
 /* To be called before NNG is used. SHOAL_EUNSUPPORTED in a process that was forked after that: NNG
@@ -43,22 +52,21 @@ struct backend {
 enum shoal_err backend_claim_nng(struct errbuf *why);
 
 /* `address` is what follows "shoal://", with the files of TLS (tls_files.h) where the server wants
- * that. `key`: the access key, which is copied; NULL: none. */
-enum shoal_err backend_remote_open(const char *address, const char *key, const struct clock *clock,
+ * that. */
+enum shoal_err backend_remote_open(const char *address, const struct clock *clock,
                                    struct backend **out, struct errbuf *why);
 /* The same for any address of the transport. `tls`: NULL for none. */
 struct transport_tls;
-enum shoal_err backend_remote_dial(const char *url, const char *key,
-                                   const struct transport_tls *tls, const struct clock *clock,
-                                   struct backend **out, struct errbuf *why);
+enum shoal_err backend_remote_dial(const char *url, const struct transport_tls *tls,
+                                   const struct clock *clock, struct backend **out,
+                                   struct errbuf *why);
 /* `dir` is what follows "file://". In libshoal this answers SHOAL_EUNSUPPORTED; the library with
  * the engine answers for real. `models` and `generator` may be NULL. */
 enum shoal_err backend_embedded_open(const char *dir, const struct shoal_models *models,
                                      const char *generator, const struct clock *clock,
                                      struct backend **out, struct errbuf *why);
-/* `url` is the whole address, http:// or https://, with the files of TLS; `key` may be NULL. Both
- * are copied. In libshoal this answers SHOAL_EUNSUPPORTED. */
-enum shoal_err backend_http_open(const char *url, const char *key, struct backend **out,
-                                 struct errbuf *why);
+/* `url` is the whole address, http:// or https://, with the files of TLS, and is copied.
+ * In libshoal this answers SHOAL_EUNSUPPORTED. */
+enum shoal_err backend_http_open(const char *url, struct backend **out, struct errbuf *why);
 
 #endif

@@ -62,7 +62,7 @@ static uint64_t deadline_in(const struct embedded *e, uint32_t ms)
 /* --- routes --------------------------------------------------------------------------------- */
 
 static enum shoal_err embedded_call(struct backend *b, const char *method, const char *path,
-                                    struct slice body, uint32_t timeout_ms, char **json,
+                                    struct slice body, struct backend_terms terms, char **json,
                                     struct errbuf *why)
 {
     struct embedded *e = (struct embedded *)b;
@@ -70,9 +70,10 @@ static enum shoal_err embedded_call(struct backend *b, const char *method, const
     const struct front_request request = { .method = slice_from_str(method),
                                            .path = slice_from_str(path),
                                            .body = body,
+                                           .credential = slice_from_str(terms.key),
                                            .session = &e->session };
     SCOPED(buf_release) struct buf answer = buf_make(ANSWER_BYTES_MAX);
-    TRY(routes->call(routes->arg, &request, deadline_in(e, timeout_ms), &answer, why));
+    TRY(routes->call(routes->arg, &request, deadline_in(e, terms.timeout_ms), &answer, why));
     if (buf_cstr(&answer) == NULL) {
         return err_set(why, answer.failed, "the answer: %s", err_text(answer.failed));
     }
@@ -83,14 +84,14 @@ static enum shoal_err embedded_call(struct backend *b, const char *method, const
 
 /* All that comes in pieces is generated. */
 static enum shoal_err embedded_stream(struct backend *b, const char *method, const char *path,
-                                      struct slice body, uint32_t timeout_ms,
+                                      struct slice body, struct backend_terms terms,
                                       bool (*piece)(void *arg, struct slice json), void *arg,
                                       struct errbuf *why)
 {
     struct embedded *e = (struct embedded *)b;
     struct backend *self = NULL;
     const enum shoal_err rc = embedded_models_backend(e->models, &self, why);
-    return rc == SHOAL_OK ? self->ops->stream(self, method, path, body, timeout_ms, piece, arg, why)
+    return rc == SHOAL_OK ? self->ops->stream(self, method, path, body, terms, piece, arg, why)
                           : rc;
 }
 
@@ -104,19 +105,20 @@ struct embedded_call {
 };
 
 static void begin_call(struct embedded *e, struct call *call, const struct operation *operation,
-                       struct arena *arena, const char *collection, uint32_t timeout_ms)
+                       struct arena *arena, const char *collection, struct backend_terms terms)
 {
     arena_init(arena, CALL_ARENA_MAX);
-    service_begin(e->service, call, operation, arena, deadline_in(e, timeout_ms));
+    service_begin(e->service, call, operation, arena, deadline_in(e, terms.timeout_ms));
     call->deadline_is_given = true;
     call->names[0] = slice_from_str(collection);
     call->ctx.session = &e->session;
 }
 
-/* The process's own calls are the operator's. */
-static enum shoal_err make_call(struct call *call, service_work_fn *work, struct errbuf *why)
+/* The process's own calls are the operator's, unless their handle acts for a user. */
+static enum shoal_err make_call(struct call *call, const char *key, service_work_fn *work,
+                                struct errbuf *why)
 {
-    const enum shoal_err rc = service_call(call, (struct slice){ 0 }, true, work);
+    const enum shoal_err rc = service_call(call, slice_from_str(key), true, work);
     if (rc != SHOAL_OK && why != NULL) {
         *why = call->why;
     }
@@ -137,7 +139,7 @@ static enum shoal_err upsert(struct call *call)
 
 static enum shoal_err embedded_upsert(struct backend *b, const char *collection,
                                       const struct shoal_points *points, const uint8_t op_id[16],
-                                      uint32_t timeout_ms, struct errbuf *why)
+                                      struct backend_terms terms, struct errbuf *why)
 {
     struct embedded *e = (struct embedded *)b;
     struct embedded_call call = { .points = points };
@@ -146,10 +148,10 @@ static enum shoal_err embedded_upsert(struct backend *b, const char *collection,
         return err_set(why, SHOAL_ETOOBIG, "%zu points in one call; at most %d", points->len,
                        OP_POINTS_MAX);
     }
-    begin_call(e, &call.base, e->service->upsert, &arena, collection, timeout_ms);
+    begin_call(e, &call.base, e->service->upsert, &arena, collection, terms);
     call.base.write_id = op_id;
     call.base.options = (struct call_options){ .wait = points->wait, .durable_is_enough = true };
-    return make_call(&call.base, upsert, why);
+    return make_call(&call.base, terms.key, upsert, why);
 }
 
 static enum shoal_err search(struct call *base)
@@ -176,15 +178,15 @@ static enum shoal_err search(struct call *base)
 
 static enum shoal_err embedded_search(struct backend *b, const char *collection,
                                       const struct shoal_search *s, bool latest,
-                                      uint32_t timeout_ms, struct shoal_hits **out,
+                                      struct backend_terms terms, struct shoal_hits **out,
                                       struct errbuf *why)
 {
     struct embedded *e = (struct embedded *)b;
     struct embedded_call call = { .search = s, .hits = out };
     struct arena arena;
-    begin_call(e, &call.base, e->service->search, &arena, collection, timeout_ms);
+    begin_call(e, &call.base, e->service->search, &arena, collection, terms);
     call.base.options.latest = latest;
-    return make_call(&call.base, search, why);
+    return make_call(&call.base, terms.key, search, why);
 }
 
 /* --- life ----------------------------------------------------------------------------------- */
@@ -251,7 +253,8 @@ static enum shoal_err open_engine(struct embedded *e, const char *dir, struct er
     if (rc == SHOAL_EBUSY) { /* the engine's own sentence names an option of the server */
         return err_set(why, rc,
                        "the directory is in use by another process or handle; close it there, or "
-                       "start shoald on it and give all of them its address");
+                       "start shoald on it and give all of them its address (Python's "
+                       "shared=True does that)");
     }
     TRY(rc);
     model_router_set_directory(e->model_router, engine_directory(e->engine));

@@ -26,7 +26,6 @@
 struct http {
     struct backend base;
     char *url; /* without a slash at its end */
-    char *key; /* may be NULL */
     struct tls_files files;
     struct http_pool pool;
     struct session session; /* what was written and read through it */
@@ -38,7 +37,7 @@ struct http_exchange {
     const char *path;
     const char *field; /* one more of its head, or NULL */
     struct slice body;
-    uint32_t timeout_ms;
+    struct backend_terms terms;
     /* Each event of a stream goes there; NULL: the answer is one text. */
     bool (*piece)(void *arg, struct slice json);
     void *arg;
@@ -111,6 +110,10 @@ static enum shoal_err refusal(const struct http_exchange *r, struct errbuf *why)
     const long status = r->transfer.status;
     const bool is_denied = status == 401 || status == 403;
     const int len = (int)line_end(buf_slice(&r->answer), 0);
+    if (is_denied && doc != NULL && json_get(json_root(doc), "error", &v) &&
+        json_get_string(v, "message", &text)) { /* Paths under /v1 refuse in OpenAI's form. */
+        return err_receive(why, SHOAL_EDENIED, text);
+    }
     if (is_denied && len > 0) {
         return err_set(why, SHOAL_EDENIED, "%.*s", len, r->answer.data);
     }
@@ -155,8 +158,8 @@ static const char *print_fields(const struct http_exchange *r, struct buf *out)
     char session[SESSION_TEXT_MAX];
     session_print(&r->server->session, session);
     (void)buf_append_str(out, "Content-Type: application/json");
-    if (r->server->key != NULL) {
-        (void)buf_printf(out, "\napi-key: %s", r->server->key);
+    if (r->terms.key != NULL) {
+        (void)buf_printf(out, "\napi-key: %s", r->terms.key);
     }
     if (r->field != NULL) {
         (void)buf_printf(out, "\n%s", r->field);
@@ -180,7 +183,7 @@ static enum shoal_err perform(struct http_exchange *r, const char *url, struct e
                                           .ca_file = h->files.ca,
                                           .tls_cert = h->files.cert,
                                           .tls_key = h->files.key,
-                                          .timeout_ms = r->timeout_ms,
+                                          .timeout_ms = r->terms.timeout_ms,
                                           .take = take_bytes,
                                           .field = take_field,
                                           .arg = r };
@@ -215,13 +218,11 @@ static enum shoal_err exchange(struct backend *b, struct http_exchange *r, struc
 /* --- the backend's calls -------------------------------------------------------------------- */
 
 static enum shoal_err http_call(struct backend *b, const char *method, const char *path,
-                                struct slice body, uint32_t timeout_ms, char **json,
+                                struct slice body, struct backend_terms terms, char **json,
                                 struct errbuf *why)
 {
     SCOPED(release_exchange)
-    struct http_exchange r = {
-        .method = method, .path = path, .body = body, .timeout_ms = timeout_ms
-    };
+    struct http_exchange r = { .method = method, .path = path, .body = body, .terms = terms };
     size_t len;
     TRY(exchange(b, &r, why));
     TRY_ALLOC(buf_cstr(&r.answer));
@@ -251,7 +252,7 @@ static enum shoal_err ask_for_stream(struct slice json, struct buf *out, struct 
 }
 
 static enum shoal_err http_stream(struct backend *b, const char *method, const char *path,
-                                  struct slice body, uint32_t timeout_ms,
+                                  struct slice body, struct backend_terms terms,
                                   bool (*piece)(void *arg, struct slice json), void *arg,
                                   struct errbuf *why)
 {
@@ -261,7 +262,7 @@ static enum shoal_err http_stream(struct backend *b, const char *method, const c
     struct http_exchange r = { .method = method,
                                .path = path,
                                .body = buf_slice(&text),
-                               .timeout_ms = timeout_ms,
+                               .terms = terms,
                                .piece = piece,
                                .arg = arg };
     return exchange(b, &r, why);
@@ -298,7 +299,7 @@ static void put_points(struct json_writer *w, const void *arg)
 
 static enum shoal_err http_upsert(struct backend *b, const char *collection,
                                   const struct shoal_points *points, const uint8_t op_id[16],
-                                  uint32_t timeout_ms, struct errbuf *why)
+                                  struct backend_terms terms, struct errbuf *why)
 {
     char path[HANDLE_PATH_MAX];
     char field[64];
@@ -312,11 +313,9 @@ static enum shoal_err http_upsert(struct backend *b, const char *collection,
         return err_set(why, body.failed, "the request: %s", err_text(body.failed));
     }
     SCOPED(release_exchange)
-    struct http_exchange r = { .method = "PUT",
-                               .path = path,
-                               .field = field,
-                               .body = buf_slice(&body),
-                               .timeout_ms = timeout_ms };
+    struct http_exchange r = {
+        .method = "PUT", .path = path, .field = field, .body = buf_slice(&body), .terms = terms
+    };
     return exchange(b, &r, why);
 }
 
@@ -353,7 +352,8 @@ static enum shoal_err take_hits(struct slice json, const char *vector_name, stru
 
 static enum shoal_err http_search(struct backend *b, const char *collection,
                                   const struct shoal_search *search, bool latest,
-                                  uint32_t timeout_ms, struct shoal_hits **out, struct errbuf *why)
+                                  struct backend_terms terms, struct shoal_hits **out,
+                                  struct errbuf *why)
 {
     char path[HANDLE_PATH_MAX];
     SCOPED(buf_release) struct buf body = buf_make(HANDLE_BODY_MAX);
@@ -362,7 +362,7 @@ static enum shoal_err http_search(struct backend *b, const char *collection,
     TRY(print_search(search, &body));
     SCOPED(release_exchange)
     struct http_exchange r = {
-        .method = "POST", .path = path, .body = buf_slice(&body), .timeout_ms = timeout_ms
+        .method = "POST", .path = path, .body = buf_slice(&body), .terms = terms
     };
     TRY(exchange(b, &r, why));
     return take_hits(buf_slice(&r.answer), search->vector_name, out, why);
@@ -377,7 +377,6 @@ static void http_close(struct backend *b)
     session_release(&h->session);
     tls_files_release(&h->files);
     mem_free(h->url);
-    mem_free(h->key);
     mem_free(h);
 }
 SCOPE_POINTER(struct backend, http_close);
@@ -390,13 +389,9 @@ static const struct backend_ops http_ops = {
     .close = http_close,
 };
 
-enum shoal_err backend_http_open(const char *url, const char *key, struct backend **out,
-                                 struct errbuf *why)
+enum shoal_err backend_http_open(const char *url, struct backend **out, struct errbuf *why)
 {
     *out = NULL;
-    if (key != NULL && strpbrk(key, "\r\n") != NULL) {
-        return err_set(why, SHOAL_EINVAL, "the API key has a line break");
-    }
     struct http *h = mem_calloc(1, sizeof(*h));
     TRY_ALLOC(h);
     SCOPED(http_close) struct backend *b = &h->base;
@@ -409,10 +404,7 @@ enum shoal_err backend_http_open(const char *url, const char *key, struct backen
         len--;
     }
     h->url = mem_strndup(h->files.address, len);
-    h->key = key == NULL ? NULL : mem_strdup(key);
-    if (h->url == NULL || (key != NULL && h->key == NULL)) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(h->url);
     *out = TAKE(b);
     return SHOAL_OK;
 }

@@ -56,7 +56,7 @@ static enum shoal_err open_front(struct embedded_models *m, struct errbuf *why)
                                                          .url = "",
                                                          .streams = m->streams,
                                                          .routes = m->config.routes });
-    return backend_remote_dial(front_nng_url(m->front), NULL, NULL, m->config.clock, &m->self, why);
+    return backend_remote_dial(front_nng_url(m->front), NULL, m->config.clock, &m->self, why);
 }
 
 static enum shoal_err start_generator(struct embedded_models *m, struct errbuf *why)

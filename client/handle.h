@@ -29,8 +29,18 @@ struct shoal {
     const struct clock *clock;
     const struct rand_source *rand;
     uint32_t timeout_ms;
+    char *key;          /* the credential; NULL: none */
+    size_t own_key_at;  /* The bytes before this one name whom it acts for (wire/acting.h). */
     atomic_bool latest; /* shoal_read_latest */
 };
+
+static inline struct backend_terms handle__terms(const struct shoal *db, uint32_t timeout_ms)
+{
+    return (struct backend_terms){ db->key, timeout_ms };
+}
+
+/* Returns the handle with the rights of its own key. It borrows all, and is not closed. */
+struct shoal handle__as_itself(const struct shoal *db);
 
 /* Writes the text to `why` (may be NULL) and gives the public code: the codes of the public API are
  * the numbers of the inner ones; a refusal of any kind reads as invalid. */

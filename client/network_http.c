@@ -1,10 +1,8 @@
 /* The answer of the library without an engine, and without libcurl, to http://HOST:PORT. */
 #include "client/backend.h"
 
-enum shoal_err backend_http_open(const char *url, const char *key, struct backend **out,
-                                 struct errbuf *why)
+enum shoal_err backend_http_open(const char *url, struct backend **out, struct errbuf *why)
 {
-    (void)key;
     *out = NULL;
     return err_set(why, SHOAL_EUNSUPPORTED,
                    "\"%s\" is a server's HTTP address, which needs libshoal-embedded; give "

@@ -31,11 +31,13 @@ static enum shoal_err upsert(struct shoal *db, const char *collection,
 {
     struct backend *b = db->backend;
     const uint64_t begun_ms = clock_mono_ms(db->clock);
-    enum shoal_err rc = b->ops->upsert(b, collection, points, op_id, db->timeout_ms, why);
+    enum shoal_err rc = b->ops->upsert(b, collection, points, op_id,
+                                       handle__terms(db, db->timeout_ms), why);
     const uint64_t took_ms = clock_mono_ms(db->clock) - begun_ms;
     if (rc == SHOAL_EUNAVAILABLE && took_ms < db->timeout_ms) {
         err_clear(why);
-        rc = b->ops->upsert(b, collection, points, op_id, db->timeout_ms - (uint32_t)took_ms, why);
+        rc = b->ops->upsert(b, collection, points, op_id,
+                            handle__terms(db, db->timeout_ms - (uint32_t)took_ms), why);
     }
     return rc;
 }
@@ -115,8 +117,9 @@ int shoal_search(struct shoal *db, const char *collection, const struct shoal_se
         return handle__finish(
             err_set(&err, SHOAL_EINVAL, "a search needs a collection and a vector"), &err, why);
     }
-    enum shoal_err rc = db->backend->ops->search(
-        db->backend, collection, &s, atomic_load(&db->latest), db->timeout_ms, out, &err);
+    enum shoal_err rc = db->backend->ops->search(db->backend, collection, &s,
+                                                 atomic_load(&db->latest),
+                                                 handle__terms(db, db->timeout_ms), out, &err);
     return handle__finish(rc, &err, why);
 }
 

@@ -20,7 +20,6 @@
 struct remote {
     struct backend base;
     char *address; /* HOST:PORT */
-    char *key;     /* NULL: none */
     struct transport *transport;
     struct transport_peer *peer;
     struct session session; /* what was written and read through it */
@@ -85,28 +84,29 @@ static bool is_unknown_here(struct remote *r, enum shoal_err rc, struct errbuf *
 /* Sends a route's request as a message of this kind. */
 static enum shoal_err send_call(struct remote *r, struct exchange *e, enum wire_kind kind,
                                 const char *method, const char *path, struct slice body,
-                                uint32_t timeout_ms, struct errbuf *why)
+                                struct backend_terms terms, struct errbuf *why)
 {
     char op[2048];
     const int len = snprintf(op, sizeof(op), "%s %s", method, path);
     if (len < 0 || (size_t)len >= sizeof(op)) {
         return err_set(why, SHOAL_ETOOBIG, "the path is too long");
     }
-    const struct wire_meta meta = { .timeout_ms = timeout_ms };
+    const struct wire_meta meta = { .timeout_ms = terms.timeout_ms };
     const struct wire_call call = { .op = slice_from_str(op),
                                     .json = body,
                                     .session = slice_from_str(e->session),
-                                    .credential = slice_from_str(r->key) };
-    return exchange_run(r, e, wire_encode_call(&e->request, kind, &meta, &call), timeout_ms, why);
+                                    .credential = slice_from_str(terms.key) };
+    return exchange_run(r, e, wire_encode_call(&e->request, kind, &meta, &call), terms.timeout_ms,
+                        why);
 }
 
 static enum shoal_err call_once(struct remote *r, const char *method, const char *path,
-                                struct slice body, uint32_t timeout_ms, char **json,
+                                struct slice body, struct backend_terms terms, char **json,
                                 struct errbuf *why)
 {
     SCOPED(exchange_release) struct exchange e = exchange_make(r);
     struct wire_answer answer;
-    TRY(send_call(r, &e, WIRE_CALL, method, path, body, timeout_ms, why));
+    TRY(send_call(r, &e, WIRE_CALL, method, path, body, terms, why));
     TRY(wire_read_answer(transport_reply_bytes(e.reply), &e.arena, &answer, why));
     session_go_on(&r->session, answer.session);
     *json = mem_strndup(answer.json.data, answer.json.len);
@@ -114,34 +114,33 @@ static enum shoal_err call_once(struct remote *r, const char *method, const char
 }
 
 static enum shoal_err remote_call(struct backend *b, const char *method, const char *path,
-                                  struct slice body, uint32_t timeout_ms, char **json,
+                                  struct slice body, struct backend_terms terms, char **json,
                                   struct errbuf *why)
 {
     struct remote *r = (struct remote *)b;
-    const enum shoal_err rc = call_once(r, method, path, body, timeout_ms, json, why);
-    return is_unknown_here(r, rc, why) ? call_once(r, method, path, body, timeout_ms, json, why)
-                                       : rc;
+    const enum shoal_err rc = call_once(r, method, path, body, terms, json, why);
+    return is_unknown_here(r, rc, why) ? call_once(r, method, path, body, terms, json, why) : rc;
 }
 
 static enum shoal_err upsert_once(struct remote *r, const char *collection,
                                   const struct shoal_points *points, const uint8_t op_id[16],
-                                  uint32_t timeout_ms, struct errbuf *why)
+                                  struct backend_terms terms, struct errbuf *why)
 {
     if (points->len > WIRE_POINTS_MAX) {
         return err_set(why, SHOAL_ETOOBIG, "%zu points in one call; at most %d", points->len,
                        WIRE_POINTS_MAX);
     }
     SCOPED(exchange_release) struct exchange e = exchange_make(r);
-    const struct wire_meta meta = { .timeout_ms = timeout_ms };
+    const struct wire_meta meta = { .timeout_ms = terms.timeout_ms };
     struct wire_upsert msg = { .collection = slice_from_str(collection),
                                .wait = points->wait,
                                .session = slice_from_str(e.session),
-                               .credential = slice_from_str(r->key) };
+                               .credential = slice_from_str(terms.key) };
     memcpy(msg.op_id, op_id, sizeof(msg.op_id));
     struct shard_answer written;
     TRY(upsert_from_public(points, &e.arena, &msg));
-    TRY(exchange_run(r, &e, wire_encode_upsert(&e.request, WIRE_UPSERT, &meta, &msg), timeout_ms,
-                     why));
+    TRY(exchange_run(r, &e, wire_encode_upsert(&e.request, WIRE_UPSERT, &meta, &msg),
+                     terms.timeout_ms, why));
     TRY(wire_read_shard(transport_reply_bytes(e.reply), SHARD_WRITE, &e.arena, &written, why));
     session_go_on(&r->session, written.session);
     return SHOAL_OK;
@@ -149,25 +148,25 @@ static enum shoal_err upsert_once(struct remote *r, const char *collection,
 
 static enum shoal_err remote_upsert(struct backend *b, const char *collection,
                                     const struct shoal_points *points, const uint8_t op_id[16],
-                                    uint32_t timeout_ms, struct errbuf *why)
+                                    struct backend_terms terms, struct errbuf *why)
 {
     struct remote *r = (struct remote *)b;
-    const enum shoal_err rc = upsert_once(r, collection, points, op_id, timeout_ms, why);
-    return is_unknown_here(r, rc, why) ? upsert_once(r, collection, points, op_id, timeout_ms, why)
-                                       : rc;
+    const enum shoal_err rc = upsert_once(r, collection, points, op_id, terms, why);
+    return is_unknown_here(r, rc, why) ? upsert_once(r, collection, points, op_id, terms, why) : rc;
 }
 
 static enum shoal_err search_once(struct remote *r, const char *collection,
                                   const struct shoal_search *search, bool latest,
-                                  uint32_t timeout_ms, struct shoal_hits **out, struct errbuf *why)
+                                  struct backend_terms terms, struct shoal_hits **out,
+                                  struct errbuf *why)
 {
     SCOPED(exchange_release) struct exchange e = exchange_make(r);
-    const struct wire_meta meta = { .timeout_ms = timeout_ms };
+    const struct wire_meta meta = { .timeout_ms = terms.timeout_ms };
     const struct wire_search msg = {
         .collection = slice_from_str(collection),
         .using = slice_from_str(search->vector_name),
         .session = slice_from_str(e.session),
-        .credential = slice_from_str(r->key),
+        .credential = slice_from_str(terms.key),
         .of = { .fresh.latest = latest,
                 .filter_json = slice_from_str(search->filter),
                 .what = { .with_payload = search->with_payload,
@@ -183,32 +182,31 @@ static enum shoal_err search_once(struct remote *r, const char *collection,
                           } },
     };
     struct shard_answer reply;
-    TRY(exchange_run(r, &e, wire_encode_search(&e.request, WIRE_SEARCH, &meta, &msg), timeout_ms,
-                     why));
+    TRY(exchange_run(r, &e, wire_encode_search(&e.request, WIRE_SEARCH, &meta, &msg),
+                     terms.timeout_ms, why));
     TRY(wire_read_shard(transport_reply_bytes(e.reply), SHARD_SEARCH, &e.arena, &reply, why));
     return hits_from_answer(&reply, search->vector_name, out);
 }
 
 static enum shoal_err remote_search(struct backend *b, const char *collection,
                                     const struct shoal_search *search, bool latest,
-                                    uint32_t timeout_ms, struct shoal_hits **out,
+                                    struct backend_terms terms, struct shoal_hits **out,
                                     struct errbuf *why)
 {
     struct remote *r = (struct remote *)b;
-    const enum shoal_err rc = search_once(r, collection, search, latest, timeout_ms, out, why);
-    return is_unknown_here(r, rc, why)
-               ? search_once(r, collection, search, latest, timeout_ms, out, why)
-               : rc;
+    const enum shoal_err rc = search_once(r, collection, search, latest, terms, out, why);
+    return is_unknown_here(r, rc, why) ? search_once(r, collection, search, latest, terms, out, why)
+                                       : rc;
 }
 
 /* --- streams -------------------------------------------------------------------------------- */
 
 static enum shoal_err open_stream(struct remote *r, const char *method, const char *path,
-                                  struct slice body, uint32_t timeout_ms, uint64_t *id,
+                                  struct slice body, struct backend_terms terms, uint64_t *id,
                                   struct errbuf *why)
 {
     SCOPED(exchange_release) struct exchange e = exchange_make(r);
-    TRY(send_call(r, &e, WIRE_STREAM_OPEN, method, path, body, timeout_ms, why));
+    TRY(send_call(r, &e, WIRE_STREAM_OPEN, method, path, body, terms, why));
     return wire_read_stream_id(transport_reply_bytes(e.reply), &e.arena, id, why);
 }
 
@@ -228,19 +226,20 @@ struct stream_progress {
     bool stopped; /* by the caller */
 };
 
-static enum shoal_err next_pieces(struct remote *r, uint64_t id, uint32_t timeout_ms,
+static enum shoal_err next_pieces(struct remote *r, uint64_t id, struct backend_terms terms,
                                   bool (*piece)(void *arg, struct slice json), void *arg,
                                   struct stream_progress *p, struct errbuf *why)
 {
     SCOPED(exchange_release) struct exchange e = exchange_make(r);
-    const struct wire_meta meta = { .timeout_ms = timeout_ms };
+    const struct wire_meta meta = { .timeout_ms = terms.timeout_ms };
     const struct wire_stream_ref ref = { .stream = id,
                                          .from = p->from,
-                                         .wait_ms = timeout_ms / 2 < NEXT_WAIT_MS ? timeout_ms / 2
-                                                                                  : NEXT_WAIT_MS };
+                                         .wait_ms = terms.timeout_ms / 2 < NEXT_WAIT_MS
+                                                        ? terms.timeout_ms / 2
+                                                        : NEXT_WAIT_MS };
     struct wire_stream_pieces msg;
     TRY(exchange_run(r, &e, wire_encode_stream_ref(&e.request, WIRE_STREAM_NEXT, &meta, &ref),
-                     timeout_ms, why));
+                     terms.timeout_ms, why));
     TRY(wire_read_stream_pieces(transport_reply_bytes(e.reply), &e.arena, &msg, why));
     for (uint32_t i = 0; i < msg.pieces_len && !p->stopped; i++) {
         p->from++;
@@ -251,20 +250,20 @@ static enum shoal_err next_pieces(struct remote *r, uint64_t id, uint32_t timeou
 }
 
 static enum shoal_err remote_stream(struct backend *b, const char *method, const char *path,
-                                    struct slice body, uint32_t timeout_ms,
+                                    struct slice body, struct backend_terms terms,
                                     bool (*piece)(void *arg, struct slice json), void *arg,
                                     struct errbuf *why)
 {
     struct remote *r = (struct remote *)b;
     uint64_t id = 0;
-    enum shoal_err rc = open_stream(r, method, path, body, timeout_ms, &id, why);
+    enum shoal_err rc = open_stream(r, method, path, body, terms, &id, why);
     if (is_unknown_here(r, rc, why)) {
-        rc = open_stream(r, method, path, body, timeout_ms, &id, why);
+        rc = open_stream(r, method, path, body, terms, &id, why);
     }
     TRY(rc);
     struct stream_progress p = { 0 };
     while (rc == SHOAL_OK && !p.done && !p.stopped) {
-        rc = next_pieces(r, id, timeout_ms, piece, arg, &p, why);
+        rc = next_pieces(r, id, terms, piece, arg, &p, why);
     }
     if (!p.done) {
         cancel_stream(r, id);
@@ -285,7 +284,6 @@ static void remote_close(struct backend *b)
     }
     session_release(&r->session);
     mem_free(r->address);
-    mem_free(r->key);
     mem_free(r);
 }
 SCOPE_POINTER(struct backend, remote_close);
@@ -310,9 +308,9 @@ enum shoal_err backend_claim_nng(struct errbuf *why)
                    "directory; fork before that, or use the server's http:// address");
 }
 
-enum shoal_err backend_remote_dial(const char *url, const char *key,
-                                   const struct transport_tls *tls, const struct clock *clock,
-                                   struct backend **out, struct errbuf *why)
+enum shoal_err backend_remote_dial(const char *url, const struct transport_tls *tls,
+                                   const struct clock *clock, struct backend **out,
+                                   struct errbuf *why)
 {
     *out = NULL;
     TRY(backend_claim_nng(why));
@@ -322,10 +320,7 @@ enum shoal_err backend_remote_dial(const char *url, const char *key,
     b->ops = &remote_ops;
     session_init(&r->session);
     r->address = mem_strdup(strncmp(url, TCP, strlen(TCP)) == 0 ? url + strlen(TCP) : "");
-    r->key = key == NULL ? NULL : mem_strdup(key);
-    if (r->address == NULL || (key != NULL && r->key == NULL)) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(r->address);
     TRY(transport_nng_new(0, clock, &r->transport, why));
     if (tls != NULL) {
         TRY(transport_nng_set_tls(r->transport, tls, why));
@@ -335,7 +330,7 @@ enum shoal_err backend_remote_dial(const char *url, const char *key,
     return SHOAL_OK;
 }
 
-enum shoal_err backend_remote_open(const char *address, const char *key, const struct clock *clock,
+enum shoal_err backend_remote_open(const char *address, const struct clock *clock,
                                    struct backend **out, struct errbuf *why)
 {
     *out = NULL;
@@ -352,7 +347,7 @@ enum shoal_err backend_remote_open(const char *address, const char *key, const s
         return err_set(why, SHOAL_EINVAL,
                        "shoal://%s: TLS needs all three: ?ca=FILE&cert=FILE&key=FILE", address);
     }
-    TRY_PREFIX(backend_remote_dial(url, key, any ? &tls : NULL, clock, out, why), why, "shoal://%s",
+    TRY_PREFIX(backend_remote_dial(url, any ? &tls : NULL, clock, out, why), why, "shoal://%s",
                address);
     return SHOAL_OK;
 }

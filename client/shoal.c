@@ -5,9 +5,12 @@
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
 #include "base/mem.h"
+#include "base/percent.h"
 #include "base/scope.h"
 #include "client/handle.h"
 #include "client/hits.h"
+#include "wire/acting.h"
+#include "wire/message.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -76,18 +79,23 @@ int shoal_open_with_generator(const char *url, const struct shoal_options *optio
     db->timeout_ms = options != NULL && options->timeout_ms > 0 ? options->timeout_ms
                                                                 : DEFAULT_TIMEOUT_MS;
     enum shoal_err rc;
-    if (url == NULL) {
+    db->key = key == NULL ? NULL : mem_strdup(key);
+    if (key != NULL && db->key == NULL) {
+        rc = SHOAL_ENOMEM;
+    } else if (is_http && key != NULL && strpbrk(key, "\r\n") != NULL) {
+        rc = err_set(&err, SHOAL_EINVAL, "the API key has a line break");
+    } else if (url == NULL) {
         rc = err_set(&err, SHOAL_EINVAL,
                      "an address is needed: shoal://HOST:PORT or file:///DIR, or http://HOST:PORT");
     } else if ((models != NULL || generator != NULL) && strncmp(url, "file://", 7) != 0) {
         rc = err_set(&err, SHOAL_EUNSUPPORTED,
                      "a server has its own models; start it with --provider or --models");
     } else if (strncmp(url, "shoal://", 8) == 0) {
-        rc = backend_remote_open(url + 8, key, db->clock, &db->backend, &err);
+        rc = backend_remote_open(url + 8, db->clock, &db->backend, &err);
     } else if (strncmp(url, "file://", 7) == 0) {
         rc = backend_embedded_open(url + 7, models, generator, db->clock, &db->backend, &err);
     } else if (is_http) {
-        rc = backend_http_open(url, key, &db->backend, &err);
+        rc = backend_http_open(url, &db->backend, &err);
     } else {
         rc = err_set(&err, SHOAL_EINVAL,
                      "\"%s\" is no address; give shoal://HOST:PORT or file:///DIR, or "
@@ -95,6 +103,7 @@ int shoal_open_with_generator(const char *url, const struct shoal_options *optio
                      url);
     }
     if (rc != SHOAL_OK) {
+        mem_free(db->key);
         mem_free(db);
         return handle__finish(rc, &err, why);
     }
@@ -102,25 +111,102 @@ int shoal_open_with_generator(const char *url, const struct shoal_options *optio
     return SHOAL_E_OK;
 }
 
+struct shoal handle__as_itself(const struct shoal *db)
+{
+    const bool has_key = db->key != NULL && db->key[db->own_key_at] != '\0';
+    return (struct shoal){ db->backend, db->clock, db->rand, db->timeout_ms,
+                           .key = has_key ? db->key + db->own_key_at : NULL };
+}
+
+/* Makes another handle to the backend. Its credential is `acting`, followed by that of `db`. */
+static enum shoal_err derive(const struct shoal *db, struct buf *acting, struct shoal **out)
+{
+    size_t len = acting->len;
+    SCOPED(mem_free) struct shoal *other = mem_alloc(sizeof(*other));
+    *out = NULL;
+    TRY_ALLOC(other);
+    *other = (struct shoal){ db->backend, db->clock, db->rand, db->timeout_ms,
+                             .own_key_at = len + db->own_key_at };
+    (void)buf_append_slice(acting, slice_from_str(db->key));
+    TRY(buf_cstr(acting) == NULL ? acting->failed : SHOAL_OK);
+    other->key = acting->len > 0 ? buf_detach(acting, &len) : NULL;
+    atomic_fetch_add(&db->backend->shares, 1);
+    *out = TAKE(other);
+    return SHOAL_OK;
+}
+
 int shoal_share(struct shoal *db, uint32_t timeout_ms, struct shoal **out, char *why)
 {
-    struct shoal *other = *out = mem_calloc(1, sizeof(*other));
-    if (other == NULL) {
-        return handle__finish(SHOAL_ENOMEM, NULL, why);
+    SCOPED(buf_release) struct buf nobody = buf_make(HANDLE_BODY_MAX);
+    const enum shoal_err rc = derive(db, &nobody, out);
+    if (rc == SHOAL_OK) {
+        (*out)->timeout_ms = timeout_ms > 0 ? timeout_ms : DEFAULT_TIMEOUT_MS;
     }
-    other->backend = db->backend;
-    other->clock = db->clock;
-    other->rand = db->rand;
-    other->timeout_ms = timeout_ms > 0 ? timeout_ms : DEFAULT_TIMEOUT_MS;
-    atomic_fetch_add(&db->backend->shares, 1);
-    return SHOAL_E_OK;
+    return handle__finish(rc, NULL, why);
+}
+
+static void add_name(struct buf *acting, const char *field, const char *name)
+{
+    (void)buf_printf(acting, "%s%s=", acting->len > strlen(ACTING_PREFIX) ? "&" : "", field);
+    percent_encode(acting, slice_from_str(name));
+}
+
+/* Release 0.1 ignores a credential that it does not need. The later ones refuse what they do not
+ * know. */
+static enum shoal_err check_acting(struct shoal *db, struct errbuf *why)
+{
+    const struct buf none = buf_make(1);
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    struct json_value caller;
+    if (!atomic_load(&db->backend->can_act)) {
+        const enum shoal_err rc = handle__call_path(db, "GET", "/v1/caller", &none, &doc, &caller,
+                                                    why);
+        TRY_PREFIX(rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc, why,
+                   "the server refuses to act for this user, or is too old to");
+        if (rc != SHOAL_OK || !slice_is(json_string_or(caller, "role", ""), "tenant")) {
+            return err_set(why, SHOAL_EUNSUPPORTED,
+                           "the server is too old to act for a user; upgrade it");
+        }
+        atomic_store(&db->backend->can_act, true);
+    }
+    return SHOAL_OK;
+}
+
+int shoal_acting_for(struct shoal *db, const struct shoal_user *user, struct shoal **out, char *why)
+{
+    SCOPED(buf_release) struct buf acting = buf_make(WIRE_CREDENTIAL_MAX);
+    (void)buf_append_str(&acting, ACTING_PREFIX);
+    if (user->tenant != NULL) {
+        add_name(&acting, "tenant", user->tenant);
+    }
+    if (user->name != NULL) {
+        add_name(&acting, "user", user->name);
+    }
+    for (size_t i = 0; i < user->groups_len; i++) {
+        add_name(&acting, "group", user->groups[i]);
+    }
+    (void)buf_append_char(&acting, ':');
+    struct errbuf err = { 0 };
+    enum shoal_err rc = derive(db, &acting, out);
+    rc = rc == SHOAL_OK ? check_acting(*out, &err) : rc;
+    if (rc == SHOAL_OK) {
+        shoal_read_latest(*out, atomic_load(&db->latest));
+    } else {
+        shoal_close(*out);
+        *out = NULL;
+    }
+    return handle__finish(rc, &err, why);
 }
 
 void shoal_close(struct shoal *db)
 {
-    if (db != NULL && atomic_fetch_sub(&db->backend->shares, 1) == 0) {
+    if (db == NULL) {
+        return;
+    }
+    if (atomic_fetch_sub(&db->backend->shares, 1) == 0) {
         db->backend->ops->close(db->backend);
     }
+    mem_free(db->key);
     mem_free(db);
 }
 
@@ -137,17 +223,10 @@ enum shoal_err handle__path(char out[HANDLE_PATH_MAX], const char *name, const c
     if (name == NULL || name[0] == '\0') {
         return err_set(why, SHOAL_EINVAL, "a collection's name is needed");
     }
-    size_t at = (size_t)snprintf(out, HANDLE_PATH_MAX, "/collections/");
-    for (const unsigned char *c = (const unsigned char *)name; *c != '\0'; c++) {
-        bool plain = (*c >= 'a' && *c <= 'z') || (*c >= 'A' && *c <= 'Z') ||
-                     (*c >= '0' && *c <= '9') || strchr("-_.~", *c) != NULL;
-        if (at + 4 >= HANDLE_PATH_MAX) {
-            return err_set(why, SHOAL_EINVAL, "the collection's name is too long");
-        }
-        at += (size_t)snprintf(out + at, HANDLE_PATH_MAX - at, plain ? "%c" : "%%%02X", *c);
-    }
-    int n = snprintf(out + at, HANDLE_PATH_MAX - at, "%s", rest);
-    return at + (size_t)n < HANDLE_PATH_MAX
+    SCOPED(buf_release) struct buf encoded = buf_make(HANDLE_BODY_MAX);
+    percent_encode(&encoded, slice_from_str(name));
+    TRY(buf_cstr(&encoded) == NULL ? encoded.failed : SHOAL_OK);
+    return snprintf(out, HANDLE_PATH_MAX, "/collections/%s%s", encoded.data, rest) < HANDLE_PATH_MAX
                ? SHOAL_OK
                : err_set(why, SHOAL_EINVAL, "the collection's name is too long");
 }
@@ -162,8 +241,8 @@ enum shoal_err handle__call_path(struct shoal *db, const char *method, const cha
     if (body->failed != SHOAL_OK) {
         return err_set(why, body->failed, "the request: %s", err_text(body->failed));
     }
-    TRY(db->backend->ops->call(db->backend, method, path, buf_slice(body), db->timeout_ms, &json,
-                               why));
+    TRY(db->backend->ops->call(db->backend, method, path, buf_slice(body),
+                               handle__terms(db, db->timeout_ms), &json, why));
     const enum shoal_err rc = json_parse(slice_from_str(json), &answer, why);
     TRY(rc == SHOAL_EPARSE ? err_prefix(why, SHOAL_EPROTO, "the answer") : rc);
     if (!json_get(json_root(answer), "result", result)) {
@@ -224,7 +303,7 @@ int shoal_call(struct shoal *db, const char *method, const char *path, const cha
                               &err, why);
     }
     enum shoal_err rc = db->backend->ops->call(db->backend, method, path, slice_from_str(body),
-                                               db->timeout_ms, json, &err);
+                                               handle__terms(db, db->timeout_ms), json, &err);
     return handle__finish(rc, &err, why);
 }
 
@@ -458,7 +537,7 @@ static int ask(struct shoal *db, const char *collection, const char *route,
     }
     struct client_listener l = { .event = event, .arg = arg, .why = &err };
     rc = db->backend->ops->stream(db->backend, "POST", path, slice_from_str(json_request),
-                                  db->timeout_ms, on_piece, &l, &err);
+                                  handle__terms(db, db->timeout_ms), on_piece, &l, &err);
     return handle__finish(l.rc != SHOAL_OK ? l.rc : rc, &err, why);
 }
 

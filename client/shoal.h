@@ -89,6 +89,21 @@ int shoal_open_with_generator(const char *url, const struct shoal_options *optio
 /* Another handle to what `db` has open, with its own timeout (0: 30,000 ms). Each is closed by
  * itself, in any order; a directory is free again after the last. */
 int shoal_share(struct shoal *db, uint32_t timeout_ms, struct shoal **out, char *why);
+
+/* Whom a backend acts for. No name may be empty. */
+struct shoal_user {
+    const char *tenant;        /* NULL: it is not confined to one tenant's points */
+    const char *name;          /* without "user:"; NULL: none */
+    const char *const *groups; /* without "group:" */
+    size_t groups_len;
+};
+/* As shoal_share, with the timeout of `db`. The new handle may do what both `db` and the user may:
+ * it reads and writes the tenant's points that have no readers, or list one of the names. All that
+ * manages collections or the server gives SHOAL_E_DENIED. `user` is copied. The first such handle
+ * of an opening makes one request, and fails if the server cannot act for users. The server checks
+ * the names with each call. */
+int shoal_acting_for(struct shoal *db, const struct shoal_user *user, struct shoal **out,
+                     char *why);
 void shoal_close(struct shoal *db);
 /* What is read through the handle from now on, by the calls for points and by shoal_ask. `latest`:
  * all that anybody was told is written. Otherwise any replica answers, and the last writes of

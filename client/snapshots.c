@@ -15,8 +15,8 @@ static enum shoal_err call(struct shoal *db, const char *method, const char *pat
 {
     SCOPED(buf_release) struct buf body = buf_make(HANDLE_BODY_MAX);
     TRY(JSON_BUILD(&body, KV_IF(collection != NULL, KV("collection", collection))));
-    return db->backend->ops->call(db->backend, method, path, buf_slice(&body), SNAPSHOT_TIMEOUT_MS,
-                                  json, why);
+    return db->backend->ops->call(db->backend, method, path, buf_slice(&body),
+                                  handle__terms(db, SNAPSHOT_TIMEOUT_MS), json, why);
 }
 
 /* Of one that is there. Names are of digits, letters and '-', and need no escapes. */

@@ -13,15 +13,14 @@ static const struct collection_store *whole_of(const struct document_store *s)
 }
 
 /* Calls "/v1/collections/NAME<rest>". */
-static enum shoal_err call_v1(const struct document_store *s, const char *method, const char *rest,
-                              const struct buf *body, struct json_doc **doc,
+static enum shoal_err call_v1(const struct document_store *s, struct shoal *db, const char *method,
+                              const char *rest, const struct buf *body, struct json_doc **doc,
                               struct json_value *result, struct errbuf *why)
 {
     char path[sizeof("/v1") + HANDLE_PATH_MAX] = "/v1";
     *doc = NULL;
     const enum shoal_err rc = handle__path(path + strlen(path), s->collection, rest, why);
-    return rc == SHOAL_OK ? handle__call_path(whole_of(s)->db, method, path, body, doc, result, why)
-                          : rc;
+    return rc == SHOAL_OK ? handle__call_path(db, method, path, body, doc, result, why) : rc;
 }
 
 static enum shoal_err call(const struct document_store *s, enum store_operation operation,
@@ -32,8 +31,8 @@ static enum shoal_err call(const struct document_store *s, enum store_operation 
                                          [STORE_PUT] = "/documents",
                                          [STORE_SET_READERS] = "/documents/readers",
                                          [STORE_DELETE] = "/documents/delete" };
-    return call_v1(s, operation == STORE_PUT ? "PUT" : "POST", paths[operation], request, doc,
-                   reply, why);
+    return call_v1(s, whole_of(s)->db, operation == STORE_PUT ? "PUT" : "POST", paths[operation],
+                   request, doc, reply, why);
 }
 
 static enum shoal_err create(const struct document_store *s, struct errbuf *why)
@@ -43,7 +42,8 @@ static enum shoal_err create(const struct document_store *s, struct errbuf *why)
     struct json_value result;
     (void)JSON_BUILD(&body, KV("shard_number", whole_of(s)->shards == 0 ? 1 : whole_of(s)->shards),
                      KV_IF(s->shard_key != NULL, KV("sharding_method", "custom")));
-    return call_v1(s, "PUT", "", &body, &doc, &result, why);
+    struct shoal db = handle__as_itself(whole_of(s)->db); /* A user cannot manage collections. */
+    return call_v1(s, &db, "PUT", "", &body, &doc, &result, why);
 }
 
 /* --- the shard key -------------------------------------------------------------------------- */
@@ -71,7 +71,8 @@ static enum shoal_err get(const struct document_store *s, const char *rest, stru
                           struct json_value *result, struct errbuf *why)
 {
     const struct buf none = buf_make(1);
-    return handle__call(whole_of(s)->db, "GET", s->collection, rest, &none, doc, result, why);
+    struct shoal db = handle__as_itself(whole_of(s)->db);
+    return handle__call(&db, "GET", s->collection, rest, &none, doc, result, why);
 }
 
 /* Makes the shard key when it is not there. */
@@ -85,8 +86,8 @@ static enum shoal_err ensure_key(const struct document_store *s, struct errbuf *
     if (has_key(result, buf_slice(&body))) {
         return SHOAL_OK;
     }
-    const enum shoal_err rc = handle__call_plain(whole_of(s)->db, "PUT", s->collection, "/shards",
-                                                 &body, why);
+    struct shoal db = handle__as_itself(whole_of(s)->db);
+    const enum shoal_err rc = handle__call_plain(&db, "PUT", s->collection, "/shards", &body, why);
     return rc == SHOAL_EEXISTS ? SHOAL_OK : rc; /* somebody else was faster */
 }
 

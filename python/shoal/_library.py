@@ -47,6 +47,15 @@ class Options(ctypes.Structure):
     _fields_ = [("timeout_ms", c_uint32), ("api_key", c_char_p)]
 
 
+class User(ctypes.Structure):
+    _fields_ = [
+        ("tenant", c_char_p),
+        ("name", c_char_p),
+        ("groups", POINTER(c_char_p)),
+        ("groups_len", c_size_t),
+    ]
+
+
 class Id(ctypes.Structure):
     _fields_ = [("is_uuid", c_bool), ("number", c_uint64), ("uuid", c_uint8 * 16)]
 
@@ -164,6 +173,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
         [c_char_p, POINTER(Options), POINTER(Models), POINTER(Handle), Why],
     ),
     "shoal_share": (c_int, [Handle, c_uint32, POINTER(Handle), Why]),
+    "shoal_acting_for": (c_int, [Handle, POINTER(User), POINTER(Handle), Why]),
     "shoal_close": (None, [Handle]),
     "shoal_id_parse": (c_int, [c_char_p, POINTER(Id)]),
     "shoal_id_print": (None, [POINTER(Id), c_char * 37]),

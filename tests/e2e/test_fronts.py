@@ -12,7 +12,7 @@ import sys
 import pytest
 from grpc_calls import Grpc, pb
 from mcp_messages import message, post
-from shoald import BIN, SLOWDOWN, Shoald, scaled, until
+from shoald import BIN, SLOWDOWN, Shoald, acting, scaled, until
 
 pytestmark = pytest.mark.skipif(SLOWDOWN > 1, reason="Python would need the sanitizer, too")
 
@@ -43,6 +43,13 @@ class JsonFront:
 
     def close(self):
         self.c.lib.shoal_close(self.handle)
+
+    def act_for(self, tenant, group):
+        user = self.c.User(tenant=tenant.encode(), groups=(ctypes.c_char_p * 1)(group.encode()),
+                           groups_len=1)
+        backend, self.handle = self.handle, self.c.Handle()
+        assert self.c.lib.shoal_acting_for(backend, user, self.handle, self.why) == OK
+        self.c.lib.shoal_close(backend)
 
     def call(self, method, path, body=None):
         text = ctypes.c_void_p()
@@ -94,7 +101,12 @@ class GrpcFront(JsonFront):
 
     def __init__(self, c, url, key, server):
         super().__init__(c, url, key)
-        self.grpc = Grpc(server, key)
+        self.server, self.grpc = server, Grpc(server, key)
+
+    def act_for(self, tenant, group):
+        super().act_for(tenant, group)
+        self.grpc.close()
+        self.grpc = Grpc(self.server, acting(OPERATOR, tenant=tenant, group=group))
 
     def close(self):
         self.grpc.close()
@@ -185,6 +197,22 @@ def test_the_limits_of_a_collection(connect):
     assert [db.upsert("notes", 1, [1, 0], {})[0] for _ in range(2)] == [OK, LIMITED]
     assert [db.search("notes", [1, 0])[0] for _ in range(2)] == [OK, LIMITED]
     assert db.counted() == {("PUT", 200): 1, ("PUT", 429): 1, ("POST", 200): 1, ("POST", 429): 1}
+
+
+@pytest.mark.parametrize("front", FRONTS)
+def test_a_handle_that_acts_for_a_user(connect):
+    db = connect(OPERATOR)
+    assert db.call("PUT", "/collections/notes", SETTINGS)[0] == OK
+    payloads = [{"tenant": "ada", "_readers": ["group:hr"]}, {"tenant": "bob"}, {},
+                {"tenant": "ada", "_readers": ["group:board"]}]
+    assert db.call("PUT", "/collections/notes/points?wait=true", {"points": [
+        {"id": n, "vector": [n, 0], "payload": p} for n, p in enumerate(payloads, 1)]})[0] == OK
+    db.act_for("ada", "hr")
+    assert db.upsert("notes", 5, [5, 0], {})[0] == OK
+    assert db.upsert("notes", 6, [6, 0], {"tenant": "bob"})[0] == DENIED
+    assert [hit[0] for hit in db.search("notes", [1, 0])[1]] == [5, 1]
+    assert db.search("notes", [1, 0], limit=1)[1] == [(5, 5, {"tenant": "ada"})]
+    assert db.call("DELETE", "/collections/notes")[0] == DENIED
 
 
 def logged(path, count):

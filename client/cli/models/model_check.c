@@ -78,8 +78,8 @@ static int examine(struct cli *cli)
     CLI_TRY(cli_report(cli_path(cli, ROUTE, path, &why), &why));
     progress_begin(&w.progress, cli->clock);
     w.progress.shown_ns = 0; /* The first item may take a minute, so its line is shown at once. */
-    const enum shoal_err rc = b->ops->stream(b, "POST", path, SLICE_LIT("{}"), ms, on_report, &w,
-                                             &why);
+    const enum shoal_err rc = b->ops->stream(b, "POST", path, SLICE_LIT("{}"),
+                                             handle__terms(cli->db, ms), on_report, &w, &why);
     SCOPED(json_free) struct json_doc *last = w.last;
     progress_erase();
     if (last == NULL) {
