@@ -40,7 +40,7 @@ def url_of(where: str | os.PathLike[str]) -> str:
     return "file://" + os.path.abspath(os.path.expanduser(name))
 
 
-def warn_among_files(url: str) -> None:
+def warn_among_files(url: str, stacklevel: int) -> None:
     """Whoever knows ``shoal ask ./notes`` may take a database's directory for such a folder."""
     path = url.removeprefix("file://")
     if path == url or not os.path.isdir(path) or not os.access(path, os.R_OK):
@@ -50,5 +50,5 @@ def warn_among_files(url: str) -> None:
         warnings.warn(
             f"a new database is made in {path}, among files such as {min(names)}, which it does "
             f"not read. To search and ask those, use shoal.open_folder({path!r}).",
-            stacklevel=3,
+            stacklevel=stacklevel,
         )

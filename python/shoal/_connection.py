@@ -218,6 +218,10 @@ class Connection:
         finally:
             interruptible(opened.free)
 
+    def as_itself(self) -> Connection:
+        """The connection with the rights of its own key, whomever this one acts for."""
+        return self
+
     def _reconnect(self) -> None:
         """Takes the place of a handle that came along from the parent process."""
         if self._open.refusal:
@@ -225,7 +229,7 @@ class Connection:
         if self.url.startswith(FILE):
             raise InvalidRequest(
                 "another process has opened it, and a directory has one at a time: close it before "
-                "the fork and open it again in this one, or start shoald for all of them"
+                "the fork and open it again in this one, or open it with shared=True"
             )
         with _lock:
             if self._open.process != os.getpid():

@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING, Any, Callable, Literal, Union
 from urllib.parse import quote
 
 from . import _ingest, _library, _texts
-from ._address import url_of, warn_among_files
+from ._acting import ActingConnection
+from ._address import url_of
 from ._answers import AnswerStream, _explained
 from ._arrays import (
     Matrix,
@@ -28,6 +29,7 @@ from ._arrays import (
 from ._connection import Connection
 from ._erasure import DocumentErasure, TenantErasure
 from ._library import Why, check, interruptible, lib, text
+from ._opening import connect
 from ._reading import DocumentReading
 from ._rollouts import EmbedderChanges, Rollouts
 from .errors import AlreadyExists, InvalidRequest, NotFound
@@ -156,7 +158,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         for batch in _texts.requests_of(documents):
             _make_if_missing(
                 lambda: self._put_documents(batch, shard_key),  # noqa: B023
-                lambda: self._connection.call("PUT", path, {}),
+                lambda: self._connection.as_itself().call("PUT", path, {}),
             )
 
     def _put_documents(self, batch: list[dict[str, Any]], shard_key: ShardKey | None) -> None:
@@ -357,7 +359,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         for part in batches(sizes, POINTS_MAX, POINTS_BYTES):
             _make_if_missing(
                 lambda: self._put(rows, made[part], texts[part], using, part.start),  # noqa: B023
-                lambda: _create(self._connection, self.name, settings),
+                lambda: _create(self._connection.as_itself(), self.name, settings),
             )
         return [from_id(id) for id in made]
 
@@ -514,6 +516,21 @@ class Database(Collection, Rollouts, TenantErasure):
     def __getitem__(self, name: str) -> Collection:
         return Collection(self._connection, name)
 
+    def acting_for(
+        self, *, tenant: str | None = None, user: str | None = None, groups: Iterable[str] = ()
+    ) -> Database:
+        """This database for one of your users: it may do what both your key and the user may.
+
+        It sees the documents that have no readers, or list the user or one of the groups. It cannot
+        manage collections or the server. It shares the connection, sends nothing until it is used,
+        and need not be closed, so make one for each request.
+
+        :param tenant: confines it to this tenant's points and documents, also when it writes.
+        :param user: a name as in ``readers``, without ``user:``.
+        :param groups: names as in ``readers``, without ``group:``.
+        """
+        return Database(ActingConnection(self._connection, tenant, user, groups), self.url)
+
     def collections(self) -> list[str]:
         """The names of all collections."""
         found = self._connection.call("GET", "/collections")["collections"]
@@ -603,6 +620,7 @@ def open(
     providers: str | Sequence[str] | None = None,
     local_models: bool = True,
     model: str | None = None,
+    shared: bool = False,
 ) -> Database:
     """Opens a database.
 
@@ -616,16 +634,11 @@ def open(
     :param local_models: with ``False`` a directory fetches and runs no model of its own.
     :param model: a directory's language model, as ``shoald --model`` takes it. ``"best"`` is the
         best one that this machine runs at reading speed.
+    :param shared: other processes may open the directory too, with the same arguments. They share
+        one server, which runs in the background until the last of them has closed it.
     """
     url = url_of(where)
-    warn_among_files(url)
-    models = None
-    if providers is not None or not local_models or model is not None:
-        if providers is not None and not isinstance(providers, str):
-            providers = " ".join(providers)
-        models = _library.Models(_library.text(providers), not local_models)
-        models.generator = _library.text(model)
-    return Database(Connection(url, timeout, api_key, models), url)
+    return Database(connect(url, timeout, api_key, providers, local_models, model, shared), url)
 
 
 def _make_if_missing(store: Callable[[], Any], make: Callable[[], Any]) -> None:

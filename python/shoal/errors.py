@@ -48,6 +48,7 @@ BY_CODE: dict[int, type[Error]] = {
     14: Canceled,
     15: Unavailable,
     16: Denied,
+    21: Denied,
 }
 
 

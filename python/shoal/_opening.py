@@ -1,0 +1,34 @@
+"""Chooses the connection for the arguments of :func:`shoal.open`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ._address import warn_among_files
+from ._connection import Connection
+from ._library import Models, text
+from ._shared import SharedConnection
+from .errors import InvalidRequest
+
+
+def connect(
+    url: str,
+    timeout: float,
+    api_key: str | None,
+    providers: str | Sequence[str] | None,
+    local_models: bool,
+    model: str | None,
+    shared: bool,
+) -> Connection:
+    if providers is not None and not isinstance(providers, str):
+        providers = " ".join(providers)
+    if shared:
+        if api_key is not None:
+            raise InvalidRequest("a shared directory takes no `api_key`; use `acting_for`")
+        return SharedConnection(url, timeout, providers, local_models, model)
+    warn_among_files(url, stacklevel=4)
+    models = None
+    if providers is not None or not local_models or model is not None:
+        models = Models(text(providers), not local_models)
+        models.generator = text(model)
+    return Connection(url, timeout, api_key, models)
