@@ -88,6 +88,21 @@ def test_turbo8_and_turbo16_are_stored_as_halves(server):
         "turbo4": [2049], "turbo8": [2048], "turbo16": [2048]}
 
 
+@pytest.mark.parametrize("datatype", ["float16", "uint8"])
+def test_sparse_vectors_of_any_datatype_are_kept_as_float32(server, datatype):
+    for path, body in (("", {"sparse_vectors": {"s": {"index": {"datatype": datatype}}}}),
+                       ("/vectors/t?wait=true", {"sparse": {"datatype": datatype}})):
+        assert "float32" in server.call("PUT", C + path, body)[1]["warning"]
+    shown = server.ok("GET", C)["config"]["params"]["sparse_vectors"]
+    assert [shown[name]["index"]["datatype"] for name in "st"] == [datatype] * 2
+    vector = {"indices": [3, 7], "values": [2049, -0.25]}
+    server.ok("PUT", f"{C}/points?wait=true",
+              {"points": [{"id": 1, "vector": {"s": vector, "t": vector}}]})
+    for name in "st":
+        query = {"query": {"indices": [3, 7], "values": [1, 1]}, "using": name}
+        assert server.ok("POST", f"{C}/points/query", query)["points"][0]["score"] == 2048.75
+
+
 def test_init_from_copies_points_and_indexes_by_the_names_of_vectors(server):
     dense, late = {"size": 2, "distance": "Dot"}, {"multivector_config": {"comparator": "max_sim"}}
     sparse = {"sparse_vectors": {"s": {}}}

@@ -31,11 +31,11 @@ static enum shoal_err take_sparse_datatype(struct json_reader *r, struct json_va
 {
     const unsigned *word = word_out;
     TRY(json_take_word(r, v, word_out));
-    return *word == 0
-               ? SHOAL_OK
-               : err_set(r->why, SHOAL_EUNSUPPORTED,
-                         "sparse vectors do not support \"%s\": they are kept as \"float32\"",
-                         settings_elements.list[*word]);
+    if (*word != 0) {
+        warning_set(r->warning, "%s: \"%s\": sparse vectors are kept as \"float32\"", r->key->name,
+                    settings_elements.list[*word]);
+    }
+    return SHOAL_OK;
 }
 
 #define DATATYPE(s, taker)                                                  \
@@ -111,7 +111,7 @@ static const struct json_key sparse_index_keys[] = {
       .description = "It has no effect." },
     { REST_KEEP_MEMORY(struct sparse_index_settings) },
     { DATATYPE(struct sparse_index_settings, take_sparse_datatype),
-      .description = "Only `float32` is supported." },
+      .description = "It has no effect: values are stored as `float32`." },
 };
 static const struct json_table sparse_index_table = { JSON_TABLE(struct sparse_index_settings,
                                                                  sparse_index_keys) };
