@@ -4,6 +4,7 @@
  *       pdf_glyph.c    its letters, with pdf_script.c, pdf_strike.c and pdf_tag.c
  *       pdf_word.c     letters become words; pdf_form.c adds what was filled in
  *       pdf_row.c      words become rows
+ *       pdf_block.c    the file's own order shows its paragraphs
  *     table/         finds tables and their cells
  *     pdf_margin.c   tells headers and footers from the text
  *     pdf_layout.c   finds the order of reading, with pdf_column.c, pdf_segment.c, pdf_contents.c

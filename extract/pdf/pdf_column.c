@@ -1,6 +1,6 @@
 #include "extract/pdf/pdf_column.h"
 
-#include "extract/letter.h"
+#include "extract/pdf/pdf_block.h"
 #include "extract/pdf/pdf_segment.h"
 #include "extract/pdf/table/table.h"
 
@@ -8,7 +8,6 @@
 
 #define EDGES_MAX 256    /* different places where a piece begins */
 #define GUTTER 0.55f     /* sizes that must be blank */
-#define PROSE_BYTES 22   /* in a line, on average */
 #define FILLED 0.72f     /* a line that wraps fills so much of its column */
 #define APART 2.4f       /* sizes between two rows: a blank line stands between them */
 #define WIDE_GUTTER 4.0f /* sizes: lines that wrap would have used so much room */
@@ -23,7 +22,7 @@ struct line_edge {
 /* The pieces that stand next to the gutter on one side. */
 struct column_side {
     size_t lines;
-    size_t tables;
+    size_t wholes; /* tables, and lines of blocks */
     size_t bytes;
     size_t filled;
     size_t with_digits;
@@ -52,15 +51,9 @@ static const struct pdf_piece *text_beside(const struct pdf_row *row, float gutt
 {
     const struct pdf_piece *p = piece_beside(row, gutter, is_right);
     const bool is_marker = p != NULL && is_right && p + 1 < row->pieces + row->len &&
-                           p->text.len <= 5 && p[1].x0 - p->x1 < 2.5f * p->size;
+                           p->text.len <= PDF_MARKER_BYTES &&
+                           p[1].x0 - p->x1 < PDF_MARKER_GAP * p->size;
     return is_marker ? p + 1 : p;
-}
-
-static bool runs_on(const struct pdf_piece *p)
-{
-    struct slice text = p->text;
-    const uint32_t first = letter__take(&text);
-    return letter__is_lower(first) || (first >= 0x590 && (first < 0x1E00 || first >= 0x2E80));
 }
 
 static struct column_side measure(const struct pdf_row *rows, size_t len, float gutter,
@@ -74,15 +67,15 @@ static struct column_side measure(const struct pdf_row *rows, size_t len, float 
         }
         s.x0 = pdf_min(s.x0, p->x0);
         s.x1 = pdf_max(s.x1, p->x1);
-        s.tables += p->table != NULL;
+        s.wholes += p->table != NULL || p->block > 0;
         s.lines++;
         s.bytes += p->table == NULL ? p->text.len : 0;
-        s.lower += runs_on(p);
+        s.lower += pdf_piece__runs_on(p);
         s.with_digits += pdf_segment__has_digit(p->text);
         s.right_to_left += p->is_right_to_left;
         const struct pdf_piece *outer = is_right ? &rows[i].pieces[rows[i].len - 1]
                                                  : rows[i].pieces;
-        s.crowded += outer != p && outer->text.len < PROSE_BYTES &&
+        s.crowded += outer != p && outer->text.len < PDF_PROSE_BYTES &&
                      (is_right || outer->text.len > 5 || outer + 1 < p);
     }
     const struct pdf_piece *last = NULL;
@@ -99,8 +92,8 @@ static struct column_side measure(const struct pdf_row *rows, size_t len, float 
 
 static bool is_prose(const struct column_side *s)
 {
-    return s->lines >= 3 && s->bytes >= PROSE_BYTES * s->lines && 5 * s->filled >= 2 * s->lines &&
-           4 * s->lower >= s->lines;
+    return s->lines >= 3 && s->bytes >= PDF_PROSE_BYTES * s->lines &&
+           5 * s->filled >= 2 * s->lines && 4 * s->lower >= s->lines;
 }
 
 static bool is_apart(const struct pdf_row *row)
@@ -149,7 +142,7 @@ static struct side_relation relate(const struct pdf_row *rows, size_t len, float
         if (left == NULL || right == NULL) {
             continue;
         }
-        const bool is_shared = fabsf(left->y - right->y) < 0.06f * left->size;
+        const bool is_shared = fabsf(left->y - right->y) < PDF_SAME_BASELINE * left->size;
         r.shared += is_shared;
         r.shared_gaps += is_shared && i > 0 && rows[i].y - rows[i - 1].y > 1.7f * left->size;
         if (left->words->order == PDF_WORD_FILLED_IN || right->words->order == PDF_WORD_FILLED_IN) {
@@ -191,20 +184,13 @@ static bool are_columns(const struct pdf_row *rows, size_t len, struct pdf_colum
     const size_t fewer = left.lines < right.lines ? left.lines : right.lines;
     const bool is_drawn_by_rows = r.turns > 0 && 8 * r.turns >= r.shared && !c->has_subheadings;
     const bool is_locked = 10 * r.shared >= 7 * fewer;
-    if (left.tables + right.tables > 0 && !is_drawn_by_rows) {
+    if (left.wholes + right.wholes > 0 && !is_drawn_by_rows) {
         return true;
     }
     if (is_prose(&left) && is_prose(&right)) {
         const bool has_rows = r.shared_gaps >= 2 && 4 * r.shared_gaps >= 3 * left.gaps &&
                               4 * r.shared_gaps >= 3 * right.gaps;
         return !(is_drawn_by_rows && is_locked && (has_rows || left.crowded + right.crowded >= 2));
-    }
-    if (is_prose(&left) || is_prose(&right)) {
-        const struct column_side *prose = is_prose(&left) ? &left : &right;
-        const struct column_side *other = is_prose(&left) ? &right : &left;
-        const bool is_wide = other->x1 - other->x0 > 0.6f * (prose->x1 - prose->x0);
-        return !is_locked ? fewer >= 2 && (!is_drawn_by_rows || is_wide)
-                          : !is_drawn_by_rows && is_wide && (r.shared > 1 || prose->lines > 5);
     }
     if (r.shared == left.lines && left.with_digits == 0 && 2 * right.with_digits > right.lines) {
         return false; /* They are labels and their values. */
@@ -219,10 +205,11 @@ static bool are_columns(const struct pdf_row *rows, size_t len, struct pdf_colum
 
 /* --- runs of rows beside a gutter ------------------------------------------------------------- */
 
+/* A line of a block may reach into the gutter. */
 static bool leaves_blank(const struct pdf_row *row, float x0, float x1)
 {
     for (size_t i = 0; i < row->len && row->pieces[i].x0 < x1; i++) {
-        if (row->pieces[i].x1 > x0) {
+        if (row->pieces[i].x1 > (row->pieces[i].block > 0 || row->pieces[i].is_stacked ? x1 : x0)) {
             return false;
         }
     }
@@ -307,7 +294,7 @@ bool pdf_columns__find(const struct pdf_row *rows, size_t len, const struct pdf_
     for (const struct pdf_row *row = rows; row < rows + len; row++) {
         for (const struct pdf_piece *p = row->pieces; p < row->pieces + row->len; p++) {
             edges_len = add_edge(edges, edges_len, p->x0, p);
-            if (p->is_right_to_left || p->text.len >= 2 * PROSE_BYTES) {
+            if (p->is_right_to_left || p->text.len >= 2 * PDF_PROSE_BYTES) {
                 edges_len = add_edge(edges, edges_len, p->x1 + (GUTTER + 0.3f) * p->size, p);
             }
         }

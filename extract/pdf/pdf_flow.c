@@ -13,7 +13,6 @@
 #define SAME_SIZE 0.08f       /* of the size: fonts that differ less are one */
 #define NEXT_LINE 1.35f       /* usual distances between lines: a paragraph ends at more */
 #define INDENT 0.9f           /* sizes */
-#define PITCH_MAX 2.6f        /* sizes from one line to the next, with double spacing */
 #define NARROW 15.0f          /* sizes: too little for a column of prose */
 #define LINE_BOXES_MAX 1000   /* further lines of a block share one box in each column */
 #define HEADING_BYTES_MAX 250 /* in a larger font */
@@ -504,7 +503,7 @@ static bool belongs_to_block(const struct pdf_flow *f, const struct pdf_line *li
         (follows_value && is_broken && line->x0 < last->x0 + line->size)) {
         return false;
     }
-    if (f->label_len == before.len && is_narrow && distance > 0 && distance < PITCH_MAX &&
+    if (f->label_len == before.len && is_narrow && distance > 0 && distance < PDF_PITCH_MAX &&
         pdf_text__find_marker(line->text, &is_number) == 0) {
         return true; /* The value stands under its label. */
     }
@@ -603,7 +602,7 @@ void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
         return;
     }
     const bool ends_address = is_within_address(f) && line.y > f->last.y &&
-                              line.y - f->last.y < PITCH_MAX * line.size;
+                              line.y - f->last.y < PDF_PITCH_MAX * line.size;
     const bool is_bound = ends_address || is_next_term(f, &line);
     line.advance = is_bound ? f->last.advance : code_advance(f, &line);
     const bool is_attached = is_under_label(f, &line);

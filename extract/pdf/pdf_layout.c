@@ -1,5 +1,6 @@
 #include "extract/pdf/pdf_layout.h"
 
+#include "base/scope.h"
 #include "extract/letter.h"
 #include "extract/pdf/pdf_contents.h"
 #include "extract/pdf/pdf_segment.h"
@@ -158,6 +159,10 @@ static enum shoal_err read_lines(struct pdf_layout *l, const struct pdf_row *row
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
         find_right(rows, len, i, column, &block_end, &block_right);
+        if (l->is_in_block) { /* It may flow around a figure. */
+            const size_t from = i < 2 ? 0 : i - 2;
+            block_right = pdf_rows__box(rows + from, (i + 1 < len ? i + 2 : len) - from).x1;
+        }
         const bool is_like_cell = is_tabular(&rows[i], column,
                                              table_below(rows + i, len - i, next));
         for (size_t k = 0; k < rows[i].len && rc == SHOAL_OK;) {
@@ -206,10 +211,10 @@ static enum shoal_err read_sides(struct pdf_layout *l, const struct pdf_row *row
     return rc == SHOAL_OK ? read_side(l, rows, c, !c->is_right_to_left, depth + 1) : rc;
 }
 
-static enum shoal_err read_column(struct pdf_layout *l, const struct pdf_row *rows, size_t len,
-                                  unsigned depth)
+/* Reads rows without blocks. */
+static enum shoal_err read_loose(struct pdf_layout *l, const struct pdf_row *rows, size_t len,
+                                 struct pdf_box column, unsigned depth)
 {
-    const struct pdf_box column = pdf_rows__box(rows, len);
     enum shoal_err rc = SHOAL_OK;
     while (len > 0 && rc == SHOAL_OK) {
         struct pdf_table_rows found;
@@ -229,9 +234,68 @@ static enum shoal_err read_column(struct pdf_layout *l, const struct pdf_row *ro
     return rc;
 }
 
+/* Reads all lines of a block, also those that the columns have put elsewhere. */
+static enum shoal_err read_block(struct pdf_layout *l, uint32_t block)
+{
+    SCOPED(buf_release) struct buf rows = buf_make(1u << 30);
+    for (const struct pdf_row *row = l->rows; row < l->rows + l->rows_len; row++) {
+        struct pdf_row line = { .len = 0 };
+        for (struct pdf_piece *p = row->pieces; p < row->pieces + row->len; p++) {
+            if (p->block == block && !p->is_taken &&
+                (line.len == 0 || p == line.pieces + line.len)) {
+                line = line.len == 0 ? (struct pdf_row){ p, 0, p->y } : line;
+                line.len++;
+                p->is_taken = true;
+            }
+        }
+        TRY(buf_append(&rows, &line, line.len > 0 ? sizeof(line) : 0));
+    }
+    const struct pdf_row *lines = (const void *)rows.data;
+    const size_t len = rows.len / sizeof(*lines);
+    const struct pdf_box box = pdf_rows__box(lines, len);
+    if (l->flow->last.x0 > box.x1 && !pdf_flow__may_go_on(l->flow)) {
+        pdf_flow__end_block(l->flow);
+    }
+    l->is_in_block = true;
+    const enum shoal_err rc = read_lines(l, lines, len, box, NULL);
+    l->is_in_block = false;
+    return rc;
+}
+
+/* Reads each block where it begins, and the other pieces between the blocks. */
+static enum shoal_err read_column(struct pdf_layout *l, const struct pdf_row *rows, size_t len,
+                                  unsigned depth)
+{
+    const struct pdf_box column = pdf_rows__box(rows, len);
+    struct pdf_row *loose = arena_array(&l->page->arena, len + 1, sizeof(*loose));
+    size_t waiting = 0;
+    TRY_ALLOC(loose);
+    for (const struct pdf_row *row = rows; row < rows + len; row++) {
+        struct pdf_piece *room = arena_array(&l->page->arena, row->len, sizeof(*room));
+        TRY_ALLOC(room);
+        loose[waiting] = (struct pdf_row){ room, 0, row->y };
+        for (const struct pdf_piece *p = row->pieces; p < row->pieces + row->len; p++) {
+            if (p->block == 0) {
+                *room++ = *p;
+                loose[waiting].len++;
+            } else if (!p->is_taken) {
+                TRY(read_loose(l, loose, waiting + (loose[waiting].len > 0), column, depth));
+                TRY(read_block(l, p->block));
+                loose[waiting = 0] = (struct pdf_row){ room, 0, row->y };
+            }
+        }
+        waiting += loose[waiting].len > 0;
+    }
+    return read_loose(l, loose, waiting, column, depth);
+}
+
 static enum shoal_err read_rows(struct pdf_layout *l, const struct pdf_row *rows, size_t len,
                                 unsigned depth)
 {
+    if (depth == 0) {
+        l->rows = rows;
+        l->rows_len = len;
+    }
     struct pdf_columns c;
     if (depth == DEPTH_MAX || !pdf_columns__find(rows, len, &l->page->rules[l->flow->turn], &c)) {
         return read_column(l, rows, len, depth);

@@ -1,8 +1,9 @@
 /* The layout of a PDF file's page: in which order its rows are read.
  *
  * Columns are read one after the other, and what stands in a column is laid out in the same way
- * again. Headers, footers, footnotes and turned text are asides: they do not break a paragraph that
- * goes on on the next page, but are written before it.
+ * again. That only orders the blocks (pdf_block.h), and never cuts one. Headers, footers, footnotes
+ * and turned text are asides: they do not break a paragraph that goes on on the next page, but are
+ * written before it.
  *
  * Private to extract/pdf. */
 #ifndef SHOAL_EXTRACT_PDF_PDF_LAYOUT_H
@@ -14,8 +15,11 @@
 
 struct pdf_layout {
     struct pdf_flow *flow;
-    struct pdf_page *page; /* the present one */
+    struct pdf_page *page;      /* the present one */
+    const struct pdf_row *rows; /* of its body or of an aside, whichever is being read */
+    size_t rows_len;
     bool is_aside;
+    bool is_in_block;
     bool has_whole_lines; /* in the present column */
     struct pdf_table_writer tables;
     struct pdf_margin_texts margins;

@@ -457,6 +457,7 @@ enum shoal_err pdf_margin__drop_line_numbers(struct pdf_row *rows, size_t *len, 
     size_t kept = 0;
     for (size_t i = 0; i < *len; i++) {
         struct pdf_row row = rows[i];
+        const uint32_t block = row.pieces->block;
         const bool is_numbered = line_number(&row) > 0;
         if (is_numbered && row.pieces->words_len == 1) {
             row.pieces++;
@@ -465,6 +466,7 @@ enum shoal_err pdf_margin__drop_line_numbers(struct pdf_row *rows, size_t *len, 
                                                   arena, row.pieces) != SHOAL_OK) {
             return SHOAL_ENOMEM;
         }
+        rows[i].pieces->block = block;
         rows[kept] = row;
         kept += row.len > 0;
     }

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "extract/ocr/scan.h"
 #include "extract/pdf/pdf_attachment.h"
+#include "extract/pdf/pdf_block.h"
 #include "extract/pdf/pdf_form.h"
 #include "extract/pdf/pdf_link.h"
 #include "extract/pdf/pdf_strike.h"
@@ -136,6 +137,13 @@ static enum shoal_err make_rows(struct pdf_page *page, unsigned turn, const stru
         }
         struct pdf_piece piece;
         rc = pdf_piece__make(words + i, end - i, &page->arena, &piece);
+        if (rc == SHOAL_OK && pieces.len > 0) {
+            struct pdf_piece *last = (struct pdf_piece *)(void *)(pieces.data + pieces.len) - 1;
+            piece.is_stacked = fabsf(piece.x0 - last->x0) < 1 &&
+                               piece.y > last->y + piece.size / 2 &&
+                               piece.y < last->y + PDF_PITCH_MAX * piece.size;
+            last->is_stacked |= piece.is_stacked;
+        }
         rc = rc == SHOAL_OK ? buf_append(&pieces, &piece, sizeof(piece)) : rc;
     }
     struct pdf_piece *kept = arena_alloc(&page->arena, pieces.len);
@@ -143,6 +151,7 @@ static enum shoal_err make_rows(struct pdf_page *page, unsigned turn, const stru
         memcpy(kept, pieces.data, pieces.len);
         rc = pdf_rows__make(kept, pieces.len / sizeof(*kept), rules, pdf_piece__joins, &page->arena,
                             &page->turns[turn]);
+        rc = rc == SHOAL_OK ? pdf_blocks__mark(&page->turns[turn], &page->arena) : rc;
     }
     buf_release(&pieces);
     return kept == NULL ? SHOAL_ENOMEM : rc;

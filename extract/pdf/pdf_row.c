@@ -231,6 +231,7 @@ static enum shoal_err tidy_row(struct pdf_row *row, const struct pdf_rules *rule
     for (size_t i = 0; i < len;) {
         size_t end = i + 1;
         while (end < len && p[end - 1].table == NULL && p[end].table == NULL &&
+               !(p[end].is_stacked && p[end - 1].text.len > 2 * PDF_MARKER_BYTES) &&
                joins(rules, &p[end - 1].words[p[end - 1].words_len - 1], p[end].words)) {
             end++;
         }

@@ -6,6 +6,11 @@
 
 #include "extract/pdf/pdf_word.h"
 
+#define PDF_MARKER_BYTES 5      /* of a bullet, or of the number of an item */
+#define PDF_MARKER_GAP 2.5f     /* sizes between that and its text */
+#define PDF_PITCH_MAX 2.6f      /* sizes from one line to the next, with double spacing */
+#define PDF_SAME_BASELINE 0.06f /* sizes */
+
 struct pdf_table;
 
 /* Words on one line with no wide gap and no rule between them, in the frame of their turn. */
@@ -15,13 +20,15 @@ struct pdf_piece {
     size_t words_len;
     float x0;
     float x1;
-    float y;       /* of the baseline */
-    float size;    /* of the font */
-    float advance; /* from letter to letter when all are equally wide, as in code; else 0 */
+    float y;         /* of the baseline */
+    float size;      /* of the font */
+    float advance;   /* from letter to letter when all are equally wide, as in code; else 0 */
+    uint32_t block;  /* see pdf_block.h; 0: none */
+    bool is_stacked; /* The piece that is drawn before or behind it begins above or below it. */
     bool is_bold;
     bool is_right_to_left;
     bool varies;                   /* In a margin: a page nearby has it with another number. */
-    bool is_taken;                 /* by a table */
+    bool is_taken;                 /* by a table, or read with its block */
     const struct pdf_table *table; /* that it stands for, at the place of its first line; or NULL */
 };
 

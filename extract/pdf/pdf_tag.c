@@ -52,14 +52,17 @@ static void read_element(struct tag_walk *w, FPDF_STRUCTELEMENT element, struct 
     const int len = FPDF_StructElement_CountChildren(element);
     *w->children += len > 0 ? (size_t)len : 0;
     for (int i = 0; i < len; i++) {
-        const struct tagged_content content = {
-            FPDF_StructElement_GetChildMarkedContentID(element, i), tag
-        };
+        struct tagged_content content = { FPDF_StructElement_GetChildMarkedContentID(element, i),
+                                          tag };
         if (content.id < 0) {
             read_element(w, FPDF_StructElement_GetChildAtIndex(element, i), tag, depth + 1);
-        } else if (tag.table > 0 && tag.row > 0 && tag.cell > 0) {
-            buf_append(&w->out->contents, &content, sizeof(content));
+            continue;
         }
+        if (tag.table == 0 || tag.row == 0 || tag.cell == 0) {
+            content.tag = (struct pdf_tag){ 0 };
+        }
+        content.tag.order = ++w->elements;
+        buf_append(&w->out->contents, &content, sizeof(content));
     }
 }
 

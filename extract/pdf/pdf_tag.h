@@ -1,4 +1,4 @@
-/* The tags of a PDF file's page, as far as they say which text is which cell of a table.
+/* The tags of a PDF file's page, as far as they give the order of its text and the cells of tables.
  *
  * Private to extract/pdf. */
 #ifndef SHOAL_EXTRACT_PDF_PDF_TAG_H
@@ -11,8 +11,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Each number counts through the page from 1. All are 0 for text outside of tables. */
+/* Each number counts through the page from 1. It is 0 where the tags say nothing. */
 struct pdf_tag {
+    uint32_t order;
     uint32_t table;
     uint32_t row;
     uint32_t cell;

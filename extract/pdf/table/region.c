@@ -125,6 +125,7 @@ static enum shoal_err add_table(struct region_finder *f, const struct pdf_table 
     piece.x1 = t->box.x1;
     piece.y = t->box.y0 + 0.8f * first->size;
     piece.advance = 0;
+    piece.block = 0;
     piece.is_taken = false;
     piece.table = t;
     const enum shoal_err rc = buf_keep(&text, f->arena, &piece.text);
@@ -145,6 +146,18 @@ static bool frames_prose(const struct region_finder *f, const struct pdf_row *ro
                  NULL;
     }
     return rules <= 2;
+}
+
+/* Tells whether a table with guessed cells is largely blocks of prose, as in a brochure. */
+static bool holds_prose(const struct region_finder *f, const struct pdf_table *t)
+{
+    const struct pdf_piece *pieces = (const void *)f->pieces.data;
+    size_t prose = 0, bytes = 0;
+    for (size_t i = 0; i < f->pieces.len / sizeof(*pieces); i++) {
+        prose += pieces[i].block > 0 ? pieces[i].text.len : 0;
+        bytes += pieces[i].text.len;
+    }
+    return !t->is_drawn && 5 * prose > 2 * bytes;
 }
 
 /* Tries the pieces of the rows that are still free, and the turned text within the region. */
@@ -175,6 +188,7 @@ static enum shoal_err try_rows(struct region_finder *f, const struct pdf_row *ro
         rc = pdf_table__make((const void *)f->pieces.data, f->pieces.len / sizeof(struct pdf_piece),
                              f->rules, evidence, f->arena, &table);
     }
+    table = table != NULL && evidence != PDF_BY_TAGS && holds_prose(f, table) ? NULL : table;
     struct pdf_piece *const *pieces = (const void *)taken.data;
     for (size_t i = 0; i < taken.len / sizeof(*pieces); i++) {
         pieces[i]->is_taken = table != NULL;
