@@ -32,6 +32,8 @@ from .errors import InvalidRequest, TimedOut, Unavailable
 
 #: The bytes of ``enum folder_lock``. The server ends when somebody holds STOP.
 USERS, SERVER, DOOR, STOP = 0, 1, 2, 5
+#: Linux has these numbers everywhere. A Python that was built for an old C library lacks the names.
+F_OFD_GETLK, F_OFD_SETLK, F_OFD_SETLKW = 36, 37, 38
 FLOCK = struct.Struct("hhqqi4x")
 RECORD_BYTES_MAX = 4096
 LOOK_S = 0.01
@@ -43,17 +45,17 @@ EXIT_AFTER = "10s"
 FOREIGN = re.compile(r"SHOALD_(CONFIG$|JOIN$|READ_ONLY_|OIDC_|TLS_)")
 
 
-def _lock(fd: int, byte: int, kind: int, command: int = fcntl.F_OFD_SETLKW) -> int:
+def _lock(fd: int, byte: int, kind: int, command: int = F_OFD_SETLKW) -> int:
     return int(FLOCK.unpack(fcntl.fcntl(fd, command, FLOCK.pack(kind, 0, byte, 1, 0)))[0])
 
 
 def _is_held(fd: int, byte: int) -> bool:
     """Whether another opening of the file has the lock."""
-    return _lock(fd, byte, fcntl.F_WRLCK, fcntl.F_OFD_GETLK) != fcntl.F_UNLCK
+    return _lock(fd, byte, fcntl.F_WRLCK, F_OFD_GETLK) != fcntl.F_UNLCK
 
 
 @contextlib.contextmanager
-def _holding(path: Path, byte: int, command: int = fcntl.F_OFD_SETLKW) -> Iterator[int]:
+def _holding(path: Path, byte: int, command: int = F_OFD_SETLKW) -> Iterator[int]:
     """The file is opened anew, since a forked process shares the locks of what it has inherited."""
     with open(path, "r+b") as file:
         _lock(file.fileno(), byte, fcntl.F_WRLCK, command)
@@ -87,7 +89,7 @@ def _leave(fd: int, path: Path) -> None:
     is_there = _is_at(fd, path)  # A server whose file has gone ends at once.
     os.close(fd)
     if is_there:
-        with contextlib.suppress(BlockingIOError), _holding(path, DOOR, fcntl.F_OFD_SETLK) as door:
+        with contextlib.suppress(BlockingIOError), _holding(path, DOOR, F_OFD_SETLK) as door:
             if not _is_held(door, USERS):
                 _stop(path)
 
