@@ -252,12 +252,12 @@ static enum shoal_err read_block(struct pdf_layout *l, uint32_t block)
     }
     const struct pdf_row *lines = (const void *)rows.data;
     const size_t len = rows.len / sizeof(*lines);
-    const struct pdf_box box = pdf_rows__box(lines, len);
-    if (l->flow->last.x0 > box.x1 && !pdf_flow__may_go_on(l->flow)) {
+    assert(len > 0);
+    if (l->flow->last.x0 > pdf_rows__box(lines, 1).x1 && !pdf_flow__may_go_on(l->flow)) {
         pdf_flow__end_block(l->flow);
     }
     l->is_in_block = true;
-    const enum shoal_err rc = read_lines(l, lines, len, box, NULL);
+    const enum shoal_err rc = read_lines(l, lines, len, pdf_rows__box(lines, len), NULL);
     l->is_in_block = false;
     return rc;
 }
