@@ -33,7 +33,8 @@ struct backend_ops {
                              const struct shoal_search *search, bool latest,
                              struct backend_terms terms, struct shoal_hits **out,
                              struct errbuf *why);
-    /* A route whose answer comes in pieces; each goes to `piece`, which may end it. */
+    /* A route whose answer comes in pieces; each goes to `piece`, which may end it. While the
+     * server is silent, `piece` gets an empty one about once a second. */
     enum shoal_err (*stream)(struct backend *b, const char *method, const char *path,
                              struct slice body, struct backend_terms terms,
                              bool (*piece)(void *arg, struct slice json), void *arg,

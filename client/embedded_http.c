@@ -87,6 +87,14 @@ static bool take_bytes(void *arg, struct slice bytes)
     return !r->stopped;
 }
 
+static bool is_wanted(void *arg, const struct http_progress *so_far)
+{
+    (void)so_far;
+    struct http_exchange *r = arg;
+    r->stopped = r->stopped || !r->piece(r->arg, SLICE_LIT(""));
+    return !r->stopped;
+}
+
 static void take_field(void *arg, struct slice name, struct slice value)
 {
     if (http_name_is(name, SESSION_FIELD)) {
@@ -186,6 +194,7 @@ static enum shoal_err perform(struct http_exchange *r, const char *url, struct e
                                           .timeout_ms = r->terms.timeout_ms,
                                           .take = take_bytes,
                                           .field = take_field,
+                                          .progress = r->piece == NULL ? NULL : is_wanted,
                                           .arg = r };
     TRY_ALLOC(r->transfer.fields);
     const enum http_outcome outcome = http_transfer_run(&r->transfer);

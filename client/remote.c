@@ -14,8 +14,8 @@
 
 #define TCP "tcp://"
 #define REPLY_ARENA_MAX (256u << 20)
-/* One wait for pieces of a stream. */
-#define NEXT_WAIT_MS 5000
+/* One wait for pieces of a stream, after which the caller can end it. */
+#define NEXT_WAIT_MS 1000
 
 struct remote {
     struct backend base;
@@ -244,6 +244,9 @@ static enum shoal_err next_pieces(struct remote *r, uint64_t id, struct backend_
     for (uint32_t i = 0; i < msg.pieces_len && !p->stopped; i++) {
         p->from++;
         p->stopped = !piece(arg, msg.pieces[i]);
+    }
+    if (msg.pieces_len == 0 && !msg.done) {
+        p->stopped = !piece(arg, SLICE_LIT(""));
     }
     p->done = msg.done;
     return SHOAL_OK;

@@ -488,6 +488,7 @@ int shoal_context(struct shoal *db, const char *collection, const struct shoal_c
 struct client_listener {
     bool (*event)(void *arg, const char *json);
     void *arg;
+    bool is_polled;
     enum shoal_err rc;
     struct errbuf *why;
 };
@@ -511,6 +512,9 @@ static enum shoal_err take_error(struct slice event, struct errbuf *why)
 static bool on_piece(void *arg, struct slice json)
 {
     struct client_listener *l = arg;
+    if (json.len == 0) {
+        return !l->is_polled || l->event(l->arg, NULL);
+    }
     l->rc = take_error(json, l->why);
     if (l->rc != SHOAL_OK) {
         return false;
@@ -525,17 +529,19 @@ static bool on_piece(void *arg, struct slice json)
     return more;
 }
 
-static int ask(struct shoal *db, const char *collection, const char *route,
-               const char *json_request, bool (*event)(void *arg, const char *json), void *arg,
-               char *why)
+int shoal_ask_with(struct shoal *db, const char *collection, const char *json_request,
+                   uint32_t flags, bool (*event)(void *arg, const char *json), void *arg, char *why)
 {
     struct errbuf err = { 0 };
+    const char *route = (flags & SHOAL_ASK_TRACE) != 0 ? "/ask?trace=true" : "/ask";
     char path[3 + HANDLE_PATH_MAX] = "/v1";
     enum shoal_err rc = read_path(db, path + 3, collection, route, &err);
     if (rc != SHOAL_OK) {
         return handle__finish(rc, &err, why);
     }
-    struct client_listener l = { .event = event, .arg = arg, .why = &err };
+    struct client_listener l = {
+        .event = event, .arg = arg, .is_polled = (flags & SHOAL_ASK_POLL) != 0, .why = &err
+    };
     rc = db->backend->ops->stream(db->backend, "POST", path, slice_from_str(json_request),
                                   handle__terms(db, db->timeout_ms), on_piece, &l, &err);
     return handle__finish(l.rc != SHOAL_OK ? l.rc : rc, &err, why);
@@ -544,11 +550,11 @@ static int ask(struct shoal *db, const char *collection, const char *route,
 int shoal_ask(struct shoal *db, const char *collection, const char *json_request,
               bool (*event)(void *arg, const char *json), void *arg, char *why)
 {
-    return ask(db, collection, "/ask", json_request, event, arg, why);
+    return shoal_ask_with(db, collection, json_request, 0, event, arg, why);
 }
 
 int shoal_ask_traced(struct shoal *db, const char *collection, const char *json_request,
                      bool (*event)(void *arg, const char *json), void *arg, char *why)
 {
-    return ask(db, collection, "/ask?trace=true", json_request, event, arg, why);
+    return shoal_ask_with(db, collection, json_request, SHOAL_ASK_TRACE, event, arg, why);
 }

@@ -260,6 +260,18 @@ int shoal_ask(struct shoal *db, const char *collection, const char *json_request
 int shoal_ask_traced(struct shoal *db, const char *collection, const char *json_request,
                      bool (*event)(void *arg, const char *json), void *arg, char *why);
 
+enum shoal_ask_flag {
+    SHOAL_ASK_TRACE = 1, /* as shoal_ask_traced */
+    /* `event` is also called with NULL, about once a second or more often, so that it can cancel an
+     * answer whose model is silent. */
+    SHOAL_ASK_POLL = 2
+};
+
+/* shoal_ask() with flags, or-ed. */
+int shoal_ask_with(struct shoal *db, const char *collection, const char *json_request,
+                   uint32_t flags, bool (*event)(void *arg, const char *json), void *arg,
+                   char *why);
+
 /* --- limits --------------------------------------------------------------------------------- */
 
 /* By unit; docs/limits.md says what each counts. */

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections import deque
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -12,60 +13,97 @@ from . import _download, _library
 from ._arrays import to_json
 from ._connection import FILE, Connection
 from ._library import Events, Why, check, lib
-from .errors import Error, InvalidRequest, NotFound, Unavailable
-from .results import Answer
+from .errors import Canceled, Error, InvalidRequest, NotFound, Unavailable
+from .results import Answer, Passages
 
 if TYPE_CHECKING:
     from typing_extensions import Self
 
-#: An event that says nothing, by which a stream that waits for a model learns that it was closed.
-WAITING = b'{"type": "waiting"}'
+TRACE, POLL = 1, 2  # enum shoal_ask_flag
+
+Event = Mapping[str, Any]
 
 
 class AnswerStream(Iterator[str]):
-    """An answer piece by piece, as it is written. ``answer`` is the whole, with its citations.
+    """An answer piece by piece, as it is written. ``sources`` and ``passages`` are there before the
+    first piece. ``answer`` is the whole, with its citations.
 
     To stop reading early is fine: ``close()`` ends the answer, and so does the end of a ``with``.
     """
 
     def __init__(
         self,
-        connection: Connection,
-        collection: str,
+        connect: Callable[[], tuple[Connection, str]],
         request: Mapping[str, Any],
         trace: bool = False,
     ) -> None:
+        """``connect`` gives the connection and the collection. It may wait, as a folder's does."""
         self._question = _question_of(request)
-        self._told: list[Mapping[str, Any]] = []
-        body = to_json(request)
-        send = lib.shoal_ask_traced if trace else lib.shoal_ask
+        self._told: list[Event] = []
+        self._pieces: deque[str] = deque()
+        self._has_ended = False
+        body, flags = to_json(request), POLL | TRACE * trace
 
-        def ask(tell: Callable[[bytes], bool]) -> None:
-            on_event = _library.OnAnswer(lambda _, event: tell(event))
-            why = Why()
+        def ask(connection: Connection, collection: str, tell: Callable[[Event], bool]) -> None:
+            def on_event(_: object, event: bytes | None) -> bool:
+                return not _library.is_canceled() if event is None else tell(json.loads(event))
+
+            callback, name, why = _library.OnAnswer(on_event), collection.encode(), Why()
             with _explained(connection, collection), connection as handle:
-                check(send(handle, collection.encode(), body, on_event, None, why), why)
+                check(lib.shoal_ask_with(handle, name, body, flags, callback, None, why), why)
 
-        def run(tell: Callable[[bytes], bool]) -> tuple[str, ...]:
+        def run(tell: Callable[[Event], bool]) -> tuple[str, ...]:
+            connection, collection = connect()
             with _download.Progress() as progress:
-                while tell(WAITING):
+                while not _library.is_canceled():
                     try:
-                        ask(tell)
+                        ask(connection, collection, tell)
                         return _notes_on_models(connection)
                     except Unavailable as error:
                         progress.wait_after(error)
             return ()
 
-        self._events: Events[bytes] = Events(run)
+        self._events: Events[Event] = Events(run)
 
-    def __next__(self) -> str:
-        while True:
-            event = json.loads(next(self._events))
-            if event["type"] == "token":
-                return str(event["text"])
+    def _take(self) -> None:
+        """Waits for one event, or for the end. After a failure each call raises it."""
+        event = next(self._events, None)
+        if event is None:
+            self._has_ended = True
+        elif event["type"] == "token":
+            self._pieces.append(str(event["text"]))
+        else:
             if "hint" in event:
                 _download.say(event["hint"])
             self._told.append(event)
+
+    def _has_piece(self) -> bool:
+        return bool(self._pieces) or self._has_ended
+
+    def _has_hits(self) -> bool:
+        return bool(self._told) or self._has_ended
+
+    def __next__(self) -> str:
+        while not self._has_piece():
+            self._take()
+        if not self._pieces:
+            raise StopIteration
+        return self._pieces.popleft()
+
+    def _hits(self, name: str) -> Passages:
+        while not self._has_hits():
+            self._take()
+        return Passages.of(self._told[0].get(name, ()) if self._told else ())
+
+    @property
+    def sources(self) -> Passages:
+        """The three best hits. It waits only for the search, and takes none of the pieces."""
+        return self._hits("sources")
+
+    @property
+    def passages(self) -> Passages:
+        """All that the search has found; a capable model may find more for the ``answer``."""
+        return self._hits("passages")
 
     @property
     def answer(self) -> Answer:
@@ -123,7 +161,7 @@ def _notes_on_models(connection: Connection) -> tuple[str, ...]:
     """Says, also on standard error, which models an answer had to do without."""
     try:
         states = connection.missing_models()
-    except InvalidRequest:  # another thread has closed it; the answer is there all the same
+    except (InvalidRequest, Canceled):  # it was closed meanwhile; the answer is there all the same
         return ()
     missing = ", ".join(f"{name} ({state})" for name, state in states.items())
     if not missing:

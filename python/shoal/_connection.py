@@ -20,7 +20,7 @@ from typing import Any
 from . import _download, _library
 from ._arrays import to_json
 from ._library import Handle, Models, Options, Why, check, interruptible, lib, text
-from .errors import Error, InvalidRequest, Unavailable
+from .errors import CANCELED, Error, InvalidRequest, Unavailable, of
 
 FILE = "file://"
 REPLACED = "its directory was deleted or moved while it was open; open it again"
@@ -237,6 +237,8 @@ class Connection:
 
     def __enter__(self) -> c_void_p:
         """For the time of one call: it is not closed meanwhile."""
+        if _library.is_canceled():
+            raise of(CANCELED, "the call was cancelled")
         if self._open.process != os.getpid():
             self._reconnect()
         with self._open.idle:

@@ -11,6 +11,7 @@ import time
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Callable
 
+from ._library import is_canceled
 from .errors import Error, Unavailable
 
 if TYPE_CHECKING:
@@ -84,12 +85,12 @@ def missing_models(status: Mapping[str, Any]) -> dict[str, str]:
 
 
 def finish(status: Callable[[], Mapping[str, Any]]) -> None:
-    """Waits until each model is there or has failed, unless Ctrl-C is ending the program."""
+    """Waits until each model is there or has failed, or until Ctrl-C or a cancellation."""
     if isinstance(sys.exc_info()[1] or getattr(sys, "last_value", None), KeyboardInterrupt):
         return
     last, changed_at = "", 0.0
     with Progress() as progress:
-        while True:
+        while not is_canceled():
             try:
                 missing = missing_models(status())
             except Error as error:

@@ -189,8 +189,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
         [Handle, c_char_p, POINTER(Id), c_size_t, c_bool, c_bool, POINTER(POINTER(Hits)), Why],
     ),
     "shoal_hits_free": (None, [POINTER(Hits)]),
-    "shoal_ask": (c_int, [Handle, c_char_p, c_char_p, OnAnswer, c_void_p, Why]),
-    "shoal_ask_traced": (c_int, [Handle, c_char_p, c_char_p, OnAnswer, c_void_p, Why]),
+    "shoal_ask_with": (c_int, [Handle, c_char_p, c_char_p, c_uint32, OnAnswer, c_void_p, Why]),
     "shoal_ingest_with": (
         c_int,
         [
@@ -278,7 +277,44 @@ def text(value: str | None) -> bytes | None:
 # --- workers ------------------------------------------------------------------------------------
 
 
+#: So many workers are kept without a job. Others end after theirs.
+IDLE_MAX = 16
 _idle: list[_Worker] = []
+
+
+class Cancellation:
+    """Tells a call on a worker that nobody waits for it any more. It extends to the calls that this
+    one starts."""
+
+    def __init__(self) -> None:
+        self._outer = _running.cancellation
+        self._is_set = False
+
+    def set(self) -> None:
+        self._is_set = True
+
+    def is_set(self) -> bool:
+        return self._is_set or (self._outer is not None and self._outer.is_set())
+
+
+class _Running(threading.local):
+    cancellation: Cancellation | None = None
+
+
+_running = _Running()
+
+
+def is_canceled() -> bool:
+    """Whether the call that this thread runs was cancelled."""
+    return _running.cancellation is not None and _running.cancellation.is_set()
+
+
+def run_under(cancellation: Cancellation, call: Callable[[], T]) -> T:
+    outer, _running.cancellation = _running.cancellation, cancellation
+    try:
+        return call()
+    finally:
+        _running.cancellation = outer
 
 
 class _Worker(threading.Thread):
@@ -293,6 +329,8 @@ class _Worker(threading.Thread):
     def run(self) -> None:
         while True:
             self.jobs.get()()
+            if len(_idle) >= IDLE_MAX:
+                return
             _idle.append(self)
 
 
@@ -309,8 +347,8 @@ class _Result:
         self.done.acquire()
 
 
-def start(call: Callable[[], Any]) -> _Result:
-    """Runs the call on a worker; ``wait`` gives its result."""
+def start(call: Callable[[], Any], then: Callable[[], None] = lambda: None) -> _Result:
+    """Runs the call on a worker; ``wait`` gives its result. ``then`` runs once that is there."""
     result = _Result()
 
     def run() -> None:
@@ -319,6 +357,7 @@ def start(call: Callable[[], Any]) -> _Result:
         except BaseException as error:  # noqa: BLE001 - raised where it is waited for
             result.error = error
         result.done.release()
+        then()
 
     try:
         worker = _idle.pop()
@@ -351,19 +390,27 @@ class Events(Iterator[T]):
 
     def __init__(self, call: Callable[[Callable[[T], bool]], Any]) -> None:
         self._told: queue.SimpleQueue[T | None] = queue.SimpleQueue()
-        self._is_canceled = False
+        self._cancellation = Cancellation()
+        #: Called on the teller's thread whenever ``is_ready`` may have become true.
+        self.wakers: list[Callable[[], None]] = []
+
+        def put(event: T | None) -> None:
+            self._told.put(event)
+            for wake in tuple(self.wakers):
+                wake()
 
         def tell(event: T) -> bool:
-            self._told.put(event)
-            return not self._is_canceled
+            put(event)
+            return not self._cancellation.is_set()
 
         def run() -> Any:
-            try:
-                return call(tell)
-            finally:
-                self._told.put(None)
+            return run_under(self._cancellation, lambda: call(tell))
 
-        self._result = start(run)
+        self._result = start(run, lambda: put(None))
+
+    def is_ready(self) -> bool:
+        """Whether ``next`` returns without a wait."""
+        return not self._told.empty()
 
     def __next__(self) -> T:
         event = self._next()
@@ -385,4 +432,4 @@ class Events(Iterator[T]):
         return wait(self._result)
 
     def cancel(self) -> None:
-        self._is_canceled = True
+        self._cancellation.set()

@@ -5,63 +5,150 @@
     db = await shoal.aio.open("./data")
     print(await db.ask("When does the harbour open?"))
 
-Each method is that of :class:`shoal.Database` or :class:`shoal.Collection`, and is awaited. Calls
-run on threads, so the event loop goes on.
+Each method is that of :class:`shoal.Database` or :class:`shoal.Collection`, and is awaited;
+``stream`` and ``points`` are read by ``async for``. Calls run on the package's own threads. A task
+that is cancelled sends no further request, and ends its answer.
 """
 
 from __future__ import annotations
 
 import asyncio
 import functools
-import os
-from collections.abc import AsyncIterator, Coroutine, Sequence
-from typing import TYPE_CHECKING, Any, Callable, TypeVar
+import itertools
+from collections.abc import AsyncIterator, Coroutine, Iterator
+from typing import TYPE_CHECKING, Any, Callable, NoReturn, TypeVar
 
 from . import database, folder
 from ._answers import AnswerStream
-from .database import Collection, Database, Question
-from .results import Answer
+from ._awaiting import on_loop, on_worker, until_ready
+from .database import PAGE, Collection, Database
+from .results import Answer, Passages
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec, Self
 
     P = ParamSpec("P")
 T = TypeVar("T")
+U = TypeVar("U")
 
 
-async def _on_thread(call: Callable[[], T]) -> T:
-    return await asyncio.get_running_loop().run_in_executor(None, call)
+# These make a method out of the synchronous one, whose parameters and description it keeps.
 
 
 def _awaited(
     method: Callable[Concatenate[Any, P], T],
 ) -> Callable[Concatenate[AsyncCollection, P], Coroutine[Any, Any, T]]:
-    async def run(self: AsyncCollection, /, *args: P.args, **more: P.kwargs) -> T:
-        return await _on_thread(lambda: method(self._of, *args, **more))
+    return _converted(method, lambda result: result)
+
+
+def _converted(
+    method: Callable[Concatenate[Any, P], T], convert: Callable[[T], U]
+) -> Callable[Concatenate[AsyncCollection, P], Coroutine[Any, Any, U]]:
+    async def run(self: AsyncCollection, /, *args: P.args, **more: P.kwargs) -> U:
+        progress = more.get("progress")
+        if callable(progress):
+            more["progress"] = on_loop(progress)
+        return convert(await on_worker(lambda: method(self._of, *args, **more)))
 
     functools.update_wrapper(run, method)
     return run
 
 
+def _immediate(
+    method: Callable[Concatenate[Any, P], T], convert: Callable[[T], U]
+) -> Callable[Concatenate[AsyncCollection, P], U]:
+    """The method must not wait."""
+
+    def run(self: AsyncCollection, /, *args: P.args, **more: P.kwargs) -> U:
+        return convert(method(self._of, *args, **more))
+
+    functools.update_wrapper(run, method)
+    return run
+
+
+def _streamed(
+    method: Callable[Concatenate[Any, P], Answer],
+) -> Callable[Concatenate[AsyncCollection, P], Coroutine[Any, Any, Answer]]:
+    """The method has the parameters of ``stream``, which waits without a thread."""
+
+    async def run(self: AsyncCollection, /, *args: Any, **more: Any) -> Answer:
+        async with self.stream(*args, **more) as stream:
+            return await stream.answer()
+
+    functools.update_wrapper(run, method)
+    return run
+
+
+def _opened(
+    function: Callable[P, T], convert: Callable[[T], U]
+) -> Callable[P, Coroutine[Any, Any, U]]:
+    async def run(*args: P.args, **more: P.kwargs) -> U:
+        return convert(await on_worker(lambda: function(*args, **more)))
+
+    functools.update_wrapper(run, function, assigned=("__name__", "__qualname__", "__doc__"))
+    return run
+
+
+async def _in_pages(items: Iterator[T]) -> AsyncIterator[T]:
+    while page := await on_worker(lambda: list(itertools.islice(items, PAGE))):
+        for item in page:
+            yield item
+
+
 class AsyncAnswerStream(AsyncIterator[str]):
-    """An answer piece by piece: ``async for text in db.stream("..."): ...``"""
+    """An answer piece by piece: ``async for text in db.stream("..."): ...``
+
+    The answer is ended by ``close()``, by the end of an ``async with``, and by the cancellation of
+    a task that waits for it.
+    """
 
     def __init__(self, of: AnswerStream) -> None:
         self._of = of
 
+    async def _take_until(self, is_there: Callable[[], bool]) -> None:
+        try:
+            while not is_there():
+                await until_ready(self._of._events)
+                self._of._take()
+        except asyncio.CancelledError:
+            self.close()
+            raise
+
     async def __anext__(self) -> str:
-        text = await _on_thread(lambda: next(self._of, None))
+        await self._take_until(self._of._has_piece)
+        text = next(self._of, None)
         if text is None:
             raise StopAsyncIteration
         return text
 
+    async def sources(self) -> Passages:
+        """The three best hits. It waits only for the search, and takes none of the pieces."""
+        await self._take_until(self._of._has_hits)
+        return self._of.sources
+
+    async def passages(self) -> Passages:
+        """All that the search has found; a capable model may find more for the ``answer``."""
+        await self._take_until(self._of._has_hits)
+        return self._of.passages
+
     async def answer(self) -> Answer:
         """The whole, with its citations."""
-        return await _on_thread(lambda: self._of.answer)
+        await self._take_until(lambda: self._of._has_ended)
+        return self._of.answer
 
     def close(self) -> None:
         """Ends the answer."""
         self._of.close()
+
+    async def aclose(self) -> None:
+        """As ``close``, for ``contextlib.aclosing`` and web frameworks."""
+        self.close()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
 
 
 class AsyncCollection:
@@ -96,18 +183,10 @@ class AsyncCollection:
     info = _awaited(Collection.info)
     change_embedder = _awaited(Collection.change_embedder)
     embedder_status = _awaited(Collection.embedder_status)
-
-    @functools.wraps(Collection.stream)
-    def stream(self, question: Question, **more: Any) -> AsyncAnswerStream:
-        return AsyncAnswerStream(self._of.stream(question, **more))
-
-    @functools.wraps(Collection.ask)
-    async def ask(self, question: Question, **more: Any) -> Answer:
-        stream = await _on_thread(lambda: self.stream(question, **more))  # A folder may wait here.
-        try:
-            return await stream.answer()
-        finally:
-            stream.close()  # also when the task is cancelled
+    set_readers = _awaited(Collection.set_readers)
+    points = _immediate(Collection.points, _in_pages)
+    stream = _immediate(Collection.stream, AsyncAnswerStream)
+    ask = _streamed(Collection.ask)
 
 
 class AsyncDatabase(AsyncCollection):
@@ -118,7 +197,18 @@ class AsyncDatabase(AsyncCollection):
     def __getitem__(self, name: str) -> AsyncCollection:
         return AsyncCollection(self._of[name])
 
+    def __iter__(self) -> NoReturn:
+        raise TypeError("the names take a request: write `name in await db.collections()`")
+
+    def __contains__(self, name: object) -> NoReturn:
+        self.__iter__()
+
+    @property
+    def url(self) -> str:
+        return self._of.url
+
     collections = _awaited(Database.collections)
+    create = _converted(Database.create, AsyncCollection)
     drop = _awaited(Database.drop)
     erase_tenant = _awaited(Database.erase_tenant)
     snapshot = _awaited(Database.snapshot)
@@ -131,10 +221,6 @@ class AsyncDatabase(AsyncCollection):
     status = _awaited(Database.status)
     call = _awaited(Database.call)
     close = _awaited(Database.close)
-
-    @functools.wraps(Database.create)
-    async def create(self, name: str, **more: Any) -> AsyncCollection:
-        return AsyncCollection(await _on_thread(lambda: self._of.create(name, **more)))
 
     async def __aenter__(self) -> Self:
         return self
@@ -155,29 +241,5 @@ class AsyncFolder(AsyncCollection):
         await self.close()
 
 
-async def open_folder(*paths: str | os.PathLike[str], **more: Any) -> AsyncFolder:
-    """As :func:`shoal.open_folder`."""
-    return AsyncFolder(await _on_thread(lambda: folder.open_folder(*paths, **more)))
-
-
-async def open(
-    where: str | os.PathLike[str],
-    *,
-    timeout: float = 60,
-    api_key: str | None = None,
-    providers: str | Sequence[str] | None = None,
-    local_models: bool = True,
-    model: str | None = None,
-) -> AsyncDatabase:
-    """As :func:`shoal.open`."""
-    opened = await _on_thread(
-        lambda: database.open(
-            where,
-            timeout=timeout,
-            api_key=api_key,
-            providers=providers,
-            local_models=local_models,
-            model=model,
-        )
-    )
-    return AsyncDatabase(opened)
+open_folder = _opened(folder.open_folder, AsyncFolder)
+open = _opened(database.open, AsyncDatabase)

@@ -259,7 +259,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         request = _request(filter, weights, rerank_depth, limit=limit, effort=effort)
         request.update(asked, **_key(shard_key))
         request.update({"instructions": instructions} if instructions else {})
-        return AnswerStream(self._connected(), self.name, request, trace)
+        return AnswerStream(lambda: (self._connected(), self.name), request, trace)
 
     def ask(
         self,

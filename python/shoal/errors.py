@@ -37,6 +37,7 @@ class Canceled(Error):
     """The call was ended from outside."""
 
 
+CANCELED = 14
 BY_CODE: dict[int, type[Error]] = {
     2: InvalidRequest,
     6: Unavailable,
@@ -45,7 +46,7 @@ BY_CODE: dict[int, type[Error]] = {
     9: TimedOut,
     10: Unavailable,
     13: InvalidRequest,
-    14: Canceled,
+    CANCELED: Canceled,
     15: Unavailable,
     16: Denied,
     21: Denied,

@@ -41,6 +41,9 @@ static bool on_report(void *arg, struct slice json)
 {
     struct exam_watch *w = arg;
     struct json_value items;
+    if (json.len == 0) {
+        return true;
+    }
     json_free(w->last);
     w->last = NULL;
     if (json_parse(json, &w->last, NULL) == SHOAL_OK &&
