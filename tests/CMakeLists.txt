@@ -236,6 +236,7 @@ endforeach()
 shoal_client_test(grpc_like_rest grpc_like_rest e2e/clients/client_1_21.txt CONFIGURATIONS clients)
 set_property(TEST clients_grpc_like_rest APPEND PROPERTY ENVIRONMENT SHOAL_TEST_ROUNDS=10)
 shoal_client_test(grpc_clients grpc_clients requirements.txt CONFIGURATIONS clients)
+shoal_client_test(python_types python_types requirements.txt CONFIGURATIONS clients)
 shoal_client_test(js js requirements.txt CONFIGURATIONS clients)
 shoal_client_test(console screens e2e/clients/browser.txt CONFIGURATIONS clients)
 # Every run signs in, asks, opens a citation and drops files in a browser.

@@ -22,6 +22,7 @@ from .errors import (
     Error,
     InvalidRequest,
     NotFound,
+    RateLimited,
     TimedOut,
     Unavailable,
 )
@@ -41,6 +42,7 @@ from .results import (
     Points,
     Rows,
     Section,
+    Sentence,
     Snapshot,
     Snapshots,
 )
@@ -70,8 +72,10 @@ __all__ = [
     "Passages",
     "Point",
     "Points",
+    "RateLimited",
     "Rows",
     "Section",
+    "Sentence",
     "Snapshot",
     "Snapshots",
     "TimedOut",

@@ -13,6 +13,7 @@ from . import _download, _library
 from ._arrays import to_json
 from ._connection import FILE, Connection
 from ._library import Events, Why, check, lib
+from ._missed_keys import warn_if_nothing_matched
 from .errors import Canceled, Error, InvalidRequest, NotFound, Unavailable
 from .results import Answer, Passages
 
@@ -45,12 +46,19 @@ class AnswerStream(Iterator[str]):
         body, flags = to_json(request), POLL | TRACE * trace
 
         def ask(connection: Connection, collection: str, tell: Callable[[Event], bool]) -> None:
-            def on_event(_: object, event: bytes | None) -> bool:
-                return not _library.is_canceled() if event is None else tell(json.loads(event))
+            seen: dict[str, Any] = {}
+
+            def on_event(_: object, text: bytes | None) -> bool:
+                if text is None:
+                    return not _library.is_canceled()
+                event = json.loads(text.decode(errors="replace"))
+                seen.update(event)
+                return tell(event)
 
             callback, name, why = _library.OnAnswer(on_event), collection.encode(), Why()
             with _explained(connection, collection), connection as handle:
                 check(lib.shoal_ask_with(handle, name, body, flags, callback, None, why), why)
+            warn_if_nothing_matched(connection, collection, request.get("filter"), seen)
 
         def run(tell: Callable[[Event], bool]) -> tuple[str, ...]:
             connection, collection = connect()

@@ -18,13 +18,14 @@ if TYPE_CHECKING:
     import numpy as np
     import pandas
     import polars
+    import pyarrow
     from numpy.typing import NDArray
 
     #: One vector: a list of numbers, or a NumPy array.
     Vector = Union[Sequence[float], NDArray[np.generic]]
     #: Several: a list of vectors, or an array with a row for each.
     Vectors = Union[Sequence[Vector], NDArray[np.generic]]
-    Frame = Union[pandas.DataFrame, polars.DataFrame]
+    Frame = Union[pandas.DataFrame, polars.DataFrame, pyarrow.Table, pyarrow.RecordBatch]
 
 
 class Matrix:
@@ -156,11 +157,14 @@ def from_frame(
     frame: Any, vector: str, id: str | None
 ) -> tuple[list[Any], list[Any] | None, list[Mapping[str, Any]]]:
     """Its vectors, ids and payloads: all other columns. What is missing in a row is left out."""
-    columns = {str(name): name for name in frame.columns}
+    is_arrow = hasattr(type(frame), "to_pylist")
+    columns = {str(name): name for name in (frame.schema.names if is_arrow else frame.columns)}
     for wanted in (vector,) if id in (None, "id") else (vector, id):
         if str(wanted) not in columns:
             raise InvalidRequest(f"the frame has no column {wanted!r}; it has {', '.join(columns)}")
-    if hasattr(frame, "to_dicts"):  # polars
+    if is_arrow:
+        rows = frame.to_pylist()
+    elif hasattr(frame, "to_dicts"):  # polars
         rows = frame.to_dicts()
     else:
         rows = frame.astype(object).where(frame.notna(), None).to_dict("records")

@@ -1,36 +1,84 @@
-"""The comparisons of the frameworks' filters as conditions of Shoal."""
+"""Short filters, and the comparisons of the frameworks' filters, as conditions of Shoal."""
 
 from __future__ import annotations
 
 import datetime
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any, Callable
+from typing import TYPE_CHECKING, Any, Callable
 
 from . import _stores
 from ._arrays import to_plain
-from .database import Collection
 from .errors import InvalidRequest
+
+if TYPE_CHECKING:
+    from .database import Collection, Filter
 
 RANGES = {">": "gt", ">=": "gte", "<": "lt", "<=": "lte"}
 OPERATORS = ("==", "!=", "in", "not in", *RANGES)
 NOTHING: dict[str, Any] = {"must_not": [{}]}
+CLAUSES = {"must", "should", "must_not", "min_should"}
+SHORT_OPERATORS = {
+    "$eq": "==",
+    "$ne": "!=",
+    "$gt": ">",
+    "$gte": ">=",
+    "$lt": "<",
+    "$lte": "<=",
+    "$in": "in",
+    "$nin": "not in",
+}
 PLAIN_NAME = re.compile(r"[A-Za-z0-9_-]+(\[\d*\])*")
 
 
-def metadata_key(field: str) -> str:
-    """The path of a field of the metadata. Dots lead into objects."""
+def payload_key(field: str) -> str:
+    """The path of a field of the payload. Dots lead into objects."""
     if '"' in field:  # it is a path already
-        return f"metadata.{field}"
-    names = (name if PLAIN_NAME.fullmatch(name) else f'"{name}"' for name in field.split("."))
-    return ".".join(["metadata", *names])
+        return field
+    return ".".join(n if PLAIN_NAME.fullmatch(n) else f'"{n}"' for n in field.split("."))
+
+
+def metadata_key(field: str) -> str:
+    """The same for a field of the metadata."""
+    return f"metadata.{payload_key(field)}"
+
+
+def for_points(given: Filter | None) -> Filter | None:
+    """A short filter names fields of the payload."""
+    return expand(None, given, payload_key)
+
+
+def for_documents(given: Filter | None) -> Filter | None:
+    """A short filter names fields of the metadata, with or without that word."""
+    return expand(None, given, lambda field: metadata_key(field.removeprefix("metadata.")))
+
+
+def expand(
+    collection: Collection | None, given: Filter | None, key_of: Callable[[str], str]
+) -> Filter | None:
+    """A filter of Shoal as it is, or a short one as Shoal's. To compare with a whole list or object
+    takes the collection, whose documents are read for it."""
+    if not given or not isinstance(given, Mapping) or CLAUSES & given.keys():
+        return given
+    conditions: list[Any] = []
+    for name, value in given.items():
+        if name in ("$and", "$or"):
+            inner = [expand(collection, part, key_of) or {} for part in value]
+            conditions.append({"must": inner} if name == "$and" else any_of(inner))
+            continue
+        has_operators = isinstance(value, Mapping) and any(str(k).startswith("$") for k in value)
+        for operator, operand in (value if has_operators else {"$eq": value}).items():
+            if name.startswith("$") or operator not in SHORT_OPERATORS:
+                raise InvalidRequest(f"filters have no {name if name[0] == '$' else operator!r}")
+            conditions.append(compare(collection, key_of(name), SHORT_OPERATORS[operator], operand))
+    return {"must": conditions}
 
 
 def any_of(conditions: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     return {"should": list(conditions)} if conditions else NOTHING  # an empty clause matches all
 
 
-def compare(collection: Collection, key: str, operator: str, value: Any) -> dict[str, Any]:
+def compare(collection: Collection | None, key: str, operator: str, value: Any) -> dict[str, Any]:
     """A field that is a list is compared by each of its elements, as everywhere in Shoal."""
     plain = to_plain(value)
     if operator in RANGES:
@@ -43,7 +91,7 @@ def compare(collection: Collection, key: str, operator: str, value: Any) -> dict
     return {"must_not": [found]} if operator in ("!=", "not in") else found
 
 
-def _one_of(collection: Collection, key: str, given: list[Any]) -> dict[str, Any]:
+def _one_of(collection: Collection | None, key: str, given: list[Any]) -> dict[str, Any]:
     values = to_plain(given)
     texts = [v for v in values if isinstance(v, str)]
     wholes = [v for v in values if isinstance(v, (list, dict))]
@@ -55,6 +103,11 @@ def _one_of(collection: Collection, key: str, given: list[Any]) -> dict[str, Any
         if isinstance(value, datetime.datetime) and plain is not None
     ]
     if wholes:
+        if collection is None:  # So a mistyped clause is refused too.
+            raise InvalidRequest(
+                f"filter: {key.removeprefix('metadata.')} is no clause (must, should, must_not, "
+                'min_should), and a field is compared with single values or by {"$in": [..]}'
+            )
         conditions.append(where_value(collection, key, lambda found: found in wholes))
     return any_of(conditions)
 

@@ -44,7 +44,7 @@ class DocumentReading(LineSearch):
             if body["offset"] is None:
                 return
 
-    def outline(self, document: str, **scope: Any) -> Outline:
+    def outline(self, /, document: str, **scope: Any) -> Outline:
         """Lists a document's headings, definitions of code and tables.
 
         :param scope: ``filter``, ``shard_key`` and ``tenant``, here and in the next methods.
@@ -54,7 +54,7 @@ class DocumentReading(LineSearch):
         pages = self._pages("/outline", body)
         return Outline.of({**entry, **whose} for page in pages for entry in page["entries"])
 
-    def read(self, place: Place, *, format: str = "markdown", **part: Any) -> str:
+    def read(self, /, place: Place, *, format: str = "markdown", **part: Any) -> str:
         """Gives a document, or a place that ``search``, ``grep`` or ``outline`` has found.
 
         :param format: "markdown" or "text".
@@ -65,7 +65,7 @@ class DocumentReading(LineSearch):
         pages = self._pages("/read", body)
         return ("\n" if format == "markdown" else "").join(page["text"] for page in pages)
 
-    def blocks(self, place: Place, **part: Any) -> list[dict[str, Any]]:
+    def blocks(self, /, place: Place, **part: Any) -> list[dict[str, Any]]:
         """Gives what :meth:`read` does, as the blocks of the HTTP API."""
         found: list[dict[str, Any]] = []
         body = _body(place, {"max_bytes": PAGE_BYTES, **part, "format": "blocks"})
@@ -76,11 +76,11 @@ class DocumentReading(LineSearch):
             found += page["blocks"]
         return found
 
-    def tables(self, **scope: Any) -> list[dict[str, Any]]:
+    def tables(self, /, **scope: Any) -> list[dict[str, Any]]:
         """Lists the tables of the documents, with their columns, types and examples."""
         return [table for page in self._pages("/tables", scope) for table in page["tables"]]
 
-    def sql(self, query: str, *, limit: int = 100, **scope: Any) -> Rows:
+    def sql(self, /, query: str, *, limit: int = 100, **scope: Any) -> Rows:
         """Runs one ``SELECT`` over those tables. It warns if there are over ``limit`` rows."""
         found = next(self._pages("/sql", {"query": query, "limit": limit, **scope}))
         if found["truncated"]:

@@ -8,13 +8,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from . import _texts
 from ._arrays import to_document_id
-from .database import Collection, Filter
 from .errors import NotFound
 from .results import Passage
+
+if TYPE_CHECKING:
+    from .database import Collection, Filter
 
 #: The first chunk of a document has its original.
 FIRST_CHUNK = {"key": "chunk", "match": {"value": 0}}

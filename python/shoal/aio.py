@@ -189,6 +189,10 @@ class AsyncCollection:
     ask = _streamed(Collection.ask)
 
 
+def _database(of: Database) -> AsyncDatabase:
+    return AsyncDatabase(of)
+
+
 class AsyncDatabase(AsyncCollection):
     """A :class:`shoal.Database` for asyncio."""
 
@@ -207,6 +211,7 @@ class AsyncDatabase(AsyncCollection):
     def url(self) -> str:
         return self._of.url
 
+    acting_for = _immediate(Database.acting_for, _database)
     collections = _awaited(Database.collections)
     create = _converted(Database.create, AsyncCollection)
     drop = _awaited(Database.drop)

@@ -12,7 +12,7 @@ from ctypes import POINTER, byref, c_char_p, c_float
 from typing import TYPE_CHECKING, Any, Callable, Literal, Union
 from urllib.parse import quote
 
-from . import _ingest, _library, _texts
+from . import _filters, _ingest, _library, _texts
 from ._acting import ActingConnection
 from ._address import url_of
 from ._answers import AnswerStream, _explained
@@ -29,6 +29,7 @@ from ._arrays import (
 from ._connection import Connection
 from ._erasure import DocumentErasure, TenantErasure
 from ._library import Why, check, interruptible, lib, text
+from ._missed_keys import warn_if_nothing_matched
 from ._opening import connect
 from ._reading import DocumentReading
 from ._rollouts import EmbedderChanges, Rollouts
@@ -86,8 +87,14 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         connection = self._connected()
         root = "" if rest == "" or rest.startswith("/points") else "/v1"  # "": Qdrant's API
         path = f"{root}/collections/{quote(self.name, safe='')}{rest}"
+        filter = body.get("filter") if isinstance(body, dict) else None
+        if isinstance(body, dict) and filter:
+            filter = _filters.for_documents(filter) if root else _filters.for_points(filter)
+            body = {**body, "filter": filter}
         with _explained(connection, self.name):
-            return connection.call(method, path, body)
+            result = connection.call(method, path, body)
+        warn_if_nothing_matched(connection, self.name, filter, result)
+        return result
 
     # --- documents ---
 
@@ -188,7 +195,8 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
     ) -> Passages:
         """Finds passages by meaning and by words.
 
-        :param filter: conditions as in the HTTP API:
+        :param filter: fields of the metadata, as in ``{"author": "Ann", "year": {"$gte": 2020}}``,
+            or conditions as in the HTTP API:
             ``{"must": [{"key": "metadata.author", "match": {"value": "Ann"}}]}``
         :param rerank: False skips the reranker, and True waits longer for a busy one.
         :param weights: factors for "vectors", "words", "name" and "reranker"; each is 1 by default.
@@ -197,6 +205,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         body = _request(filter, weights, rerank_depth, rerank=rerank)
         body.update(text=query, **_key(shard_key))
         found: list[dict[str, Any]] = []
+        filter = body.get("filter")  # in its long form
         while True:
             body["limit"] = min(limit - len(found), PASSAGES_MAX)
             result = self._call("POST", "/search", body)
@@ -244,6 +253,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         limit: int | None = None,
         filter: Filter | None = None,
         shard_key: ShardKey | None = None,
+        model: str | None = None,
         effort: Effort | None = None,
         instructions: str | None = None,
         trace: bool = False,
@@ -256,7 +266,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
             print(text, end="")
         """
         asked = {"question" if isinstance(question, str) else "messages": question}
-        request = _request(filter, weights, rerank_depth, limit=limit, effort=effort)
+        request = _request(filter, weights, rerank_depth, limit=limit, effort=effort, model=model)
         request.update(asked, **_key(shard_key))
         request.update({"instructions": instructions} if instructions else {})
         return AnswerStream(lambda: (self._connected(), self.name), request, trace)
@@ -268,6 +278,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         limit: int | None = None,
         filter: Filter | None = None,
         shard_key: ShardKey | None = None,
+        model: str | None = None,
         effort: Effort | None = None,
         instructions: str | None = None,
         trace: bool = False,
@@ -280,6 +291,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
             ``role``, which is "user" or "assistant", and a ``content``.
         :param limit: how many passages it may stand on; by default 5, or more for a capable model.
         :param instructions: how a language model is to write.
+        :param model: a language model or an alias, instead of the default one.
         :param effort: how much work it may take; "auto" if not given.
         :param trace: whether the answer's ``trace`` lists the steps that were taken.
         :param weights: as for ``search``, and so is ``rerank_depth``.
@@ -289,6 +301,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
             limit=limit,
             filter=filter,
             shard_key=shard_key,
+            model=model,
             effort=effort,
             instructions=instructions,
             trace=trace,
@@ -391,8 +404,8 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
     def upsert_frame(
         self, frame: Frame, *, vector: str = "vector", id: str = "id"
     ) -> list[PointId]:
-        """Stores the rows of a pandas or polars data frame: a column of vectors, one of ids, and
-        all others as payload. Only a column of ids that is called ``id`` may be missing."""
+        """Stores the rows of a table of pandas, polars or Arrow: a column of vectors, one of ids,
+        and all others as payload. Only a column of ids that is called ``id`` may be missing."""
         vectors, ids, payloads = from_frame(frame, vector, id)
         return self.upsert(vectors, ids=ids, payloads=payloads)
 
@@ -423,7 +436,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
             limit=limit,
             ef=ef,
             exact=exact,
-            filter=to_json(filter) if filter else None,
+            filter=to_json(_filters.for_points(filter)) if filter else None,
             with_payload=with_payload,
             with_vector=with_vector,
             vector_name=text(using),
@@ -481,7 +494,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         *,
         filter: Filter | None = None,
     ) -> None:
-        """Deletes points by their ids, or those that match."""
+        """Deletes points by their ids, or those that match. The filter ``{}`` matches all."""
         if (ids is None) == (filter is None):
             raise InvalidRequest("either ids or a filter is needed")
         if filter is not None:
@@ -512,6 +525,10 @@ class Database(Collection, Rollouts, TenantErasure):
 
     def __repr__(self) -> str:
         return f"<Database {self.url}>"
+
+    def __iter__(self) -> Iterator[str]:
+        """The names of the collections, so that ``"notes" in db`` tells whether there is one."""
+        return iter(self.collections())
 
     def __getitem__(self, name: str) -> Collection:
         return Collection(self._connection, name)
@@ -663,6 +680,7 @@ def _request(
     filter: Filter | None, weights: Mapping[str, float] | None, depth: int | None, **given: Any
 ) -> dict[str, Any]:
     """Returns the members of a search or a question that are set."""
+    filter = _filters.for_documents(filter)
     given.update(filter=filter or None, weights=dict(weights or {}) or None, rerank_depth=depth)
     return {name: value for name, value in given.items() if value is not None}
 

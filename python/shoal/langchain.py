@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import math
 import uuid
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, Callable
 
 from langchain_core.documents import Document
@@ -25,36 +25,9 @@ from .database import Collection, Filter, open
 from .errors import InvalidRequest
 from .results import Passage
 
-CLAUSES = {"must", "should", "must_not", "min_should"}
-OPERATORS = {
-    "$eq": "==",
-    "$ne": "!=",
-    "$gt": ">",
-    "$gte": ">=",
-    "$lt": "<",
-    "$lte": "<=",
-    "$in": "in",
-    "$nin": "not in",
-}
-
 
 def _filter(collection: Collection, given: Filter | None) -> Filter | None:
-    """A filter of Shoal as it is, or one of LangChain's usual form as Shoal's."""
-    if not given or CLAUSES & given.keys():
-        return given
-    conditions: list[Any] = []
-    for name, value in given.items():
-        if name in ("$and", "$or"):
-            inner = [_filter(collection, part) or {} for part in value]
-            conditions.append({"must": inner} if name == "$and" else _filters.any_of(inner))
-            continue
-        has_operators = isinstance(value, Mapping) and any(str(k).startswith("$") for k in value)
-        for operator, operand in (value if has_operators else {"$eq": value}).items():
-            if name.startswith("$") or operator not in OPERATORS:
-                raise InvalidRequest(f"filters have no {name if name[0] == '$' else operator!r}")
-            key = _filters.metadata_key(name)
-            conditions.append(_filters.compare(collection, key, OPERATORS[operator], operand))
-    return {"must": conditions}
+    return _filters.expand(collection, given, _filters.metadata_key)
 
 
 def _cosine(a: Sequence[float], b: Sequence[float]) -> float:

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import html
+import json
 import textwrap
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, fields
-from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar, Union, overload
+import warnings
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass, field, fields
+from typing import TYPE_CHECKING, Any, Callable, TypeVar, Union
 
 if TYPE_CHECKING:
     import pandas
@@ -38,31 +40,21 @@ def _table(rows: Iterable[Mapping[str, object]]) -> str:
     return f"<table><thead><tr>{head}</tr></thead><tbody>{body}</tbody></table>"
 
 
-class Table(Sequence[T], Generic[T]):
+class Table(list[T]):
     """A list of results."""
 
     def __init__(self, items: Iterable[T] = ()) -> None:
-        self._items = list(items)
-
-    @overload
-    def __getitem__(self, index: int) -> T: ...
-    @overload
-    def __getitem__(self, index: slice) -> Sequence[T]: ...
-    def __getitem__(self, index: int | slice) -> T | Sequence[T]:
-        return self._items[index]
-
-    def __len__(self) -> int:
-        return len(self._items)
-
-    def __iter__(self) -> Iterator[T]:
-        return iter(self._items)
+        super().__init__(items)
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, Sequence) and self._items == list(other)
+        return isinstance(other, Sequence) and list(self) == list(other)
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
 
     def rows(self) -> list[dict[str, Any]]:
         """Each result as a dictionary."""
-        return [dict(vars(item)) for item in self._items]
+        return [dict(vars(item)) for item in self]
 
     def to_pandas(self) -> pandas.DataFrame:
         """A data frame with a row for each result. Needs pandas."""
@@ -77,10 +69,10 @@ class Table(Sequence[T], Generic[T]):
         return polars.DataFrame(self.rows())
 
     def __repr__(self) -> str:
-        return "\n".join(map(str, self._items)) or "nothing found"
+        return "\n".join(map(str, self)) or "nothing found"
 
     def _repr_html_(self) -> str:
-        return _table(self.rows()) if self._items else "nothing found"
+        return _table(self.rows()) if self else "nothing found"
 
 
 def _known(kind: Callable[..., T], values: Mapping[str, Any]) -> T:
@@ -237,6 +229,24 @@ class Rows(Table[tuple[Any, ...]]):
         return [{name: row[i] for i, name in enumerate(names)} for row in self]
 
 
+@dataclass(frozen=True)
+class Sentence:
+    """A sentence of an answer, as the answer check has judged it. Its fields are those of the HTTP
+    API."""
+
+    text: str
+    #: The ``number`` of the citation that supports it.
+    passage: int | None = None
+    supported: bool = False
+    support: float = 0.0
+    quote: str = ""
+    #: "supported", "calculated", "unsupported" or "contradicted".
+    mark: str | None = None
+    not_checked: bool = False
+    calculation: str | None = None
+    cells: Sequence[Mapping[str, Any]] = field(default=(), hash=False)
+
+
 @dataclass(frozen=True, repr=False)
 class Answer:
     """An answer from documents. ``print()`` shows it with its citations and sources."""
@@ -269,6 +279,12 @@ class Answer:
     nearest: Passage | None = None
     #: The three best hits, with or without an answer. The ``quote`` of each is an excerpt.
     sources: Passages = field(default_factory=lambda: Passages(()))
+    sentences: tuple[Sentence, ...] = ()
+    #: How many tokens the language model has read, and how many it has generated.
+    prompt_tokens: int = 0
+    tokens: int = 0
+    #: The total cost of the models, if they have prices.
+    cost: float | None = None
 
     @classmethod
     def of(cls, question: str, events: Iterable[Mapping[str, Any]]) -> Answer:
@@ -291,7 +307,19 @@ class Answer:
             trace=tuple(told.get("trace", ())),
             nearest=Passages.of([told["nearest"]])[0] if "nearest" in told else None,
             sources=Passages.of(told.get("sources", ())),
+            sentences=tuple(_known(Sentence, s) for s in told.get("sentences", ())),
+            prompt_tokens=told.get("timings", {}).get("prompt_tokens", 0),
+            tokens=told.get("timings", {}).get("tokens", 0),
+            cost=told.get("cost"),
         )
+
+    def to_dict(self) -> dict[str, Any]:
+        """All fields, as the dictionaries, lists and values that JSON has."""
+        return dict(json.loads(self.to_json()))
+
+    def to_json(self) -> str:
+        """All fields, as a JSON object."""
+        return json.dumps(asdict(self))
 
     def _warnings(self) -> list[str]:
         said = {"unverified": "(not verified)", "conflicting": "(the documents disagree)"}
@@ -444,13 +472,49 @@ class Points(Table[Point]):
     #: False when a shard did not answer: there may be better ones.
     is_complete: bool = True
 
-    def rows(self) -> list[dict[str, Any]]:
-        return [
-            {
-                "id": p.id,
-                "score": p.score,
-                **(p.payload or {}),
-                **({} if p.vector is None else {"vector": p.vector}),
-            }
-            for p in self
-        ]
+    def rows(self, payload_prefix: str = "") -> list[dict[str, Any]]:
+        """Each point as a dictionary.
+
+        :param payload_prefix: goes before the names of the payload's members. Without one, a member
+            called ``id`` or ``score`` takes that column, and the point's own is ``point.id`` or
+            ``point.score``; one called ``vector`` yields to the vector, as ``payload.vector``.
+        """
+        rows, moved = self._rows(payload_prefix)
+        if moved:
+            warnings.warn(
+                f"the payload has names of the point's own columns, so see {', '.join(moved)}; "
+                'payload_prefix="payload." keeps them all apart',
+                stacklevel=2,
+            )
+        return rows
+
+    def _rows(self, prefix: str) -> tuple[list[dict[str, Any]], list[str]]:
+        """Also returns the columns that had to move."""
+        payloads = [{prefix + name: v for name, v in (p.payload or {}).items()} for p in self]
+        taken = [name for name in ("id", "score") if any(name in payload for payload in payloads)]
+        moved = dict.fromkeys(f"point.{name}" for name in taken)
+        rows = []
+        for p, payload in zip(self, payloads):
+            row = {"id": p.id, "score": p.score, **payload}
+            row.update({f"point.{name}": getattr(p, name) for name in taken})
+            if p.vector is not None:
+                if "vector" in payload:
+                    row["payload.vector"], moved["payload.vector"] = payload["vector"], None
+                row["vector"] = p.vector
+            rows.append(row)
+        return rows, list(moved)
+
+    def to_pandas(self, payload_prefix: str = "") -> pandas.DataFrame:
+        """A data frame of the :meth:`rows`. Needs pandas."""
+        import pandas
+
+        return pandas.DataFrame(self.rows(payload_prefix))
+
+    def to_polars(self, payload_prefix: str = "") -> polars.DataFrame:
+        """The same for polars."""
+        import polars
+
+        return polars.DataFrame(self.rows(payload_prefix))
+
+    def _repr_html_(self) -> str:
+        return _table(self._rows("")[0]) if self else "nothing found"
