@@ -22,9 +22,9 @@
 #include "models/routing/model_check.h"
 #include "models/routing/model_router_private.h"
 #include "models/routing/model_router_registry.h"
-#include "models/routing/model_trail.h"
 #include "query/query.h"
 #include "server/directory/problems.h"
+#include "server/service/model_trail.h"
 #include "wire/handshake.h"
 
 #include <stdio.h>

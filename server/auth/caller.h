@@ -15,7 +15,7 @@
  *
  * A backend that acts for a user (wire/acting.h) is a tenant here, whatever its own key is.
  *
- * An operation names its right in server/service/operations.c. A caller is made once, where the
+ * An operation names its right in server/front/operations.c. A caller is made once, where the
  * request comes in, and lives in the request's arena.
  *
  * Threads: pure functions; a caller is immutable. */

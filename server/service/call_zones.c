@@ -1,8 +1,8 @@
 #include "server/service/call_zones.h"
 
 #include "models/routing/model_router.h"
-#include "models/routing/model_trail.h"
 #include "server/catalog/catalog_zones.h"
+#include "server/service/model_trail.h"
 #include "server/service/service.h"
 
 enum shoal_err call_zones_admit(struct call *call)

@@ -9,8 +9,8 @@
 #include "base/scope.h"
 #include "base/thread.h"
 #include "limit/money.h"
-#include "models/routing/model_trail.h"
 #include "server/catalog/zones_json.h"
+#include "server/service/model_trail.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/json/json.h"
-#include "tests/server/front/rest_fixture.h"
+#include "tests/rag/rest_fixture.h"
 
 #define CHAT "POST /v1/chat/completions"
 #define QUESTION "\"messages\":[{\"role\":\"user\",\"content\":\"q\"}]"

@@ -11,7 +11,7 @@
 #include "server/engine.h"
 #include "server/front/qdrant/settings.h"
 #include "sync/ingest.h"
-#include "tests/server/front/rest_fixture.h"
+#include "tests/rag/rest_fixture.h"
 #include "tests/support/dir.h"
 
 #include <sys/stat.h>

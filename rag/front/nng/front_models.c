@@ -3,9 +3,9 @@
 #include "base/json/json_members.h"
 #include "base/mem.h"
 #include "models/generate_json.h"
-#include "models/routing/model_trail.h"
 #include "models/workers/model_worker_generate.h"
 #include "query/query.h"
+#include "server/service/model_trail.h"
 #include "server/service/service.h"
 
 #include <stdio.h>

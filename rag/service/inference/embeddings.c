@@ -8,9 +8,9 @@
 #include "models/routing/alias_plan.h"
 #include "models/routing/metered.h"
 #include "models/scheduling/scheduler.h"
+#include "rag/service/default_vectors.h"
 #include "rag/service/inference/chat_relay.h"
 #include "server/catalog/refusals.h"
-#include "server/service/default_vectors.h"
 #include "server/service/request.h"
 #include "wire/frame.h"
 

@@ -2,10 +2,10 @@
  * points/recommend/groups. */
 #include "query/groups.h"
 #include "base/scope.h"
+#include "rag/service/default_vectors.h"
 #include "server/collection/strict_hold.h"
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/points.h"
-#include "server/service/default_vectors.h"
 
 static enum shoal_err answer(struct rest_call *call, const struct collection *c,
                              const struct rest_groups *g)

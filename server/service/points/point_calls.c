@@ -1,7 +1,7 @@
 #include "server/service/points/point_calls.h"
 
 #include "base/scope.h"
-#include "server/service/default_vectors.h"
+#include "rag/service/default_vectors.h"
 #include "server/service/points/points.h"
 #include "server/service/points/shown_readers.h"
 

@@ -2,8 +2,8 @@
 
 #include "base/scope.h"
 #include "query/readers.h"
+#include "rag/service/default_vectors.h"
 #include "server/auth/ticket.h"
-#include "server/service/default_vectors.h"
 #include "shard/filter/filter.h"
 
 /* Payloads had a member of this name before it meant anything, so any value is stored. */

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/json/json.h"
-#include "tests/server/front/rest_fixture.h"
+#include "tests/rag/rest_fixture.h"
 
 /* The lists of expected parts hold long strings, which are joined from several literals. */
 /* NOLINTBEGIN(bugprone-suspicious-missing-comma) */

@@ -9,7 +9,7 @@
 #include "base/flows.h"
 #include "base/hash.h"
 #include "server/catalog/catalog_command.h"
-#include "tests/server/front/rest_fixture.h"
+#include "tests/rag/rest_fixture.h"
 
 #define FULL "full-key"
 #define READS "reading-key"

@@ -1,4 +1,4 @@
-#include "server/service/default_vectors.h"
+#include "rag/service/default_vectors.h"
 
 #include "base/json/json_members.h"
 #include "base/scope.h"

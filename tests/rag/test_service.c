@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "tests/server/front/rest_fixture.h"
+#include "tests/rag/rest_fixture.h"
 
 #define HOUR_NS (3600 * UINT64_C(1000000000))
 

@@ -2,8 +2,8 @@
  * counts from the attempt on, since a call that fails may still have arrived.
  *
  * Threads: any, for the threads of a batch share their request's trail. */
-#ifndef SHOAL_MODELS_ROUTING_MODEL_TRAIL_H
-#define SHOAL_MODELS_ROUTING_MODEL_TRAIL_H
+#ifndef SHOAL_SERVER_SERVICE_MODEL_TRAIL_H
+#define SHOAL_SERVER_SERVICE_MODEL_TRAIL_H
 
 #include "base/json/json.h"
 #include "base/zone.h"

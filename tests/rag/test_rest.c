@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/rand.h"
-#include "tests/server/front/rest_fixture.h"
+#include "tests/rag/rest_fixture.h"
 #include "wire/streams.h"
 
 static int setup(void **state)

@@ -1,7 +1,7 @@
 /* The HTTP API over a gateway without data, with a generator that answers by script, both as a real
  * HTTP server and as calls of the wire. cmocka.h and what it needs come before this. */
-#ifndef SHOAL_TESTS_SERVER_FRONT_REST_FIXTURE_H
-#define SHOAL_TESTS_SERVER_FRONT_REST_FIXTURE_H
+#ifndef SHOAL_TESTS_RAG_REST_FIXTURE_H
+#define SHOAL_TESTS_RAG_REST_FIXTURE_H
 
 #include "base/mem.h"
 #include "base/rand.h"

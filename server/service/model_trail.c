@@ -1,6 +1,6 @@
 /* A thread takes a place in the list by counting, fills it, and then marks it as set. Two threads
  * may add the same place at once, so printing skips repeats. */
-#include "models/routing/model_trail.h"
+#include "server/service/model_trail.h"
 
 #include "base/json/json_literal.h"
 

@@ -11,8 +11,8 @@
  * cannot be compared. SHOAL_EUNAVAILABLE: the deadline has come before all passages were embedded.
  *
  * Threads: that of the call. They may block. */
-#ifndef SHOAL_SERVER_SERVICE_DEFAULT_VECTORS_H
-#define SHOAL_SERVER_SERVICE_DEFAULT_VECTORS_H
+#ifndef SHOAL_RAG_SERVICE_DEFAULT_VECTORS_H
+#define SHOAL_RAG_SERVICE_DEFAULT_VECTORS_H
 
 #include "query/plan/plan.h"
 #include "server/service/call.h"
