@@ -5,11 +5,11 @@
  * What needs a model starts a generator in a process of its own (embedded_models.h).
  *
  * Parts, each standing on those before it; they go the other way round:
- *     metrics, transport, peers, generators    what the engine is given
+ *     metrics, transport, peers, models        what the engine is given
  *     engine                                   log, catalog, shards, gateway
  *     backups                                  of its snapshots
  *     service, rest                            the operations, and their routes
- *     models                                   the generator's process, when it is needed */
+ *     generator                                its process, when it is needed */
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
@@ -18,13 +18,10 @@
 #include "client/backend.h"
 #include "client/embedded_models.h"
 #include "client/hits.h"
-#include "models/routing/model_router.h"
-#include "rag/service/documents/source_reads.h"
 #include "server/background/health.h"
 #include "server/backup/backups.h"
 #include "server/engine.h"
 #include "server/front/http/rest.h"
-#include "server/front/http/routes.h"
 #include "server/service/points/points.h"
 #include "wire/transport.h"
 
@@ -45,7 +42,6 @@ struct embedded {
     struct metrics *metrics;
     struct transport *transport;
     struct peers *peers;
-    struct model_router *model_router;
     struct engine *engine;
     struct backups *backups;
     struct service *service;
@@ -194,9 +190,7 @@ static enum shoal_err embedded_search(struct backend *b, const char *collection,
 static void embedded_close(struct backend *b)
 {
     struct embedded *e = (struct embedded *)b;
-    if (e->model_router != NULL) {
-        model_router_stop(e->model_router);
-    }
+    embedded_models_stop(e->models);
     if (e->backups != NULL) {
         backups_stop(e->backups);
     }
@@ -207,12 +201,12 @@ static void embedded_close(struct backend *b)
         service_stop(e->service);
     }
     health_stop(e->service);
-    embedded_models_free(e->models);
+    embedded_models_end_generator(e->models);
     rest_free(e->rest);
+    embedded_models_free(e->models);
     service_free(e->service);
     backups_free(e->backups);
     engine_close(e->engine);
-    model_router_free(e->model_router);
     peers_free(e->peers);
     if (e->transport != NULL) {
         transport_free(e->transport);
@@ -236,15 +230,14 @@ static enum shoal_err open_engine(struct embedded *e, const char *dir, struct er
     TRY(metrics_new(&e->metrics));
     TRY(transport_nng_new(0, e->clock, &e->transport, why));
     TRY(peers_new(e->transport, &e->peers));
-    TRY(model_router_new(e->peers, e->clock, &e->model_router));
-    model_router_set_metrics(e->model_router, e->metrics);
+    TRY(embedded_models_new(e->peers, e->clock, e->metrics, &e->models));
     const struct engine_config config = {
         .data_dir = dir,
         .roles = ENGINE_GATEWAY | ENGINE_NODE | ENGINE_CATALOG,
         .url = "",
         .transport = e->transport,
         .peers = e->peers,
-        .model_router = e->model_router,
+        .module = e->models,
         .metrics = e->metrics,
         .clock = e->clock,
         .rand = rand_system(),
@@ -257,7 +250,6 @@ static enum shoal_err open_engine(struct embedded *e, const char *dir, struct er
                        "shared=True does that)");
     }
     TRY(rc);
-    model_router_set_directory(e->model_router, engine_directory(e->engine));
     return engine_wait_ready(e->engine, deadline_in(e, OPEN_TIMEOUT_MS), why);
 }
 
@@ -290,11 +282,10 @@ static enum shoal_err open_routes(struct embedded *e, struct errbuf *why)
         .version = SHOAL_VERSION,
         .name = engine_name(e->engine),
         .roles = "gateway,node,catalog",
-        .before_read = source_reads_prepare,
     };
     enum shoal_err rc = service_new(&config, &e->service);
     rc = rc == SHOAL_OK ? health_start(e->service, why) : rc;
-    return rc == SHOAL_OK ? rest_new(e->service, rest_route_of, &e->rest, why) : rc;
+    return rc == SHOAL_OK ? rest_new(e->service, &e->rest, why) : rc;
 }
 
 /* A library does not tell its user's terminal about every shard it opens. */
@@ -328,10 +319,9 @@ enum shoal_err backend_embedded_open(const char *dir, const struct shoal_models 
                                                    .generator = generator,
                                                    .transport = e->transport,
                                                    .engine = e->engine,
-                                                   .model_router = e->model_router,
                                                    .clock = e->clock,
                                                    .routes = rest_front_routes(e->rest) };
-    TRY_PREFIX(embedded_models_new(&config, &e->models, why), why, "file://%s", dir);
+    TRY_PREFIX(embedded_models_start(e->models, &config, why), why, "file://%s", dir);
     *out = TAKE(b);
     return SHOAL_OK;
 }

@@ -9,6 +9,7 @@
 #include "models/routing/document_embedder.h"
 #include "models/workers/models.h"
 #include "rag/calibration_file.h"
+#include "rag/process/rag_engine.h"
 #include "server/process/child.h"
 #include "server/process/options.h"
 
@@ -26,6 +27,7 @@ static const struct sibling shoald = { .name = "shoald",
                                        .variable = "SHOAL_SHOALD" };
 
 struct embedded_models {
+    struct rag_engine rag; /* It comes first, as the module's state. */
     struct embedded_models_config config;
     char dir[DISK_PATH_MAX];
     char model_option[DISK_PATH_MAX]; /* empty: none */
@@ -51,7 +53,7 @@ static enum shoal_err open_front(struct embedded_models *m, struct errbuf *why)
     TRY(streams_new(m->config.clock, rand_system(), &m->streams, why));
     TRY(front_nng_open(&config, &m->front, why));
     front_nng_serve(m->front, &(struct front_nng_parts){ .engine = m->config.engine,
-                                                         .model_router = m->config.model_router,
+                                                         .module = m,
                                                          .name = "",
                                                          .url = "",
                                                          .streams = m->streams,
@@ -81,7 +83,7 @@ static enum shoal_err start_generator(struct embedded_models *m, struct errbuf *
         return err_prefix(why, SHOAL_EINVAL, "the SHOALD_ variables keep the models from starting");
     }
     options_release(&options);
-    model_router_expect(m->config.model_router, GENERATOR_NAME);
+    model_router_expect(m->rag.parts.router, GENERATOR_NAME);
     return child_start("generator", program, argv, m->config.clock, &m->child, why);
 }
 
@@ -136,14 +138,21 @@ static enum shoal_err name_generator(struct embedded_models *m, const char *name
     return models_load(getenv("SHOALD_MODELS"), name, list, why);
 }
 
-enum shoal_err embedded_models_new(const struct embedded_models_config *config,
-                                   struct embedded_models **out, struct errbuf *why)
+enum shoal_err embedded_models_new(struct peers *peers, const struct clock *clock,
+                                   struct metrics *metrics, struct embedded_models **out)
 {
     struct embedded_models *m = *out = mem_calloc(1, sizeof(*m));
     TRY_ALLOC(m);
+    mutex_init(&m->mutex);
+    return rag_engine_open(&m->rag, peers, clock, metrics);
+}
+
+enum shoal_err embedded_models_start(struct embedded_models *m,
+                                     const struct embedded_models_config *config,
+                                     struct errbuf *why)
+{
     m->config = *config;
     (void)snprintf(m->dir, sizeof(m->dir), "%s", config->dir);
-    mutex_init(&m->mutex);
     const struct shoal_models given = config->models != NULL ? *config->models
                                                              : (struct shoal_models){ 0 };
     m->has_generator = !given.no_local_models && !is_off_by_environment();
@@ -151,13 +160,14 @@ enum shoal_err embedded_models_new(const struct embedded_models_config *config,
         TRY(name_generator(m, config->generator, why));
     }
     if (m->has_generator) {
-        model_router_on_need(config->model_router, start, m);
+        model_router_on_need(m->rag.parts.router, start, m);
     }
     TRY(calibration_load(getenv("SHOALD_MODELS"), why));
-    document_embedder_set(config->model_router, getenv("SHOALD_DOCUMENT_EMBEDDER"));
-    return provider_registry_add(
-        model_router_providers(config->model_router),
-        given.providers != NULL ? given.providers : getenv("SHOALD_PROVIDER"), why);
+    document_embedder_set(m->rag.parts.router, getenv("SHOALD_DOCUMENT_EMBEDDER"));
+    TRY(provider_registry_add(model_router_providers(m->rag.parts.router),
+                              given.providers != NULL ? given.providers : getenv("SHOALD_PROVIDER"),
+                              why));
+    return rag_engine_start(&m->rag, config->engine);
 }
 
 enum shoal_err embedded_models_backend(struct embedded_models *m, struct backend **out,
@@ -168,12 +178,27 @@ enum shoal_err embedded_models_backend(struct embedded_models *m, struct backend
     return rc;
 }
 
+void embedded_models_stop(struct embedded_models *m)
+{
+    if (m != NULL) {
+        rag_engine_stop(&m->rag);
+    }
+}
+
+void embedded_models_end_generator(struct embedded_models *m)
+{
+    if (m != NULL) {
+        stop(m);
+    }
+}
+
 void embedded_models_free(struct embedded_models *m)
 {
     if (m == NULL) {
         return;
     }
-    stop(m);
+    rag_engine_close(&m->rag);
+    stop(m); /* A job may have started it again. */
     mutex_release(&m->mutex);
     mem_free(m);
 }

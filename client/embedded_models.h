@@ -10,7 +10,6 @@
 #define SHOAL_CLIENT_EMBEDDED_MODELS_H
 
 #include "client/backend.h"
-#include "models/routing/model_router.h"
 #include "server/engine.h"
 #include "server/front/nng/front_nng.h"
 
@@ -20,24 +19,30 @@ struct embedded_models_config {
     const char *dir;       /* copied */
     const char *generator; /* for --model; copied, and may be NULL */
     const struct shoal_models
-        *models; /* It is read only by embedded_models_new, and may be NULL. */
+        *models; /* It is read only by embedded_models_start, and may be NULL. */
     /* All outlive it. */
     struct transport *transport;
     struct engine *engine;
-    struct model_router *model_router; /* is told to start it when it needs one */
     const struct front_routes *routes;
     const struct clock *clock;
 };
 
-/* Gives the router its providers. SHOAL_EINVAL: their text is wrong. */
-SHOAL_MUST_CHECK enum shoal_err embedded_models_new(const struct embedded_models_config *config,
-                                                    struct embedded_models **out,
-                                                    struct errbuf *why);
+/* *out is the engine's module (server/module.h). Free it after a failure, too. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err embedded_models_new(struct peers *peers, const struct clock *clock,
+                                                    struct metrics *metrics,
+                                                    struct embedded_models **out);
+/* Gives the router its providers, and starts the jobs. SHOAL_EINVAL: their text is wrong. */
+SHOAL_MUST_CHECK enum shoal_err embedded_models_start(struct embedded_models *m,
+                                                      const struct embedded_models_config *config,
+                                                      struct errbuf *why);
 /* The engine as a server that is reached over its socket; opened by the first call. Borrowed.
  * SHOAL_EUNAVAILABLE: the program shoald is missing. */
 SHOAL_MUST_CHECK enum shoal_err embedded_models_backend(struct embedded_models *m,
                                                         struct backend **out, struct errbuf *why);
-/* Ends the generator's process; what waited for it fails. No call is under way. NULL is fine. */
+/* These three are called in this order, and take NULL. The first ends the waits for models, and the
+ * second the generator's process. At the third no call is under way, and the engine is stopped. */
+void embedded_models_stop(struct embedded_models *m);
+void embedded_models_end_generator(struct embedded_models *m);
 void embedded_models_free(struct embedded_models *m);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "query/own.h"
+#include "rag/parts.h"
 #include "rag/payload_index.h"
 #include "server/auth/ticket.h"
 #include "server/gateway/gateway_config.h"
@@ -17,7 +18,7 @@
 
 static struct backlog *backlog_of(struct gateway *g)
 {
-    return gateway_parts(g)->backlog;
+    return rag_parts(g)->backlog;
 }
 
 /* --- writing ---------------------------------------------------------------------------------- */

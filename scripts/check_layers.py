@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Refuses an #include or a call that goes against the direction of dependencies between the rooms.
 
-    base <- index <- shard <- query <- server;  wire, limit, text stand on base;
+    the database: base <- index <- shard <- query <- server;  wire and limit stand on base
+    the RAG half, of which the database sees nothing: server <- models <- rag;  text stands on base;
     slm and extract stand on text, whose parse/ runs in the sandbox alone;
     sync (of folders) stands on extract and slm, and knows neither server nor client: both use it;
     client stands on wire, sync, slm and text, and in its embedded*.c on server as well
@@ -30,7 +31,7 @@ ALLOWED = {
     "slm": {"text", "base"},
     "extract": {"text", "base"},
     "sync": {"extract", "slm", "text", "base"},
-    "server": DATABASE | {"slm", "text", "extract", "sync", "models", "rag"},
+    "server": DATABASE,
     "models": DATABASE | {"slm", "text"},
     "rag": DATABASE | {"models", "slm", "text", "extract", "sync"},
     "client": {"wire", "extract", "sync", "slm", "text", "base"},
@@ -48,8 +49,8 @@ DIRECTORIES = {
     "models": ("", "scheduling", "workers", "providers", "routing"),
     "rag": ("source", "", "retrieve", "ingest", "tables", "compute", "question", "answer",
             "context", "ask", "source/origin", "service", "background", "service/documents",
-            "service/tools", "service/inference", "front/nng", "front/v1", "front/openai",
-            "front/ollama", "front/cohere", "front/mcp", "front", "process"),
+            "service/tools", "service/inference", "front", "front/nng", "front/v1",
+            "front/openai", "front/ollama", "front/cohere", "front/mcp", "process"),
 }
 EMBEDDED_CLIENT = {"rag", "models", "server", "extract", "query", "shard", "index", "wire", "base"}
 PARSERS = ("text/parse/", "extract/parser/worker.c", "extract/markup.", "extract/block_parts.",
@@ -102,6 +103,8 @@ def directory_in_room(room: str, name: str) -> str:
 def check_within_room(room: str, path: Path, header: str) -> str | None:
     order = DIRECTORIES[room]
     own, target = directory_in_room(room, path.as_posix()), directory_in_room(room, header)
+    if path.name.endswith("module.c"):  # A descriptor names parts of all directories.
+        return None
     if not {own, target} <= set(order):
         return f"a new directory of {room}/ needs its place in scripts/check_layers.py"
     if order.index(target) <= order.index(own):

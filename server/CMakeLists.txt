@@ -1,7 +1,14 @@
 shoal_room(server
-    DEPENDS query limit slm text extract_pool sync shard wire index http base
+    DEPENDS query limit shard wire index http base
     LINKS Shoal::microhttpd Shoal::gnutls Shoal::curl Shoal::deflate Shoal::zstd
-        Shoal::nghttp2)
+        Shoal::nghttp2
+    EXCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/no_module.c")
+
+# A program links this or rag/, for server/module.h. Only the room below names that symbol, so the
+# linker is told to look for it from the start.
+add_library(shoal_no_module STATIC no_module.c)
+target_link_libraries(shoal_no_module PRIVATE shoal_flags PUBLIC shoal_server)
+target_link_options(shoal_no_module INTERFACE -Wl,-u,server_module)
 
 # The tables of gRPC, from Qdrant's .proto files.
 set(ShoalQdrant_PROTO_DIR "" CACHE PATH "Qdrant's .proto files; empty: those of deps/qdrant.sh")
@@ -31,23 +38,3 @@ add_custom_command(OUTPUT console_files.c
     DEPENDS ${console_files} "${embed}"
     VERBATIM)
 target_sources(shoal_server PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/console_files.c")
-
-if(EXISTS "${CMAKE_CURRENT_SOURCE_DIR}/process/main_shoald.c")
-    shoal_program(shoald
-        SOURCES process/main_shoald.c
-        ROOMS server)
-    add_dependencies(shoald shoal-extract) # it stores no document without it
-    if(SHOAL_SANITIZE)
-        # A sanitizer makes the models' kernels so slow that end-to-end tests take hours. The server
-        # gets plain copies, which come before those of the room; the unit tests keep the others.
-        file(GLOB kernels "${PROJECT_SOURCE_DIR}/slm/kernel/*.c")
-        target_sources(shoald PRIVATE ${kernels})
-        target_link_libraries(shoald PRIVATE Shoal::llama)
-        set_source_files_properties(${kernels} PROPERTIES COMPILE_OPTIONS "-O2;-fno-sanitize=all")
-    endif()
-    shoal_install(shoald "${CMAKE_INSTALL_BINDIR}")
-endif()
-
-# Where an installed shoald looks for models: ../share/shoal/models beside its bin/.
-install(DIRECTORY "${SHOAL_MODELS_DIR}/" DESTINATION "${CMAKE_INSTALL_DATADIR}/shoal/models"
-    COMPONENT models OPTIONAL)

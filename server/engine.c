@@ -3,9 +3,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
-#include "models/routing/rollout_trial.h"
-#include "rag/ingest/backfill.h"
-#include "rag/tables/table_cache.h"
 #include "server/crash_mark.h"
 #include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
@@ -40,9 +37,6 @@ struct engine {
     struct eraser *eraser;
     struct gateway *gateway;
     struct snapshots *snapshots;
-    struct table_cache tables;
-    struct backfill backfill;
-    struct rollout_writer rollouts;
     char identity[IDENTITY_LEN + 1];
     bool is_new; /* the identity was made now */
     char name[CATALOG_NAME_MAX + 1];
@@ -207,18 +201,14 @@ static enum shoal_err open_gateway(struct engine *e, const struct engine_config 
         .zone = config->transport == NULL ? NULL : config->transport->zone,
         .limiter = config->limiter,
         .helpers = e->helpers,
-        .model_router = config->model_router,
-        .backlog = &e->backfill.backlog,
-        .tables = &e->tables,
-        .earlier = { config->inherits_tenants, config->titles_by_heading },
+        .module = config->module,
+        .inherits_tenants = config->inherits_tenants,
         .metrics = config->metrics,
         .clock = config->clock,
         .rand = config->rand,
         .stopping = &e->stopping,
     };
-    TRY(gateway_new(&gateway, &e->gateway));
-    TRY(backfill_start(&e->backfill, e->gateway));
-    return rollout_writer_start(&e->rollouts, e->gateway);
+    return gateway_new(&gateway, &e->gateway);
 }
 
 static enum shoal_err open_snapshots(struct engine *e, const struct engine_config *config,
@@ -289,8 +279,6 @@ enum shoal_err engine_open(const struct engine_config *config, struct engine **o
         return SHOAL_ENOMEM;
     }
     e->clock = config->clock;
-    backfill_init(&e->backfill);
-    table_cache_init(&e->tables, (size_t)TABLE_CACHE_MIB << 20, config->metrics);
     enum shoal_err rc = open_parts(e, config, why);
     if (rc != SHOAL_OK) {
         engine_close(e);
@@ -350,12 +338,8 @@ void engine_close(struct engine *e)
     }
     engine_stop(e);
     eraser_free(e->eraser);
-    backfill_join(&e->backfill);
-    job_stop(&e->rollouts.job);
     snapshots_free(e->snapshots);
     gateway_free(e->gateway);
-    backfill_release(&e->backfill);
-    table_cache_release(&e->tables);
     node_close(e->node);
     catalog_seat_close(e->seat);
     directory_close(e->directory);

@@ -36,12 +36,12 @@ struct engine_config {
     struct transport *transport;
     struct transport *breaker; /* over it, for the messages of raft; NULL: none is needed */
     struct peers *peers;
-    struct limiter *limiter;           /* NULL: no limits */
-    struct model_router *model_router; /* needed with ENGINE_GATEWAY */
+    struct limiter *limiter; /* NULL: no limits */
+    void *module;            /* as in struct gateway_config */
     struct metrics *metrics;
     const struct clock *clock;
     const struct rand_source *rand;
-    bool inherits_tenants, titles_by_heading; /* as in struct earlier_ways */
+    bool inherits_tenants; /* as in struct gateway_config */
 
     unsigned builder_threads;          /* merges at once; 0: 1 */
     struct build_budget_config budget; /* but for merges_max */

@@ -13,17 +13,17 @@ set(client "${PROJECT_SOURCE_DIR}/client")
 set(server "${PROJECT_SOURCE_DIR}/server")
 
 set(engine $<TARGET_OBJECTS:client_embedded> "${client}/embedded_no_models.c"
-    "${client}/no_ingest.c" "${server}/no_module.c")
+    "${client}/no_ingest.c")
 shoal_client_library(core_libshoal shoal $<TARGET_OBJECTS:client_network> "${client}/no_ingest.c")
-shoal_client_library(core_libshoal_embedded shoal-embedded ${engine} LINKS shoal_server shoal_http)
+shoal_client_library(core_libshoal_embedded shoal-embedded ${engine} LINKS shoal_no_module shoal_http)
 
 shoal_program(core_shoald
-    SOURCES "${server}/process/main_shoald.c" "${server}/no_module.c"
-    ROOMS server)
+    SOURCES "${server}/process/main_shoald.c"
+    ROOMS no_module)
 shoal_program(core_shoal
     SOURCES $<TARGET_OBJECTS:client_cli> $<TARGET_OBJECTS:client_common> ${engine}
         "${client}/cli/no_module.c" "${client}/cli/transfer/no_parquet.c"
-    ROOMS server http)
+    ROOMS no_module http)
 foreach(program shoald shoal)
     set_target_properties(core_${program} PROPERTIES OUTPUT_NAME ${program})
     shoal_install(core_${program} "${CMAKE_INSTALL_BINDIR}")

@@ -260,10 +260,9 @@ static enum shoal_err write_trials(void *arg, struct errbuf *why)
         return SHOAL_OK;
     }
     if (now_ns >= w->next_ns) { /* Otherwise a change of the catalog has woken the job. */
-        struct rollout_trials *trials = gateway_model_router(g)->trials;
         for (size_t i = 0; i < ROLLOUTS_MAX && directory_is_current(gateway_parts(g)->directory);
              i++) {
-            write_trial(g, trials, &trials->list[i]);
+            write_trial(g, w->trials, &w->trials->list[i]);
         }
         w->next_ns = now_ns + WRITE_EVERY_NS;
     }
@@ -271,9 +270,10 @@ static enum shoal_err write_trials(void *arg, struct errbuf *why)
     return SHOAL_OK;
 }
 
-enum shoal_err rollout_writer_start(struct rollout_writer *w, struct gateway *g)
+enum shoal_err rollout_writer_start(struct rollout_writer *w, struct gateway *g,
+                                    struct model_router *router)
 {
-    *w = (struct rollout_writer){ .gateway = g };
+    *w = (struct rollout_writer){ .gateway = g, .trials = router->trials };
     w->job = (struct job){ .name = "rollouts",
                            .run = write_trials,
                            .arg = w,

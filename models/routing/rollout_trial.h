@@ -49,9 +49,12 @@ void rollout_trial_note_answer(struct model_router *router, const struct alias_t
 struct rollout_writer {
     struct job job;
     struct gateway *gateway;
+    struct rollout_trials *trials;
     uint64_t next_ns;
 };
+struct model_router;
 /* Errors are those of job_start. */
-SHOAL_MUST_CHECK enum shoal_err rollout_writer_start(struct rollout_writer *w, struct gateway *g);
+SHOAL_MUST_CHECK enum shoal_err rollout_writer_start(struct rollout_writer *w, struct gateway *g,
+                                                     struct model_router *router);
 
 #endif

@@ -6,6 +6,7 @@
 #include "rag/ask/sources.h"
 #include "rag/calibration.h"
 #include "rag/ingest/documents.h"
+#include "rag/parts.h"
 #include "rag/retrieve/english.h"
 #include "rag/retrieve/excerpt.h"
 #include "rag/retrieve/spans.h"

@@ -6,6 +6,7 @@
 #include "base/json/json_members.h"
 #include "base/log.h"
 #include "base/scope.h"
+#include "rag/parts.h"
 #include "rag/payload_index.h"
 #include "rag/source/source_settings.h"
 #include "server/auth/internal_collection.h"
@@ -41,7 +42,7 @@ uint64_t retention_now_s(const struct call *call)
 
 uint64_t retention_keep_s(const struct call *call, enum retained_kind kind)
 {
-    const struct retention *r = call->service->config.retention;
+    const struct retention *r = rag_parts(call->gateway)->retention;
     return r == NULL ? 0 : r->keep_s[kind];
 }
 
@@ -368,7 +369,7 @@ static enum shoal_err make_room(struct call *call, enum retained_kind kind, stru
                                   ? SLICE_LIT(INTERNAL_COLLECTION)
                                   : hashed_name(INTERNAL_COLLECTION ".",
                                                 slice_from_str(call->ctx.zones->list), text);
-    const uint64_t bytes_max = call->service->config.retention->bytes_max;
+    const uint64_t bytes_max = rag_parts(call->gateway)->retention->bytes_max;
     const uint64_t blocks_max = bytes_max / BLOCK_BYTES;
     const struct filter *list = NULL;
     uint64_t blocks = blocks_of(object->bytes);

@@ -5,6 +5,7 @@
 #include "base/scope.h"
 #include "extract/extract.h"
 #include "rag/background/source_stamps.h"
+#include "rag/parts.h"
 #include "server/catalog/settings_access.h"
 
 #define ARENA_BYTES_MAX (32U << 20)
@@ -71,7 +72,7 @@ static bool may_have_rules(const struct source_job *job)
 static enum shoal_err resolve_roots(struct source_job *job, const char *name, struct errbuf *why)
 {
     const struct source_settings *s = &job->settings;
-    const char *allowed = job->to.service->config.source_roots;
+    const char *allowed = rag_parts(job->to.service->config.gateway)->source_roots;
     struct source_place *place = &job->remote.place;
     const size_t len = s->paths_len > 0 ? s->paths_len : 1;
     struct follower_root *roots = arena_array(&job->arena, len, sizeof(*roots));
@@ -173,8 +174,8 @@ bool source_job_is_valid(const struct source_job *job, const struct catalog_reco
     const struct follower_config *c = &job->config;
     struct source_place now;
     for (size_t i = 0; i < c->roots_len && !c->follows_links; i++) {
-        if (source_roots_resolve(job->to.service->config.source_roots, c->roots[i].path, NULL, &now,
-                                 NULL) != SHOAL_OK ||
+        if (source_roots_resolve(rag_parts(job->to.service->config.gateway)->source_roots,
+                                 c->roots[i].path, NULL, &now, NULL) != SHOAL_OK ||
             strcmp(now.address, c->roots[i].path) != 0) {
             return false;
         }

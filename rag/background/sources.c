@@ -8,6 +8,7 @@
 #include "base/scope.h"
 #include "rag/background/source_job.h"
 #include "rag/backlog.h"
+#include "rag/parts.h"
 #include "server/directory/record_change.h"
 #include "server/gateway/gateway_config.h"
 
@@ -68,7 +69,7 @@ static enum shoal_err expire_all(void *arg, struct errbuf *why)
 
 enum shoal_err sources_erase_vectors(struct call *call, struct slice collection)
 {
-    const struct source_registry *s = call->service->config.sources;
+    const struct source_registry *s = rag_parts(call->gateway)->sources;
     const struct disk *disk = disk_real();
     SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
     size_t len = 0;
@@ -185,7 +186,7 @@ static bool is_open(void *arg, const char *key)
 
 static void tell_backlog(struct gateway *g, struct source_registry *s)
 {
-    struct backlog *b = gateway_parts(g)->backlog;
+    struct backlog *b = rag_parts(g)->backlog;
     mutex_lock(&b->mutex);
     b->is_source_open = s != NULL ? is_open : NULL;
     b->sources = s;
@@ -321,7 +322,7 @@ static void release_entry(void *entry)
 
 enum shoal_err sources_open(struct call *call, const char *key, struct source_runner **out)
 {
-    struct source_registry *s = call->service->config.sources;
+    struct source_registry *s = rag_parts(call->gateway)->sources;
     struct source_entry *e = NULL;
     *out = NULL;
     mutex_lock(&s->mutex);
@@ -346,8 +347,8 @@ enum shoal_err sources_status(struct call *call, const struct catalog_map *m,
                               struct source_status *out)
 {
     const enum shoal_err rc = source_status_read(m, source, call_now_s(call), call->arena, out);
-    if (call->service->config.sources != NULL) {
-        (void)add_own_status(call->service->config.sources, source->name, failures_max, out);
+    if (rag_parts(call->gateway)->sources != NULL) {
+        (void)add_own_status(rag_parts(call->gateway)->sources, source->name, failures_max, out);
     }
     return out->failures.is_incomplete ? SHOAL_ENOMEM : rc;
 }
@@ -382,7 +383,7 @@ enum shoal_err sources_delete(struct call *call, const char *key)
     struct source_runner *runner = NULL;
     TRY(record_delete(call_directory(call), SOURCE_KIND, slice_from_str(key), RECORD_ANY,
                       call->ctx.deadline_ns, &call->why));
-    if (call->service->config.sources == NULL) {
+    if (rag_parts(call->gateway)->sources == NULL) {
         return SHOAL_OK;
     }
     const struct catalog_map *m = call_map(call);

@@ -7,10 +7,12 @@
 
 #include "rag/background/source_runner.h"
 
+struct source_registry;
+
 /* Replaced vectors are kept for half of `erase_within_ms`. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err sources_new(const char *data_dir, uint64_t erase_within_ms,
                                             struct source_registry **out);
-/* The service has `s` in its configuration. Errors are those of job_start. */
+/* The gateway has `s` among its parts (rag/parts.h). Errors are those of job_start. */
 SHOAL_MUST_CHECK enum shoal_err sources_start(struct source_registry *s, struct service *service,
                                               struct errbuf *why);
 /* NULL is fine in these three. The first never blocks. */

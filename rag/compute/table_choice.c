@@ -2,6 +2,7 @@
 
 #include "rag/calibration_tables.h"
 #include "rag/compute/table_types.h"
+#include "rag/parts.h"
 #include "rag/tables/sql_name.h"
 #include "server/gateway/gateway_config.h"
 #include "text/table_block.h"
@@ -303,7 +304,7 @@ enum shoal_err table_choice_ask(struct table_search *s)
 {
     const struct compute_request *r = s->request;
     s->scope = (struct table_scope){ r->collection, r->ctx, r->filter,
-                                     gateway_parts(r->gateway)->tables };
+                                     rag_parts(r->gateway)->tables };
     s->blocks = arena_array(s->arena, s->found->len, sizeof(*s->blocks));
     enum shoal_err rc = s->blocks == NULL ? SHOAL_ENOMEM : SHOAL_OK;
     for (size_t i = 0; i < s->found->len && rc == SHOAL_OK; i++) {

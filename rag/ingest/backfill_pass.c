@@ -11,6 +11,7 @@
 #include "rag/ingest/documents_embed.h"
 #include "rag/ingest/documents_reuse.h"
 #include "rag/ingest/standby.h"
+#include "rag/parts.h"
 #include "rag/retrieve/passages.h"
 #include "server/auth/ticket.h"
 #include "server/documents/payload.h"

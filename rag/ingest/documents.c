@@ -12,6 +12,7 @@
 #include "rag/ingest/documents_payload.h"
 #include "rag/ingest/documents_reuse.h"
 #include "rag/ingest/documents_store.h"
+#include "rag/parts.h"
 #include "rag/retrieve/passages.h"
 #include "rag/retrieve/word_index.h"
 #include "server/directory/directory_version.h"
@@ -139,8 +140,8 @@ static enum shoal_err put(struct gateway *g, struct document_progress *progress,
         b.sources[i + 1] = documents_reuse_source(g, request->others[i], b.ctx);
     }
     struct documents_request titled = *request;
-    titled.titles_by_heading = gateway_parts(g)->earlier.titles_by_heading;
-    rc = documents_prepare(&titled, gateway_parsers(g), b.collection, b.sources, b.ctx, &b.in,
+    titled.titles_by_heading = rag_parts(g)->titles_by_heading;
+    rc = documents_prepare(&titled, rag_parts(g)->parsers, b.collection, b.sources, b.ctx, &b.in,
                            r.why);
     if (rc != SHOAL_OK) {
         return rc;

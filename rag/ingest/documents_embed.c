@@ -6,6 +6,7 @@
 #include "rag/ingest/documents_head.h"
 #include "rag/ingest/documents_reuse.h"
 #include "rag/ingest/documents_split.h"
+#include "rag/parts.h"
 #include "text/chunk/condense.h"
 
 #include <math.h>

@@ -13,12 +13,6 @@
 
 /* --- by name -------------------------------------------------------------------------------- */
 
-enum shoal_err documents_beginnings(const struct filter *filter, struct arena *arena,
-                                    const struct filter **out)
-{
-    return filter_build(WHERE_ALL(WHERE_EQUALS(PAYLOAD_CHUNK, 0), WHERE(filter)), arena, out);
-}
-
 enum shoal_err documents_only(struct slice document, const struct filter *filter,
                               struct arena *arena, const struct filter **out)
 {

@@ -6,16 +6,12 @@
 
 #include "base/err.h"
 #include "query/query.h"
+#include "server/documents/layout.h"
 
 #include <stddef.h>
 
 /* The id without the folders that it may begin with. */
 struct slice document_file(struct slice id);
-
-/* Passages that are the first of their document and match `filter`. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err documents_beginnings(const struct filter *filter,
-                                                     struct arena *arena,
-                                                     const struct filter **out);
 
 /* Passages of this document that match `filter`. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err documents_only(struct slice document, const struct filter *filter,

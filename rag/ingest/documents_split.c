@@ -3,6 +3,7 @@
 #include "rag/ingest/documents_split.h"
 
 #include "models/routing/model_router.h"
+#include "rag/parts.h"
 #include "text/chunk/halve.h"
 
 #define COUNTED_BYTES_MAX (4u << 20) /* of one call */

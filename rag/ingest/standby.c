@@ -1,6 +1,7 @@
 #include "rag/ingest/standby.h"
 
 #include "models/routing/model_router.h"
+#include "rag/parts.h"
 #include "rag/retrieve/passages.h"
 #include "server/catalog/refusals.h"
 #include "server/collection/embedder_pair.h"

@@ -8,6 +8,7 @@
 #include "query/own_id.h"
 #include "rag/calibration.h"
 #include "rag/embed_queries.h"
+#include "rag/parts.h"
 #include "rag/retrieve/keywords.h"
 #include "rag/retrieve/ranking.h"
 #include "rag/retrieve/signals.h"
@@ -202,24 +203,6 @@ static enum shoal_err embed(struct gateway *g, const struct collection *c,
         return err_set(why, SHOAL_EINVAL,
                        "the collection's vectors have %u components, the embedder's %u", want_dim,
                        got.dim);
-    }
-    return SHOAL_OK;
-}
-
-enum shoal_err passages_space(const struct collection *c, uint32_t *space, struct errbuf *why)
-{
-    if (!schema_find(&c->schema, SLICE_LIT(""), space)) {
-        return err_set(why, SHOAL_EINVAL,
-                       "documents lie in a collection whose vector has no name; this one has "
-                       "named vectors alone");
-    }
-    const struct space *s = &c->schema.spaces[*space];
-    /* A score is taken for the cosine, and it is one: an embedder's vectors have unit length. */
-    if (s->kind != VECTOR_DENSE ||
-        (!distance_is_cosine(s->distance) && s->distance != DISTANCE_DOT)) {
-        return err_set(why, SHOAL_EINVAL,
-                       "documents lie in a collection with one vector a point and the distance "
-                       "Cosine or Dot; this one has others");
     }
     return SHOAL_OK;
 }
@@ -438,7 +421,7 @@ static enum shoal_err embed_question(struct gateway *g, struct hybrid_search *s,
     const enum shoal_err rc = embed(g, s->collection, &sooner, s->query->text,
                                     s->collection->schema.spaces[s->space].dim, &s->vector.vector,
                                     &out->truncated, why);
-    out->embed_ns = clock_mono_ns(s->ctx->clock) - start_ns;
+    out->timings.embed_ns = clock_mono_ns(s->ctx->clock) - start_ns;
     const bool is_down = rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ETIMEOUT;
     struct errbuf second = { 0 };
     if (is_down && worded->len == 0 && search_words(s, worded, &second) != SHOAL_OK) {
@@ -499,11 +482,11 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     }
     const struct query_answer *answer = s.vector.vector != NULL ? &scored : &worded;
     out->coverage = answer->coverage;
-    out->shards = answer->shards;
-    out->shards_len = answer->coverage.asked;
-    out->search_ns = answer->search_ns;
-    out->merge_ns = answer->merge_ns;
-    out->fetch_ns = answer->fetch_ns;
+    out->timings.shards = answer->shards;
+    out->timings.shards_len = answer->coverage.asked;
+    out->timings.search_ns = answer->search_ns;
+    out->timings.merge_ns = answer->merge_ns;
+    out->timings.fetch_ns = answer->fetch_ns;
     struct passage *list = arena_array(ctx->arena, scored.len + worded.len, sizeof(*list));
     size_t len = 0;
     rc = list == NULL ? SHOAL_ENOMEM : read_hits(&s, &scored, &worded, list, &len);
@@ -517,7 +500,7 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
         return rc;
     }
     rc = ranking_sort(model_router_for(gateway_model_router(g), ctx, c), ctx, q, &found, out, why);
-    out->rank_ns = clock_mono_ns(ctx->clock) - found_ns;
+    out->timings.rank_ns = clock_mono_ns(ctx->clock) - found_ns;
     return rc;
 }
 

@@ -10,7 +10,9 @@
 #include "base/json/json_type.h"
 #include "query/query.h"
 #include "rag/backlog.h"
+#include "server/documents/layout.h"
 #include "server/gateway/gateway.h"
+#include "server/service/search_timings.h"
 #include "text/fragment.h"
 #include "text/snippet.h"
 
@@ -77,9 +79,7 @@ struct passages {
     struct slice rerank_problem; /* It tells why a reranking did not finish; it may be empty. */
     struct query_coverage coverage;
     struct backlog_status backlog;
-    const struct query_shard_trace *shards;
-    size_t shards_len;
-    uint64_t embed_ns, search_ns, merge_ns, fetch_ns, rank_ns;
+    struct search_timings timings;
 };
 
 /* Tells whether the embedder has failed, so that the passages are keyword hits. */
@@ -132,9 +132,6 @@ struct passages_query {
     bool names_subject;
 };
 
-/* The space in which a collection's documents have their vectors. SHOAL_EINVAL. */
-SHOAL_MUST_CHECK enum shoal_err passages_space(const struct collection *c, uint32_t *space,
-                                               struct errbuf *why);
 /* Points that are no chunk of a document (no "text" in the payload) are left out. */
 SHOAL_MUST_CHECK enum shoal_err passages_find(struct gateway *g, const struct collection *c,
                                               const struct query_context *ctx,
@@ -163,8 +160,6 @@ struct slice passage_heading(const struct passage *p, struct slice *above);
 extern const struct json_type passage_type, passage_box_type;
 extern const struct json_type passage_citation_type; /* a passage without its text */
 extern const struct json_type passages_type;
-extern const struct json_type passages_timings_type; /* the times of a struct passages */
-extern const struct json_type passages_ms_type;      /* nanoseconds, written as milliseconds */
 
 /* Returns the title, or nothing if it is only the name of the document's file. An id without a
  * folder or an ending names no file. */

@@ -110,41 +110,6 @@ static const struct json_key citation_keys[] = {
 const struct json_type passage_citation_type = { .name = "Citation",
                                                  JSON_OBJECT_TYPE(struct passage, citation_keys) };
 
-static void write_ms(struct json_writer *w, const void *ns)
-{
-    const uint64_t us = *(const uint64_t *)ns / 1000; /* Digits below this are noise. */
-    json_put_f64(w, (double)us / 1000.0);
-}
-
-const struct json_type passages_ms_type = { .schema = "{\"type\":\"number\"}", .write = write_ms };
-
-static const struct json_key shard_keys[] = {
-    { JSON_FIELD("shard", struct query_shard_trace, shard), .description = "The shard's id." },
-    { JSON_FIELD_AS("ms", struct query_shard_trace, took_ns, passages_ms_type),
-      .description = "How long it took." },
-    { JSON_FIELD("plan", struct query_shard_trace, plan),
-      .description = "How it filtered, and which index it used." },
-};
-static const struct json_type shard_type = { JSON_OBJECT_TYPE(struct query_shard_trace,
-                                                              shard_keys) };
-
-static const struct json_key timings_keys[] = {
-    { JSON_FIELD_AS("embed_ms", struct passages, embed_ns, passages_ms_type),
-      .description = "Embedding the question." },
-    { JSON_FIELD_AS("search_ms", struct passages, search_ns, passages_ms_type),
-      .description = "Searching the shards." },
-    { JSON_FIELD_AS("merge_ms", struct passages, merge_ns, passages_ms_type),
-      .description = "Merging their hits." },
-    { JSON_FIELD_AS("fetch_ms", struct passages, fetch_ns, passages_ms_type),
-      .description = "Reading the payloads of the hits." },
-    { JSON_FIELD_AS("rank_ms", struct passages, rank_ns, passages_ms_type),
-      .description = "Ranking and reranking." },
-    { JSON_FIELD_LIST("shards", struct passages, shards, shards_len, shard_type),
-      .description = "The search in each shard." },
-};
-const struct json_type passages_timings_type = { .name = "SearchTimings",
-                                                 JSON_OBJECT_TYPE(struct passages, timings_keys) };
-
 static const struct json_key passages_keys[] = {
     { JSON_FIELD_ARRAY("passages", struct passages, list, len, passage_type),
       .description = "The passages, the best first." },
@@ -155,7 +120,7 @@ static const struct json_key passages_keys[] = {
     { JSON_FIELD("rerank_problem", struct passages, rerank_problem), .if_empty = JSON_LEFT_OUT,
       .description = "Why the reranker did not finish. The order is that of `rerank: false`." },
     { JSON_FIELD_AS("backlog", struct passages, backlog, backlog_status_type) },
-    { JSON_FIELD_BY("timings", passages_timings_type),
+    { JSON_FIELD_AS("timings", struct passages, timings, search_timings_type),
       .description = "The milliseconds of each step." },
 };
 const struct json_type passages_type = { JSON_OBJECT_TYPE(struct passages, passages_keys) };

@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "models/routing/document_embedder.h"
 #include "models/routing/model_router.h"
+#include "rag/parts.h"
 #include "rag/retrieve/english.h"
 #include "text/words.h"
 

@@ -63,19 +63,8 @@ struct slice word_index_path(struct slice document, char room[WORD_INDEX_PATH_MA
     return slice_make(room, len > 0 && room[len - 1] == ' ' ? len - 1 : len);
 }
 
-/* It names no language, since a collection may be in several. It is spelled as shards keep it. */
-#define COMMON_DEFINITION                                                                          \
-    "{\"type\":\"text\",\"tokenizer\":\"multilingual\",\"lowercase\":true,\"ascii_folding\":true," \
-    "\"scoring\":true"
-#define EARLIER_DEFINITION COMMON_DEFINITION "}"
-#define DEFINITION COMMON_DEFINITION ",\"variants\":true}"
 #define CHECK_INTERVAL_NS UINT64_C(60000000000)
 #define CHECK_SLOTS 1024
-
-struct slice word_index_shown(struct slice definition)
-{
-    return slice_is(definition, DEFINITION) ? SLICE_LIT(EARLIER_DEFINITION) : definition;
-}
 
 /* Collections that share a slot are only checked more often. */
 bool word_index_is_due(struct gateway *g, const struct collection *c)
@@ -134,12 +123,13 @@ enum shoal_err word_index_add(struct gateway *g, struct slice collection,
     const bool is_upgraded = directory_version(gateway_parts(g)->directory) >= CLUSTER_0_4;
     for (size_t i = 0; i < WORD_INDEX_FIELDS && rc == SHOAL_OK; i++) {
         const struct slice present = definition_of(&info, word_index_fields[i]);
-        if (present.len > 0 && !slice_is(present, EARLIER_DEFINITION)) {
+        if (present.len > 0 && !slice_is(present, WORD_INDEX_EARLIER_DEFINITION)) {
             continue;
         }
         if (present.len == 0 || is_upgraded) {
             rc = add_index(g, c, ctx, word_index_fields[i],
-                           is_upgraded ? DEFINITION : EARLIER_DEFINITION, why);
+                           is_upgraded ? WORD_INDEX_DEFINITION : WORD_INDEX_EARLIER_DEFINITION,
+                           why);
         }
     }
     collection_unref(c);

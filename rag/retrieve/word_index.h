@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "query/query.h"
+#include "server/documents/layout.h"
 #include "server/documents/payload.h"
 #include "server/gateway/gateway.h"
 
@@ -29,10 +30,6 @@ struct query_node word_index_query(struct slice field, struct slice text, uint32
 struct slice word_index_path(struct slice document, char room[WORD_INDEX_PATH_MAX]);
 /* Returns "notes/plan" of "notes/plan.md". */
 struct slice word_index_without_extension(struct slice id);
-
-/* Returns a definition as Qdrant's API shows it. Its clients refuse a member that they do not know,
- * so that of these indexes lacks "variants". */
-struct slice word_index_shown(struct slice definition);
 
 /* Returns true about once a minute for each collection: word_index_add() is due. Never blocks. */
 bool word_index_is_due(struct gateway *g, const struct collection *c);

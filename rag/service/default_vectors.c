@@ -103,7 +103,7 @@ static enum shoal_err find_text(const struct op *op, uint32_t point, bool *has_t
 
 /* The background makes a point's main vector from its text. A point without one keeps the given
  * vector there too, so that it can be read back; it is far from all that the embedder makes. */
-enum shoal_err default_vectors_route_op(struct call *call, struct op *op)
+static enum shoal_err route_op(struct call *call, struct op *op)
 {
     const struct collection *c = call->collection;
     struct vectors *routed = NULL;
@@ -199,7 +199,7 @@ static enum shoal_err classify_inputs(struct call *call, const struct query_node
     return *are_default && has_own ? refuse(call) : SHOAL_OK;
 }
 
-enum shoal_err default_vectors_route_query(struct call *call, struct query_node *node)
+static enum shoal_err route_query(struct call *call, struct query_node *node)
 {
     bool are_default = false;
     TRY(classify_inputs(call, node, &are_default));
@@ -209,7 +209,12 @@ enum shoal_err default_vectors_route_query(struct call *call, struct query_node 
     }
     /* The prefetches belong to the request, as their root does. */
     for (size_t i = 0; i < node->prefetch_len; i++) {
-        TRY(default_vectors_route_query(call, (struct query_node *)&node->prefetch[i]));
+        TRY(route_query(call, (struct query_node *)&node->prefetch[i]));
     }
     return SHOAL_OK;
+}
+
+enum shoal_err default_vectors_route(struct call *call, struct op *op, struct query_node *query)
+{
+    return op != NULL ? route_op(call, op) : route_query(call, query);
 }

@@ -6,11 +6,8 @@
 #define SHOAL_RAG_SOURCE_SOURCE_SETTINGS_H
 
 #include "base/json/json_type.h"
-#include "server/catalog/catalog_records.h"
+#include "server/catalog/source_records.h"
 
-#define SOURCE_KIND "source"
-/* The gateway that runs a source tells the others of it in a record of the same name. */
-#define SOURCE_STATUS_KIND "source_status"
 #define SOURCE_NAME_MAX 128
 /* Each needs one of the catalog's turns. Sources on demand do not count. */
 #define SOURCES_MAX 128
@@ -44,17 +41,5 @@ extern const struct json_type source_settings_type;
 SHOAL_MUST_CHECK enum shoal_err source_settings_parse(struct slice json, struct arena *arena,
                                                       struct source_settings *out,
                                                       struct errbuf *why);
-
-/* Returns the records of a collection, which live as long as the map. */
-struct catalog_record *const *source_records(const struct catalog_map *m, const char *collection,
-                                             size_t *len);
-/* Returns whether the collection is the index of a folder command: it has one source, on demand. */
-bool source_is_folder_index(const struct catalog_map *m, const char *collection);
-/* These read one setting without parsing the record. */
-bool source_is_on_demand(const struct catalog_record *r);
-bool source_is_mirror(const struct catalog_record *r);
-bool source_is_local(const struct catalog_record *r);
-bool source_has_rules(const struct catalog_record *r);
-struct slice source_tenant(const struct catalog_record *r); /* empty: none */
 
 #endif

@@ -2,14 +2,12 @@
 
 #include "base/patience.h"
 #include "base/scope.h"
-#include "models/providers/provider_registry.h"
-#include "models/routing/metered.h"
-#include "rag/background/sources.h"
 #include "server/auth/oidc.h"
 #include "server/background/unfinished_copy.h"
 #include "server/backup/backups_status.h"
 #include "server/catalog/replica_placement.h"
 #include "server/gateway/gateway_config.h"
+#include "server/module.h"
 #include "server/node/node_health.h"
 #include "server/service/operation_counters.h"
 
@@ -22,7 +20,6 @@
 /* A failing embedder is called again after so long: for the status, and by the monitor. */
 #define RETRY_ASKED_NS (5 * NS_PER_S)
 #define RETRY_NS (60 * NS_PER_S)
-#define RETRY_WAIT_NS (3 * NS_PER_S)
 /* A provider's last failure is listed so long, unless a call succeeds. */
 #define PROVIDER_FAILURE_NS (600 * NS_PER_S)
 
@@ -181,30 +178,6 @@ void health_note_shards(struct call *call, const char *collection, enum shoal_er
 
 /* --- outside services ------------------------------------------------------------------------- */
 
-static enum shoal_err check_sources(struct call *call, const struct catalog_map *m)
-{
-    const uint64_t began_ns = clock_mono_ns(call->ctx.clock);
-    size_t len = 0;
-    struct catalog_record *const *records = catalog_records_list(m, SOURCE_KIND, &len);
-    for (size_t i = 0; i < len && call->service->config.sources != NULL; i++) {
-        struct source_status s;
-        char collection[CATALOG_NAME_MAX + 1];
-        TRY(sources_status(call, m, records[i], 1, &s));
-        (void)slice_put(collection, sizeof(collection), 0, s.collection);
-        if (s.warning[0] != '\0') {
-            problem_report(call_directory(call), PROBLEM_RULE, collection, s.name.data, "%s",
-                           s.warning);
-        }
-        if (s.state == SOURCE_FAILING || (s.state == SOURCE_WAITING && !s.is_on_demand)) {
-            problem_report(call_directory(call), PROBLEM_SOURCE, collection, s.name.data, "%s",
-                           s.of.problem[0] != '\0' ? s.of.problem : "no gateway runs it");
-        }
-    }
-    problems_sweep(call_directory(call), PROBLEM_SOURCE, began_ns);
-    problems_sweep(call_directory(call), PROBLEM_RULE, began_ns);
-    return SHOAL_OK;
-}
-
 static enum shoal_err check_backups(struct call *call)
 {
     const uint64_t began_ns = clock_mono_ns(call->ctx.clock);
@@ -229,19 +202,11 @@ static enum shoal_err check_backups(struct call *call)
     return SHOAL_OK;
 }
 
-static void check_providers_and_issuer(struct call *call)
+static void check_issuer(struct call *call)
 {
     struct directory *d = call_directory(call);
     const uint64_t began_ns = clock_mono_ns(call->ctx.clock);
-    struct provider_status list[PROVIDERS_MAX];
     struct oidc_status issuer = { .state = OIDC_UP };
-    const size_t len = provider_registry_statuses(
-        model_router_providers(gateway_model_router(call->gateway)), list);
-    for (const struct provider_status *p = list; p < list + len; p++) {
-        if (!p->is_up && p->trouble[0] != '\0' && p->gateway[0] == '\0') {
-            problem_report(d, PROBLEM_PROVIDER, "", p->name, "%s", p->trouble);
-        }
-    }
     if (call->service->config.keys.oidc != NULL) {
         oidc_get_status(call->service->config.keys.oidc, &issuer);
     }
@@ -249,52 +214,7 @@ static void check_providers_and_issuer(struct call *call)
         problem_report(d, PROBLEM_ISSUER, "", issuer.url, "%s",
                        issuer.trouble[0] != '\0' ? issuer.trouble : "its keys are not fetched yet");
     }
-    problems_sweep(d, PROBLEM_PROVIDER, began_ns);
     problems_sweep(d, PROBLEM_ISSUER, began_ns);
-}
-
-static void retry_embedder(struct call *call, const struct query_context *ctx,
-                           const struct problem *p)
-{
-    SCOPED(collection_unref) struct collection *c = NULL;
-    struct errbuf why = { 0 };
-    struct embed_result result;
-    if (gateway_collection_if_awake(call->gateway, slice_from_str(p->collection), &c, &why) !=
-            SHOAL_OK ||
-        strcmp(c->embedder, p->subject) != 0) {
-        problem_clear(call_directory(call), p->kind, p->collection, p->subject);
-    } else {
-        const struct slice text = SLICE_LIT("health check");
-        const struct metered_texts texts = { .collection = c, .list = &text, .len = 1 };
-        if (metered_embed(gateway_model_router(call->gateway), ctx, &texts, &result, &why) !=
-            SHOAL_OK) { /* Whatever the failure, the next retry waits. */
-            problem_report(call_directory(call), p->kind, p->collection, p->subject, "%s",
-                           p->cause);
-        }
-    }
-}
-
-static enum shoal_err retry_embedders(struct call *call, uint64_t after_ns)
-{
-    struct problem_list all;
-    const uint64_t now_ns = clock_mono_ns(call->ctx.clock);
-    const struct query_context ctx = { .clock = call->ctx.clock,
-                                       .deadline_ns = now_ns + RETRY_WAIT_NS,
-                                       .arena = call->arena };
-    const enum shoal_err rc = problems_list(call_directory(call), call->arena, &all);
-    for (size_t i = 0; i < all.len && clock_mono_ns(ctx.clock) < ctx.deadline_ns; i++) {
-        const struct problem *p = &all.items[i];
-        if (p->kind == PROBLEM_EMBEDDER && p->reported_ns != 0 &&
-            p->reported_ns + after_ns < now_ns) {
-            retry_embedder(call, &ctx, p);
-        }
-    }
-    return rc;
-}
-
-enum shoal_err health_retry_embedders(struct call *call)
-{
-    return retry_embedders(call, RETRY_ASKED_NS);
 }
 
 /* --- all checks ------------------------------------------------------------------------------- */
@@ -305,7 +225,7 @@ static void expire(struct call *call, enum problem_kind kind, uint64_t age_ns)
     problems_sweep(call_directory(call), kind, now_ns > age_ns ? now_ns - age_ns : 0);
 }
 
-static enum shoal_err check_all(struct call *call, const struct catalog_map *m,
+static enum shoal_err check_all(struct call *call, const struct catalog_map *m, uint64_t retry_ns,
                                 struct cluster_view *v)
 {
     struct problem_list known;
@@ -321,16 +241,18 @@ static enum shoal_err check_all(struct call *call, const struct catalog_map *m,
     (void)snprintf(cause, sizeof(cause), "%zu %s too few replicas", shortfalls,
                    shortfalls == 1 ? "shard has" : "shards have");
     set(call, PROBLEM_UNDER_REPLICATED, "", shortfalls > 0 ? cause : "");
-    check_providers_and_issuer(call);
+    check_issuer(call);
     expire(call, PROBLEM_PROVIDER_CALL, PROVIDER_FAILURE_NS);
     expire(call, PROBLEM_REQUESTS, OPERATION_FAILURE_NS);
-    return check_sources(call, m) == SHOAL_OK ? check_backups(call) : SHOAL_ENOMEM;
+    TRY(MODULE_HOOK(check_health, call, m, retry_ns));
+    return check_backups(call);
 }
 
-enum shoal_err health_survey(struct call *call, struct cluster_view *view, struct problem_list *out)
+enum shoal_err health_survey(struct call *call, bool retries, struct cluster_view *view,
+                             struct problem_list *out)
 {
     const struct catalog_map *m = call_map(call);
-    return m != NULL && check_all(call, m, view) == SHOAL_OK
+    return m != NULL && check_all(call, m, retries ? RETRY_ASKED_NS : 0, view) == SHOAL_OK
                ? problems_list(call_directory(call), call->arena, out)
                : SHOAL_ENOMEM;
 }
@@ -344,8 +266,7 @@ static enum shoal_err monitor(void *arg, struct errbuf *why)
     struct cluster_view view;
     (void)why;
     service_begin(s, &call, NULL, &arena, UINT64_MAX);
-    TRY(check_all(&call, m, &view));
-    TRY(retry_embedders(&call, RETRY_NS));
+    TRY(check_all(&call, m, RETRY_NS, &view));
     for (size_t i = 0; i < m->collections_len; i++) {
         if (!catalog_is_pending(m->collections[i]) && unfinished_copy_check(s, m->collections[i])) {
             unfinished_copy_collect(s, m->collections[i]);
@@ -420,7 +341,7 @@ enum shoal_err health_collection_info(struct call *call, bool is_confined, uint6
     rc = problems_list(call_directory(call), call->arena, &all);
     /* Clients poll this, so a healthy collection relies on the monitor's last round. */
     if (rc == SHOAL_OK && problems_of(all, c->name).len > 0) {
-        rc = health_survey(call, &view, &all);
+        rc = health_survey(call, false, &view, &all);
     }
     if (rc == SHOAL_OK && (!is_confined || first_error(problems_of(all, c->name)) != NULL)) {
         health_apply(all, c->name, &out->sum);
@@ -433,7 +354,7 @@ enum shoal_err health_observe(struct call *call)
     struct cluster_view view;
     struct problem_list all;
     size_t counts[PROBLEM_KINDS_LEN] = { 0 };
-    if (health_survey(call, &view, &all) != SHOAL_OK) {
+    if (health_survey(call, false, &view, &all) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     cluster_view_observe(&view, call->gateway);

@@ -21,11 +21,10 @@ void health_stop(struct service *s);
 /* Records what the shards of a collection have answered. */
 void health_note_shards(struct call *call, const char *collection, enum shoal_err rc,
                         const struct query_info *info, const struct errbuf *why);
-/* Calls each failing embedder that has not been called for some seconds. */
-SHOAL_MUST_CHECK enum shoal_err health_retry_embedders(struct call *call);
-/* Runs the checks. Gives the view that they took, and the list; both live as long as the call. */
-SHOAL_MUST_CHECK enum shoal_err health_survey(struct call *call, struct cluster_view *view,
-                                              struct problem_list *out);
+/* Runs the checks. Gives the view that they took, and the list; both live as long as the call.
+ * With `retries`, a failing embedder is called first, unless that was done seconds ago. */
+SHOAL_MUST_CHECK enum shoal_err health_survey(struct call *call, bool retries,
+                                              struct cluster_view *view, struct problem_list *out);
 
 /* Returns red with an error, yellow with a warning, and otherwise green. */
 enum shard_status health_colour(struct problem_list problems);

@@ -2,10 +2,10 @@
 
 #include "base/json/json_literal.h"
 #include "base/log.h"
-#include "rag/source/source_settings.h"
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_records.h"
+#include "server/catalog/source_records.h"
 #include "server/directory/record_change.h"
 #include "server/directory/tenant_change.h"
 

@@ -17,6 +17,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define SETTINGS_EMBEDDER_MAX 127 /* bytes of its name */
+
 /* Words with the same spelling in every form. */
 extern const struct json_words settings_distances;
 extern const struct json_words settings_indexes;

@@ -10,7 +10,7 @@
 /* New collections of documents get this one in its place. */
 #define DOCUMENT_EMBEDDER "granite-embedding-97m-multilingual-r2"
 
-/* Returns whether a standby serves default vectors (rag/service/default_vectors.h). */
+/* Returns whether a standby serves default vectors (server/module.h). */
 static inline bool embedder_is_companion(struct slice active, struct slice standby)
 {
     return slice_is(active, DOCUMENT_EMBEDDER) && slice_is(standby, SMALL_EMBEDDER);

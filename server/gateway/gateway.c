@@ -2,7 +2,6 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "extract/parser/pool.h"
 #include "query/query.h"
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_command.h"
@@ -31,7 +30,6 @@
 struct gateway {
     struct gateway_config config;
     struct collection_cache collections;
-    struct parser_pool parsers;
 };
 
 enum shoal_err gateway_check_zones(struct gateway *g, const struct zone_set *zones,
@@ -448,7 +446,6 @@ enum shoal_err gateway_new(const struct gateway_config *config, struct gateway *
         return SHOAL_ENOMEM;
     }
     (*out)->config = *config;
-    parser_pool_init(&(*out)->parsers);
     collection_cache_init(&(*out)->collections, &(*out)->config);
     return SHOAL_OK;
 }
@@ -459,23 +456,12 @@ void gateway_free(struct gateway *g)
         return;
     }
     collection_cache_release(&g->collections);
-    parser_pool_release(&g->parsers);
     mem_free(g);
-}
-
-struct parser_pool *gateway_parsers(struct gateway *g)
-{
-    return &g->parsers;
 }
 
 struct limiter *gateway_limiter(struct gateway *g)
 {
     return g->config.limiter;
-}
-
-struct model_router *gateway_model_router(struct gateway *g)
-{
-    return g->config.model_router;
 }
 
 struct metrics *gateway_metrics(struct gateway *g)

@@ -1,5 +1,5 @@
 /* Gateway: what the REST and the NNG front both stand on: collections by name, admission, and the
- * way to the catalog, the nodes and the generators.
+ * way to the catalog and the nodes.
  *
  * A front turns its bytes into a call here or in query/query.h and turns the result back into
  * bytes; nothing below knows which front asked.
@@ -27,7 +27,6 @@
 #include <stdint.h>
 
 struct gateway;
-struct model_router;
 
 /* Whose budget a request counts against that brings no key which was checked. */
 #define GATEWAY_TENANT_DEFAULT SLICE_LIT("default")
@@ -128,12 +127,9 @@ SHOAL_MUST_CHECK enum shoal_err gateway_collection_info(struct gateway *g, struc
 /* --- what the fronts need beside ------------------------------------------------------------- */
 
 struct limiter *gateway_limiter(struct gateway *g); /* NULL: no limits configured */
-struct model_router *gateway_model_router(
-    struct gateway *g); /* never NULL; may know no generator */
 struct metrics *gateway_metrics(struct gateway *g);
 const struct clock *gateway_clock(struct gateway *g);
 const struct rand_source *gateway_rand(struct gateway *g);
-struct parser_pool *gateway_parsers(struct gateway *g);
 struct gateway_config;
 const struct gateway_config *gateway_parts(struct gateway *g);
 /* Returns why this process should get no requests, or NULL if it is ready. Never blocks. */

@@ -9,15 +9,7 @@
 
 #include <stdatomic.h>
 
-struct backlog;
 struct catalog_seat;
-struct table_cache;
-
-/* Behaviours of version 0.3 that an operator may choose (docs/upgrade.md). */
-struct earlier_ways {
-    bool inherits_tenants;  /* A new tenant gets what a deleted one of its name has left. */
-    bool titles_by_heading; /* A file without a title gets its first heading, and not its name. */
-};
 
 /* All outlive the gateway. */
 struct gateway_config {
@@ -28,13 +20,11 @@ struct gateway_config {
     struct peers *peers;
     const char *zone;        /* of this process; NULL: none */
     struct limiter *limiter; /* NULL: no limits */
-    struct model_router *model_router;
-    struct backlog *backlog;
-    struct table_cache *tables; /* NULL: none are kept */
+    void *module;            /* the state of server/module.h */
     struct metrics *metrics;
     const struct clock *clock;
     const struct rand_source *rand;
-    struct earlier_ways earlier;
+    bool inherits_tenants; /* A new tenant gets what a deleted one of its name has left. */
     gateway_wake_fn *wake; /* see gateway_set_waker */
     void *wake_arg;
     const atomic_bool *stopping; /* once true, shards that do not answer are not asked again */

@@ -4,7 +4,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "rag/tables/sql_sandbox.h"
 #include "server/crash_mark.h"
 #include "server/process/descriptors.h"
 #include "server/process/oidc_setup.h"
@@ -33,8 +32,6 @@
 /* How long a clean stop may take after the draining; and the erasure before it, where one runs. */
 #define STOP_SECONDS 25U
 #define ERASE_SECONDS 30U
-/* SQL queries that are running at the stop get so long to finish. */
-#define SQL_GRACE_NS UINT64_C(1000000000)
 
 static int fail(int code, enum shoal_err rc, const struct errbuf *why)
 {
@@ -227,7 +224,6 @@ static int run_server(const struct program *program)
         rc = serve(program, clock, p, &reloaded, &why);
     }
     log_info("ending", LOG_STR("name", process_name(p)));
-    sql_sandbox_stop_all(clock_mono_ns(clock) + SQL_GRACE_NS);
     process_close(p);
     options_release(&reloaded);
     log_info("ended");
@@ -258,7 +254,6 @@ int main(int argc, char **argv)
     struct options o;
     struct errbuf why = { 0 };
     mem_return_large();
-    sql_sandbox_count_memory();
     enum shoal_err rc = options_read(argc, argv, environ, &o, &why);
     if (rc == SHOAL_OK && oidc_setup_draw_secret(&o)) {
         options_release(&o);

@@ -4,11 +4,9 @@
 #include "base/mem.h"
 #include "base/pool.h"
 #include "base/thread.h"
-#include "models/worker_facts.h"
 #include "server/front/http/http_origin.h"
+#include "server/module.h"
 #include "server/process/options_table.h"
-#include "slm/generator.h"
-#include "slm/gpu.h"
 #include "wire/transport.h"
 
 #include <assert.h>
@@ -99,16 +97,10 @@ static enum shoal_err check_keys(const struct options *o, struct errbuf *why)
         return err_set(why, SHOAL_EINVAL, "--cluster-secret: give at least %d characters",
                        TRANSPORT_SECRET_MIN);
     }
-    if (o->labels != NULL && strlen(o->labels) > WORKER_LABELS_MAX) {
-        return err_set(why, SHOAL_EINVAL, "--labels: at most %d characters", WORKER_LABELS_MAX);
-    }
     if (o->sleep_after_ms > 0 && o->backup_to == NULL) {
         return err_set(why, SHOAL_EINVAL, "--sleep-after needs a store: give --backup-to");
     }
-    return o->providers == NULL || (o->roles & ROLE_GATEWAY) != 0
-               ? SHOAL_OK
-               : err_set(why, SHOAL_EINVAL,
-                         "--provider needs the role gateway; give this process --provider off");
+    return SHOAL_OK;
 }
 
 /* With a certificate the port speaks HTTPS, unless the address says otherwise. */
@@ -167,11 +159,7 @@ static enum shoal_err check(struct options *o, struct errbuf *why)
     TRY(check_advertise(o, why));
     const char *hosts = config_string(o->config, "allow-hosts");
     TRY_PREFIX(hosts == NULL ? SHOAL_OK : http_origin_check_list(hosts, why), why, "--allow-hosts");
-    TRY(gpu_check(o->gpu, why));
-    if (o->model_context != 0 && o->model_context < GENERATOR_CONTEXT_MIN) {
-        return err_set(why, SHOAL_EINVAL, "--model-context: at least %d, or 0 for the model's own",
-                       GENERATOR_CONTEXT_MIN);
-    }
+    TRY(MODULE_HOOK(check_options, o, why));
     if (o->name != NULL && o->name[0] == '\0') {
         return err_set(why, SHOAL_EINVAL, "--name: it is empty; leave it out for a made one");
     }
@@ -219,10 +207,6 @@ static void read_disk(const struct config *c, struct options *o)
     o->log_bytes_keep = config_u64(c, "log-keep");
     o->erase_within_ms = config_u64(c, "erase-within");
     o->inherit_tenants = config_bool(c, "inherit-tenants");
-    o->heading_titles = config_bool(c, "heading-titles");
-    o->keep_responses_ms = config_u64(c, "keep-responses");
-    o->keep_uploads_ms = config_u64(c, "keep-uploads");
-    o->keep_bytes_max = config_u64(c, "keep-bytes");
 }
 
 /* Requests also wait for the disk, so a small machine gets more slots than it has cores. */
@@ -244,23 +228,6 @@ static void take(struct options *o)
     o->advertise = unless_off(config_string(c, "advertise"));
     o->join = config_string(c, "join");
     o->name = config_string(c, "name");
-    o->models = config_string(c, "models");
-    o->model_keys = config_string(c, "model-keys");
-    o->model = config_string(c, "model");
-    o->providers = unless_off(config_string(c, "provider"));
-    o->gpu = config_string(c, "gpu");
-    o->model_threads = config_u64(c, "model-threads");
-    o->model_idle_ms = config_u64(c, "model-idle");
-    o->model_memory_bytes = config_u64(c, "model-memory");
-    o->labels = config_string(c, "labels");
-    o->scheduler = config_string(c, "scheduler");
-    o->pins = config_string(c, "pin");
-    o->document_embedder = config_string(c, "document-embedder");
-    o->worker_wait_ms = config_u64(c, "worker-wait");
-    o->model_context = config_u64(c, "model-context");
-    o->model_slots = config_u64(c, "model-slots");
-    o->model_draft = config_u64(c, "model-draft");
-    o->prompt_cache_bytes = config_u64(c, "prompt-cache");
     o->threads = request_slots(config_u64(c, "threads"));
     o->builders = config_u64(c, "builders");
     read_memory(c, o);
@@ -297,7 +264,6 @@ static void take(struct options *o)
     o->backup_to = config_string(c, "backup-to");
     o->backup_every_ms = config_u64(c, "backup-every");
     o->sleep_after_ms = config_u64(c, "sleep-after");
-    o->source_roots = config_string(c, "source-roots");
     o->backup_keep = config_u64(c, "backup-keep");
     o->log_level = config_string(c, "log-level");
     o->log_format = config_string(c, "log-format");
@@ -307,7 +273,9 @@ static enum shoal_err load(int argc, char *const *argv, char *const *envp, struc
                            struct errbuf *why)
 {
     const char *file = find_config_file(argc, argv, envp);
-    TRY(config_new(options_table, options_table_len, "SHOALD_", &o->config));
+    size_t len = 0;
+    const struct config_option *table = options_table(&len);
+    TRY(config_new(table, len, "SHOALD_", &o->config));
     if (file != NULL) {
         TRY(config_load_file(o->config, disk_real(), file, why));
     }
@@ -332,11 +300,12 @@ enum shoal_err options_read(int argc, char *const *argv, char *const *envp, stru
 void options_compare(const struct options *before, const struct options *o,
                      void (*tell)(const char *name))
 {
-    for (size_t i = 0; i < options_table_len; i++) {
-        const struct slice old = slice_from_str(
-            config_string(before->config, options_table[i].key));
-        if (!slice_is(old, config_string(o->config, options_table[i].key))) {
-            tell(options_table[i].key);
+    size_t len = 0;
+    const struct config_option *table = options_table(&len);
+    for (size_t i = 0; i < len; i++) {
+        const struct slice old = slice_from_str(config_string(before->config, table[i].key));
+        if (!slice_is(old, config_string(o->config, table[i].key))) {
+            tell(table[i].key);
         }
     }
 }

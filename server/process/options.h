@@ -13,7 +13,7 @@
 enum role { ROLE_GATEWAY = 1, ROLE_NODE = 2, ROLE_CATALOG = 4, MODEL_WORKER = 8 };
 
 struct options {
-    struct config *config; /* owns the strings below */
+    struct config *config; /* owns the strings below, and has the module's options */
     bool help;
     bool version;
     unsigned roles;
@@ -24,23 +24,6 @@ struct options {
     const char *advertise; /* NULL: as --nng */
     const char *join;      /* NULL: the catalog is here */
     const char *name;      /* NULL: from the data directory's identity */
-    const char *models;    /* directory; NULL: beside the program; "off": none */
-    const char *model;     /* the generator's file; NULL: as listed there */
-    const char *providers; /* as provider_spec.h says; NULL: none */
-    const char *gpu;
-    const char *model_keys; /* a file; NULL: unsigned models are used too */
-    uint64_t model_threads;
-    uint64_t model_idle_ms;      /* 0: they stay in memory */
-    uint64_t model_memory_bytes; /* 0: by the machine */
-    const char *labels;          /* NULL: none */
-    const char *scheduler;
-    const char *pins; /* NULL: none */
-    uint64_t worker_wait_ms;
-    const char *document_embedder; /* NULL: none is named */
-    uint64_t model_context;        /* 0: the model's own */
-    uint64_t model_slots;
-    uint64_t model_draft;
-    uint64_t prompt_cache_bytes;
     uint64_t threads;
     uint64_t builders;
     uint64_t cache_bytes, request_memory_bytes;
@@ -49,8 +32,7 @@ struct options {
     uint64_t disk_free_bytes_min;
     uint64_t log_bytes_keep;
     uint64_t erase_within_ms;
-    bool inherit_tenants, heading_titles;
-    uint64_t keep_responses_ms, keep_uploads_ms, keep_bytes_max;
+    bool inherit_tenants;
     uint64_t copy_bytes_per_s;
     uint64_t replace_after_ms;
     uint64_t scrub_bytes_per_s; /* 0: off */
@@ -81,8 +63,7 @@ struct options {
     const char *backup_to;    /* NULL: <data>/backups */
     uint64_t backup_every_ms; /* 0: when asked */
     uint64_t backup_keep;
-    uint64_t sleep_after_ms;  /* 0: when asked */
-    const char *source_roots; /* one a line; NULL: none */
+    uint64_t sleep_after_ms; /* 0: when asked */
     const char *log_level;
     const char *log_format;
 };

@@ -4,7 +4,7 @@
 
 #include "base/config.h"
 
-extern const struct config_option options_table[];
-extern const size_t options_table_len;
+/* Returns the database's and the module's. */
+const struct config_option *options_table(size_t *len);
 
 #endif

@@ -1,9 +1,8 @@
 /* What a process is made of, in the order in which it opens; it closes the other way round:
  *
- *     transport, peers, generators, limiter, streams, metrics      parts that the others stand on
+ *     transport, peers, limiter, streams, metrics      parts that the others stand on
  *     front (listening)                     its address is what a node tells the catalog
  *     engine                                data, catalog, gateway
- *     finder                                models of other gateways
  *     lease_client                               limits that gateways keep together
  *     backups                               of its collections, elsewhere
  *     rest                                  the HTTP API, over any carrier
@@ -15,20 +14,17 @@
  * in pieces end at the next piece, the generator's process goes, and whoever waited for it with it.
  * Then the servers have little left to wait for.
  *
- * A process with the generator role alone has a transport and the models, and nothing else.
+ * The module (server/module.h) opens before the engine, starts before the front serves, and may
+ * start the child. A process with the generator role alone has a transport and the module.
  *
  * This file opens what every process has, and closes all. process_server.c opens the parts from
- * the peers to the HTTP server, and process_generator.c the generator. */
+ * the peers to the HTTP server. */
 #include "server/process/process.h"
 
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/memory_budget.h"
 #include "limit/limit.h"
-#include "models/routing/model_discovery.h"
-#include "models/workers/model_worker.h"
-#include "rag/background/sources.h"
-#include "rag/calibration_file.h"
 #include "server/auth/oidc.h"
 #include "server/background/health.h"
 #include "server/backup/backups.h"
@@ -41,6 +37,7 @@
 #include "server/limits/cost_tally.h"
 #include "server/limits/lease_client.h"
 #include "server/limits/quota_client.h"
+#include "server/module.h"
 #include "server/process/child.h"
 #include "server/process/exposure.h"
 #include "server/process/idle.h"
@@ -73,18 +70,6 @@ static enum shoal_err open_common(struct process *p, struct errbuf *why)
     const struct options *o = p->options;
     memory_budget_set(o->request_memory_bytes);
     TRY(metrics_new(&p->metrics));
-    TRY_PREFIX(o->model_keys == NULL ? SHOAL_OK
-                                     : trusted_keys_read(o->model_keys, &p->model_keys, why),
-               why, "--model-keys");
-    TRY(calibration_load(o->models, why));
-    if ((o->roles & MODEL_WORKER) != 0) {
-        const enum shoal_err rc = models_load(o->models, o->model, &p->models, why);
-        if (rc == SHOAL_ENOTFOUND && o->model != NULL && o->providers != NULL) {
-            return err_set(why, rc, "%s; for a provider's model give --provider URL,generator=NAME",
-                           err_why(why, rc));
-        }
-        TRY(rc);
-    }
     TRY(transport_nng_new((unsigned)o->threads / 2, p->clock, &p->transport, why));
     if (o->cluster_secret != NULL) {
         transport_nng_set_secret(p->transport, slice_from_str(o->cluster_secret));
@@ -107,7 +92,7 @@ enum shoal_err process_open(const struct options *options, const char *program,
     p->clock = clock;
     TRY(idle_take_sockets(options, clock, &p->activation, why));
     TRY(open_common(p, why));
-    TRY(options->roles == MODEL_WORKER ? process_open_generator(p, why)
+    TRY(options->roles == MODEL_WORKER ? server_module.open(p, why)
                                        : process__open_server(p, program, why));
     p->expiry = (struct job){
         .name = "certificates", .run = process__check_expiry, .arg = p, .every_ms = 3600000
@@ -131,15 +116,21 @@ void process_accept(struct process *p)
     activation_start(p->activation);
 }
 
+static bool has_work(struct process *p, uint64_t idle_ms)
+{
+    return idle_has_work(p->engine, p->service, idle_ms) ||
+           (server_module.is_busy != NULL && server_module.is_busy(p));
+}
+
 bool process_stop_if_idle(struct process *p)
 {
     const uint64_t ms = p->options->exit_after_ms;
     if (supervisor_has_users_lock()) { /* With 1 ms it ends with its last command, work or not. */
-        return ms > 0 && supervisor_is_unused(ms) &&
-               (ms == 1 || !idle_has_work(p->engine, p->service, 0)) && supervisor_shut_out_users();
+        return ms > 0 && supervisor_is_unused(ms) && (ms == 1 || !has_work(p, 0)) &&
+               supervisor_shut_out_users();
     }
-    return p->activation != NULL && ms > 0 && p->options->join == NULL &&
-           !idle_has_work(p->engine, p->service, ms) && activation_stop_if_idle(p->activation, ms);
+    return p->activation != NULL && ms > 0 && p->options->join == NULL && !has_work(p, ms) &&
+           activation_stop_if_idle(p->activation, ms);
 }
 
 void process_finish_erasing(struct process *p)
@@ -172,7 +163,7 @@ const char *process_http(const struct process *p)
 
 const char *process_nng(const struct process *p)
 {
-    return p->role != NULL ? model_worker_url(p->role) : front_nng_url(p->front);
+    return p->worker_url != NULL ? p->worker_url : front_nng_url(p->front);
 }
 
 const char *process_name(const struct process *p)
@@ -187,9 +178,8 @@ static void end_waits_and_requests(struct process *p)
         http_server_drain(p->http);
     }
     memory_budget_stop();
-    sources_stop(p->sources);
-    if (p->model_router != NULL) {
-        model_router_stop(p->model_router);
+    if (p->module != NULL) {
+        server_module.stop(p);
     }
     if (p->backups != NULL) {
         backups_stop(p->backups);
@@ -238,24 +228,19 @@ void process_close(struct process *p)
     http_server_free(p->http);
     rest_free(p->rest);
     health_stop(p->service);
-    sources_free(p->sources);
-    retention_stop(&p->retention);
+    if (p->module != NULL) {
+        server_module.close(p);
+    }
     service_free(p->service);
     request_log_free(p->request_log);
     oidc_free(p->oidc);
-    model_discovery_free(p->finder);
-    if (p->model_router != NULL) { /* The engine's threads still call models. */
-        model_router_set_costs(p->model_router, NULL);
-    }
     cost_tally_free(p->costs);
     quota_client_free(p->quota_client);
     lease_client_free(p->lease_client);
     backups_free(p->backups);
-    model_worker_close(p->role);
     engine_close(p->engine);
     streams_free(p->streams);
     limiter_free(p->limiter);
-    model_router_free(p->model_router);
     peers_free(p->peers);
     transport_free(p->breaker);
     transport_free(p->transport);

@@ -1,14 +1,6 @@
 /* Opens and joins the parts of a process with data, a gateway or both. */
-#include "base/log.h"
 #include "base/rand.h"
-#include "extract/extract.h"
 #include "limit/limit.h"
-#include "models/providers/provider_registry.h"
-#include "models/routing/document_embedder.h"
-#include "models/routing/model_discovery.h"
-#include "rag/background/sources.h"
-#include "rag/service/documents/source_reads.h"
-#include "rag/source/source_roots.h"
 #include "server/background/health.h"
 #include "server/backup/backups_status.h"
 #include "server/engine.h"
@@ -20,6 +12,7 @@
 #include "server/limits/cost_tally.h"
 #include "server/limits/lease_client.h"
 #include "server/limits/quota_client.h"
+#include "server/module.h"
 #include "server/process/backups_setup.h"
 #include "server/process/descriptors.h"
 #include "server/process/exposure.h"
@@ -92,24 +85,7 @@ static enum shoal_err open_foundations(struct process *p, struct errbuf *why)
     }
     TRY(breaker_new(&breaker, &p->breaker, why));
     TRY(peers_new(p->breaker, &p->peers));
-    TRY(model_router_new(p->peers, p->clock, &p->model_router));
-    model_router_set_metrics(p->model_router, p->metrics);
-    document_embedder_set(p->model_router, o->document_embedder);
-    /* No worker joins the process of a user's folders, so it has only what it starts with. */
-    if (supervisor_has_users_lock() && o->providers == NULL &&
-        store_find(&p->models, MODEL_EMBEDDER, SLICE_LIT("")) == NULL) {
-        document_embedder_set_absent(p->model_router,
-                                     o->models != NULL
-                                         ? "SHOALD_MODELS names no embedding model"
-                                         : "no embedding model is installed; `make` or the package "
-                                           "shoal-models adds one, then run `shoal folders stop`");
-    }
-    const struct model_scheduling scheduling = { o->scheduler, o->pins, o->worker_wait_ms,
-                                                 &p->model_keys };
-    TRY(model_router_schedule(p->model_router, &scheduling, why));
-    TRY_PREFIX(
-        provider_registry_add(model_router_providers(p->model_router), p->options->providers, why),
-        why, "--provider");
+    TRY(MODULE_HOOK(open, p, why));
     TRY(open_limiter(p, why));
     TRY(streams_new(p->clock, rand_system(), &p->streams, why));
     return front_nng_open(&front, &p->front, why);
@@ -135,12 +111,11 @@ static enum shoal_err open_engine(struct process *p, struct errbuf *why)
         .url = url_of(p),
         .catalog_url = o->join,
         .inherits_tenants = o->inherit_tenants,
-        .titles_by_heading = o->heading_titles,
         .transport = p->transport,
         .breaker = p->breaker,
         .peers = p->peers,
         .limiter = p->limiter,
-        .model_router = p->model_router,
+        .module = p->module,
         .metrics = p->metrics,
         .clock = p->clock,
         .rand = rand_system(),
@@ -183,10 +158,6 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
     if (engine_gateway(p->engine) == NULL) {
         return SHOAL_OK;
     }
-    struct errbuf missing = { 0 };
-    if (extract_check(&missing) != SHOAL_OK) {
-        log_warn("no documents can be stored", LOG_ERR(SHOAL_EUNAVAILABLE, &missing));
-    }
     options_print_roles(p->options->roles, p->roles, sizeof(p->roles));
     const struct request_log_config log = { .audit = p->options->audit_log,
                                             .requests = p->options->request_log,
@@ -194,22 +165,12 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
                                             .clock = p->clock,
                                             .rand = rand_system() };
     TRY(request_log_new(&log, &p->request_log, why));
-    TRY(source_roots_check(p->options->source_roots, why));
-    TRY(sources_new(p->options->data, p->options->erase_within_ms, &p->sources));
-    p->retention.gateway = engine_gateway(p->engine);
-    p->retention.keep_s[RETAINED_FILE] = p->options->keep_uploads_ms / 1000;
-    p->retention.keep_s[RETAINED_RESPONSE] = p->options->keep_responses_ms / 1000;
-    p->retention.bytes_max = p->options->keep_bytes_max;
-    TRY(retention_start(&p->retention, why));
     const struct service_config config = {
         .gateway = engine_gateway(p->engine),
         .snapshots = engine_snapshots(p->engine),
         .backups = p->backups,
-        .sources = p->sources,
-        .source_roots = p->options->source_roots,
         .usage = lease_client_usage(p->lease_client),
         .costs = p->costs,
-        .retention = &p->retention,
         .version = SHOAL_VERSION,
         .name = p->name,
         .roles = p->roles,
@@ -220,13 +181,10 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
         .ready = is_ready,
         .observe = observe,
         .arg = p,
-        .before_read = source_reads_prepare,
         .after_tenant_write = tenant_undo_late_write,
     };
     TRY(service_new(&config, &p->service));
-    TRY(sources_start(p->sources, p->service, why));
-    TRY(health_start(p->service, why));
-    return rest_new(p->service, rest_route_of, &p->rest, why);
+    return rest_new(p->service, &p->rest, why);
 }
 
 static enum shoal_err open_http(struct process *p, struct errbuf *why)
@@ -281,17 +239,11 @@ static enum shoal_err open_lease_client(struct process *p, struct errbuf *why)
                                                 .redis = p->options->limits_store,
                                                 .clock = p->clock,
                                                 .rand = rand_system() };
-    enum shoal_err rc = lease_client_new(&config, &p->lease_client, why);
-    if (rc != SHOAL_OK) {
-        return rc == SHOAL_EINVAL ? err_prefix(why, rc, "--limits-store") : rc;
-    }
+    const enum shoal_err rc = lease_client_new(&config, &p->lease_client, why);
+    TRY(rc == SHOAL_EINVAL ? err_prefix(why, rc, "--limits-store") : rc);
     struct directory *directory = engine_directory(p->engine);
-    rc = cost_tally_new(directory, p->clock, &p->costs, why);
-    model_router_set_costs(p->model_router, p->costs);
-    model_router_set_directory(p->model_router, directory);
-    return rc != SHOAL_OK
-               ? rc
-               : quota_client_new(p->limiter, directory, p->clock, &p->quota_client, why);
+    TRY(cost_tally_new(directory, p->clock, &p->costs, why));
+    return quota_client_new(p->limiter, directory, p->clock, &p->quota_client, why);
 }
 
 enum shoal_err process__open_server(struct process *p, const char *program, struct errbuf *why)
@@ -299,16 +251,16 @@ enum shoal_err process__open_server(struct process *p, const char *program, stru
     TRY(oidc_setup(p->options, p->clock, p->metrics, &p->oidc, why));
     TRY(open_foundations(p, why));
     TRY(open_engine(p, why));
-    TRY(model_discovery_new(p->model_router, engine_directory(p->engine), p->peers, &p->finder,
-                            why));
     TRY(open_lease_client(p, why));
     TRY(backups_setup(p->options, p->name, p->transport->zone, p->engine, p->clock, p->metrics,
                       &p->backups, why));
     TRY(open_rest(p, why));
+    TRY(MODULE_HOOK(start, p, why));
+    TRY(p->service == NULL ? SHOAL_OK : health_start(p->service, why));
     const struct front_nng_parts parts = {
         .has_authenticated_links = exposure_has_authenticated_links(p->options),
         .engine = p->engine,
-        .model_router = p->model_router,
+        .module = p->module,
         .name = p->name,
         .url = url_of(p),
         .streams = p->streams,
@@ -318,5 +270,5 @@ enum shoal_err process__open_server(struct process *p, const char *program, stru
     };
     front_nng_serve(p->front, &parts);
     TRY(open_http(p, why));
-    return process_start_generator(p, program, why);
+    return MODULE_HOOK(serve, p, program, why);
 }

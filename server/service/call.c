@@ -5,6 +5,7 @@
 #include "base/warning.h"
 #include "server/gateway/gateway_config.h"
 #include "server/gateway/gateway_fence.h"
+#include "server/module.h"
 #include "server/service/operation_id.h"
 
 #include <assert.h>
@@ -96,6 +97,7 @@ enum shoal_err call_other_collection(struct call *call, struct slice name,
         return err_set(why, rc, "Collection %.*s not found", (int)name.len, name.data);
     }
     rc = rc == SHOAL_OK ? call_defer(call, release_collection, c) : rc;
+    rc = rc == SHOAL_OK ? MODULE_HOOK(check_collection, call, name, SLICE_LIT(""), why) : rc;
     *out = rc == SHOAL_OK ? c : NULL;
     return rc;
 }

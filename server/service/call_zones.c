@@ -1,7 +1,7 @@
 #include "server/service/call_zones.h"
 
-#include "models/routing/model_router.h"
 #include "server/catalog/catalog_zones.h"
+#include "server/module.h"
 #include "server/service/model_trail.h"
 #include "server/service/service.h"
 
@@ -79,15 +79,12 @@ static bool has_node_in(const struct catalog_map *m, struct slice zone)
 enum shoal_err call_zones_warn_of_unknown(struct call *call, struct slice list)
 {
     const struct catalog_map *m = call_map(call);
-    struct served_model model;
     if (m == NULL) {
         return SHOAL_ENOMEM;
     }
     for (struct slice zone; zone_list_next(&list, &zone);) {
-        const struct collection there = { .zones = zone_set_parse(zone) };
-        struct model_router *router = model_router_for(gateway_model_router(call->gateway),
-                                                       &call->ctx, &there);
-        if (!has_node_in(m, zone) && model_router_list(router, &model, 1) == 0) {
+        if (!has_node_in(m, zone) &&
+            (server_module.has_model_in == NULL || !server_module.has_model_in(call, zone))) {
             return call_warn(call,
                              "no node and no model is in the zone `%.*s`: check its name, or start "
                              "a process with --zone",

@@ -1,5 +1,5 @@
-/* Operations: everything that a client can ask of Shoal, whichever front brings it. The table is in
- * operations.c; GET /v1/operations shows it with the schemas.
+/* Operations: everything that a client can ask of Shoal, whichever front brings it. Each is a row
+ * of server/front/operations.c or of the module; GET /v1/operations shows them with the schemas.
  *
  * Threads: all of this is constant. */
 #ifndef SHOAL_SERVER_SERVICE_OPERATION_H
@@ -9,6 +9,7 @@
 #include "server/auth/caller.h"
 
 struct call;
+struct rest_call;
 
 enum operation_flag {
     OPERATION_READS = 1,   /* It changes nothing, so the read-only key may call it. */
@@ -76,6 +77,16 @@ struct handler {
     const char *reply_media;   /* the media type of a reply that is not JSON */
 };
 
+/* How a reply and an error look. */
+enum route_form {
+    ROUTE_RESULT, /* {"result": <value>, "status": "ok", "time": s}; errors as error.h says */
+    ROUTE_BARE,   /* the value alone; errors as above */
+    ROUTE_OPENAI, /* the value alone; errors as {"error": {"message", "type", "param", "code"}} */
+    ROUTE_OLLAMA  /* the value alone; errors as {"error": "<text>"}; a stream is lines of JSON */
+};
+
+typedef enum shoal_err route_fn(struct rest_call *call);
+
 struct operation {
     const char *name;
     /* How HTTP spells it. Metrics and logs name it so, whichever front brought it. Each part in
@@ -83,15 +94,35 @@ struct operation {
     const char *method;
     const char *path;
     enum caller_need right;
-    unsigned options;              /* enum option_flag, or-ed */
-    unsigned flags;                /* enum operation_flag, or-ed */
-    const struct handler *handler; /* NULL: see operations.c */
+    unsigned options; /* enum option_flag, or-ed */
+    unsigned flags;   /* enum operation_flag, or-ed */
+    enum route_form form;
+    const struct handler *handler; /* NULL: the route does all */
+    route_fn *route;               /* NULL: the handler's types are all that HTTP needs */
+    /* These are for /openapi.json alone. A tag holds up to the next row that has one. */
+    const char *tag;
+    const struct handler *described; /* the summary and the types, where no handler has them */
 };
 
-extern const struct operation operation_table[];
-extern const size_t operation_table_len;
+#define OPERATIONS_MAX 256
+struct operation_list {
+    const struct operation *list;
+    size_t len;
+};
 
+struct operation_list operation_all(void);
 /* Returns NULL if there is no such operation. */
 const struct operation *operation_named(const char *name);
+
+/* The operations that take a consistency are those that read points or documents. */
+static inline bool operation_reads_points(const struct operation *op)
+{
+    return (op->options & OPTION_CONSISTENCY) != 0;
+}
+
+static inline size_t operation_index(const struct operation *op)
+{
+    return (size_t)(op - operation_all().list);
+}
 
 #endif

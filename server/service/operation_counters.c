@@ -40,14 +40,13 @@ struct operation_stats {
 struct operation_counters {
     struct metrics *metrics;
     const struct clock *clock;
-    struct operation_stats stats[]; /* one for each operation, and one for none */
+    struct operation_stats stats[OPERATIONS_MAX + 1]; /* one for each operation, and one for none */
 };
 
 enum shoal_err operation_counters_new(struct metrics *metrics, const struct clock *clock,
                                       struct operation_counters **out)
 {
-    struct operation_counters *t = mem_calloc(1, sizeof(*t) + (operation_table_len + 1) *
-                                                                  sizeof(t->stats[0]));
+    struct operation_counters *t = mem_calloc(1, sizeof(*t));
     *out = t;
     if (t == NULL) {
         return SHOAL_ENOMEM;
@@ -125,7 +124,7 @@ void operation_counters_add(struct operation_counters *t, const struct operation
                             unsigned status, uint64_t took_ns, const uint64_t *stage_ns)
 {
     struct operation_stats *stats =
-        &t->stats[operation == NULL ? operation_table_len : (size_t)(operation - operation_table)];
+        &t->stats[operation == NULL ? OPERATIONS_MAX : operation_index(operation)];
     size_t i = 0;
     while (i < STATUSES_LEN && statuses[i] != status) {
         i++;
@@ -177,7 +176,7 @@ void operation_counters_watch(struct operation_counters *t, const struct call *c
                               unsigned status, uint64_t now_ns)
 {
     const struct operation *op = call->operation;
-    struct operation_stats *s = &t->stats[op - operation_table];
+    struct operation_stats *s = &t->stats[operation_index(op)];
     unsigned lead = s->lead;
     if (status < 400 && lead > 0) {
         s->lead = lead = now_ns > s->failed_ns + RECOVERED_NS ? 0 : lead - 1;
@@ -205,12 +204,13 @@ void operation_counters_watch(struct operation_counters *t, const struct call *c
 void operation_counters_each(const struct operation_counters *t, operation_count_fn *each,
                              void *arg)
 {
-    for (size_t i = 0; i < operation_table_len * STATUSES_LEN; i++) {
+    const struct operation_list all = operation_all();
+    for (size_t i = 0; i < all.len * STATUSES_LEN; i++) {
         const struct operation_stats *stats = &t->stats[i / STATUSES_LEN];
         const struct call_times *counted = &stats->times[i % STATUSES_LEN];
         const struct metric_counter *counter = stats->by_status[i % STATUSES_LEN];
         const struct operation_count told = {
-            .operation = &operation_table[i / STATUSES_LEN],
+            .operation = &all.list[i / STATUSES_LEN],
             .status = statuses[i % STATUSES_LEN],
             .count = metric_counter_value(counter),
             .total_us = atomic_load_explicit(&counted->total_us, memory_order_relaxed),

@@ -6,12 +6,12 @@
 #include "base/scope.h"
 #include "base/turnstile.h"
 #include "limit/loans.h"
-#include "rag/backlog.h"
-#include "rag/source/source_settings.h"
+#include "server/catalog/source_records.h"
 #include "server/gateway/gateway_fence.h"
 #include "server/gateway/gateway_session.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/limits/cost_tally.h"
+#include "server/module.h"
 #include "server/service/call_zones.h"
 #include "server/service/collection_counters.h"
 #include "server/service/operation_counters.h"
@@ -291,21 +291,6 @@ static enum shoal_err await_copy(struct call *call)
     return gateway_await_copy(call->gateway, name, call->ctx.deadline_ns, &call->why);
 }
 
-/* If the collection cannot be had, the work says why. */
-static enum shoal_err warn_of_backlog(struct call *call)
-{
-    struct collection *c = NULL;
-    struct backlog_status status;
-    char note[BACKLOG_NOTE_MAX];
-    if (!has_flag(call, OPERATION_COMPARES) || !backlog_is_used(call->gateway) ||
-        call_collection(call, &c) != SHOAL_OK) {
-        err_clear(&call->why);
-        return SHOAL_OK;
-    }
-    const enum shoal_err rc = backlog_status(call->gateway, c, &call->ctx, &status);
-    return rc == SHOAL_OK && backlog_note(&status, note) ? call_warn(call, "%s", note) : rc;
-}
-
 /* A read that was refused memory may have gone on without a shard. */
 static enum shoal_err work_in_memory(struct call *call, service_work_fn *work)
 {
@@ -326,15 +311,9 @@ static enum shoal_err work_in_memory(struct call *call, service_work_fn *work)
 
 static enum shoal_err try_work(struct call *call, service_work_fn *work)
 {
-    const struct service_config *config = &call->service->config;
     TRY(wake(call));
     TRY(await_copy(call));
-    /* The operations that take a consistency are those that read points or documents. */
-    if ((call->operation->options & OPTION_CONSISTENCY) != 0 && config->before_read != NULL) {
-        call->warning = NULL; /* of an earlier run */
-        TRY(config->before_read(call, call_collection_name(call)));
-    }
-    TRY(warn_of_backlog(call));
+    TRY(MODULE_HOOK(before_work, call));
     return work_in_memory(call, work);
 }
 
@@ -528,7 +507,6 @@ enum shoal_err service_new(const struct service_config *config, struct service *
     s->search = operation_named("search_points");
     s->started_s = wall_s(s);
     (void)pthread_rwlock_init(&s->keys_lock, NULL);
-    document_progress_init(&s->ingests);
     if (operation_counters_new(gateway_metrics(g), gateway_clock(g), &s->by_operation) !=
             SHOAL_OK ||
         collection_counters_new(&s->by_collection) != SHOAL_OK ||
@@ -577,6 +555,5 @@ void service_free(struct service *s)
     collection_counters_free(s->by_collection);
     operation_counters_free(s->by_operation);
     (void)pthread_rwlock_destroy(&s->keys_lock);
-    document_progress_release(&s->ingests);
     mem_free(s);
 }

@@ -16,7 +16,6 @@
 #define SHOAL_SERVER_SERVICE_SERVICE_H
 
 #include "base/job.h"
-#include "rag/ingest/document_progress.h"
 #include "server/service/call.h"
 #include "server/service/request_log.h"
 
@@ -30,14 +29,11 @@
 struct cost_tally;
 
 struct service_config {
-    struct gateway *gateway;           /* brings limiter, models, metrics, clock and randomness */
+    struct gateway *gateway;           /* brings limiter, metrics, clock and randomness */
     struct snapshots *snapshots;       /* NULL: this process keeps none */
     struct backups *backups;           /* NULL: this process keeps none */
-    struct source_registry *sources;   /* NULL: this process runs none */
-    const char *source_roots;          /* as in rag/source/source_roots.h */
     const struct usage_sources *usage; /* NULL: this process keeps no limits */
     struct cost_tally *costs;          /* NULL: this process counts no costs by month */
-    struct retention *retention;       /* NULL: this process keeps no uploads or responses */
     const char *version;               /* "0.1.0" */
     const char *name;                  /* of this process's node */
     const char *roles;                 /* "gateway,node", as the status tells them */
@@ -48,8 +44,6 @@ struct service_config {
     /* Brings gauges up to date before the metrics are printed. May be NULL. */
     void (*observe)(void *arg);
     void *arg;
-    /* Runs before each read of points or documents, as source_reads_prepare. May be NULL. */
-    enum shoal_err (*before_read)(struct call *call, struct slice collection);
     /* Runs after each write with a tenant's key, as tenant_undo_late_write. May be NULL. */
     enum shoal_err (*after_tenant_write)(struct call *call);
 };
@@ -63,8 +57,7 @@ struct service {
     struct collection_counters *by_collection;
     const struct operation *upsert, *search; /* as which binary fronts call points.h */
     uint64_t started_s;                      /* since 1970 */
-    struct document_progress ingests; /* It has a lock of its own, so handlers may change it. */
-    atomic_size_t running;            /* calls whose work is under way */
+    atomic_size_t running;                   /* calls whose work is under way */
     atomic_bool is_stopping;
     struct job monitor;   /* health.h owns it. */
     atomic_size_t copies; /* unfinished_copy.h counts those that run. */

@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/utf8.h"
 #include "query/readers.h"
-#include "rag/ingest/documents_named.h"
+#include "server/documents/layout.h"
 #include "server/documents/payload.h"
 #include "shard/filter/filter_lookup.h"
 

@@ -8,7 +8,7 @@
 #include "base/thread.h"
 #include "limit/limit.h"
 #include "models/routing/model_router.h"
-#include "rag/backlog.h"
+#include "rag/process/rag_engine.h"
 #include "server/front/http/rest.h"
 #include "server/front/http/routes.h"
 #include "server/gateway/gateway_config.h"
@@ -46,7 +46,8 @@ struct rest_fixture {
     struct transport *transport;
     struct transport_listener *listener;
     struct peers *peers;
-    struct model_router *model_router;
+    struct rag_engine rag;
+    struct model_router *model_router; /* of `rag` */
     struct directory *directory;
     struct metrics *metrics;
     struct limiter *limiter;
@@ -268,13 +269,11 @@ static inline void start_rest(struct rest_fixture *f, const char *limits)
                                                 .rand = rand_system(),
                                                 .join = "tcp://127.0.0.1:1" };
     must(directory_open(&directory, &f->directory, &why), &why);
-    static struct backlog unused;
     const struct gateway_config gateway = {
         .directory = f->directory,
         .peers = f->peers,
         .limiter = f->limiter,
-        .model_router = f->model_router,
-        .backlog = &unused,
+        .module = &f->rag,
         .metrics = f->metrics,
         .clock = clock_real(),
         .rand = rand_system(),
@@ -288,7 +287,7 @@ static inline void start_rest(struct rest_fixture *f, const char *limits)
                                            .ready = fixture_ready,
                                            .arg = f };
     must(service_new(&config, &f->service), &why);
-    must(rest_new(f->service, rest_route_of, &f->rest, &why), &why);
+    must(rest_new(f->service, &f->rest, &why), &why);
     const struct http_config http = { .address = "127.0.0.1:0",
                                       .app = rest_http_app(f->rest),
                                       .clock = clock_real(),
@@ -316,7 +315,8 @@ static inline int rest_setup_with_keys(void **state, const char *limits, struct 
     must(transport_listen(f->transport, ANY_PORT, script_answer, &f->script, &f->listener, &why),
          &why);
     must(peers_new(f->transport, &f->peers), &why);
-    must(model_router_new(f->peers, clock_real(), &f->model_router), &why);
+    must(rag_engine_open(&f->rag, f->peers, clock_real(), f->metrics), &why);
+    f->model_router = f->rag.parts.router;
     register_script(f);
     start_rest(f, limits);
     *state = f;
@@ -339,7 +339,7 @@ static inline int rest_teardown(void **state)
     gateway_free(f->gateway);
     directory_close(f->directory);
     limiter_free(f->limiter);
-    model_router_free(f->model_router);
+    rag_engine_close(&f->rag);
     peers_free(f->peers);
     transport_listener_free(f->listener);
     transport_free(f->transport);

@@ -118,8 +118,8 @@ static bool is_open(const struct operation *r)
 static void test_every_route_wants_the_right_key(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < operation_table_len; i++) {
-        const struct operation *r = &operation_table[i];
+    for (size_t i = 0; i < operation_all().len; i++) {
+        const struct operation *r = &operation_all().list[i];
         enum shoal_err none = is_open(r) ? SHOAL_OK : SHOAL_ENOKEY;
         bool denied = check(&both, "api-key", READS, r) == SHOAL_EDENIED;
         bool bad = check(&both, "x", "y", r) != none || check(&both, "api-key", "", r) != none ||
@@ -143,8 +143,8 @@ static void test_without_keys_everything_is_open(void **state)
 {
     static const struct operator_keys none = { 0 };
     (void)state;
-    for (size_t i = 0; i < operation_table_len; i++) {
-        assert_int_equal(check(&none, "api-key", "anything", &operation_table[i]), SHOAL_OK);
+    for (size_t i = 0; i < operation_all().len; i++) {
+        assert_int_equal(check(&none, "api-key", "anything", &operation_all().list[i]), SHOAL_OK);
     }
 }
 
@@ -152,8 +152,8 @@ static void test_a_key_for_reading_alone_closes_the_rest(void **state)
 {
     static const struct operator_keys reading = { .read_only = READS };
     (void)state;
-    for (size_t i = 0; i < operation_table_len; i++) {
-        const struct operation *r = &operation_table[i];
+    for (size_t i = 0; i < operation_all().len; i++) {
+        const struct operation *r = &operation_all().list[i];
         assert_int_equal(check(&reading, "x", "y", r), is_open(r) ? SHOAL_OK : SHOAL_ENOKEY);
         assert_int_not_equal(check(&reading, "api-key", READS, r), SHOAL_ENOKEY);
     }
@@ -193,8 +193,8 @@ static void check_routes(const struct access_key *key, unsigned opened, enum sho
 {
     char text[ACCESS_TEXT_MAX];
     struct catalog_map *m = map_with_key(key, text);
-    for (size_t i = 0; i < operation_table_len; i++) {
-        const struct operation *r = &operation_table[i];
+    for (size_t i = 0; i < operation_all().len; i++) {
+        const struct operation *r = &operation_all().list[i];
         const bool in_collection = strstr(r->path, "collections/{c}") != NULL;
         const bool covered = !in_collection || key->patterns[0] == '\0' ||
                              access_fits(key->patterns, SLICE_LIT(NAME));
@@ -210,8 +210,8 @@ static void check_routes(const struct access_key *key, unsigned opened, enum sho
 static void test_every_route_says_what_it_needs(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < operation_table_len; i++) {
-        const struct operation *r = &operation_table[i];
+    for (size_t i = 0; i < operation_all().len; i++) {
+        const struct operation *r = &operation_all().list[i];
         if (r->right == NEEDS_UNSAID) {
             fail_msg("%s %s does not say what a key must be good for", r->method, r->path);
         }

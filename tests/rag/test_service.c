@@ -143,17 +143,16 @@ static void test_a_write_without_wait_keeps_the_meaning_of_its_front(void **stat
 static void test_every_operation_can_be_served(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < operation_table_len; i++) {
-        const struct operation *op = &operation_table[i];
-        const struct handler *h = rest_route_of(op).handler;
+    for (size_t i = 0; i < operation_all().len; i++) {
+        const struct operation *op = &operation_all().list[i];
+        const struct handler *h = op->handler;
         size_t names = 0;
         for (const char *at = op->path; *at != '\0'; at++) {
             names += *at == '{';
         }
         const bool is_typed = h != NULL && h->run != NULL && h->reply != NULL && h->summary != NULL;
         /* Beside a route of its own, a handler that cannot run only describes the operation. */
-        const bool is_routed = rest_route_of(op).handle != rest_by_types &&
-                               (h == NULL || h->run == NULL);
+        const bool is_routed = op->route != NULL && (h == NULL || h->run == NULL);
         if (operation_named(op->name) != op || names > CALL_NAMES_MAX ||
             !(is_routed || is_typed || (h != NULL && h->missing != NULL))) {
             fail_msg("%s", op->name);

@@ -46,7 +46,7 @@ static int setup(void **state)
                                           .url = "",
                                           .transport = f.models->transport,
                                           .peers = f.models->peers,
-                                          .model_router = f.models->model_router,
+                                          .module = &f.models->rag,
                                           .metrics = f.metrics,
                                           .clock = clock_real(),
                                           .rand = rand_system() };

@@ -2,8 +2,8 @@
 #include "base/json/json_literal.h"
 #include "rag/front/openai/arguments.h"
 #include "rag/front/openai/reply.h"
+#include "rag/front/routes.h"
 #include "rag/service/inference/rerank_texts.h"
-#include "server/front/http/routes.h"
 #include "wire/message.h"
 
 #define RANK_FIELDS_MAX 16

@@ -15,8 +15,8 @@
 #include "base/scope.h"
 #include "rag/front/mcp/resources.h"
 #include "rag/front/mcp/tool_call.h"
+#include "rag/front/routes.h"
 #include "server/front/http/call.h"
-#include "server/front/http/routes.h"
 
 #include <string.h>
 

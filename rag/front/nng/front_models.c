@@ -2,9 +2,14 @@
 
 #include "base/json/json_members.h"
 #include "base/mem.h"
+#include "base/pool.h"
 #include "models/generate_json.h"
+#include "models/routing/model_fleet.h"
+#include "models/routing/worker_relay.h"
+#include "models/workers/model_worker_calls.h"
 #include "models/workers/model_worker_generate.h"
 #include "query/query.h"
+#include "rag/parts.h"
 #include "server/service/model_trail.h"
 #include "server/service/service.h"
 
@@ -24,6 +29,11 @@ struct forwarding {
     uint64_t start_ns;
 };
 
+static struct model_router *router_of(const struct front_nng_parts *parts)
+{
+    return ((const struct rag_parts *)parts->module)->router;
+}
+
 static uint64_t now_ns(const struct forwarding *f)
 {
     return clock_mono_ns(f->parts->clock);
@@ -42,7 +52,7 @@ static struct model_router *forwarding_begin(struct forwarding *f,
     const struct query_context ctx = { .arena = &f->arena,
                                        .zones = &f->zones,
                                        .trail = zones.is_limited ? &f->trail : NULL };
-    return model_router_forwarded(parts->model_router, &ctx);
+    return model_router_forwarded(router_of(parts), &ctx);
 }
 
 static void forwarding_end(struct forwarding *f, struct slice op, enum shoal_err rc)
@@ -61,7 +71,7 @@ static void forwarding_end(struct forwarding *f, struct slice op, enum shoal_err
     arena_release(&f->arena);
 }
 
-enum shoal_err front_models_call(void *parts, struct rpc_call *call, struct errbuf *why)
+static enum shoal_err forward_call(void *parts, struct rpc_call *call, struct errbuf *why)
 {
     struct forwarding forwarding;
     struct model_router *own = forwarding_begin(&forwarding, parts, zone_set_parse(call->zones));
@@ -72,9 +82,9 @@ enum shoal_err front_models_call(void *parts, struct rpc_call *call, struct errb
     return rc;
 }
 
-enum shoal_err front_models_embed(const struct front_nng_parts *parts, const struct frame *f,
-                                  uint64_t deadline_ns, struct arena *arena, struct buf *reply,
-                                  struct errbuf *why)
+static enum shoal_err embed(const struct front_nng_parts *parts, const struct frame *f,
+                            uint64_t deadline_ns, struct arena *arena, struct buf *reply,
+                            struct errbuf *why)
 {
     struct wire_embed msg;
     enum shoal_err rc = wire_decode_embed(f, arena, &msg, why);
@@ -144,9 +154,9 @@ static void run(void *arg)
     mem_free(p);
 }
 
-enum shoal_err front_models_generate(const struct front_nng_parts *parts,
-                                     const struct wire_call *call, uint64_t deadline_ns,
-                                     struct pool *pool, uint64_t *id, struct errbuf *why)
+static enum shoal_err generate(const struct front_nng_parts *parts, const struct wire_call *call,
+                               uint64_t deadline_ns, struct pool *pool, uint64_t *id,
+                               struct errbuf *why)
 {
     const struct slice json = call->json;
     struct streams *streams = parts->streams;
@@ -175,3 +185,67 @@ enum shoal_err front_models_generate(const struct front_nng_parts *parts,
     }
     return SHOAL_OK;
 }
+
+enum shoal_err front_models_answer(struct front_message *m)
+{
+    struct wire_call call;
+    uint64_t id = 0;
+    if (m->frame.kind == WIRE_EMBED) {
+        return embed(m->parts, &m->frame, m->deadline_ns, m->arena, m->reply, &m->why);
+    }
+    if (m->frame.kind == WIRE_WORKER_CALL) {
+        worker_relay_answer(router_of(m->parts), m->parts->has_authenticated_links,
+                            TAKE(m->exchange), &m->frame);
+        return SHOAL_OK;
+    }
+    TRY(wire_decode_call(&m->frame, m->arena, &call, &m->why));
+    TRY(generate(m->parts, &call, m->deadline_ns, m->generations, &id, &m->why));
+    return wire_reply_stream_id(m->reply, m->frame.kind, m->frame.trace_id, &id);
+}
+
+/* --- the fleet of model workers --------------------------------------------------------------- */
+
+static enum shoal_err answer_register(void *parts, struct rpc_call *call, struct errbuf *why)
+{
+    struct model_router *router = router_of(parts);
+    const struct json_value *registration = call->request;
+    TRY(model_router_register(router, *registration, why));
+    return model_fleet_instruct(router, json_string_or(*registration, "url", ""), call->arena,
+                                call->reply);
+}
+
+static enum shoal_err answer_list(void *owner, struct rpc_call *call, struct errbuf *why)
+{
+    const struct front_nng_parts *parts = owner;
+    struct model_router *own = model_router_local(router_of(parts));
+    SCOPED(buf_release) struct buf json = buf_make(WIRE_MESSAGE_MAX / 2);
+    struct json_writer w;
+    (void)why;
+    json_writer_init(&w, &json);
+    if (slice_is(*(const struct slice *)call->request, MODEL_FLEET_QUESTION)) {
+        TRY(model_fleet_print(own, &w));
+    } else {
+        model_router_print(own, parts->name, parts->url, parts->zone, &w);
+    }
+    return rpc_keep_text(call, &json);
+}
+
+#define VERBATIM .request = &rpc_verbatim_type, .reply = &rpc_verbatim_type
+static const struct rpc register_rpc = { .name = WORKER_REGISTER_CALL,
+                                         .request = &json_value_type,
+                                         .reply = &worker_instructions_type,
+                                         .handler = answer_register };
+static const struct rpc list_rpc = { .name = MODEL_FLEET_CALL, VERBATIM, .handler = answer_list };
+
+const struct front_call front_models_calls[] = {
+    { &register_rpc, OWNER_MODULE, QUEUE_QUICK, NULL },
+    { &list_rpc, OWNER_MODULE, QUEUE_QUICK, NULL },
+    { &worker_read_rpc, OWNER_MODULE, QUEUE_MODELS, forward_call },
+    { &worker_rank_rpc, OWNER_MODULE, QUEUE_MODELS, forward_call },
+    { &worker_locate_rpc, OWNER_MODULE, QUEUE_MODELS, forward_call },
+    { &worker_entail_rpc, OWNER_MODULE, QUEUE_MODELS, forward_call },
+    { &worker_count_rpc, OWNER_MODULE, QUEUE_MODELS, forward_call },
+    { &embed_images_rpc, OWNER_MODULE, QUEUE_MODELS, forward_call },
+    { &embed_verbatim_rpc, OWNER_MODULE, QUEUE_MODELS, forward_call },
+    { .rpc = NULL },
+};

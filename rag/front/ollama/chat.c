@@ -4,8 +4,8 @@
 #include "rag/front/ollama/chat_request.h"
 #include "rag/front/ollama/models.h"
 #include "rag/front/openai/reply.h"
+#include "rag/front/routes.h"
 #include "rag/service/inference/models.h"
-#include "server/front/http/routes.h"
 
 struct ollama_reply {
     const struct chat_completion *completion;

@@ -1,8 +1,8 @@
 /* POST /api/embed, and the older /api/embeddings for one text. */
 #include "rag/front/ollama/models.h"
 #include "rag/front/openai/arguments.h"
+#include "rag/front/routes.h"
 #include "rag/service/inference/embeddings.h"
-#include "server/front/http/routes.h"
 
 /* --- requests --------------------------------------------------------------------------------- */
 

@@ -4,8 +4,8 @@
 #include "base/digest.h"
 #include "rag/front/openai/arguments.h"
 #include "rag/front/openai/reply.h"
+#include "rag/front/routes.h"
 #include "rag/service/inference/models.h"
-#include "server/front/http/routes.h"
 #include "server/service/service.h"
 
 #include <stdio.h>

@@ -2,7 +2,7 @@
 #include "rag/front/openai/arguments.h"
 #include "rag/front/openai/conversation.h"
 #include "rag/front/openai/reply.h"
-#include "server/front/http/routes.h"
+#include "rag/front/routes.h"
 
 /* --- the request ------------------------------------------------------------------------------ */
 

@@ -1,7 +1,7 @@
 /* POST /v1/completions: a model continues prompts as they stand, without a chat template. */
 #include "rag/front/openai/arguments.h"
 #include "rag/front/openai/reply.h"
-#include "server/front/http/routes.h"
+#include "rag/front/routes.h"
 
 /* This is OpenAI's default, which is far below that of a chat. */
 #define MAX_TOKENS_DEFAULT 16

@@ -5,7 +5,7 @@
 #include "limit/money.h"
 #include "rag/front/openai/arguments.h"
 #include "rag/front/openai/reply.h"
-#include "server/front/http/routes.h"
+#include "rag/front/routes.h"
 
 /* --- the request ------------------------------------------------------------------------------ */
 

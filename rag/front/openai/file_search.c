@@ -3,6 +3,7 @@
 #include "base/utf8.h"
 #include "rag/answer/verify.h"
 #include "rag/front/openai/store_files.h"
+#include "rag/parts.h"
 #include "rag/service/inference/chat_target.h"
 #include "server/service/request.h"
 #include "text/sentence.h"

@@ -1,10 +1,10 @@
 /* The operations of /v1/files keep uploads (rag/background/retention.h) for vector stores. */
 #include "rag/background/retention.h"
 #include "rag/front/openai/store_files.h"
+#include "rag/front/routes.h"
 #include "server/front/http/args.h"
 #include "server/front/http/call.h"
 #include "server/front/http/multipart.h"
-#include "server/front/http/routes.h"
 #include "server/front/v1/typed.h"
 
 #include <inttypes.h>

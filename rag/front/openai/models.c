@@ -1,7 +1,7 @@
 /* GET /v1/models and /v1/models/{m}. */
 #include "rag/service/inference/models.h"
 #include "rag/front/openai/reply.h"
-#include "server/front/http/routes.h"
+#include "rag/front/routes.h"
 
 CONSTANT_TYPE(const_zero, "0");
 CONSTANT_TYPE(const_list, "\"list\"");

@@ -1,8 +1,8 @@
 #include "rag/front/openai/reply.h"
 
 #include "limit/money.h"
+#include "rag/front/routes.h"
 #include "server/front/http/call.h"
-#include "server/front/http/routes.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,8 +2,8 @@
 
 #include "base/json/json_literal.h"
 #include "rag/background/retention.h"
+#include "rag/front/routes.h"
 #include "server/front/http/args.h"
-#include "server/front/http/routes.h"
 #include "server/front/v1/typed.h"
 #include "server/service/request.h"
 
@@ -39,7 +39,7 @@ enum shoal_err rest_by_query(struct rest_call *call)
     json_end_object(&w);
     TRY(text.failed);
     TRY(request_parse(&call->base, buf_slice(&text), &query));
-    TRY(request_read(&call->base, call->route->handler, &query, &request));
+    TRY(request_read(&call->base, call->base.operation->handler, &query, &request));
     return rest_reply(call, request);
 }
 

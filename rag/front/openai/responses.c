@@ -6,7 +6,7 @@
 #include "base/json/json_literal.h"
 #include "limit/money.h"
 #include "rag/front/openai/file_search.h"
-#include "server/front/http/routes.h"
+#include "rag/front/routes.h"
 
 /* There may be text before, between and after the calls. */
 #define ITEMS_MAX (2 * CHAT_TOOL_CALLS_MAX + 1)

@@ -5,9 +5,9 @@
 #include "rag/front/openai/store_files.h"
 #include "rag/front/openai/subcall.h"
 #include "rag/front/openai/vector_stores.h"
+#include "rag/front/routes.h"
 #include "rag/ingest/documents_read.h"
 #include "server/documents/payload.h"
-#include "server/front/http/routes.h"
 
 /* --- files ------------------------------------------------------------------------------------ */
 

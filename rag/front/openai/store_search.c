@@ -5,7 +5,7 @@
 #include "rag/front/openai/store_files.h"
 #include "rag/front/openai/subcall.h"
 #include "rag/front/openai/vector_stores.h"
-#include "server/front/http/routes.h"
+#include "rag/front/routes.h"
 #include "server/service/request.h"
 #include "shard/filter/filter.h"
 

@@ -5,9 +5,10 @@
 #include "rag/front/openai/resource.h"
 #include "rag/front/openai/responses_request.h"
 #include "rag/front/openai/subcall.h"
+#include "rag/front/routes.h"
 #include "rag/ingest/documents_head.h"
+#include "rag/parts.h"
 #include "server/documents/payload.h"
-#include "server/front/http/routes.h"
 #include "server/service/request.h"
 #include "server/service/service.h"
 #include "shard/filter/filter_term.h"
@@ -227,7 +228,7 @@ void response_sources_put(struct json_writer *w, const void *sources)
 enum shoal_err stored_responses_put(struct call *call, struct slice id,
                                     const struct response_sources *sources, struct slice json)
 {
-    struct retention *retention = call->service->config.retention;
+    struct retention *retention = rag_parts(call->gateway)->retention;
     struct retained object = { .id = id };
     object.expires_s = retention_now_s(call) + retention->keep_s[RETAINED_RESPONSE];
     const uint64_t now_ns = clock_mono_ns(call->ctx.clock);

@@ -26,7 +26,7 @@ static enum shoal_err work_by_route(struct call *sub)
     SCOPED(buf_release) struct buf reply = buf_make(sub->arena->max);
     json_writer_init(&rest->w, &reply);
     rest->doc = NULL;
-    return rest->route->handle(rest);
+    return sub->operation->route(rest);
 }
 
 static enum shoal_err run(struct call *call, const char *operation, struct slice collection,
@@ -37,7 +37,7 @@ static enum shoal_err run(struct call *call, const char *operation, struct slice
     struct budget budget;
     service_begin(call->service, sub, operation_named(operation), call->arena,
                   call->ctx.deadline_ns);
-    s->rest.route = &((struct rest_call *)call)->routes[sub->operation - operation_table];
+    s->rest.form = sub->operation->form;
     sub->names[0] = collection;
     sub->caller = call->caller;
     sub->peer = call->peer;

@@ -5,8 +5,8 @@
 #include "rag/background/retention.h"
 #include "rag/front/openai/store_files.h"
 #include "rag/front/openai/subcall.h"
+#include "rag/front/routes.h"
 #include "server/auth/internal_collection.h"
-#include "server/front/http/routes.h"
 #include "server/service/request.h"
 #include "server/service/service.h"
 

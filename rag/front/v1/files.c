@@ -1,9 +1,9 @@
 /* The routes whose request or reply is the bytes of a file (rag/service/documents/files.h). */
 #include "rag/service/documents/files.h"
 #include "base/scope.h"
+#include "rag/front/routes.h"
 #include "rag/service/documents/documents.h"
 #include "server/front/http/call.h"
-#include "server/front/http/routes.h"
 #include "server/front/v1/typed.h"
 
 #include <ctype.h>

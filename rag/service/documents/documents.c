@@ -6,6 +6,7 @@
 #include "rag/background/source_marks.h"
 #include "rag/backlog.h"
 #include "rag/ingest/documents_readers.h"
+#include "rag/parts.h"
 #include "rag/service/documents/plain_id.h"
 #include "rag/service/service_store.h"
 
@@ -76,8 +77,8 @@ static enum shoal_err put(struct call *call, const void *request, void *reply)
             ? source_marks_apply(call, &r)
             : plain_id_check_all(call_strict(call).collection, &r, call->arena));
     call_write_id(call, op_id);
-    return documents_put(call->gateway, &call->service->ingests, call_strict(call), &r, op_id,
-                         reply);
+    return documents_put(call->gateway, rag_parts(call->gateway)->ingests, call_strict(call), &r,
+                         op_id, reply);
 }
 
 const struct handler put_documents_handler = {

@@ -2,6 +2,7 @@
 
 #include "base/scope.h"
 #include "rag/background/sources.h"
+#include "rag/parts.h"
 #include "rag/service/documents/source_reads.h"
 #include "text/clean.h"
 
@@ -67,7 +68,7 @@ static void add_source(struct call *call, const struct catalog_record *source,
                        struct left_out_entries sums[SELECTION_RULES])
 {
     struct left_out_entries own[SELECTION_RULES] = { { .count = 0 } };
-    sources_left_out(call->service->config.sources, source->name, own);
+    sources_left_out(rag_parts(call->gateway)->sources, source->name, own);
     for (size_t rule = 0; rule < SELECTION_RULES; rule++) {
         sums[rule].count += own[rule].count;
         if (source_is_on_demand(source)) {
@@ -78,7 +79,7 @@ static void add_source(struct call *call, const struct catalog_record *source,
 
 enum shoal_err source_left_out_warn(struct call *call, enum left_out_scope scope)
 {
-    if (call->service->config.sources == NULL || call->part == NULL) {
+    if (rag_parts(call->gateway)->sources == NULL || call->part == NULL) {
         return SHOAL_OK;
     }
     struct left_out_entries sums[SELECTION_RULES] = { { .count = 0 } };

@@ -5,6 +5,7 @@
 #include "rag/background/source_job.h"
 #include "rag/background/sources.h"
 #include "rag/backlog.h"
+#include "rag/parts.h"
 #include "rag/service/documents/source_reads.h"
 #include "server/catalog/settings_access.h"
 #include "server/catalog/settings_member.h"
@@ -32,7 +33,7 @@ struct named_source {
 
 static enum shoal_err check_server(struct call *call)
 {
-    return call->service->config.sources != NULL
+    return rag_parts(call->gateway)->sources != NULL
                ? SHOAL_OK
                : err_set(&call->why, SHOAL_EUNSUPPORTED, "sources without shoald");
 }
@@ -162,7 +163,7 @@ static enum shoal_err check_change(struct call *call, const struct catalog_recor
     TRY(source_settings_parse(record->value, call->arena, &old, &call->why));
     if (!slice_is(slice_from_str(old.tenant), set->tenant) ||
         (!set->mirror &&
-         !is_same_place(call->service->config.source_roots, old.address, set->address))) {
+         !is_same_place(rag_parts(call->gateway)->source_roots, old.address, set->address))) {
         return err_set(&call->why, SHOAL_ECONFLICT,
                        "a source of this name has another address or tenant; choose another name, "
                        "or remove it with its documents first");
@@ -240,7 +241,7 @@ static enum shoal_err put_source(struct call *call, const void *request, void *r
     struct source_status *status = reply;
     struct named_source s;
     struct source_place place;
-    TRY(source_roots_resolve(call->service->config.source_roots, set->address, NULL, &place,
+    TRY(source_roots_resolve(rag_parts(call->gateway)->source_roots, set->address, NULL, &place,
                              &call->why));
     const enum shoal_err rc = look_up(call, &s);
     if (place.is_missing && (rc == SHOAL_ENOTFOUND || (rc == SHOAL_OK && s.record == NULL))) {

@@ -3,6 +3,7 @@
 #include "base/scope.h"
 #include "query/own.h"
 #include "rag/background/sources.h"
+#include "rag/parts.h"
 #include "rag/service/service_store.h"
 
 #include <inttypes.h>
@@ -174,7 +175,7 @@ enum shoal_err source_reads_prepare(struct call *call, struct slice collection)
     if (collection.len == 0 || call->peer == service_store_peer) {
         return SHOAL_OK;
     }
-    const enum shoal_err rc = sum_up(call, collection, call->service->config.sources != NULL,
+    const enum shoal_err rc = sum_up(call, collection, rag_parts(call->gateway)->sources != NULL,
                                      &summary);
     return rc == SHOAL_OK && summary.note != NULL ? call_warn(call, "%s", summary.note) : rc;
 }

@@ -19,7 +19,7 @@ struct source_summary {
 };
 extern const struct json_type source_summary_type;
 
-/* Catches up, and gives the call the summary's note as a warning. The service does it for the
+/* Catches up, and gives the call the summary's note as a warning. The module does it for the
  * collection of the path. SHOAL_EUNAVAILABLE: the result could be stale. SHOAL_EBUSY as for
  * call_may_wait; the errors of call_other_collection. */
 SHOAL_MUST_CHECK enum shoal_err source_reads_prepare(struct call *call, struct slice collection);

@@ -2,6 +2,7 @@
 
 #include "base/scope.h"
 #include "models/routing/alias_plan.h"
+#include "rag/parts.h"
 #include "rag/service/documents/source_reads.h"
 #include "rag/service/inference/models.h"
 #include "server/gateway/gateway_sleep.h"

@@ -8,6 +8,7 @@
 #include "models/routing/alias_plan.h"
 #include "models/routing/metered.h"
 #include "models/scheduling/scheduler.h"
+#include "rag/parts.h"
 #include "rag/service/default_vectors.h"
 #include "rag/service/inference/chat_relay.h"
 #include "server/catalog/refusals.h"
@@ -300,15 +301,9 @@ static enum shoal_err fill_batch(struct call *call, const struct text_vector **l
     return SHOAL_OK;
 }
 
-enum shoal_err embeddings_may_fill(struct call *call, const struct text_vector *list)
-{
-    return list == NULL || call_may_wait(call) ? SHOAL_OK : SHOAL_EBUSY;
-}
-
 enum shoal_err embeddings_fill(struct call *call, const struct text_vector *list)
 {
-    enum shoal_err rc = embeddings_may_fill(call, list);
-    call->truncated = 0;
+    enum shoal_err rc = SHOAL_OK;
     while (rc == SHOAL_OK && list != NULL) {
         rc = fill_batch(call, &list);
         call_lap(call, STAGE_EMBED);

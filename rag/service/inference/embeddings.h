@@ -6,6 +6,7 @@
 #define SHOAL_RAG_SERVICE_INFERENCE_EMBEDDINGS_H
 
 #include "rag/service/inference/models.h"
+#include "server/service/points/point_models.h"
 
 /* This is OpenAI's limit for the texts of one request. */
 #define EMBEDDINGS_INPUTS_MAX 2048
@@ -50,24 +51,8 @@ SHOAL_MUST_CHECK enum shoal_err embeddings_create(struct call *call,
                                                   const struct embeddings_request *request,
                                                   struct embeddings_reply *out);
 
-/* A text that stands for a dense vector of the call's collection. A front lists these while it
- * decodes a request, and puts their rows into its ops and plans. */
-struct text_vector {
-    struct slice text;
-    struct slice model;
-    uint32_t space;
-    bool is_image; /* The text is the URL of an image. */
-    float *row;    /* has room for the space's dimension */
-    struct text_vector *next;
-};
-
-/* Returns SHOAL_EBUSY if there are texts and the call may not wait here (call_may_wait). Ask this
- * before anything is counted against the request, or it will be counted twice. */
-SHOAL_MUST_CHECK enum shoal_err embeddings_may_fill(struct call *call,
-                                                    const struct text_vector *list);
-/* Fills the rows of the list, which may be NULL, and sets call->truncated. Errors are those of
- * embeddings_may_fill and metered_embed. SHOAL_EINVAL: no embedder has that name, or its vectors do
- * not fit the space. */
+/* The module's hook `embed`. Errors are those of metered_embed. SHOAL_EINVAL: no embedder has that
+ * name, or its vectors do not fit the space. */
 SHOAL_MUST_CHECK enum shoal_err embeddings_fill(struct call *call, const struct text_vector *list);
 
 #endif

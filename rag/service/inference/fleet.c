@@ -1,5 +1,6 @@
 /* The operation that shows the model workers of the cluster, as the scheduler sees them. */
 #include "models/routing/model_fleet.h"
+#include "rag/parts.h"
 #include "server/service/service.h"
 
 static const struct json_type kind_type = { .schema = "{\"type\":\"string\"}",

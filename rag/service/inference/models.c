@@ -6,6 +6,7 @@
 #include "models/routing/model_fleet.h"
 #include "models/routing/model_price.h"
 #include "models/workers/model_ladder.h"
+#include "rag/parts.h"
 
 /* An error's text repeats at most so many bytes of a name. */
 #define QUOTE_MAX 200

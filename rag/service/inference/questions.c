@@ -7,6 +7,7 @@
 #include "base/scope.h"
 #include "rag/answer/prompt.h"
 #include "rag/context/context.h"
+#include "rag/parts.h"
 #include "rag/retrieve/excerpt.h"
 #include "rag/retrieve/signals.h"
 #include "rag/service/documents/source_left_out.h"
@@ -345,7 +346,7 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
     struct relay relay = { .call = call, .on_event = on_event, .arg = arg };
     const struct ask_listener listener = { relay_event, relay_is_gone, &relay };
     backlog_enter(call->gateway);
-    const enum shoal_err rc = ask_run(call->gateway, &call->service->ingests,
+    const enum shoal_err rc = ask_run(call->gateway, rag_parts(call->gateway)->ingests,
                                       call_strict(call).collection, &call->ctx, &granted, &listener,
                                       out, &call->why);
     backlog_leave(call->gateway);

@@ -8,26 +8,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#define CANDIDATES_DEFAULT 10
-
-enum shoal_err rerank_plan(struct rerank *by, struct query_plan *plan, struct errbuf *why)
-{
-    const uint32_t candidates = by->candidates > 0 ? by->candidates : CANDIDATES_DEFAULT;
-    if (by->question.len == 0) {
-        return SHOAL_OK;
-    }
-    if (plan->offset > 0) {
-        return err_set(why, SHOAL_EVALIDATION, "cannot be combined with an offset");
-    }
-    if (plan->root.limit > RANKING_TEXTS_MAX) {
-        return err_set(why, SHOAL_EVALIDATION, "the limit must be %d or smaller",
-                       RANKING_TEXTS_MAX);
-    }
-    by->limit = plan->root.limit;
-    plan->root.limit = by->limit > candidates ? by->limit : candidates;
-    plan->what.with_payload = true;
-    return SHOAL_OK;
-}
+static_assert(RERANK_CANDIDATES_MAX <= RANKING_TEXTS_MAX, "one call ranks all candidates");
 
 static bool take_first(void *arg, struct json_value v)
 {
@@ -64,9 +45,6 @@ static int compare_hits(const void *a, const void *b)
 
 enum shoal_err rerank_hits(struct call *call, const struct rerank *by, struct query_answer *found)
 {
-    if (by->question.len == 0) {
-        return SHOAL_OK;
-    }
     struct json_path path;
     struct slice texts[RANKING_TEXTS_MAX];
     float scores[RANKING_TEXTS_MAX];

@@ -6,6 +6,7 @@
 #include "base/scope.h"
 #include "rag/ingest/documents.h"
 #include "rag/ingest/documents_named.h"
+#include "rag/parts.h"
 #include "rag/service/documents/documents.h"
 #include "rag/service/documents/source_left_out.h"
 #include "server/service/request.h"
@@ -165,7 +166,7 @@ static enum shoal_err work(struct call *call)
     buf_reset(&c->result);
     const enum shoal_err rc = operate(c);
     if (call->part != NULL) {
-        (void)documents_progress(&call->service->ingests, call->part,
+        (void)documents_progress(rag_parts(call->gateway)->ingests, call->part,
                                  clock_mono_ns(call->ctx.clock), &c->files_done, &c->files_total);
     }
     return rc;

@@ -4,6 +4,7 @@
 #include "base/json/json_codec.h"
 #include "server/front/http/args.h"
 #include "server/front/http/form.h"
+#include "server/front/http/routes.h"
 #include "server/service/operation_id.h"
 #include "wire/streams.h"
 
@@ -100,7 +101,7 @@ void rest_take_write_id(struct rest_call *call)
 
 enum shoal_err rest_text(struct rest_call *call, const char *content_type, struct buf **out)
 {
-    assert(call->route->form == ROUTE_BARE);
+    assert(call->form == ROUTE_BARE);
     if (call->res == NULL) {
         return err_set(&call->base.why, SHOAL_EUNSUPPORTED,
                        "this answer is text; ask for it by HTTP");
@@ -119,7 +120,7 @@ void rest_status(struct rest_call *call, unsigned status)
 
 void rest_accepted(struct rest_call *call)
 {
-    assert(call->route->form == ROUTE_RESULT);
+    assert(call->form == ROUTE_RESULT);
     call->accepted = true;
     json_put_null(&call->w);
     rest_status(call, 202);
@@ -136,8 +137,8 @@ static enum shoal_err begin_events(struct rest_call *call)
     }
     buf_reset(call->body);
     if (res != NULL) {
-        res->content_type = call->route->form == ROUTE_OLLAMA ? "application/x-ndjson"
-                                                              : "text/event-stream; charset=utf-8";
+        res->content_type = call->form == ROUTE_OLLAMA ? "application/x-ndjson"
+                                                       : "text/event-stream; charset=utf-8";
         http_response_field(res, "Cache-Control", "no-cache");
         rest_add_limit_fields(call);
     }
@@ -156,7 +157,7 @@ static bool send_event(struct rest_call *call, const char *name, struct slice js
     }
     struct buf line;
     buf_init(&line, EVENT_MAX);
-    const bool is_bare = call->route->form == ROUTE_OLLAMA;
+    const bool is_bare = call->form == ROUTE_OLLAMA;
     if (name != NULL) {
         (void)buf_printf(&line, "event: %s\n", name);
     }
@@ -189,7 +190,7 @@ static enum shoal_err tell_cut(struct rest_call *call)
     struct buf json;
     const enum shoal_err rc = err_set(&call->base.why, SHOAL_ECANCELED, "the server is stopping");
     buf_init(&json, EVENT_MAX);
-    if (rest_form_event(call->route->form, &json, rc, &call->base.why) == SHOAL_OK) {
+    if (rest_form_event(call->form, &json, rc, &call->base.why) == SHOAL_OK) {
         (void)send_event(call, NULL, buf_slice(&json)); /* This is the last try. */
     }
     buf_release(&json);
@@ -199,22 +200,22 @@ static enum shoal_err tell_cut(struct rest_call *call)
 /* --- what the service asks of this front ------------------------------------------------------ */
 
 /* OpenAI names an event that is one of several kinds. */
-static const char *event_name(const struct route *route, const void *event)
+static const char *event_name(const struct operation *op, const void *event)
 {
-    const struct json_key *variants = route->handler->event->variants;
-    return route->form == ROUTE_OPENAI && variants != NULL ? variants[*(const unsigned *)event].name
-                                                           : NULL;
+    const struct json_key *variants = op->handler->event->variants;
+    return op->form == ROUTE_OPENAI && variants != NULL ? variants[*(const unsigned *)event].name
+                                                        : NULL;
 }
 
 static enum shoal_err emit(struct call *base, const void *event)
 {
     struct rest_call *call = (struct rest_call *)base;
     SCOPED(buf_release) struct buf json = buf_make(EVENT_MAX);
-    TRY(json_encode(call->route->handler->event, event, &json));
+    TRY(json_encode(call->base.operation->handler->event, event, &json));
     if (!base->is_streaming) {
         TRY(begin_events(call));
     }
-    return send_unless_stopping(call, event_name(call->route, event), buf_slice(&json))
+    return send_unless_stopping(call, event_name(call->base.operation, event), buf_slice(&json))
                ? SHOAL_OK
                : SHOAL_ECANCELED;
 }
@@ -240,7 +241,8 @@ static enum shoal_err work(struct call *base)
     if (is_json) {
         rest_form_begin(call);
     }
-    enum shoal_err rc = call->route->handle(call);
+    enum shoal_err rc = base->operation->route != NULL ? base->operation->route(call)
+                                                       : rest_by_types(call);
     const bool is_file = call->res != NULL && call->res->has_file;
     if (rc == SHOAL_OK && is_json && !base->is_streaming && !is_file) {
         rest_form_end(call);
@@ -258,7 +260,7 @@ enum shoal_err rest_run(struct rest_call *call)
         (call->req->message != NULL ? call->req->message->bytes : call->req->body).len;
     base->wants_events = call->stream != NULL;
     rest_take_write_id(call);
-    if (route_reads_query(base->operation, call->route->handler)) {
+    if (route_reads_query(base->operation, base->operation->handler)) {
         return service_run(base, work);
     }
     const enum shoal_err rc = rest_args_parse(call->req, base->operation->options, &base->options,

@@ -18,8 +18,7 @@ struct rest_trace;
 
 struct rest_call {
     struct call base;
-    const struct route *route;
-    const struct route *routes; /* one for each operation, in their order */
+    enum route_form form; /* the operation's, once its sender may know of it */
     const struct http_request *req;
     struct json_writer w; /* onto `body` */
     struct slice ignored; /* the first key of the body that has no effect; told beside the result */

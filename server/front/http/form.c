@@ -22,7 +22,7 @@ static double seconds_taken(const struct rest_call *call)
 void rest_form_begin(struct rest_call *call)
 {
     json_writer_init(&call->w, call->body);
-    if (call->route->form == ROUTE_RESULT) {
+    if (call->form == ROUTE_RESULT) {
         json_begin_object(&call->w);
         json_key(&call->w, "result");
     }
@@ -31,7 +31,7 @@ void rest_form_begin(struct rest_call *call)
 void rest_form_end(struct rest_call *call)
 {
     struct json_writer *w = &call->w;
-    if (call->route->form == ROUTE_RESULT) {
+    if (call->form == ROUTE_RESULT) {
         assert(!w->after_key && "the handler wrote its value");
         const struct call *base = &call->base;
         JSON_ADD(w,
@@ -86,8 +86,8 @@ static const char *openai_code(enum shoal_err code, const struct errbuf *why)
 
 enum shoal_err rest_form_error(const struct rest_call *call, struct buf *out, enum shoal_err code)
 {
-    return rest_form_is_of_models(call->route->form)
-               ? rest_form_event(call->route->form, out, code, &call->base.why)
+    return rest_form_is_of_models(call->form)
+               ? rest_form_event(call->form, out, code, &call->base.why)
                : rest_error_print(out, code, &call->base.why, seconds_taken(call));
 }
 
@@ -217,9 +217,9 @@ static void add_decision(struct http_response *res, struct arena *arena, enum ro
 void rest_add_limit_fields(struct rest_call *call)
 {
     if (call->base.ctx.budget != NULL) {
-        add_decision(call->res, call->base.arena, call->route->form, &call->base.ctx.budget->told);
+        add_decision(call->res, call->base.arena, call->form, &call->base.ctx.budget->told);
     }
-    add_decision(call->res, call->base.arena, call->route->form, call->base.told);
+    add_decision(call->res, call->base.arena, call->form, call->base.told);
     if (call->base.retry_after_s > 0) {
         add_number(call->res, call->base.arena, "Retry-After", call->base.retry_after_s, "");
     }

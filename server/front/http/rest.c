@@ -5,33 +5,28 @@
 #include "server/front/http/protected_resource.h"
 #include "server/front/http/rest_private.h"
 #include "server/front/http/upload.h"
+#include "server/module.h"
 
 #include <strings.h>
 
 /* --- both carriers ---------------------------------------------------------------------------- */
 
-/* Returns a route that has only the form in which an unknown path or sender is refused. */
-static const struct route *guess_route(const struct http_request *req)
+/* Returns the form in which an unknown path or sender is refused. */
+static enum route_form guess_form(const struct http_request *req)
 {
-    static const struct route result = { .form = ROUTE_RESULT };
-    static const struct route openai = { .form = ROUTE_OPENAI };
-    static const struct route ollama = { .form = ROUTE_OLLAMA };
     if (req->segments_len > 1 && slice_is(req->segments[0], "api")) {
-        return &ollama;
+        return ROUTE_OLLAMA;
     }
     const bool is_openai = req->segments_len > 1 &&
                            (slice_is(req->segments[0], "v1") || slice_is(req->segments[0], "v2")) &&
                            !slice_is(req->segments[1], "collections");
-    return is_openai ? &openai : &result;
+    return is_openai ? ROUTE_OPENAI : ROUTE_RESULT;
 }
 
 static void begin_as(struct rest *r, const struct http_request *req, const struct operation *op,
                      struct rest_call *call)
 {
-    *call = (struct rest_call){ .req = req,
-                                .routes = r->routes,
-                                .route = op == NULL ? guess_route(req)
-                                                    : &r->routes[op - operation_table] };
+    *call = (struct rest_call){ .req = req, .form = op == NULL ? guess_form(req) : op->form };
     service_begin(r->service, &call->base, op, req->arena, req->deadline_ns);
     call->base.start_ns = req->arrived_ns;
     call->base.ctx.trace_id = req->trace_id;
@@ -44,7 +39,7 @@ static void begin_as(struct rest *r, const struct http_request *req, const struc
 void rest_begin(struct rest *r, const struct http_request *req, struct rest_call *call)
 {
     struct route_match match;
-    route_find(operation_table, operation_table_len, req, &match);
+    route_find(operation_all(), req, &match);
     begin_as(r, req, match.operation, call);
     memcpy(call->base.names, match.names, sizeof(match.names));
     call->methods = match.operation == NULL ? match.methods : 0;
@@ -56,17 +51,21 @@ enum shoal_err rest_admit(struct rest_call *call, struct slice credential, bool 
     const struct slice target = call->req->target;
     const enum shoal_err rc = service_admit(&call->base, credential, is_trusted);
     if (!call->base.is_authorised) {
-        call->route = guess_route(call->req);
+        call->form = guess_form(call->req);
     }
     if (rc != SHOAL_ENOTFOUND) {
         return rc;
+    }
+    const char *feature = route_absent_feature(call->req);
+    if (feature != NULL && call->methods == 0) {
+        return module_refuse(&call->base.why, feature);
     }
     if (call->methods != 0) {
         route_print_methods(call->methods, allowed);
         return err_set(&call->base.why, SHOAL_EINVAL, "this path takes %s", allowed);
     }
     const int shown = (int)(target.len < 200 ? target.len : 200);
-    const struct operation *meant = route_suggest(operation_table, operation_table_len, call->req);
+    const struct operation *meant = route_suggest(call->req);
     return meant != NULL ? err_set(&call->base.why, rc, "no such path: %.*s; did you mean %s?",
                                    shown, target.data, meant->path)
                          : err_set(&call->base.why, rc, "no such path: %.*s", shown, target.data);
@@ -99,7 +98,7 @@ static void put_error(struct rest_call *call, unsigned status, enum shoal_err co
     if (call->req->message != NULL) {
         call->req->message->error = code;
         rest_error_text(&res->body, code, &call->base.why, false);
-    } else if (code == SHOAL_ENOKEY && !rest_form_is_of_models(call->route->form)) {
+    } else if (code == SHOAL_ENOKEY && !rest_form_is_of_models(call->form)) {
         /* Qdrant's clients print the text as it comes. */
         res->content_type = "text/plain; charset=utf-8";
         (void)buf_append_str(&res->body, err_why(&call->base.why, code));
@@ -151,8 +150,7 @@ static unsigned refusal_status(const struct rest_call *call, enum shoal_err rc)
     const struct operation *op = call->base.operation;
     const bool is_alone = op != NULL && (op->flags & OPERATION_CLUSTER) != 0 &&
                           rc == SHOAL_EUNSUPPORTED;
-    return is_alone || (op == NULL && rc == SHOAL_EINVAL) ? 405
-                                                          : rest_form_status(call->route->form, rc);
+    return is_alone || (op == NULL && rc == SHOAL_EINVAL) ? 405 : rest_form_status(call->form, rc);
 }
 
 static enum http_lane http_admit(void *arg, struct http_request *req, struct http_response *res)
@@ -204,10 +202,10 @@ static void http_handle(void *arg, struct http_request *req, struct http_respons
     if (call->base.is_deferred) {
         res->to_slow_lane = true;
     } else if (call->base.is_streaming) { /* The status went out with the head. */
-        service_finish(&call->base, rest_form_status(call->route->form, rc));
+        service_finish(&call->base, rest_form_status(call->form, rc));
     } else if (rc != SHOAL_OK) {
         res->fields_len = 0;
-        fail(call, rest_form_status(call->route->form, rc), rc);
+        fail(call, rest_form_status(call->form, rc), rc);
     } else {
         if (call->base.next_session != NULL) {
             http_response_field(res, SESSION_FIELD, call->base.next_session);
@@ -234,19 +232,15 @@ struct http_app rest_http_app(struct rest *r)
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-enum shoal_err rest_new(struct service *service, route_of_fn *route_of, struct rest **out,
-                        struct errbuf *why)
+enum shoal_err rest_new(struct service *service, struct rest **out, struct errbuf *why)
 {
     *out = NULL;
-    struct rest *r = mem_calloc(1, sizeof(*r) + operation_table_len * sizeof(r->routes[0]));
+    struct rest *r = mem_calloc(1, sizeof(*r));
     if (r == NULL) {
         return SHOAL_ENOMEM;
     }
     r->service = service;
     r->over_nng = rest_wire_routes(r);
-    for (size_t i = 0; i < operation_table_len; i++) {
-        r->routes[i] = route_of(&operation_table[i]);
-    }
     const struct pool_config pool = { .name = "answers",
                                       .threads_len = REST_STREAM_THREADS,
                                       .queue_len_max = REST_STREAM_QUEUE_MAX,

@@ -19,9 +19,9 @@
 
 struct rest;
 
-/* The service outlives it. `route_of` is rest_route_of. */
-SHOAL_MUST_CHECK enum shoal_err rest_new(struct service *service, route_of_fn *route_of,
-                                         struct rest **out, struct errbuf *why);
+/* The service outlives it. */
+SHOAL_MUST_CHECK enum shoal_err rest_new(struct service *service, struct rest **out,
+                                         struct errbuf *why);
 /* Waits for the streams over NNG, so stop the service first. The servers that were given the
  * interfaces below are gone. NULL is fine. */
 void rest_free(struct rest *r);

@@ -67,7 +67,7 @@ static enum shoal_err run(struct rest_call *call, struct session *session, struc
     call->base.ctx.session = session;
     call->body = body;
     const enum shoal_err rc = rest_run(call);
-    service_finish(&call->base, rest_form_status(call->route->form, rc));
+    service_finish(&call->base, rest_form_status(call->form, rc));
     return rc == SHOAL_OK ? body->failed : rc;
 }
 
@@ -105,7 +105,7 @@ static void run_stream(void *arg)
     const enum shoal_err rc = run(call, &job->session, &body);
     if (!call->base.is_streaming && rc != SHOAL_OK) {
         buf_reset(&body);
-        (void)rest_form_event(call->route->form, &body, rc, &call->base.why);
+        (void)rest_form_event(call->form, &body, rc, &call->base.why);
     }
     if (!call->base.is_streaming && body.failed == SHOAL_OK) {
         (void)stream_push(call->stream, buf_slice(&body)); /* It may have been cancelled. */
@@ -177,7 +177,7 @@ static unsigned front_flags(struct slice method, struct slice path)
     if (copy(&arena, &method) && copy(&arena, &path) &&
         http_request_set_target(&req, path, NULL) == SHOAL_OK) {
         req.method = http_method_parse(method.data, &req.head);
-        route_find(operation_table, operation_table_len, &req, &match);
+        route_find(operation_all(), &req, &match);
     }
     arena_release(&arena);
     return match.operation != NULL ? match.operation->flags : 0;

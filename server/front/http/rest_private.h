@@ -9,8 +9,7 @@
 struct rest {
     struct service *service;
     struct front_routes over_nng;
-    struct pool *streams;  /* runs the streamed replies over NNG */
-    struct route routes[]; /* one for each operation, in their order */
+    struct pool *streams; /* runs the streamed replies over NNG */
 };
 
 /* Begins the call of a request, with the operation that it names. */

@@ -1,5 +1,7 @@
 #include "server/front/http/route.h"
 
+#include "server/module.h"
+
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -40,26 +42,25 @@ static bool fits(const char *path, const struct http_request *req, struct slice 
     return i == req->segments_len;
 }
 
-void route_find(const struct operation *table, size_t len, const struct http_request *req,
+void route_find(struct operation_list table, const struct http_request *req,
                 struct route_match *out)
 {
     *out = (struct route_match){ 0 };
-    for (size_t i = 0; i < len && out->operation == NULL; i++) {
+    for (size_t i = 0; i < table.len && out->operation == NULL; i++) {
         bool is_head = false;
-        if (!fits(table[i].path, req, out->names)) {
+        if (!fits(table.list[i].path, req, out->names)) {
             continue;
         }
-        const enum http_method method = http_method_parse(table[i].method, &is_head);
+        const enum http_method method = http_method_parse(table.list[i].method, &is_head);
         if (method == req->method) {
-            out->operation = &table[i];
+            out->operation = &table.list[i];
         } else {
             out->methods |= 1u << method;
         }
     }
 }
 
-const struct operation *route_suggest(const struct operation *table, size_t len,
-                                      const struct http_request *req)
+const struct operation *route_suggest(const struct http_request *req)
 {
     struct slice longer[HTTP_SEGMENTS_MAX + 1] = { SLICE_LIT("v1") };
     struct http_request other = *req;
@@ -72,8 +73,22 @@ const struct operation *route_suggest(const struct operation *table, size_t len,
     const bool has_version = req->segments_len > 1 && slice_is(req->segments[0], "v1");
     other.segments = has_version ? req->segments + 1 : longer;
     other.segments_len = has_version ? req->segments_len - 1 : req->segments_len + 1;
-    route_find(table, len, &other, &match);
+    route_find(operation_all(), &other, &match);
     return match.operation;
+}
+
+const char *route_absent_feature(const struct http_request *req)
+{
+    for (const struct absent_path *a = server_module.absent; a != NULL && a->start != NULL; a++) {
+        struct slice names[CALL_NAMES_MAX];
+        struct http_request start = *req;
+        for (; start.segments_len > 0; start.segments_len--) {
+            if (fits(a->start, &start, names)) {
+                return a->feature;
+            }
+        }
+    }
+    return NULL;
 }
 
 void route_print_methods(unsigned methods, char out[ROUTE_ALLOW_MAX])

@@ -14,7 +14,7 @@ enum call_owner {
     OWNER_NODE,
     OWNER_LIMITS,
     OWNER_USAGE,
-    OWNER_MODELS
+    OWNER_MODULE /* the front's parts, if they have a module */
 };
 
 /* The threads that run a call. What waits for a log is kept from those that carry the logs'
@@ -26,6 +26,19 @@ struct front_call {
     enum call_owner owner;
     enum call_queue queue;
     rpc_handler *handler; /* takes the place of the row's own; may be NULL */
+};
+
+/* One message while it is answered. Whoever answers by itself takes the exchange. */
+struct front_message {
+    struct front_nng_parts *parts;
+    struct pool *generations;
+    struct transport_exchange *exchange;
+    struct frame frame;
+    uint64_t deadline_ns;
+    struct arena *arena;
+    struct buf *reply;
+    struct memory_claim *memory; /* for clients' requests and reads of shards alone */
+    struct errbuf why;
 };
 
 /* Returns NULL if no call has this name. */

@@ -3,12 +3,11 @@
 #include "base/mem.h"
 #include "base/memory_budget.h"
 #include "base/pool.h"
-#include "models/routing/worker_relay.h"
 #include "query/query.h"
-#include "rag/front/nng/front_models.h"
 #include "server/directory/catalog_seat.h"
 #include "server/front/nng/front_calls.h"
 #include "server/gateway/gateway_session.h"
+#include "server/module.h"
 #include "server/service/operation.h"
 #include "wire/bundle.h"
 
@@ -57,19 +56,6 @@ struct front_job {
     struct front_nng *front;
     struct transport_exchange *exchange;
     struct slice message;
-};
-
-/* One message while it is answered. Whoever answers by itself takes the exchange. */
-struct front_message {
-    struct front_nng_parts *parts;
-    struct pool *generations;
-    struct transport_exchange *exchange;
-    struct frame frame;
-    uint64_t deadline_ns;
-    struct arena *arena;
-    struct buf *reply;
-    struct memory_claim *memory; /* for clients' requests and reads of shards alone */
-    struct errbuf why;
 };
 
 static enum shoal_err refuse_stranger(struct errbuf *why)
@@ -180,17 +166,18 @@ static enum shoal_err run_call(struct front_message *m)
     return run_route(m, &call);
 }
 
+static enum shoal_err pass_to_module(struct front_message *m)
+{
+    return m->parts->module != NULL ? server_module.answer_frame(m)
+                                    : module_refuse(&m->why, "models");
+}
+
 static enum shoal_err open_stream(struct front_message *m)
 {
     struct wire_call call;
-    uint64_t id = 0;
     TRY(decode_call(m, &call));
     TRY(check_gateway(m));
-    if (!slice_is(call.op, "generate") || m->parts->model_router == NULL) {
-        return run_route(m, &call);
-    }
-    TRY(front_models_generate(m->parts, &call, m->deadline_ns, m->generations, &id, &m->why));
-    return wire_reply_stream_id(m->reply, m->frame.kind, m->frame.trace_id, &id);
+    return slice_is(call.op, "generate") ? pass_to_module(m) : run_route(m, &call);
 }
 
 /* --- dispatch --------------------------------------------------------------------------------- */
@@ -216,13 +203,7 @@ static enum shoal_err dispatch(struct front_message *m)
     case WIRE_CALL: return run_call(m);
     case WIRE_STREAM_OPEN: return open_stream(m);
     case WIRE_EMBED:
-        return parts->model_router == NULL
-                   ? err_set(&m->why, SHOAL_EUNSUPPORTED, "no models here")
-                   : front_models_embed(parts, f, m->deadline_ns, m->arena, m->reply, &m->why);
-    case WIRE_WORKER_CALL:
-        worker_relay_answer(parts->model_router, parts->has_authenticated_links, TAKE(m->exchange),
-                            f);
-        return SHOAL_OK;
+    case WIRE_WORKER_CALL: return pass_to_module(m);
     case WIRE_STREAM_NEXT:
     case WIRE_STREAM_CANCEL: streams_answer(parts->streams, TAKE(m->exchange), f); return SHOAL_OK;
     case WIRE_UPSERT:

@@ -11,7 +11,7 @@
  *
  *     SHARD_*                   the node
  *     CALL with a name          its row in the table of front_calls.c
- *     EMBED, "generate"         the generators of this gateway, for another one (front_models.h)
+ *     EMBED, "generate"         the module, whose models serve another gateway
  *     UPSERT, SEARCH            the service, without JSON
  *     CALL "METHOD /path"       any route of the HTTP API
  *     STREAM_*                  answers that come in pieces
@@ -21,7 +21,6 @@
 #define SHOAL_SERVER_FRONT_NNG_FRONT_NNG_H
 
 #include "base/err.h"
-#include "models/routing/model_router.h"
 #include "server/auth/caller.h"
 #include "server/engine.h"
 #include "server/limits/lease_client.h"
@@ -44,10 +43,10 @@ struct front_nng_config {
 /* Whom frames are for. All outlive the front. */
 struct front_nng_parts {
     struct engine *engine;
-    struct model_router *model_router; /* NULL: generators cannot register here */
+    void *module;     /* the state of server/module.h; NULL: there are no models here */
     const char *name; /* of this process, and where others reach it; with generators */
     const char *url;
-    bool has_authenticated_links; /* as in worker_relay.h */
+    bool has_authenticated_links; /* by a secret or by certificates */
     const struct clock *clock;    /* front_nng_serve sets it, and the next */
     const char *zone;
     struct streams *streams;

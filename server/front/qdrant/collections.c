@@ -2,11 +2,10 @@
 #include "base/clock.h"
 #include "base/json/json_view.h"
 #include "base/scope.h"
-#include "rag/background/sources.h"
-#include "rag/retrieve/word_index.h"
 #include "server/background/health.h"
 #include "server/catalog/refusals.h"
 #include "server/cluster/cluster_view.h"
+#include "server/documents/layout.h"
 #include "server/front/http/call.h"
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/points.h"
@@ -14,6 +13,7 @@
 #include "server/front/qdrant/settings.h"
 #include "server/front/qdrant/status.h"
 #include "server/gateway/gateway_fence.h"
+#include "server/module.h"
 #include "server/service/call_zones.h"
 #include "server/service/points/collection_copy.h"
 #include "shard/field/field.h"
@@ -45,6 +45,8 @@ enum shoal_err rest_create_collection(struct rest_call *call)
     struct collection_settings settings;
     TRY(rest_body(call, &body));
     TRY(rest_settings_read(body, call->base.arena, &settings, &call->base.why));
+    TRY(MODULE_HOOK(check_collection, &call->base, call->base.names[0], settings.embedder,
+                    &call->base.why));
     TRY(call_zones_settle_new(&call->base, &settings));
     struct warning warning;
     struct json_value from;
@@ -116,7 +118,7 @@ enum shoal_err rest_delete_collection(struct rest_call *call)
 {
     /* A refused drop must leave the sources in place. */
     TRY(gateway_check_drop(call->base.gateway, call->base.names[0], &call->base.why));
-    TRY(sources_delete_all(&call->base, call->base.names[0], SLICE_LIT("")));
+    TRY(MODULE_HOOK(drop, &call->base, call->base.names[0], SLICE_LIT("")));
     const enum shoal_err rc = gateway_delete_collection(
         call->base.gateway, call->base.names[0], call->base.ctx.deadline_ns, &call->base.why);
     if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {

@@ -2,10 +2,10 @@
  * points/recommend/groups. */
 #include "query/groups.h"
 #include "base/scope.h"
-#include "rag/service/default_vectors.h"
 #include "server/collection/strict_hold.h"
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/points.h"
+#include "server/module.h"
 
 static enum shoal_err answer(struct rest_call *call, const struct collection *c,
                              const struct rest_groups *g)
@@ -31,10 +31,10 @@ static enum shoal_err run(struct rest_call *call, rest_parse_groups_fn *parse)
     struct rest_groups g;
     TRY(rest_points_begin(call, &points));
     TRY(parse(&points.reader, points.body, &g));
-    TRY(embeddings_may_fill(&call->base, points.documents.first));
+    TRY(text_vectors_may_fill(&call->base, points.documents.first));
     TRY(strict_hold_groups(call_strict(&call->base), &g.query.plan.root, g.key, g.size));
-    TRY(embeddings_fill(&call->base, points.documents.first));
-    TRY(default_vectors_route_query(&call->base, &g.query.plan.root));
+    TRY(text_vectors_fill(&call->base, points.documents.first));
+    TRY(MODULE_HOOK(route_vectors, &call->base, NULL, &g.query.plan.root));
     return answer(call, points.collection, &g);
 }
 

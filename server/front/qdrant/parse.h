@@ -21,9 +21,8 @@
 #include "base/point/point_id.h"
 #include "base/point/shard_request.h"
 #include "query/plan/plan.h"
-#include "rag/service/inference/embeddings.h"
-#include "rag/service/inference/rerank.h"
 #include "server/front/qdrant/select.h"
+#include "server/service/points/point_models.h"
 #include "shard/state/op.h"
 
 #include <stdbool.h>

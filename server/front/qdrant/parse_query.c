@@ -3,7 +3,6 @@
 #include "server/front/qdrant/parse_query.h"
 
 #include "base/scope.h"
-#include "rag/retrieve/ranking.h"
 
 #include <assert.h>
 
@@ -161,7 +160,7 @@ static const struct json_key rerank_keys[] = {
     { REST_TO_PATH("field", struct rest_query, rerank.field), .required = true,
       .description = "The payload field that has the text." },
     { JSON_FIELD_OPT("candidates", struct rest_query, rerank.candidates), .min = 1,
-      .max = RANKING_TEXTS_MAX, .description = "How many points are reranked; 10 by default." },
+      .max = RERANK_CANDIDATES_MAX, .description = "How many points are reranked; 10 by default." },
 };
 static const struct json_type rerank_type = {
     .name = "Rerank",

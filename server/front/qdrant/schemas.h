@@ -14,10 +14,6 @@
 #include "server/service/filter_schema.h"
 #include "server/service/request.h"
 
-/* Returns the operation's summary and types in a handler that has nothing to run, or NULL if the
- * operation is not of this dialect. */
-const struct handler *qdrant_describe(const struct operation *operation);
-
 /* Writes the value as the reply of a route. */
 static inline enum shoal_err rest_answer(struct rest_call *call, const struct json_type *t,
                                          const void *value)

@@ -5,7 +5,6 @@
 #include "server/catalog/refusals.h"
 #include "server/catalog/zones_json.h"
 #include "shard/field/schema.h"
-#include "slm/inference.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -284,7 +283,7 @@ static enum shoal_err take_embedder(struct json_reader *r, struct json_value v, 
     if (reading->has_embedder) {
         return SHOAL_OK;
     }
-    return json_string(v, &name) && name.len > 0 && name.len <= MODEL_NAME_MAX
+    return json_string(v, &name) && name.len > 0 && name.len <= SETTINGS_EMBEDDER_MAX
                ? json_take_kept_text(r, v, slice_out)
                : json_wrong(r, v, "the name of a model");
 }

@@ -1,6 +1,5 @@
 /* The operation that describes all others, each with the types in which its route speaks. */
 #include "base/json/json_view.h"
-#include "base/scope.h"
 #include "server/front/http/call.h"
 #include "server/front/http/routes.h"
 #include "server/front/v1/typed.h"
@@ -61,11 +60,6 @@ static const struct json_key operation_keys[] = {
 static const struct json_type operation_type = { JSON_OBJECT_TYPE(struct operation,
                                                                   operation_keys) };
 
-struct operation_list {
-    const struct operation *list;
-    size_t len;
-};
-
 static const struct json_key list_keys[] = {
     { JSON_FIELD_LIST("operations", struct operation_list, list, len, operation_type),
       .description = "All operations." },
@@ -74,15 +68,9 @@ static const struct json_type list_type = { JSON_OBJECT_TYPE(struct operation_li
 
 static enum shoal_err list_operations(struct call *call, const void *request, void *reply)
 {
-    const struct route *routes = ((const struct rest_call *)call)->routes;
-    struct operation *list = arena_array(call->arena, operation_table_len, sizeof(*list));
+    (void)call;
     (void)request;
-    TRY_ALLOC(list);
-    for (size_t i = 0; i < operation_table_len; i++) {
-        list[i] = operation_table[i];
-        list[i].handler = routes[i].handler;
-    }
-    *(struct operation_list *)reply = (struct operation_list){ list, operation_table_len };
+    *(struct operation_list *)reply = operation_all();
     return SHOAL_OK;
 }
 

@@ -1,6 +1,5 @@
 /* GET /openapi.json: the table of operations as an OpenAPI 3.1 document. A row needs nothing here:
  * its handler has its summary and its types. scripts/api_reference.py reads the document. */
-#include "rag/retrieve/passages.h"
 #include "server/front/http/call.h"
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/schemas.h"
@@ -8,6 +7,7 @@
 #include "server/front/v1/openapi_parameters.h"
 #include "server/front/v1/openapi_schema.h"
 #include "server/front/v1/typed.h"
+#include "server/service/search_timings.h"
 #include "wire/session.h"
 
 #include <ctype.h>
@@ -26,48 +26,57 @@ struct entry {
 
 /* --- tags ------------------------------------------------------------------------------------- */
 
-/* A tag holds for the rows of the table from `first` up to that of another tag. */
 static const struct openapi_tag {
-    const char *first;
     const char *name;
     const char *description;
 } tags[] = {
-    { "create_documents", "Documents", "Store documents, search them and ask them questions." },
-    { "list_sources", "Sources", "Sync collections with folders, buckets and drives." },
-    { "list_collections", "Collections", "Collections, their indexes and their aliases." },
-    { "upsert_points", "Points", "Write and read vectors and payloads." },
-    { "query_points", "Search", "Search points." },
-    { "chat", "OpenAI", "Chats, completions and embeddings in the format of OpenAI's API." },
-    { "create_upload", "Vector stores", "Files and vector stores in the format of OpenAI's API." },
-    { "rerank", "Cohere", "Reranking in the format of Cohere's and Jina's APIs." },
-    { "ollama_chat", "Ollama", "Chats and embeddings in the format of Ollama's API." },
-    { "mcp", "MCP", "Tools for assistants, through the Model Context Protocol." },
-    { "list_tenants", "Tenants", "Tenants and their keys." },
-    { "list_model_aliases", "Costs", "Model aliases and prices, and the costs of tenants." },
-    { "list_limits", "Limits", "Rate limit usage, and the limiter for other programs." },
-    { "list_backups", "Backups", "Backups in the backup store." },
-    { "list_full_snapshots", "Snapshots", "Snapshot files." },
-    { "get_cluster", "Cluster", "Nodes, shards and shard keys." },
-    { "stream_snapshot", "Shard snapshots", "Snapshot files of a collection that has one shard." },
-    { "get_optimizations", "Maintenance", "Segment maintenance and integrity checks." },
-    { "get_root", "Server", "Health, metrics, and descriptions of the API." },
+    { "Documents", "Store documents, search them and ask them questions." },
+    { "Sources", "Sync collections with folders, buckets and drives." },
+    { "Collections", "Collections, their indexes and their aliases." },
+    { "Points", "Write and read vectors and payloads." },
+    { "Search", "Search points." },
+    { "OpenAI", "Chats, completions and embeddings in the format of OpenAI's API." },
+    { "Vector stores", "Files and vector stores in the format of OpenAI's API." },
+    { "Cohere", "Reranking in the format of Cohere's and Jina's APIs." },
+    { "Ollama", "Chats and embeddings in the format of Ollama's API." },
+    { "MCP", "Tools for assistants, through the Model Context Protocol." },
+    { "Tenants", "Tenants and their keys." },
+    { "Costs", "Model aliases and prices, and the costs of tenants." },
+    { "Limits", "Rate limit usage, and the limiter for other programs." },
+    { "Backups", "Backups in the backup store." },
+    { "Snapshots", "Snapshot files." },
+    { "Cluster", "Nodes, shards and shard keys." },
+    { "Shard snapshots", "Snapshot files of a collection that has one shard." },
+    { "Maintenance", "Segment maintenance and integrity checks." },
+    { "Server", "Health, metrics, and descriptions of the API." },
 };
-#define TAGS_END (tags + sizeof(tags) / sizeof(tags[0]))
 
-static void fill_entries(const struct route *routes, struct json_components *c, struct entry *out)
+static void fill_entries(struct json_components *c, struct entry *out)
 {
     static const struct handler undescribed = { .summary = NULL };
-    const char *tag = TAGS_END[-1].name;
-    for (size_t i = 0; i < operation_table_len; i++) {
-        const struct operation *op = &operation_table[i];
-        const struct handler *types = qdrant_describe(op);
-        types = types != NULL ? types : routes[i].handler;
-        for (const struct openapi_tag *t = tags; t < TAGS_END; t++) {
-            tag = strcmp(t->first, op->name) == 0 ? t->name : tag;
-        }
-        out[i] = (struct entry){ op, types != NULL ? types : &undescribed, routes[i].form, tag, c,
-                                 "" };
+    const struct operation_list all = operation_all();
+    const char *tag = NULL;
+    for (size_t i = 0; i < all.len; i++) {
+        const struct operation *op = &all.list[i];
+        const struct handler *types = op->described != NULL ? op->described : op->handler;
+        tag = op->tag != NULL ? op->tag : tag;
+        out[i] = (struct entry){ op, types != NULL ? types : &undescribed, op->form, tag, c, "" };
         openapi_print_path(op, out[i].path);
+    }
+}
+
+/* Writes those that have an operation in this build. */
+static void put_tags(struct json_writer *w, const void *all)
+{
+    const struct entry *end = (const struct entry *)all + operation_all().len;
+    for (size_t i = 0; i < sizeof(tags) / sizeof(tags[0]); i++) {
+        const struct entry *e = all;
+        while (e < end && strcmp(e->tag, tags[i].name) != 0) {
+            e++;
+        }
+        if (e < end) {
+            JSON_PUT(w, KV("name", tags[i].name), KV("description", tags[i].description));
+        }
     }
 }
 
@@ -89,7 +98,7 @@ static const struct json_key envelope_keys[] = {
       .description = "Something that was done as requested, but is probably a mistake." },
     { JSON_FIELD_BY_OPT("ignored", json_slice_type),
       .description = "The first key of the body that had no effect." },
-    { JSON_FIELD_BY_OPT("trace", *JSON_ARRAY_OF(&passages_timings_type)),
+    { JSON_FIELD_BY_OPT("trace", *JSON_ARRAY_OF(&search_timings_type)),
       .description = "With `?trace=true`, for each search the time of each step, and how each "
                      "shard filtered and which index it used." },
 };
@@ -252,7 +261,7 @@ static void put_operation(struct json_writer *w, const struct entry *e)
 static void put_paths(struct json_writer *w, const void *all)
 {
     const struct entry *entries = all;
-    const struct entry *end = entries + operation_table_len;
+    const struct entry *end = entries + operation_all().len;
     for (const struct entry *e = entries; e < end; e++) {
         const struct entry *first = entries;
         while (strcmp(first->path, e->path) != 0) {
@@ -271,12 +280,6 @@ static void put_paths(struct json_writer *w, const void *all)
         json_end_object(w);
     }
 }
-
-static const struct json_type tag_type = {
-    .size = sizeof(struct openapi_tag),
-    JSON_MEMBERS({ JSON_FIELD("name", struct openapi_tag, name) },
-                 { JSON_FIELD("description", struct openapi_tag, description) }),
-};
 
 /* The schemas come last, since all else adds to them. */
 static void put_components(struct json_writer *w, const void *entry)
@@ -301,13 +304,13 @@ static void put_components(struct json_writer *w, const void *entry)
 
 enum shoal_err rest_get_openapi(struct rest_call *call)
 {
-    struct entry *entries = arena_array(call->base.arena, operation_table_len, sizeof(*entries));
+    struct entry *entries = arena_array(call->base.arena, operation_all().len, sizeof(*entries));
     struct json_components *c = arena_array(call->base.arena, 1, sizeof(*c));
     if (entries == NULL || c == NULL) {
         return SHOAL_ENOMEM;
     }
-    fill_entries(call->routes, c, entries);
-    for (const struct entry *e = entries; e < entries + operation_table_len; e++) {
+    fill_entries(c, entries);
+    for (const struct entry *e = entries; e < entries + operation_all().len; e++) {
         if (!route_reads_query(e->op, e->types)) {
             name_type(c, e->op, e->types->request, "Request");
         }
@@ -323,7 +326,7 @@ enum shoal_err rest_get_openapi(struct rest_call *call)
                        KV("version", call->base.service->config.version), KV("description", about)),
              KV_RAW("servers", SLICE_LIT("[{\"url\":\"/\"}]")),
              KV_RAW("security", SLICE_LIT("[{\"bearer\":[]},{\"api-key\":[]}]")),
-             KV_LIST("tags", tags, sizeof(tags) / sizeof(tags[0]), tag_type),
+             KV_ARRAY("tags", KV_BY(NULL, put_tags, entries)),
              KV_OBJECT("paths", KV_BY(NULL, put_paths, entries)),
              KV_OBJECT("components", KV_BY(NULL, put_components, entries)));
     return SHOAL_OK;

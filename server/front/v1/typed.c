@@ -9,7 +9,7 @@
 
 enum shoal_err rest_reply(struct rest_call *call, const void *request)
 {
-    const struct handler *h = call->route->handler;
+    const struct handler *h = call->base.operation->handler;
     void *reply = arena_array(call->base.arena, 1, h->reply->size);
     TRY_ALLOC(reply);
     TRY(h->run(&call->base, request, reply));
@@ -24,7 +24,7 @@ enum shoal_err rest_reply(struct rest_call *call, const void *request)
 
 enum shoal_err rest_by_types(struct rest_call *call)
 {
-    const struct handler *h = call->route->handler;
+    const struct handler *h = call->base.operation->handler;
     struct json_value body;
     void *request = NULL;
     if (h->request != NULL) {
@@ -40,7 +40,7 @@ enum shoal_err rest_in_dialect(struct rest_call *call)
     const enum shoal_err rc = rest_by_types(call);
     SCOPED(buf_release) struct buf json = buf_make(ERROR_EVENT_MAX);
     if (rc != SHOAL_OK && call->base.is_streaming &&
-        rest_form_event(call->route->form, &json, rc, &call->base.why) == SHOAL_OK) {
+        rest_form_event(call->form, &json, rc, &call->base.why) == SHOAL_OK) {
         (void)rest_event(call, buf_slice(&json));
     }
     return rc;

@@ -3,16 +3,11 @@
 #include "base/job.h"
 #include "base/json/json_literal.h"
 #include "base/scope.h"
-#include "rag/background/retention.h"
-#include "rag/background/source_marks.h"
-#include "rag/background/sources.h"
-#include "rag/service/documents/documents.h"
-#include "rag/tables/table_cache.h"
-#include "server/auth/internal_collection.h"
 #include "server/backup/backups.h"
 #include "server/backup/sleep_sync.h"
 #include "server/directory/record_change.h"
 #include "server/gateway/gateway_config.h"
+#include "server/module.h"
 #include "server/node/eraser.h"
 #include "server/service/reply.h"
 #include "server/service/service.h"
@@ -236,10 +231,7 @@ enum shoal_err erasure_run(struct call *call, struct slice collection,
     TRY_ALLOC(receipt);
     struct node_receipt *nodes = arena_array(call->arena, m->nodes_len, sizeof(*nodes));
     TRY_ALLOC(nodes);
-    if (gateway_parts(call->gateway)->tables != NULL) {
-        table_cache_clear(gateway_parts(call->gateway)->tables);
-    }
-    TRY(sources_erase_vectors(call, collection));
+    TRY(MODULE_HOOK(erase, call, collection));
     /* The nodes end a little early, so that the client still gets its receipt. */
     const uint64_t end_ns = call->ctx.deadline_ns;
     for (size_t i = 0; i < m->nodes_len; i++) {
@@ -256,77 +248,18 @@ enum shoal_err erasure_run(struct call *call, struct slice collection,
     return sum_up(call, m, collection, receipt);
 }
 
-/* --- documents -------------------------------------------------------------------------------- */
-
-struct documents_erased {
-    uint64_t deleted;
-    const struct erasure_receipt *receipt;
-};
-
-static const struct json_key erased_keys[] = {
-    { JSON_FIELD("deleted", struct documents_erased, deleted),
-      .description = "How many of the documents existed." },
-    { JSON_FIELD_POINTER("receipt", struct documents_erased, receipt, erasure_receipt_type),
-      .description = "It covers all that was deleted from the collection until now." },
-};
-static const struct json_type erased_type = { JSON_OBJECT_TYPE(struct documents_erased,
-                                                               erased_keys) };
-
-/* Uploads and stored responses may repeat the documents. The receipt takes over each node that has
- * not erased those. */
-static enum shoal_err erase_retained(struct call *call, const struct documents_request *request,
-                                     const struct erasure_receipt **receipt)
+enum shoal_err erasure_run_also(struct call *call, struct slice collection,
+                                const struct erasure_receipt **receipt, bool is_deleted)
 {
-    const struct catalog_map *m = call_map(call);
+    const struct erasure_receipt *own = NULL;
     struct erasure_receipt *all = arena_alloc(call->arena, sizeof(*all));
-    if (m == NULL || all == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(all);
     *all = **receipt;
     *receipt = all;
-    for (size_t i = 0; i < m->collections_len; i++) {
-        const struct slice name = slice_from_str(m->collections[i]->name);
-        const struct erasure_receipt *own = NULL;
-        if (!collection_is_internal(name)) {
-            continue;
-        }
-        enum shoal_err rc = retention_forget(call, name, request);
-        if (rc == SHOAL_OK) {
-            rc = erasure_run(call, name, &own);
-        }
-        all->is_complete = all->is_complete && own != NULL && own->is_complete;
-        for (size_t n = 0; own != NULL && n < own->nodes_len && n < all->nodes_len; n++) {
-            all->nodes[n] = own->nodes[n].outcome == NODE_CLEAN ? all->nodes[n] : own->nodes[n];
-        }
-        if (rc != SHOAL_OK && call_warn(call, "uploads and responses in `%s` were not erased: %s",
-                                        name.data, err_why(&call->why, rc)) != SHOAL_OK) {
-            return SHOAL_ENOMEM;
-        }
+    const enum shoal_err rc = is_deleted ? erasure_run(call, collection, &own) : SHOAL_OK;
+    all->is_complete = all->is_complete && own != NULL && own->is_complete;
+    for (size_t n = 0; own != NULL && n < own->nodes_len && n < all->nodes_len; n++) {
+        all->nodes[n] = own->nodes[n].outcome == NODE_CLEAN ? all->nodes[n] : own->nodes[n];
     }
-    return SHOAL_OK;
+    return rc;
 }
-
-static enum shoal_err erase_documents(struct call *call, const void *request, void *reply)
-{
-    const struct documents_request *documents = request;
-    struct documents_erased *out = reply;
-    uint8_t op_id[OP_ID_LEN];
-    call_write_id(call, op_id);
-    TRY(source_marks_erase(call, documents));
-    TRY(documents_delete(call->gateway, call_strict(call), documents, op_id, &out->deleted));
-    if (out->deleted < documents->len) {
-        TRY(call_warn(call, "some documents were not found: they are gone already, or have "
-                            "another owner or shard key, and then stay"));
-    }
-    TRY(erasure_run(call, slice_from_str(call->part->name), &out->receipt));
-    return erase_retained(call, documents, &out->receipt);
-}
-
-const struct handler erase_documents_handler = {
-    .summary = "Deletes documents, erases them from the disks of all nodes, and returns a receipt.",
-    .request = &documents_delete_type,
-    .reply = &erased_type,
-    .in_collection = true,
-    .run = erase_documents,
-    .example = "{\"documents\": [\"old.md\"]}",
-};

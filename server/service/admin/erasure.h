@@ -11,9 +11,14 @@ struct erasure_receipt;
 extern const struct json_type erasure_receipt_type;
 
 /* Call it after the deletion. An empty collection means all, and the catalog. A node or a store
- * that fails is told of in the receipt. SHOAL_ENOMEM, SHOAL_ETOOBIG, and the errors of
- * sources_erase_vectors. */
+ * that fails is told of in the receipt. SHOAL_ENOMEM, SHOAL_ETOOBIG, and the errors of the
+ * module's hook `erase`. */
 SHOAL_MUST_CHECK enum shoal_err erasure_run(struct call *call, struct slice collection,
                                             const struct erasure_receipt **out);
+/* Erases a further collection, and has the receipt take over each node that is not clean of it. If
+ * the deletion there has failed, the receipt only becomes incomplete. */
+SHOAL_MUST_CHECK enum shoal_err erasure_run_also(struct call *call, struct slice collection,
+                                                 const struct erasure_receipt **receipt,
+                                                 bool is_deleted);
 
 #endif

@@ -1,7 +1,8 @@
 /* The operations that have every shard of a collection do maintenance now. */
 #include "base/patience.h"
-#include "rag/background/sources.h"
 #include "server/cluster/replica_comparison.h"
+#include "server/module.h"
+#include "server/service/call.h"
 
 /* Maintenance needs every replica, and a gateway notices only after about a second that a node is
  * back (wire/breaker.h). So a replica that cannot be reached gets this long. */
@@ -27,7 +28,7 @@ static enum shoal_err maintain(struct call *call, enum query_maintenance what, b
 static enum shoal_err optimize(struct call *call, const void *request, void *reply)
 {
     (void)request;
-    const enum shoal_err rc = sources_erase_vectors(call, slice_from_str(call->part->name));
+    const enum shoal_err rc = MODULE_HOOK(erase, call, slice_from_str(call->part->name));
     return rc == SHOAL_OK ? maintain(call, QUERY_OPTIMIZE, reply) : rc;
 }
 

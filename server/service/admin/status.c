@@ -1,11 +1,9 @@
 /* The operation that shows this process, with its cluster's nodes, models and collections. */
 #include "base/scope.h"
-#include "models/providers/provider_registry.h"
-#include "models/routing/model_router.h"
-#include "rag/background/sources.h"
 #include "server/auth/oidc.h"
 #include "server/background/health.h"
 #include "server/backup/backups_status.h"
+#include "server/module.h"
 
 /* The status waits so long for the shards of one collection. */
 #define SHARDS_WAIT_MS 500
@@ -20,58 +18,6 @@ static const struct json_key node_keys[] = {
       .description = "How many replicas it has." },
 };
 static const struct json_type node_type = { JSON_OBJECT_TYPE(struct cluster_node, node_keys) };
-
-static const struct json_type kind_type = { .schema = "{\"type\":\"string\"}",
-                                            .write = model_kind_write };
-
-static bool is_embedder(const void *model)
-{
-    return ((const struct served_model *)model)->kind == MODEL_EMBEDDER;
-}
-
-static bool is_at_provider(const void *model)
-{
-    return ((const struct served_model *)model)->provider[0] != '\0';
-}
-
-static const struct json_key model_keys[] = {
-    { JSON_FIELD("name", struct served_model, name), .description = "Its name." },
-    { JSON_FIELD_AS("kind", struct served_model, kind, kind_type),
-      .description = "What it does, such as `generator` or `embedder`." },
-    { JSON_FIELD("context", struct served_model, context),
-      .description = "Its context length in tokens; 0 if unknown." },
-    { JSON_FIELD("dim", struct served_model, dim), .if_empty = JSON_LEFT_OUT,
-      .is_there = is_embedder, .description = "The dimension of an embedder's vectors." },
-    { JSON_FIELD("asleep", struct served_model, asleep),
-      .description = "It is not in memory, so the next request loads it." },
-    { JSON_FIELD("on_demand", struct served_model, is_on_demand), .if_empty = JSON_LEFT_OUT,
-      .description = "It is not on the machine, and is downloaded at the first request for it." },
-    { JSON_FIELD("fetch", struct served_model, fetch), .if_empty = JSON_LEFT_OUT,
-      .description = "The progress of its download, or `failed`." },
-    { JSON_FIELD("device", struct served_model, device), .if_empty = JSON_LEFT_OUT,
-      .description = "The GPUs that it is on." },
-    { JSON_FIELD("provider", struct served_model, provider), .if_empty = JSON_LEFT_OUT,
-      .description = "The provider that runs it." },
-    { JSON_FIELD("default", struct served_model, is_default), .if_empty = JSON_LEFT_OUT,
-      .is_there = is_at_provider,
-      .description = "Whether the provider's settings make it the default of its kind." },
-    { JSON_FIELD("relayed", struct served_model, is_relayed), .if_empty = JSON_LEFT_OUT,
-      .description = "The provider forwards its requests to another host, so it has no zone." },
-};
-static const struct json_type model_type = { JSON_OBJECT_TYPE(struct served_model, model_keys) };
-
-static const struct json_key provider_keys[] = {
-    { JSON_FIELD("name", struct provider_status, name), .description = "Its name." },
-    { JSON_FIELD("url", struct provider_status, url), .description = "Its address." },
-    { JSON_FIELD("up", struct provider_status, is_up),
-      .description = "Whether it listed its models when it was last asked." },
-    { JSON_FIELD("gateway", struct provider_status, gateway), .if_empty = JSON_LEFT_OUT,
-      .description = "The gateway that relays it, if that is another one." },
-    { JSON_FIELD("trouble", struct provider_status, trouble), .if_empty = JSON_LEFT_OUT,
-      .description = "Why it is not up, or a remark." },
-};
-static const struct json_type provider_type = { JSON_OBJECT_TYPE(struct provider_status,
-                                                                 provider_keys) };
 
 struct collection_status {
     const char *name;
@@ -157,18 +103,13 @@ struct process_status {
     struct problem_status *problems;
     size_t problems_len;
     struct cluster_nodes nodes;
-    struct served_model *models;
-    size_t models_len;
-    struct provider_status providers[PROVIDERS_MAX];
-    size_t providers_len;
+    void *of_module;
     struct oidc_status issuers[1];
     size_t issuers_len;
     struct collection_status *collections;
     size_t collections_len;
     struct backup_status *backups;
     size_t backups_len;
-    struct source_status *sources;
-    size_t sources_len;
 };
 
 static const struct json_key status_keys[] = {
@@ -185,10 +126,7 @@ static const struct json_key status_keys[] = {
       .description = "All current problems of the cluster." },
     { JSON_FIELD_ARRAY("nodes", struct process_status, nodes.list, nodes.len, node_type),
       .description = "The nodes of the cluster." },
-    { JSON_FIELD_LIST("models", struct process_status, models, models_len, model_type),
-      .description = "The models that are served." },
-    { JSON_FIELD_ARRAY("providers", struct process_status, providers, providers_len, provider_type),
-      .description = "The model providers." },
+    { JSON_FIELD_POINTER(NULL, struct process_status, of_module, server_module.status) },
     { JSON_FIELD_ARRAY("issuers", struct process_status, issuers, issuers_len, oidc_status_type),
       .if_empty = JSON_LEFT_OUT, .description = "The issuer whose tokens this process accepts." },
     { JSON_FIELD_LIST("collections", struct process_status, collections, collections_len,
@@ -196,8 +134,6 @@ static const struct json_key status_keys[] = {
       .description = "All collections." },
     { JSON_FIELD_LIST("backups", struct process_status, backups, backups_len, backup_type),
       .description = "The backup stores in use." },
-    { JSON_FIELD_LIST("sources", struct process_status, sources, sources_len, source_status_type),
-      .if_empty = JSON_LEFT_OUT, .description = "The sources, each with up to 16 failures." },
 };
 static const struct json_type status_type = { JSON_OBJECT_TYPE(struct process_status,
                                                                status_keys) };
@@ -223,8 +159,7 @@ static enum shoal_err add_health(struct call *call, struct process_status *out)
 {
     struct cluster_view v;
     struct problem_list all;
-    TRY(health_retry_embedders(call));
-    TRY(health_survey(call, &v, &all));
+    TRY(health_survey(call, true, &v, &all));
     cluster_view_nodes(&v, &out->nodes);
     for (size_t i = 0; i < out->collections_len; i++) {
         struct collection_status *s = &out->collections[i];
@@ -247,13 +182,10 @@ static enum shoal_err get_status(struct call *call, const void *request, void *r
     struct process_status *out = reply;
     const struct service_config *config = &call->service->config;
     const struct catalog_map *m = call_map(call);
-    struct model_router *router = model_router_for(gateway_model_router(call->gateway), &call->ctx,
-                                                   NULL);
-    const size_t models_max = model_router_list_max(router);
     (void)request;
-    out->models = arena_array(call->arena, models_max, sizeof(*out->models));
+    out->of_module = arena_array(call->arena, 1, server_module.status.size);
     TRY_ALLOC(m);
-    TRY_ALLOC(out->models);
+    TRY_ALLOC(out->of_module);
     out->version = config->version;
     out->name = config->name;
     out->roles = config->roles;
@@ -261,11 +193,9 @@ static enum shoal_err get_status(struct call *call, const void *request, void *r
     if (config->keys.oidc != NULL) {
         oidc_get_status(config->keys.oidc, &out->issuers[out->issuers_len++]);
     }
-    out->models_len = model_router_list(router, out->models, models_max);
-    out->providers_len = provider_registry_statuses(model_router_providers(router), out->providers);
     out->collections = arena_array(call->arena, m->collections_len, sizeof(*out->collections));
     TRY_ALLOC(out->collections);
-    TRY(sources_list(call, SOURCE_FAILURES_SHARED, &out->sources, &out->sources_len));
+    TRY(MODULE_HOOK(get_status, call, out->of_module));
     for (size_t i = 0; i < m->collections_len; i++) {
         if (!catalog_is_pending(m->collections[i])) {
             ask_collection(call, m->collections[i], &out->collections[out->collections_len++]);

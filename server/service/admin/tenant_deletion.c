@@ -3,7 +3,6 @@
 #include "base/log.h"
 #include "base/scope.h"
 #include "limit/money.h"
-#include "rag/background/sources.h"
 #include "server/auth/internal_collection.h"
 #include "server/background/tenant_sweep.h"
 #include "server/catalog/catalog_command.h"
@@ -11,7 +10,9 @@
 #include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
 #include "server/limits/cost_tally.h"
+#include "server/module.h"
 #include "server/service/admin/erasure.h"
+#include "server/service/service.h"
 
 #include <inttypes.h>
 
@@ -51,7 +52,7 @@ static enum shoal_err drop(struct call *call, const struct catalog_tenant *t, bo
     struct buf command = buf_make(CATALOG_COMMAND_MAX);
     (void)catalog_command_drop_tenant(&command, name);
     TRY(gateway_change_cluster(call->gateway, &command, call->ctx.deadline_ns, &call->why));
-    return sources_delete_all(call, SLICE_LIT(""), name);
+    return MODULE_HOOK(drop, call, SLICE_LIT(""), name);
 }
 
 static enum shoal_err delete_tenant(struct call *call, const void *request, void *reply)
@@ -317,7 +318,7 @@ enum shoal_err tenant_create_after_deletion(struct call *call, const struct cata
     const struct slice name = slice_from_str(tenant->name);
     const struct catalog_tenant *existing = NULL;
     struct tenant_tombstone tombstone = { .revision = 0 };
-    inherits = inherits || gateway_parts(call->gateway)->earlier.inherits_tenants;
+    inherits = inherits || gateway_parts(call->gateway)->inherits_tenants;
     TRY(find_latest(call, name, &existing));
     if (existing == NULL) {
         TRY(tenant_tombstone_read(call, name, &tombstone));

@@ -3,13 +3,13 @@
 #include "base/hash.h"
 #include "base/scope.h"
 #include "query/own.h"
-#include "rag/backlog.h"
-#include "rag/retrieve/passages.h"
 #include "server/background/unfinished_copy.h"
 #include "server/catalog/refusals.h"
 #include "server/collection/collection_indexes.h"
 #include "server/collection/copy_settings.h"
 #include "server/collection/resolve.h"
+#include "server/documents/layout.h"
+#include "server/module.h"
 
 /* Points of a page, unless they are large. */
 #define PAGE_LEN 512u
@@ -84,18 +84,6 @@ static enum shoal_err resolve_settings(struct collection_copy *c)
     return check_documents(c, &create.schema);
 }
 
-/* Only the collection that has signed the tickets of a backlog embeds its passages. */
-static enum shoal_err check_backlog(const struct collection_copy *c, const struct collection *part)
-{
-    struct backlog_status backlog;
-    char note[BACKLOG_NOTE_MAX];
-    const enum shoal_err rc = backlog_status(c->call->gateway, part, &c->ctx, &backlog);
-    return rc == SHOAL_OK && backlog_note(&backlog, note)
-               ? err_set(c->why, SHOAL_ECONFLICT, "`%s` can be copied when its backlog is done. %s",
-                         c->from->name, note)
-               : rc;
-}
-
 /* A scroll would name the shard by its id, which clients do not know. */
 static enum shoal_err check_shards(struct call *call, const struct collection *from)
 {
@@ -123,7 +111,7 @@ static enum shoal_err check_source(const struct collection_copy *c)
                           c->from->name);
     }
     rc = check_shards(c->call, c->from);
-    return rc == SHOAL_OK ? check_backlog(c, c->from) : rc;
+    return rc == SHOAL_OK ? MODULE_HOOK(check_copy, c->call, c->from, &c->ctx, c->why) : rc;
 }
 
 /* --- points ----------------------------------------------------------------------------------- */
@@ -236,7 +224,7 @@ static enum shoal_err copy_part(struct collection_copy *c, struct copy_part part
     uint64_t copied = 0;
     uint64_t present = 0;
     TRY(scan_points(c, part, &copied));
-    TRY(check_backlog(c, part.from));
+    TRY(MODULE_HOOK(check_copy, c->call, part.from, &c->ctx, c->why));
     TRY(scan_points(c, (struct copy_part){ .from = part.from }, &present));
     c->lacks_writes |= present != copied;
     if (present == copied || c->from->embedder[0] == '\0') {

@@ -1,14 +1,14 @@
 #include "server/service/points/point_calls.h"
 
 #include "base/scope.h"
-#include "rag/service/default_vectors.h"
+#include "server/module.h"
 #include "server/service/points/points.h"
 #include "server/service/points/shown_readers.h"
 
 static enum shoal_err route_queries(struct call *call, struct query_node *const *roots, size_t len)
 {
     for (size_t i = 0; i < len; i++) {
-        TRY(default_vectors_route_query(call, roots[i]));
+        TRY(MODULE_HOOK(route_vectors, call, NULL, roots[i]));
     }
     return SHOAL_OK;
 }
@@ -17,9 +17,9 @@ static enum shoal_err route_queries(struct call *call, struct query_node *const 
 enum shoal_err points_admit_queries(struct call *call, struct query_node *const *roots, size_t len,
                                     const struct text_vector *texts)
 {
-    TRY(texts == NULL ? route_queries(call, roots, len) : embeddings_may_fill(call, texts));
+    TRY(texts == NULL ? route_queries(call, roots, len) : text_vectors_may_fill(call, texts));
     TRY(strict_hold_queries(call_strict(call), (const struct query_node *const *)roots, len));
-    TRY(embeddings_fill(call, texts));
+    TRY(text_vectors_fill(call, texts));
     return texts != NULL ? route_queries(call, roots, len) : SHOAL_OK;
 }
 
@@ -31,13 +31,15 @@ enum shoal_err points_find(struct call *call, const struct collection *c,
     out->report = (struct query_report){ .has_missing = false };
     reporting.report = &out->report;
     const enum shoal_err rc = points_query(call, c, &reporting, &out->answer);
-    return rc == SHOAL_OK ? rerank_hits(call, rerank, &out->answer) : rc;
+    return rc == SHOAL_OK && rerank->question.len > 0
+               ? server_module.rerank(call, rerank, &out->answer)
+               : rc;
 }
 
 enum shoal_err points_admit_ops(struct call *call, struct op *ops, size_t len,
                                 const struct text_vector *texts)
 {
-    TRY(embeddings_fill(call, texts));
+    TRY(text_vectors_fill(call, texts));
     for (size_t i = 0; i < len; i++) {
         TRY(points_prepare_op(call, &ops[i]));
     }

@@ -2,7 +2,7 @@
  * Each holds its request to the collection's strict mode, turns its texts into vectors, and gives a
  * typed result. `c` is the call's collection, or a part of it.
  *
- * Results are in call->ctx.arena. Errors are those of strict_hold.h, embeddings_fill and
+ * Results are in call->ctx.arena. Errors are those of strict_hold.h, text_vectors_fill and
  * query/query.h, with their text in call->why.
  *
  * Threads: as call.h. The threads of a batch may call points_find. */
@@ -10,8 +10,7 @@
 #define SHOAL_SERVER_SERVICE_POINTS_POINT_CALLS_H
 
 #include "query/plan/plan_report.h"
-#include "rag/service/inference/embeddings.h"
-#include "rag/service/inference/rerank.h"
+#include "server/service/points/point_models.h"
 
 /* Admits the queries of one request together. Each is then run by points_find. */
 SHOAL_MUST_CHECK enum shoal_err points_admit_queries(struct call *call,

@@ -23,7 +23,6 @@ struct fixture {
     char dir[DISK_PATH_MAX / 2];
     struct transport *transport;
     struct peers *peers;
-    struct model_router *model_router;
     struct engine *engine;
     struct streams *streams;
     struct front_nng *front;
@@ -110,14 +109,12 @@ static int setup(void **state)
     assert_int_equal(test_dir_make(f->dir, sizeof(f->dir)), 0);
     must(transport_nng_new(0, clock_real(), &f->transport, &why), &why);
     must(peers_new(f->transport, &f->peers), &why);
-    must(model_router_new(f->peers, clock_real(), &f->model_router), &why);
     must(streams_new(clock_real(), rand_system(), &f->streams, &why), &why);
     const struct engine_config engine = { .data_dir = f->dir,
                                           .roles = ENGINE_GATEWAY | ENGINE_NODE | ENGINE_CATALOG,
                                           .url = "",
                                           .transport = f->transport,
                                           .peers = f->peers,
-                                          .model_router = f->model_router,
                                           .clock = clock_real(),
                                           .rand = rand_system() };
     must(engine_open(&engine, &f->engine, &why), &why);
@@ -131,7 +128,6 @@ static int setup(void **state)
         .call = last, .identify = identify, .points = points_last, .arg = f
     };
     const struct front_nng_parts parts = { .engine = f->engine,
-                                           .model_router = f->model_router,
                                            .streams = f->streams,
                                            .routes = &f->routes };
     front_nng_serve(f->front, &parts);
@@ -147,7 +143,6 @@ static int teardown(void **state)
     front_nng_close(f->front);
     streams_free(f->streams);
     engine_close(f->engine);
-    model_router_free(f->model_router);
     peers_free(f->peers);
     transport_free(f->transport);
     test_dir_remove(f->dir);

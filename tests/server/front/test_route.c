@@ -53,7 +53,7 @@ static struct route_match find(struct fixture *f, enum http_method method, const
     struct route_match match;
     f->req.method = method;
     assert_int_equal(http_request_set_target(&f->req, slice_from_str(target), &f->why), SHOAL_OK);
-    route_find(table, TABLE_LEN, &f->req, &match);
+    route_find((struct operation_list){ table, TABLE_LEN }, &f->req, &match);
     return match;
 }
 

@@ -10,7 +10,6 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/thread.h"
-#include "models/routing/model_router.h"
 #include "query/query.h"
 #include "server/collection/strict_mode.h"
 #include "server/engine.h"
@@ -27,7 +26,6 @@ struct fixture {
     struct metrics *metrics;
     struct transport *transport;
     struct peers *peers;
-    struct model_router *model_router;
     struct engine *engine;
     size_t live;
 };
@@ -53,7 +51,6 @@ static void open_engine(struct fixture *f)
         .url = "",
         .transport = f->transport,
         .peers = f->peers,
-        .model_router = f->model_router,
         .metrics = f->metrics,
         .clock = clock_real(),
         .rand = rand_system(),
@@ -71,7 +68,6 @@ static int setup(void **state)
     must(metrics_new(&f->metrics), &why);
     must(transport_nng_new(0, clock_real(), &f->transport, &why), &why);
     must(peers_new(f->transport, &f->peers), &why);
-    must(model_router_new(f->peers, clock_real(), &f->model_router), &why);
     open_engine(f);
     *state = f;
     return 0;
@@ -81,7 +77,6 @@ static int teardown(void **state)
 {
     struct fixture *f = *state;
     engine_close(f->engine);
-    model_router_free(f->model_router);
     peers_free(f->peers);
     transport_free(f->transport);
     metrics_free(f->metrics);

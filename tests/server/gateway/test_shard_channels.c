@@ -11,7 +11,6 @@
 #include "base/disk.h"
 #include "base/mem.h"
 #include "base/rand.h"
-#include "models/routing/model_router.h"
 #include "query/query.h"
 #include "server/engine.h"
 #include "server/front/nng/front_calls.h"
@@ -33,7 +32,6 @@ struct fixture {
     struct metrics *metrics;
     struct transport *transport;
     struct peers *peers;
-    struct model_router *model_router;
     struct engine *engine;
     struct transport_listener *listener;
     struct transport_peer *peer;
@@ -115,14 +113,12 @@ static int setup(void **state)
     must(metrics_new(&f->metrics), &why);
     must(transport_nng_new(1, clock_real(), &f->transport, &why), &why);
     must(peers_new(f->transport, &f->peers), &why);
-    must(model_router_new(f->peers, clock_real(), &f->model_router), &why);
     const struct engine_config config = {
         .data_dir = f->dir,
         .roles = ENGINE_GATEWAY | ENGINE_NODE | ENGINE_CATALOG,
         .url = "",
         .transport = f->transport,
         .peers = f->peers,
-        .model_router = f->model_router,
         .metrics = f->metrics,
         .clock = clock_real(),
         .rand = rand_system(),
@@ -156,7 +152,6 @@ static int teardown(void **state)
     transport_listener_free(f->listener);
     collection_unref(f->collection);
     engine_close(f->engine);
-    model_router_free(f->model_router);
     peers_free(f->peers);
     transport_free(f->transport);
     metrics_free(f->metrics);

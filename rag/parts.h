@@ -1,0 +1,34 @@
+/* The parts of the RAG half that a gateway's requests share. The gateway carries them as the state
+ * of its module (server/module.h), and rag/process/rag_engine.h owns them.
+ *
+ * Threads: the members are set before requests come, and the parts say which threads they take. */
+#ifndef SHOAL_RAG_PARTS_H
+#define SHOAL_RAG_PARTS_H
+
+#include "server/gateway/gateway_config.h"
+
+struct rag_parts {
+    struct model_router *router;
+    struct backlog *backlog;
+    struct table_cache *tables;
+    struct parser_pool *parsers;
+    struct document_progress *ingests;
+    /* An engine in the caller's process has none of these. */
+    struct source_registry *sources;
+    const char *source_roots; /* as in rag/source/source_roots.h */
+    struct retention *retention;
+    bool titles_by_heading; /* A file without a title gets its first heading, and not its name. */
+};
+
+static inline struct rag_parts *rag_parts(struct gateway *g)
+{
+    return gateway_parts(g)->module;
+}
+
+/* It may know no model. */
+static inline struct model_router *gateway_model_router(struct gateway *g)
+{
+    return rag_parts(g)->router;
+}
+
+#endif
