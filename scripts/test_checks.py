@@ -54,7 +54,7 @@ CASES = [
     (LAYERS, "server/node/node.c", '#include "server/front/http/rest.h"\n',
      "may not see server/front"),
     (LAYERS, "server/front/qdrant/take.c", '#include "rag/front/openai/chat.h"\n',
-     "may not see rag/front/openai"),
+     "server/ may not see rag/"),
     (LAYERS, "index/flat.c", "int f(void)\n{\n    return err__pack(1);\n}\n", "base/'s own"),
     (STYLE, "base/err.c", "int f(char *a)\n{\n    return atoi(a);\n}\n", "base/err.c:3: atoi()"),
     (STYLE, "index/flat.c", "void f(void)\n{\n    free(0);\n}\n", "outside base/mem.c"),

@@ -42,25 +42,34 @@ static const struct absent_path absent[] = {
 
 /* --- options ---------------------------------------------------------------------------------- */
 
-#define ABSENT(name)                                                          \
-    {                                                                         \
-        .key = (name), .kind = CONFIG_STRING, .value = "off",                 \
-        .section = "Only in the whole product",                               \
-        .help = "This build is the database alone, and accepts only \"off\"." \
-    }
-static const struct config_option switches[] = { ABSENT("models"), ABSENT("model"),
-                                                 ABSENT("provider"), ABSENT("source-roots") };
-static const struct module_rows options[] = { { "log-format", MODULE_ROWS(switches) },
-                                              { .rows = NULL } };
+/* One configuration file serves both builds, unless it switches on what is absent. */
+#define ABSENT(name, type, text) \
+    { .key = (name), .kind = (type), .help = (text), .repeats = (type) == CONFIG_STRING, \
+      .section = "Only in the whole product; this build is the database alone" }
+#define SWITCH(name) ABSENT(name, CONFIG_STRING, "Must be \"off\".")
+#define UNUSED(name) ABSENT(name, CONFIG_STRING, "Has no effect.")
+#define SWITCHES_LEN 4
+/* clang-format off */
+static const struct config_option rows[] = {
+    SWITCH("models"), SWITCH("model"), SWITCH("provider"), SWITCH("source-roots"),
+    UNUSED("gpu"), UNUSED("model-keys"), UNUSED("model-threads"), UNUSED("model-idle"),
+    UNUSED("model-memory"), UNUSED("model-context"), UNUSED("model-slots"), UNUSED("model-draft"),
+    UNUSED("prompt-cache"), UNUSED("labels"), UNUSED("scheduler"), UNUSED("pin"),
+    UNUSED("worker-wait"), UNUSED("document-embedder"), UNUSED("keep-responses"),
+    UNUSED("keep-uploads"), UNUSED("keep-bytes"),
+    ABSENT("heading-titles", CONFIG_BOOL, "Has no effect."),
+};
+/* clang-format on */
+static const struct module_rows options[] = { { "log-format", MODULE_ROWS(rows) }, { .rows = NULL } };
 
 static enum shoal_err check_options(struct options *o, struct errbuf *why)
 {
-    for (size_t i = 0; i < options[0].len; i++) {
-        const char *value = config_string(o->config, switches[i].key);
+    for (size_t i = 0; i < SWITCHES_LEN; i++) {
+        const char *value = config_string(o->config, rows[i].key);
         if (value != NULL && strcmp(value, "off") != 0) {
             return err_set(why, SHOAL_EINVAL,
                            "--%s needs the whole product; this build is the database alone",
-                           switches[i].key);
+                           rows[i].key);
         }
     }
     if ((o->roles & MODEL_WORKER) != 0 && config_is_set(o->config, "roles")) {
