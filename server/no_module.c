@@ -43,9 +43,11 @@ static const struct absent_path absent[] = {
 /* --- options ---------------------------------------------------------------------------------- */
 
 /* One configuration file serves both builds, unless it switches on what is absent. */
-#define ABSENT(name, type, text) \
-    { .key = (name), .kind = (type), .help = (text), .repeats = (type) == CONFIG_STRING, \
-      .section = "Only in the whole product; this build is the database alone" }
+#define ABSENT(name, type, text)                                                           \
+    {                                                                                      \
+        .key = (name), .kind = (type), .help = (text), .repeats = (type) == CONFIG_STRING, \
+        .section = "Only in the whole product; this build is the database alone"           \
+    }
 #define SWITCH(name) ABSENT(name, CONFIG_STRING, "Must be \"off\".")
 #define UNUSED(name) ABSENT(name, CONFIG_STRING, "Has no effect.")
 #define SWITCHES_LEN 4
@@ -60,7 +62,8 @@ static const struct config_option rows[] = {
     ABSENT("heading-titles", CONFIG_BOOL, "Has no effect."),
 };
 /* clang-format on */
-static const struct module_rows options[] = { { "log-format", MODULE_ROWS(rows) }, { .rows = NULL } };
+static const struct module_rows options[] = { { "log-format", MODULE_ROWS(rows) },
+                                              { .rows = NULL } };
 
 static enum shoal_err check_options(struct options *o, struct errbuf *why)
 {
