@@ -156,7 +156,7 @@ def test_documents_are_closed_in_the_core_and_come_back_whole(tmp_path, provider
     def check(server):
         assert server.ok("POST", "/collections/docs/points/scroll", {"with_vector": True}) == before
         assert count(server, "plain") == 2
-        assert Followed(server, "docs").sync()["tenant"] == "ada"
+        assert Followed(server, "docs").sync()["state"] == "current"
 
     with whole(tmp_path, provider) as full:
         check(full)
@@ -170,7 +170,8 @@ def test_core_nodes_hold_the_shards_and_the_catalog_of_a_full_cluster(tmp_path, 
     with contextlib.ExitStack() as running:
         first = running.enter_context(whole(tmp_path, provider, name="a"))
         nodes = [running.enter_context(core(tmp_path / name, roles="gateway,node", join=first.nng,
-                                            name=name)) for name in "bc"]
+                                            name=name, args=["--backup-to", tmp_path / "store"]))
+                 for name in "bc"]
         wait_for_copies([first, *nodes])
         docs = store_documents(first, tmp_path, shard_number=3, replication_factor=2)
         first.ok("PUT", "/v1/prices/word-embed", {"input": 1})

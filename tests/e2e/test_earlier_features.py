@@ -62,9 +62,11 @@ def unpack(archive, folder):
 
 
 def forget_reading(value):
-    """A source reads its files again as soon as it has a later reader, and notes when it did."""
+    """A source reads its files again as soon as it has a later reader, and notes when it did.
+    Passages that keep their vectors then need no ticket of the backlog."""
     if isinstance(value, dict) and str(value.get("document", value.get("id"))).startswith("drive/"):
-        return {k: v for k, v in value.items() if k not in ("reader", "stored", "modified")}
+        renewed = ("reader", "stored", "modified", "pending_vector")
+        return {k: v for k, v in value.items() if k not in renewed}
     return value
 
 
