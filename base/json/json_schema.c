@@ -79,20 +79,18 @@ static void put_reference(struct json_writer *w, const char *name)
 
 /* --- keys ------------------------------------------------------------------------------------- */
 
-/* Returns the type that a standard taker or putter implies, unless the key names another. */
+/* Returns the type that a standard putter implies, unless the key names another. */
 static const struct json_type *type_of(const struct json_key *key)
 {
     static const struct {
-        json_take_fn *take;
         json_put_fn *put;
         const struct json_type *type;
-    } standard[] = { { json_take_bool, json_put_kept_bool, &json_bool_type },
-                     { json_take_u32, json_put_kept_u64, &json_u32_type },
-                     { json_take_u64, json_put_kept_u64, &json_u64_type },
-                     { json_take_f32, json_put_kept_number, &json_f32_type },
-                     { json_take_text, json_put_kept_text, &json_slice_type } };
+    } standard[] = { { json_put_kept_bool, &json_bool_type },
+                     { json_put_kept_u64, &json_u64_type },
+                     { json_put_kept_number, &json_f32_type },
+                     { json_put_kept_text, &json_slice_type } };
     for (size_t i = 0; key->type == NULL && i < sizeof(standard) / sizeof(standard[0]); i++) {
-        if (standard[i].take == key->take || standard[i].put == key->put) {
+        if (standard[i].put == key->put) {
             return standard[i].type;
         }
     }

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "base/json/json_read.h"
+#include "base/json/json_schema.h"
 #include "base/mem.h"
 
 #include <string.h>
@@ -53,7 +53,7 @@ static const struct json_key keys[] = {
     { JSON_FIELD_OPT("large", struct outer, large), .max = UINT64_MAX },
     { JSON_FIELD_OPT("number", struct outer, number) },
     { JSON_FIELD_OPT("name", struct outer, name) },
-    { JSON_FIELD("inner", struct outer, inner), .take = take_inner },
+    { JSON_FIELD_AS("inner", struct outer, inner, json_object_type), .take = take_inner },
     { JSON_BY("list", take_list) },
     { JSON_BY("later", NULL) },
 };
