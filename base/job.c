@@ -19,7 +19,6 @@
 #include <sys/resource.h>
 
 #define NEVER UINT64_MAX
-#define NS_PER_MS UINT64_C(1000000)
 #define IDLE_MS 3000     /* after which a worker ends */
 #define GRACE_MS 1       /* for a busy worker to become free */
 #define NO_THREAD_MS 100 /* between attempts to start a thread */

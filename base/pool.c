@@ -26,7 +26,6 @@
 /* One of so many slots is kept for flows that have no job running. */
 #define KEPT_ONE_OF 8
 #define IDLE_PLACES_FACTOR 8
-#define NS_PER_S UINT64_C(1000000000)
 #define DORMANT_AFTER_NS (5 * NS_PER_S)
 
 struct pool_worker {

@@ -17,7 +17,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 #define CHECKS 1000000
 #define ROUNDS 5
 #define NAMES_MAX 10000

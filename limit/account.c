@@ -7,8 +7,6 @@
 #include <stddef.h>
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
-
 /* --- states ----------------------------------------------------------------------------------- */
 
 static const struct limit_algorithm *algorithm_of(const struct limit_rule *rule, bool is_leased)

@@ -3,7 +3,6 @@
 #include <assert.h>
 #include <string.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 #define DAY_S UINT64_C(86400)
 /* Of a quota, borrowed at once. */
 #define PORTIONS 100

@@ -2,7 +2,6 @@
 
 #include <assert.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 #define SURE_NS (LEASE_SURE_MS * NS_PER_MS)
 #define ASK_NS (LEASE_ASK_MS * NS_PER_MS)
 /* So long before its end a lease goes back, so that what is left of it is not lost. */

@@ -10,7 +10,6 @@
 
 #include <assert.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 #define SURE_NS (LEASE_SURE_MS * NS_PER_MS)
 #define ASK_NS (LEASE_ASK_MS * NS_PER_MS)
 #define RENEW_NS (300 * NS_PER_MS)

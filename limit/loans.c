@@ -13,7 +13,6 @@
 #include <string.h>
 
 #define HEADS 4096
-#define NS_PER_S UINT64_C(1000000000)
 
 struct loan {
     struct loan *next_in_chain;

@@ -8,7 +8,6 @@
 
 #include <assert.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 /* Entries beyond the quota, for debts. */
 #define SPARE 8
 #define USED_MAX (UINT64_C(1) << 63)

@@ -10,8 +10,6 @@
 
 #include <assert.h>
 
-#define NS_PER_S UINT64_C(1000000000)
-
 __extension__ typedef unsigned __int128 grains; /* ISO C knows no type of 128 bits */
 
 struct bucket {

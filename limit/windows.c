@@ -6,7 +6,6 @@
 
 #include <assert.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 #define USED_MAX (UINT64_C(1) << 63)
 
 __extension__ typedef unsigned __int128 wide; /* ISO C knows no type of 128 bits */

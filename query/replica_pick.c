@@ -1,8 +1,9 @@
 #include "query/replica_pick.h"
 
+#include "base/clock.h"
+
 #include <assert.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 /* Before anything was asked of a replica. */
 #define UNKNOWN_NS NS_PER_MS
 #define HALF_NS (2000 * NS_PER_MS)

@@ -12,7 +12,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 #define HURRY_NS (5 * NS_PER_S)
 #define KEY_LEN 32
 

@@ -7,7 +7,6 @@
 
 #include <string.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 #define LEADER_WAIT_NS (10 * NS_PER_S)
 
 /* --- the note in state.mdb -------------------------------------------------------------------- */

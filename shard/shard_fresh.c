@@ -13,7 +13,6 @@
  * leader knows what that is, which may be an entry that waits to be applied. */
 #define LEADER_MS 300u
 #define LATEST_MS 2000u
-#define NS_PER_MS UINT64_C(1000000)
 
 uint64_t shard_applied(struct shard *s)
 {

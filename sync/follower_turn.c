@@ -5,7 +5,6 @@
 
 #include <stdlib.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 #define TICK_MS 2000 /* between looks at the roots, and at folders that are away */
 #define CHEAP_LOOK_MS 100
 #define REUSE_WAIT_MS 2000

@@ -11,7 +11,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 #define ROUND_FILES 4096       /* The sender's pipeline runs empty at the end of each round. */
 #define ROUND_FILES_SHARED 256 /* One request asks who has their ids. */
 #define ROUND_BYTES (32U << 20)

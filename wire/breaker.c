@@ -46,7 +46,6 @@
 #include <string.h>
 
 #define NEVER UINT64_MAX
-#define NS_PER_MS UINT64_C(1000000)
 /* One call of the transport below is kept for the ping. */
 #define CALLS_MAX (TRANSPORT_CALLS_MAX - 1)
 

@@ -5,7 +5,6 @@
 #include <assert.h>
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 /* A handler has so much for its request, its scratch and its reply. */
 #define ANSWER_ARENA_MAX (256U << 20)
 

@@ -35,7 +35,6 @@
 #define SWEEP_MS 1000
 /* Until the next try when there is no memory or no descriptor for a connection. */
 #define REST_MS 100
-#define NS_PER_MS UINT64_C(1000000)
 #define NOT_WAITING 0u
 #define NEVER UINT64_MAX
 /* So many sockets wait for their first bytes. One more ends the wait of the oldest. */

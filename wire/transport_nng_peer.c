@@ -25,7 +25,6 @@
 #define RECONNECT_MS_MAX 100u
 /* The pause after another process has answered than the one that is wanted. */
 #define MISTAKEN_MS 500u
-#define NS_PER_MS UINT64_C(1000000)
 #define NEVER UINT64_MAX
 
 _Static_assert((TRANSPORT_CALLS_MAX & (TRANSPORT_CALLS_MAX - 1)) == 0, "places are bits of an id");

@@ -11,7 +11,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 #define TEXT_BYTES_MAX (1U << 20)
 #define ARENA_BYTES_MAX (512U << 20)
 /* The longest prompt of an answer fits into so many tokens. */

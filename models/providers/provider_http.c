@@ -21,8 +21,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
-#define NS_PER_S UINT64_C(1000000000)
 #define IDLE_CONNECTIONS_MAX 16
 #define CONNECT_S 5L
 #define SILENCE_S_DEFAULT 120

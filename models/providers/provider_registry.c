@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 /* A provider is asked for its models so often while it is up. While it is down, the pause grows
  * from the least to the longest. */
 #define PAUSE_UP_MS 30000

@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 #define BYTES_PER_TOKEN 4
 
 struct alias_run {

@@ -1,8 +1,9 @@
 #include "models/routing/circuit_breaker.h"
 
+#include "base/clock.h"
+
 #include <stddef.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 #define FAILURES_MAX 3
 #define WASTED_MAX_NS (10 * NS_PER_S)
 #define PAUSE_MIN_NS (5 * NS_PER_S)

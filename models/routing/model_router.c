@@ -8,8 +8,6 @@
 
 #include <stdio.h>
 
-#define NS_PER_MS UINT64_C(1000000)
-
 enum shoal_err model_router_new(struct peers *peers, const struct clock *clock,
                                 struct model_router **out)
 {

@@ -6,7 +6,6 @@
 
 #include <stdio.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 #define PROBE_ARENA_MAX (16u << 20)
 /* The dimension of a provider's embedder is asked for so long, which lets the provider load it. */
 #define PROBE_WAIT_S 120

@@ -4,7 +4,6 @@
 
 #include <assert.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 /* A request waits at least so long while a worker fetches its model. */
 #define FETCH_WAIT_NS (120000 * NS_PER_MS)
 

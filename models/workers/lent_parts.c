@@ -10,7 +10,6 @@
 
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 #define EXCHANGE_WAIT_MS 1000
 
 struct part_lease {

@@ -13,8 +13,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
-
 void model_cache__set_fetch_state(struct model_cache_slot *m, const char *state)
 {
     (void)snprintf(m->fetch, sizeof(m->fetch), "%s", state);

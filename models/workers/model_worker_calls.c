@@ -6,8 +6,6 @@
 
 #include <math.h>
 
-#define NS_PER_MS UINT64_C(1000000)
-
 #define REQUEST_TYPE(...) \
     JSON_TYPE(.size = sizeof(struct inference_request), JSON_MEMBERS(__VA_ARGS__))
 #define MODEL JSON_FIELD("model", struct inference_request, model), .if_empty = JSON_LEFT_OUT

@@ -22,7 +22,6 @@
 #define FEW_HIT_TOKENS 200 /* For a small model, hits are not widened beyond this mean. */
 #define HISTORY_MESSAGES_MAX 100
 #define ROUND_CALLS_MAX 12
-#define NS_PER_S UINT64_C(1000000000)
 
 static const struct effort_bounds {
     uint32_t rounds, calls;

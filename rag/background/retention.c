@@ -22,7 +22,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 /* Sizes count in whole blocks, so the bound on bytes also bounds the number of objects. */
 #define BLOCK_BYTES (128U << 10)
 #define NAME_BYTES_MAX 64

@@ -15,7 +15,6 @@
 #include "server/node/eraser.h"
 #include "sync/files.h"
 
-#define NS_PER_S UINT64_C(1000000000)
 #define STEP_MS 1000
 #define CATALOG_WAIT_NS (2 * NS_PER_S)
 /* A job that has failed for so long leaves its lock to the others for so long. */

@@ -15,7 +15,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 #define RETRY_MS 1000
 #define ARENA_BYTES_MAX (16U << 20)
 #define NOT_ERASED "deleted data is not erased yet; it is tried again"

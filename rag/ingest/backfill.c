@@ -9,7 +9,6 @@
 #include "server/gateway/gateway_config.h"
 #include "shard/filter/filter.h"
 
-#define NS_PER_S UINT64_C(1000000000)
 #define ROUND_ARENA_MAX (256U << 20)
 /* A round that gets on ends after this time, so that new passes join. */
 #define ROUND_NS (10 * NS_PER_S)

@@ -9,8 +9,6 @@
 
 #include <stdio.h>
 
-#define NS_PER_MS UINT64_C(1000000)
-#define NS_PER_S UINT64_C(1000000000)
 #define FIRST_FETCH_WAIT_NS (2 * NS_PER_S)
 /* So many key ids are remembered. A forgotten one costs its tokens a 503 before their 401. */
 #define SEEN_IDS_MAX 256

@@ -13,7 +13,6 @@
 
 #include <stdio.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 #define ROUND_MS 2000
 #define ARENA_BYTES_MAX ((size_t)256 << 20)
 #define OTHERS_NAMED 16

@@ -10,7 +10,6 @@
 #include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
 
-#define NS_PER_S UINT64_C(1000000000)
 #define CHANGE_NS (20 * NS_PER_S)
 #define GIVEN_UP 1 /* in the place of a process's number */
 

@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 /* A channel stalls when it has calls, and none has ended for this long. */
 #define STALL_NS (1000 * NS_PER_MS)
 #define WAIT_STEP_NS (200 * NS_PER_MS)

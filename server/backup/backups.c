@@ -9,7 +9,6 @@
 #include "server/backup/waker.h"
 #include "server/catalog/refusals.h"
 
-#define NS_PER_S UINT64_C(1000000000)
 /* A store has so long to show its lists. That is enough for all tries of a request to S3. */
 #define READ_NS (15 * NS_PER_S)
 /* It has less if the process has other stores, which would wait for it. */

@@ -4,7 +4,6 @@
 #include "base/log.h"
 #include "server/backup/backups_private.h"
 
-#define NS_PER_MS UINT64_C(1000000)
 /* A backup that the schedule makes may take so long. */
 #define SCHEDULED_NS (UINT64_C(24) * 3600 * 1000 * NS_PER_MS)
 /* After a failure the schedule tries again, at the latest after this. */

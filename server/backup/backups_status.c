@@ -8,7 +8,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 #define POST_MS 1000u
 /* A store is looked at so often while all is well, and so often at most. A look has as long. */
 #define LOOK_MS 60000u

@@ -12,7 +12,6 @@
 #include <string.h>
 #include <time.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 #define TEXT_MAX (1u << 20)
 #define ARENA_MAX (8u << 20)
 #define FETCH_MS 10000

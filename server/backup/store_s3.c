@@ -20,7 +20,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 /* The pauses between so many tries add up to between 6 and 13 seconds. */
 #define TRIES 7
 #define FIRST_PAUSE_MS 200u

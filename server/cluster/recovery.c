@@ -8,7 +8,6 @@
 #include "server/gateway/gateway_config.h"
 #include "server/node/node_calls.h"
 
-#define NS_PER_MS UINT64_C(1000000)
 /* A node is lost if it answers none of so many pings, which are so far apart. */
 #define PINGS 3
 #define PING_EVERY_MS 600u

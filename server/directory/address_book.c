@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 #define ENTRIES_MAX (CATALOG_NODES_MAX + 1)
 
 static size_t find(const struct address_book *b, uint64_t node)

@@ -9,7 +9,6 @@
 
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 #define BEAT_MS 1000u
 #define TROUBLED_BEAT_MS 200u
 #define CONFIRM_MS 1500u

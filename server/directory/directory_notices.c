@@ -7,8 +7,6 @@
 
 #include <assert.h>
 
-#define NS_PER_MS UINT64_C(1000000)
-
 uint64_t directory_own_number(const struct directory *d)
 {
     return d->config.identity == NULL ? 0 : identity_number(d->config.identity);

@@ -8,7 +8,6 @@
 
 #include <assert.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 /* A gateway of any release renews its watch twice in this time. */
 #define REMEMBER_MS (UINT64_C(2) * DIRECTORY_WATCH_MS)
 

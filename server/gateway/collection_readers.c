@@ -3,7 +3,6 @@
 #include "query/readers.h"
 #include "server/directory/directory_version.h"
 
-#define NS_PER_MS UINT64_C(1000000)
 #define ENABLE_MS 120000
 #define SCRATCH_BYTES_MAX (16U << 20)
 

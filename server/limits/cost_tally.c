@@ -14,7 +14,6 @@
 #include <string.h>
 #include <time.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 #define DAY_S UINT64_C(86400)
 #define PATIENCE_NS (5 * NS_PER_S)
 #define SEND_AFTER_MS 1000

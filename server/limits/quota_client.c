@@ -7,7 +7,6 @@
 #include "limit/ledger.h"
 #include "server/directory/vitals.h"
 
-#define NS_PER_S UINT64_C(1000000000)
 /* The catalog gets time to elect a leader, but less at the end, when the whole cluster may stop. */
 #define PATIENCE_NS (5 * NS_PER_S)
 #define LAST_PATIENCE_NS NS_PER_S

@@ -11,7 +11,6 @@
 #define LETTERS_WAIT_MS 200u
 /* The quiescent replicas are counted once a second. */
 #define PROBES_PER_COUNT (1000u / RAFT_PROBE_MS)
-#define NS_PER_MS UINT64_C(1000000)
 
 /* --- messages --------------------------------------------------------------------------------- */
 

@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#define NS_PER_MS 1000000u
 #define MS_PER_S 1000u
 
 static uint64_t wall_ms(const struct node *n)

@@ -13,7 +13,6 @@
 #define ARENA_MAX (64u << 10)
 /* Before a node is asked again; and of a longer pause, which may be cancelled. */
 #define PAUSE_NS UINT64_C(100000000)
-#define NS_PER_S 1e9
 
 _Static_assert(PIECE_READER_BYTES <= WIRE_PIECE_MAX, "a piece fits a message");
 
@@ -188,7 +187,7 @@ static bool keep_rate(struct piece_reader *r, size_t len)
     if (r->config.bytes_per_s != 0) {
         const uint64_t now_ns = clock_mono_ns(r->config.clock);
         r->due_ns = r->due_ns + PAUSE_NS < now_ns ? now_ns - PAUSE_NS : r->due_ns;
-        r->due_ns += (uint64_t)((double)len * NS_PER_S / (double)r->config.bytes_per_s);
+        r->due_ns += (uint64_t)((double)len * (double)NS_PER_S / (double)r->config.bytes_per_s);
     }
     return pause_until(r, r->due_ns);
 }

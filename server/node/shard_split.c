@@ -11,7 +11,6 @@
 #include <assert.h>
 #include <inttypes.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 /* For the shard to be closed. */
 #define STEP_NS (UINT64_C(5000) * NS_PER_MS)
 /* For the shard to be opened, here. */

@@ -8,7 +8,6 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 /* A series of failures is a problem with this lead over the successes, and ends when they have made
  * up for it. The lead is capped, so that a long outage ends soon. */
 #define LEAD_MIN 3

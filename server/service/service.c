@@ -19,8 +19,6 @@
 #include <assert.h>
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
-#define NS_PER_S UINT64_C(1000000000)
 /* A call that met a split pauses so long for the next map. */
 #define RETRY_PAUSE_NS (10 * NS_PER_MS)
 /* A body's parsed form and its copies in the log, which count nowhere else, are so much larger. */

@@ -19,7 +19,6 @@
 #include <sys/resource.h>
 
 #define HOUR_MS 3600000
-#define NS_PER_MS UINT64_C(1000000)
 #define MANY 12
 
 struct probe {

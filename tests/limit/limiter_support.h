@@ -13,9 +13,6 @@
 #include "limit/limit.h"
 #include "tests/support/heap.h"
 
-#define NS_PER_MS UINT64_C(1000000)
-#define NS_PER_S UINT64_C(1000000000)
-
 static inline int teardown(void **state)
 {
     (void)state;

@@ -19,7 +19,6 @@
 #define THREADS 8
 #define TENANTS 24
 #define ROUNDS 4000
-#define NS_PER_S UINT64_C(1000000000)
 #define BURST 1000
 
 struct crowd {

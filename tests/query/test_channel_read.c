@@ -15,7 +15,6 @@
 #include <string.h>
 
 #define LEN 3
-#define NS_PER_MS UINT64_C(1000000)
 
 struct late {
     struct channel base;

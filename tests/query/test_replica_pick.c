@@ -9,12 +9,13 @@
 
 #include "query/replica_pick.h"
 
+#include "base/clock.h"
+
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define LEN 3
-#define NS_PER_MS UINT64_C(1000000)
 #define READS 20000
 #define EVERY_NS (10 * NS_PER_MS)
 

@@ -17,7 +17,6 @@
 #include <cmocka.h>
 
 #define KEPT_MAX 1024
-#define NS_PER_S UINT64_C(1000000000)
 
 static struct follower_rig {
     char dir[256], path[PATH_MAX], stamps[300];

@@ -18,7 +18,6 @@
 
 #include <stdio.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 #define WAIT_MS_MAX 60000
 #define POLL_NS (50 * NS_PER_MS)
 

@@ -17,7 +17,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 /* So many calls of one connection are under way at once. The client queues the others. */
 #define STREAMS_MAX 128
 #define WINDOW_BYTES (16 << 20)

@@ -6,6 +6,7 @@
  * recursion. */
 #include "server/front/grpc/decode.h"
 
+#include "base/clock.h"
 #include "server/front/grpc/protobuf.h"
 
 #include <inttypes.h>
@@ -17,7 +18,6 @@
 /* The seconds of the years 1 to 9999. */
 #define TIMESTAMP_MIN INT64_C(-62135596800)
 #define TIMESTAMP_MAX INT64_C(253402300799)
-#define NS_PER_S 1000000000u
 /* An argument is a word or a number. */
 #define ARGUMENT_BYTES_MAX 64
 

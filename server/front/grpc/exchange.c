@@ -18,8 +18,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
-#define NS_PER_S UINT64_C(1000000000)
 /* This is enough for a health check, and for the names that the audit log shows. */
 #define STRANGER_BYTES_MAX 1024u
 #define TARGET_BYTES_MAX 8192u

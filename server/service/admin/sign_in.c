@@ -12,7 +12,6 @@
 /* Anybody may call these operations, so only so many threads wait for the issuer. */
 #define EXCHANGES_MAX 8
 #define KEY_BYTES_MAX ((size_t)3 * JWT_BYTES_MAX)
-#define NS_PER_S 1e9
 
 struct oauth_grant {
     struct slice refresh_token, redirect_uri, code_verifier, code, id_token;
@@ -139,7 +138,7 @@ static struct token_summary summarise(struct call *call, struct slice text)
     }
     const struct json_value claims = json_root(doc);
     const double left_s = json_f64_or(claims, "exp", 0) -
-                          ((double)clock_wall_ns(call->ctx.clock) / NS_PER_S);
+                          ((double)clock_wall_ns(call->ctx.clock) / (double)NS_PER_S);
     return (struct token_summary){
         .is_verifiable = token.algorithm == JWT_RS256 || token.algorithm == JWT_ES256,
         .is_for_shoal = json_has_string(claims, "iss", config->issuer) &&

@@ -16,7 +16,6 @@
 
 #include <inttypes.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 /* A late write is undone within this time, even if its own has run out. */
 #define UNDO_WAIT_NS (30 * NS_PER_S)
 /* A tenant's rules count for itself, and for its children as their organisation. */

@@ -22,8 +22,6 @@
 
 #include <stdatomic.h>
 
-#define NS_PER_S UINT64_C(1000000000)
-
 static char dir[256];
 static struct engine *engine;
 static struct directory *directory;
