@@ -2,6 +2,7 @@
  * SHA-256 of all that must be the same, so one that is half written matches nothing. */
 #include "slm/verified.h"
 
+#include "base/boot_id.h"
 #include "base/digest.h"
 #include "base/err.h"
 #include "base/log.h"
@@ -22,19 +23,13 @@
 static bool make_entry(const struct model_seal *seal, const char *sha256,
                        char out[DIGEST_HEX_LEN + 1])
 {
-    char boot_id[BOOT_ID_LEN];
-    const int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return false;
-    }
-    const bool is_read = read(fd, boot_id, sizeof(boot_id)) == BOOT_ID_LEN;
-    close(fd);
-    if (!is_read) {
+    const struct slice boot = boot_id();
+    if (boot.len < BOOT_ID_LEN) {
         return false;
     }
     struct digest d;
     digest_init(&d);
-    digest_update(&d, boot_id, sizeof(boot_id));
+    digest_update(&d, boot.data, BOOT_ID_LEN);
     digest_update(&d, seal, sizeof(*seal));
     digest_update(&d, sha256, strlen(sha256));
     digest_end(&d, out);

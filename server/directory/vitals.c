@@ -2,6 +2,7 @@
  * which needs no free space. That file also keeps the trusted time for the next start. */
 #include "server/directory/vitals.h"
 
+#include "base/boot_id.h"
 #include "base/hash.h"
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
@@ -18,7 +19,6 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 #define STAND_IN_NS (5000 * NS_PER_MS)
 #define PROBE_NS (1500 * NS_PER_MS)
 /* A single server has nobody to compare itself with, and probes only to keep its time. */
@@ -35,11 +35,8 @@ struct vitals_file {
 /* Returns a number that differs after each start of the machine, or 0 if it is not known. */
 static uint64_t boot_number(void)
 {
-    char id[64];
-    const int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
-    const ssize_t len = fd < 0 ? 0 : read(fd, id, sizeof(id));
-    (void)(fd >= 0 && close(fd));
-    return len > 0 ? hash64(id, (size_t)len) : 0;
+    const struct slice id = boot_id();
+    return id.len > 0 ? hash64(id.data, id.len) : 0;
 }
 
 static int64_t own_clock(const struct directory *d)
