@@ -82,13 +82,12 @@ enum shoal_err embedded_check_models(const char *dir, const char *model,
 
 enum shoal_err embedded_check_embedder(const char *dir, const char *name, struct errbuf *why)
 {
-    struct models *list = mem_alloc(sizeof(*list));
+    SCOPED(mem_free) struct models *list = mem_alloc(sizeof(*list));
     TRY_ALLOC(list);
-    enum shoal_err rc = models_load(dir, NULL, list, why);
-    if (rc == SHOAL_OK && best_embedder_of_word(name) == NULL &&
+    TRY(models_load(dir, NULL, list, why));
+    if (best_embedder_of_word(name) == NULL &&
         store_find(list, MODEL_EMBEDDER, slice_from_str(name)) == NULL) {
-        rc = err_set(why, SHOAL_EINVAL, "no embedder is called \"%s\"", name);
+        return err_set(why, SHOAL_EINVAL, "no embedder is called \"%s\"", name);
     }
-    mem_free(list);
-    return rc;
+    return SHOAL_OK;
 }

@@ -86,8 +86,9 @@ enum shoal_err tool_calls_take_bare(struct tool_calls *c, struct buf *text,
         text->len = at;
         rc = json_print(arguments, text);
         call.arguments = buf_part(text, at, text->len - at);
-        rc = rc == SHOAL_OK ? tool_calls_add(c, &call, arena) : rc;
-        text->len = at;
+        text->len = at; /* The bytes stay until the next append. */
+        TRY(rc);
+        return tool_calls_add(c, &call, arena);
     }
-    return rc;
+    return SHOAL_OK;
 }

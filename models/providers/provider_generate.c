@@ -35,28 +35,26 @@ static void learn(const struct provider_stream *s, const struct provider_printin
 }
 
 /* Sends the request until it has no member of ours that the provider refuses. */
-static enum shoal_err send_request(struct provider_stream *s, struct provider_printing *p,
-                                   struct provider_exchange *x, struct errbuf *why)
+static enum shoal_err send_until_taken(struct provider_stream *s, struct provider_printing *p,
+                                       struct provider_exchange *x, struct buf *body,
+                                       struct errbuf *why)
 {
-    SCOPED(buf_release) struct buf body = buf_make(PROVIDER_REQUEST_BYTES_MAX);
-    SCOPED(buf_release) struct buf refusal = buf_make(EVENT_BYTES_MAX);
     enum shoal_err rc = SHOAL_OK;
     const char *route = x->route;
     unsigned blamed = 0;
     unsigned kept = 0; /* A proxy may pass on the demand for a route that it lacks. */
-    x->refusal = &refusal;
     do {
         p->left_out = (p->left_out | blamed) & ~kept;
         err_clear(why);
-        buf_reset(&body);
-        rc = provider__print_request(p, &body);
+        buf_reset(body);
+        x->status = 0;
+        TRY(provider__print_request(p, body));
         s->uses_responses = p->uses_responses;
         x->route = p->uses_responses ? "/responses" : route;
-        x->body = buf_slice(&body);
+        x->body = buf_slice(body);
         x->is_silent_long = !p->streams;
-        x->status = 0;
-        rc = rc == SHOAL_OK ? provider__exchange(s->call->provider, x, why) : rc;
-        const struct provider_refusal told = { .body = buf_slice(&refusal),
+        rc = provider__exchange(s->call->provider, x, why);
+        const struct provider_refusal told = { .body = buf_slice(x->refusal),
                                                .rc = rc,
                                                .added = p->added & ~kept,
                                                .may_guess = !s->terms.is_clients };
@@ -65,7 +63,17 @@ static enum shoal_err send_request(struct provider_stream *s, struct provider_pr
             blamed = kept = MEMBER_ROUTES;
         }
     } while (blamed != 0);
-    rc = rc == SHOAL_OK ? provider_stream_end(s, why) : rc;
+    TRY(rc);
+    return provider_stream_end(s, why);
+}
+
+static enum shoal_err send_request(struct provider_stream *s, struct provider_printing *p,
+                                   struct provider_exchange *x, struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf body = buf_make(PROVIDER_REQUEST_BYTES_MAX);
+    SCOPED(buf_release) struct buf refusal = buf_make(EVENT_BYTES_MAX);
+    x->refusal = &refusal;
+    const enum shoal_err rc = send_until_taken(s, p, x, &body, why);
     if (x->status == 200 || (x->status == 0 && (s->is_left || rc == SHOAL_ETIMEOUT))) {
         count_tokens(s, body.len);
     }

@@ -74,9 +74,11 @@ static struct json_doc *unpack(struct json_writer *w, struct slice id, const cha
     if (at >= id.len || id.len > TURN_ID_BYTES_MAX) {
         return NULL;
     }
-    enum shoal_err rc = base64_decode(slice_make(id.data + at, id.len - at), &arena, &json, NULL);
-    rc = rc == SHOAL_OK ? json_parse(json, &doc, NULL) : rc;
-    w->out->failed = rc == SHOAL_ENOMEM ? rc : w->out->failed;
+    const enum shoal_err rc = base64_decode(slice_make(id.data + at, id.len - at), &arena, &json,
+                                            NULL);
+    if (rc == SHOAL_ENOMEM || (rc == SHOAL_OK && json_parse(json, &doc, NULL) == SHOAL_ENOMEM)) {
+        w->out->failed = SHOAL_ENOMEM;
+    }
     return doc;
 }
 

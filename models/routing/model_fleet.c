@@ -275,20 +275,29 @@ static enum shoal_err list_pins(const char *pins, struct arena *arena, struct mo
     return SHOAL_OK;
 }
 
+/* The caller releases the entries, also after a failure. */
+static enum shoal_err expand_all(struct model_router *router, uint64_t deadline_ns,
+                                 struct arena *arena, struct model_fleet *out,
+                                 struct worker_entry **entries, struct buf *all)
+{
+    TRY(list_entries(router, arena, out, entries));
+    for (size_t i = 0; i < out->workers_len && entries[i] != NULL; i++) {
+        const uint64_t now_ns = clock_mono_ns(router->registry->clock);
+        const uint64_t left_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0;
+        TRY(expand(&out->workers[i], entries[i]->peer.peer,
+                   (uint32_t)((left_ns < ASK_NS ? left_ns : ASK_NS) / 1000000), arena, all));
+    }
+    return SHOAL_OK;
+}
+
 enum shoal_err model_fleet_list(struct model_router *router, uint64_t deadline_ns,
                                 struct arena *arena, struct model_fleet *out)
 {
     struct worker_registry *r = router->registry;
     struct worker_entry *entries[MODEL_ROUTER_WORKERS_MAX] = { NULL };
     SCOPED(buf_release) struct buf all = buf_make(PRINT_BYTES_MAX);
-    enum shoal_err rc = list_entries(router, arena, out, entries);
+    const enum shoal_err rc = expand_all(router, deadline_ns, arena, out, entries, &all);
     for (size_t i = 0; i < out->workers_len && entries[i] != NULL; i++) {
-        const uint64_t now_ns = clock_mono_ns(r->clock);
-        const uint64_t left_ns = deadline_ns > now_ns ? deadline_ns - now_ns : 0;
-        if (rc == SHOAL_OK) {
-            rc = expand(&out->workers[i], entries[i]->peer.peer,
-                        (uint32_t)((left_ns < ASK_NS ? left_ns : ASK_NS) / 1000000), arena, &all);
-        }
         SCOPED_LOCK(&r->mutex);
         entries[i]->requests--;
     }

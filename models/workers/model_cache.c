@@ -349,6 +349,20 @@ static enum shoal_err wake(struct model_cache *cache, struct model_cache_slot *m
     return rc;
 }
 
+static enum shoal_err await_loaded(struct model_cache *cache, struct model_cache_slot *m,
+                                   uint64_t deadline_ns, struct errbuf *why)
+{
+    while (m->state != SLOT_LOADED) {
+        if (m->state == SLOT_MISSING) {
+            model_cache__request_fetch(cache, m);
+            return refuse_for(m, why);
+        }
+        TRY(m->state == SLOT_ASLEEP ? wake(cache, m, deadline_ns, why)
+                                    : await_change(cache, m, deadline_ns, why));
+    }
+    return SHOAL_OK;
+}
+
 enum shoal_err model_cache_acquire(struct model_cache *cache, enum model_kind kind,
                                    struct slice name, uint64_t deadline_ns,
                                    struct model_handle *out, struct errbuf *why)
@@ -376,18 +390,8 @@ enum shoal_err model_cache_acquire(struct model_cache *cache, enum model_kind ki
             TRY(rc);
         }
     }
-    enum shoal_err rc = SHOAL_OK;
     m->waiters++;
-    while (rc == SHOAL_OK && m->state != SLOT_LOADED) {
-        if (m->state == SLOT_MISSING) {
-            model_cache__request_fetch(cache, m);
-            rc = refuse_for(m, why);
-        } else if (m->state == SLOT_ASLEEP) {
-            rc = wake(cache, m, deadline_ns, why);
-        } else {
-            rc = await_change(cache, m, deadline_ns, why);
-        }
-    }
+    const enum shoal_err rc = await_loaded(cache, m, deadline_ns, why);
     m->waiters--;
     TRY(rc);
     m->users++;

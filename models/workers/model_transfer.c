@@ -80,7 +80,8 @@ static enum shoal_err answer_piece(void *source, struct rpc_call *call, struct e
     }
     const enum shoal_err rc = read_at(fd, request->offset, MODEL_TRANSFER_PIECE, &piece, why);
     (void)close(fd);
-    return rc == SHOAL_OK ? rpc_keep_text(call, &piece) : rc;
+    TRY(rc);
+    return rpc_keep_text(call, &piece);
 }
 
 static const struct json_key request_keys[] = {
@@ -175,12 +176,12 @@ static enum shoal_err resume(struct model_fetch *t, struct errbuf *why)
         digest_update(&t->digest, t->piece.data, t->piece.len);
         t->done += t->piece.len;
     } while (t->piece.len > 0);
-    const enum shoal_err rc = disk->space(disk->arg, t->folder, &space, why);
-    if (rc == SHOAL_OK && t->done < t->bytes && t->bytes - t->done > space.free_bytes) {
+    TRY(disk->space(disk->arg, t->folder, &space, why));
+    if (t->done < t->bytes && t->bytes - t->done > space.free_bytes) {
         return err_set(why, SHOAL_EFULL, "%" PRIu64 " MB are needed, and %s has %" PRIu64 " free",
                        (t->bytes - t->done) / MB, t->config->dir, space.free_bytes / MB);
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static enum shoal_err get_piece(struct model_fetch *t, struct errbuf *why)
@@ -351,16 +352,11 @@ enum shoal_err model_transfer_fetch(const struct model_transfer_config *config,
     int lock = -1;
     t->config = config;
     buf_init(&t->piece, WIRE_PIECE_MAX);
-    enum shoal_err rc = lock_folder(t, &lock, why);
-    if (rc == SHOAL_OK) {
-        rc = fetch_locked(t, why);
-    }
-    if (rc == SHOAL_OK) {
-        *out = t->model;
-    }
-    if (lock >= 0) {
-        (void)close(lock);
-    }
+    TRY(lock_folder(t, &lock, why));
+    const enum shoal_err rc = fetch_locked(t, why);
+    (void)close(lock);
     buf_release(&t->piece);
-    return rc;
+    TRY(rc);
+    *out = t->model;
+    return SHOAL_OK;
 }

@@ -26,7 +26,6 @@
 #define CALL_QUEUE_MAX 256
 #define REGISTER_MS 1000
 #define DEFAULT_TIMEOUT_MS 60000
-#define NS_PER_MS UINT64_C(1000000)
 #define ARENA_MAX ((size_t)2 * WIRE_MESSAGE_MAX) /* A request's texts are copied into it. */
 /* Gateways of every version have room for so many models in the first list of a registration. */
 #define FIRST_LIST_MAX 16
@@ -452,6 +451,8 @@ static enum shoal_err open_parts(struct model_worker *r, const struct model_work
     return job_start(&r->registers, why);
 }
 
+SCOPE_POINTER(struct model_worker, model_worker_close);
+
 enum shoal_err model_worker_open(const struct model_worker_config *config,
                                  struct model_worker **out, struct errbuf *why)
 {
@@ -459,7 +460,7 @@ enum shoal_err model_worker_open(const struct model_worker_config *config,
     if (config->models->len == 0) {
         log_info("this worker has no models yet; --models names a directory of them");
     }
-    struct model_worker *r = mem_calloc(1, sizeof(*r));
+    SCOPED(model_worker_close) struct model_worker *r = mem_calloc(1, sizeof(*r));
     TRY_ALLOC(r);
     r->clock = config->clock;
     r->rand = config->rand;
@@ -470,14 +471,9 @@ enum shoal_err model_worker_open(const struct model_worker_config *config,
     r->has_authenticated_links = config->has_authenticated_links;
     mutex_init(&r->mutex);
     worker_gateways_init(&r->gateways, config->join);
-    enum shoal_err rc = worker_peers_new(config->transport, config->rand, r->gateways.urls[0],
-                                         &r->peers);
-    rc = rc == SHOAL_OK ? open_parts(r, config, why) : rc;
-    if (rc != SHOAL_OK) {
-        model_worker_close(r);
-        return rc;
-    }
-    *out = r;
+    TRY(worker_peers_new(config->transport, config->rand, r->gateways.urls[0], &r->peers));
+    TRY(open_parts(r, config, why));
+    *out = TAKE(r);
     return SHOAL_OK;
 }
 

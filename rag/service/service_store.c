@@ -57,6 +57,14 @@ static enum shoal_err admit_for_tenant(struct call *call, const char *tenant, st
     return ok ? service_admit_as(call, caller) : SHOAL_ENOMEM;
 }
 
+static enum shoal_err admit_and_run(struct store_call *call, struct caller *caller)
+{
+    const struct service_store *s = call->store;
+    TRY(s->tenant != NULL ? admit_for_tenant(&call->base, s->tenant, caller)
+                          : service_admit(&call->base, slice_from_str(s->credential), true));
+    return service_run(&call->base, run_handler);
+}
+
 /* Without `reply` only the outcome matters. */
 static enum shoal_err run(const struct document_store *s, const char *operation,
                           struct slice request, struct json_doc **reply, struct errbuf *why)
@@ -78,12 +86,7 @@ static enum shoal_err run(const struct document_store *s, const char *operation,
     call.base.deadline_is_given = true;
     call.base.options.latest = true;
     call.base.request_bytes = request.len;
-    enum shoal_err rc = self->tenant != NULL
-                            ? admit_for_tenant(&call.base, self->tenant, &caller)
-                            : service_admit(&call.base, slice_from_str(self->credential), true);
-    if (rc == SHOAL_OK) {
-        rc = service_run(&call.base, run_handler);
-    }
+    const enum shoal_err rc = admit_and_run(&call, &caller);
     service_finish(&call.base, service_status(rc));
     if (rc != SHOAL_OK) {
         (void)err_repeat(why, rc, &call.base.why);

@@ -303,11 +303,11 @@ static enum shoal_err read_claims(const struct auth_request *request, struct jso
     (void)snprintf(out->name, sizeof(out->name), "jwt:%.*s", (int)sub.len, sub.data);
     caller_set_tenant(out, request, sub, &ok);
     TRY(ok ? read_access(&r, claims) : SHOAL_ENOMEM);
-    const enum shoal_err rc = read_person(&r, claims);
+    TRY(read_person(&r, claims));
     if (!is_named && out->kind != CALLER_TENANT) {
         out->flow = 0; /* It shares the operator's queue. */
     }
-    return rc == SHOAL_OK ? read_condition(&r, claims) : rc;
+    return read_condition(&r, claims);
 }
 
 static enum shoal_err identify(const struct auth_request *request, struct caller *out,

@@ -56,15 +56,21 @@ static enum shoal_err sweep_points(const struct collection *c, const struct quer
     return SHOAL_OK;
 }
 
+static enum shoal_err open_awake(struct call *call, struct slice name, struct collection **out,
+                                 struct errbuf *why)
+{
+    TRY(gateway_wake(gateway_parts(call->gateway), name, GATEWAY_WRITES, call->ctx.deadline_ns,
+                     why));
+    return gateway_collection(call->gateway, name, out, why);
+}
+
 enum shoal_err tenant_sweep_collection(struct call *call, struct slice tenant,
                                        enum sweep_action action, struct slice name,
                                        uint64_t *points, struct errbuf *why)
 {
     SCOPED(collection_unref) struct collection *c = NULL;
     TRY(gateway_await_copy(call->gateway, name, 0, why)); /* It may yet bring points. */
-    enum shoal_err rc = gateway_wake(gateway_parts(call->gateway), name, GATEWAY_WRITES,
-                                     call->ctx.deadline_ns, why);
-    rc = rc == SHOAL_OK ? gateway_collection(call->gateway, name, &c, why) : rc;
+    const enum shoal_err rc = open_awake(call, name, &c, why);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc; /* It was dropped, with all its points. */
     }
@@ -104,6 +110,14 @@ static bool may_skip(struct call *call, const struct tenant_tombstone *tombstone
     return !is_at_hand && tenant_tombstone_clears(tombstone, c);
 }
 
+static enum shoal_err sweep_in_zone(struct call *call, struct slice tenant,
+                                    enum sweep_action action, const struct catalog_collection *c,
+                                    uint64_t *points, struct errbuf *why)
+{
+    TRY(gateway_check_zones(call->gateway, &c->zones, why));
+    return tenant_sweep_collection(call, tenant, action, slice_from_str(c->name), points, why);
+}
+
 enum shoal_err tenant_sweep(struct call *call, struct slice tenant, enum sweep_action action,
                             struct tenant_tombstone *tombstone, struct tenant_sweep *out)
 {
@@ -124,10 +138,7 @@ enum shoal_err tenant_sweep(struct call *call, struct slice tenant, enum sweep_a
         if (may_skip(call, tombstone, c)) {
             continue;
         }
-        enum shoal_err rc = gateway_check_zones(call->gateway, &c->zones, &why);
-        if (rc == SHOAL_OK) {
-            rc = tenant_sweep_collection(call, tenant, action, name, &points, &why);
-        }
+        const enum shoal_err rc = sweep_in_zone(call, tenant, action, c, &points, &why);
         if (points > 0) {
             out->list[out->len++] = (struct swept_collection){ c->name, points };
             out->points += points;

@@ -33,21 +33,25 @@ enum shoal_err tenant_tombstone_read(struct call *call, struct slice tenant,
     return SHOAL_OK;
 }
 
+static enum shoal_err put(struct call *call, struct slice tenant, struct tenant_tombstone t,
+                          struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf text = buf_make(RECORD_VALUE_MAX);
+    const enum shoal_err rc = json_encode(&tombstone_type, &t, &text);
+    if (rc == SHOAL_ETOOBIG && t.is_swept) { /* The next sweep then visits all collections. */
+        t.is_swept = false;
+        return put(call, tenant, t, why);
+    }
+    TRY(rc);
+    return record_put(call_directory(call), TENANT_TOMBSTONE_KIND, tenant, buf_slice(&text),
+                      t.revision, call->ctx.deadline_ns, why);
+}
+
 enum shoal_err tenant_tombstone_write(struct call *call, struct slice tenant,
                                       const struct tenant_tombstone *t)
 {
-    SCOPED(buf_release) struct buf text = buf_make(RECORD_VALUE_MAX);
     struct errbuf why = { 0 };
-    enum shoal_err rc = json_encode(&tombstone_type, t, &text);
-    if (rc == SHOAL_ETOOBIG && t->is_swept) { /* The next sweep then visits all collections. */
-        struct tenant_tombstone unswept = *t;
-        unswept.is_swept = false;
-        return tenant_tombstone_write(call, tenant, &unswept);
-    }
-    if (rc == SHOAL_OK) {
-        rc = record_put(call_directory(call), TENANT_TOMBSTONE_KIND, tenant, buf_slice(&text),
-                        t->revision, call->ctx.deadline_ns, &why);
-    }
+    const enum shoal_err rc = put(call, tenant, *t, &why);
     if (rc == SHOAL_EUNSUPPORTED || rc == SHOAL_EFULL) {
         return call_warn(call,
                          "a new tenant of this name will get what is left of this one, unasked: %s",

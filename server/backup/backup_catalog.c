@@ -71,14 +71,15 @@ enum shoal_err backup_catalog_save(const struct backups_config *config, struct b
 {
     SCOPED(catalog_map_unref) struct catalog_map *saved = NULL;
     TRY(catalog_map_new(&saved));
-    enum shoal_err rc = gather(config, first, backup, deadline_ns, saved, why);
+    const enum shoal_err rc = gather(config, first, backup, deadline_ns, saved, why);
     backup->aliases = saved->aliases_len;
     backup->tenants = saved->tenants_len;
-    if (rc == SHOAL_OK && (backup->aliases > 0 || backup->tenants > 0 || saved->ledger != NULL ||
-                           saved->records_len > 0)) {
-        rc = write_object(store, saved, backup, why);
+    TRY_PREFIX(rc, why, "aliases, tenants and quotas");
+    if (backup->aliases > 0 || backup->tenants > 0 || saved->ledger != NULL ||
+        saved->records_len > 0) {
+        TRY_PREFIX(write_object(store, saved, backup, why), why, "aliases, tenants and quotas");
     }
-    return rc == SHOAL_OK ? rc : err_prefix(why, rc, "aliases, tenants and quotas");
+    return SHOAL_OK;
 }
 
 /* --- loading ---------------------------------------------------------------------------------- */

@@ -134,6 +134,16 @@ static struct restore_source *find_tenants(struct restore_plan *plan)
     return found;
 }
 
+static enum shoal_err restore_aliases(const struct restore_plan *plan,
+                                      struct catalog_restore *catalog, struct errbuf *why)
+{
+    for (size_t i = 0; i < plan->sources_len && !plan->request->tenants_only; i++) {
+        catalog->saved = plan->sources[i].saved;
+        TRY(catalog_restore_aliases(catalog, plan->request->collection, why));
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err restore_catalog(struct restore_plan *plan, struct errbuf *why)
 {
     const struct restore_request *request = plan->request;
@@ -142,11 +152,7 @@ static enum shoal_err restore_catalog(struct restore_plan *plan, struct errbuf *
                                        .deadline_ns = request->deadline_ns,
                                        .report = plan->report,
                                        .arena = plan->arena };
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < plan->sources_len && rc == SHOAL_OK && !request->tenants_only; i++) {
-        catalog.saved = plan->sources[i].saved;
-        rc = catalog_restore_aliases(&catalog, request->collection, why);
-    }
+    const enum shoal_err rc = restore_aliases(plan, &catalog, why);
     if (tenants == NULL) {
         return rc;
     }

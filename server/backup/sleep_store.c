@@ -69,7 +69,8 @@ static enum shoal_err read_back(struct sleep_store *s, const atomic_bool *cancel
     if (rc == SHOAL_ENOTFOUND) {
         return err_set(why, SHOAL_ECORRUPT, "the store has lost what it was just sent");
     }
-    return rc != SHOAL_OK ? rc : backup_parts_check(&parts, &s->base, cancel, why);
+    TRY(rc);
+    return backup_parts_check(&parts, &s->base, cancel, why);
 }
 
 struct part_reuse {
@@ -154,7 +155,7 @@ enum shoal_err sleep_store_check(struct sleep_store *s, const char *sha256,
                                  const struct rand_source *sampler, struct errbuf *why)
 {
     SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
-    enum shoal_err rc = sleep_store_load(s, sha256, &parts, why);
+    TRY(sleep_store_load(s, sha256, &parts, why));
     struct backup_parts some = parts;
     if (sampler != NULL && parts.len > SAMPLE_PARTS) {
         some.list += rand_below(sampler, (parts.len + SAMPLE_PARTS - 1) / SAMPLE_PARTS) *
@@ -162,7 +163,7 @@ enum shoal_err sleep_store_check(struct sleep_store *s, const char *sha256,
         const size_t left = (size_t)(parts.list + parts.len - some.list);
         some.len = left < SAMPLE_PARTS ? left : SAMPLE_PARTS;
     }
-    rc = rc != SHOAL_OK ? rc : backup_parts_each(&some, NULL, look_for_part, &s->base, why);
+    const enum shoal_err rc = backup_parts_each(&some, NULL, look_for_part, &s->base, why);
     return rc == SHOAL_ENOTFOUND ? err_set(why, SHOAL_ECORRUPT, "the store has lost a part") : rc;
 }
 

@@ -9,7 +9,6 @@
 
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 #define STEP_NS (10000 * NS_PER_MS)
 #define CHECKS_A_RUN 8
 
@@ -133,9 +132,8 @@ enum shoal_err sleep_sync_find_last(struct backup_target *t, const char *name, u
 /* Lists what an earlier version has put to sleep, and what a lost list had. */
 static enum shoal_err list_unlisted(struct sync *s, struct errbuf *why)
 {
-    enum shoal_err rc = SHOAL_OK;
     bool has_room = true;
-    for (size_t i = 0; i < s->m->collections_len && rc == SHOAL_OK && has_room; i++) {
+    for (size_t i = 0; i < s->m->collections_len && has_room; i++) {
         const struct catalog_collection *c = s->m->collections[i];
         struct sleep_store objects = sleep_store_make(s->store, c->sleep.object);
         SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
@@ -144,17 +142,17 @@ static enum shoal_err list_unlisted(struct sync *s, struct errbuf *why)
             sleep_index_find(&s->index, s->cluster, c->sleep.object) != NULL) {
             continue;
         }
-        rc = sleep_store_load(&objects, c->sleep.sha256, &parts, why);
+        const enum shoal_err rc = sleep_store_load(&objects, c->sleep.sha256, &parts, why);
         if (rc == SHOAL_ECORRUPT) {
             has_room = backup_target_note_lost(s->t, c->sleep.object);
             err_clear(why);
-            rc = SHOAL_OK;
-        } else if (rc == SHOAL_OK) {
-            s->has_work = true;
-            rc = s->has_turn ? add_entry(s, c, &c->sleep, parts.bytes, why) : SHOAL_OK;
+            continue;
         }
+        TRY(rc);
+        s->has_work = true;
+        TRY(s->has_turn ? add_entry(s, c, &c->sleep, parts.bytes, why) : SHOAL_OK);
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- the states of entries -------------------------------------------------------------------- */
@@ -405,6 +403,25 @@ static enum shoal_err run_once(struct backup_target *t, struct sync s,
     return rc;
 }
 
+static void end_turn(struct backup_target *t)
+{
+    backup_target_end(t, CHANNEL_SLEEP);
+}
+SCOPE_POINTER(struct backup_target, end_turn);
+
+static enum shoal_err run_in_turn(struct backup_target *t, bool is_full,
+                                  struct sleep_sync_state *state, uint64_t deadline_ns,
+                                  struct errbuf *why)
+{
+    const struct sync s = { .is_full = is_full, .has_turn = true };
+    bool has_work = true;
+    TRY(backup_target_begin(t, CHANNEL_SLEEP, deadline_ns, why));
+    SCOPED(end_turn) struct backup_target *turn = t;
+    /* By an old map, the entry that another gateway has just added would be a stray. */
+    TRY(directory_confirm(t->config->directory, deadline_ns, why));
+    return run_once(t, s, state, &has_work, why);
+}
+
 enum shoal_err sleep_sync_run(struct backup_target *t, bool is_full, struct sleep_sync_state *state,
                               struct errbuf *why)
 {
@@ -417,14 +434,7 @@ enum shoal_err sleep_sync_run(struct backup_target *t, bool is_full, struct slee
         return rc;
     }
     atomic_store(&state->is_writing, true);
-    rc = backup_target_begin(t, CHANNEL_SLEEP, deadline_ns, why);
-    if (rc == SHOAL_OK) {
-        /* By an old map, the entry that another gateway has just added would be a stray. */
-        rc = directory_confirm(t->config->directory, deadline_ns, why);
-        const struct sync s = { .is_full = is_full, .has_turn = true };
-        rc = rc != SHOAL_OK ? rc : run_once(t, s, state, &has_work, why);
-        backup_target_end(t, CHANNEL_SLEEP);
-    }
+    rc = run_in_turn(t, is_full, state, deadline_ns, why);
     atomic_store(&state->is_writing, false);
     return rc;
 }

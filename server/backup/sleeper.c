@@ -15,8 +15,6 @@
 
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
-#define NS_PER_S UINT64_C(1000000000)
 /* The job looks for work so often. */
 #define LOOK_MS 250
 #define LOOK_NS (LOOK_MS * NS_PER_MS)
@@ -83,18 +81,16 @@ static enum shoal_err send_closed(struct sleeper *s, const struct catalog_collec
     uint64_t earlier = 0;
     TRY(sleep_sync_find_last(s->target, c->name, &earlier, why));
     TRY(snapshots_take(config->snapshots, name, deadline_ns, path, &file, why));
-    enum shoal_err rc =
+    const enum shoal_err rc =
         revision_of(s, name) == revision
             ? sleep_store_send(&store, earlier, path, file.sha256, s->stopping, sent, why)
             : err_set(why, SHOAL_ECONFLICT,
                       "the collection was written to or changed meanwhile, and stays awake");
     (void)config->disk->remove_file(config->disk->arg, path, NULL); /* A start removes it too. */
+    TRY(rc);
     struct catalog_sleep sleep = { .object = object, .points = file.points };
     memcpy(sleep.sha256, file.sha256, sizeof(sleep.sha256));
-    rc = rc != SHOAL_OK ? rc : sleep_sync_list(s->target, c, &sleep, file.bytes, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(sleep_sync_list(s->target, c, &sleep, file.bytes, why));
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_command_sleep(&command, name, revision, file.points, file.sha256);
     return directory_propose_printed(config->directory, &command, after_ns(s, STEP_NS), &revision,

@@ -142,20 +142,22 @@ enum shoal_err store_sharing_check(struct backup_target *t, enum channel_use use
 {
     SCOPED(gateway_notices_release) struct gateway_notices others = { .list = NULL };
     struct name_list apart = { .count = 0 };
-    enum shoal_err rc = store_sharing_read(t->config, &others);
-    for (size_t i = 0; i < others.len && rc == SHOAL_OK; i++) {
+    TRY(store_sharing_read(t->config, &others));
+    for (size_t i = 0; i < others.len; i++) {
         const struct gateway_notice *other = &others.list[i];
-        if (zones != NULL ? zone_set_allows(zones, other->zone) : ought_to_share(t, other)) {
-            rc = find_mark(backup_target_store(t, use), make_mark(other->process, other->token),
-                           why);
+        if (zones != NULL ? !zone_set_allows(zones, other->zone) : !ought_to_share(t, other)) {
+            continue;
         }
+        const enum shoal_err rc = find_mark(backup_target_store(t, use),
+                                            make_mark(other->process, other->token), why);
         if (rc == SHOAL_ENOTFOUND) {
             name_list_add(&apart, other->name);
-            rc = SHOAL_OK;
+        } else {
+            TRY(rc);
         }
     }
-    if (rc != SHOAL_OK || apart.count == 0) {
-        return rc;
+    if (apart.count == 0) {
+        return SHOAL_OK;
     }
     return err_set(why, SHOAL_ECONFLICT,
                    "these gateways do not share the store, or cannot write to it, so a collection "

@@ -8,7 +8,6 @@
 
 #include <inttypes.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 #define THREADS 4
 #define RESTORE_NS (3600 * NS_PER_S)
 #define CONFIRM_NS (2 * NS_PER_S)
@@ -40,21 +39,25 @@ struct waker {
 
 /* --- one restore ------------------------------------------------------------------------------ */
 
+static enum shoal_err restore_through(struct backup_target *t, const struct catalog_collection *c,
+                                      const char *path, struct errbuf *why)
+{
+    struct sleep_store store = sleep_store_make(backup_target_store(t, CHANNEL_WAKE),
+                                                c->sleep.object);
+    SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
+    TRY(sleep_store_load(&store, c->sleep.sha256, &parts, why));
+    TRY(backup_parts_fetch(&parts, &store.base, path, &t->all->stopping, why));
+    return snapshots_wake(t->config->snapshots, c, path,
+                          clock_mono_ns(t->config->clock) + RESTORE_NS, why);
+}
+
 static enum shoal_err restore(struct backup_target *t, const struct catalog_collection *c,
                               struct errbuf *why)
 {
     const struct backups_config *config = t->config;
-    struct sleep_store store = sleep_store_make(backup_target_store(t, CHANNEL_WAKE),
-                                                c->sleep.object);
-    SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
     char path[DISK_PATH_MAX];
     TRY(snapshots_upload_path(config->snapshots, path, why));
-    TRY(sleep_store_load(&store, c->sleep.sha256, &parts, why));
-    enum shoal_err rc = backup_parts_fetch(&parts, &store.base, path, &t->all->stopping, why);
-    if (rc == SHOAL_OK) {
-        rc = snapshots_wake(config->snapshots, c, path, clock_mono_ns(config->clock) + RESTORE_NS,
-                            why);
-    }
+    const enum shoal_err rc = restore_through(t, c, path, why);
     (void)config->disk->remove_file(config->disk->arg, path, NULL); /* A start removes it too. */
     return rc;
 }

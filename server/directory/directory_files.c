@@ -92,20 +92,23 @@ void directory__forget_map(const struct directory *d)
     }
 }
 
-void directory__recall_map(struct directory *d)
+static enum shoal_err read_map(const char *path, struct catalog_map **out, struct errbuf *why)
 {
     const struct disk *disk = disk_real();
+    SCOPED(buf_release) struct buf text = buf_make(CATALOG_TEXT_MAX);
+    TRY(disk->read_whole(disk->arg, path, &text, why));
+    return catalog_map_parse(buf_slice(&text), out, why);
+}
+
+void directory__recall_map(struct directory *d)
+{
     struct errbuf why = { 0 };
     SCOPED(catalog_map_unref) struct catalog_map *m = NULL;
-    SCOPED(buf_release) struct buf text = buf_make(CATALOG_TEXT_MAX);
     char path[DISK_PATH_MAX];
     if (d->config.cluster == 0 || !directory__find_path(d, LAST_MAP, path)) {
         return;
     }
-    enum shoal_err rc = disk->read_whole(disk->arg, path, &text, &why);
-    if (rc == SHOAL_OK) {
-        rc = catalog_map_parse(buf_slice(&text), &m, &why);
-    }
+    const enum shoal_err rc = read_map(path, &m, &why);
     if (rc != SHOAL_OK) {
         if (rc != SHOAL_ENOTFOUND) {
             log_warn("the last map of the catalog cannot be read", LOG_ERR(rc, &why));

@@ -133,6 +133,19 @@ static enum shoal_err read_left(struct catalog *c, const struct ledger_ask *asks
     return rc;
 }
 
+static enum shoal_err lend_once(struct directory *d, struct catalog *c, struct ledger_ask *asks,
+                                size_t len, uint64_t deadline_ns, struct directory_answer *out,
+                                struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf taking = buf_make(CATALOG_COMMAND_MAX);
+    struct catalog_map *m = catalog_map_get(c);
+    const enum shoal_err rc = catalog_ledger_lend(m, asks, len, directory_time_s(d, TIME_TO_DELETE),
+                                                  out->grants, &taking, why);
+    catalog_map_unref(m);
+    TRY(rc);
+    return catalog_propose(c, buf_slice(&taking), deadline_ns, &out->value, why);
+}
+
 enum shoal_err directory__lend(struct directory *d, struct catalog *c, struct slice command,
                                uint64_t deadline_ns, struct directory_answer *out,
                                struct errbuf *why)
@@ -148,15 +161,8 @@ enum shoal_err directory__lend(struct directory *d, struct catalog *c, struct sl
     }
     enum shoal_err rc;
     do { /* others may take what was left meanwhile */
-        SCOPED(buf_release) struct buf taking = buf_make(CATALOG_COMMAND_MAX);
         err_clear(why);
-        struct catalog_map *m = catalog_map_get(c);
-        rc = catalog_ledger_lend(m, asks, len, directory_time_s(d, TIME_TO_DELETE), out->grants,
-                                 &taking, why);
-        catalog_map_unref(m);
-        if (rc == SHOAL_OK) {
-            rc = catalog_propose(c, buf_slice(&taking), deadline_ns, &out->value, why);
-        }
+        rc = lend_once(d, c, asks, len, deadline_ns, out, why);
     } while (rc == SHOAL_ECONFLICT && clock_mono_ns(d->config.clock) < deadline_ns);
     out->grants_len = rc == SHOAL_OK ? len : 0;
     return rc;

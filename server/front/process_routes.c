@@ -74,10 +74,7 @@ enum shoal_err rest_get_ready(struct rest_call *call)
 enum shoal_err rest_get_metrics(struct rest_call *call)
 {
     struct buf *out = NULL;
-    enum shoal_err rc = rest_text(call, "text/plain; version=0.0.4; charset=utf-8", &out);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(rest_text(call, "text/plain; version=0.0.4; charset=utf-8", &out));
     if (call->base.service->config.observe != NULL) {
         call->base.service->config.observe(call->base.service->config.arg);
     }

@@ -13,8 +13,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define NS_PER_MS UINT64_C(1000000)
-#define NS_PER_S UINT64_C(1000000000)
 #define WITHIN_MS (UINT64_C(24) * 3600 * 1000)
 #define ROUND_MS UINT64_C(2000)
 /* A look at all shards costs a transaction for each, so a long wait is measured coarsely. */
@@ -139,6 +137,15 @@ static enum shoal_err erase_catalog(struct directory *d, bool always, const stru
 
 /* --- on request ------------------------------------------------------------------------------- */
 
+static enum shoal_err erase_chosen(struct node *n, const struct erase_choice *choice,
+                                   const struct wipe_wait *wait, struct errbuf *why)
+{
+    TRY(erase_shards(n, choice, why));
+    /* The catalog has nothing of a document. */
+    return choice->collection.len > 0 ? SHOAL_OK
+                                      : erase_catalog(n->config.directory, true, wait, why);
+}
+
 static enum shoal_err erase_now(struct node *n, const struct stray_sweep *sweep,
                                 const struct wipe_wait *wait, struct errbuf *why)
 {
@@ -151,10 +158,7 @@ static enum shoal_err erase_now(struct node *n, const struct stray_sweep *sweep,
     mutex_lock(&n->mutex);
     node__follow_map(n);
     mutex_unlock(&n->mutex);
-    enum shoal_err rc = erase_shards(n, &choice, why);
-    if (rc == SHOAL_OK && choice.collection.len == 0) { /* The catalog has nothing of a document. */
-        rc = erase_catalog(n->config.directory, true, wait, why);
-    }
+    const enum shoal_err rc = erase_chosen(n, &choice, wait, why);
     log_want_wipe(n->config.log); /* An earlier process may have died before its wipe. */
     TRY(rc);
     TRY(log_wipe(n->config.log, wait, why));

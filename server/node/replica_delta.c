@@ -87,17 +87,17 @@ enum shoal_err replica_delta_index(struct replica_delta *d, struct shard *shard,
                                    struct errbuf *why)
 {
     struct snapshot_info info;
-    enum shoal_err rc = SHOAL_OK;
     TRY(shard_snapshot_begin(shard, scratch, cancel, &d->own, why));
     shard_snapshot_info(d->own, &info);
     buf_init(&d->own_parts, SIZE_MAX / 2); /* It takes 0.3 % of the shard. */
     struct member_cut c = { .delta = d, .cancel = cancel };
-    for (; c.member < info.members_len && rc == SHOAL_OK; c.member++) {
-        rc = cut(&c, 0, info.members[c.member].bytes, info.members[c.member].bytes, why);
-    }
-    if (rc != SHOAL_OK) {
-        replica_delta_release(d);
-        return rc;
+    for (; c.member < info.members_len; c.member++) {
+        const enum shoal_err rc = cut(&c, 0, info.members[c.member].bytes,
+                                      info.members[c.member].bytes, why);
+        if (rc != SHOAL_OK) {
+            replica_delta_release(d);
+            return rc;
+        }
     }
     qsort(d->own_parts.data, d->own_parts.len / sizeof(struct delta_part),
           sizeof(struct delta_part), by_content);

@@ -339,13 +339,17 @@ static enum shoal_err put_source(const struct folder *f, struct errbuf *why)
     return cli_fetch(server, route, body, NULL, why);
 }
 
+static enum shoal_err choose_and_put(struct folder *f, struct errbuf *why)
+{
+    TRY(folder_server_lock(f->server, LOCK_INDEXES, F_WRLCK, why));
+    TRY(choose_index(f, why));
+    return put_source(f, why);
+}
+
 static enum shoal_err open_index(struct folder *f, struct errbuf *why)
 {
     struct folder_session *s = &f->shared;
-    enum shoal_err rc = folder_server_lock(f->server, LOCK_INDEXES, F_WRLCK, why);
-    if (rc == SHOAL_OK && (rc = choose_index(f, why)) == SHOAL_OK) {
-        rc = put_source(f, why);
-    }
+    const enum shoal_err rc = choose_and_put(f, why);
     folder_lock_drop(f->server->lock_fd, LOCK_INDEXES);
     TRY(rc);
     memcpy(s->collection, f->index->name, sizeof(s->collection));

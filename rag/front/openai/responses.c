@@ -629,6 +629,12 @@ static enum shoal_err finish(struct response_run *run)
     return rc;
 }
 
+static enum shoal_err run_to_end(struct response_run *run)
+{
+    TRY(run_chats(run));
+    return run->rc == SHOAL_OK ? finish(run) : SHOAL_OK;
+}
+
 static enum shoal_err run_response(struct call *call, const void *request, void *reply)
 {
     const struct responses_request *r = request;
@@ -651,10 +657,7 @@ static enum shoal_err run_response(struct call *call, const void *request, void 
         run.search = &search;
         TRY(file_search_begin(&search));
     }
-    enum shoal_err rc = run_chats(&run);
-    if (rc == SHOAL_OK && run.rc == SHOAL_OK) {
-        rc = finish(&run);
-    }
+    const enum shoal_err rc = run_to_end(&run);
     if (rc != SHOAL_OK && call->is_streaming) {
         response->status = RESPONSE_FAILED;
         response->is_stored = false;

@@ -385,7 +385,8 @@ enum shoal_err store_files_add(struct call *call, struct slice store,
     struct store_addition a = { .files = files->len, .link.name = store };
     enum shoal_err rc = subcall_run(call, "put_documents", store, prepare_addition, &a);
     call->ctx.deadline_ns = call_patient_deadline(call);
-    for (size_t i = 0; rc == SHOAL_OK && i < files->len; i++) {
+    TRY(rc);
+    for (size_t i = 0; i < files->len; i++) {
         if (call_is_abandoned(call)) {
             return err_set(&call->why, SHOAL_ECANCELED, "the client has gone");
         }
@@ -397,8 +398,9 @@ enum shoal_err store_files_add(struct call *call, struct slice store,
         call->why = one.base.why;
         call->retry_after_s = one.base.retry_after_s;
         call_release(&one.base);
+        TRY(rc);
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 enum shoal_err store_files_of(struct call *call, struct resource_names ids,

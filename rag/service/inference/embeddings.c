@@ -69,7 +69,8 @@ static enum shoal_err send_body(struct call *call, const struct embeddings_reque
                                             &got, &call->why);
     out->tokens = got.tokens;
     out->cost = call->ctx.used->money;
-    return rc == SHOAL_OK ? request_parse(call, got.reply, reply) : rc;
+    TRY(rc);
+    return request_parse(call, got.reply, reply);
 }
 
 static enum shoal_err relay(struct call *call, const struct embeddings_request *request,

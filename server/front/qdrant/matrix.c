@@ -97,7 +97,8 @@ static enum shoal_err answer(struct rest_call *call, const struct json_type *for
     const enum shoal_err rc = query_matrix(points.collection, &call->base.ctx, &q, &m,
                                            &call->base.why);
     call->base.coverage = m.coverage;
-    return rc == SHOAL_OK ? rest_answer(call, form, &m) : rc;
+    TRY(rc);
+    return rest_answer(call, form, &m);
 }
 
 enum shoal_err rest_matrix_pairs(struct rest_call *call)

@@ -241,9 +241,12 @@ enum shoal_err rest_delete_snapshot(struct rest_call *call)
     return SHOAL_OK;
 }
 
-static enum shoal_err answer_file(struct rest_call *call, const char *path, struct slice name)
+static enum shoal_err answer_file(struct rest_call *call, const struct snapshot_subject *of,
+                                  struct slice name)
 {
     struct stat st;
+    char path[DISK_PATH_MAX];
+    TRY(snapshots_find(of->snapshots, of->collection, name, path, &call->base.why));
     char *disposition = arena_alloc(call->base.arena, SNAPSHOT_NAME_MAX + 40);
     TRY_ALLOC(disposition);
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
@@ -265,13 +268,11 @@ static enum shoal_err answer_file(struct rest_call *call, const char *path, stru
 enum shoal_err rest_get_snapshot(struct rest_call *call)
 {
     struct snapshot_subject of;
-    char path[DISK_PATH_MAX];
     TRY(find_named_subject(call, &of));
     if (call->res == NULL) {
         return err_set(&call->base.why, SHOAL_EUNSUPPORTED, "files are downloaded by HTTP");
     }
-    TRY(snapshots_find(of.snapshots, of.collection, name_of(call), path, &call->base.why));
-    return answer_file(call, path, name_of(call));
+    return answer_file(call, &of, name_of(call));
 }
 
 /* One that is made for this answer, and gone with it. */
@@ -279,7 +280,6 @@ enum shoal_err rest_stream_snapshot(struct rest_call *call)
 {
     struct snapshot_subject of;
     struct snapshot_file file;
-    char path[DISK_PATH_MAX];
     TRY(find_subject(call, &of));
     if (call->res == NULL) {
         return err_set(&call->base.why, SHOAL_EUNSUPPORTED, "files are downloaded by HTTP");
@@ -287,10 +287,7 @@ enum shoal_err rest_stream_snapshot(struct rest_call *call)
     TRY(snapshots_create(of.snapshots, of.collection, of.shard, call_patient_deadline(&call->base),
                          &file, &call->base.why));
     const struct slice name = slice_from_str(file.name);
-    enum shoal_err rc = snapshots_find(of.snapshots, of.collection, name, path, &call->base.why);
-    if (rc == SHOAL_OK) {
-        rc = answer_file(call, path, name);
-    }
+    const enum shoal_err rc = answer_file(call, &of, name);
     const enum shoal_err deleted = snapshots_delete(of.snapshots, of.collection, name,
                                                     &call->base.why);
     return rc == SHOAL_OK ? deleted : rc;

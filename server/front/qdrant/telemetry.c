@@ -188,7 +188,8 @@ enum shoal_err rest_get_telemetry(struct rest_call *call)
                                       .memory = is_detailed && memory_use(&use) ? &use : NULL,
                                       .rc = &rc };
     json_type_write(&call->w, &qdrant_telemetry_type, &t);
-    return rc == SHOAL_OK ? warn_of_anonymize(call) : rc;
+    TRY(rc);
+    return warn_of_anonymize(call);
 }
 
 /* --- metrics ---------------------------------------------------------------------------------- */
