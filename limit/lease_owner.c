@@ -1,5 +1,6 @@
 /* The buckets that a process owns for all gateways (lease.h). Leases of a bucket end in the order
  * in which they were given, as all last equally long. */
+#include "base/array.h"
 #include "limit/leased.h"
 #include "limit/store.h"
 #include "limit/uses.h"
@@ -13,7 +14,6 @@
 #include <assert.h>
 #include <string.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 #define LEASE_NS (LEASE_MS * NS_PER_MS)
 #define HEADS 16384
 /* A table without room is swept so often at most: all who ask wait for that. */
@@ -295,14 +295,9 @@ static uint64_t ms_until(uint64_t at_ns, uint64_t now_ns)
 static enum shoal_err lend(struct lease_owner *o, struct owned *b, uint64_t amount, uint64_t now_ns,
                            struct lease_reply *out)
 {
-    if (b->lent_len == b->lent_cap) {
-        const size_t cap = b->lent_cap == 0 ? 4 : 2 * b->lent_cap;
-        struct lent *more = cap > LENT_MAX ? NULL : mem_realloc(b->lent, cap * sizeof(*more));
-        if (more == NULL) {
-            return SHOAL_EBUSY;
-        }
-        b->lent = more;
-        b->lent_cap = cap;
+    if (b->lent_len == LENT_MAX ||
+        ARRAY_RESERVE(NULL, b->lent, b->lent_len, &b->lent_cap, 1) != SHOAL_OK) {
+        return SHOAL_EBUSY;
     }
     o->next_id += o->next_id + 1 == LEASE_ID_NONE ? 2 : 1;
     b->lent[b->lent_len++] =

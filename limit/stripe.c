@@ -1,49 +1,32 @@
 #include "limit/stripe.h"
 
+#include "base/array.h"
+#include "base/heap.h"
 #include "limit/store.h"
 
 #include "base/mem.h"
 
 #include <assert.h>
 
-#define HEAP_CAP_MIN 64
-
 /* --- heap ------------------------------------------------------------------------------------- */
 
-static void heap_put(struct local_stripe *s, enum bucket_due what, size_t at,
-                     struct local_bucket *p)
+/* What is due first sorts last, so that it is at the root. */
+static int compare_dues(const void *a, const void *b, void *what)
 {
-    s->heaps[what][at] = p;
-    p->heap_at[what] = at;
+    const uint64_t x = (*(struct local_bucket *const *)a)->due_ns[*(const size_t *)what];
+    const uint64_t y = (*(struct local_bucket *const *)b)->due_ns[*(const size_t *)what];
+    return (x < y) - (x > y);
 }
 
-static void heap_up(struct local_stripe *s, enum bucket_due what, struct local_bucket *p)
+static void note_place(void *item, size_t at, void *what)
 {
-    struct local_bucket **heap = s->heaps[what];
-    size_t at = p->heap_at[what];
-    while (at > 0 && heap[(at - 1) / 2]->due_ns[what] > p->due_ns[what]) {
-        heap_put(s, what, at, heap[(at - 1) / 2]);
-        at = (at - 1) / 2;
-    }
-    heap_put(s, what, at, p);
+    (*(struct local_bucket **)item)->heap_at[*(const size_t *)what] = at;
 }
 
-static void heap_down(struct local_stripe *s, enum bucket_due what, struct local_bucket *p)
+static void put_at(struct local_stripe *s, size_t what, size_t at, struct local_bucket *p)
 {
-    struct local_bucket **heap = s->heaps[what];
-    size_t at = p->heap_at[what];
-    for (;;) {
-        size_t child = 2 * at + 1;
-        if (child + 1 < s->heap_len && heap[child + 1]->due_ns[what] < heap[child]->due_ns[what]) {
-            child++;
-        }
-        if (child >= s->heap_len || heap[child]->due_ns[what] >= p->due_ns[what]) {
-            break;
-        }
-        heap_put(s, what, at, heap[child]);
-        at = child;
-    }
-    heap_put(s, what, at, p);
+    const struct heap h = { s->heaps[what], sizeof(p), compare_dues, &what, note_place };
+    heap_put(h, s->heap_len, at, &p);
 }
 
 static void heap_first_changed(struct local_stripe *s)
@@ -62,19 +45,12 @@ static bool is_in(const struct local_stripe *s, enum bucket_due what, const stru
 /* From all heaps. */
 static void heap_remove(struct local_stripe *s, struct local_bucket *p)
 {
-    const size_t last_at = s->heap_len - 1;
     for (size_t what = 0; what < DUES_LEN; what++) {
         assert(is_in(s, (enum bucket_due)what, p));
     }
     s->heap_len--;
-    for (size_t i = 0; i < DUES_LEN; i++) {
-        const enum bucket_due what = (enum bucket_due)i;
-        struct local_bucket *last = s->heaps[what][last_at];
-        if (last != p) {
-            heap_put(s, what, p->heap_at[what], last);
-            heap_up(s, what, last);
-            heap_down(s, what, last);
-        }
+    for (size_t what = 0; what < DUES_LEN; what++) {
+        put_at(s, what, p->heap_at[what], s->heaps[what][s->heap_len]);
     }
 }
 
@@ -92,8 +68,7 @@ void stripe__set_due(struct local_stripe *s, struct local_bucket *p, enum bucket
     assert(mutex_is_held(&s->mutex) && is_in(s, what, p));
     if (p->due_ns[what] != at_ns) {
         p->due_ns[what] = at_ns;
-        heap_up(s, what, p);
-        heap_down(s, what, p);
+        put_at(s, what, p->heap_at[what], p);
     }
 }
 
@@ -189,36 +164,24 @@ struct local_bucket *stripe__bucket_new(const struct bucket_id *id, const struct
 
 bool stripe__reserve(struct local_stripe *s)
 {
-    if (s->heap_len < s->heap_cap) {
-        return true;
-    }
-    size_t cap = s->heap_cap == 0 ? HEAP_CAP_MIN : 2 * s->heap_cap;
-    size_t bytes;
-    if (!size_mul(cap, sizeof(struct local_bucket *), &bytes)) {
-        return false;
-    }
     for (size_t i = 0; i < DUES_LEN; i++) {
-        struct local_bucket **heap = mem_realloc(s->heaps[i], bytes);
-        if (heap == NULL) {
+        if (ARRAY_RESERVE(NULL, s->heaps[i], s->heap_len, &s->heap_caps[i], 1) != SHOAL_OK) {
             return false;
         }
-        s->heaps[i] = heap;
     }
-    s->heap_cap = cap;
     return true;
 }
 
 void stripe__insert(struct local_stripe *s, struct local_bucket *p)
 {
     struct local_bucket **head = head_of(s, p->hash);
-    assert(mutex_is_held(&s->mutex) && s->heap_len < s->heap_cap);
+    assert(mutex_is_held(&s->mutex) && s->heap_len < s->heap_caps[DUES_LEN - 1]);
     p->next = *head;
     *head = p;
     const size_t last_at = s->heap_len++;
     for (size_t i = 0; i < DUES_LEN; i++) {
         p->due_ns[i] = i == DUE_FORGET ? account__full_at_ns(&p->account) : LIMIT_AT_NEVER;
-        p->heap_at[i] = last_at;
-        heap_up(s, (enum bucket_due)i, p);
+        put_at(s, i, last_at, p);
     }
 }
 

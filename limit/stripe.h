@@ -56,7 +56,7 @@ struct local_stripe {
     struct local_bucket **heads;
     struct local_bucket **heaps[DUES_LEN]; /* of all accounts; what is due first is the first */
     size_t heap_len;
-    size_t heap_cap;
+    size_t heap_caps[DUES_LEN];
 };
 
 /* SHOAL_ENOMEM: it is to be released all the same. */

@@ -1,5 +1,7 @@
 #include "query/fusion.h"
 
+#include "base/hash_map.h"
+
 #include <assert.h>
 #include <math.h>
 #include <stdlib.h>
@@ -9,8 +11,7 @@
 struct points {
     struct shard_hit *hits;
     size_t len;
-    uint32_t *table; /* place in hits, plus 1; open addressing */
-    size_t slots;    /* a power of two */
+    struct hash_map places; /* in hits, by id */
 };
 
 static enum shoal_err points_init(struct points *p, const struct merge_list *lists,
@@ -21,29 +22,25 @@ static enum shoal_err points_init(struct points *p, const struct merge_list *lis
         total += lists[i].len;
     }
     p->len = 0;
-    p->slots = 16;
-    while (p->slots < 2 * total) {
-        p->slots *= 2;
-    }
     p->hits = arena_array(arena, total, sizeof(*p->hits));
-    p->table = arena_array(arena, p->slots, sizeof(*p->table));
-    return p->hits == NULL || p->table == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    return p->hits == NULL ? SHOAL_ENOMEM : hash_map_init(&p->places, arena, total);
 }
 
 /* The point's own entry; a new one has score 0. */
 static struct shard_hit *points_at(struct points *p, const struct shard_hit *hit, bool *is_new)
 {
-    size_t at = point_id_hash(&hit->id) & (p->slots - 1);
-    while (p->table[at] != 0 && point_id_compare(&p->hits[p->table[at] - 1].id, &hit->id) != 0) {
-        at = (at + 1) & (p->slots - 1);
+    const uint64_t hash = point_id_hash(&hit->id);
+    *is_new = false;
+    for (struct hash_cursor c = hash_map_find(&p->places, hash); hash_map_next(&c);) {
+        if (point_id_compare(&p->hits[c.position].id, &hit->id) == 0) {
+            return &p->hits[c.position];
+        }
     }
-    *is_new = p->table[at] == 0;
-    if (*is_new) {
-        p->hits[p->len] = *hit;
-        p->hits[p->len++].score = 0;
-        p->table[at] = (uint32_t)p->len;
-    }
-    return &p->hits[p->table[at] - 1];
+    *is_new = true;
+    hash_map_add(&p->places, hash, p->len);
+    p->hits[p->len] = *hit;
+    p->hits[p->len].score = 0;
+    return &p->hits[p->len++];
 }
 
 static int by_score(const void *a, const void *b)

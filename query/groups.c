@@ -1,5 +1,6 @@
 #include "query/groups.h"
 
+#include "base/hash_map.h"
 #include "query/plan/plan_run.h"
 #include "query/query_read.h"
 
@@ -34,8 +35,7 @@ struct group_gathering {
     size_t found_len;
     struct hit_group *groups; /* by their best hits */
     size_t groups_len;
-    uint32_t *table;             /* place in groups, plus 1; open addressing */
-    size_t slots;                /* a power of two */
+    struct hash_map places;      /* in groups, by key */
     const struct filter *filter; /* of the plan's answer */
     struct query_coverage coverage;
 };
@@ -52,15 +52,15 @@ static int compare_found(const void *a, const void *b)
 
 static struct hit_group *group_of(struct group_gathering *g, const struct scalar *key)
 {
-    size_t at = scalar_hash(key) & (g->slots - 1);
-    while (g->table[at] != 0 && scalar_compare(&g->groups[g->table[at] - 1].key, key) != 0) {
-        at = (at + 1) & (g->slots - 1);
+    const uint64_t hash = scalar_hash(key);
+    for (struct hash_cursor c = hash_map_find(&g->places, hash); hash_map_next(&c);) {
+        if (scalar_compare(&g->groups[c.position].key, key) == 0) {
+            return &g->groups[c.position];
+        }
     }
-    if (g->table[at] == 0) {
-        g->groups[g->groups_len++] = (struct hit_group){ .key = *key };
-        g->table[at] = (uint32_t)g->groups_len;
-    }
-    return &g->groups[g->table[at] - 1];
+    hash_map_add(&g->places, hash, g->groups_len);
+    g->groups[g->groups_len] = (struct hit_group){ .key = *key };
+    return &g->groups[g->groups_len++];
 }
 
 static enum shoal_err make_table(struct group_gathering *g)
@@ -69,14 +69,9 @@ static enum shoal_err make_table(struct group_gathering *g)
     for (size_t i = 0; i < g->found_len; i++) {
         keys += g->found[i].keys_len;
     }
-    g->slots = 16;
-    while (g->slots < 2 * keys) {
-        g->slots *= 2;
-    }
     g->groups_len = 0;
     g->groups = arena_array(g->ctx->arena, keys, sizeof(*g->groups));
-    g->table = arena_array(g->ctx->arena, g->slots, sizeof(*g->table));
-    return g->groups == NULL || g->table == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    return g->groups == NULL ? SHOAL_ENOMEM : hash_map_init(&g->places, g->ctx->arena, keys);
 }
 
 /* Puts the hits in their order and counts what each group has. */

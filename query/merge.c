@@ -1,5 +1,7 @@
 #include "query/merge.h"
 
+#include "base/heap.h"
+
 #include <assert.h>
 #include <stdbool.h>
 
@@ -11,46 +13,28 @@ struct merge {
     size_t heap_len;
 };
 
-static bool list_before(const struct merge *m, size_t a, size_t b)
+/* The list with the better hit sorts last, so that it is at the root. */
+static int compare_lists(const void *a, const void *b, void *arg)
 {
-    const struct shard_hit *x = &m->lists[a].hits[m->place[a]];
-    const struct shard_hit *y = &m->lists[b].hits[m->place[b]];
-    if (distance_better(m->distance, x->score, y->score)) {
-        return true;
-    }
-    if (distance_better(m->distance, y->score, x->score)) {
-        return false;
-    }
-    return point_id_compare(&x->id, &y->id) < 0;
+    const struct merge *m = arg;
+    const struct shard_hit *x = &m->lists[*(const size_t *)a].hits[m->place[*(const size_t *)a]];
+    const struct shard_hit *y = &m->lists[*(const size_t *)b].hits[m->place[*(const size_t *)b]];
+    const int order = distance_better(m->distance, x->score, y->score) -
+                      distance_better(m->distance, y->score, x->score);
+    return order != 0 ? order : point_id_compare(&y->id, &x->id);
 }
 
-static void sift_down(struct merge *m, size_t at)
+static void put_list(struct merge *m, size_t at, size_t list)
 {
-    for (;;) {
-        size_t best = at;
-        for (size_t child = 2 * at + 1; child <= 2 * at + 2 && child < m->heap_len; child++) {
-            if (list_before(m, m->heap[child], m->heap[best])) {
-                best = child;
-            }
-        }
-        if (best == at) {
-            return;
-        }
-        size_t held = m->heap[at];
-        m->heap[at] = m->heap[best];
-        m->heap[best] = held;
-        at = best;
-    }
+    const struct heap h = { m->heap, sizeof(list), compare_lists, m, NULL };
+    heap_put(h, m->heap_len, at, &list);
 }
 
 static struct merge_pick pop(struct merge *m)
 {
     size_t list = m->heap[0];
     struct merge_pick pick = { .list = list, .place = m->place[list]++ };
-    if (m->place[list] == m->lists[list].len) {
-        m->heap[0] = m->heap[--m->heap_len];
-    }
-    sift_down(m, 0);
+    put_list(m, 0, m->place[list] < m->lists[list].len ? list : m->heap[--m->heap_len]);
     return pick;
 }
 
@@ -63,11 +47,8 @@ size_t merge_top(enum distance d, const struct merge_list *lists, size_t lists_l
     for (size_t i = 0; i < lists_len; i++) {
         m.place[i] = 0;
         if (lists[i].len > 0) {
-            m.heap[m.heap_len++] = i;
+            put_list(&m, m.heap_len++, i);
         }
-    }
-    for (size_t i = m.heap_len / 2; i-- > 0;) {
-        sift_down(&m, i);
     }
     while (m.heap_len > 0 && offset > 0) {
         (void)pop(&m);

@@ -8,6 +8,7 @@
  *
  * The pages of a shard are read one after the other: what is written meanwhile may or may not
  * count. */
+#include "base/heap.h"
 #include "query/fanout.h"
 #include "query/query.h"
 
@@ -107,8 +108,9 @@ static enum shoal_err read_pages(struct merging *m, struct errbuf *why)
 /* --- the heap --------------------------------------------------------------------------------- */
 
 /* Below zero: a stands before b in the answer. */
-static int compare(const void *a, const void *b)
+static int compare(const void *a, const void *b, void *unused)
 {
+    (void)unused;
     const struct query_facet_hit *x = a;
     const struct query_facet_hit *y = b;
     if (x->count != y->count) {
@@ -117,37 +119,9 @@ static int compare(const void *a, const void *b)
     return scalar_compare(&x->value, &y->value);
 }
 
-static void swap(struct query_facet_hit *a, struct query_facet_hit *b)
-{
-    const struct query_facet_hit was = *a;
-    *a = *b;
-    *b = was;
-}
-
-static void sift_up(struct merging *m)
-{
-    size_t at = m->len - 1;
-    while (at > 0 && compare(&m->heap[(at - 1) / 2], &m->heap[at]) < 0) {
-        swap(&m->heap[(at - 1) / 2], &m->heap[at]);
-        at = (at - 1) / 2;
-    }
-}
-
-static void sift_down(struct merging *m)
-{
-    for (size_t at = 0, child = 1; child < m->len; child = 2 * at + 1) {
-        child += child + 1 < m->len && compare(&m->heap[child], &m->heap[child + 1]) < 0;
-        if (compare(&m->heap[at], &m->heap[child]) >= 0) {
-            return;
-        }
-        swap(&m->heap[at], &m->heap[child]);
-        at = child;
-    }
-}
-
 static enum shoal_err keep_if_best(struct merging *m, struct query_facet_hit hit)
 {
-    if (m->len == m->q->limit && compare(&hit, &m->heap[0]) >= 0) {
+    if (m->len == m->q->limit && compare(&hit, &m->heap[0], NULL) >= 0) {
         return SHOAL_OK;
     }
     if (hit.value.kind == SCALAR_TEXT) {
@@ -157,13 +131,9 @@ static enum shoal_err keep_if_best(struct merging *m, struct query_facet_hit hit
             return SHOAL_ENOMEM;
         }
     }
-    if (m->len < m->q->limit) {
-        m->heap[m->len++] = hit;
-        sift_up(m);
-    } else {
-        m->heap[0] = hit;
-        sift_down(m);
-    }
+    const struct heap h = { m->heap, sizeof(hit), compare, NULL, NULL };
+    const size_t at = m->len < m->q->limit ? m->len++ : 0;
+    heap_put(h, m->len, at, &hit);
     return SHOAL_OK;
 }
 
@@ -255,7 +225,7 @@ enum shoal_err query_facet(const struct collection *c, const struct query_contex
             OP_POINTS_MAX);
     }
     if (m.len > 0) {
-        qsort(m.heap, m.len, sizeof(*m.heap), compare);
+        qsort_r(m.heap, m.len, sizeof(*m.heap), compare, NULL);
     }
     *out = (struct query_facets){ .hits = m.heap, .len = m.len };
     return SHOAL_OK;

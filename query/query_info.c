@@ -1,3 +1,4 @@
+#include "base/array.h"
 #include "base/patience.h"
 #include "query/fanout.h"
 #include "query/query.h"
@@ -55,14 +56,9 @@ static struct shard_field *find_field(const struct query_info *info, struct slic
 static enum shoal_err add_fields(struct query_info *info, const struct shard_answer *r,
                                  struct arena *arena)
 {
-    struct shard_field *all = arena_array(arena, info->fields_len + r->fields_len, sizeof(*all));
-    if (all == NULL) {
+    if (ARRAY_RESERVE(arena, info->fields, info->fields_len, NULL, r->fields_len) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
-    if (info->fields_len > 0) {
-        memcpy(all, info->fields, info->fields_len * sizeof(*all));
-    }
-    info->fields = all;
     for (size_t i = 0; i < r->fields_len; i++) {
         const struct shard_field *one = &r->fields[i];
         struct shard_field *known = find_field(info, one->name);
@@ -76,7 +72,7 @@ static enum shoal_err add_fields(struct query_info *info, const struct shard_ans
         if (name == NULL || schema == NULL || type == NULL) {
             return SHOAL_ENOMEM;
         }
-        all[info->fields_len++] = (struct shard_field){
+        info->fields[info->fields_len++] = (struct shard_field){
             .name = slice_make(name, one->name.len),
             .schema = slice_make(schema, one->schema.len),
             .type = type,

@@ -1,5 +1,6 @@
 /* Reads by id: fetch, scroll, count. */
 #include "query/query_read.h"
+#include "base/hash_map.h"
 #include "query/fanout.h"
 #include "query/query.h"
 
@@ -284,29 +285,23 @@ enum shoal_err query__fetch_partial(const struct collection *c, const struct que
 enum shoal_err query__drop_repeats(const struct query_context *ctx, struct point_id *ids,
                                    size_t *len, size_t *places)
 {
-    size_t slots = 16;
-    while (slots < 2 * *len) {
-        slots *= 2;
-    }
-    uint32_t *table = arena_array(ctx->arena, slots, sizeof(*table)); /* place in ids, plus 1 */
-    if (table == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    size_t n = 0;
+    struct hash_map kept;
+    TRY(hash_map_init(&kept, ctx->arena, *len));
     for (size_t i = 0; i < *len; i++) {
-        size_t at = point_id_hash(&ids[i]) & (slots - 1);
-        while (table[at] != 0 && point_id_compare(&ids[table[at] - 1], &ids[i]) != 0) {
-            at = (at + 1) & (slots - 1);
+        const uint64_t hash = point_id_hash(&ids[i]);
+        bool is_repeat = false;
+        for (struct hash_cursor c = hash_map_find(&kept, hash); hash_map_next(&c);) {
+            is_repeat |= point_id_compare(&ids[c.position], &ids[i]) == 0;
         }
-        if (table[at] == 0) {
+        if (!is_repeat) {
             if (places != NULL) {
-                places[n] = i;
+                places[kept.len] = i;
             }
-            ids[n++] = ids[i];
-            table[at] = (uint32_t)n;
+            ids[kept.len] = ids[i];
+            hash_map_add(&kept, hash, kept.len);
         }
     }
-    *len = n;
+    *len = kept.len;
     return SHOAL_OK;
 }
 

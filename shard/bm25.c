@@ -1,5 +1,6 @@
 #include "shard/bm25.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/work.h"
 
@@ -344,13 +345,8 @@ static bool list_steps(struct bm25_ranking *r)
     for (size_t i = 0; i < r->q->len; i++) {
         len += r->match.entries[i].groups_len;
     }
-    if (len > r->steps_cap) {
-        struct bm25_step *grown = mem_realloc(r->steps, 2 * len * sizeof(*grown));
-        if (grown == NULL) {
-            return false;
-        }
-        r->steps = grown;
-        r->steps_cap = 2 * len;
+    if (ARRAY_RESERVE(NULL, r->steps, 0, &r->steps_cap, len) != SHOAL_OK) {
+        return false;
     }
     r->steps_len = 0;
     for (struct bm25_term *t = r->terms; t < r->terms + r->q->len; t++) {

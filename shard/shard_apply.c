@@ -10,7 +10,7 @@
  * the next start. No limit of work refuses anything here: the leader sees to that before the log
  * (write_survey.h). */
 #include "shard/shard_apply.h"
-#include "base/mem.h"
+#include "base/array.h"
 #include "shard/filter_walk.h"
 #include "shard/state/field_index.h"
 #include "shard/state/payload_edit.h"
@@ -194,21 +194,8 @@ static enum shoal_err upsert(struct applying *a, const struct op *op, struct err
 
 static enum shoal_err add_chosen(struct applying *a, const struct point_id *id, struct errbuf *why)
 {
-    if (a->chosen_len == a->chosen_cap) {
-        size_t size;
-        struct point_id *grown = NULL;
-        const size_t cap = a->chosen_cap == 0 ? 256 : a->chosen_cap * 2;
-        if (size_mul(cap, sizeof(*grown), &size)) {
-            grown = mem_realloc(a->chosen, size);
-        }
-        if (grown == NULL) {
-            return err_set(why, SHOAL_ENOMEM, "out of memory for the points of a filter");
-        }
-        a->chosen = grown;
-        a->chosen_cap = cap;
-    }
-    a->chosen[a->chosen_len++] = *id;
-    return SHOAL_OK;
+    const enum shoal_err rc = ARRAY_PUSH(NULL, a->chosen, a->chosen_len, &a->chosen_cap, *id);
+    return rc == SHOAL_OK ? rc : err_set(why, rc, "out of memory for the points of a filter");
 }
 
 /* All before the first change: what a cursor shows is gone when something is written. */

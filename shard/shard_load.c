@@ -6,6 +6,7 @@
  *
  * Everything that the tables say of each other is checked on the way: ranges of rows that overlap,
  * a dead row beyond its segment, a number of living rows that is not the number of points. */
+#include "base/array.h"
 #include "shard/shard_private.h"
 #include "shard/state/tenants_read.h"
 #include "shard/state/word_index.h"
@@ -60,17 +61,8 @@ static enum shoal_err take_manifest(void *arg, const struct segment_manifest *m,
         !spaces_fit(&l->schema, m)) {
         return misfit(why, "meta and segments do not fit: segment", m->id);
     }
-    size_t size;
-    struct segment_manifest *grown = NULL;
-    if (size_mul(l->manifests_len + 1, sizeof(*grown), &size)) {
-        grown = mem_realloc(l->manifests, size);
-    }
-    if (grown == NULL) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for the list of segments");
-    }
-    l->manifests = grown;
-    l->manifests[l->manifests_len++] = *m;
-    return SHOAL_OK;
+    const enum shoal_err rc = ARRAY_PUSH(NULL, l->manifests, l->manifests_len, NULL, *m);
+    return rc == SHOAL_OK ? rc : err_set(why, rc, "out of memory for the list of segments");
 }
 
 static int by_rows(const void *a, const void *b)

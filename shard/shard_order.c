@@ -9,6 +9,7 @@
  *
  * Integers from 2^53 on may share a code. For rows with such a code the payload is read, and a row
  * is listed once for each of its integers. */
+#include "base/heap.h"
 #include "base/json/json.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/filter_rows.h"
@@ -102,42 +103,9 @@ static int compare(const struct ordered_point *a, const struct ordered_point *b,
     return descending ? -order : order;
 }
 
-static int compare_up(const void *a, const void *b)
+static int compare_kept(const void *a, const void *b, void *order)
 {
-    return compare(a, b, false);
-}
-
-static int compare_down(const void *a, const void *b)
-{
-    return compare(a, b, true);
-}
-
-static void swap(struct ordered_point *a, struct ordered_point *b)
-{
-    const struct ordered_point was = *a;
-    *a = *b;
-    *b = was;
-}
-
-static void sift_up(struct point_order *o, size_t at)
-{
-    while (at > 0 && compare(&o->entries[(at - 1) / 2], &o->entries[at], o->q->descending) < 0) {
-        swap(&o->entries[(at - 1) / 2], &o->entries[at]);
-        at = (at - 1) / 2;
-    }
-}
-
-static void sift_down(struct point_order *o)
-{
-    for (size_t at = 0, child = 1; child < o->len; child = 2 * at + 1) {
-        child += child + 1 < o->len &&
-                 compare(&o->entries[child], &o->entries[child + 1], o->q->descending) < 0;
-        if (compare(&o->entries[at], &o->entries[child], o->q->descending) >= 0) {
-            return;
-        }
-        swap(&o->entries[at], &o->entries[child]);
-        at = child;
-    }
+    return compare(a, b, ((const struct point_order *)order)->q->descending);
 }
 
 static uint64_t code_of(const struct point_order *o, const struct order_value *v)
@@ -156,12 +124,12 @@ static void offer(struct point_order *o, const struct ordered_point *e)
             return;
         }
     }
+    const struct heap h = { o->entries, sizeof(*e), compare_kept, o, NULL };
     if (o->len < o->q->limit) {
-        o->entries[o->len++] = *e;
-        sift_up(o, o->len - 1);
+        o->len++;
+        heap_put(h, o->len, o->len - 1, e);
     } else if (compare(e, &o->entries[0], down) < 0) {
-        o->entries[0] = *e;
-        sift_down(o);
+        heap_put(h, o->len, 0, e);
     }
     o->worst = code_of(o, &o->entries[0].value);
 }
@@ -288,7 +256,7 @@ static enum shoal_err gather(struct point_order *o, struct errbuf *why)
     if (rc != SHOAL_OK || o->len == 0) {
         return rc;
     }
-    qsort(o->entries, o->len, sizeof(*o->entries), o->q->descending ? compare_down : compare_up);
+    qsort_r(o->entries, o->len, sizeof(*o->entries), compare_kept, o);
     return SHOAL_OK;
 }
 

@@ -16,6 +16,7 @@
  * tokenizing it, so the caller's thread does both. */
 #include "slm/embedder.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/thread.h"
 #include "slm/embedder_tokens.h"
@@ -392,29 +393,6 @@ struct token_list {
     uint32_t *ends;
 };
 
-static enum shoal_err list_grow(struct token_list *list, size_t more)
-{
-    size_t need = 0;
-    if (!size_add(list->len, more, &need)) {
-        return SHOAL_ENOMEM;
-    }
-    if (need <= list->cap) {
-        return SHOAL_OK;
-    }
-    size_t cap = need + need / 2;
-    size_t bytes = 0;
-    if (!size_mul(cap, sizeof(*list->tokens), &bytes)) {
-        return SHOAL_ENOMEM;
-    }
-    llama_token *grown = mem_realloc(list->tokens, bytes);
-    if (grown == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    list->tokens = grown;
-    list->cap = cap;
-    return SHOAL_OK;
-}
-
 static enum shoal_err list_add(const struct embedder *e, struct token_list *list, struct slice text,
                                struct model_input *each)
 {
@@ -442,11 +420,10 @@ static enum shoal_err list_add(const struct embedder *e, struct token_list *list
         }
         each->tokens = (uint32_t)max;
     }
-    rc = list_grow(list, each->tokens);
+    rc = ARRAY_RESERVE(NULL, list->tokens, list->len, &list->cap, each->tokens);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    assert(list->tokens != NULL); /* no model opens without room for a token */
     memcpy(list->tokens + list->len, tokens, each->tokens * sizeof(*tokens));
     list->len += each->tokens;
 done:

@@ -1,5 +1,6 @@
 #include "slm/model.h"
 
+#include "base/array.h"
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/json/json.h"
@@ -546,16 +547,7 @@ struct token_buffer {
 
 static enum shoal_err append(struct token_buffer *list, const llama_token *tokens, size_t len)
 {
-    llama_token *grown = mem_realloc(list->tokens, (list->len + len + 1) * sizeof(*grown));
-    if (grown == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    if (len > 0) {
-        memcpy(grown + list->len, tokens, len * sizeof(*grown));
-    }
-    list->tokens = grown;
-    list->len += len;
-    return SHOAL_OK;
+    return ARRAY_SPLICE(NULL, list->tokens, list->len, NULL, list->len, tokens, len);
 }
 
 static enum shoal_err append_text(const struct model *m, struct slice text, bool control,

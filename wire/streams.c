@@ -2,6 +2,7 @@
  * streams nobody asks about. Replies are built under the lock (they are small) and sent without. */
 #include "wire/streams.h"
 
+#include "base/array.h"
 #include "base/job.h"
 #include "base/mem.h"
 #include "base/rand.h"
@@ -305,16 +306,8 @@ static bool append(struct stream *st, struct slice json)
     if (st->bytes.len + json.len >= STREAM_BYTES_MAX) {
         drop_received(st);
     }
-    if (st->len == st->ends_cap) {
-        size_t cap = st->ends_cap == 0 ? 64 : 2 * st->ends_cap;
-        uint32_t *ends = mem_realloc(st->ends, cap * sizeof(*ends));
-        if (ends == NULL) {
-            return false;
-        }
-        st->ends = ends;
-        st->ends_cap = cap;
-    }
-    if (buf_append_slice(&st->bytes, json) != SHOAL_OK) {
+    if (ARRAY_RESERVE(NULL, st->ends, st->len, &st->ends_cap, 1) != SHOAL_OK ||
+        buf_append_slice(&st->bytes, json) != SHOAL_OK) {
         return false;
     }
     st->ends[st->len++] = (uint32_t)st->bytes.len;

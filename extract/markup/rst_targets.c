@@ -1,7 +1,5 @@
 #include "extract/markup/rst_targets.h"
 
-#include "base/hash.h"
-#include "base/mem.h"
 #include "base/scan.h"
 #include "extract/markup/rst_substitution.h"
 #include "extract/markup/rst_title.h"
@@ -108,15 +106,15 @@ static void gather(struct rst_targets *t, struct slice text, struct markup *out)
     }
 }
 
-/* Returns the slot that has the name, or the free one that it would take. */
-static size_t find_slot(const struct rst_targets *t, uint64_t name_hash)
+static const struct rst_target *find_target(const struct rst_targets *t, uint64_t name_hash)
 {
     const struct rst_target *list = (const void *)t->list.data;
-    size_t at = name_hash % t->slots_len;
-    while (t->slots[at] != 0 && list[t->slots[at] - 1].name_hash != name_hash) {
-        at = (at + 1) % t->slots_len;
+    for (struct hash_cursor c = hash_map_find(&t->places, name_hash); hash_map_next(&c);) {
+        if (list[c.position].name_hash == name_hash) {
+            return &list[c.position];
+        }
     }
-    return at;
+    return NULL;
 }
 
 enum shoal_err rst_targets__read(struct rst_targets *t, struct slice text, struct markup *out)
@@ -126,14 +124,15 @@ enum shoal_err rst_targets__read(struct rst_targets *t, struct slice text, struc
     buf_init(&t->list, RST_TARGETS_MAX * sizeof(struct rst_target));
     buf_init(&t->texts, text.len); /* No substitution is longer than its definition. */
     gather(t, text, out);
-    t->slots_len = 2 * list_len(t) + 1;
-    t->slots = mem_calloc(t->slots_len, sizeof(*t->slots));
-    if (t->slots == NULL || t->list.failed != SHOAL_OK || t->texts.failed != SHOAL_OK) {
+    if (hash_map_init(&t->places, NULL, list_len(t)) != SHOAL_OK || t->list.failed != SHOAL_OK ||
+        t->texts.failed != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     const struct rst_target *list = (const void *)t->list.data;
-    for (size_t i = list_len(t); i > 0; i--) {
-        t->slots[find_slot(t, list[i - 1].name_hash)] = (uint32_t)i;
+    for (size_t i = 0; i < list_len(t); i++) {
+        if (find_target(t, list[i].name_hash) == NULL) {
+            hash_map_add(&t->places, list[i].name_hash, i);
+        }
     }
     return SHOAL_OK;
 }
@@ -142,17 +141,12 @@ void rst_targets__release(struct rst_targets *t)
 {
     buf_release(&t->list);
     buf_release(&t->texts);
-    mem_free(t->slots);
+    hash_map_release(&t->places);
 }
 
 const struct rst_target *rst_targets__find(const struct rst_targets *t, struct slice name)
 {
-    if (t == NULL) {
-        return NULL;
-    }
-    const struct rst_target *list = (const void *)t->list.data;
-    const uint32_t place = t->slots[find_slot(t, hash_name(name))];
-    return place == 0 ? NULL : &list[place - 1];
+    return t == NULL ? NULL : find_target(t, hash_name(name));
 }
 
 struct slice rst_targets__text(const struct rst_targets *t, const struct rst_target *target)

@@ -12,6 +12,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/hash_map.h"
 #include "base/slice.h"
 #include "extract/markup.h"
 
@@ -33,10 +34,9 @@ struct rst_target {
 };
 
 struct rst_targets {
-    struct buf list; /* of struct rst_target, in the order of the file */
-    uint32_t *slots; /* a hash table of places in the list, from 1; 0: free */
-    size_t slots_len;
-    struct buf texts; /* that the substitutions stand for */
+    struct buf list;        /* of struct rst_target, in the order of the file */
+    struct hash_map places; /* in the list; only the first target of a name has one */
+    struct buf texts;       /* that the substitutions stand for */
     size_t added_bytes_left;
     struct markup *out; /* for warnings */
 };

@@ -1,5 +1,6 @@
 #include "index/hnsw/walker.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/thread.h"
 #include "index/hnsw/hnsw_walk.h"
@@ -129,22 +130,8 @@ void walker__give(struct walker_pool *pool, struct walker *w)
 
 enum shoal_err near_array__reserve(struct near_array *a, size_t len, struct errbuf *why)
 {
-    if (len <= a->cap) {
-        return SHOAL_OK;
-    }
-    size_t cap = a->cap == 0 ? 64 : a->cap;
-    while (cap < len) {
-        cap *= 2;
-    }
-    size_t bytes = 0;
-    struct near *items = NULL;
-    if (size_mul(cap, sizeof(*items), &bytes)) {
-        items = mem_realloc(a->items, bytes);
-    }
-    if (items == NULL) {
+    if (len > a->cap && ARRAY_RESERVE(NULL, a->items, 0, &a->cap, len) != SHOAL_OK) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for %zu candidates of a search", len);
     }
-    a->items = items;
-    a->cap = cap;
     return SHOAL_OK;
 }

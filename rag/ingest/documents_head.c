@@ -1,7 +1,7 @@
 #include "rag/ingest/documents_head.h"
 
 #include "base/bytes.h"
-#include "base/hash.h"
+#include "base/hash_map.h"
 #include "query/own.h"
 #include "query/own_id.h"
 #include "query/readers.h"
@@ -128,16 +128,16 @@ static int compare_stems(const void *a, const void *b)
                   ((const struct point_id *)b)->value.uuid, STEM_LEN);
 }
 
-/* Adds the id to a hash table that has room. Returns false if one with its stem is there. */
-static bool add_stem(const struct point_id **table, size_t len, const struct point_id *id)
+/* Adds one of `ids` to a map that has room. Returns false if one with its stem is there. */
+static bool add_stem(struct hash_map *stems, const struct point_id *ids, const struct point_id *id)
 {
-    size_t at = hash64(id->value.uuid, STEM_LEN) % len;
-    for (; table[at] != NULL; at = (at + 1) % len) {
-        if (compare_stems(table[at], id) == 0) {
+    const uint64_t hash = hash64(id->value.uuid, STEM_LEN);
+    for (struct hash_cursor c = hash_map_find(stems, hash); hash_map_next(&c);) {
+        if (compare_stems(&ids[c.position], id) == 0) {
             return false;
         }
     }
-    table[at] = id;
+    hash_map_add(stems, hash, (size_t)(id - ids));
     return true;
 }
 
@@ -149,15 +149,13 @@ enum shoal_err documents_place_ids(const struct collection *c, struct point_id h
 {
     const struct slice owner = collection_owner(c);
     const uint64_t slot = point_id_hash(&head) % COLLECTION_SLOTS;
-    const struct point_id **table = arena_array(arena, 2 * len, sizeof(const struct point_id *));
-    if (table == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    struct hash_map stems;
+    TRY(hash_map_init(&stems, arena, len));
     if (stored->points_len > 0) {
         qsort(stored->points, stored->points_len, sizeof(head), compare_stems);
     }
     ids[0] = head;
-    (void)add_stem(table, 2 * len, ids);
+    (void)add_stem(&stems, ids, ids);
     for (struct point_id *id = ids + 1; id < ids + len; id++) {
         uint8_t *bytes = id->value.uuid;
         *id = owner.len > 0 ? own_id_make(owner, slice_make(bytes, sizeof(id->value.uuid))) : *id;
@@ -174,7 +172,7 @@ enum shoal_err documents_place_ids(const struct collection *c, struct point_id h
             if (owner.len > 0) {
                 own_id_sign(owner, id);
             }
-            if (move_to_slot(id, slot) && add_stem(table, 2 * len, id)) {
+            if (move_to_slot(id, slot) && add_stem(&stems, ids, id)) {
                 break;
             }
             (void)(++bytes[PREFIX_LEN] || ++bytes[PREFIX_LEN + 1] || ++bytes[PREFIX_LEN + 2]);

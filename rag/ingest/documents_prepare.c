@@ -1,6 +1,6 @@
 #include "rag/ingest/documents_prepare.h"
 
-#include "base/hash.h"
+#include "base/hash_map.h"
 #include "extract/reader.h"
 #include "query/own.h"
 #include "rag/ingest/documents_cut.h"
@@ -93,41 +93,34 @@ static enum shoal_err complete(struct document_in *d, struct arena *arena, struc
 
 /* --- the batch -------------------------------------------------------------------------------- */
 
-/* This hash table finds the accepted documents by their ids. It is never more than half full. */
-struct document_table {
-    const struct document_in **slots;
-    size_t len;
-};
-
-/* Returns the slot that has the document with this id, or the empty one where it belongs. */
-static const struct document_in **find_slot(const struct document_table *t, struct slice id)
+/* `ids` has the positions of the accepted documents. Returns NULL if none has this id. */
+static const struct document_in *find_accepted(const struct hash_map *ids,
+                                               const struct documents_in *in, struct slice id)
 {
-    size_t i = hash64(id.data, id.len) % t->len;
-    while (t->slots[i] != NULL && !slice_equal(t->slots[i]->id, id)) {
-        i = (i + 1) % t->len;
+    for (struct hash_cursor c = hash_map_find(ids, hash_slice(id)); hash_map_next(&c);) {
+        if (slice_equal(in->list[c.position].id, id)) {
+            return &in->list[c.position];
+        }
     }
-    return &t->slots[i];
+    return NULL;
 }
 
-static enum shoal_err begin_batch(size_t len, struct arena *arena, struct document_table *ids,
+static enum shoal_err begin_batch(size_t len, struct arena *arena, struct hash_map *ids,
                                   struct documents_in *out)
 {
-    ids->len = 2 * len + 1;
-    ids->slots = arena_array(arena, ids->len, sizeof(const struct document_in *));
     *out = (struct documents_in){ .list = arena_array(arena, len, sizeof(*out->list)),
                                   .refused = arena_array(arena, len, sizeof(*out->refused)) };
-    return ids->slots == NULL || out->list == NULL || out->refused == NULL ? SHOAL_ENOMEM
-                                                                           : SHOAL_OK;
+    return out->list == NULL || out->refused == NULL ? SHOAL_ENOMEM
+                                                     : hash_map_init(ids, arena, len);
 }
 
-static enum shoal_err cut_next(const struct documents_cutter *cutter,
-                               const struct document_table *ids, struct documents_in *out,
-                               struct errbuf *why)
+static enum shoal_err cut_next(const struct documents_cutter *cutter, struct hash_map *ids,
+                               struct documents_in *out, struct errbuf *why)
 {
     struct document_in *d = &out->list[out->len];
-    const struct document_in **slot = find_slot(ids, d->id);
-    if (*slot != NULL) {
-        return err_set(why, SHOAL_EINVAL, "has the id of documents[%zu]", (*slot)->place);
+    const struct document_in *twin = find_accepted(ids, out, d->id);
+    if (twin != NULL) {
+        return err_set(why, SHOAL_EINVAL, "has the id of documents[%zu]", twin->place);
     }
     const enum shoal_err rc = documents_cut(cutter, d, why);
     if (rc != SHOAL_OK) {
@@ -136,7 +129,7 @@ static enum shoal_err cut_next(const struct documents_cutter *cutter,
     if (out->chunks_len + d->chunks_len > OP_POINTS_MAX) {
         return err_set(why, SHOAL_ETOOBIG, "over %d chunks in one request", OP_POINTS_MAX);
     }
-    *slot = d;
+    hash_map_add(ids, hash_slice(d->id), out->len);
     out->chunks_len += d->chunks_len;
     out->len++;
     return SHOAL_OK;
@@ -158,7 +151,7 @@ enum shoal_err documents_prepare(const struct documents_request *request,
                                  const struct query_context *ctx, struct documents_in *out,
                                  struct errbuf *why)
 {
-    struct document_table ids;
+    struct hash_map ids;
     struct documents_cutter cutter;
     struct errbuf *problems = arena_array(ctx->arena, request->len, sizeof(*problems));
     if (begin_batch(request->len, ctx->arena, &ids, out) != SHOAL_OK || problems == NULL) {
@@ -197,15 +190,14 @@ enum shoal_err documents_prepare(const struct documents_request *request,
 enum shoal_err documents_prepare_delete(const struct documents_request *request,
                                         struct arena *arena, struct documents_in *out)
 {
-    struct document_table ids;
+    struct hash_map ids;
     const enum shoal_err rc = begin_batch(request->len, arena, &ids, out);
     for (size_t place = 0; rc == SHOAL_OK && place < request->len; place++) {
         const struct slice id = request->list[place].id;
-        const struct document_in **slot = find_slot(&ids, id);
-        if (*slot == NULL) {
-            out->list[out->len] =
+        if (find_accepted(&ids, out, id) == NULL) {
+            hash_map_add(&ids, hash_slice(id), out->len);
+            out->list[out->len++] =
                 (struct document_in){ .id = id, .key = id, .place = place, .is_last = true };
-            *slot = &out->list[out->len++];
         }
     }
     return rc;

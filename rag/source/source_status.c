@@ -1,5 +1,6 @@
 #include "rag/source/source_status.h"
 
+#include "base/array.h"
 #include "base/json/json_body.h"
 #include "base/json/json_literal.h"
 #include "base/scan.h"
@@ -7,7 +8,6 @@
 
 #include <stdio.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 #define STALE_S (UINT64_C(3) * SOURCE_HEARTBEAT_S)
 #define PATTERN_SHOWN_MAX 128
 #define MEMBER(key, member, text) \
@@ -79,14 +79,9 @@ static const char *make_printable(char *text)
 static void add_note(struct source_notes *n, enum ingest_event_kind kind, struct slice path,
                      struct slice text)
 {
-    if (n->len == n->cap) {
-        struct follower_note *list = arena_array(n->arena, (2 * n->cap) + 8, sizeof(*list));
-        if (list == NULL) {
-            n->is_incomplete = true;
-            return;
-        }
-        n->list = n->len == 0 ? list : memcpy(list, n->list, n->len * sizeof(*list));
-        n->cap = (2 * n->cap) + 8;
+    if (ARRAY_RESERVE(n->arena, n->list, n->len, &n->cap, 1) != SHOAL_OK) {
+        n->is_incomplete = true;
+        return;
     }
     struct follower_note *note = &n->list[n->len++];
     note->kind = kind;

@@ -1,6 +1,5 @@
 #include "rag/tables/sql_name.h"
 
-#include "base/hash.h"
 #include "base/utf8.h"
 #include "text/date.h"
 
@@ -63,23 +62,24 @@ const char *sql_name(struct slice first, struct slice second, enum name_words wo
 
 bool sql_names_init(struct sql_names *n, size_t len, struct arena *arena)
 {
-    *n = (struct sql_names){ .arena = arena, .len = 2 * len + 1 };
-    n->slots = arena_array(arena, n->len, sizeof(*n->slots));
-    return n->slots != NULL;
+    *n = (struct sql_names){ .arena = arena, .list = arena_array(arena, len, sizeof(*n->list)) };
+    return n->list != NULL && hash_map_init(&n->places, arena, len) == SHOAL_OK;
 }
 
-static struct taken_name *find_slot(const struct sql_names *n, const char *name)
+static struct taken_name *find_name(const struct sql_names *n, const char *name)
 {
-    size_t at = hash64(name, strlen(name)) % n->len;
-    while (n->slots[at].name != NULL && strcmp(n->slots[at].name, name) != 0) {
-        at = (at + 1) % n->len;
+    const uint64_t hash = hash64(name, strlen(name));
+    for (struct hash_cursor c = hash_map_find(&n->places, hash); hash_map_next(&c);) {
+        if (strcmp(n->list[c.position].name, name) == 0) {
+            return &n->list[c.position];
+        }
     }
-    return &n->slots[at];
+    return NULL;
 }
 
 bool sql_names_has(const struct sql_names *n, const char *name)
 {
-    return find_slot(n, name)->name != NULL;
+    return find_name(n, name) != NULL;
 }
 
 const char *sql_names_take(struct sql_names *n, const char *name)
@@ -91,9 +91,10 @@ const char *sql_names_take(struct sql_names *n, const char *name)
     }
     (void)snprintf(taken, room, "%s", name);
     while (sql_names_has(n, taken)) {
-        (void)snprintf(taken, room, "%s_%zu", name, ++find_slot(n, name)->count);
+        (void)snprintf(taken, room, "%s_%zu", name, ++find_name(n, name)->count);
     }
-    *find_slot(n, taken) = (struct taken_name){ taken, 1 };
+    n->list[n->places.len] = (struct taken_name){ taken, 1 };
+    hash_map_add(&n->places, hash64(taken, strlen(taken)), n->places.len);
     return taken;
 }
 

@@ -6,6 +6,7 @@
 #ifndef SHOAL_RAG_TABLES_SQL_NAME_H
 #define SHOAL_RAG_TABLES_SQL_NAME_H
 
+#include "base/hash_map.h"
 #include "rag/tables/table.h"
 
 enum name_words { NAME_WHOLE, NAME_WITHOUT_PERIODS /* Digits and months are left out. */ };
@@ -17,8 +18,8 @@ const char *sql_name(struct slice first, struct slice second, enum name_words wo
 /* The names that are taken. */
 struct sql_names {
     struct arena *arena;
-    struct taken_name *slots;
-    size_t len;
+    struct taken_name *list;
+    struct hash_map places; /* in the list */
 };
 
 /* Makes room for so many names. Returns false without memory. */

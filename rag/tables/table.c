@@ -1,6 +1,6 @@
 #include "rag/tables/table.h"
 
-#include "base/hash.h"
+#include "base/hash_map.h"
 #include "base/mem.h"
 #include "base/scan.h"
 #include "text/date.h"
@@ -16,10 +16,9 @@
 
 struct growing_column {
     struct typed_column column;
-    struct buf values; /* without the empty one */
-    struct buf cells;  /* up to the last that is filled */
-    uint32_t *slots;   /* a hash table of the values */
-    size_t slots_len;
+    struct buf values;        /* without the empty one */
+    struct buf cells;         /* up to the last that is filled */
+    struct hash_map places;   /* of the values */
     size_t votes[CELL_TYPES]; /* its cells, by the type that their own block gives the column */
 };
 
@@ -36,33 +35,27 @@ static bool keep(struct arena *arena, struct slice *text)
 
 /* --- values ----------------------------------------------------------------------------------- */
 
-static uint32_t *find_slot(const struct growing_column *g, const struct table_value *v)
+/* Finds or adds the value. *number is its place plus 1. */
+static enum shoal_err number_value(struct growing_column *g, struct table_value v,
+                                   struct arena *arena, uint32_t *number)
 {
-    const struct table_value *values = (const void *)g->values.data;
-    for (size_t at = hash64(v->text.data, v->size);; at++) {
-        uint32_t *slot = &g->slots[at & (g->slots_len - 1)];
-        const struct table_value *o = *slot == 0 ? v : &values[*slot - 1];
-        if (o->size == v->size && o->type == v->type &&
-            memcmp(o->text.data, v->text.data, v->size) == 0) {
-            return slot;
+    const uint64_t hash = hash64(v.text.data, v.size);
+    for (struct hash_cursor c = hash_map_find(&g->places, hash); hash_map_next(&c);) {
+        const struct table_value *o = (const struct table_value *)(void *)g->values.data +
+                                      c.position;
+        if (o->size == v.size && o->type == v.type &&
+            memcmp(o->text.data, v.text.data, v.size) == 0) {
+            *number = (uint32_t)c.position + 1;
+            return SHOAL_OK;
         }
     }
-}
-
-static bool make_room(struct growing_column *g)
-{
-    const struct table_value *values = (const void *)g->values.data;
-    const size_t len = g->values.len / sizeof(*values);
-    if (2 * len < g->slots_len) {
-        return true;
-    }
-    mem_free(g->slots);
-    g->slots_len = len == 0 ? 16 : 2 * g->slots_len;
-    g->slots = mem_calloc(g->slots_len, sizeof(*g->slots));
-    for (uint32_t i = 0; g->slots != NULL && i < len; i++) {
-        *find_slot(g, &values[i]) = i + 1;
-    }
-    return g->slots != NULL;
+    v.text.data = arena_strndup(arena, v.text.data, v.size - 1);
+    TRY_ALLOC(v.text.data);
+    TRY(hash_map_reserve(&g->places, 1));
+    TRY(buf_append(&g->values, &v, sizeof(v)));
+    hash_map_add(&g->places, hash, g->places.len);
+    *number = (uint32_t)g->places.len;
+    return SHOAL_OK;
 }
 
 static enum shoal_err add_cell(struct table_builder *b, struct growing_column *g,
@@ -78,21 +71,14 @@ static enum shoal_err add_cell(struct table_builder *b, struct growing_column *g
                              .size = (uint32_t)b->value.len,
                              .unit = unit.len == 0 ? 0 : (uint32_t)hash64(unit.data, unit.len) | 1,
                              .type = (uint8_t)cell->type };
-    if (b->value.failed != SHOAL_OK || !make_room(g)) {
+    uint32_t number = 0;
+    if (b->value.failed != SHOAL_OK || number_value(g, v, b->arena, &number) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
-    uint32_t *slot = find_slot(g, &v);
-    if (*slot == 0) {
-        v.text.data = arena_strndup(b->arena, v.text.data, v.size - 1);
-        if (v.text.data == NULL || buf_append(&g->values, &v, sizeof(v)) != SHOAL_OK) {
-            return SHOAL_ENOMEM;
-        }
-        *slot = (uint32_t)(g->values.len / sizeof(v));
-    }
-    ((struct table_value *)(void *)g->values.data)[*slot - 1].is_guessed |= cell->is_guessed;
-    for (size_t row = g->cells.len / sizeof(*slot); row <= b->table.rows_len; row++) {
-        (void)buf_append(&g->cells, row == b->table.rows_len ? slot : &(uint32_t){ 0 },
-                         sizeof(*slot));
+    ((struct table_value *)(void *)g->values.data)[number - 1].is_guessed |= cell->is_guessed;
+    for (size_t row = g->cells.len / sizeof(number); row <= b->table.rows_len; row++) {
+        const uint32_t written = row == b->table.rows_len ? number : 0;
+        (void)buf_append(&g->cells, &written, sizeof(written));
     }
     return g->cells.failed;
 }
@@ -232,7 +218,7 @@ void table_builder_release(struct table_builder *b)
     for (size_t c = 0; c < b->table.columns_len; c++) {
         buf_release(&column_at(b, c)->values);
         buf_release(&column_at(b, c)->cells);
-        mem_free(column_at(b, c)->slots);
+        hash_map_release(&column_at(b, c)->places);
     }
     buf_release(&b->columns);
     buf_release(&b->rows);
@@ -459,8 +445,7 @@ enum shoal_err table_builder_finish(struct table_builder *b, struct table *out)
     const struct table_row *rows = (const void *)b->rows.data;
     *out = b->table;
     for (size_t c = 0; c < out->columns_len; c++) {
-        mem_free(column_at(b, c)->slots);
-        column_at(b, c)->slots = NULL;
+        hash_map_release(&column_at(b, c)->places);
     }
     out->lines = arena_array(b->arena, out->rows_len, sizeof(*out->lines));
     out->is_total = arena_array(b->arena, out->rows_len, sizeof(*out->is_total));

@@ -31,22 +31,21 @@ void backup_catalog_object(const struct backup *backup, char out[BACKUP_OBJECT_N
 
 enum shoal_err backup_index_names(struct backup *backup, size_t more, struct arena *arena)
 {
-    if (!name_index_init(&backup->names, arena,
-                         backup->collections_len + backup->gaps_len + more)) {
-        return SHOAL_ENOMEM;
-    }
+    TRY(hash_map_init(&backup->names, arena, backup->collections_len + backup->gaps_len + more));
     for (size_t i = 0; i < backup->collections_len; i++) {
-        name_index_add(&backup->names, slice_from_str(backup->collections[i].name), i);
+        hash_map_add(&backup->names, hash_slice(slice_from_str(backup->collections[i].name)), i);
     }
     for (size_t i = 0; i < backup->gaps_len; i++) {
-        name_index_add(&backup->names, slice_from_str(backup->gaps[i].name), i);
+        hash_map_add(&backup->names, hash_slice(slice_from_str(backup->gaps[i].name)), i);
     }
     return SHOAL_OK;
 }
 
 const struct backup_collection *backup_find(const struct backup *backup, struct slice collection)
 {
-    for (size_t probe = 0, i = 0; name_index_next(&backup->names, collection, &probe, &i);) {
+    const uint64_t hash = hash_slice(collection);
+    for (struct hash_cursor c = hash_map_find(&backup->names, hash); hash_map_next(&c);) {
+        const size_t i = c.position;
         if (i < backup->collections_len && backup->collections[i].bytes > 0 &&
             slice_is(collection, backup->collections[i].name)) {
             return &backup->collections[i];
@@ -62,7 +61,9 @@ bool backup_has(const struct backup *backup, struct slice collection)
 
 struct backup_gap *backup_find_gap(const struct backup *backup, struct slice collection)
 {
-    for (size_t probe = 0, i = 0; name_index_next(&backup->names, collection, &probe, &i);) {
+    const uint64_t hash = hash_slice(collection);
+    for (struct hash_cursor c = hash_map_find(&backup->names, hash); hash_map_next(&c);) {
+        const size_t i = c.position;
         if (i < backup->gaps_len && slice_is(collection, backup->gaps[i].name)) {
             return &backup->gaps[i];
         }

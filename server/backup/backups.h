@@ -25,9 +25,9 @@
 #ifndef SHOAL_SERVER_BACKUPS_H
 #define SHOAL_SERVER_BACKUPS_H
 
+#include "base/hash_map.h"
 #include "server/backup/backup_report.h"
 #include "server/backup/backup_store.h"
-#include "server/backup/name_index.h"
 #include "server/snapshot/snapshots.h"
 
 struct backups;
@@ -114,8 +114,8 @@ struct backup {
     size_t collections_len;
     struct backup_gap *gaps;
     size_t gaps_len;
-    struct name_index names; /* of both lists */
-    const char *zone;        /* of its store; not kept there */
+    struct hash_map names; /* of both lists */
+    const char *zone;      /* of its store; not kept there */
     uint64_t aliases;
     uint64_t tenants;
     char catalog_sha256[DIGEST_HEX_LEN + 1]; /* empty: it has no catalog.json */

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <time.h>
 
-#define NS_PER_MS UINT64_C(1000000)
 /* When the store refuses so many collections in a row, the fault is not theirs. */
 #define REFUSALS_MAX 3u
 
@@ -89,7 +88,8 @@ static enum shoal_err add_collection(struct backup_job *job, const char *name)
     if (kept == NULL) {
         return SHOAL_ENOMEM;
     }
-    name_index_add(&job->backup->names, slice_from_str(kept), job->backup->collections_len);
+    hash_map_add(&job->backup->names, hash_slice(slice_from_str(kept)),
+                 job->backup->collections_len);
     job->backup->collections[job->backup->collections_len++] =
         (struct backup_collection){ .name = kept };
     return SHOAL_OK;
@@ -139,7 +139,7 @@ static enum shoal_err open_gap(struct backup_job *job, const char *name, enum sh
            LOG_STR("collection", name), LOG_ERR(rc, why), LOG_END);
     struct backup_gap *known = backup_find_gap(job->backup, slice_from_str(name));
     if (known == NULL) {
-        name_index_add(&job->backup->names, slice_from_str(name), job->backup->gaps_len);
+        hash_map_add(&job->backup->names, hash_slice(slice_from_str(name)), job->backup->gaps_len);
         known = &job->backup->gaps[job->backup->gaps_len++];
     }
     *known = gap;
@@ -154,13 +154,16 @@ static void close_gap(struct backup *backup, size_t n)
         return;
     }
     const struct slice name = slice_from_str(gap->name);
-    for (size_t probe = 0, i = 0; name_index_next(&backup->names, name, &probe, &i);) {
+    const uint64_t hash = hash_slice(name);
+    for (struct hash_cursor c = hash_map_find(&backup->names, hash); hash_map_next(&c);) {
+        const size_t i = c.position;
         if (i < n && slice_is(name, backup->collections[i].name)) {
             backup->collections[i].bytes = 0;
         }
     }
     *gap = backup->gaps[--backup->gaps_len];
-    name_index_add(&backup->names, slice_from_str(gap->name), (size_t)(gap - backup->gaps));
+    hash_map_add(&backup->names, hash_slice(slice_from_str(gap->name)),
+                 (size_t)(gap - backup->gaps));
 }
 
 /* --- one collection --------------------------------------------------------------------------- */
@@ -443,9 +446,7 @@ enum shoal_err backups__make(struct backups_work *work, const struct backup_orde
     name_backup(&work->index, backup->created_s, backup->name);
     enum shoal_err rc = store_all(&job, order->collection, why);
     *sent += job.sent;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(rc);
     backup->is_whole = true;
     backup_owner_expire(&work->owner, &work->index, order->is_scheduled ? job.config->keep : 0);
     TRY(backup_index_save(&work->index, work->store, why));
@@ -460,7 +461,8 @@ enum shoal_err backups__make(struct backups_work *work, const struct backup_orde
     atomic_store(&job.target->needs_sync, true);
     rc = backup_owner_tidy(&work->owner, work->store, &work->index, why);
     prune(work);
-    return rc != SHOAL_OK ? rc : backups__remember(work);
+    TRY(rc);
+    return backups__remember(work);
 }
 
 static bool may_retry(struct backup_target *t, const struct backup_gap *gap)
@@ -519,6 +521,16 @@ enum shoal_err backups__complete(struct backups_work *work, struct backup *backu
 
 /* --- when asked ------------------------------------------------------------------------------- */
 
+static enum shoal_err make_next(struct backups_work *work, bool adopts,
+                                const struct backup_order *order, struct made_backups *out,
+                                struct errbuf *why)
+{
+    TRY(adopts ? backup_owner_inherit(&work->owner, work->store, why) : SHOAL_OK);
+    TRY(backups__make(work, order, &out->list[out->len], &out->sent, why));
+    out->len++;
+    return SHOAL_OK;
+}
+
 static enum shoal_err create_in(struct backup_site *site, const struct backup_request *request,
                                 struct arena *arena, struct made_backups *out, struct errbuf *why)
 {
@@ -531,10 +543,7 @@ static enum shoal_err create_in(struct backup_site *site, const struct backup_re
         .collection = request->collection,
         .created_s = follows_first ? out->list[0].created_s : backups__now_s(site->backups),
     };
-    enum shoal_err rc = request->adopts ? backup_owner_inherit(&work.owner, work.store, why)
-                                        : SHOAL_OK;
-    rc = rc != SHOAL_OK ? rc : backups__make(&work, &order, &out->list[out->len], &out->sent, why);
-    out->len += rc == SHOAL_OK;
+    const enum shoal_err rc = make_next(&work, request->adopts, &order, out, why);
     if (request->collection.len == 0) {
         backups__note_outcome(site, rc, why);
     }

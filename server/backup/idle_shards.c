@@ -1,5 +1,6 @@
 #include "server/backup/idle_shards.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/order.h"
 #include "server/gateway/gateway_config.h"
@@ -23,12 +24,7 @@ static enum shoal_err ask_node(struct idle_shards *idle, const struct backups_co
                              .deadline_ns = clock_mono_ns(config->clock) + ANSWER_NS };
     TRY(directory_rpc_node(config->directory, n, gateway_parts(config->gateway)->node, &call,
                            NULL));
-    uint64_t *grown = mem_realloc(idle->used, (idle->used_len + used.len + 1) * sizeof(*grown));
-    TRY_ALLOC(grown);
-    memcpy(grown + idle->used_len, used.ids, used.len * sizeof(*grown));
-    idle->used = grown;
-    idle->used_len += used.len;
-    return SHOAL_OK;
+    return ARRAY_SPLICE(NULL, idle->used, idle->used_len, NULL, idle->used_len, used.ids, used.len);
 }
 
 void idle_shards_ask(struct idle_shards *idle, const struct backups_config *config,

@@ -38,10 +38,10 @@ struct run {
 
 static struct restore_item *find_item(const struct restore_plan *plan, const char *name)
 {
-    for (size_t probe = 0, i = 0;
-         name_index_next(&plan->names, slice_from_str(name), &probe, &i);) {
-        if (strcmp(plan->items[i].name, name) == 0) {
-            return &plan->items[i];
+    const uint64_t hash = hash_slice(slice_from_str(name));
+    for (struct hash_cursor c = hash_map_find(&plan->names, hash); hash_map_next(&c);) {
+        if (strcmp(plan->items[c.position].name, name) == 0) {
+            return &plan->items[c.position];
         }
     }
     return NULL;
@@ -62,7 +62,7 @@ static struct restore_item *offer(struct restore_plan *plan, struct restore_sour
     if (!is_asked_for(plan, name)) {
         source->is_short = true;
     } else if (item == NULL) {
-        name_index_add(&plan->names, slice_from_str(name), plan->items_len);
+        hash_map_add(&plan->names, hash_slice(slice_from_str(name)), plan->items_len);
         item = &plan->items[plan->items_len++];
         item->name = name;
     }
@@ -147,7 +147,7 @@ enum shoal_err restore_plan_choose(struct restore_plan *plan)
     plan->report->collections = arena_array(plan->arena, room, sizeof(struct slice));
     plan->report->asleep = arena_array(plan->arena, room, sizeof(struct slice));
     if (plan->items == NULL || plan->report->collections == NULL || plan->report->asleep == NULL ||
-        !name_index_init(&plan->names, plan->arena, room)) {
+        hash_map_init(&plan->names, plan->arena, room) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < plan->sources_len; i++) {
@@ -201,7 +201,8 @@ static enum shoal_err from_backup(const struct run *r, struct restore_item *item
     if (rc == SHOAL_ENOTFOUND) {
         return err_set(why, SHOAL_ECORRUPT, "the store of the backups has lost %s", object);
     }
-    return rc != SHOAL_OK ? rc : recover(r, item, &parts, source->work.store, why);
+    TRY(rc);
+    return recover(r, item, &parts, source->work.store, why);
 }
 
 static enum shoal_err adopt(const struct run *r, const struct sleep_copy *copy,

@@ -31,7 +31,7 @@ struct restore_plan {
     size_t sources_len;
     struct restore_item *items; /* one for each collection */
     size_t items_len;
-    struct name_index names; /* of the items */
+    struct hash_map names; /* of the items */
 };
 
 /* Fills the items from the sources. SHOAL_ENOMEM. */

@@ -1,5 +1,6 @@
 #include "server/backup/sleep_index.h"
 
+#include "base/array.h"
 #include "base/json/json_members.h"
 #include "server/backup/store_json.h"
 
@@ -12,39 +13,22 @@
 
 const char *const sleep_copy_states[] = { "asleep", "woken", "stray", "removing", NULL };
 
-static struct slice key_of(const uint64_t *object)
-{
-    return slice_make(object, sizeof(*object));
-}
-
 enum shoal_err sleep_index_add(struct sleep_index *index, struct sleep_copy copy)
 {
-    if (index->len == index->cap) {
-        const size_t cap = (2 * index->cap) + 8;
-        struct sleep_copy *list = arena_array(index->arena, cap, sizeof(*list));
-        if (list == NULL || !name_index_init(&index->objects, index->arena, 2 * cap)) {
-            return SHOAL_ENOMEM;
-        }
-        for (size_t i = 0; i < index->len; i++) {
-            list[i] = index->list[i];
-            name_index_add(&index->objects, key_of(&list[i].object), i);
-        }
-        index->list = list;
-        index->cap = cap;
-    }
     copy.name = arena_strndup(index->arena, copy.name, strlen(copy.name));
-    if (copy.name == NULL || copy.aliases == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    name_index_add(&index->objects, key_of(&copy.object), index->len);
-    index->list[index->len++] = copy;
-    return SHOAL_OK;
+    TRY_ALLOC(copy.name);
+    TRY_ALLOC(copy.aliases);
+    index->objects.arena = index->arena;
+    TRY(hash_map_reserve(&index->objects, 1));
+    hash_map_add(&index->objects, copy.object, index->len);
+    return ARRAY_PUSH(index->arena, index->list, index->len, &index->cap, copy);
 }
 
 struct sleep_copy *sleep_index_find(const struct sleep_index *index, uint64_t cluster,
                                     uint64_t object)
 {
-    for (size_t probe = 0, i = 0; name_index_next(&index->objects, key_of(&object), &probe, &i);) {
+    for (struct hash_cursor c = hash_map_find(&index->objects, object); hash_map_next(&c);) {
+        const size_t i = c.position;
         if (i < index->len && index->list[i].object == object &&
             index->list[i].cluster == cluster) {
             return &index->list[i];
@@ -55,7 +39,8 @@ struct sleep_copy *sleep_index_find(const struct sleep_index *index, uint64_t cl
 
 bool sleep_index_keeps(const struct sleep_index *index, uint64_t object)
 {
-    for (size_t probe = 0, i = 0; name_index_next(&index->objects, key_of(&object), &probe, &i);) {
+    for (struct hash_cursor c = hash_map_find(&index->objects, object); hash_map_next(&c);) {
+        const size_t i = c.position;
         if (i < index->len && index->list[i].object == object &&
             index->list[i].state != COPY_REMOVING) {
             return true;
@@ -138,9 +123,12 @@ static const struct json_key index_keys[] = {
 };
 static const struct json_type index_type = { JSON_OBJECT_TYPE(struct sleep_index, index_keys) };
 
-static enum shoal_err read_index(struct json_value root, struct sleep_index *out,
+static enum shoal_err read_index(struct backup_store *store, struct sleep_index *out,
                                  struct errbuf *why)
 {
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    TRY(store_json_get(store, SLEEP_INDEX, &doc, why));
+    const struct json_value root = json_root(doc);
     struct sleep_index stored = { .len = 0 };
     if (!json_has_string(root, "format", FORMAT)) {
         return SHOAL_ECORRUPT;
@@ -160,10 +148,8 @@ static enum shoal_err read_index(struct json_value root, struct sleep_index *out
 enum shoal_err sleep_index_load(struct backup_store *store, struct arena *arena,
                                 struct sleep_index *out, struct errbuf *why)
 {
-    SCOPED(json_free) struct json_doc *doc = NULL;
     *out = (struct sleep_index){ .arena = arena };
-    enum shoal_err rc = store_json_get(store, SLEEP_INDEX, &doc, why);
-    rc = rc != SHOAL_OK ? rc : read_index(json_root(doc), out, why);
+    const enum shoal_err rc = read_index(store, out, why);
     if (rc != SHOAL_ENOTFOUND && rc != SHOAL_EPARSE && rc != SHOAL_ECORRUPT) {
         return rc;
     }

@@ -18,7 +18,7 @@ struct sleep_index {
     struct sleep_copy *list;
     size_t len;
     size_t cap;
-    struct name_index objects; /* has room for each entry to be added a second time */
+    struct hash_map objects; /* may have outdated positions */
     uint64_t owner; /* the cluster that last saved it as the store's owner (backup_owner.h) */
     bool is_damaged;
 };

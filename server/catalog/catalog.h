@@ -191,7 +191,7 @@ struct catalog_map {
     uint64_t *discarded; /* objects that are to be removed from the store (catalog_sleep.h) */
     size_t fences_len;
     struct catalog_fence *fences; /* of dropped shards, oldest first (catalog_fence.h) */
-    size_t tenants_len;
+    size_t tenants_len, tenants_cap;
     struct catalog_tenant **tenants; /* sorted by name (catalog_tenants.h) */
     uint64_t tenants_sum;            /* of their records, as the catalog's file has it */
     size_t records_len;
@@ -365,7 +365,7 @@ SHOAL_MUST_CHECK enum shoal_err catalog_read(struct catalog *c, uint64_t deadlin
 /* Between the copies: */
 uint64_t catalog_member(const struct catalog *c); /* this one */
 uint64_t catalog_leader(struct catalog *c);       /* member; 0: none is known */
-uint64_t catalog_leads(struct catalog *c); /* raft's term; 0: another one leads, or none */
+uint64_t catalog_leads(struct catalog *c);        /* raft's term; 0: another one leads, or none */
 /* As rlog_receive and rlog_set_members. */
 void catalog_receive(struct catalog *c, struct slice message);
 SHOAL_MUST_CHECK enum shoal_err catalog_set_members(struct catalog *c, const uint64_t *members,

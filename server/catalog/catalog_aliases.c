@@ -1,5 +1,6 @@
 #include "server/catalog/catalog_aliases.h"
 
+#include "base/array.h"
 #include "base/json/json_read.h"
 #include "base/mem.h"
 #include "server/catalog/catalog_apply.h"
@@ -55,14 +56,11 @@ enum shoal_err catalog_aliases_set(struct catalog_map *m, struct slice alias,
     SCOPED(mem_free) char *target = mem_strndup(collection.data, collection.len);
     TRY_ALLOC(name);
     TRY_ALLOC(target);
-    struct catalog_alias *list = mem_realloc(m->aliases, (m->aliases_len + 1) * sizeof(*list));
-    TRY_ALLOC(list);
-    m->aliases = list;
+    TRY(ARRAY_RESERVE(NULL, m->aliases, m->aliases_len, NULL, 1));
     remove_named(m, alias);
     const size_t at = place(m, alias);
-    memmove(&list[at + 1], &list[at], (m->aliases_len - at) * sizeof(*list));
-    list[at] = (struct catalog_alias){ .name = TAKE(name), .collection = TAKE(target) };
-    m->aliases_len++;
+    memmove(&m->aliases[at + 1], &m->aliases[at], (m->aliases_len++ - at) * sizeof(*m->aliases));
+    m->aliases[at] = (struct catalog_alias){ .name = TAKE(name), .collection = TAKE(target) };
     return SHOAL_OK;
 }
 

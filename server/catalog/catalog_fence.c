@@ -1,13 +1,12 @@
 #include "server/catalog/catalog_fence.h"
 
+#include "base/array.h"
 #include "base/hash.h"
-#include "base/mem.h"
 #include "server/catalog/catalog_apply.h"
 #include "server/catalog/catalog_replicas.h"
 
 #include <string.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 /* The leader waits a tenth longer than a lease, for clocks that run at different rates. */
 #define EXPIRY_NS (CATALOG_LEASE_MS * UINT64_C(1100000))
 _Static_assert(EXPIRY_NS / NS_PER_S + 2 < FENCE_TIMER_SLOTS, "a slot is due before it is reused");
@@ -30,15 +29,6 @@ static size_t place_of(const struct catalog_fence *f, uint64_t node)
         at++;
     }
     return at;
-}
-
-static enum shoal_err append(struct catalog_map *m, const struct catalog_fence *f)
-{
-    struct catalog_fence *all = mem_realloc(m->fences, (m->fences_len + 1) * sizeof(*all));
-    TRY_ALLOC(all);
-    m->fences = all;
-    all[m->fences_len++] = *f;
-    return SHOAL_OK;
 }
 
 /* --- commands --------------------------------------------------------------------------------- */
@@ -107,7 +97,7 @@ enum shoal_err catalog_fences_add(struct catalog_map *m, const struct catalog_co
         for (; f.nodes_len < s->replicas_len; f.nodes_len++) {
             f.nodes[f.nodes_len] = s->replicas[f.nodes_len].node;
         }
-        TRY(has_shard(is, s->id) ? SHOAL_OK : append(m, &f));
+        TRY(has_shard(is, s->id) ? SHOAL_OK : ARRAY_PUSH(NULL, m->fences, m->fences_len, NULL, f));
     }
     return SHOAL_OK;
 }

@@ -1,5 +1,6 @@
 #include "server/catalog/catalog_keys.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "query/collection.h"
 #include "server/catalog/catalog_apply.h"
@@ -125,9 +126,8 @@ static enum shoal_err append(struct catalog_map *m, struct catalog_collection *c
                              size_t len, const uint64_t *nodes, size_t nodes_len,
                              struct errbuf *why)
 {
-    struct catalog_shard *shards = mem_realloc(c->shards, (c->shards_len + len) * sizeof(*shards));
-    TRY_ALLOC(shards);
-    c->shards = shards;
+    TRY(ARRAY_RESERVE(NULL, c->shards, c->shards_len, NULL, len));
+    struct catalog_shard *shards = c->shards;
     /* A key that is to lie on some nodes stays there. */
     const size_t wanted = nodes_len > 0 && nodes_len < shards[0].wanted ? nodes_len
                                                                         : shards[0].wanted;

@@ -4,6 +4,7 @@
  * collections: a copy is a list of pointers, and only what is changed is made anew. */
 #include "server/catalog/catalog_map.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_done.h"
@@ -205,10 +206,8 @@ enum shoal_err catalog_set_list(void *list_out, size_t *len_out, const void *fro
 enum shoal_err catalog_map_add_node(struct catalog_map *m, const struct catalog_node *node,
                                     struct slice name, struct slice identity, struct slice url)
 {
-    struct catalog_node *nodes = mem_realloc(m->nodes, (m->nodes_len + 1) * sizeof(*nodes));
-    TRY_ALLOC(nodes);
-    m->nodes = nodes;
-    struct catalog_node *n = &nodes[m->nodes_len];
+    TRY(ARRAY_RESERVE(NULL, m->nodes, m->nodes_len, NULL, 1));
+    struct catalog_node *n = &m->nodes[m->nodes_len];
     *n = *node;
     n->name = mem_strndup(name.data, name.len);
     n->identity = mem_strndup(identity.data, identity.len);
@@ -244,22 +243,9 @@ static enum shoal_err copy_shards(struct catalog_shard *to, const struct catalog
 /* Puts a collection, whose reference it takes over, where its name belongs. */
 static enum shoal_err put_in(struct catalog_map *m, struct catalog_collection *c)
 {
-    if (m->collections_len == m->collections_cap) {
-        const size_t cap = m->collections_cap == 0 ? 16 : m->collections_cap * 2;
-        struct catalog_collection **list = mem_realloc(m->collections, cap * sizeof(*list));
-        if (list == NULL) {
-            return SHOAL_ENOMEM;
-        }
-        m->collections = list;
-        m->collections_cap = cap;
-    }
     const size_t at = catalog_map_place(m, slice_from_str(c->name));
     assert(at == m->collections_len || strcmp(m->collections[at]->name, c->name) != 0);
-    memmove(&m->collections[at + 1], &m->collections[at],
-            (m->collections_len - at) * sizeof(*m->collections));
-    m->collections[at] = c;
-    m->collections_len++;
-    return SHOAL_OK;
+    return ARRAY_INSERT(NULL, m->collections, m->collections_len, &m->collections_cap, at, c);
 }
 
 static struct catalog_collection *take_out(struct catalog_map *m, size_t at)
@@ -399,11 +385,7 @@ enum shoal_err catalog_map_copy(const struct catalog_map *m, struct catalog_map 
     TRY(catalog_tenants_copy(copy, m));
     TRY(catalog_records_copy(copy, m));
     catalog_ledger_share(copy, m);
-    if (m->collections_len > 0) { /* with a place for one more */
-        copy->collections_cap = m->collections_len + 1;
-        copy->collections = mem_alloc(copy->collections_cap * sizeof(*copy->collections));
-        TRY_ALLOC(copy->collections);
-    }
+    TRY(ARRAY_RESERVE(NULL, copy->collections, 0, &copy->collections_cap, m->collections_len + 1));
     for (size_t i = 0; i < m->collections_len; i++) {
         catalog_collection_ref(m->collections[i]);
         copy->collections[copy->collections_len++] = m->collections[i];

@@ -1,5 +1,6 @@
 #include "server/catalog/catalog_records.h"
 
+#include "base/array.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "server/catalog/catalog_apply.h"
@@ -136,32 +137,14 @@ struct catalog_record *const *catalog_records_list(const struct catalog_map *m, 
     return *len == 0 ? NULL : &m->records[first];
 }
 
-static enum shoal_err reserve(struct catalog_map *m, size_t cap)
-{
-    struct catalog_record **list = (struct catalog_record **)mem_realloc(
-        (void *)m->records, cap * sizeof(struct catalog_record *));
-    if (list == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    m->records = list;
-    m->records_cap = cap;
-    return SHOAL_OK;
-}
-
 /* Adds a record whose name is free. */
 static enum shoal_err add(struct catalog_map *m, const struct stored_record *s)
 {
-    if (m->records_len == m->records_cap) {
-        TRY(reserve(m, (2 * m->records_len) + 1));
-    }
+    TRY(ARRAY_RESERVE(NULL, m->records, m->records_len, &m->records_cap, 1));
     struct catalog_record *r = record_new(s);
     TRY_ALLOC(r);
     const size_t at = place(m, s->kind, s->name);
-    memmove((void *)&m->records[at + 1], (void *)&m->records[at],
-            (m->records_len - at) * sizeof(struct catalog_record *));
-    m->records[at] = r;
-    m->records_len++;
-    return SHOAL_OK;
+    return ARRAY_INSERT(NULL, m->records, m->records_len, &m->records_cap, at, r);
 }
 
 static void drop(struct catalog_map *m, size_t at)
@@ -175,13 +158,12 @@ static void drop(struct catalog_map *m, size_t at)
 enum shoal_err catalog_records_copy(struct catalog_map *to, const struct catalog_map *from)
 {
     assert(to->records == NULL);
-    const enum shoal_err rc = from->records_len == 0 ? SHOAL_OK
-                                                     : reserve(to, from->records_len + 1);
-    for (size_t i = 0; rc == SHOAL_OK && i < from->records_len; i++) {
+    TRY(ARRAY_RESERVE(NULL, to->records, 0, &to->records_cap, from->records_len + 1));
+    for (size_t i = 0; i < from->records_len; i++) {
         atomic_fetch_add_explicit(&from->records[i]->refs, 1, memory_order_relaxed);
         to->records[to->records_len++] = from->records[i];
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 void catalog_records_release(struct catalog_map *m)

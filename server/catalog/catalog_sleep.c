@@ -1,6 +1,6 @@
 #include "server/catalog/catalog_sleep.h"
 
-#include "base/mem.h"
+#include "base/array.h"
 #include "server/catalog/catalog_apply.h"
 #include "server/catalog/catalog_keys.h"
 #include "server/catalog/catalog_map.h"
@@ -46,16 +46,7 @@ enum shoal_err catalog_command_adopt(struct buf *out, struct slice text,
 
 enum shoal_err catalog_sleep_discard(struct catalog_map *m, uint64_t object)
 {
-    if (object == 0) {
-        return SHOAL_OK;
-    }
-    uint64_t *grown = mem_realloc(m->discarded, (m->discarded_len + 1) * sizeof(*grown));
-    if (grown == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    m->discarded = grown;
-    m->discarded[m->discarded_len++] = object;
-    return SHOAL_OK;
+    return object == 0 ? SHOAL_OK : ARRAY_PUSH(NULL, m->discarded, m->discarded_len, NULL, object);
 }
 
 void catalog_sleep_undiscard(struct catalog_map *m, uint64_t object)

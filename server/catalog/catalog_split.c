@@ -1,5 +1,6 @@
 #include "server/catalog/catalog_split.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "query/collection.h"
 #include "server/catalog/catalog_apply.h"
@@ -254,9 +255,8 @@ enum shoal_err catalog_split_fill(struct catalog_map *m, struct catalog_command 
     drop_parts(c, c->shards[at].id);
     const struct catalog_slots slots = catalog_slots_of(c, at);
     const size_t len = c->shards[at].parts;
-    struct catalog_shard *shards = mem_realloc(c->shards, (c->shards_len + len) * sizeof(*shards));
-    TRY_ALLOC(shards);
-    c->shards = shards;
+    TRY(ARRAY_RESERVE(NULL, c->shards, c->shards_len, NULL, len));
+    struct catalog_shard *shards = c->shards;
     cmd->result = m->next_shard;
     if (!deal_parts(m, &shards[at], shards + c->shards_len)) {
         return catalog_zones_refuse(&c->zones, why);

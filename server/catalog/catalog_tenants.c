@@ -1,5 +1,6 @@
 #include "server/catalog/catalog_tenants.h"
 
+#include "base/array.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "server/catalog/catalog_apply.h"
@@ -55,42 +56,17 @@ static enum shoal_err put(struct catalog_map *m, struct catalog_tenant *t)
         m->tenants[at] = t;
         return SHOAL_OK;
     }
-    /* There is room up to the next power of two (room_for). */
-    if ((m->tenants_len & (m->tenants_len - 1)) == 0) {
-        const size_t cap = m->tenants_len == 0 ? 1 : 2 * m->tenants_len;
-        struct catalog_tenant **list = mem_realloc(m->tenants,
-                                                   cap * sizeof(struct catalog_tenant *));
-        if (list == NULL) {
-            tenant_record_unref(t);
-            return SHOAL_ENOMEM;
-        }
-        m->tenants = list;
+    if (ARRAY_INSERT(NULL, m->tenants, m->tenants_len, &m->tenants_cap, at, t) != SHOAL_OK) {
+        tenant_record_unref(t);
+        return SHOAL_ENOMEM;
     }
-    memmove(&m->tenants[at + 1], &m->tenants[at], (m->tenants_len - at) * sizeof(*m->tenants));
-    m->tenants[at] = t;
-    m->tenants_len++;
     return SHOAL_OK;
-}
-
-static size_t room_for(size_t len)
-{
-    size_t room = 1;
-    while (room < len) {
-        room *= 2;
-    }
-    return room;
 }
 
 enum shoal_err catalog_tenants_copy(struct catalog_map *to, const struct catalog_map *from)
 {
     assert(to->tenants == NULL);
-    if (from->tenants_len == 0) {
-        return SHOAL_OK;
-    }
-    to->tenants = mem_alloc(room_for(from->tenants_len) * sizeof(*to->tenants));
-    if (to->tenants == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY(ARRAY_RESERVE(NULL, to->tenants, 0, &to->tenants_cap, from->tenants_len + 1));
     for (size_t i = 0; i < from->tenants_len; i++) {
         tenant_record_ref(from->tenants[i]);
         to->tenants[i] = from->tenants[i];
@@ -106,7 +82,7 @@ void catalog_tenants_release(struct catalog_map *m)
     }
     mem_free(m->tenants);
     m->tenants = NULL;
-    m->tenants_len = 0;
+    m->tenants_len = m->tenants_cap = 0;
 }
 
 /* --- commands --------------------------------------------------------------------------------- */

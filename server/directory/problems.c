@@ -1,5 +1,6 @@
 #include "server/directory/problems.h"
 
+#include "base/array.h"
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
 #include "base/mem.h"
@@ -10,7 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 #define PROBLEMS_MAX 65536
 #define CAUSE_MAX 1024
 /* The list says for so long that it has dropped a report. */
@@ -157,15 +157,8 @@ static struct problem_list own(const struct directory *d)
 
 static bool insert(struct directory *d, size_t at, const struct problem *p)
 {
-    struct problem *items = d->problems_len == PROBLEMS_MAX
-                                ? NULL
-                                : mem_realloc(d->problems, (d->problems_len + 1) * sizeof(*p));
-    if (items != NULL) {
-        memmove(&items[at + 1], &items[at], (d->problems_len++ - at) * sizeof(*p));
-        items[at] = *p;
-        d->problems = items;
-    }
-    return items != NULL;
+    return d->problems_len < PROBLEMS_MAX &&
+           ARRAY_INSERT(NULL, d->problems, d->problems_len, NULL, at, *p) == SHOAL_OK;
 }
 
 static void erase(struct directory *d, size_t at)

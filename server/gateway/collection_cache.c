@@ -1,5 +1,6 @@
 #include "server/gateway/collection_cache.h"
 
+#include "base/array.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "query/channel_resort.h"
@@ -313,20 +314,10 @@ static enum shoal_err add_collection(struct collection_cache *cache, const struc
                                      const struct catalog_collection *c, size_t at,
                                      struct errbuf *why)
 {
-    if (cache->cached_len == cache->cached_cap) {
-        const size_t cap = cache->cached_cap == 0 ? 16 : cache->cached_cap * 2;
-        struct collection **grown = mem_realloc(cache->cached, cap * sizeof(*grown));
-        TRY_ALLOC(grown);
-        cache->cached = grown;
-        cache->cached_cap = cap;
-    }
+    TRY(ARRAY_RESERVE(NULL, cache->cached, cache->cached_len, &cache->cached_cap, 1));
     struct collection *made = NULL;
     TRY(make_collection(cache, m, c, &made, why));
-    memmove(&cache->cached[at + 1], &cache->cached[at],
-            (cache->cached_len - at) * sizeof(*cache->cached));
-    cache->cached[at] = made;
-    cache->cached_len++;
-    return SHOAL_OK;
+    return ARRAY_INSERT(NULL, cache->cached, cache->cached_len, &cache->cached_cap, at, made);
 }
 
 static enum shoal_err look_up(struct collection_cache *cache, struct catalog_map *m,

@@ -1,5 +1,6 @@
 #include "server/node/node_shards.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 
 #include <assert.h>
@@ -41,25 +42,13 @@ uint64_t node_shards__last(const struct node_shards *s)
 struct node_shard *node_shards__add(struct node_shards *s, struct node *n, uint64_t id)
 {
     assert(node_shards__find(s, id) == NULL);
-    if (s->len == s->cap) {
-        const size_t cap = s->cap == 0 ? 16 : s->cap * 2;
-        struct node_shard **list = mem_realloc(s->list, cap * sizeof(*list));
-        if (list == NULL) {
-            return NULL;
-        }
-        s->list = list;
-        s->cap = cap;
-    }
     struct node_shard *h = mem_calloc(1, sizeof(*h));
-    if (h == NULL) {
+    if (h == NULL || ARRAY_INSERT(NULL, s->list, s->len, &s->cap, place(s, id), h) != SHOAL_OK) {
+        mem_free(h);
         return NULL;
     }
     h->node = n;
     h->id = id;
-    const size_t at = place(s, id);
-    memmove(&s->list[at + 1], &s->list[at], (s->len - at) * sizeof(struct node_shard *));
-    s->list[at] = h;
-    s->len++;
     return h;
 }
 

@@ -2,6 +2,7 @@
  * names, lengths and places; then the manifest, the last of them, is read; and then the manifest
  * must list, in its own order and with names that follow from that order, exactly what the headers
  * say. So nothing is ever looked up by a name from the file. */
+#include "base/array.h"
 #include "base/hash.h"
 #include "base/json/json_members.h"
 #include "base/mem.h"
@@ -24,7 +25,7 @@
 
 #define READ_BYTES (1u << 20)
 /* Members of all shards together. */
-#define MEMBERS_MAX 1000000u
+#define MEMBERS_MAX (1u << 20)
 
 struct archive_entry {
     char name[TAR_NAME_MAX];
@@ -95,18 +96,10 @@ static bool is_zero(const uint8_t *b, size_t len)
 static enum shoal_err add_entry(struct archive *a, const struct archive_entry *e,
                                 struct errbuf *why)
 {
-    if (a->entries_len == a->entries_cap) {
-        const size_t cap = a->entries_cap == 0 ? 64 : a->entries_cap * 2;
-        struct archive_entry *grown = cap > 2 * MEMBERS_MAX
-                                          ? NULL
-                                          : mem_realloc(a->entries, cap * sizeof(*grown));
-        if (grown == NULL) {
-            return err_set(why, SHOAL_ENOMEM, "out of memory for a snapshot's members");
-        }
-        a->entries = grown;
-        a->entries_cap = cap;
+    if (a->entries_len == MEMBERS_MAX ||
+        ARRAY_PUSH(NULL, a->entries, a->entries_len, &a->entries_cap, *e) != SHOAL_OK) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for a snapshot's members");
     }
-    a->entries[a->entries_len++] = *e;
     return SHOAL_OK;
 }
 

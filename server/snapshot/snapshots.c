@@ -1,5 +1,6 @@
 #include "server/snapshot/snapshots.h"
 
+#include "base/array.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -370,18 +371,9 @@ static bool list_one(void *arg, const char *name)
         lstat(path, &st) != 0 || !S_ISREG(st.st_mode)) {
         return true;
     }
-    if (l->len == l->cap) {
-        const size_t cap = l->cap == 0 ? 16 : 2 * l->cap;
-        struct snapshot_file *grown = arena_array(l->arena, cap, sizeof(*grown));
-        if (grown == NULL) {
-            l->no_memory = true;
-            return false;
-        }
-        if (l->len > 0) {
-            memcpy(grown, l->files, l->len * sizeof(*grown));
-        }
-        l->files = grown;
-        l->cap = cap;
+    if (ARRAY_RESERVE(l->arena, l->files, l->len, &l->cap, 1) != SHOAL_OK) {
+        l->no_memory = true;
+        return false;
     }
     struct snapshot_file *f = &l->files[l->len++];
     *f = (struct snapshot_file){ .bytes = (uint64_t)st.st_size,

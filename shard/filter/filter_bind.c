@@ -1,5 +1,6 @@
 #include "shard/filter/filter_bind.h"
 
+#include "base/array.h"
 #include "base/work.h"
 #include "shard/filter/filter_tree.h"
 
@@ -48,21 +49,9 @@ static enum shoal_err no_memory(const struct binding *b)
 
 static enum shoal_err add(struct binding *b, const void *test, const void *bound)
 {
-    if (b->len == b->cap) {
-        const size_t cap = b->cap == 0 ? FEW_TESTS : 2 * b->cap;
-        struct filter_binding *grown = arena_array(b->arena, cap, sizeof(*grown));
-        if (grown == NULL) {
-            return no_memory(b);
-        }
-        if (b->len > 0) {
-            memcpy(grown, b->tests, b->len * sizeof(*grown));
-        }
-        b->tests = grown;
-        b->cap = cap;
-    }
-    assert(b->len < b->cap);
-    b->tests[b->len++] = (struct filter_binding){ .test = test, .bound = bound };
-    return SHOAL_OK;
+    const struct filter_binding binding = { .test = test, .bound = bound };
+    const enum shoal_err rc = ARRAY_PUSH(b->arena, b->tests, b->len, &b->cap, binding);
+    return rc == SHOAL_OK ? rc : no_memory(b);
 }
 
 static enum shoal_err bind_field(struct binding *b, const struct filter_condition *c)

@@ -12,6 +12,7 @@
  * group that still needs it finds that its state ends before its log begins. */
 #include "shard/log/log_rescue.h"
 
+#include "base/array.h"
 #include "base/bytes.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -53,26 +54,6 @@ struct rescue {
 
 /* --- the first reading ------------------------------------------------------------------------ */
 
-static enum shoal_err make_room(void **items, size_t len, size_t *cap, size_t item_bytes,
-                                struct errbuf *why)
-{
-    size_t more = 0;
-    size_t bytes = 0;
-    if (len < *cap) {
-        return SHOAL_OK;
-    }
-    void *grown = NULL;
-    if (size_mul(*cap == 0 ? 64 : *cap, 2, &more) && size_mul(more, item_bytes, &bytes)) {
-        grown = mem_realloc(*items, bytes);
-    }
-    if (grown == NULL) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for the rescue of a log");
-    }
-    *items = grown;
-    *cap = more;
-    return SHOAL_OK;
-}
-
 static bool is_later(const struct log_group *a, const struct log_group *than)
 {
     const uint64_t x[] = { a->hard_state.term, a->hard_state.commit, a->cut_index, a->last_index };
@@ -108,11 +89,8 @@ static enum shoal_err find_group(struct rescue *r, uint64_t id, struct slice val
             return SHOAL_OK;
         }
     }
-    void *groups = r->groups;
-    enum shoal_err rc = make_room(&groups, r->groups_len, &r->groups_cap, sizeof(*r->groups), why);
-    r->groups = groups;
-    if (rc != SHOAL_OK) {
-        return rc;
+    if (ARRAY_RESERVE(NULL, r->groups, r->groups_len, &r->groups_cap, 1) != SHOAL_OK) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for the rescue of a log");
     }
     struct found_group *new = mem_calloc(1, sizeof(*new));
     if (new == NULL) {
@@ -144,12 +122,8 @@ static enum shoal_err find_one(void *arg, struct slice key, struct slice value, 
     if (!entry_from(key, value, &group, &e)) {
         return SHOAL_OK;
     }
-    void *entries = r->entries;
-    const enum shoal_err rc = make_room(&entries, r->entries_len, &r->entries_cap,
-                                        sizeof(*r->entries), why);
-    r->entries = entries;
-    if (rc != SHOAL_OK) {
-        return rc;
+    if (ARRAY_RESERVE(NULL, r->entries, r->entries_len, &r->entries_cap, 1) != SHOAL_OK) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for the rescue of a log");
     }
     r->entries[r->entries_len++] = (struct found_entry){
         .group = group, .index = e.index, .term = e.term, .bytes = log__entry_bytes(e.data.len)

@@ -1,5 +1,6 @@
 #include "shard/log/log_tables.h"
 
+#include "base/array.h"
 #include "base/bytes.h"
 #include "base/mem.h"
 
@@ -115,27 +116,6 @@ enum shoal_err log__term(struct store_txn *txn, const struct log_tables *t, uint
     return rc;
 }
 
-/* Appends one run to an array that doubles. */
-static enum shoal_err run_push(struct log_term_run **runs, size_t *len, size_t *cap,
-                               const struct log_term_run *run)
-{
-    if (*len == *cap) {
-        size_t more = 0;
-        size_t bytes = 0;
-        if (!size_mul(*cap == 0 ? 8 : *cap, 2, &more) || !size_mul(more, sizeof(**runs), &bytes)) {
-            return SHOAL_ENOMEM;
-        }
-        struct log_term_run *grown = mem_realloc(*runs, bytes);
-        if (grown == NULL) {
-            return SHOAL_ENOMEM;
-        }
-        *runs = grown;
-        *cap = more;
-    }
-    (*runs)[(*len)++] = *run;
-    return SHOAL_OK;
-}
-
 enum shoal_err log__runs(struct store_txn *txn, const struct log_tables *t, uint64_t group,
                          const struct log_group *g, struct log_term_run **runs, size_t *len,
                          struct errbuf *why)
@@ -158,7 +138,7 @@ enum shoal_err log__runs(struct store_txn *txn, const struct log_tables *t, uint
         struct slice key;
         struct slice value;
         uint64_t index = 0;
-        rc = run_push(runs, len, &cap, &run);
+        rc = ARRAY_PUSH(NULL, *runs, *len, &cap, run);
         if (rc != SHOAL_OK) {
             break;
         }

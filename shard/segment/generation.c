@@ -1,5 +1,6 @@
 #include "shard/segment/generation.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "shard/field/schema_change.h"
 
@@ -281,16 +282,10 @@ static enum shoal_err grow_chunks(struct generation *g, size_t len)
     if (len == g->chunks_len) {
         return SHOAL_OK;
     }
-    size_t size;
-    if (!size_mul(len, sizeof(*g->chunks), &size)) {
+    if (ARRAY_RESERVE(NULL, g->chunks, g->chunks_len, NULL, len - g->chunks_len) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
-    struct chunk_view *chunks = mem_realloc(g->chunks, size);
-    if (chunks == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    memset(chunks + g->chunks_len, 0, (len - g->chunks_len) * sizeof(*chunks));
-    g->chunks = chunks;
+    memset(g->chunks + g->chunks_len, 0, (len - g->chunks_len) * sizeof(*g->chunks));
     g->chunks_len = len;
     return SHOAL_OK;
 }
@@ -509,16 +504,9 @@ enum shoal_err generation_add_segment(struct generation *g, struct segment_view 
     assert(g->segments_len == 0 ||
            segment_info(g->segments[g->segments_len - 1].segment)->row_end <=
                segment_info(view.segment)->row_begin);
-    size_t size;
-    if (!size_mul(g->segments_len + 1, sizeof(*g->segments), &size)) {
+    if (ARRAY_PUSH(NULL, g->segments, g->segments_len, NULL, view) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
-    struct segment_view *segments = mem_realloc(g->segments, size);
-    if (segments == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    segments[g->segments_len++] = view;
-    g->segments = segments;
     g->points += view.live;
     return SHOAL_OK;
 }

@@ -1,5 +1,7 @@
 #include "shard/segment/rows.h"
 
+#include "base/array.h"
+
 #include <assert.h>
 #include <string.h>
 
@@ -479,21 +481,6 @@ void rows_each_between(const struct rows *s, uint64_t begin, uint64_t end, rows_
 
 /* --- unions of many ------------------------------------------------------------------------- */
 
-static bool union_grow(struct rows_union *u)
-{
-    const size_t cap = u->cap == 0 ? 8 : u->cap * 2;
-    struct rows_union_block *blocks = arena_array(u->arena, cap, sizeof(*blocks));
-    if (blocks == NULL) {
-        return false;
-    }
-    if (u->len > 0) {
-        memcpy(blocks, u->blocks, u->len * sizeof(*blocks));
-    }
-    u->blocks = blocks;
-    u->cap = cap;
-    return true;
-}
-
 uint64_t *rows_union_words(struct rows_union *u, uint64_t number)
 {
     if (u->last < u->len && u->blocks[u->last].number == number) {
@@ -514,12 +501,11 @@ uint64_t *rows_union_words(struct rows_union *u, uint64_t number)
         return u->blocks[begin].words;
     }
     uint64_t *words = arena_array(u->arena, ROWS_WORDS, sizeof(*words));
-    if (words == NULL || (u->len == u->cap && !union_grow(u))) {
+    const struct rows_union_block block = { .number = number, .words = words };
+    if (words == NULL ||
+        ARRAY_INSERT(u->arena, u->blocks, u->len, &u->cap, begin, block) != SHOAL_OK) {
         return NULL;
     }
-    memmove(u->blocks + begin + 1, u->blocks + begin, (u->len - begin) * sizeof(*u->blocks));
-    u->blocks[begin] = (struct rows_union_block){ .number = number, .words = words };
-    u->len++;
     return words;
 }
 

@@ -1,5 +1,6 @@
 #include "shard/segment/word_parts.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 
 bool word_parts_copy(const struct word_parts *p, struct word_parts *out)
@@ -66,18 +67,14 @@ static void recount(struct word_part *part)
 
 bool word_parts_add(struct word_parts *p, struct word_part part)
 {
-    struct word_part *items = mem_realloc(p->items, (p->len + 1) * sizeof(*items));
-    if (items == NULL) {
+    const size_t at = word_parts_find(p, part.field, part.block + 1);
+    if (ARRAY_INSERT(NULL, p->items, p->len, NULL, at, part) != SHOAL_OK) {
         return false;
     }
-    p->items = items;
-    const size_t at = word_parts_find(p, part.field, part.block + 1);
-    memmove(items + at + 1, items + at, (p->len++ - at) * sizeof(*items));
-    part.serial = ++p->serial;
+    p->items[at].serial = ++p->serial;
     (void)word_segment_ref(part.segment);
     (void)bits_ref(part.rows);
-    recount(&part);
-    items[at] = part;
+    recount(&p->items[at]);
     return true;
 }
 

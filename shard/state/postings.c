@@ -1,6 +1,7 @@
 /* Reading postings. */
 #include "shard/state/postings.h"
 
+#include "base/array.h"
 #include "base/hash.h"
 #include "base/work.h"
 #include "shard/state/postings_key.h"
@@ -205,25 +206,6 @@ static enum shoal_err no_memory(struct errbuf *why)
     return err_set(why, SHOAL_ENOMEM, "out of memory for the rows of a filter");
 }
 
-static enum shoal_err push(struct arena *arena, const struct rows_block *b,
-                           struct rows_block **blocks, size_t *len, size_t *cap)
-{
-    if (*len == *cap) {
-        const size_t more = *cap == 0 ? 4 : *cap * 2;
-        struct rows_block *grown = arena_array(arena, more, sizeof(*grown));
-        if (grown == NULL) {
-            return SHOAL_ENOMEM;
-        }
-        if (*len > 0) {
-            memcpy(grown, *blocks, *len * sizeof(*grown));
-        }
-        *blocks = grown;
-        *cap = more;
-    }
-    (*blocks)[(*len)++] = *b;
-    return SHOAL_OK;
-}
-
 static enum shoal_err read_value(struct postings *p, const struct posting_key *head,
                                  struct rows *out, struct errbuf *why)
 {
@@ -246,7 +228,7 @@ static enum shoal_err read_value(struct postings *p, const struct posting_key *h
         if (rc != SHOAL_OK) {
             return rc;
         }
-        if (push(p->arena, &b, &blocks, &len, &cap) != SHOAL_OK) {
+        if (ARRAY_PUSH(p->arena, blocks, len, &cap, b) != SHOAL_OK) {
             return no_memory(why);
         }
     }

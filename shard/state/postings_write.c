@@ -3,6 +3,7 @@
  * Gathered changes are sorted as the keys of the store are, then by row, so that all of one key are
  * next to each other: each entry is read once, changed in memory and written once, in the order of
  * the tree. An entry that comes out as it was is not written. */
+#include "base/array.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "shard/state/postings_key.h"
@@ -53,28 +54,10 @@ void posting_changes_reset(struct posting_changes *c)
     c->len = 0;
 }
 
-static bool changes_room(struct posting_changes *c)
-{
-    if (c->len < c->cap) {
-        return true;
-    }
-    size_t size;
-    const size_t cap = c->cap == 0 ? 64 : c->cap * 2;
-    struct posting_change *grown = size_mul(cap, sizeof(*grown), &size)
-                                       ? mem_realloc(c->items, size)
-                                       : NULL;
-    if (grown == NULL) {
-        return false;
-    }
-    c->items = grown;
-    c->cap = cap;
-    return true;
-}
-
 enum shoal_err posting_changes_add(struct posting_changes *c, const struct posting_change *change)
 {
     assert(change->value.len <= POSTING_VALUE_MAX && change->value.len % 2 == 0);
-    if (!changes_room(c)) {
+    if (ARRAY_RESERVE(NULL, c->items, c->len, &c->cap, 1) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     struct posting_change *item = &c->items[c->len];
@@ -396,22 +379,6 @@ static enum shoal_err find_run(struct flush *f, const struct posting_key *target
     return SHOAL_OK;
 }
 
-static enum shoal_err pairs_room(struct flush *f, size_t len, struct errbuf *why)
-{
-    if (len <= f->pairs_cap) {
-        return SHOAL_OK;
-    }
-    size_t size;
-    struct code_pair *grown = size_mul(len, sizeof(*grown), &size) ? mem_realloc(f->pairs, size)
-                                                                   : NULL;
-    if (grown == NULL) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for postings");
-    }
-    f->pairs = grown;
-    f->pairs_cap = len;
-    return SHOAL_OK;
-}
-
 /* Merges changes into the run; `taken` of them lie before the next run. */
 static size_t merge_run(struct flush *f, const struct found_run *run,
                         const struct posting_change *c, size_t len, size_t *taken, bool *changed)
@@ -509,9 +476,9 @@ static enum shoal_err put_runs(struct flush *f, const struct posting_change *c,
 static enum shoal_err change_runs(struct flush *f, const struct posting_change *c, size_t len,
                                   struct errbuf *why)
 {
-    enum shoal_err rc = pairs_room(f, POSTING_RUN_MAX + len, why);
+    enum shoal_err rc = ARRAY_RESERVE(NULL, f->pairs, 0, &f->pairs_cap, POSTING_RUN_MAX + len);
     if (rc != SHOAL_OK) {
-        return rc;
+        return err_set(why, rc, "out of memory for postings");
     }
     if (f->cursor == NULL) {
         rc = store_cursor_open(f->txn, f->state->tables[STATE_POSTINGS], &f->cursor, why);

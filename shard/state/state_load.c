@@ -6,6 +6,7 @@
  * so pages are packed full. */
 #include "shard/state/state_dump.h"
 
+#include "base/array.h"
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "shard/state/state_attachments.h"
@@ -53,16 +54,8 @@ static enum shoal_err window_grow(struct dump_loading *l, size_t len, struct err
         l->end = have(l);
         l->begin = 0;
     }
-    if (len <= l->cap) {
-        return SHOAL_OK;
-    }
-    char *grown = mem_realloc(l->window, len);
-    if (grown == NULL) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for a state dump");
-    }
-    l->window = grown;
-    l->cap = len;
-    return SHOAL_OK;
+    const enum shoal_err rc = ARRAY_RESERVE(NULL, l->window, 0, &l->cap, len);
+    return rc == SHOAL_OK ? rc : err_set(why, rc, "out of memory for a state dump");
 }
 
 /* Brings in at least `len` bytes, and as many more as the window has room for. */

@@ -1,7 +1,8 @@
 #include "shard/state/tenants_read.h"
 
+#include "base/array.h"
 #include "base/buf.h"
-#include "base/hash.h"
+#include "base/hash_map.h"
 #include "base/mem.h"
 #include "shard/state/field_keys.h"
 
@@ -40,69 +41,34 @@ struct tenants_reading {
     struct state *state;
     const struct field *field;
     struct tenants *out;
-    size_t values_cap;
-    uint32_t *last;  /* by tenant: 1 + the row that named it last */
-    uint32_t *slots; /* a hash table of 1 + tenant, half full at most; 0: none */
-    size_t slots_len;
+    size_t values_cap, last_cap;
+    uint32_t *last;           /* by tenant: 1 + the row that named it last */
+    struct hash_map tenants;  /* by value */
     struct tenant_row *pairs; /* ascending by row */
     size_t len, cap;
     uint32_t row;
 };
 
-static uint32_t *slot_of(const struct tenants_reading *r, struct slice value)
-{
-    assert(r->slots_len > r->out->len && (r->slots_len & (r->slots_len - 1)) == 0);
-    size_t at = (size_t)hash64(value.data, value.len) & (r->slots_len - 1);
-    while (r->slots[at] != 0 && !slice_equal(r->out->values[r->slots[at] - 1], value)) {
-        at = (at + 1) & (r->slots_len - 1);
-    }
-    return &r->slots[at];
-}
-
-/* Room for one value more. */
-static bool grow_values(struct tenants_reading *r)
-{
-    struct tenants *t = r->out;
-    if (t->len < r->values_cap) {
-        return true;
-    }
-    const size_t cap = r->values_cap == 0 ? 256 : r->values_cap * 2;
-    struct slice *values = mem_realloc(t->values, cap * sizeof(*values));
-    t->values = values == NULL ? t->values : values;
-    uint32_t *last = mem_realloc(r->last, cap * sizeof(*last));
-    r->last = last == NULL ? r->last : last;
-    uint32_t *slots = mem_calloc(2 * cap, sizeof(*slots));
-    if (values == NULL || last == NULL || slots == NULL) {
-        mem_free(slots);
-        return false;
-    }
-    mem_free(r->slots);
-    r->slots = slots;
-    r->slots_len = 2 * cap;
-    r->values_cap = cap;
-    for (uint32_t i = 0; i < t->len; i++) {
-        *slot_of(r, values[i]) = 1 + i;
-    }
-    return true;
-}
-
 static bool number_of(struct tenants_reading *r, struct slice value, uint32_t *out)
 {
     struct tenants *t = r->out;
-    if (!grow_values(r)) {
+    const uint64_t hash = hash_slice(value);
+    for (struct hash_cursor c = hash_map_find(&r->tenants, hash); hash_map_next(&c);) {
+        if (slice_equal(t->values[c.position], value)) {
+            *out = (uint32_t)c.position;
+            return true;
+        }
+    }
+    const char *copy = arena_strndup(&t->arena, value.data, value.len);
+    if (copy == NULL || hash_map_reserve(&r->tenants, 1) != SHOAL_OK ||
+        ARRAY_RESERVE(NULL, t->values, t->len, &r->values_cap, 1) != SHOAL_OK ||
+        ARRAY_RESERVE(NULL, r->last, t->len, &r->last_cap, 1) != SHOAL_OK) {
         return false;
     }
-    uint32_t *slot = slot_of(r, value);
-    if (*slot == 0) {
-        const char *copy = arena_strndup(&t->arena, value.data, value.len);
-        if (copy == NULL) {
-            return false;
-        }
-        r->last[t->len] = 0;
-        t->values[t->len++] = slice_make(copy, value.len);
-        *slot = t->len;
-    }
-    *out = *slot - 1;
+    hash_map_add(&r->tenants, hash, t->len);
+    r->last[t->len] = 0;
+    t->values[t->len] = slice_make(copy, value.len);
+    *out = t->len++;
     return true;
 }
 
@@ -121,17 +87,7 @@ static enum shoal_err take_key(void *arg, enum posting_kind kind, struct slice v
         return SHOAL_OK;
     }
     r->last[pair.tenant] = 1 + r->row;
-    if (r->len == r->cap) {
-        const size_t cap = r->cap == 0 ? 1024 : r->cap * 2;
-        struct tenant_row *pairs = mem_realloc(r->pairs, cap * sizeof(*pairs));
-        if (pairs == NULL) {
-            return SHOAL_ENOMEM;
-        }
-        r->pairs = pairs;
-        r->cap = cap;
-    }
-    r->pairs[r->len++] = pair;
-    return SHOAL_OK;
+    return ARRAY_PUSH(NULL, r->pairs, r->len, &r->cap, pair);
 }
 
 /* `each` of every key that a payload has at the field. */
@@ -239,7 +195,7 @@ enum shoal_err tenants_read(struct state *state, const struct segment_row *rows,
 done:
     mem_free(r.pairs);
     mem_free(r.last);
-    mem_free(r.slots);
+    hash_map_release(&r.tenants);
     return rc;
 }
 

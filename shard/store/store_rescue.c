@@ -1,5 +1,6 @@
 #include "shard/store/store_rescue.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 #include "shard/store/store_disk.h"
 #include "shard/store/store_page.h"
@@ -119,13 +120,8 @@ static enum shoal_err read_long(struct store_rescue *r, const uint8_t *node, boo
         page_flags(head) != PAGE_LONG || PAGE_HEAD + len > page_run(head) * r->page_bytes) {
         return SHOAL_OK;
     }
-    if (len > r->value_cap) {
-        uint8_t *grown = mem_realloc(r->value, len);
-        if (grown == NULL) {
-            return err_set(why, SHOAL_ENOMEM, "out of memory for a value of %zu bytes", len);
-        }
-        r->value = grown;
-        r->value_cap = len;
+    if (ARRAY_RESERVE(NULL, r->value, 0, &r->value_cap, len) != SHOAL_OK) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for a value of %zu bytes", len);
     }
     *found = read_at(r, r->value, len, number * r->page_bytes + PAGE_HEAD);
     return SHOAL_OK;

@@ -1,5 +1,6 @@
 #include "slm/chat/control_tokens.h"
 
+#include "base/array.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/utf8.h"
@@ -160,17 +161,7 @@ struct token_writer {
 
 static enum shoal_err append(struct chat_tokens *to, const llama_token *tokens, size_t len)
 {
-    if (len == 0) {
-        return SHOAL_OK;
-    }
-    llama_token *grown = mem_realloc(to->tokens, (to->len + len) * sizeof(*grown));
-    if (grown == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    memcpy(grown + to->len, tokens, len * sizeof(*grown));
-    to->tokens = grown;
-    to->len += len;
-    return SHOAL_OK;
+    return ARRAY_SPLICE(NULL, to->tokens, to->len, NULL, to->len, tokens, len);
 }
 
 /* SentencePiece puts a blank before each text. So a text that continues another is given after a

@@ -1,5 +1,6 @@
 #include "slm/hub/safetensors.h"
 
+#include "base/array.h"
 #include "base/disk.h"
 #include "base/json/json.h"
 #include "base/mem.h"
@@ -117,11 +118,7 @@ static enum shoal_err read_tensors(struct safetensors *s, const struct mapped *f
     if (more > SAFETENSORS_MAX - s->len) {
         return err_set(why, SHOAL_ETOOBIG, "over %d tensors", SAFETENSORS_MAX);
     }
-    struct safetensor *grown = mem_realloc(s->list, (s->len + more + 1) * sizeof(*grown));
-    if (grown == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    s->list = grown;
+    TRY(ARRAY_RESERVE(NULL, s->list, s->len, NULL, more));
     for (struct json_iter it = json_iter(json_root(file->head)); json_next(&it, &name, &entry);) {
         struct safetensor *t = &s->list[s->len];
         *t = (struct safetensor){ .name = name };

@@ -1,5 +1,6 @@
 #include "slm/split/part_backend.h"
 
+#include "base/array.h"
 #include "base/mem.h"
 
 #include <ggml-backend-impl.h>
@@ -119,11 +120,9 @@ static bool repack_once(struct part_backend *b, struct ggml_tensor *weights)
             return true;
         }
     }
-    void **grown = mem_realloc(b->repacked, (b->repacked_len + 1) * sizeof(*grown));
-    if (grown == NULL) {
+    if (ARRAY_RESERVE(NULL, b->repacked, b->repacked_len, NULL, 1) != SHOAL_OK) {
         return false;
     }
-    b->repacked = grown;
     const size_t bytes = ggml_nbytes(weights);
     void *plain = mem_alloc(bytes);
     if (plain == NULL) {

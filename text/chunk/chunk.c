@@ -4,7 +4,7 @@
  * moves no border elsewhere. */
 #include "text/chunk/chunk.h"
 
-#include "base/hash.h"
+#include "base/hash_map.h"
 #include "base/mem.h"
 #include "text/chunk/unit.h"
 #include "text/fragment.h"
@@ -304,53 +304,42 @@ static bool same_id(const struct text_chunk *a, const struct text_chunk *b)
 }
 
 struct id_table {
-    uint32_t *slots; /* indexes + 1, by id */
-    uint32_t *last;  /* by the index of a chunk: the last one that repeats it */
-    size_t mask;
+    struct hash_map places; /* by id */
+    uint32_t *last;         /* by the index of a chunk: the last one that repeats it */
 };
 
 /* The n-th chunk that says the same under the same heading takes n into its id, so that no two ids
  * of a document are equal. */
 static void give_id(struct text_chunk *chunks, size_t i, struct slice key, struct id_table *table)
 {
-    assert(i <= table->mask / 2); /* so many slots stay empty that a search ends */
     struct text_chunk *chunk = &chunks[i];
     chunk->id[0] = hash_chunk(chunk, key, ID_SEED_HIGH);
     chunk->id[1] = hash_chunk(chunk, key, ID_SEED_LOW);
     size_t first = i;
-    size_t at = chunk->id[1] & table->mask;
-    while (table->slots[at] != 0) {
-        size_t other = table->slots[at] - 1;
+    for (struct hash_cursor c = hash_map_find(&table->places, chunk->id[1]); hash_map_next(&c);) {
+        const size_t other = c.position;
         if (same_id(&chunks[other], chunk)) {
             first = first == i ? other : first;
             const struct text_chunk *last = &chunks[table->last[other]];
             chunk->id[0] = hash64_seeded(last->id, sizeof(last->id), ID_SEED_HIGH);
             const uint64_t half[2] = { chunk->id[0], last->id[1] };
             chunk->id[1] = hash64_seeded(half, sizeof(half), ID_SEED_LOW);
-            at = chunk->id[1] & table->mask;
-        } else {
-            at = (at + 1) & table->mask;
+            c = hash_map_find(&table->places, chunk->id[1]);
         }
     }
-    table->slots[at] = (uint32_t)i + 1;
+    hash_map_add(&table->places, chunk->id[1], i);
     table->last[i] = (uint32_t)i;
     table->last[first] = (uint32_t)i;
 }
 
 enum shoal_err chunk_set_ids(struct text_chunk *chunks, size_t len, struct slice key)
 {
-    size_t slots = 16;
-    while (slots < len * 2) {
-        slots *= 2;
-    }
-    struct id_table table = { .slots = mem_calloc(slots, sizeof(uint32_t)),
-                              .last = mem_calloc(len + 1, sizeof(uint32_t)),
-                              .mask = slots - 1 };
-    enum shoal_err rc = table.slots == NULL || table.last == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    struct id_table table = { .last = mem_calloc(len + 1, sizeof(uint32_t)) };
+    enum shoal_err rc = table.last == NULL ? SHOAL_ENOMEM : hash_map_reserve(&table.places, len);
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
         give_id(chunks, i, key, &table);
     }
-    mem_free(table.slots);
+    hash_map_release(&table.places);
     mem_free(table.last);
     return rc;
 }

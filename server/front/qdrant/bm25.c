@@ -1,5 +1,6 @@
 #include "server/front/qdrant/bm25.h"
 
+#include "base/array.h"
 #include "base/bytes.h"
 #include "base/json/json_read.h"
 #include "base/scope.h"
@@ -131,21 +132,8 @@ struct token_indices {
 static bool add_token(void *arg, struct slice token)
 {
     struct token_indices *t = arg;
-    if (t->len == t->cap) {
-        const size_t cap = t->cap == 0 ? 64 : t->cap * 2;
-        uint32_t *grown = arena_array(t->arena, cap, sizeof(*grown));
-        t->failed = grown == NULL;
-        if (t->failed) {
-            return false;
-        }
-        if (t->len > 0) {
-            memcpy(grown, t->indices, t->len * sizeof(*grown));
-        }
-        t->indices = grown;
-        t->cap = cap;
-    }
-    t->indices[t->len++] = index_of(token);
-    return true;
+    t->failed = ARRAY_PUSH(t->arena, t->indices, t->len, &t->cap, index_of(token)) != SHOAL_OK;
+    return !t->failed;
 }
 
 static int compare(const void *a, const void *b)
@@ -179,13 +167,11 @@ enum shoal_err bm25_vector(const struct bm25 *m, struct slice text, bool query, 
                            const float **words, uint32_t *len, struct errbuf *why)
 {
     struct token_indices t = { .arena = arena };
-    enum shoal_err rc = text_tokens(&m->rules, text, query, add_token, &t);
-    if (rc != SHOAL_OK || t.failed) {
+    TRY(ARRAY_RESERVE(arena, t.indices, 0, &t.cap, 64));
+    if (text_tokens(&m->rules, text, query, add_token, &t) != SHOAL_OK || t.failed) {
         return SHOAL_ENOMEM;
     }
-    if (t.len > 0) {
-        qsort(t.indices, t.len, sizeof(*t.indices), compare);
-    }
+    qsort(t.indices, t.len, sizeof(*t.indices), compare);
     const size_t n = count_different(&t);
     if (n > SPARSE_LEN_MAX) {
         return err_set(why, SHOAL_ETOOBIG, "a text of %zu different words; up to %u are possible",

@@ -5,6 +5,7 @@
  * points are written side by side: their order makes no difference to what is stored. It would make
  * one where an operation fails, since nothing behind it may be written. What fails by itself is a
  * change of a point that is not there, so the points are looked for first. */
+#include "base/hash_map.h"
 #include "base/pool_each.h"
 #include "base/scope.h"
 #include "server/front/http/routes.h"
@@ -20,11 +21,6 @@
 /* Their points are looked for by one request. */
 #define APART_MAX (OP_POINTS_MAX / FEW_POINTS)
 
-struct named {
-    const struct point_id *id; /* NULL: free */
-    size_t by;                 /* operation */
-};
-
 /* What came of an operation. */
 struct done {
     struct query_written written;
@@ -35,8 +31,9 @@ struct done {
 struct update_batch {
     struct rest_call *call;
     const struct rest_updates *updates;
-    struct named *named; /* points of the operations that are written side by side */
-    size_t named_len;    /* a power of two */
+    /* The points of the operations that are written side by side. A position is the operation's
+     * distance from `first` times FEW_POINTS, plus the point's index. */
+    struct hash_map named;
     struct arena scratch[WRITERS_MAX];
     size_t first; /* of those that are being written */
     struct done *done;
@@ -54,13 +51,8 @@ static enum shoal_err begin(struct update_batch *b)
     for (size_t i = 0; i < u->len; i++) {
         points += names_few(&u->ops[i]) ? u->ops[i].points_len : 0;
     }
-    b->named_len = 2;
-    while (b->named_len < 2 * points) {
-        b->named_len *= 2;
-    }
-    b->named = arena_array(b->call->base.arena, b->named_len, sizeof(*b->named));
     b->done = arena_array(b->call->base.arena, u->len, sizeof(*b->done));
-    return b->named == NULL || b->done == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    return b->done == NULL ? SHOAL_ENOMEM : hash_map_init(&b->named, b->call->base.arena, points);
 }
 
 /* False when an operation before this one names the same point. */
@@ -68,14 +60,15 @@ static bool name(struct update_batch *b, size_t by)
 {
     const struct op *op = &b->updates->ops[by];
     for (uint32_t i = 0; i < op->points_len; i++) {
-        size_t at = point_id_hash(&op->points[i]) & (b->named_len - 1);
-        while (b->named[at].id != NULL && point_id_compare(b->named[at].id, &op->points[i]) != 0) {
-            at = (at + 1) & (b->named_len - 1);
+        const uint64_t hash = point_id_hash(&op->points[i]);
+        for (struct hash_cursor c = hash_map_find(&b->named, hash); hash_map_next(&c);) {
+            const struct op *other = &b->updates->ops[b->first + c.position / FEW_POINTS];
+            if (other != op &&
+                point_id_compare(&other->points[c.position % FEW_POINTS], &op->points[i]) == 0) {
+                return false;
+            }
         }
-        if (b->named[at].id != NULL && b->named[at].by != by) {
-            return false;
-        }
-        b->named[at] = (struct named){ .id = &op->points[i], .by = by };
+        hash_map_add(&b->named, hash, (by - b->first) * FEW_POINTS + i);
     }
     return true;
 }
@@ -86,7 +79,7 @@ static size_t count_apart(struct update_batch *b)
     const struct rest_updates *u = b->updates;
     size_t n = b->first;
     assert(n < u->len);
-    memset(b->named, 0, b->named_len * sizeof(*b->named));
+    hash_map_clear(&b->named);
     while (n < u->len && n < b->first + APART_MAX && names_few(&u->ops[n]) &&
            u->among[n] == u->among[b->first] && name(b, n)) {
         n++;
