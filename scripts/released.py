@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import json
 import os
 import re
 import shutil
@@ -22,6 +23,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import released_list
+from released_list import Result
 
 ROOT = Path(__file__).resolve().parents[1]
 BUILD = ROOT / "build"
@@ -43,7 +45,8 @@ TEST_NAME = re.compile(r"(?:tests/e2e/)?((?:\w+/)?test_\w+\.(?:py|sh)(?:::.*)?)"
 # goes on, so that one listed check does not hide all later ones.
 SHELL = """exit() {
     [ "${FUNCNAME[1]:-}" = fail ] || builtin exit "$@"
-    echo "failed ${0##*/}:${BASH_LINENO[-2]}" | tee -a "$SHOAL_RELEASE_RESULTS" >&2
+    printf '["failed", "%s", ""]\\n' "${0##*/}:${BASH_LINENO[-2]}" |
+        tee -a "$SHOAL_RELEASE_RESULTS" >&2
 }
 . "$0"
 """
@@ -145,29 +148,33 @@ class Run:
                 os.killpg(process.pid, signal.SIGKILL)
         return process.returncode
 
-    def run_batch(self, batch: list[str]) -> dict[str, str]:
+    def run_batch(self, batch: list[str]) -> dict[str, Result]:
         began = time.monotonic()
         first = file_of(batch[0])
         log = self.logs / f"{first.replace('/', '_')}.log"
         recorded = self.tree / f"{log.stem}.results"
         recorded.touch()
         status = self.execute(batch, log, recorded)
-        results: dict[str, str] = {}
+        results: dict[str, Result] = {}
         for line in recorded.read_text().splitlines():  # A failed teardown follows a passed call.
-            outcome, test = line.split(" ", 1)
-            if results.get(test) != "failed":
-                results[test] = outcome
+            outcome, test, failure = json.loads(line)
+            result = results.setdefault(test, Result(outcome))
+            if result.outcome != "failed":
+                result.outcome = outcome
+            if outcome == "failed":
+                result.failures.append(failure)
+        has_failures = any(result.failures for result in results.values())
         if first.endswith(".sh"):
-            results[first] = "failed" if status else "passed"
-        elif status not in (0, 5) and (status != 1 or "failed" not in results.values()):
-            results[f"{first}: pytest ended with status {status}"] = "failed"  # 5: none selected
-        failed = sum(outcome == "failed" for outcome in results.values())
+            results[first] = Result("failed" if status else "passed")
+        elif status not in (0, 5) and (status != 1 or not has_failures):  # 5: none selected
+            results[f"{first}: pytest ended with status {status}"] = Result("failed")
+        failed = sum(result.outcome == "failed" for result in results.values())
         note = f": {failed} to judge, see {log.relative_to(ROOT)}" if failed else ""
         names = " ".join(dict.fromkeys(map(file_of, batch)))
         print(f"{time.monotonic() - began:5.0f} s  {names}{note}", flush=True)
         return results
 
-    def run(self, tests: list[str]) -> dict[str, str]:
+    def run(self, tests: list[str]) -> dict[str, Result]:
         for test in tests:
             if not (self.tests / file_of(test)).is_file():
                 sys.exit(f"the release has no tests/e2e/{file_of(test)}")
@@ -175,7 +182,7 @@ class Run:
         if "test_wheel.py" in map(file_of, tests) and "SHOAL_WHEEL" not in self.env:
             subprocess.run([ROOT / "scripts/wheel.sh", self.tree / "dist"], check=True)
             self.env["SHOAL_WHEEL"] = str(next(self.tree.glob("dist/shoal-*.whl")))
-        results: dict[str, str] = {}
+        results: dict[str, Result] = {}
         jobs = int(os.environ.get("JOBS") or os.cpu_count() or 1)
         for is_alone in False, True:
             batches = self.batches([t for t in tests if (file_of(t) in ALONE) == is_alone])
