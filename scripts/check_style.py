@@ -112,6 +112,24 @@ def check_functions(lines: list[str]) -> list[tuple[int, str]]:
     return found
 
 
+EARLY_RETURN = re.compile(r"\b(?:TRY\w*|SCOPED)\(")
+# The older idiom carries an error past later steps, or spells out what TRY does.
+CARRIED_ERROR = re.compile(
+    r"\bgoto\b|\b(\w+) = \1 [=!]= SHOAL_OK\b"
+    r"|\b(?:for \([^{]*|while \([^{;]*)\brc == SHOAL_OK\b"
+    r"|    if \((\w+) == SHOAL_OK\b[^{]*\{\s*\2 = "
+    r"|    if \((\w+) != SHOAL_OK\) \{\s*return \3;"
+    r"|return (\w+) (?:== SHOAL_OK\s*\? \w+\([^;]*: \4;|!= SHOAL_OK\s*\? \4\b)")
+
+
+def check_idioms(code: list[str]) -> list[tuple[int, str]]:
+    text = "\n".join(code)
+    return [(text.count("\n", 0, body.start() + carried.start()) + 1,
+             "two error idioms in one function: use TRY and SCOPED (base/scope.h) throughout")
+            for body in re.finditer(r"^\{$.*?^\}$", text, re.MULTILINE | re.DOTALL)
+            if EARLY_RETURN.search(body[0]) and (carried := CARRIED_ERROR.search(body[0]))]
+
+
 def check_lengths(lines: list[str]) -> list[tuple[int, str]]:
     found = []
     for number, line in enumerate(lines, start=1):
@@ -158,13 +176,15 @@ def check_types(paths: list[Path]) -> list[str]:
     return problems
 
 
-def check_file(path: Path) -> list[tuple[int, str]]:
+def check_file(path: Path, is_new: bool) -> list[tuple[int, str]]:
     text = tree.read(path)
     lines = text.removesuffix("\n").split("\n")
     found = check_places(path, lines)
     if path.suffix in tree.C_SUFFIXES:
-        found += check_calls(path, tree.code_lines(text), lines)
+        code = tree.code_lines(text)
+        found += check_calls(path, code, lines)
         found += check_functions(lines)
+        found += check_idioms(code) if is_new and tree.room_of(path) in tree.ROOMS else []
     if path.suffix in (*tree.C_SUFFIXES, ".py", ".sh", ".rs", ".cmake"):
         found += check_lengths(lines)
     return sorted(found)
@@ -172,10 +192,13 @@ def check_file(path: Path) -> list[tuple[int, str]]:
 
 def main() -> int:
     paths = [path for path in tree.files() if path.suffix in TEXT_SUFFIXES]
+    new = set(tree.new_files() if tree.has_history() else [])
+    if not tree.has_history():
+        print(f"style: this clone lacks commit {tree.FIRST_LINTED}, so error idioms go unchecked")
     problems, long_files = 0, []
     for path in paths:
         try:
-            found = check_file(path)
+            found = check_file(path, path in new)
         except UnicodeDecodeError:
             continue  # a binary file without a suffix, such as a fuzzer's input
         for number, problem in found:

@@ -7,6 +7,8 @@ import sys
 import tempfile
 from pathlib import Path
 
+from tree import FIRST_LINTED
+
 SCRIPTS = Path(__file__).resolve().parent
 REQUESTS = "base/point/shard_request.h"
 
@@ -59,6 +61,11 @@ CASES = [
     (STYLE, "base/err.c", "int f(char *a)\n{\n    return atoi(a);\n}\n", "base/err.c:3: atoi()"),
     (STYLE, "index/flat.c", "void f(void)\n{\n    free(0);\n}\n", "outside base/mem.c"),
     (STYLE, "tests/base/test_err.c", "int f(void)\n{\n    usleep(5);\n}\n", "waits for time"),
+    *((STYLE, "base/err.c", f"int f(void)\n{{\n    TRY(g());\n    {older}\n}}\n",
+       "base/err.c:4: two error idioms")
+      for older in ("rc = rc == SHOAL_OK ? h() : rc;", "if (rc == SHOAL_OK) { rc = h(); }",
+                    "if (rc != SHOAL_OK) { return rc; }", "return rc == SHOAL_OK ? h() : rc;",
+                    "while (rc == SHOAL_OK) { rc = h(); }", "goto done;")),
     (STYLE, "base/err.c", LONG_FUNCTION, "base/err.c:2: function of 71 lines"),
     (STYLE, "base/err.c", "/* " + "x" * 100 + " */\n", "line of 106 columns"),
     (STYLE, "base/err.c", "\n" * 701, "file of 701 lines"),
@@ -74,6 +81,7 @@ CASES = [
      "written.changed of struct shard_answer is not sent"),
 ]
 ACCEPTED = [
+    ("base/err.c", "int f(void)\n{\n    TRY(g());\n}\nint h(void)\n{\n    goto done;\n}\n"),
     ("base/err.c", "/* atoi(a) and malloc(1) in a comment */\nconst char *s = \"free(p)\";\n"),
     ("index/flat.c", "void f(struct ops *o)\n{\n    o->free(0);\n    list_free(0);\n}\n"),
     ("base/err.c", "void f(char *a)\n{\n    atoi(a); /* style: digits checked above */\n}\n"),
@@ -91,6 +99,9 @@ def with_tree(change: tuple[str, str] | None, see) -> None:
     with tempfile.TemporaryDirectory() as scratch:
         root = Path(scratch)
         subprocess.run(["git", "init", "-q", root], check=True)
+        git = ["git", "-C", scratch, "-c", "user.name=test", "-c", "user.email=test@example.com"]
+        subprocess.run([*git, "commit", "-q", "--allow-empty", "-m", "empty"], check=True)
+        subprocess.run([*git, "tag", FIRST_LINTED], check=True)  # All files count as new.
         (root / "scripts").mkdir()
         for name in (LAYERS, STYLE, MESSAGES, "tree.py"):
             shutil.copy2(SCRIPTS / name, root / "scripts")

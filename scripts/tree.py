@@ -29,6 +29,12 @@ def files() -> list[Path]:
     return [Path(name) for name in names if (ROOT / name).is_file()]
 
 
+def has_history() -> bool:
+    """A shallow clone cannot tell which files are new."""
+    return subprocess.run(["git", "cat-file", "-e", FIRST_LINTED], cwd=ROOT, check=False,
+                          capture_output=True).returncode == 0
+
+
 def new_files() -> list[Path]:
     """The files that were made after FIRST_LINTED. A file that only moved is not new."""
     with tempfile.TemporaryDirectory() as scratch:
