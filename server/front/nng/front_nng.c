@@ -123,6 +123,8 @@ static enum shoal_err open_route(struct front_message *m, const struct front_req
     return wire_reply_stream_id(m->reply, m->frame.kind, m->frame.trace_id, &id);
 }
 
+SCOPE_POINTER(struct session, session_release);
+
 /* Runs a route, or opens its stream, with the session that the call came with. */
 static enum shoal_err run_route(struct front_message *m, const struct wire_call *call)
 {
@@ -133,13 +135,9 @@ static enum shoal_err run_route(struct front_message *m, const struct wire_call 
                                      .session = &session };
     TRY(split_route(call->op, &request.method, &request.path, &m->why));
     TRY(check_gateway(m));
-    enum shoal_err rc = gateway_session_init(engine_gateway(m->parts->engine), call->session,
-                                             &session, &m->why);
-    if (rc == SHOAL_OK) {
-        rc = m->frame.kind == WIRE_CALL ? call_route(m, &request) : open_route(m, &request);
-    }
-    session_release(&session);
-    return rc;
+    SCOPED(session_release) struct session *owned = &session; /* It is made even on failure. */
+    TRY(gateway_session_init(engine_gateway(m->parts->engine), call->session, &session, &m->why));
+    return m->frame.kind == WIRE_CALL ? call_route(m, &request) : open_route(m, &request);
 }
 
 /* --- calls ------------------------------------------------------------------------------------ */

@@ -15,7 +15,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define NS_PER_S UINT64_C(1000000000)
 /* The catalog and the stores get so long, even if the nodes have used up the request's time. */
 #define AFTERWARDS_NS (10 * NS_PER_S)
 #define PINGS_MAX 6
