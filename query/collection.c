@@ -111,6 +111,7 @@ enum shoal_err collection_new(const struct collection_config *config, struct col
     c->local_only = config->local_only;
     c->zones = config->zones;
     c->drops_originals = config->drops_originals;
+    c->chunk_words = config->chunk_words;
     c->has_readers = config->has_readers;
     c->takes_readers = config->takes_readers;
     c->has_joint_readers = config->has_joint_readers;

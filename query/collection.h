@@ -81,6 +81,7 @@ struct collection {
     struct collection_standby standby;
     bool local_only;                   /* Its texts never go to a provider of models. */
     bool drops_originals;              /* Uploaded files are not kept beside their text. */
+    uint32_t chunk_words;              /* the size of its documents' chunks; 0: the default */
     bool has_readers;                  /* Callers are held to the readers of its points. */
     bool takes_readers;                /* Every gateway does that, so readers may be written. */
     bool has_joint_readers;            /* Some point may have a joint list (readers.h). */
@@ -99,6 +100,7 @@ struct collection_config {
     struct slice embedder, query_prefix, passage_prefix, fingerprint;
     struct slice standby, standby_query_prefix, standby_passage_prefix, standby_fingerprint;
     bool local_only, drops_originals, has_readers, takes_readers, has_joint_readers;
+    uint32_t chunk_words;
     struct slice access_rules; /* as access_rules.h reads them; empty: none */
     struct zone_set zones;
     const struct schema *schema;
@@ -127,6 +129,7 @@ static inline void collection_share_models(struct collection *part, const struct
     part->local_only = whole->local_only;
     part->zones = whole->zones;
     part->drops_originals = whole->drops_originals;
+    part->chunk_words = whole->chunk_words;
     part->has_readers = whole->has_readers;
     part->takes_readers = whole->takes_readers;
     part->has_joint_readers = whole->has_joint_readers;

@@ -285,6 +285,17 @@ static enum shoal_err take_vectors(struct json_reader *r, struct json_value v, v
     return SHOAL_OK;
 }
 
+/* Earlier versions have kept any value under this name. */
+static enum shoal_err take_chunk_words(struct json_reader *r, struct json_value v, void *u64_out)
+{
+    uint64_t *out = u64_out;
+    (void)r;
+    if (!json_u64(v, out) || *out < SETTINGS_CHUNK_WORDS_MIN || *out > SETTINGS_CHUNK_WORDS_MAX) {
+        *out = 0;
+    }
+    return SHOAL_OK;
+}
+
 /* In the order in which a change adds what was not given before. */
 static const struct json_key collection_keys[] = {
     { SETTINGS_KEEP_VECTORS("vectors", struct collection_settings, vectors, take_vectors,
@@ -323,6 +334,8 @@ static const struct json_key collection_keys[] = {
                 zones_json_put) },
     { JSON_KEEP(bool, "?keep_originals", struct collection_settings, keep_originals,
                 settings_take_stored_flag, json_put_kept_bool) },
+    { JSON_KEEP(uint64_t, "?chunk_words", struct collection_settings, chunk_words, take_chunk_words,
+                json_put_kept_u64) },
     { MARKED_JSON("id_tracker", struct collection_settings, id_tracker) },
     { MARKED_JSON("rescoring_strategy", struct collection_settings, rescoring) },
 };

@@ -212,6 +212,7 @@ struct access_settings {
     bool has_erased;     /* Some document was erased. */
 };
 
+enum { SETTINGS_CHUNK_WORDS_MIN = 16, SETTINGS_CHUNK_WORDS_MAX = 4096 };
 enum { SETTINGS_BY_HASH, SETTINGS_BY_KEY };
 
 struct collection_settings {
@@ -228,8 +229,9 @@ struct collection_settings {
     struct embedder_settings *embedder_config;
     struct standby_settings *standby; /* NULL: the embedder is not being changed */
     bool local_only;                  /* Its texts never go to a provider of models. */
-    struct slice zones;  /* where its data may go, as a zone_set lists them; empty: anywhere */
-    bool keep_originals; /* of uploaded files; true where it is not given */
+    struct slice zones;   /* where its data may go, as a zone_set lists them; empty: anywhere */
+    bool keep_originals;  /* of uploaded files; true where it is not given */
+    uint64_t chunk_words; /* the size of its documents' chunks; 0: the default */
     struct json_record *metadata; /* the users' own */
     uint64_t replicas;            /* of each shard */
     uint64_t write_replicas;      /* no effect, as all below */

@@ -75,6 +75,7 @@ enum shoal_err copy_settings_inherit(struct collection_settings *copy,
     copy->has_readers = copy->has_readers || copy->access.rules.len > 0;
     rc = settings_inherit(copy, source, AT(sharding), arena);
     rc = rc == SHOAL_OK ? settings_inherit(copy, source, AT(keep_originals), arena) : rc;
+    rc = rc == SHOAL_OK ? settings_inherit(copy, source, AT(chunk_words), arena) : rc;
     if (rc != SHOAL_OK || source->embedder.len == 0) {
         return rc;
     }

@@ -216,6 +216,7 @@ static enum shoal_err make_collection(struct collection_cache *cache, const stru
         .drops_originals = !settings.keep_originals &&
                            json_record_has(&settings,
                                            offsetof(struct collection_settings, keep_originals)),
+        .chunk_words = (uint32_t)settings.chunk_words,
         .schema = &c->schema,
         .idf = idf_spaces(&c->schema, &c->options),
         .shards_len = shards_len,

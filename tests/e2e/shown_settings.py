@@ -39,6 +39,7 @@ CASES: list[list[tuple[str, str, str]]] = [
     [("PUT", "", body)] for body in (
         "{" + V + "}",
         '{"vectors":{"distance":"Manhattan","size":3}}',
+        "{" + V + ',"chunk_words":60}',
         "{}",
         '{"vectors":{}}',
         '{"vectors":null,"hnsw_config":null,"metadata":null}',

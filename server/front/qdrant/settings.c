@@ -402,6 +402,9 @@ static const struct json_key keys[] = {
     { JSON_KEEP(bool, "keep_originals", struct collection_settings, keep_originals, take_flag,
                 json_put_kept_bool),
       .description = "With `false`, uploaded files are not kept; `true` by default." },
+    { JSON_KEEP_U64("chunk_words", struct collection_settings, chunk_words,
+                    SETTINGS_CHUNK_WORDS_MIN, SETTINGS_CHUNK_WORDS_MAX),
+      .description = "The maximum size of a document's chunks, in words; 150 by default." },
     { SETTINGS_KEEP_JSON("id_tracker", struct collection_settings, id_tracker, rest_take_unused),
       .type = &json_raw_type, .description = "It has no effect." },
     { SETTINGS_KEEP_JSON("rescoring_strategy", struct collection_settings, rescoring,
@@ -556,6 +559,8 @@ static const struct json_key change_keys[] = {
     { JSON_FIELD_BY_OPT("zones", zones_json_type) },
     { JSON_FIELD_BY_OPT("keep_originals", json_bool_type),
       .description = "With `false`, files that are uploaded from now on are not kept." },
+    { JSON_FIELD_BY_OPT("chunk_words", json_u64_type),
+      .description = "The chunk size of the documents that are stored from now on." },
     /* These other names are accepted, but not documented. */
     { .name = "optimizer_config" },
     { .name = "quantization" },

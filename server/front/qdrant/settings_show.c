@@ -197,6 +197,8 @@ static const struct json_key config_keys[] = {
       .is_there = has_zones },
     { JSON_FIELD_BY_OPT("keep_originals", json_bool_type),
       .description = "With `false`, uploaded files are not kept." },
+    { JSON_FIELD_BY_OPT("chunk_words", json_u64_type),
+      .description = "The maximum size of a document's chunks, in words." },
     { JSON_FIELD_BY_OPT("shoal", qdrant_tuning_type) },
 };
 const struct json_type rest_config_type = { .name = "CollectionConfig",
