@@ -438,6 +438,15 @@ int shoal_ingest_matching(struct shoal *db, const char *collection, const struct
     return shoal_ingest_with(db, collection, what, &options, event, arg, out, why);
 }
 
+int shoal_ingest_with(struct shoal *db, const char *collection, const struct shoal_ingest *what,
+                      const struct shoal_ingest_options *options,
+                      bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
+                      struct shoal_ingested *out, char *why)
+{
+    const struct shoal_labels none = { NULL, NULL };
+    return shoal_ingest_labeled(db, collection, what, options, &none, event, arg, out, why);
+}
+
 /* --- contexts ------------------------------------------------------------------------------- */
 
 static enum shoal_err get_context(struct shoal *db, const char *collection,

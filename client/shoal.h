@@ -28,6 +28,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -396,6 +397,48 @@ int shoal_ingest_with(struct shoal *db, const char *collection, const struct sho
                       const struct shoal_ingest_options *options,
                       bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
                       struct shoal_ingested *out, char *why);
+
+/* Both are JSON as in the HTTP API, or NULL. */
+struct shoal_labels {
+    const char *metadata; /* an object */
+    const char *readers;  /* a list of names, or "\"everybody\""; NULL: the stored ones stay */
+};
+
+/* shoal_ingest_with() that gives all files these labels, also the files that have not changed. The
+ * other fields of their metadata stay. */
+int shoal_ingest_labeled(struct shoal *db, const char *collection, const struct shoal_ingest *what,
+                         const struct shoal_ingest_options *options,
+                         const struct shoal_labels *labels,
+                         bool (*event)(void *arg, const struct shoal_ingest_event *event),
+                         void *arg, struct shoal_ingested *out, char *why);
+
+/* It has exactly one of `text`, `bytes`, `path` and `stream`. */
+struct shoal_document {
+    const char *id;    /* Its extension helps to tell the format. A text "a.md" is Markdown. */
+    const char *type;  /* a media type; NULL: not known */
+    const char *text;  /* UTF-8 */
+    const void *bytes; /* of a file of any format */
+    size_t len;        /* of either; 0 with a text: it ends with a NUL */
+    const char *path;  /* of a regular file */
+    FILE *stream;      /* It is read to its end, and stays open. */
+    struct shoal_labels labels;
+    const char *original; /* a JSON object that is only stored, unless it comes in parts; or NULL */
+};
+
+struct shoal_add {
+    const struct shoal_document *documents; /* with distinct ids */
+    size_t len;
+    const char *shard_key; /* digits mean a number, unless a backslash begins them; NULL: none */
+    uint32_t flags;        /* enum shoal_ingest_flag, or-ed */
+};
+
+/* Stores documents in the place of those with their ids, and makes the collection when it is not
+ * there. The first that cannot be read or stored ends the call with its error; earlier ones may be
+ * stored. The handle's timeout holds for each request. What takes longer to embed is stored first,
+ * and the call waits while its vectors are made. `event` and `out` are as for shoal_ingest(). */
+int shoal_add(struct shoal *db, const char *collection, const struct shoal_add *what,
+              bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
+              struct shoal_ingested *out, char *why);
 
 #ifdef __cplusplus
 }

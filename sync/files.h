@@ -4,6 +4,8 @@
 #ifndef SHOAL_SYNC_FILES_H
 #define SHOAL_SYNC_FILES_H
 
+#include "base/err.h"
+
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -16,11 +18,13 @@
     "for good, put any file into it"
 
 struct ingest_file {
-    char *path;          /* by which events name it */
-    const char *name;    /* by whose ending it is read; borrowed */
-    char *address;       /* its `source`; NULL: it came through a pipe */
-    int fd;              /* open while it is read */
-    const char *readers; /* as JSON, borrowed; NULL: those that are stored stay */
+    char *path;           /* by which events name it */
+    const char *name;     /* by whose ending it is read; borrowed */
+    char *address;        /* its `source`; NULL: it came through a pipe */
+    int fd;               /* open while it is read */
+    const char *readers;  /* as JSON, borrowed; NULL: those that are stored stay */
+    const char *metadata; /* likewise */
+    const char *original; /* a JSON object for a document in one piece, borrowed; may be NULL */
     uint64_t bytes;
     int64_t modified_s;  /* for its document; 0: it is not sent, since earlier servers refuse it */
     int64_t changed_ns;  /* when anything about it changed */
@@ -32,6 +36,7 @@ struct ingest_file {
     bool needs_original; /* It is settled, but for its original. */
     char *id;            /* of its document */
     char hash[17];       /* of its bytes; empty: not known yet */
+    enum shoal_err problem; /* why it could not be read */
     /* of the sender */
     uint64_t bytes_sent; /* as far as they count for the progress */
     size_t chunks;       /* so far */

@@ -288,7 +288,7 @@ static enum shoal_err choose_id(struct follower *f, struct tree_entry *e)
     return e->document == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
-/* Stored documents get the readers at once, and the others when they are sent. */
+/* Stored documents get the readers and the metadata at once, and the others when they are sent. */
 static enum shoal_err set_readers(struct follower *f, struct errbuf *why)
 {
     const char *ids[STORED_IDS_MAX];
@@ -300,7 +300,11 @@ static enum shoal_err set_readers(struct follower *f, struct errbuf *why)
             ids[len] = e->document;
             len += e->has_document;
         }
-        rc = stored_change(f->config.store, ids, len, f->config.pass->readers, NULL, why);
+        const struct ingest_config *c = f->config.pass;
+        rc = stored_change(c->store, STORE_SET_READERS, ids, len, c->readers, NULL, why);
+        if (rc == SHOAL_OK) {
+            rc = stored_change(c->store, STORE_SET_METADATA, ids, len, c->metadata, NULL, why);
+        }
         f->sets_readers = e != NULL || rc != SHOAL_OK;
     }
     return rc;

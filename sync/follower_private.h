@@ -86,7 +86,7 @@ struct follower {
     struct buf languages; /* of OCR */
     bool knows_languages; /* This load has asked for them. */
     bool has_collection;
-    bool sets_readers;     /* The next turn gives the stored documents the readers of the pass. */
+    bool sets_readers;     /* The next turn gives the stored documents the pass's labels. */
     uint64_t looks;        /* that have begun */
     uint64_t rule_changes; /* Each ends a periodic look, whose patterns are old then. */
     uint64_t next_look_ms; /* at everything */

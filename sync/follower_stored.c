@@ -187,7 +187,7 @@ static enum shoal_err remove_first(struct follower *f, const char *const *ids, s
         }
     }
     mutex_unlock(&f->mutex);
-    rc = stored_change(f->config.store, own, own_len, NULL, &removed, why);
+    rc = stored_change(f->config.store, STORE_DELETE, own, own_len, NULL, &removed, why);
     mutex_lock(&f->mutex);
     f->sums.removed += removed;
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {

@@ -227,6 +227,8 @@ static bool take_job(struct follower_worker *w, struct tree_entry *e)
     file->id = follower__document(f, e);
     file->address = e->root->copy != NULL ? NULL : follower__address(f, e->root, e->id);
     file->readers = f->config.pass == NULL ? NULL : f->config.pass->readers;
+    /* A stored document has got them already, and keeps its other fields. */
+    file->metadata = f->config.pass == NULL || e->has_document ? NULL : f->config.pass->metadata;
     if (file->path == NULL || file->id == NULL ||
         (file->address == NULL && e->root->copy == NULL)) {
         release_file(file);

@@ -10,9 +10,7 @@
 
 /* --- roots ------------------------------------------------------------------------------------ */
 
-/* Reads a pipe to its end, into a file, since nobody knows how much will come. Returns an errno
- * value, or 0. */
-static int copy_pipe(FILE *from, FILE **out)
+int ingest_copy_pipe(FILE *from, FILE **out)
 {
     char block[BUFSIZ];
     size_t len = 0;
@@ -45,10 +43,10 @@ static enum shoal_err make_root(struct ingest *in, const char *path, struct foll
         return SHOAL_ENOMEM;
     }
     if (is_input) {
-        root->error = copy_pipe(stdin, &root->copy);
+        root->error = ingest_copy_pipe(stdin, &root->copy);
     } else if (stat(path, &st) == 0 && S_ISFIFO(st.st_mode)) {
         FILE *from = fopen(path, "rbe");
-        root->error = copy_pipe(from, &root->copy);
+        root->error = ingest_copy_pipe(from, &root->copy);
         if (from != NULL) {
             (void)fclose(from);
         }
@@ -136,7 +134,7 @@ enum shoal_err ingest_pass(struct ingest *in, struct errbuf *why)
         return rc;
     }
     f->sums = in->sums;
-    f->sets_readers = in->config.readers != NULL && !in->has_set_readers;
+    f->sets_readers = !in->has_set_readers;
     report_restart(&f->workers[0].report);
     follower__turn(f);
     in->has_set_readers = !f->sets_readers;

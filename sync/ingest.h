@@ -28,6 +28,7 @@ struct ingest_config {
     const char *include, *exclude; /* as in selection.h; may be NULL */
     const char *ocr;               /* as in struct extract_source */
     const char *readers;           /* of all the files, as JSON; NULL: those that are stored stay */
+    const char *metadata;          /* a JSON object whose fields all files get; may be NULL */
     bool sync;                     /* removes the documents whose files are gone from the folders */
     bool allows_empty;   /* does that also for a folder that looks like an empty mount point */
     bool keep_originals; /* sends the bytes of each file too, for the collection to keep */
@@ -64,5 +65,8 @@ bool ingest_await(struct ingest *in);
  * path. They are valid until the release. */
 SHOAL_MUST_CHECK enum shoal_err ingest_list(const struct ingest *in, struct buf *out);
 void ingest_release(struct ingest *in);
+/* Reads a pipe to its end, into a file, since nobody knows how much will come. Returns an errno
+ * value, or 0. The caller closes *out unless it is NULL. */
+int ingest_copy_pipe(FILE *from, FILE **out);
 
 #endif

@@ -146,6 +146,7 @@ static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
     const char *slash = strrchr(r->file->name, '/');
     const struct extract_source source = { .fd = r->fd,
                                            .name = slash == NULL ? r->file->name : slash + 1,
+                                           .type = r->options.type,
                                            .ocr = r->options.ocr,
                                            .on_scan = on_scan,
                                            .is_canceled = is_canceled };
@@ -159,7 +160,7 @@ static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
     if (lseek(r->fd, 0, SEEK_SET) != 0) {
         return err_errno(why, errno, "reading it from its beginning");
     }
-    const struct extract_part nothing = { .type = "text/plain", .is_last = true };
+    const struct extract_part nothing = { .type = "text/plain", .line = 1, .is_last = true };
     if (r->options.kind == SEND_COPY || r->options.kind == SEND_ORIGINAL) {
         return on_part(r, &nothing, why);
     }
@@ -185,6 +186,7 @@ static void tell(struct file_reading *r, enum shoal_err rc, const struct errbuf 
     } else {
         report_failed(report, r->file->path, err_why(why, rc));
     }
+    r->file->problem = rc;
     r->file->is_settled = true; /* as long as it is as it is */
     sender_skip(r->sender, r->file);
 }

@@ -4,17 +4,22 @@
 #include "base/err_cause.h"
 #include "base/json/json_literal.h"
 #include "base/patience.h"
+#include "base/point/backlog_member.h"
 #include "base/scope.h"
 #include "base/shard_key.h"
 #include "text/render_html.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #define BODY_MAX (64u << 20)
 /* So many documents refused before one is stored: it is not their fault. */
 #define REFUSED_MAX 5
+#define AWAIT_STEP_NS UINT64_C(200000000)
+/* So many bytes that are only stored weigh as much in a batch as one that is embedded. */
+#define STORED_BYTES_WEIGHT 4
 
 /* --- progress ------------------------------------------------------------------------------- */
 
@@ -108,6 +113,8 @@ static void put_document(const struct sender *s, struct json_writer *w, const st
         w, KV("id", f->id), KV_IF(f->address != NULL, KV("source", f->address)),
         KV("type", is_html ? "text/html" : t->type), KV("hash", f->hash), KV("size", f->bytes),
         KV_IF(has_readers, KV_RAW("readers", slice_from_str(f->readers))),
+        KV_IF(f->metadata != NULL, KV_RAW("metadata", slice_from_str(f->metadata))),
+        KV_IF(f->original != NULL && !t->is_part, KV_RAW("original", slice_from_str(f->original))),
         KV_IF(f->modified_s > 0, KV("modified", f->modified_s)),
         KV_IF(t->line > 0, KV("line", t->line)), KV_IF(t->is_part, KV("part", t->part)),
         KV_IF(t->is_part, KV("last", t->is_last)),
@@ -121,8 +128,10 @@ static void put_document(const struct sender *s, struct json_writer *w, const st
         KV_IF(!is_copy && !is_html && t->kind != SEND_ORIGINAL, KV("text", buf_slice(&t->text))));
 }
 
-static struct buf print_body(struct sender *s, const struct send_text *const *texts, size_t len)
+static struct buf print_body(struct sender *s, const struct send_text *const *texts, size_t len,
+                             bool defers)
 {
+    const bool tells = s->files_total > 0 && !s->to->is_strict;
     struct buf body;
     struct json_writer w;
     uint64_t files = 0;
@@ -134,10 +143,10 @@ static struct buf print_body(struct sender *s, const struct send_text *const *te
     }
     json_end_array(&w);
     files += look(s).files_done;
-    JSON_ADD(&w, KV_BOOL("skip_errors", true), KV_IF(s->to->defers, KV_BOOL("defer", true)),
+    JSON_ADD(&w, KV_IF(!s->to->is_strict, KV_BOOL("skip_errors", true)),
+             KV_IF(defers, KV_BOOL("defer", true)),
              KV_IF(s->to->reuse_from != NULL, KV("reuse_from", s->to->reuse_from)),
-             KV_IF(s->files_total > 0, KV("files_done", files)),
-             KV_IF(s->files_total > 0, KV("files_total", s->files_total)),
+             KV_IF(tells, KV("files_done", files)), KV_IF(tells, KV("files_total", s->files_total)),
              shard_key_member(s->to->shard_key));
     json_end_object(&w);
     return body;
@@ -254,13 +263,82 @@ static void tell_wait(struct sender *s, struct patience *patience, char told[ERR
     patience->until_ns = 0;
 }
 
+/* Counts the chunks of the texts that lack their vectors. Strict mode may refuse that filter, and
+ * the whole backlog then stands for them. *problem gets why the backlog does not advance. */
+static enum shoal_err count_pending(struct sender *s, const struct send_text *const *texts,
+                                    size_t len, uint64_t *out, struct errbuf *problem,
+                                    struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf body = buf_make(BODY_MAX);
+    SCOPED(json_free) struct json_doc *backlog = NULL;
+    SCOPED(json_free) struct json_doc *count = NULL;
+    struct json_value reply;
+    const char *ids[SEND_TEXTS_MAX];
+    TRY(s->to->call(s->to, STORE_BACKLOG, &body, &backlog, &reply, why));
+    const struct slice text = json_string_or(reply, "problem", "");
+    (void)slice_put(problem->text, sizeof(problem->text), 0, text);
+    *out = json_u64_or(reply, "pending", 0);
+    for (size_t i = 0; i < len; i++) {
+        ids[i] = texts[i]->file->id;
+    }
+    (void)JSON_BUILD(
+        &body, KV_BOOL("exact", true), shard_key_member(s->to->shard_key),
+        KV_OBJECT(
+            "filter",
+            KV_OBJECT("must", KV("key", "document"),
+                      KV_OBJECT("match", KV_LIST("any", (const void *)ids, len, json_str_type))),
+            KV_OBJECT("must_not", KV_OBJECT("is_empty", KV("key", BACKLOG_MEMBER)))));
+    const enum shoal_err rc = s->to->call(s->to, STORE_COUNT, &body, &count, &reply, why);
+    *out = rc == SHOAL_OK ? json_u64_or(reply, "count", 0) : *out;
+    return rc == SHOAL_EINVAL ? SHOAL_OK : rc;
+}
+
+/* Waits while the backlog embeds the `pending` chunks of the texts, and shows how far it is. */
+static enum shoal_err await_vectors(struct sender *s, const struct send_text *const *texts,
+                                    size_t len, uint64_t pending, struct errbuf *why)
+{
+    const struct clock *clock = s->to->clock;
+    uint64_t advanced_ms = clock_mono_ms(clock);
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < len; i++) {
+        bytes += texts[i]->text.len;
+    }
+    for (uint64_t left = pending, least = pending; left > 0;) {
+        struct errbuf problem = { 0 };
+        struct ingest_event now = look(s);
+        const uint64_t done = bytes * (pending - least) / pending;
+        now.text_done += done;
+        now.text_left -= done < now.text_left ? done : now.text_left;
+        report_progress(s->report, &now);
+        if (report_is_canceled(s->report)) {
+            return SHOAL_ECANCELED;
+        }
+        clock_pause_until(clock, clock_mono_ns(clock) + AWAIT_STEP_NS);
+        TRY(count_pending(s, texts, len, &left, &problem, why));
+        if (left < least ||
+            err_cause_of_text(slice_from_str(problem.text)) == ERR_CAUSE_MODEL_COMING) {
+            advanced_ms = clock_mono_ms(clock);
+        }
+        least = left < least ? left : least;
+        const bool has_problem = problem.text[0] != '\0';
+        if (clock_mono_ms(clock) - advanced_ms >
+            (has_problem ? s->to->wait_ms : STORE_TIMEOUT_MS)) {
+            return err_set(why, SHOAL_EUNAVAILABLE,
+                           "%s is stored, but %" PRIu64
+                           " passages still wait for their vectors%s%s",
+                           texts[0]->file->id, left, has_problem ? ": " : "", problem.text);
+        }
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err call(struct sender *s, const struct send_text *const *texts, size_t len,
-                           struct errbuf *why)
+                           bool awaits, struct errbuf *why)
 {
     SCOPED(json_free) struct json_doc *doc = NULL;
     struct json_value reply;
     const bool sends_blocks = !s->wants_html;
-    struct buf body = print_body(s, texts, len);
+    struct buf body = print_body(s, texts, len, s->to->defers || awaits);
     err_clear(why);
     const enum shoal_err rc = s->to->call(s->to, STORE_PUT, &body, &doc, &reply, why);
     buf_release(&body);
@@ -270,13 +348,32 @@ static enum shoal_err call(struct sender *s, const struct send_text *const *text
                     "this server is too old to keep warnings and the version of the reader, so "
                     "each run reads most kinds of files again");
         s->is_old_server = true;
-        return call(s, texts, len, why);
+        return call(s, texts, len, awaits, why);
     }
     if (sends_blocks && has_error(reply, ERR_CAUSE_UNKNOWN_BLOCKS)) {
         s->wants_html = true;
-        return call(s, texts, len, why);
+        return call(s, texts, len, awaits, why);
+    }
+    if (awaits) {
+        TRY(await_vectors(s, texts, len, json_u64_or(reply, "pending", 0), why));
     }
     return take_answer(s, texts, len, reply, why);
+}
+
+/* Texts are left to the backlog if they have not been embedded in time. A strict store has short
+ * requests, so a long text goes there at once. */
+static enum shoal_err call_or_defer(struct sender *s, const struct send_text *const *texts,
+                                    size_t len, struct errbuf *why)
+{
+    const bool may_defer = s->to->wait_ms > 0 && !s->to->defers && !s->cannot_defer && len > 0;
+    const bool is_long = may_defer && s->to->is_strict && texts[len - 1]->text.len > SEND_BYTES_MAX;
+    enum shoal_err rc = is_long ? SHOAL_ETIMEOUT : call(s, texts, len, false, why);
+    if (rc != SHOAL_ETIMEOUT || !may_defer) {
+        return rc;
+    }
+    rc = call(s, texts, len, true, why);
+    s->cannot_defer = rc == SHOAL_EINVAL;
+    return s->cannot_defer ? call(s, texts, len, false, why) : rc;
 }
 
 /* A request is counted first, so whoever withdraws a file is either obeyed or sees the request. */
@@ -292,8 +389,8 @@ static enum shoal_err call_unless_withdrawn(struct sender *s, const struct send_
             wanted[wanted_len++] = &texts[i];
         }
     }
-    const bool has_news = wanted_len > 0 || s->files_total > 0;
-    const enum shoal_err rc = has_news ? call(s, wanted, wanted_len, why) : SHOAL_OK;
+    const bool has_news = wanted_len > 0 || (s->files_total > 0 && !s->to->is_strict);
+    const enum shoal_err rc = has_news ? call_or_defer(s, wanted, wanted_len, why) : SHOAL_OK;
     for (size_t i = 0; i < len; i++) {
         texts[i].file->requests--;
     }
@@ -309,7 +406,8 @@ static enum shoal_err put(struct sender *s, const struct send_text *texts, size_
     for (bool again = true; again;) {
         rc = call_unless_withdrawn(s, texts, len, why);
         again = rc != SHOAL_ETIMEOUT && patience_helps((int)rc) &&
-                !err_has_cause(why, ERR_CAUSE_MODEL_FAILED) && !report_is_canceled(s->report);
+                !err_has_cause(why, ERR_CAUSE_MODEL_FAILED) && !report_is_canceled(s->report) &&
+                (!s->to->is_strict || err_has_cause(why, ERR_CAUSE_MODEL_COMING));
         if (again) {
             tell_wait(s, &patience, told, rc, why);
         }
@@ -343,7 +441,7 @@ static enum shoal_err send(struct sender *s, const struct send_text *texts, size
         show_now(s);
         return SHOAL_OK;
     }
-    if (!is_of_documents(rc) || len == 0) {
+    if (!is_of_documents(rc) || len == 0 || s->to->is_strict) {
         return rc;
     }
     if (len > 1) {
@@ -396,6 +494,12 @@ static enum shoal_err store(struct sender *s, const struct send_batch *b, struct
 {
     if (!s->has_collection && b->len == 0) {
         return SHOAL_OK;
+    }
+    if (!s->has_collection && s->to->is_strict) { /* It usually exists, so this spares a request. */
+        const enum shoal_err rc = send(s, b->texts, b->len, why);
+        if (rc != SHOAL_ENOTFOUND) {
+            return rc;
+        }
     }
     if (!s->has_collection) {
         const enum shoal_err rc = ensure_collection(s, why);
@@ -537,7 +641,10 @@ bool sender_add(struct sender *s, const struct send_text *text, const struct ext
         return false;
     }
     b->len++;
-    b->bytes += part->text.len + t->original.len;
+    const size_t stored = slice_from_str(t->file->metadata).len +
+                          slice_from_str(t->file->original).len +
+                          slice_from_str(t->file->readers).len;
+    b->bytes += part->text.len + t->original.len + stored / STORED_BYTES_WEIGHT;
     const bool is_quick = s->to->defers && t->original.len == 0;
     const bool has_room = is_quick ? b->len < SEND_TEXTS_MAX && b->bytes < SEND_DEFERRED_BYTES_MAX
                                    : b->len < SEND_TEXTS && b->bytes < SEND_BYTES_MAX;

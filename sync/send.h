@@ -43,7 +43,7 @@ struct send_text {
     struct ingest_file *file; /* outlives the sender, which tells there how it went */
     enum send_kind kind;
     const char *ocr;  /* the setting; outlives the sender */
-    const char *type; /* static */
+    const char *type; /* likewise */
     struct buf text;
     struct buf warnings; /* these two as in struct extract_part */
     struct buf reader;
@@ -89,6 +89,7 @@ struct sender {
     atomic_bool is_old_server;         /* It keeps neither the reader nor the warnings. */
     atomic_bool wants_html;            /* The server does not know blocks. */
     atomic_bool has_told_of_originals; /* that the collection does not keep them */
+    atomic_bool cannot_defer;          /* The server has refused that. */
     atomic_uint refused;               /* documents, before the first that was stored */
 };
 

@@ -17,9 +17,17 @@
 #define STORE_ORIGINAL_BYTES_MAX (16u << 20)
 #define STORE_ORIGINAL_TOO_LARGE "its original is not kept: the limit is 16 MiB"
 
-/* Requests and replies have the schemas of list_documents, put_documents, delete_documents and
- * set_readers. */
-enum store_operation { STORE_LIST, STORE_PUT, STORE_DELETE, STORE_SET_READERS };
+/* Requests and replies have the schemas of list_documents, put_documents, delete_documents,
+ * set_readers and set_metadata. A store with `wait_ms` also has get_backlog and count_points. */
+enum store_operation {
+    STORE_LIST,
+    STORE_PUT,
+    STORE_DELETE,
+    STORE_SET_READERS,
+    STORE_SET_METADATA,
+    STORE_BACKLOG,
+    STORE_COUNT
+};
 
 /* An implementation has this as its first member. */
 struct document_store {
@@ -37,6 +45,11 @@ struct document_store {
                            struct json_value *reply, struct errbuf *why);
     bool defers;            /* Documents are stored without waiting for their vectors. */
     const char *reuse_from; /* another collection, whose vectors and scans are used; may be NULL */
+    /* What cannot be embedded within one request is deferred, and its vectors are awaited. A
+     * backlog that has a problem and stands still for so long is an error. 0: nothing is awaited.
+     */
+    uint32_t wait_ms;
+    bool is_strict; /* The first refusal ends the sending. Only a model's download is waited for. */
 };
 
 #endif

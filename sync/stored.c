@@ -40,20 +40,22 @@ enum shoal_err stored_list(const struct document_store *from, const char *key, s
     return SHOAL_OK;
 }
 
-enum shoal_err stored_change(const struct document_store *in, const char *const *ids, size_t len,
-                             const char *readers, uint64_t *removed, struct errbuf *why)
+enum shoal_err stored_change(const struct document_store *in, enum store_operation operation,
+                             const char *const *ids, size_t len, const char *json,
+                             uint64_t *removed, struct errbuf *why)
 {
     SCOPED(buf_release) struct buf body = buf_make(BODY_MAX);
     SCOPED(json_free) struct json_doc *doc = NULL;
     struct json_value result;
-    if (len == 0) {
+    if (len == 0 || (json == NULL && operation != STORE_DELETE)) {
         return SHOAL_OK;
     }
-    (void)JSON_BUILD(&body, KV_LIST("documents", (const void *)ids, len, json_str_type),
-                     KV_IF(readers != NULL, KV_RAW("readers", slice_from_str(readers))),
-                     shard_key_member(in->shard_key));
-    TRY(in->call(in, readers == NULL ? STORE_DELETE : STORE_SET_READERS, &body, &doc, &result,
-                 why));
+    (void)JSON_BUILD(
+        &body, KV_LIST("documents", (const void *)ids, len, json_str_type),
+        KV_IF(json != NULL, KV_RAW(operation == STORE_SET_READERS ? "readers" : "metadata",
+                                   slice_from_str(json))),
+        shard_key_member(in->shard_key));
+    TRY(in->call(in, operation, &body, &doc, &result, why));
     if (removed != NULL) {
         *removed += json_u64_or(result, "deleted", 0);
     }

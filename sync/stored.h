@@ -17,11 +17,11 @@ SHOAL_MUST_CHECK enum shoal_err stored_list(const struct document_store *from, c
                                             struct errbuf *why);
 /* Returns when such an item was stored, in seconds since 1970; 0: that is not known. */
 int64_t stored_time(struct json_value document);
-/* Gives up to STORED_IDS_MAX documents these readers (JSON). With NULL it removes them, and adds
- * their number to *removed, which may be NULL. */
+/* Gives up to STORED_IDS_MAX documents the readers or the metadata that `json` has, or removes
+ * them. The number of those that it removes is added to *removed, which may be NULL. */
 SHOAL_MUST_CHECK enum shoal_err stored_change(const struct document_store *in,
-                                              const char *const *ids, size_t len,
-                                              const char *readers, uint64_t *removed,
-                                              struct errbuf *why);
+                                              enum store_operation operation,
+                                              const char *const *ids, size_t len, const char *json,
+                                              uint64_t *removed, struct errbuf *why);
 
 #endif

@@ -30,9 +30,18 @@ static enum shoal_err call(const struct document_store *s, enum store_operation 
     static const char *const paths[] = { [STORE_LIST] = "/documents/list",
                                          [STORE_PUT] = "/documents",
                                          [STORE_SET_READERS] = "/documents/readers",
+                                         [STORE_SET_METADATA] = "/documents/metadata",
+                                         [STORE_BACKLOG] = "/backlog",
                                          [STORE_DELETE] = "/documents/delete" };
-    return call_v1(s, whole_of(s)->db, operation == STORE_PUT ? "PUT" : "POST", paths[operation],
-                   request, doc, reply, why);
+    if (operation == STORE_COUNT) {
+        return handle__call(whole_of(s)->db, "POST", s->collection, "/points/count", request, doc,
+                            reply, why);
+    }
+    return call_v1(s, whole_of(s)->db,
+                   operation == STORE_PUT       ? "PUT"
+                   : operation == STORE_BACKLOG ? "GET"
+                                                : "POST",
+                   paths[operation], request, doc, reply, why);
 }
 
 static enum shoal_err create(const struct document_store *s, struct errbuf *why)
@@ -104,7 +113,8 @@ static enum shoal_err find(const struct document_store *s, bool *is_there, struc
 struct collection_store collection_store_of(struct shoal *db, const char *collection,
                                             const char *shard_key, uint32_t shards)
 {
-    return (struct collection_store){
-        { collection, shard_key, db->clock, find, create, call, false, NULL }, db, shards
-    };
+    return (struct collection_store){ { collection, shard_key, db->clock, find, create, call,
+                                        .wait_ms = db->timeout_ms },
+                                      db,
+                                      shards };
 }

@@ -1,20 +1,18 @@
 /* shoal_ingest(): one pass of sync/ingest.h, told in the types of the public header. */
-#include "sync/ingest.h"
+#include "client/ingest/ingest.h"
+
+#include "base/scope.h"
 #include "client/handle.h"
 #include "client/ingest/collection_store.h"
+#include "sync/ingest.h"
 
-struct ingest_listener {
-    bool (*event)(void *arg, const struct shoal_ingest_event *event);
-    void *arg;
-};
-
-static struct shoal_ingested public_sums(struct ingest_sums s)
+struct shoal_ingested ingest__sums(struct ingest_sums s)
 {
     return (struct shoal_ingested){ s.stored,   s.chunks, s.unchanged, s.empty,
                                     s.left_out, s.failed, s.gone,      s.removed };
 }
 
-static bool pass_on(void *arg, const struct ingest_event *e)
+bool ingest__pass_on(void *arg, const struct ingest_event *e)
 {
     static const enum shoal_ingest_kind kinds[] = { [INGEST_PROGRESS] = SHOAL_INGEST_PROGRESS,
                                                     [INGEST_FAILED] = SHOAL_INGEST_FAILED,
@@ -25,14 +23,29 @@ static bool pass_on(void *arg, const struct ingest_event *e)
     const struct shoal_ingest_event event = { kinds[e->kind], e->path,
                                               e->text,        e->files_done,
                                               e->files_total, e->text_done,
-                                              e->text_left,   public_sums(e->so_far) };
+                                              e->text_left,   ingest__sums(e->so_far) };
     return to->event(to->arg, &event);
 }
 
-int shoal_ingest_with(struct shoal *db, const char *collection, const struct shoal_ingest *what,
-                      const struct shoal_ingest_options *options,
-                      bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
-                      struct shoal_ingested *out, char *why)
+enum shoal_err ingest__check(const struct shoal_labels *labels, const char *original,
+                             struct errbuf *why)
+{
+    const char *const names[] = { "metadata", "readers", "original" };
+    const char *const texts[] = { labels->metadata, labels->readers, original };
+    for (size_t i = 0; i < 3; i++) {
+        SCOPED(json_free) struct json_doc *doc = NULL;
+        if (texts[i] != NULL && json_parse(slice_from_str(texts[i]), &doc, why) != SHOAL_OK) {
+            return err_at(why, why->code, "%s", names[i]);
+        }
+    }
+    return SHOAL_OK;
+}
+
+int shoal_ingest_labeled(struct shoal *db, const char *collection, const struct shoal_ingest *what,
+                         const struct shoal_ingest_options *options,
+                         const struct shoal_labels *labels,
+                         bool (*event)(void *arg, const struct shoal_ingest_event *event),
+                         void *arg, struct shoal_ingested *out, char *why)
 {
     struct errbuf err = { 0 };
     struct shoal patient = *db;
@@ -46,15 +59,18 @@ int shoal_ingest_with(struct shoal *db, const char *collection, const struct sho
                              .paths = what->paths,
                              .paths_len = what->paths_len,
                              .sync = what->sync,
+                             .metadata = labels->metadata,
+                             .readers = labels->readers,
                              .keep_originals = (options->flags & SHOAL_INGEST_KEEP_ORIGINALS) != 0,
                              .include = options->patterns.include,
                              .exclude = options->patterns.exclude,
-                             .event = event == NULL ? NULL : pass_on,
+                             .event = event == NULL ? NULL : ingest__pass_on,
                              .arg = &listener,
                          } };
-    const enum shoal_err rc = ingest_pass(&in, &err);
+    enum shoal_err rc = ingest__check(labels, NULL, &err);
+    rc = rc == SHOAL_OK ? ingest_pass(&in, &err) : rc;
     if (out != NULL) {
-        *out = public_sums(in.sums);
+        *out = ingest__sums(in.sums);
     }
     ingest_release(&in);
     return handle__finish(rc, &err, why);

@@ -40,11 +40,13 @@ from .results import (
     Passages,
     Point,
     Points,
+    Progress,
     Rows,
     Section,
     Sentence,
     Snapshot,
     Snapshots,
+    Uploaded,
 )
 
 __version__: str = _lib.shoal_version().decode().split()[-1]
@@ -72,6 +74,7 @@ __all__ = [
     "Passages",
     "Point",
     "Points",
+    "Progress",
     "RateLimited",
     "Rows",
     "Section",
@@ -80,6 +83,7 @@ __all__ = [
     "Snapshots",
     "TimedOut",
     "Unavailable",
+    "Uploaded",
     "open",
     "open_folder",
 ]

@@ -5,21 +5,24 @@ from __future__ import annotations
 import difflib
 import os
 import warnings
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from ctypes import byref, c_char_p
-from typing import Any, Callable
+from typing import Any, Callable, Union
 
 from . import _download, _library
+from ._arrays import to_json
 from ._connection import Connection
 from ._library import Events, Why, check, lib
 from .errors import Error, NotFound
-from .results import Ingested
+from .results import Ingested, Progress
 
 # Kinds of events (shoal.h).
 PROGRESS, FAILED = 0, 1
 #: A note about a file begins with this if the embedder has cut its passages (sync/send.c).
 CUT = "the embedder has cut "
+#: It begins with this if the file is not stored, for lack of a text.
+NO_TEXT = "it has no text"
 #: It begins with this if the reader has left something out (shoal.h).
 WARNING = "warning: "
 #: A note about what patterns have left out of the folders begins with this (sync/selection.c).
@@ -27,6 +30,19 @@ IGNORED = "left out "
 #: A note begins with this if the collection does not take originals (sync/send.c).
 NOT_KEPT = "no originals are kept"
 KEEP_ORIGINALS, DEFER = 1, 2  # enum shoal_ingest_flag
+
+#: Whether there is a progress bar, or a function that is called instead. None: if somebody looks.
+OnProgress = Union[bool, Callable[[Progress], object], None]
+
+
+def flags_of(keep_originals: bool, defer: bool) -> int:
+    return KEEP_ORIGINALS * keep_originals | DEFER * defer
+
+
+def labels_of(metadata: Mapping[str, Any] | None, readers: object) -> _library.Labels:
+    return _library.Labels(
+        to_json(metadata) if metadata else None, None if readers is None else to_json(readers)
+    )
 
 
 def ingest(
@@ -36,12 +52,13 @@ def ingest(
     sync: bool,
     shard_key: int | str | None,
     shards: int,
-    progress: bool | None,
+    progress: OnProgress,
     include: str | Sequence[str],
     exclude: str | Sequence[str],
     *,
     keep_originals: bool,
     defer: bool,
+    labels: _library.Labels,
 ) -> Ingested:
     names = [os.fsencode(os.path.expanduser(path)) for path in paths]
     what = _library.Ingest(
@@ -53,51 +70,63 @@ def ingest(
     )
 
     patterns = _library.Patterns(_lines(include), _lines(exclude))
-    options = _library.IngestOptions(patterns, KEEP_ORIGINALS * keep_originals | DEFER * defer)
+    options = _library.IngestOptions(patterns, flags_of(keep_originals, defer))
+    result = run(connection, "shoal_ingest_labeled", collection, [what, options, labels], progress)
+    missing = [not_there(os.fsdecode(name)) for name in names if not os.path.lexists(name)]
+    if missing and len(missing) == len(names) and result.removed == 0:
+        raise NotFound("; ".join(missing))
+    for why in missing:
+        warnings.warn(why, stacklevel=3)
+    return result
 
-    def run(tell: Callable[[_Told], bool]) -> _library.Ingested:
+
+def run(
+    connection: Connection,
+    function: str,
+    collection: str,
+    arguments: Sequence[object],
+    progress: OnProgress,
+) -> Ingested:
+    """Calls a function of libshoal that stores documents, and takes its events in this thread."""
+
+    def call(tell: Callable[[_Told], bool]) -> _library.Ingested:
         on_event = _library.OnIngest(lambda _, event: tell(_Told(event.contents)))
         sums, why = _library.Ingested(), Why()
         with connection as handle:
-            name = collection.encode()
-            status = lib.shoal_ingest_with(
-                handle, name, what, options, on_event, None, byref(sums), why
-            )
-            check(status, why)
+            rest = *arguments, on_event, None, byref(sums), why
+            check(getattr(lib, function)(handle, collection.encode(), *rest), why)
         return sums
 
-    events: Events[_Told] = Events(run)
+    is_add = function == "shoal_add"
+    events: Events[_Told] = Events(call)
     problems: dict[str, str] = {}
     unread: dict[str, list[str]] = {}
     ignored: list[str] = []
     try:
-        with _bar(progress) as bar, _download.Progress() as download:
+        with _bar(not callable(progress) and progress) as bar, _download.Progress() as download:
             for event in events:
                 if event.kind == FAILED:
                     problems[event.path] = event.text
                 elif event.text.startswith(WARNING):
                     text = event.text[len(WARNING) :]
                     unread.setdefault(event.path, []).append(text)
-                    warnings.warn(f"{event.path}: {text}", stacklevel=3)
-                elif event.text.startswith(CUT):
-                    warnings.warn(f"{event.path}: {event.text}", stacklevel=3)
+                    warnings.warn(f"{event.path}: {text}", stacklevel=4)
+                elif event.text.startswith((CUT, NO_TEXT) if is_add else CUT):
+                    warnings.warn(f"{event.path}: {event.text}", stacklevel=4)
                 elif event.text.startswith(NOT_KEPT):
-                    warnings.warn(event.text, stacklevel=3)
+                    warnings.warn(event.text, stacklevel=4)
                 elif not event.path and event.text.startswith(IGNORED):
                     ignored.append(event.text.replace("; --include ", "; include=")
                                    .replace(", --include ", ", include="))
                 elif event.kind == PROGRESS and bar is not None:
                     event.show(bar)
-                elif progress is not False:
+                elif event.kind == PROGRESS and callable(progress):
+                    progress(event.progress)
+                elif progress is not False or is_add:
                     download.show_refusal(event.text)
     finally:
         events.cancel()
     sums = events.result()
-    missing = [_not_there(os.fsdecode(name)) for name in names if not os.path.lexists(name)]
-    if missing and len(missing) == len(names) and sums.removed == 0:
-        raise NotFound("; ".join(missing))
-    for why in missing:
-        warnings.warn(why, stacklevel=3)
     return Ingested(
         **{name: getattr(sums, name) for name, *_ in _library.Ingested._fields_},
         problems=problems,
@@ -110,7 +139,7 @@ def _lines(patterns: str | Sequence[str]) -> bytes:
     return os.fsencode(patterns if isinstance(patterns, str) else "\n".join(patterns))
 
 
-def _not_there(path: str) -> str:
+def not_there(path: str) -> str:
     folder, name = os.path.split(os.path.abspath(path))
     try:
         near = difflib.get_close_matches(name, os.listdir(folder), n=1)
@@ -128,6 +157,9 @@ class _Told:
         self.path = os.fsdecode(event.path or b"")
         self.text = (event.text or b"").decode(errors="replace")
         self.done, self.left = int(event.text_done), int(event.text_left)
+        self.progress = Progress(
+            self.done, self.done + self.left, event.files_done, event.files_total
+        )
         self.files = f"{event.files_done}/{event.files_total} files"
         if self.kind == PROGRESS and self.path:
             self.files += f", OCR of {os.path.basename(self.path)}"

@@ -125,6 +125,33 @@ class IngestOptions(ctypes.Structure):
     _fields_ = [("patterns", Patterns), ("flags", c_uint32)]
 
 
+class Labels(ctypes.Structure):
+    _fields_ = [("metadata", c_char_p), ("readers", c_char_p)]
+
+
+class Document(ctypes.Structure):
+    _fields_ = [
+        ("id", c_char_p),
+        ("type", c_char_p),
+        ("text", c_char_p),
+        ("bytes", c_char_p),
+        ("len", c_size_t),
+        ("path", c_char_p),
+        ("stream", c_void_p),
+        ("labels", Labels),
+        ("original", c_char_p),
+    ]
+
+
+class Add(ctypes.Structure):
+    _fields_ = [
+        ("documents", POINTER(Document)),
+        ("len", c_size_t),
+        ("shard_key", c_char_p),
+        ("flags", c_uint32),
+    ]
+
+
 class Ingested(ctypes.Structure):
     _fields_ = [
         (name, c_uint64)
@@ -190,13 +217,18 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     ),
     "shoal_hits_free": (None, [POINTER(Hits)]),
     "shoal_ask_with": (c_int, [Handle, c_char_p, c_char_p, c_uint32, OnAnswer, c_void_p, Why]),
-    "shoal_ingest_with": (
+    "shoal_add": (
+        c_int,
+        [Handle, c_char_p, POINTER(Add), OnIngest, c_void_p, POINTER(Ingested), Why],
+    ),
+    "shoal_ingest_labeled": (
         c_int,
         [
             Handle,
             c_char_p,
             POINTER(Ingest),
             POINTER(IngestOptions),
+            POINTER(Labels),
             OnIngest,
             c_void_p,
             POINTER(Ingested),

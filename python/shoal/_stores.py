@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from . import _texts
+from . import _adding
 from ._arrays import to_document_id
 from .errors import NotFound
 from .results import Passage
@@ -67,11 +67,11 @@ def write(
     metadatas: Iterable[Mapping[str, Any] | None],
     originals: Iterable[Mapping[str, Any]],
 ) -> list[str]:
-    documents = _texts.documents_of(texts, ids, metadatas)
+    documents = _adding.documents_of(texts, ids, metadatas)
     for document, original in zip(documents, originals):
-        document["original"].update(original)
-    collection._store(documents)
-    return [document["id"] for document in documents]
+        document.original.update(original)
+    _adding.add(collection._connected(), collection.name, documents, _adding.Options())
+    return [document.id for document in documents]
 
 
 def remove(collection: Collection, ids: Iterable[str]) -> None:
@@ -145,7 +145,11 @@ def place_of(passage: Passage) -> dict[str, Any]:
 
 def _stored(id: str, text: str, payload: Mapping[str, Any], is_whole: bool) -> Stored:
     original = payload.get("original", {})
-    metadata = original.get("metadata", payload.get("metadata") or {})
+    metadata = payload.get("metadata") or {}
+    if "metadata" in original:  # It has front matter, whose fields were not written.
+        is_current = "given_fields" in payload or "file_metadata" in payload
+        given = {name: v for name, v in metadata.items() if name in payload.get("given_fields", ())}
+        metadata = given if is_current else original["metadata"]
     return Stored(id, text, dict(metadata), original, is_whole)
 
 

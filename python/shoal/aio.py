@@ -163,6 +163,8 @@ class AsyncCollection:
 
     ingest = _awaited(Collection.ingest)
     add = _awaited(Collection.add)
+    upload = _awaited(Collection.upload)
+    set_metadata = _awaited(Collection.set_metadata)
     search = _awaited(Collection.search)
     context = _awaited(Collection.context)
     grep = _awaited(Collection.grep)

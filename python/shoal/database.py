@@ -6,13 +6,14 @@ import json
 import os
 import uuid
 import warnings
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from ctypes import POINTER, byref, c_char_p, c_float
 from typing import TYPE_CHECKING, Any, Callable, Literal, Union
 from urllib.parse import quote
 
-from . import _filters, _ingest, _library, _texts
+from . import _filters, _library
 from ._acting import ActingConnection
 from ._address import url_of
 from ._answers import AnswerStream, _explained
@@ -21,12 +22,12 @@ from ._arrays import (
     batches,
     from_frame,
     from_id,
-    to_document_id,
     to_id,
     to_json,
     to_point_ids,
 )
 from ._connection import Connection
+from ._documents import DocumentWriting, _key, _parts
 from ._erasure import DocumentErasure, TenantErasure
 from ._library import Why, check, interruptible, lib, text
 from ._missed_keys import warn_if_nothing_matched
@@ -38,7 +39,6 @@ from .results import (
     Answer,
     Context,
     Documents,
-    Ingested,
     Passages,
     Point,
     PointId,
@@ -62,14 +62,14 @@ DEFAULT_PORT = 6334
 #: Of one request about points.
 POINTS_BYTES = 8 << 20
 POINTS_MAX = 10_000
-#: Of one request that removes documents, and of one search.
-DOCUMENTS_MAX = 1000
+#: Of one search.
 PASSAGES_MAX = 64
 #: Points of a page.
 PAGE = 1000
+QUERY_CUT = "the query is too long for the embedder, which has cut it"
 
 
-class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
+class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWriting):
     """A collection of documents, or of vectors. It is made when something is stored in it."""
 
     def __init__(self, connection: Connection, name: str) -> None:
@@ -98,90 +98,6 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
 
     # --- documents ---
 
-    def ingest(
-        self,
-        *paths: str | os.PathLike[str],
-        sync: bool = False,
-        shard_key: ShardKey | None = None,
-        shards: int = 1,
-        progress: bool | None = None,
-        include: str | Sequence[str] = (),
-        exclude: str | Sequence[str] = (),
-        keep_originals: bool = False,
-        defer: bool = False,
-    ) -> Ingested:
-        """Stores files and folders: PDF, Office, mail, web pages, Markdown, text and many more.
-
-        Files that have not changed are skipped. A file that cannot be stored is named in
-        ``problems`` of the result, and all others are stored. A path that does not exist also
-        gets a warning; if none exists, that is :class:`NotFound`. So does a file of which something
-        is not read; ``warnings`` of the result has those.
-
-        :param sync: also removes documents whose files are gone from the folders.
-        :param shards: of the collection, if it is made.
-        :param progress: a progress bar. By default there is one if tqdm is installed and somebody
-            looks on: in a notebook or on a terminal.
-        :param include: patterns as in a ``.gitignore``. Of a folder only what matches is stored,
-            even if its ``.gitignore`` or ``.shoalignore`` names it.
-        :param exclude: patterns of what is left out. ``ignored`` of the result says what was.
-        :param keep_originals: the collection also keeps each file of up to 16 MiB, so that the
-            console can show the pages of a PDF file.
-        :param defer: returns when all is found by its words; the vectors follow in the background.
-        """
-        return _ingest.ingest(
-            self._connection,
-            self.name,
-            paths,
-            sync,
-            shard_key,
-            shards,
-            progress,
-            include,
-            exclude,
-            keep_originals=keep_originals, defer=defer,
-        )
-
-    def add(
-        self,
-        texts: str | Sequence[str],
-        *,
-        ids: Sequence[str] | None = None,
-        metadatas: Sequence[Mapping[str, Any] | None] | None = None,
-        shard_key: ShardKey | None = None,
-        readers: list[str] | str | None = None,
-    ) -> list[str]:
-        """Stores texts as documents and gives their ids. One that is there already is replaced.
-
-        :param readers: as for ``set_readers``. By default a document keeps those that it has.
-        """
-        documents = _texts.documents_of(texts, ids, metadatas)
-        if readers is not None:
-            documents = [{**document, "readers": readers} for document in documents]
-        self._store(documents, shard_key)
-        return [document["id"] for document in documents]
-
-    def _store(self, documents: list[dict[str, Any]], shard_key: ShardKey | None = None) -> None:
-        path = f"/v1/collections/{quote(self.name, safe='')}"
-        for batch in _texts.requests_of(documents):
-            _make_if_missing(
-                lambda: self._put_documents(batch, shard_key),  # noqa: B023
-                lambda: self._connection.as_itself().call("PUT", path, {}),
-            )
-
-    def _put_documents(self, batch: list[dict[str, Any]], shard_key: ShardKey | None) -> None:
-        if self._connection.keeps_originals:
-            try:
-                stored = self._call("PUT", "/documents", {"documents": batch, **_key(shard_key)})
-                _texts.warn_of_cuts(stored["documents"])
-                return
-            except InvalidRequest as error:
-                if not _texts.is_unknown_original(error):
-                    raise
-            self._connection.keeps_originals = False
-            warnings.warn(_texts.OLD_SERVER, stacklevel=2)
-        plain = [{key: v for key, v in d.items() if key != "original"} for d in batch]
-        self._call("PUT", "/documents", {"documents": plain, **_key(shard_key)})
-
     def search(
         self,
         query: str,
@@ -192,6 +108,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         weights: Mapping[str, float] | None = None,
         rerank_depth: int | None = None,
         shard_key: ShardKey | None = None,
+        per_document: int | None = None,
     ) -> Passages:
         """Finds passages by meaning and by words.
 
@@ -201,22 +118,28 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         :param rerank: False skips the reranker, and True waits longer for a busy one.
         :param weights: factors for "vectors", "words", "name" and "reranker"; each is 1 by default.
         :param rerank_depth: has the model read so many passages whole, up to 64.
+        :param per_document: gives at most so many passages of each document.
         """
-        body = _request(filter, weights, rerank_depth, rerank=rerank)
+        body = _request(filter, weights, rerank_depth, rerank=rerank, per_document=per_document)
         body.update(text=query, **_key(shard_key))
         found: list[dict[str, Any]] = []
         filter = body.get("filter")  # in its long form
+        counts: Counter[tuple[str, str | None]] = Counter()
         while True:
             body["limit"] = min(limit - len(found), PASSAGES_MAX)
             result = self._call("POST", "/search", body)
             if result.get("truncated") and not found:
-                warnings.warn(_texts.QUERY_CUT, stacklevel=2)
+                warnings.warn(QUERY_CUT, stacklevel=2)
             page = result["passages"]
-            found += page
+            for passage in page:
+                document = passage["document"], passage.get("tenant")
+                counts[document] += 1
+                found += [passage] if counts[document] <= (per_document or limit) else []
             if len(page) < body["limit"] or len(found) >= limit:
                 break
             seen = {"has_id": to_point_ids(p["id"] for p in found)}
-            body["filter"] = {"must": [filter] if filter else [], "must_not": [seen]}
+            full = [_of_document(*d) for d, n in counts.items() if n >= (per_document or limit)]
+            body["filter"] = {"must": [filter] if filter else [], "must_not": [seen, *full]}
         if len(found) > PASSAGES_MAX:
             found.sort(key=lambda p: -p["relevance"])
         return Passages.of({**p, "number": n} for n, p in enumerate(found, 1))
@@ -232,18 +155,20 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         weights: Mapping[str, float] | None = None,
         rerank_depth: int | None = None,
         shard_key: ShardKey | None = None,
+        show_metadata: Sequence[str] | None = None,
     ) -> Context:
         """Fills a budget of tokens with the best passages, as numbered text for your own model.
 
         :param limit: takes only so many hits, which leaves room for their sections.
+        :param show_metadata: the fields of the metadata that the text has with each passage.
 
         The other parameters are those of :meth:`search`.
         """
         body = _request(filter, weights, rerank_depth, rerank=rerank, limit=limit)
-        body.update(text=query, max_tokens=max_tokens, **_key(shard_key))
+        body.update(text=query, max_tokens=max_tokens, **_key(shard_key), **_shown(show_metadata))
         result = self._call("POST", "/context", body)
         if result.get("truncated"):
-            warnings.warn(_texts.QUERY_CUT, stacklevel=2)
+            warnings.warn(QUERY_CUT, stacklevel=2)
         return Context.of(result)
 
     def stream(
@@ -259,6 +184,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         trace: bool = False,
         weights: Mapping[str, float] | None = None,
         rerank_depth: int | None = None,
+        show_metadata: Sequence[str] | None = None,
     ) -> AnswerStream:
         """Answers a question piece by piece::
 
@@ -267,7 +193,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         """
         asked = {"question" if isinstance(question, str) else "messages": question}
         request = _request(filter, weights, rerank_depth, limit=limit, effort=effort, model=model)
-        request.update(asked, **_key(shard_key))
+        request.update(asked, **_key(shard_key), **_shown(show_metadata))
         request.update({"instructions": instructions} if instructions else {})
         return AnswerStream(lambda: (self._connected(), self.name), request, trace)
 
@@ -284,6 +210,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         trace: bool = False,
         weights: Mapping[str, float] | None = None,
         rerank_depth: int | None = None,
+        show_metadata: Sequence[str] | None = None,
     ) -> Answer:
         """Answers a question from the documents, with citations.
 
@@ -295,6 +222,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
         :param effort: how much work it may take; "auto" if not given.
         :param trace: whether the answer's ``trace`` lists the steps that were taken.
         :param weights: as for ``search``, and so is ``rerank_depth``.
+        :param show_metadata: the fields of the metadata that a language model reads.
         """
         with self.stream(
             question,
@@ -307,6 +235,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
             trace=trace,
             weights=weights,
             rerank_depth=rerank_depth,
+            show_metadata=show_metadata,
         ) as stream:
             return stream.answer
 
@@ -320,23 +249,6 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading):
             body["offset"] = page.get("next_offset")
             if body["offset"] is None:
                 return Documents.of(found)
-
-    def remove(self, *documents: str) -> int:
-        """Removes documents by their ids, and gives how many there were."""
-        ids = list(dict.fromkeys(map(to_document_id, documents)))
-        return sum(
-            self._call("POST", "/documents/delete", {"documents": part})["deleted"]
-            for part in _parts(ids, DOCUMENTS_MAX)
-        )
-
-    def set_readers(self, *documents: str, readers: list[str] | str) -> int:
-        """Says who may read the documents, and gives how many there are.
-
-        :param readers: names such as "user:ada" and "group:sales", or the word "everybody".
-        """
-        ids = list(dict.fromkeys(map(to_document_id, documents)))
-        bodies = ({"documents": part, "readers": readers} for part in _parts(ids, DOCUMENTS_MAX))
-        return sum(self._call("POST", "/documents/readers", body)["changed"] for body in bodies)
 
     # --- points ---
 
@@ -563,6 +475,7 @@ class Database(Collection, Rollouts, TenantErasure):
         settings: Mapping[str, Any] | None = None,
         embedder: str | None = None,
         local_only: bool = False,
+        chunk_words: int | None = None,
     ) -> Collection:
         """Makes a collection: for vectors of ``dim`` components, or for documents.
 
@@ -570,18 +483,23 @@ class Database(Collection, Rollouts, TenantErasure):
         :param settings: more of them, as in the HTTP API: ``{"hnsw_config": {"m": 32}}``
         :param embedder: the model that makes the vectors of its documents, if not the default.
         :param local_only: none of its texts, and no question to it, ever goes to a provider.
+        :param chunk_words: the size of its documents' passages, from 16 to 4,096; by default 150.
         """
         body: dict[str, Any] = {"shard_number": shards, **(settings or {})}
         if embedder is not None:
             body["embedder"] = embedder
         if local_only:
             body["local_only"] = True
+        if chunk_words is not None:
+            body["chunk_words"] = chunk_words
         if dim is None:
             self._connection.call("PUT", f"/v1/collections/{quote(name, safe='')}", body)
         else:
             _create(
                 self._connection, name, {"vectors": {"size": dim, "distance": distance}, **body}
             )
+        if chunk_words is not None:  # An earlier server has ignored it, and refuses this.
+            self[name]._call("PATCH", "", {"chunk_words": chunk_words})
         return self[name]
 
     def drop(self, name: str) -> None:
@@ -667,11 +585,6 @@ def _make_if_missing(store: Callable[[], Any], make: Callable[[], Any]) -> None:
         store()
 
 
-def _parts(items: list[Any], len_max: int) -> Iterable[list[Any]]:
-    """An empty list is one part, so that its request is made and checked too."""
-    return (items[at : at + len_max] for at in range(0, max(1, len(items)), len_max))
-
-
 def _create(connection: Connection, name: str, body: Mapping[str, Any]) -> None:
     connection.call("PUT", f"/collections/{quote(name, safe='')}", body)
 
@@ -685,8 +598,14 @@ def _request(
     return {name: value for name, value in given.items() if value is not None}
 
 
-def _key(shard_key: ShardKey | None) -> dict[str, Any]:
-    return {} if shard_key is None else {"shard_key": shard_key}
+def _shown(fields: Sequence[str] | None) -> dict[str, Any]:
+    names = [fields] if isinstance(fields, str) else fields
+    return {} if names is None else {"show_metadata": list(names)}
+
+
+def _of_document(id: str, tenant: str | None) -> Filter:
+    names = {"document": id, **({"tenant": tenant} if tenant else {})}
+    return {"must": [{"key": key, "match": {"value": name}} for key, name in names.items()]}
 
 
 def _point(found: Mapping[str, Any]) -> Point:

@@ -118,6 +118,10 @@ class Passage:
     end: int | None = None
     #: The tenant that has stored the document, if the caller sees all points.
     tenant: str | None = None
+    #: The document's metadata.
+    metadata: Mapping[str, Any] = field(default_factory=dict, hash=False)
+    #: They are over 64 KiB, and so are only in the list of documents.
+    metadata_omitted: bool = field(default=False, repr=False)
 
     @property
     def place(self) -> str:
@@ -384,6 +388,33 @@ class Documents(Table[Document]):
     @classmethod
     def of(cls, answer: Iterable[Mapping[str, Any]]) -> Documents:
         return cls(_known(Document, d) for d in answer)
+
+
+@dataclass(frozen=True)
+class Progress:
+    """How far documents are stored."""
+
+    #: Bytes of text that are stored, and an estimate of all.
+    done: int
+    total: int
+    files_done: int
+    files_total: int
+
+    @property
+    def fraction(self) -> float:
+        """From 0 to 1."""
+        return self.done / self.total if self.total else float(self.files_done == self.files_total)
+
+
+@dataclass(frozen=True)
+class Uploaded:
+    """A document that ``upload`` has stored."""
+
+    id: str
+    #: 0 if no text was found in it; then nothing is stored.
+    chunks: int
+    #: What was not read of its file.
+    warnings: Sequence[str] = ()
 
 
 @dataclass(frozen=True)

@@ -68,7 +68,9 @@ static enum shoal_err add_passage(struct premise_index *index, const struct pass
     double scale = 0;
     struct slice text;
     struct buf heading;
-    buf_init(&heading, p->place.len + p->section.len + 3);
+    buf_init(&heading, p->shown.len + p->place.len + p->section.len + 5);
+    (void)buf_append_slice(&heading, p->shown);
+    (void)buf_append_str(&heading, p->shown.len > 0 ? ". " : "");
     (void)buf_append_slice(&heading, p->place);
     (void)buf_append_str(&heading, p->place.len > 0 && p->section.len > 0 ? ", " : "");
     (void)buf_append_slice(&heading, p->section);

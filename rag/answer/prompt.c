@@ -72,14 +72,15 @@ void prompt_put_source(const struct passage *p, size_t number, struct slice text
     const struct slice title = passage_own_title(p->title, p->document);
     const bool is_in_section = title.len > 0 && title.len <= p->section.len &&
                                memcmp(title.data, p->section.data, title.len) == 0;
-    const char *const labels[] = { "document", "title", "section" };
-    const struct slice values[] = { p->document, is_in_section ? SLICE_LIT("") : title,
-                                    p->section };
+    const char *const labels[] = { "document", "title", "section", "metadata" };
+    const struct slice values[] = { p->document, is_in_section ? SLICE_LIT("") : title, p->section,
+                                    p->shown };
     (void)buf_printf(out, "Passage [%zu]", number);
-    for (size_t i = 0; i < 3; i++) {
+    for (size_t i = 0; i < 4; i++) {
         if (values[i].len > 0) {
             (void)buf_printf(out, ", %s \"", labels[i]);
-            clean_line(i == 0 ? values[i] : prompt_fit_tokens(values[i], TITLE_TOKENS_MAX), out);
+            clean_line(
+                i == 0 || i == 3 ? values[i] : prompt_fit_tokens(values[i], TITLE_TOKENS_MAX), out);
             (void)buf_append_char(out, '"');
         }
     }

@@ -29,6 +29,8 @@ enum shoal_err verify_entails(struct model_router *models, const struct query_co
     const struct slice heading = p->section.len > 0 ? p->section : p->place;
     struct buf premise;
     buf_init(&premise, TEXT_BYTES_MAX);
+    (void)buf_append_slice(&premise, p->shown);
+    (void)buf_append_str(&premise, p->shown.len > 0 ? ". " : "");
     (void)buf_append_slice(&premise, heading);
     (void)buf_append_str(&premise, heading.len > 0 ? ": " : "");
     (void)buf_append_slice(&premise, part);

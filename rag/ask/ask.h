@@ -44,8 +44,9 @@ struct ask_request {
     struct slice question;              /* 1..ASK_QUESTION_MAX bytes */
     const struct chat_message *history; /* the messages before it, oldest first */
     size_t history_len;
-    size_t messages_len;       /* at `history`, with the question and any that follow it */
-    struct slice instructions; /* for a language model; may be empty */
+    size_t messages_len;        /* at `history`, with the question and any that follow it */
+    struct slice instructions;  /* for a language model; may be empty */
+    struct slice show_metadata; /* a JSON array of the fields that it reads; may be empty */
     struct slice model; /* a generator or an alias in place of the default one; may be empty */
     enum ask_effort effort;
     bool wants_trace;

@@ -5,7 +5,9 @@
 #include "rag/answer/verify.h"
 #include "rag/compute/grep.h"
 #include "rag/ingest/documents_read.h"
+#include "rag/retrieve/passage_metadata.h"
 #include "rag/tables/sql.h"
+#include "server/documents/payload.h"
 #include "text/clean.h"
 
 void sources_init(struct sources *s, const struct answer_run *run, struct errbuf *why)
@@ -17,6 +19,7 @@ void sources_init(struct sources *s, const struct answer_run *run, struct errbuf
     s->context.question = run->question;
     s->context.layout = piece_put;
     s->context.why = why;
+    s->context.show_metadata = run->request->show_metadata;
 }
 
 /* Records that the answer has read the sources from `first` on. */
@@ -186,6 +189,12 @@ static enum shoal_err add_rows(struct sources *s, const struct tool_result *resu
     p.id = r->source->pieces->chunks[r->source->pieces->piece.chunk];
     p.page = r->source->whole.page;
     p.line = r->source->whole.line;
+    const struct shard_fetch what = { .with_payload = true };
+    struct query_records chunk;
+    SCOPED(json_free) struct json_doc *payload = NULL;
+    TRY(query_fetch(s->run->collection, s->run->ctx, &p.id, 1, &what, &chunk, s->context.why));
+    TRY(payload_parse(chunk.len > 0 ? chunk.records->payload : SLICE_LIT(""), &payload));
+    TRY(passage_keep_metadata(json_root(payload), s->run->ctx->arena, &p));
     return sources_add_text(s, p, true);
 }
 

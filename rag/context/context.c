@@ -5,6 +5,7 @@
 #include "base/scope.h"
 #include "rag/answer/prompt.h"
 #include "rag/retrieve/keywords.h"
+#include "rag/retrieve/passage_metadata.h"
 #include "text/hit_text.h"
 #include "text/words.h"
 
@@ -56,6 +57,7 @@ static enum shoal_err measure(const struct context_text *c, struct piece p, stru
 {
     SCOPED(buf_release) struct buf text = buf_make(scratch->max);
     p.head.number = PASSAGES_MAX;
+    TRY(passage_show_metadata(c->show_metadata, scratch, &p.head));
     c->layout(&p, scratch, &text);
     *tokens = prompt_count_tokens(buf_slice(&text)) + 1;
     return text.failed;
@@ -66,6 +68,7 @@ static enum shoal_err print(struct context_text *c, struct piece p, uint64_t tok
 {
     const size_t i = c->passages.len;
     p.head.number = i + 1;
+    TRY(passage_show_metadata(c->show_metadata, c->ctx->arena, &p.head));
     TRY(piece_keep(&p, c->collection, c->ctx->arena, &c->passages.list[i], &c->origins[i]));
     c->passages.len++;
     c->tokens_max -= tokens;
@@ -305,7 +308,8 @@ static enum shoal_err add_hit(struct filling *f, const struct passage *hits, siz
     const struct passage *hit = &hits[i];
     bool is_there = context_number_of(c, &hit->id) > 0;
     for (size_t k = 0; k < i; k++) {
-        is_there |= is_copy(hit, &hits[k]);
+        is_there |= is_copy(hit, &hits[k]) &&
+                    (c->show_metadata.len == 0 || slice_equal(hit->metadata, hits[k].metadata));
     }
     if (is_there) {
         return SHOAL_OK;

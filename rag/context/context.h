@@ -37,6 +37,9 @@ struct context_text {
     struct passages passages;
     struct piece_origin origins[PASSAGES_MAX];
     bool has_cut;
+
+    /* The caller may set this: a JSON array of the fields of the metadata that are printed. */
+    struct slice show_metadata;
 };
 
 /* Adds hits, best first. Passages grow after the first `first_len` hits, while all new ones

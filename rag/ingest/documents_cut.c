@@ -16,43 +16,6 @@
 
 _Static_assert(OP_POINTS_MAX <= PARSER_CHUNKS_MAX, "a worker sends all chunks that can be stored");
 
-/* --- metadata ------------------------------------------------------------------------------- */
-
-/* The members that `but` has not; NULL: all. */
-static void put_others(struct json_writer *w, struct json_value from, const struct json_value *but)
-{
-    struct slice key;
-    struct json_value v;
-    struct json_value other;
-    for (struct json_iter it = json_iter(from); json_next(&it, &key, &v);) {
-        if (but == NULL || !json_get_slice(*but, key, &other)) {
-            json_key_slice(w, key);
-            json_put_value(w, v);
-        }
-    }
-}
-
-enum shoal_err documents_merge(struct slice under, struct slice over, struct arena *arena,
-                               struct slice *out)
-{
-    SCOPED(json_free) struct json_doc *winning = NULL;
-    SCOPED(json_free) struct json_doc *losing = NULL;
-    struct buf text;
-    struct json_writer w;
-    if (under.len == 0 || over.len == 0) {
-        *out = under.len == 0 ? over : under;
-        return SHOAL_OK;
-    }
-    TRY(json_parse(over, &winning, NULL));
-    TRY(json_parse(under, &losing, NULL));
-    json_begin_body(&w, &text, METADATA_MAX);
-    const struct json_value winner = json_root(winning);
-    put_others(&w, winner, NULL);
-    put_others(&w, json_root(losing), &winner);
-    json_end_object(&w);
-    return buf_keep(&text, arena, out);
-}
-
 /* --- text ----------------------------------------------------------------------------------- */
 
 /* Makes room behind the chunks that are there. */
@@ -232,7 +195,7 @@ enum shoal_err documents_cut_begin(struct documents_cutter *out, struct parser_p
                                    const struct collection *c, const struct query_context *ctx,
                                    const struct document_in *list, size_t len, struct errbuf *why)
 {
-    *out = (struct documents_cutter){ .parsers = parsers, .ctx = ctx };
+    *out = (struct documents_cutter){ .parsers = parsers, .collection = c, .ctx = ctx };
     out->jobs = arena_array(ctx->arena, len, sizeof(*out->jobs));
     if (out->jobs == NULL || name_owner(c, ctx, &out->owner) != SHOAL_OK) {
         return SHOAL_ENOMEM;
@@ -240,6 +203,7 @@ enum shoal_err documents_cut_begin(struct documents_cutter *out, struct parser_p
     for (size_t i = 0; i < len; i++) {
         if (find_format(&list[i], &out->jobs[i].format, NULL) == SHOAL_OK) {
             out->jobs[i].source = list[i].text;
+            out->jobs[i].chunking = list[i].chunking;
         }
     }
     return parse(out, out->jobs, len, why);
@@ -289,11 +253,14 @@ enum shoal_err documents_cut(const struct documents_cutter *c, struct document_i
     } else if (d->title.len == 0 && d->part == 0 && d->heading.len > 0) {
         d->title = d->heading;
     }
-    if (rc == SHOAL_OK && !d->drops_file_metadata) {
-        rc = documents_merge(d->file_metadata, d->metadata, arena, &d->metadata);
+    rc = rc == SHOAL_OK ? documents_metadata_join(d, arena) : rc;
+    struct documents_head stored = { .is_there = false };
+    if (rc == SHOAL_OK && d->chunks_len == 0 && d->keeps_metadata && d->part == 0) {
+        rc = documents_head_fetch(c->collection, c->ctx, &d->id, 1, &stored, why);
     }
-    if (rc == SHOAL_OK && d->chunks_len == 0 && d->original.len > 0 && !d->is_original_only) {
-        /* The original needs a head. A chunk without text gets no vector, and is no passage. */
+    if (rc == SHOAL_OK && d->chunks_len == 0 && !d->is_original_only &&
+        d->original.len + stored.metadata.given_fields.len > 0) {
+        /* These need a head. A chunk without text gets no vector, and is no passage. */
         const struct text_chunk empty = { .heading = SLICE_LIT(""), .text = SLICE_LIT("") };
         rc = append(d, &empty, 1, arena);
     }

@@ -17,6 +17,7 @@
 struct documents_cutter {
     struct parser_pool *parsers;
     const char *owner;
+    const struct collection *collection;
     const struct query_context *ctx;
     bool titles_by_heading;                  /* as in struct documents_request */
     struct parser_job *jobs;                 /* by the place of the document */
@@ -43,10 +44,6 @@ SHOAL_MUST_CHECK enum shoal_err documents_cut(const struct documents_cutter *c,
 SHOAL_MUST_CHECK enum shoal_err documents_keep_reading(struct document_in *d,
                                                        const struct extract_part *last,
                                                        struct arena *arena);
-
-/* The members of both JSON objects, either of which may be empty; those of `over` win. */
-SHOAL_MUST_CHECK enum shoal_err documents_merge(struct slice under, struct slice over,
-                                                struct arena *arena, struct slice *out);
 
 /* Appends to a JSON array as we print it, which may be empty. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err documents_add_warning(struct slice *warnings, struct slice text,

@@ -215,6 +215,7 @@ static enum shoal_err take_points(struct json_reader *r, struct json_value list,
 }
 
 #define FIELD(key, member) JSON_FIELD(key, struct documents_head, member)
+#define RAW(key, member) JSON_FIELD_AS(key, struct documents_head, member, json_raw_type)
 static const struct json_key head_keys[] = {
     { FIELD(PAYLOAD_DOCUMENT, document) },
     { FIELD(TENANT_MEMBER, tenant) },
@@ -226,8 +227,10 @@ static const struct json_key head_keys[] = {
     { FIELD("uploads", uploads) },
     { FIELD("parts", parts), .min = 2 },
     { FIELD("file_follows", awaits_file) },
-    { JSON_FIELD_AS("metadata", struct documents_head, metadata, json_raw_type) },
-    { JSON_FIELD_AS(READERS_MEMBER, struct documents_head, readers, json_raw_type) },
+    { RAW("metadata", metadata.all) },
+    { RAW(DOCUMENT_GIVEN_FIELDS, metadata.given_fields) },
+    { RAW(DOCUMENT_FILE_METADATA, metadata.file) },
+    { RAW(READERS_MEMBER, readers) },
     { JSON_BY("next", take_next) },
     { JSON_BY("chunk_ids", take_points) },
 };

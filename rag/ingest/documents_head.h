@@ -13,6 +13,7 @@
  *     "warnings"   what was not read of it
  *     "embedder"   the collection's embedder when the document was stored
  *     "original"   the object that the client gave under this name, if any
+ *     "given_fields", "file_metadata"  where its metadata come from (documents_metadata.h)
  *     "file"       {"size", "type"}: the file's bytes are this point's attachment
  *                  (documents_original.h)
  *     "file_follows"  true: "file" was to come later, unless it is there by now
@@ -40,6 +41,7 @@
 #include "base/json/json.h"
 #include "base/point/point_id.h"
 #include "query/query.h"
+#include "rag/ingest/documents_metadata.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -69,8 +71,8 @@ struct documents_head {
     struct slice part_hash;
     struct slice embedder; /* empty: not known */
     struct slice title;
-    struct slice metadata; /* JSON object; empty: none */
-    struct slice readers;  /* JSON list; empty: everybody */
+    struct document_metadata metadata;
+    struct slice readers; /* JSON list; empty: everybody */
     bool is_there;
     bool has_file;
     bool awaits_file; /* Its sender has announced one, which has not come yet. */

@@ -24,6 +24,7 @@ static void hash_part(const struct documents_batch *b, struct document_in *d)
         hash64_update(&h, texts[i].data, texts[i].len);
     }
     hash64_update(&h, begin, sizeof(begin));
+    hash64_update(&h, &d->chunking.words_max, d->chunking.words_max > 0 ? sizeof(uint32_t) : 0);
     hash64_update(&h, "deferred", b->ticket.len > 0 ? strlen("deferred") : 0);
     snprintf(d->part_hash, sizeof(d->part_hash), "%016" PRIx64, hash64_value(&h));
 }
@@ -31,7 +32,8 @@ static void hash_part(const struct documents_batch *b, struct document_in *d)
 /* The heads that a part depends on. For part 0 both are the same. */
 struct part_heads {
     struct documents_head document, own;
-    struct slice readers; /* that the part gets */
+    struct slice readers; /* that the part gets, as it does these */
+    struct document_metadata metadata;
 };
 
 static enum shoal_err check_order(const struct document_in *d,
@@ -67,13 +69,14 @@ static enum shoal_err follow(struct document_in *d, const struct documents_head 
     d->first_chunk = before->next_chunk;
     d->first_begin = before->next_begin;
     d->title = d->title.len == 0 ? before->title : d->title;
-    return documents_merge(before->metadata, d->metadata, arena, &d->metadata);
+    return documents_merge(before->metadata.all, d->metadata, arena, &d->metadata);
 }
 
 static bool has_part(const struct part_heads *heads, const struct document_in *d)
 {
     return slice_is(heads->own.part_hash, d->part_hash) &&
-           slice_equal(heads->own.readers, heads->readers);
+           slice_equal(heads->own.readers, heads->readers) &&
+           slice_equal(heads->own.metadata.all, heads->metadata.all);
 }
 
 /* Finds where the part begins, and whether it is stored as it is. */
@@ -104,8 +107,9 @@ static enum shoal_err look_at_part(const struct documents_batch *b, const struct
     *out = (struct part_heads){ .document = heads[0],
                                 .own = heads[len - 1],
                                 .readers = documents_next_readers(d, &heads[0]) };
+    rc = documents_metadata_next(d, &heads[0].metadata, ctx.arena, &out->metadata);
     d->is_stored = d->chunks_len > 0 && has_part(out, d);
-    return SHOAL_OK;
+    return rc;
 }
 
 enum shoal_err documents_find_stored(struct documents_batch *b, struct errbuf *why)
@@ -236,6 +240,7 @@ static enum shoal_err begin_part(struct documents_writer *w, void *arg, struct e
     }
     rc = documents_plan(w, d, &heads.own, &unit);
     unit.readers = heads.readers;
+    unit.metadata = heads.metadata;
     return rc == SHOAL_OK ? documents_begin(w, &unit, 1, &p->is_done, why) : rc;
 }
 

@@ -169,7 +169,8 @@ bool documents_is_pending(const struct document_in *d, size_t chunk)
 
 enum shoal_err documents_payload(const struct documents_batch *b, const struct document_in *d,
                                  size_t chunk, const struct head_state *head, struct slice readers,
-                                 struct arena *arena, struct slice *out)
+                                 const struct document_metadata *metadata, struct arena *arena,
+                                 struct slice *out)
 {
     const struct text_chunk *c = &d->chunks[chunk];
     const struct chunk_places places = d->places != NULL ? d->places[chunk]
@@ -202,10 +203,14 @@ enum shoal_err documents_payload(const struct documents_batch *b, const struct d
     JSON_ADD(&w, KV_IF(documents_is_pending(d, chunk), KV(BACKLOG_MEMBER, b->ticket)),
              KV_IF(c->is_ocr, KV_BOOL("ocr", true)),
              KV_IF(d->source.len > 0, KV(PAYLOAD_SOURCE, d->source)),
-             KV_IF(d->metadata.len > 0, KV_RAW("metadata", d->metadata)),
+             KV_IF(metadata->all.len > 0, KV_RAW("metadata", metadata->all)),
              KV_IF(readers.len > 0, KV_RAW(READERS_MEMBER, readers)));
     if (chunk == 0) {
         put_head(&w, b, d, head);
+        JSON_ADD(&w,
+                 KV_IF(metadata->given_fields.len > 0,
+                       KV_RAW(DOCUMENT_GIVEN_FIELDS, metadata->given_fields)),
+                 KV_IF(metadata->file.len > 0, KV_RAW(DOCUMENT_FILE_METADATA, metadata->file)));
     }
     json_end_object(&w);
     return buf_keep(&text, arena, out);

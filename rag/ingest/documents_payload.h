@@ -22,8 +22,9 @@ struct head_state {
 SHOAL_MUST_CHECK enum shoal_err documents_payload(const struct documents_batch *b,
                                                   const struct document_in *d, size_t chunk,
                                                   const struct head_state *head,
-                                                  struct slice readers, struct arena *arena,
-                                                  struct slice *out);
+                                                  struct slice readers,
+                                                  const struct document_metadata *metadata,
+                                                  struct arena *arena, struct slice *out);
 
 /* Returns whether the chunk is stored without a vector that it needs. */
 bool documents_is_pending(const struct document_in *d, size_t chunk);

@@ -80,6 +80,7 @@ static enum shoal_err complete(struct document_in *d, struct arena *arena, struc
     if (d->is_part && d->is_last && d->hash.len == 0) {
         return err_set(why, SHOAL_EINVAL, "hash: the last part must have that of the whole file");
     }
+    d->keeps_metadata = d->metadata.len == 0 && (d->reader.len > 0 || d->line > 0 || d->reuses_ocr);
     d->is_last = d->is_last || !d->is_part;
     d->size = d->size > 0 ? d->size : d->text.len + d->data.len;
     d->key = documents_key(d->id, d->part, arena);
@@ -160,6 +161,9 @@ enum shoal_err documents_prepare(const struct documents_request *request,
     for (size_t place = 0; place < request->len; place++) {
         out->list[place] = request->list[place];
         out->list[place].place = place;
+        if (out->list[place].chunking.words_max == 0) {
+            out->list[place].chunking.words_max = c->chunk_words;
+        }
         problems[place].code = complete(&out->list[place], ctx->arena, &problems[place]);
         if (problems[place].code == SHOAL_OK && collection_closes_id(c, out->list[place].id)) {
             (void)err_set(&problems[place], SHOAL_EDENIED,

@@ -42,7 +42,7 @@ struct document_in {
     struct slice original; /* a JSON object that the head keeps for the client; empty: none */
     struct slice source;   /* the file's address; empty: none */
     struct slice ocr;      /* the setting of OCR for `data`; empty: the server's */
-    struct chunk_config chunking; /* for `data`; zeros: the default */
+    struct chunk_config chunking; /* zeros: the collection's */
     bool drops_file_metadata;     /* What the file says of itself is not added to `metadata`. */
     /* These three count in the last part. With `data` the server sets them. */
     struct slice reader;   /* how the file was read (extract/reader.h); empty: not known */
@@ -66,6 +66,8 @@ struct document_in {
     struct slice file_hash; /* of its bytes; empty: not known */
     struct slice heading;   /* as in struct parser_job */
     struct slice file_title, file_metadata; /* what it says of itself */
+    struct slice given_fields;              /* as in struct document_metadata */
+    bool keeps_metadata;                    /* The given fields of the stored version stay. */
     struct slice tenant;                    /* whose stored point it is, if all are seen */
     struct text_chunk *chunks;
     struct chunk_places *places; /* of chunks that are copies; else NULL */
@@ -78,7 +80,7 @@ struct document_in {
     const struct point_id *former_points; /* as earlier versions made them */
     const float **vectors;                /* of the chunks */
     const float **standby_vectors;        /* by the standby embedder; NULL: there is none */
-    size_t readers_bytes, blanks_bytes; /* what readers add to each chunk, and to the old points */
+    size_t readers_bytes, blanks_bytes;   /* that the stored head adds to a chunk; to old points */
     char part_hash[17];
     bool is_stored;       /* This part is stored already, just as it is. */
     bool was_there;       /* A former version existed. */
@@ -98,7 +100,10 @@ struct documents_request {
     uint64_t files_done, files_total; /* the sender's progress; a total of 0 tells none */
     bool defers;                      /* Chunks without a vector go to the backlog. */
     struct slice reuse_from;          /* names a second collection to reuse from; may be empty */
-    struct slice readers;             /* for documents_set_readers, as in struct document_in */
+    struct slice readers;             /* for documents_change, as in struct document_in */
+    struct slice metadata;            /* for it too, in their place: a JSON object */
+    bool replaces;                    /* The fields that `metadata` lacks are removed. */
+    const struct filter *filter;      /* It selects the documents to delete, instead of `list`. */
     /* The service sets these. */
     const struct caller *caller;
     bool titles_by_heading;     /* as in struct earlier_ways; documents_put sets it */

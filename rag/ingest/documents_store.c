@@ -168,7 +168,8 @@ static enum shoal_err write_part(const struct documents_batch *b, const struct c
     return rc;
 }
 
-/* Readers may be longer than a chunk, so the stored ones count when the ops are planned. */
+/* Readers and metadata may be longer than a chunk, so the stored ones count when ops are planned.
+ */
 static enum shoal_err measure_readers(const struct documents_batch *b, const struct collection *c,
                                       struct errbuf *why)
 {
@@ -178,15 +179,17 @@ static enum shoal_err measure_readers(const struct documents_batch *b, const str
     if (keys == NULL || heads == NULL) {
         return SHOAL_ENOMEM;
     }
+    bool keeps_some = c->has_readers;
     for (size_t i = 0; i < len; i++) {
         keys[i] = b->in.list[i].id;
+        keeps_some |= b->in.list[i].keeps_metadata;
     }
-    const enum shoal_err rc = c->has_readers
-                                  ? documents_head_fetch(c, b->ctx, keys, len, heads, why)
-                                  : SHOAL_OK;
+    const enum shoal_err rc = keeps_some ? documents_head_fetch(c, b->ctx, keys, len, heads, why)
+                                         : SHOAL_OK;
     for (size_t i = 0; i < len; i++) {
         struct document_in *d = &b->in.list[i];
-        d->readers_bytes = documents_next_readers(d, &heads[i]).len;
+        d->readers_bytes = documents_next_readers(d, &heads[i]).len +
+                           (d->keeps_metadata ? heads[i].metadata.all.len : 0);
         d->blanks_bytes = collection_readers_of(c, d->id, heads[i].readers).len *
                           heads[i].points_len;
     }

@@ -200,7 +200,7 @@ static enum shoal_err upsert_add(struct documents_writer *w, struct upsert_point
     if (d->standby_vectors != NULL) {
         u->vectors[at].of[w->batch->standby_space] = d->standby_vectors[chunk];
     }
-    return documents_payload(w->batch, d, chunk, head, unit->readers, &w->scratch,
+    return documents_payload(w->batch, d, chunk, head, unit->readers, &unit->metadata, &w->scratch,
                              &u->payloads[at]);
 }
 
@@ -257,15 +257,18 @@ enum shoal_err documents_plan(struct documents_writer *w, const struct document_
     *out = (struct document_unit){
         .next = next,
         .head = *head,
-        /* A head that this writer has begun has the new readers, or even newer ones. */
+        /* A head that this writer has begun has the new readers and metadata, or newer ones. */
         .readers = next == NULL || documents_is_unfinished(w, head)
                        ? head->readers
                        : documents_next_readers(next, head),
+        .metadata = head->metadata,
         .guard = { .id = anchor, .version = is_at_anchor ? head->version : 0 },
         .near = arena_array(&w->scratch, old_len, sizeof(*out->near)),
         .far = arena_array(&w->scratch, old_len, sizeof(*out->far)),
     };
-    if (kept == NULL || out->near == NULL || out->far == NULL) {
+    if (kept == NULL || out->near == NULL || out->far == NULL ||
+        (next != NULL && !documents_is_unfinished(w, head) &&
+         documents_metadata_next(next, &head->metadata, &w->scratch, &out->metadata) != SHOAL_OK)) {
         return SHOAL_ENOMEM;
     }
     if (!documents_is_unfinished(w, head)) {
@@ -304,7 +307,7 @@ static size_t chunk_bytes(const struct documents_batch *b, const struct document
 
 size_t documents_bytes(const struct documents_batch *b, const struct document_in *d)
 {
-    size_t bytes = d->original.len + d->blanks_bytes;
+    size_t bytes = d->original.len + d->given_fields.len + d->file_metadata.len + d->blanks_bytes;
     for (size_t k = 0; k < d->chunks_len; k++) {
         bytes += chunk_bytes(b, d, k);
     }

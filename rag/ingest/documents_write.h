@@ -36,7 +36,8 @@ struct document_unit {
     struct slice id;                /* of the document; the caller sets it if it needs it */
     const struct document_in *next; /* the version to store; NULL: the unit is deleted */
     struct documents_head head;
-    struct slice readers; /* of the next version, as in struct documents_head */
+    struct slice readers;              /* of the next version, as in struct documents_head */
+    struct document_metadata metadata; /* of the next version */
     struct shard_guard guard;
     struct point_id *near, *far; /* old points, in the shard of the guard and in others */
     size_t near_len, far_len;

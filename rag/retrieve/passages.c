@@ -10,6 +10,7 @@
 #include "rag/embed_queries.h"
 #include "rag/parts.h"
 #include "rag/retrieve/keywords.h"
+#include "rag/retrieve/passage_metadata.h"
 #include "rag/retrieve/ranking.h"
 #include "rag/retrieve/signals.h"
 #include "rag/retrieve/word_index.h"
@@ -148,6 +149,7 @@ enum shoal_err passage_read(const struct collection *c, const struct query_hit *
         out->context = slice_make(p.text.data, p.text.len - (size_t)(p.end - p.begin));
     }
     TRY(read_boxes(json_root(doc), arena, out));
+    TRY(passage_keep_metadata(json_root(doc), arena, out));
     TRY(passage_keep_tenant(c, &hit->id, json_root(doc), arena, &out->tenant));
     *is_passage = p.text.len > 0;
     return passage_set_place(out, arena);

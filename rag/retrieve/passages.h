@@ -50,9 +50,12 @@ struct passage {
     struct slice text;
     struct slice context; /* that the text begins with, and that stands before it in the document */
     struct slice source;  /* the document's address; empty: not known */
-    uint64_t begin, end;  /* of the text, without its context, in the document's plain text */
-    uint64_t page, line;  /* of the source, from 1, where it begins; 0: not known */
-    uint64_t last_page;   /* on which it ends; only a context sets it */
+    struct slice metadata;   /* the document's, as a JSON object; empty: none */
+    struct slice shown;      /* the fields of it that a model reads (passage_metadata.h) */
+    bool has_large_metadata; /* It is over PASSAGE_METADATA_MAX, and so is left out. */
+    uint64_t begin, end;     /* of the text, without its context, in the document's plain text */
+    uint64_t page, line;     /* of the source, from 1, where it begins; 0: not known */
+    uint64_t last_page;      /* on which it ends; only a context sets it */
     const struct passage_box *boxes; /* that its text fills; in a citation, its quotes */
     size_t boxes_len;
     struct slice spans;   /* as its payload has them (spans.h); empty: none */
@@ -117,9 +120,10 @@ struct passages_tuning {
 
 struct passages_query {
     struct slice text;
-    struct slice words; /* Passages with these words are candidates as well; may be empty. */
-    struct slice topic; /* Passages about this come earlier; may be empty. */
-    uint32_t limit;     /* 1..PASSAGES_MAX */
+    struct slice words;    /* Passages with these words are candidates as well; may be empty. */
+    struct slice topic;    /* Passages about this come earlier; may be empty. */
+    uint32_t limit;        /* 1..PASSAGES_MAX */
+    uint32_t per_document; /* for per_document_find(); 0: no limit */
     const struct filter *filter; /* NULL: none */
     enum passages_rerank rerank;
     struct passages_tuning tuning;

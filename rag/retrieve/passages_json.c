@@ -1,6 +1,7 @@
 /* This file gives passages their form in JSON. */
 #include "rag/retrieve/excerpt.h"
 #include "rag/retrieve/signals.h"
+#include "server/service/reply.h"
 
 static void write_id(struct json_writer *w, const void *id)
 {
@@ -26,6 +27,8 @@ static const struct json_key box_keys[] = {
 const struct json_type passage_box_type = { .name = "Box",
                                             JSON_OBJECT_TYPE(struct passage_box, box_keys) };
 
+static const struct json_type metadata_type = { REPLY_RAW("{" JSON_IS("object") "}") };
+
 static const struct json_key place_keys[] = {
     { JSON_FIELD("number", struct passage, number),
       .description = "Its position in this list, from 1." },
@@ -45,6 +48,10 @@ static const struct json_key place_keys[] = {
     { JSON_FIELD("end", struct passage, end), .description = "The byte after its end." },
     { JSON_FIELD("source", struct passage, source), .if_empty = JSON_LEFT_OUT,
       .description = "The address of the document's file." },
+    { JSON_FIELD_AS("metadata", struct passage, metadata, metadata_type), .if_empty = JSON_LEFT_OUT,
+      .description = "The document's metadata." },
+    { JSON_FIELD("metadata_omitted", struct passage, has_large_metadata), .if_empty = JSON_LEFT_OUT,
+      .description = "The metadata are over 64 KiB. The list of documents has them." },
     { JSON_FIELD("page", struct passage, page), .if_empty = JSON_LEFT_OUT,
       .description = "The page on which it begins, from 1." },
     { JSON_FIELD("line", struct passage, line), .if_empty = JSON_LEFT_OUT,

@@ -128,8 +128,8 @@ struct service_store service_store_of(struct service *service, const char *colle
                                       const char *credential)
 {
     const struct clock *clock = gateway_clock(service->config.gateway);
-    return (struct service_store){ .store = { collection, NULL, clock, find, create, call, false,
-                                              NULL },
+    return (struct service_store){ .store = { collection, NULL, clock, find, create, call,
+                                              .defers = false },
                                    .service = service,
                                    .credential = credential };
 }

@@ -340,6 +340,9 @@ MODEL_REQUESTS = {
         "max_bytes": 100}),
     "POST /v1/collections/{c}/documents/readers": (
         "/v1/collections/docs/documents/readers", {"documents": ["b"], "readers": "everybody"}),
+    "POST /v1/collections/{c}/documents/metadata": (
+        "/v1/collections/docs/documents/metadata",
+        {"documents": ["b"], "metadata": {"n": 1, "m": None}, "replace": False}),
     "POST /v1/collections/{c}/documents/delete": ("/v1/collections/docs/documents/delete",
                                                   {"documents": ["a", "c"]}),
     "POST /v1/collections/{c}/documents/erase": ("/v1/collections/docs/documents/erase",

@@ -106,7 +106,7 @@ def document(world, name, is_hidden):
                "file": base64.b64encode(text.encode()).decode()}
     if name.endswith(".csv"):
         content = {"data": content["file"], "name": name}
-    return {"id": name, "hash": "h", **content,
+    return {"id": name, "hash": "h", **content, "metadata": {"topic": draw.choice(words)},
             "readers": "everybody" if readers is None else readers}
 
 
@@ -121,6 +121,10 @@ def document_requests(draw, names, question):
           for t in texts),
         *(("POST", f"{DOCS}/ask", {"question": q}) for q in (
             question, "What is the total amount?", "How many documents are there?")),
+        ("POST", f"{DOCS}/search", {"text": texts[0], "limit": 64, "per_document": 1}),
+        ("POST", f"{DOCS}/context", {"text": question, "show_metadata": ["topic"]}),
+        ("POST", f"{DOCS}/ask", {"question": question, "effort": "thorough",
+                                 "show_metadata": ["topic"]}),
         ("POST", "/v1/chat/completions", chat), ("POST", "/api/chat", chat),
         ("POST", "/v1/chat/completions", {**chat, **wide}),
         ("POST", "/v1/vector_stores/docs/search", {"query": question}),
@@ -190,6 +194,10 @@ def test_hidden_documents_change_no_reply(running, number):
     before = world.check(lambda: document_replies(world, provider, requests, question), [
         lambda: put(hidden, files_done=1, files_total=99), lambda: put(world.some(hidden)),
         show_and_hide,
+        lambda: world.write("POST", f"{DOCS}/documents/metadata",
+                            {"documents": world.some(hidden), "metadata": {"topic": "zeppelin"}}),
+        lambda: world.write("POST", f"{DOCS}/documents/delete", {"filter": {"must": [
+            {"key": "metadata.topic", "match": {"value": "zeppelin"}}]}}),
         lambda: world.write("POST", "/v1/collections/docs/optimize"),
         lambda: world.write("POST", f"{DOCS}/documents/delete", {"documents": world.some(hidden)})])
     check_answered(before, requests, hidden[-1])

@@ -84,8 +84,8 @@ const struct config_option cli_options[] = {
       .help = "export, import, read: jsonl, parquet, npy or fvecs, if the file's name does not "
               "show it; for read, markdown, text or blocks." },
     { OPTION("filter", CONFIG_STRING, "JSON", NULL),
-      .help = "export, search, context, ask, chat, eval, grep, outline, read, tables, sql: only "
-              "the points "
+      .help = "export, search, context, ask, chat, eval, grep, outline, read, tables, sql, "
+              "documents delete: only the points "
               "or documents that match." },
     { OPTION("vector-name", CONFIG_STRING, "NAME", NULL),
       .help = "export, import: the vector to use, if points have several." },
@@ -109,6 +109,13 @@ const struct config_option cli_options[] = {
     { OPTION("readers", CONFIG_STRING, "NAMES", NULL), .repeats = true, .in_lines = true,
       .help = "ingest: who may read the files, as in user:ada,group:sales; or everybody. source "
               "add: also a rule such as hr/=group:hr, which may be repeated." },
+    { OPTION("metadata", CONFIG_STRING, "JSON", NULL),
+      .help = "ingest, documents set: fields of the documents' metadata, as an object." },
+    { OPTION("show-metadata", CONFIG_STRING, "FIELDS", NULL),
+      .help = "context, ask, chat, eval: the fields of the metadata that a model reads, as in "
+              "author,date." },
+    { OPTION("per-document", CONFIG_U64, "N", NULL), .min = 1, .max = 64,
+      .help = "search: at most so many passages of each document." },
     { FLAG("defer"),
       .help = "ingest: returns when keyword search finds everything; the server embeds later." },
     { FLAG("wait"), .help = "FOLDER: first waits until everything is embedded and all scans are "

@@ -270,6 +270,31 @@ static int delete_document(struct cli *cli, const char *id)
     return CLI_OK;
 }
 
+int documents_check_metadata(const struct cli *cli)
+{
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    const char *json = config_string(cli->options, "metadata");
+    return json == NULL || (json_parse(slice_from_str(json), &doc, NULL) == SHOAL_OK &&
+                            json_kind(json_root(doc)) == JSON_OBJECT)
+               ? CLI_OK
+               : cli_fail("--metadata: give a JSON object, as in '{\"author\": \"Ann\"}'");
+}
+
+static int set_metadata(struct cli *cli, const char *id)
+{
+    SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
+    CLI_TRY(cli_call(
+        cli, CLI_POST("/documents/metadata{owner}"),
+        JSON_KVS(KV_ARRAY("documents", KV(NULL, id)),
+                 KV_RAW("metadata", slice_from_str(config_string(cli->options, "metadata"))),
+                 cli_shard_key(cli)),
+        &reply));
+    return cli_number(reply.result, "changed") > 0
+               ? CLI_OK
+               : cli_fail("nothing was changed: the document is gone, or has another owner or "
+                          "shard key");
+}
+
 /* Each of the words by itself; one that is wrong costs no other. */
 static int for_each(struct cli *cli, int (*what)(struct cli *cli, const char *id))
 {
@@ -290,25 +315,47 @@ static int show_documents(struct cli *cli)
     return for_each(cli, show_document);
 }
 
+static int set_documents(struct cli *cli)
+{
+    CLI_TRY(documents_check_metadata(cli));
+    return config_is_set(cli->options, "metadata") && cli->folder == NULL
+               ? for_each(cli, set_metadata)
+               : cli_usage("documents NAME set ID... --metadata JSON");
+}
+
 static int delete_documents(struct cli *cli)
 {
-    return cli->folder == NULL ? for_each(cli, delete_document)
-                               : cli_fail("a folder's index has what the folder has: delete "
-                                          "the file, or name it in a .shoalignore");
+    SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
+    const struct slice filter = slice_from_str(config_string(cli->options, "filter"));
+    if (cli->folder != NULL) {
+        return cli_fail("a folder's index has what the folder has: delete "
+                        "the file, or name it in a .shoalignore");
+    }
+    if (cli->words_len > 2 || filter.len == 0) {
+        return cli->words_len > 2 && filter.len == 0 ? for_each(cli, delete_document)
+                                                     : cli_usage(cli->command->usage);
+    }
+    CLI_TRY(cli_call(cli, CLI_POST("/documents/delete{owner}"),
+                     JSON_KVS(KV_RAW("filter", filter), cli_shard_key(cli)), &reply));
+    cli_print(reply.result, "deleted {deleted:n} document{deleted:s}\n");
+    return CLI_OK;
 }
 
 static const struct cli_form forms[] = {
     { "documents NAME", "lists the documents of a collection", .run = list_documents },
     { "documents FOLDER", "lists the documents of a folder", .run = list_documents },
     { "documents NAME show ID...", "shows the stored details of documents", .run = show_documents },
+    { "documents NAME set ID...", "sets the fields that --metadata has", .run = set_documents },
     { "documents NAME delete ID...", "deletes documents", .run = delete_documents },
+    { "documents NAME delete", "deletes those that match --filter", .run = delete_documents },
     { 0 },
 };
 
 const struct cli_command cli_documents_command = {
     .name = "documents",
     .forms = { forms },
-    .usage = "documents NAME [show ID... | delete ID...], or shoal documents FOLDER [show ID...]",
+    .usage = "documents NAME [show ID... | set ID... | delete ID...], or shoal documents FOLDER "
+             "[show ID...]",
     .name_at = 1,
     .takes_folder = true,
 };

@@ -7,6 +7,7 @@
 #include "client/cli/core/progress.h"
 #include "client/cli/core/readers.h"
 #include "client/cli/core/terminal.h"
+#include "client/cli/documents/documents.h"
 #include "client/ingest/collection_store.h"
 #include "extract/extract.h"
 #include "sync/address.h"
@@ -191,6 +192,7 @@ static int run_ingest(struct cli *cli)
         }
     }
     CLI_TRY(check_name(cli));
+    CLI_TRY(documents_check_metadata(cli));
     const struct slice names = slice_from_str(config_string(cli->options, "readers"));
     SCOPED(buf_release) struct buf readers = buf_make(READERS_BYTES_MAX);
     if (names.data != NULL && strchr(names.data, '\n') != NULL) {
@@ -212,6 +214,7 @@ static int run_ingest(struct cli *cli)
     struct ingest in = { .config = {
                              .store = &to.store,
                              .readers = readers.len > 0 ? readers.data : NULL,
+                             .metadata = config_string(cli->options, "metadata"),
                              .paths = cli->words + 1,
                              .paths_len = cli->words_len - 1,
                              .sync = watches || config_bool(cli->options, "sync"),

@@ -23,7 +23,10 @@
 static void put_tuning(struct json_writer *w, const void *arg)
 {
     const struct cli *cli = arg;
-    JSON_ADD(w, cli_option(cli, "rerank_depth", "rerank-depth"));
+    const char *fields = config_string(cli->options, "show-metadata");
+    JSON_ADD(w, cli_option(cli, "rerank_depth", "rerank-depth"),
+             cli_option(cli, "per_document", "per-document"),
+             KV_IF(fields != NULL, KV_BY("show_metadata", cli_put_zones, fields)));
     const char *at = config_string(cli->options, "weights");
     if (at == NULL) {
         return;

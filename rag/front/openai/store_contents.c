@@ -1,13 +1,12 @@
 /* These are the operations on the files and batches of a vector store. A batch is only the id that
  * its files bear. */
-#include "base/json/json_literal.h"
 #include "rag/background/retention.h"
 #include "rag/front/openai/store_files.h"
 #include "rag/front/openai/subcall.h"
 #include "rag/front/openai/vector_stores.h"
 #include "rag/front/routes.h"
+#include "rag/ingest/documents.h"
 #include "rag/ingest/documents_read.h"
-#include "server/documents/payload.h"
 
 /* --- files ------------------------------------------------------------------------------------ */
 
@@ -95,15 +94,16 @@ const struct handler get_store_file_handler = { .summary = "Describes a file of 
 static enum shoal_err update_file(struct call *call, const void *request, void *reply)
 {
     struct store_file *file = reply;
-    struct slice body;
+    uint64_t changed = 0;
     TRY(get_file(call, NULL, file));
     file->attributes = ((const struct store_file *)request)->attributes;
-    TRY(JSON_BUILD_IN(
-        call->arena, &body,
-        KV_OBJECT("payload", KV_AS("metadata", &file->attributes, resource_map_type)),
-        KV_OBJECT("filter", KV_OBJECT("must", KV("key", PAYLOAD_DOCUMENT),
-                                      KV_OBJECT("match", KV("value", file->document.data))))));
-    return subcall_json(call, "set_payload", file->store, body);
+    const struct documents_request change = { .list = &(struct document_in){ .id = file->document },
+                                              .len = 1,
+                                              .metadata = file->attributes.len > 0
+                                                              ? file->attributes
+                                                              : SLICE_LIT("{}"),
+                                              .replaces = true };
+    return subcall_typed(call, "set_metadata", file->store, &change, &changed);
 }
 
 const struct handler update_store_file_handler = {

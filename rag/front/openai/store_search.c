@@ -197,6 +197,7 @@ static void insert(struct store_hits *hits, size_t limit, const struct store_hit
     hits->list[at] = *hit;
 }
 
+/* Attributes are those members of the metadata that OpenAI's clients can hold. */
 static void put_attributes(struct json_writer *w, const void *metadata)
 {
     struct json_value v = *(const struct json_value *)metadata;
@@ -209,44 +210,23 @@ static void put_attributes(struct json_writer *w, const void *metadata)
     }
 }
 
-/* Attributes are those members of the metadata that OpenAI's clients can hold. */
-static enum shoal_err read_attributes(struct call *sub, struct slice payload, struct slice *out)
-{
-    struct json_value v;
-    TRY(request_parse(sub, payload, &v));
-    return json_get(v, "metadata", &v)
-               ? JSON_BUILD_IN(sub->arena, out, KV_BY(NULL, put_attributes, &v))
-               : SHOAL_OK;
-}
-
 static enum shoal_err look_up(struct call *sub, void *arg)
 {
     const struct store_lookup *l = arg;
-    const struct shard_fetch what = { .with_payload = true };
-    struct point_id ids[PASSAGES_MAX];
-    struct query_records points = { .len = 0 };
     struct passages *found = arena_array(sub->arena, 1, sizeof(*found));
     TRY_ALLOC(found);
     TRY(sub->operation->handler->run(sub, &l->passages, found));
     if (found->coverage.answered < found->coverage.asked) {
         return err_set(&sub->why, SHOAL_EUNAVAILABLE, "a shard of the store does not answer");
     }
-    for (size_t i = 0; i < found->len; i++) {
-        ids[i] = found->list[i].id;
-    }
-    if (found->len > 0) {
-        TRY(query_fetch(sub->part, &sub->ctx, ids, found->len, &what, &points, &sub->why));
-    }
-    for (size_t i = 0, k = 0; i < found->len && k < points.len; i++) {
+    for (size_t i = 0; i < found->len && found->list[i].relevance >= l->query->threshold; i++) {
         struct store_hit hit = { .passage = found->list[i], .store = sub->names[0] };
-        if (point_id_compare(&points.records[k].id, &ids[i]) != 0) {
-            continue; /* It was deleted meanwhile. */
+        struct json_value v;
+        if (hit.passage.metadata.len > 0) {
+            TRY(request_parse(sub, hit.passage.metadata, &v));
+            TRY(JSON_BUILD_IN(sub->arena, &hit.attributes, KV_BY(NULL, put_attributes, &v)));
         }
-        const struct slice payload = points.records[k++].payload;
-        if (payload.len > 0 && hit.passage.relevance >= l->query->threshold) {
-            TRY(read_attributes(sub, payload, &hit.attributes));
-            insert(l->out, l->passages.limit, &hit);
-        }
+        insert(l->out, l->passages.limit, &hit);
     }
     return SHOAL_OK;
 }

@@ -5,10 +5,12 @@
 #include "base/scope.h"
 #include "rag/background/source_marks.h"
 #include "rag/backlog.h"
-#include "rag/ingest/documents_readers.h"
+#include "rag/ingest/documents_change.h"
 #include "rag/parts.h"
 #include "rag/service/documents/plain_id.h"
 #include "rag/service/service_store.h"
+
+#include <inttypes.h>
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
@@ -91,17 +93,59 @@ const struct handler put_documents_handler = {
         "{\"documents\": [{\"id\": \"harbour.md\", \"text\": \"The harbour opens at six.\"}]}",
 };
 
+/* Heads are large, so each page has memory of its own. Those of tenants are only counted: for a
+ * caller who sees all points, their ids would name its own documents. */
+static enum shoal_err delete_matching(struct call *call, struct documents_request *r,
+                                      const uint8_t op_id[OP_ID_LEN], uint64_t *deleted)
+{
+    SCOPED(arena_release) struct arena scratch = arena_make(call->arena->max);
+    struct strict_request strict = call_strict(call);
+    struct query_context ctx = call->ctx;
+    struct documents_query q = { .limit = DOCUMENTS_LIST_DEFAULT, .filter = r->filter };
+    uint64_t foreign = 0;
+    if (strict.collection->wants_key || strict.collection->groups_len > 1) {
+        return err_refuse(&call->why, "shard_key: a filter deletes under one key at a time");
+    }
+    ctx.arena = &scratch;
+    ctx.latest = true;
+    ctx.deadline_ns = call_patient_deadline(call);
+    strict.ctx = &ctx;
+    for (bool has_next = true; has_next; arena_reset(&scratch)) {
+        struct documents_page page;
+        uint64_t count = 0;
+        TRY(documents_list(strict, &q, &page));
+        struct document_in *list = arena_array(&scratch, q.limit, sizeof(*list));
+        TRY_ALLOC(r->list = list);
+        r->len = 0;
+        for (size_t i = 0; i < page.len; i++) {
+            list[r->len].id = page.list[i].id;
+            r->len += page.list[i].tenant.len == 0;
+        }
+        TRY(documents_delete(call->gateway, strict, r, op_id, &count));
+        *deleted += count;
+        foreign += page.len - r->len;
+        has_next = q.has_offset = page.has_next;
+        q.offset = page.next;
+    }
+    return foreign == 0 ? SHOAL_OK
+                        : call_warn(call,
+                                    "matching documents of tenants were kept: %" PRIu64
+                                    "; name the tenant to delete its own",
+                                    foreign);
+}
+
 static enum shoal_err delete_documents(struct call *call, const void *request, void *reply)
 {
     uint8_t op_id[OP_ID_LEN];
     struct documents_request r = *(const struct documents_request *)request;
     r.cache = service_store_cache(call);
     call_write_id(call, op_id);
-    return documents_delete(call->gateway, call_strict(call), &r, op_id, reply);
+    return r.filter != NULL ? delete_matching(call, &r, op_id, reply)
+                            : documents_delete(call->gateway, call_strict(call), &r, op_id, reply);
 }
 
 const struct handler delete_documents_handler = {
-    .summary = "Deletes documents with all their chunks.",
+    .summary = "Deletes documents with all their chunks, by their ids or by a filter.",
     .request = &documents_delete_type,
     .reply = &documents_deleted_type,
     .in_collection = true,
@@ -111,8 +155,8 @@ const struct handler delete_documents_handler = {
 
 static enum shoal_err set_readers(struct call *call, const void *request, void *reply)
 {
-    const enum shoal_err rc = documents_set_readers(call->gateway, call_strict(call), request,
-                                                    call->drawn_id, reply);
+    const enum shoal_err rc = documents_change(call->gateway, call_strict(call), request,
+                                               call->drawn_id, reply);
     return rc == SHOAL_OK ? source_marks_hide(call, request) : rc;
 }
 
@@ -123,6 +167,20 @@ const struct handler set_readers_handler = {
     .in_collection = true,
     .run = set_readers,
     .example = "{\"documents\": [\"harbour.md\"], \"readers\": \"everybody\"}",
+};
+
+static enum shoal_err set_metadata(struct call *call, const void *request, void *reply)
+{
+    return documents_change(call->gateway, call_strict(call), request, call->drawn_id, reply);
+}
+
+const struct handler set_metadata_handler = {
+    .summary = "Changes the metadata of documents, without embedding them again.",
+    .request = &documents_metadata_type,
+    .reply = &documents_changed_type,
+    .in_collection = true,
+    .run = set_metadata,
+    .example = "{\"documents\": [\"harbour.md\"], \"metadata\": {\"author\": \"Ann\"}}",
 };
 
 /* --- reading ---------------------------------------------------------------------------------- */

@@ -14,9 +14,9 @@ struct show_request {
     uint32_t skip, limit; /* of the part's passages; a limit of 0 is none */
 };
 
-/* Each of these four reads a struct documents_request. */
+/* Each of these reads a struct documents_request. */
 extern const struct json_type documents_put_type, documents_check_type, documents_delete_type,
-    documents_readers_type;
+    documents_readers_type, documents_metadata_type;
 extern const struct json_type documents_query_type, show_request_type;
 
 extern const struct json_type documents_stored_type, document_outcome_type,

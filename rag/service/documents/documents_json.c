@@ -3,12 +3,12 @@
 #include "base/scope.h"
 #include "extract/extract.h"
 #include "query/readers.h"
+#include "rag/ingest/documents_metadata.h"
 #include "rag/retrieve/passages.h"
 #include "rag/service/documents/documents.h"
 #include "server/service/reply.h"
 #include "server/service/request.h"
 
-#define METADATA_MAX (1u << 20)
 /* With the metadata and the ids of the chunks, an original fits into one payload. */
 #define ORIGINAL_MAX (6u << 20)
 
@@ -46,7 +46,7 @@ static enum shoal_err take_object(struct json_reader *r, struct json_value v, un
 
 static enum shoal_err take_metadata(struct json_reader *r, struct json_value v, void *slice_out)
 {
-    const enum shoal_err rc = take_object(r, v, METADATA_MAX, slice_out);
+    const enum shoal_err rc = take_object(r, v, DOCUMENT_METADATA_MAX, slice_out);
     return rc != SHOAL_ETOOBIG ? rc : err_at(r->why, rc, "metadata");
 }
 
@@ -181,7 +181,9 @@ static const struct json_key document_keys[] = {
     { JSON_FIELD("data", struct document_in, data), .take = take_data,
       .description = "The bytes of a file in base64, instead of `text`." },
     { JSON_FIELD_AS("metadata", struct document_in, metadata, kept_object), .take = take_metadata,
-      .description = "Up to 1 MiB, stored with each chunk. Filters find it as `metadata.NAME`." },
+      .description =
+          "Up to 1 MiB, stored with each chunk. Filters find it as `metadata.NAME`. "
+          "Without it, a text with `reader` or `line` keeps the fields that were given before." },
     { READERS_OF(struct document_in),
       .description = READERS_ARE " By default the stored ones stay." },
     { JSON_FIELD_AS("original", struct document_in, original, kept_object), .take = take_original,
@@ -352,15 +354,38 @@ const struct json_type documents_check_type = { JSON_OBJECT_TYPE(struct document
                                                                  check_keys),
                                                 .manner = JSON_OF_SETTINGS, .take = take_check };
 
-static enum shoal_err take_delete(struct json_reader *r, struct json_value body, void *out)
+/* Clauses that only hold other empty ones let all documents through. */
+static bool has_condition(struct json_value v)
 {
-    return has_only_documents(body) ? take_list(r, body, take_id, out) : refuse_body(r);
+    bool has = json_kind(v) != JSON_OBJECT && json_kind(v) != JSON_ARRAY &&
+               json_kind(v) != JSON_NULL;
+    for (struct json_iter it = json_iter(v); !has && json_next(&it, NULL, &v);) {
+        has = has_condition(v);
+    }
+    return has;
 }
 
 static const struct json_key delete_keys[] = {
-    { DOCUMENTS_OF(json_slice_type), .description = "The ids of up to 1,000 documents." },
+    { JSON_BY("documents", json_take_seen), .type = &json_slice_type, .form = JSON_LIST,
+      .description = "The ids of up to 1,000 documents. Either this or `filter` is given." },
+    { REQUEST_FILTER("filter", struct documents_request, filter),
+      .description = "All documents whose first chunk matches. It must have a condition." },
     { REQUEST_SHARD_KEY }
 };
+
+static enum shoal_err take_delete(struct json_reader *r, struct json_value body, void *out)
+{
+    struct json_value filter;
+    if (!has_only_documents(body)) {
+        return refuse_body(r);
+    }
+    if (!json_get(body, "filter", &filter)) {
+        return take_list(r, body, take_id, out);
+    }
+    return has_condition(filter) ? JSON_READ_CLOSED(r, body, delete_keys, out)
+                                 : err_set(r->why, SHOAL_EINVAL, "filter: must have a condition");
+}
+
 const struct json_type documents_delete_type = { JSON_OBJECT_TYPE(struct documents_request,
                                                                   delete_keys),
                                                  .manner = JSON_OF_SETTINGS, .take = take_delete };
@@ -380,6 +405,28 @@ static enum shoal_err take_change(struct json_reader *r, struct json_value body,
 const struct json_type documents_readers_type = { JSON_OBJECT_TYPE(struct documents_request,
                                                                    readers_keys),
                                                   .manner = JSON_OF_SETTINGS, .take = take_change };
+
+static const struct json_key metadata_keys[] = {
+    { DOCUMENTS_OF(json_slice_type), .description = "The ids of up to 1,000 documents." },
+    { JSON_FIELD_AS("metadata", struct documents_request, metadata, kept_object),
+      .take = take_metadata, .required = true,
+      .description =
+          "The fields to set. `null` takes a field back; the file's own value returns." },
+    { JSON_FIELD_OPT("replace", struct documents_request, replaces),
+      .description = "With `true`, all other fields are taken back." },
+    { REQUEST_SHARD_KEY }
+};
+
+static enum shoal_err take_metadata_change(struct json_reader *r, struct json_value body, void *out)
+{
+    TRY(JSON_READ_CLOSED(r, body, metadata_keys, out));
+    return take_list(r, body, take_id, out);
+}
+
+const struct json_type documents_metadata_type = {
+    JSON_OBJECT_TYPE(struct documents_request, metadata_keys), .manner = JSON_OF_SETTINGS,
+    .take = take_metadata_change
+};
 
 static enum shoal_err take_offset(struct json_reader *r, struct json_value v, void *out)
 {

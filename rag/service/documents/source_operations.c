@@ -450,7 +450,7 @@ static enum shoal_err purge_document(void *arg, struct json_value document)
     p->ids[p->len] = arena_strndup(p->arena, id.data, id.len);
     enum shoal_err rc = p->ids[p->len++] == NULL ? SHOAL_ENOMEM : SHOAL_OK;
     if (rc == SHOAL_OK && p->len == STORED_IDS_MAX) {
-        rc = stored_change(p->store, p->ids, p->len, NULL, NULL, p->why);
+        rc = stored_change(p->store, STORE_DELETE, p->ids, p->len, NULL, NULL, p->why);
         p->len = 0;
         arena_reset(p->arena);
     }
@@ -479,7 +479,7 @@ static enum shoal_err purge(struct call *call, const struct named_source *s,
     TRY(JSON_BUILD(
         &filter, KV_ARRAY("should", ID_PREFIX(by_name), KV_IF(is_folder, ID_PREFIX(by_address)))));
     TRY(stored_list(&to.store, "filter", buf_slice(&filter), purge_document, &p, p.why));
-    return stored_change(p.store, p.ids, p.len, NULL, NULL, p.why);
+    return stored_change(p.store, STORE_DELETE, p.ids, p.len, NULL, NULL, p.why);
 }
 
 static enum shoal_err delete_source(struct call *call, const void *request, void *reply)

@@ -9,14 +9,17 @@
 #include "rag/context/context.h"
 #include "rag/parts.h"
 #include "rag/retrieve/excerpt.h"
+#include "rag/retrieve/per_document.h"
 #include "rag/retrieve/signals.h"
 #include "rag/service/documents/source_left_out.h"
 #include "rag/service/inference/models.h"
 #include "rag/service/tools/tool_run.h"
+#include "server/service/reply.h"
 #include "server/service/request.h"
 #include "server/service/service.h"
 
 #define ANSWER_TOKENS_MAX 100000u
+#define SHOWN_FIELDS_MAX 32
 #define CONTEXT_TOKENS_DEFAULT 2000
 #define CONTEXT_TOKENS_MAX 1000000
 /* A search whose best hit has less relevance tells which files it has not seen. */
@@ -41,6 +44,54 @@ static enum shoal_err hold_to_strict_mode(struct call *call, uint32_t limit,
         .description = "How many of the best passages the reranker reads in full."
 #define HIGHLIGHT_KEY(s, member) \
     JSON_FIELD_OPT("highlight", s, member), .description = "Adds an `excerpt` to each passage."
+
+#define SHOW_KEY(s, member)                                                                  \
+    JSON_FIELD_AS("show_metadata", s, member, reply_texts_type),                             \
+        .take = take_fields,                                                                 \
+        .description = "The fields of the metadata that the language model reads with each " \
+                       "passage; by default `show_metadata` in the collection's metadata."
+
+static enum shoal_err take_fields(struct json_reader *r, struct json_value list, void *slice_out)
+{
+    struct json_value v;
+    bool is_valid = json_kind(list) == JSON_ARRAY && json_len(list) <= SHOWN_FIELDS_MAX;
+    for (struct json_iter it = json_iter(list); is_valid && json_next(&it, NULL, &v);) {
+        is_valid = json_kind(v) == JSON_STRING;
+    }
+    return is_valid ? json_keep(r, list, slice_out)
+                    : err_set(r->why, SHOAL_EINVAL, "must be a list of up to %d names",
+                              SHOWN_FIELDS_MAX);
+}
+
+/* Gives a member of the collection's metadata. *doc stays NULL if there is none. */
+static enum shoal_err find_stored(struct call *call, const char *name, struct json_doc **doc,
+                                  struct json_value *out)
+{
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
+    const struct catalog_collection *c = catalog_map_find(m,
+                                                          slice_from_str(call->collection->name));
+    if (c == NULL || strstr(c->settings, name) == NULL) {
+        return SHOAL_OK;
+    }
+    TRY(json_parse(slice_from_str(c->settings), doc, NULL));
+    if (!json_get(json_root(*doc), "given", out) || !json_get(*out, "metadata", out) ||
+        !json_given(*out, name, out)) {
+        json_free(*doc);
+        *doc = NULL;
+    }
+    return SHOAL_OK;
+}
+
+/* A request that names no fields gets those of the collection. */
+static enum shoal_err choose_fields(struct call *call, struct slice *fields)
+{
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    struct json_reader r = { .arena = call->arena, .why = &call->why };
+    struct json_value v;
+    TRY(fields->len > 0 ? SHOAL_OK : find_stored(call, "show_metadata", &doc, &v));
+    const enum shoal_err rc = doc == NULL ? SHOAL_OK : take_fields(&r, v, fields);
+    return rc == SHOAL_OK ? rc : err_at(&call->why, rc, "the collection's show_metadata");
+}
 
 /* --- search_passages -------------------------------------------------------------------------- */
 
@@ -81,6 +132,8 @@ static const struct json_key search_keys[] = {
       .description = "The search text. It is required." },
     { JSON_FIELD("limit", struct passages_query, limit), .take = take_limit, .min = 1,
       .max = PASSAGES_MAX, .description = "How many passages are returned; 5 by default." },
+    { JSON_FIELD_OPT("per_document", struct passages_query, per_document), .min = 1,
+      .max = PASSAGES_MAX, .description = "At most so many passages of each document." },
     { REQUEST_FILTER("filter", struct passages_query, filter) },
     { JSON_BY("rerank", take_rerank), .type = &json_bool_type,
       .description = "With `false`, reranking is skipped. With `true`, the search waits longer for "
@@ -118,8 +171,8 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
     }
     TRY(hold_to_strict_mode(call, q->is_unlimited ? 1 : q->limit, q->filter));
     backlog_enter(call->gateway);
-    const enum shoal_err rc = passages_find(call->gateway, call->part, &call->ctx, &wide, found,
-                                            &call->why);
+    const enum shoal_err rc = per_document_find(call->gateway, call->part, &call->ctx, &wide, found,
+                                                &call->why);
     backlog_leave(call->gateway);
     TRY(rc);
     if (found->len == 0 || found->list[0].relevance < MISS_RELEVANCE) {
@@ -156,6 +209,7 @@ const struct handler search_passages_handler = {
 struct context_request {
     struct passages_query search; /* The functions that take its members expect it first. */
     uint32_t max_tokens;
+    struct slice show_metadata;
 };
 
 static const struct json_key context_keys[] = {
@@ -171,6 +225,7 @@ static const struct json_key context_keys[] = {
     { JSON_BY("rerank", take_rerank), .type = &json_bool_type, .description = "As in a search." },
     { DEPTH_KEY(struct context_request, search.tuning.rerank_depth) },
     { WEIGHTS_KEY(struct context_request, search.tuning) },
+    { SHOW_KEY(struct context_request, show_metadata) },
     { REQUEST_SHARD_KEY },
 };
 
@@ -225,6 +280,8 @@ static enum shoal_err get_context(struct call *call, const void *request, void *
     SCOPED(buf_release) struct buf text = buf_make(call->arena->max);
     *c = (struct context_text){ call->part, &call->ctx, q.filter, q.text,
                                 piece_put,  &call->why, &text,    .tokens_max = r->max_tokens };
+    c->show_metadata = r->show_metadata;
+    TRY(choose_fields(call, &c->show_metadata));
     TRY(context_add_hits(c, out->hits.list, out->hits.len,
                          q.is_unlimited ? CONTEXT_HITS_FIRST : q.limit, r->max_tokens));
     c->out = NULL;
@@ -271,28 +328,17 @@ static bool relay_is_gone(void *arg)
     return r->is_gone;
 }
 
-/* Appends the member "instructions" of the collection's metadata. */
-static enum shoal_err put_stored_instructions(struct call *call, struct buf *out)
-{
-    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
-    SCOPED(json_free) struct json_doc *doc = NULL;
-    const struct catalog_collection *c = catalog_map_find(m,
-                                                          slice_from_str(call->collection->name));
-    struct json_value v;
-    if (c == NULL || strstr(c->settings, "instructions") == NULL) {
-        return SHOAL_OK;
-    }
-    TRY(json_parse(slice_from_str(c->settings), &doc, NULL));
-    return json_get(json_root(doc), "given", &v) && json_get(v, "metadata", &v)
-               ? buf_append_slice(out, json_string_or(v, "instructions", ""))
-               : SHOAL_OK;
-}
-
 /* Joins the collection's instructions, the system's messages and the request's own. */
 static enum shoal_err join_instructions(struct call *call, struct ask_request *r)
 {
     SCOPED(buf_release) struct buf text = buf_make(call->arena->max);
-    TRY(put_stored_instructions(call, &text));
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    struct json_value v;
+    struct slice stored;
+    TRY(find_stored(call, "instructions", &doc, &v));
+    if (doc != NULL && json_string(v, &stored)) {
+        (void)buf_append_slice(&text, stored);
+    }
     for (size_t i = 0; i < r->messages_len; i++) {
         if (slice_is(r->history[i].role, "system") || slice_is(r->history[i].role, "developer")) {
             (void)buf_append(&text, "\n", text.len > 0);
@@ -335,6 +381,7 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
     granted.cache_key = call_tenant_key(call);
     granted.tokens_allowed = budget_left(call->ctx.budget, LIMIT_GENERATED_TOKENS);
     TRY(join_instructions(call, &granted));
+    TRY(choose_fields(call, &granted.show_metadata));
     const uint32_t wanted = request->max_tokens != 0 ? request->max_tokens
                                                      : PROMPT_ANSWER_TOKENS_DEFAULT;
     uint32_t tokens = 0;
@@ -475,6 +522,7 @@ static const struct json_key ask_keys[] = {
     { DEPTH_KEY(struct ask_body, ask.tuning.rerank_depth) },
     { WEIGHTS_KEY(struct ask_body, ask.tuning) },
     { HIGHLIGHT_KEY(struct ask_body, ask.highlights) },
+    { SHOW_KEY(struct ask_body, ask.show_metadata) },
     { JSON_FIELD("temperature", struct ask_body, ask.temperature), .take = take_temperature,
       .description = "The language model's sampling temperature, from 0 to 2; 0 by default." },
     { REQUEST_SHARD_KEY },

@@ -1,0 +1,189 @@
+/* shoal_add(): documents go the way of an ingest's files (sync/read.h, sync/send.h). But each has
+ * the id that it was given, none is skipped as unchanged, and the first failure ends it all. */
+#include "base/hash.h"
+#include "base/mem.h"
+#include "base/scope.h"
+#include "client/handle.h"
+#include "client/ingest/collection_store.h"
+#include "client/ingest/ingest.h"
+#include "sync/ingest.h"
+#include "sync/read.h"
+#include "text/document.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+struct document_adding {
+    const struct shoal_add *what;
+    struct ingest_listener listener;
+    struct ingest_report report;
+    struct sender sender;
+    struct extract_session session;
+    struct mutex mutex; /* The listener is called one at a time. It guards `failure`. */
+    struct errbuf failure;
+};
+
+static void on_event(void *arg, const struct ingest_event *event)
+{
+    struct document_adding *a = arg;
+    struct ingest_event told = *event;
+    mutex_lock(&a->mutex);
+    told.so_far = report_sums(&a->report);
+    if (event->kind == INGEST_FAILED) {
+        (void)err_set(&a->failure, SHOAL_EVALIDATION, "%s: %s", event->path, event->text);
+    }
+    if (a->listener.event != NULL && !ingest__pass_on(&a->listener, &told)) {
+        report_cancel(&a->report);
+    }
+    mutex_unlock(&a->mutex);
+}
+
+static const char *type_of_text(const struct shoal_document *d)
+{
+    const char *dot = strrchr(d->id, '.');
+    enum document_format format = DOCUMENT_TEXT;
+    const bool is_markdown = dot != NULL &&
+                             document_format_parse(slice_from_str(dot + 1), &format, NULL) ==
+                                 SHOAL_OK &&
+                             format == DOCUMENT_MARKDOWN;
+    return d->type != NULL ? d->type : is_markdown ? "text/markdown" : "text/plain";
+}
+
+static struct slice bytes_of(const struct shoal_document *d)
+{
+    return d->text != NULL && d->len == 0
+               ? slice_from_str(d->text)
+               : slice_make(d->text != NULL ? d->text : d->bytes, d->len);
+}
+
+/* A stream is copied first, since the readers of most formats seek. The caller closes file->fd. */
+static enum shoal_err open_file(const struct shoal_document *d, struct ingest_file *file,
+                                struct errbuf *why)
+{
+    struct stat st;
+    if (d->stream != NULL) {
+        FILE *copy = NULL;
+        const int error = ingest_copy_pipe(d->stream, &copy);
+        file->fd = error == 0 ? fcntl(fileno(copy), F_DUPFD_CLOEXEC, 0) : -1;
+        const int last = error != 0 ? error : errno;
+        (void)(copy == NULL ? 0 : fclose(copy));
+        errno = last;
+    } else if (d->path != NULL) {
+        file->fd = open(d->path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    } else {
+        TRY(extract_open_bytes(bytes_of(d), &file->fd, why));
+    }
+    if (file->fd < 0 || fstat(file->fd, &st) != 0) {
+        return err_errno(why, errno, "cannot read %s", d->path != NULL ? d->path : d->id);
+    }
+    file->bytes = (uint64_t)st.st_size;
+    return S_ISREG(st.st_mode) ? SHOAL_OK
+                               : err_set(why, SHOAL_EINVAL, "%s is no regular file", d->path);
+}
+
+/* SHOAL_ECANCELED: the sender knows why nothing more can be stored. */
+static enum shoal_err add_one(struct document_adding *a, const struct shoal_document *d,
+                              struct ingest_file *file, struct errbuf *why)
+{
+    const struct slice bytes = bytes_of(d);
+    enum document_format format;
+    /* The server parses a text itself, unless it needs another reader, or is better sent in parts.
+     */
+    if (d->text != NULL && (d->original != NULL || bytes.len <= EXTRACT_PART_BYTES) &&
+        document_format_parse(slice_from_str(type_of_text(d)), &format, NULL) == SHOAL_OK) {
+        const struct send_text text = { .file = file, .type = type_of_text(d), .is_last = true };
+        (void)snprintf(file->hash, sizeof(file->hash), "%016" PRIx64,
+                       hash64(bytes.data, bytes.len));
+        return sender_add(&a->sender, &text, &(struct extract_part){ .text = bytes })
+                   ? SHOAL_OK
+                   : SHOAL_ECANCELED;
+    }
+    const struct read_options options = { .type = d->text != NULL ? type_of_text(d) : d->type,
+                                          .keep_originals = (a->what->flags &
+                                                             SHOAL_INGEST_KEEP_ORIGINALS) != 0,
+                                          .session = &a->session };
+    file->metadata = file->metadata != NULL ? file->metadata
+                                            : "{}"; /* The stored ones do not stay. */
+    const enum shoal_err rc = open_file(d, file, why);
+    const bool goes_on = rc == SHOAL_OK && read_and_send(&a->sender, file, options);
+    (void)close(file->fd);
+    TRY(rc);
+    return goes_on && file->problem == SHOAL_OK ? SHOAL_OK : SHOAL_ECANCELED;
+}
+
+static enum shoal_err describe(const struct shoal_document *d, struct ingest_file *out,
+                               struct errbuf *why)
+{
+    struct stat st;
+    const int contents = (d->text != NULL) + (d->bytes != NULL) + (d->path != NULL) +
+                         (d->stream != NULL);
+    if (d->id == NULL || contents != 1) {
+        return err_set(why, SHOAL_EINVAL,
+                       "a document needs an id, and one of text, bytes, path and stream");
+    }
+    *out = (struct ingest_file){ .fd = -1,
+                                 .readers = d->labels.readers,
+                                 .metadata = d->labels.metadata,
+                                 .original = d->original,
+                                 .is_named = true };
+    out->id = out->path = (char *)d->id;
+    out->name = d->path != NULL && strchr(d->id, '.') == NULL ? d->path : d->id;
+    out->bytes = d->path != NULL && stat(d->path, &st) == 0 ? (uint64_t)st.st_size
+                                                            : bytes_of(d).len;
+    return ingest__check(&d->labels, d->original, why);
+}
+
+static enum shoal_err add_all(struct document_adding *a, const struct document_store *to,
+                              struct errbuf *why)
+{
+    const size_t len = a->what->len;
+    SCOPED(mem_free) struct ingest_file *files = mem_calloc(len + 1, sizeof(*files));
+    enum shoal_err rc = SHOAL_OK;
+    size_t i = 0;
+    TRY_ALLOC(files);
+    for (size_t k = 0; k < len; k++) {
+        TRY(describe(&a->what->documents[k], &files[k], why));
+    }
+    TRY(sender_start(&a->sender, to, &a->report, files, len, why));
+    for (; i < len && rc == SHOAL_OK; i++) {
+        rc = add_one(a, &a->what->documents[i], &files[i], why);
+    }
+    TRY(sender_end(&a->sender, why));
+    if (a->failure.code == SHOAL_OK) {
+        return rc == SHOAL_OK && report_is_canceled(&a->report) ? SHOAL_ECANCELED : rc;
+    }
+    /* The codes by which a file is refused would look like a wrong key or a missing feature. */
+    rc = files[i - 1].problem == SHOAL_OK ? SHOAL_ENOMEM : files[i - 1].problem;
+    const bool is_unreadable = rc == SHOAL_EUNSUPPORTED || rc == SHOAL_EDENIED ||
+                               rc == SHOAL_EPARSE;
+    return err_set(why, is_unreadable ? SHOAL_EVALIDATION : rc, "%s", a->failure.text);
+}
+
+int shoal_add(struct shoal *db, const char *collection, const struct shoal_add *what,
+              bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
+              struct shoal_ingested *out, char *why)
+{
+    struct errbuf err = { 0 };
+    struct collection_store to = collection_store_of(db, collection, what->shard_key, 0);
+    SCOPED(mem_free) struct document_adding *a = mem_calloc(1, sizeof(*a));
+    struct shoal_ingested unwanted;
+    out = out != NULL ? out : &unwanted;
+    *out = (struct shoal_ingested){ 0 };
+    if (a == NULL) {
+        return handle__finish(SHOAL_ENOMEM, &err, why);
+    }
+    to.store.defers = (what->flags & SHOAL_INGEST_DEFER) != 0;
+    to.store.is_strict = true;
+    a->what = what;
+    a->listener = (struct ingest_listener){ event, arg };
+    mutex_init(&a->mutex);
+    report_init(&a->report, on_event, a);
+    const enum shoal_err rc = add_all(a, &to.store, &err);
+    *out = ingest__sums(report_sums(&a->report));
+    extract_session_release(&a->session);
+    report_release(&a->report);
+    mutex_release(&a->mutex);
+    return handle__finish(rc, &err, why);
+}

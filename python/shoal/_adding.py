@@ -1,0 +1,181 @@
+"""Texts, bytes, streams and files as the documents of ``shoal_add``.
+
+Passages have their lines joined, and overlap. So a text also has an ``original``, which the server
+only keeps: ``{"text", "metadata"?}``, and what a framework's store adds under its own name.
+"""
+
+from __future__ import annotations
+
+import os
+import tempfile
+import uuid
+import warnings
+from collections.abc import Iterable, Mapping
+from contextlib import ExitStack
+from dataclasses import dataclass, field
+from typing import Any, Protocol, Union
+
+from . import _ingest, _library
+from ._arrays import to_document_id, to_json
+from ._connection import Connection
+from ._ingest import OnProgress
+from .errors import InvalidRequest, NotFound
+from .results import Ingested
+
+#: The server keeps 6 MiB of an original; this leaves room beside the text.
+ORIGINAL_TEXT_BYTES = 5 << 20
+BLOCK_BYTES = 1 << 20
+OLD_SERVER = (
+    "this server is too old to keep documents as they are written: texts come back with their "
+    "lines joined, and empty ones are not stored"
+)
+
+
+class Readable(Protocol):
+    def read(self, size: int, /) -> bytes | str: ...
+
+
+#: A text, the bytes of a file, a stream of either, or the path of a file.
+Content = Union[str, bytes, bytearray, memoryview, Readable, "os.PathLike[str]"]
+
+
+@dataclass
+class NewDocument:
+    id: str
+    content: Content
+    metadata: Mapping[str, Any] | None
+    original: dict[str, Any] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class Options:
+    """These hold for all documents of a call."""
+
+    type: str | None = None
+    readers: list[str] | str | None = None
+    shard_key: int | str | None = None
+    defer: bool = False
+    keep_originals: bool = False
+    progress: OnProgress = False
+
+
+def _is_content(value: object) -> bool:
+    is_data = isinstance(value, (str, bytes, bytearray, memoryview, os.PathLike))
+    return is_data or hasattr(value, "read")
+
+
+def _default_id(content: Content) -> str:
+    name = content if isinstance(content, os.PathLike) else getattr(content, "name", None)
+    is_named = isinstance(name, (str, os.PathLike)) and name != ""
+    return os.fsdecode(name) if name is not None and is_named else str(uuid.uuid4())
+
+
+def documents_of(
+    contents: Any,
+    ids: Iterable[object] | None,
+    metadatas: Iterable[Mapping[str, Any] | None] | None,
+) -> list[NewDocument]:
+    contents = [contents] if _is_content(contents) else list(contents)
+    for at, content in enumerate(contents):
+        if not _is_content(content):
+            raise InvalidRequest(
+                f"texts[{at}] is {content!r:.40}, and not a text, bytes, a stream or a path"
+            )
+    given: list[object] = list(map(_default_id, contents) if ids is None else ids)
+    metadatas = [None] * len(contents) if metadatas is None else list(metadatas)
+    if not len(contents) == len(given) == len(metadatas):
+        raise InvalidRequest("there must be as many ids and metadatas as texts")
+    return list(map(NewDocument, map(to_document_id, given), contents, metadatas))
+
+
+def _encode(text: str, id: str) -> bytes:
+    try:
+        return text.encode()
+    except UnicodeEncodeError as error:
+        raise InvalidRequest(f"{id!r}: {error}") from None
+
+
+def _set_text(out: _library.Document, document: NewDocument, text: str) -> None:
+    data = _encode(text, document.id)
+    out.text, out.len = data, len(data)
+    original = dict(document.original)
+    if len(data) <= ORIGINAL_TEXT_BYTES:
+        original["text"] = text
+    else:
+        message = f"{document.id} is over 5 MiB, and will come back with its lines joined"
+        warnings.warn(message, stacklevel=2)
+    if text.lstrip("\ufeff").startswith(("---", "+++")):  # front matter adds to the metadata
+        original["metadata"] = document.metadata or {}
+    out.original = to_json(original) if original else None
+
+
+def _set_stream(
+    out: _library.Document, document: NewDocument, stream: Any, files: ExitStack
+) -> None:
+    """Bytes go through a file, so that a large stream is never in memory."""
+    block = stream.read(BLOCK_BYTES)
+    if isinstance(block, str):
+        _set_text(out, document, block + "".join(iter(lambda: stream.read(BLOCK_BYTES), "")))
+        return
+    if not isinstance(block, (bytes, bytearray)):
+        getattr(block, "close", lambda: None)()  # a coroutine that nobody will await
+        raise InvalidRequest(f"{document.id}: read() must give bytes or a text, without `await`")
+    folder = files.enter_context(tempfile.TemporaryDirectory(prefix="shoal-"))
+    out.path = os.fsencode(os.path.join(folder, "stream"))
+    with open(out.path, "wb") as copy:
+        while block:
+            copy.write(block)
+            block = stream.read(BLOCK_BYTES)
+
+
+def _convert(document: NewDocument, options: Options, files: ExitStack) -> _library.Document:
+    content = document.content
+    if "\0" in document.id:
+        raise InvalidRequest(f"the id {document.id!r} has a NUL character")
+    out = _library.Document(
+        id=_encode(document.id, document.id),
+        type=_library.text(options.type),
+        labels=_ingest.labels_of(document.metadata, options.readers),
+    )
+    if isinstance(content, str):
+        _set_text(out, document, content)
+    elif isinstance(content, (bytes, bytearray, memoryview)):
+        data = bytes(content)
+        out.bytes, out.len = data, len(data)
+    elif isinstance(content, os.PathLike):
+        path = os.path.expanduser(content)
+        if not os.path.exists(path):
+            raise NotFound(_ingest.not_there(path))
+        out.path = os.fsencode(path)
+    else:
+        _set_stream(out, document, content, files)
+    return out
+
+
+def add(
+    connection: Connection, collection: str, documents: Iterable[NewDocument], options: Options
+) -> Ingested:
+    """Stores the last document of each id. All are encoded first, so that a value that cannot be
+    stored refuses the call before any is."""
+    last = {document.id: document for document in documents}.values()
+    key = options.shard_key
+    key = "\\" + key if isinstance(key, str) and key.isascii() and key.isdigit() else key
+    with ExitStack() as files:
+        array = (_library.Document * len(last))(*(_convert(d, options, files) for d in last))
+        what = _library.Add(
+            documents=array,
+            len=len(last),
+            shard_key=None if key is None else str(key).encode(),
+            flags=_ingest.flags_of(options.keep_originals, options.defer),
+        )
+        while True:
+            for document in () if connection.keeps_originals else array:
+                document.original = None
+            try:
+                return _ingest.run(connection, "shoal_add", collection, [what], options.progress)
+            except InvalidRequest as error:
+                is_old = "original" in str(error) and "unknown" in str(error)
+                if not is_old or not connection.keeps_originals:
+                    raise
+            connection.keeps_originals = False
+            warnings.warn(OLD_SERVER, stacklevel=2)

@@ -1,0 +1,192 @@
+"""The methods that store, change and remove the documents of a collection."""
+
+from __future__ import annotations
+
+import os
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Union
+
+from . import _adding, _ingest
+from ._adding import Content
+from ._arrays import to_document_id
+from ._connection import Connection
+from ._ingest import OnProgress
+from .errors import InvalidRequest
+from .results import Ingested, Uploaded
+
+Metadata = Mapping[str, Any]
+Readers = Union[list[str], str]
+ShardKey = Union[int, str]
+
+#: Of one request that changes or removes documents.
+DOCUMENTS_MAX = 1000
+
+
+def _parts(items: list[Any], len_max: int) -> Iterable[list[Any]]:
+    """An empty list is one part, so that its request is made and checked too."""
+    return (items[at : at + len_max] for at in range(0, max(1, len(items)), len_max))
+
+
+def _key(shard_key: ShardKey | None) -> dict[str, Any]:
+    return {} if shard_key is None else {"shard_key": shard_key}
+
+
+class DocumentWriting(ABC):
+    """These methods are those of a collection."""
+
+    name: str
+    _connection: Connection
+
+    @abstractmethod
+    def _connected(self) -> Connection: ...
+
+    @abstractmethod
+    def _call(self, method: str, rest: str, body: object | None = None) -> Any: ...
+
+    def ingest(
+        self,
+        *paths: str | os.PathLike[str],
+        sync: bool = False,
+        shard_key: ShardKey | None = None,
+        shards: int = 1,
+        progress: OnProgress = None,
+        include: str | Sequence[str] = (),
+        exclude: str | Sequence[str] = (),
+        keep_originals: bool = False,
+        defer: bool = False,
+        metadata: Metadata | None = None,
+        readers: Readers | None = None,
+    ) -> Ingested:
+        """Stores files and folders: PDF, Office, mail, web pages, Markdown, text and many more.
+
+        Files that have not changed are skipped. A file that cannot be stored is named in
+        ``problems`` of the result, and all others are stored. A path that does not exist also
+        gets a warning; if none exists, that is :class:`NotFound`. So does a file of which something
+        is not read; ``warnings`` of the result has those.
+
+        :param sync: also removes documents whose files are gone from the folders.
+        :param shards: of the collection, if it is made.
+        :param progress: a progress bar. By default there is one if tqdm is installed and somebody
+            looks on: in a notebook or on a terminal. A function is called with each
+            :class:`Progress` instead.
+        :param include: patterns as in a ``.gitignore``. Of a folder only what matches is stored,
+            even if its ``.gitignore`` or ``.shoalignore`` names it.
+        :param exclude: patterns of what is left out. ``ignored`` of the result says what was.
+        :param keep_originals: the collection also keeps each file of up to 16 MiB, so that the
+            console can show the pages of a PDF file.
+        :param defer: returns when all is found by its words; the vectors follow in the background.
+        :param metadata: fields that all files get, also those that have not changed.
+        :param readers: likewise, as for ``set_readers``.
+        """
+        return _ingest.ingest(
+            self._connection,
+            self.name,
+            paths,
+            sync,
+            shard_key,
+            shards,
+            progress,
+            include,
+            exclude,
+            keep_originals=keep_originals,
+            defer=defer,
+            labels=_ingest.labels_of(metadata, readers),
+        )
+
+    def add(
+        self,
+        texts: Content | Sequence[Content],
+        *,
+        ids: Sequence[str] | None = None,
+        metadatas: Sequence[Metadata | None] | None = None,
+        shard_key: ShardKey | None = None,
+        readers: Readers | None = None,
+        type: str | None = None,
+        defer: bool = False,
+        progress: OnProgress = False,
+    ) -> list[str]:
+        """Stores documents and gives their ids. One that is there already is replaced.
+
+        Each may be anything that :meth:`upload` takes, which explains the parameters. The first
+        that cannot be stored raises an error; earlier ones may be stored.
+        """
+        documents = _adding.documents_of(texts, ids, metadatas)
+        options = _adding.Options(type, readers, shard_key, defer, False, progress)
+        _adding.add(self._connected(), self.name, documents, options)
+        return [document.id for document in documents]
+
+    def upload(
+        self,
+        content: Content,
+        *,
+        id: str | None = None,
+        type: str | None = None,
+        metadata: Metadata | None = None,
+        readers: Readers | None = None,
+        defer: bool = False,
+        progress: OnProgress = False,
+        keep_original: bool = False,
+        shard_key: ShardKey | None = None,
+    ) -> Uploaded:
+        """Stores one document of any size, in the place of one with the same id.
+
+        :param content: a text, the bytes of a file of any format, a stream, or a ``pathlib.Path``.
+        :param id: by default the path or the stream's name, or else a new UUID. Its extension helps
+            to tell the format: a text ``fees.md`` is Markdown.
+        :param type: a media type such as ``text/markdown``, which counts before the extension.
+        :param readers: as for ``set_readers``. By default a document keeps those that it has.
+        :param defer: returns when it is found by its words; the vectors follow in the background.
+        :param progress: True for a bar, or a function that is called with each :class:`Progress`.
+        :param keep_original: the collection also keeps a file of up to 16 MiB.
+        """
+        documents = _adding.documents_of([content], None if id is None else [id], [metadata])
+        options = _adding.Options(type, readers, shard_key, defer, keep_original, progress)
+        result = _adding.add(self._connected(), self.name, documents, options)
+        id = documents[0].id
+        return Uploaded(id, result.chunks, tuple(result.warnings.get(id, ())))
+
+    def _change(self, route: str, documents: Iterable[str], key: str, **body: object) -> int:
+        ids = list(dict.fromkeys(map(to_document_id, documents)))
+        bodies = ({"documents": part, **body} for part in _parts(ids, DOCUMENTS_MAX))
+        return sum(self._call("POST", f"/documents/{route}", each)[key] for each in bodies)
+
+    def remove(
+        self,
+        *documents: str,
+        filter: Mapping[str, Any] | None = None,
+        shard_key: ShardKey | None = None,
+    ) -> int:
+        """Removes documents by their ids, or those that match, and gives how many there were.
+
+        :param filter: as for ``search``. An empty one is refused.
+        """
+        if filter is None:
+            return self._change("delete", documents, "deleted", **_key(shard_key))
+        if documents:
+            raise InvalidRequest("give either ids or a filter")
+        body = {"filter": filter, **_key(shard_key)}
+        return int(self._call("POST", "/documents/delete", body)["deleted"])
+
+    def set_readers(self, *documents: str, readers: Readers) -> int:
+        """Says who may read the documents, and gives how many there are.
+
+        :param readers: names such as "user:ada" and "group:sales", or the word "everybody".
+        """
+        return self._change("readers", documents, "changed", readers=readers)
+
+    def set_metadata(
+        self,
+        *documents: str,
+        metadata: Metadata,
+        replace: bool = False,
+        shard_key: ShardKey | None = None,
+    ) -> int:
+        """Sets fields of the documents' metadata, and gives how many documents there are. Nothing
+        is embedded again, and the fields stay when a changed file is ingested.
+
+        :param metadata: a value of None takes a field back; that of the front matter returns.
+        :param replace: takes back all other fields.
+        """
+        body = {"metadata": metadata, "replace": replace, **_key(shard_key)}
+        return self._change("metadata", documents, "changed", **body)

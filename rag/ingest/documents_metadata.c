@@ -1,0 +1,111 @@
+#include "rag/ingest/documents_metadata.h"
+
+#include "base/json/json_body.h"
+#include "base/scope.h"
+#include "server/documents/payload.h"
+
+#include <stdlib.h>
+
+enum field_choice { FIELDS_NAMED, FIELDS_OTHERS, FIELDS_NOT_NULL, FIELDS_AS_NAMES };
+
+static int compare_names(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+/* Copies some members of an object; without any, *out is empty. The first two choices go by the
+ * keys of the object `names`. These are sorted, since both objects may have very many. */
+static enum shoal_err choose(struct slice from, enum field_choice choice, struct slice names,
+                             struct arena *arena, struct slice *out)
+{
+    SCOPED(json_free) struct json_doc *all = NULL;
+    SCOPED(json_free) struct json_doc *named = NULL;
+    struct json_value v;
+    struct slice key;
+    size_t len = 0;
+    *out = SLICE_LIT("");
+    if (from.len == 0) {
+        return SHOAL_OK;
+    }
+    TRY(payload_parse(from, &all));
+    TRY(payload_parse(names, &named));
+    struct slice *sorted = arena_array(arena, json_len(json_root(named)) + 1, sizeof(*sorted));
+    TRY_ALLOC(sorted);
+    for (struct json_iter it = json_iter(json_root(named)); json_next(&it, &sorted[len], &v);) {
+        len++;
+    }
+    qsort(sorted, len, sizeof(*sorted), compare_names);
+    SCOPED(buf_release) struct buf text = { 0 };
+    struct json_writer w;
+    json_begin_body(&w, &text, arena->max);
+    for (struct json_iter it = json_iter(json_root(all));
+         json_kind(json_root(all)) == JSON_OBJECT && json_next(&it, &key, &v);) {
+        const bool is_named = bsearch(&key, sorted, len, sizeof(key), compare_names) != NULL;
+        if (choice == FIELDS_NOT_NULL ? json_kind(v) != JSON_NULL
+                                      : is_named == (choice == FIELDS_NAMED)) {
+            json_key_slice(&w, key);
+            choice == FIELDS_AS_NAMES ? json_put_bool(&w, true) : json_put_value(&w, v);
+        }
+    }
+    json_end_object(&w);
+    return text.len > strlen("{}") ? buf_keep(&text, arena, out) : text.failed;
+}
+
+enum shoal_err documents_merge(struct slice under, struct slice over, struct arena *arena,
+                               struct slice *out)
+{
+    if (over.len <= strlen("{}")) {
+        *out = under.len > 0 ? under : over;
+        return SHOAL_OK;
+    }
+    TRY(choose(under, FIELDS_OTHERS, over, arena, &under));
+    if (under.len == 0) {
+        *out = over;
+        return SHOAL_OK;
+    }
+    struct buf text = buf_make(arena->max);
+    (void)buf_printf(&text, "%.*s,%.*s", (int)over.len - 1, over.data, (int)under.len - 1,
+                     under.data + 1);
+    return buf_keep(&text, arena, out);
+}
+
+enum shoal_err documents_metadata_join(struct document_in *d, struct arena *arena)
+{
+    TRY(choose(d->metadata, FIELDS_AS_NAMES, SLICE_LIT(""), arena, &d->given_fields));
+    return d->drops_file_metadata
+               ? SHOAL_OK
+               : documents_merge(d->file_metadata, d->metadata, arena, &d->metadata);
+}
+
+enum shoal_err documents_metadata_next(const struct document_in *d,
+                                       const struct document_metadata *stored, struct arena *arena,
+                                       struct document_metadata *out)
+{
+    struct slice given;
+    *out = (struct document_metadata){ d->metadata, d->given_fields,
+                                       d->drops_file_metadata ? SLICE_LIT("") : d->file_metadata };
+    if (!d->keeps_metadata || stored->given_fields.len == 0) {
+        return SHOAL_OK;
+    }
+    TRY(choose(stored->all, FIELDS_NAMED, stored->given_fields, arena, &given));
+    TRY(choose(given, FIELDS_AS_NAMES, SLICE_LIT(""), arena, &out->given_fields));
+    return documents_merge(d->metadata, given, arena, &out->all);
+}
+
+enum shoal_err documents_metadata_change(const struct documents_request *request,
+                                         struct arena *arena, struct document_metadata *m)
+{
+    const struct slice none = SLICE_LIT("");
+    const struct slice change = request->metadata;
+    struct slice values;
+    struct slice names;
+    TRY(choose(change, FIELDS_NOT_NULL, none, arena, &values));
+    TRY(choose(values, FIELDS_AS_NAMES, none, arena, &names));
+    TRY(choose(request->replaces ? none : m->given_fields, FIELDS_OTHERS, change, arena,
+               &m->given_fields));
+    TRY(documents_merge(m->given_fields, names, arena, &m->given_fields));
+    TRY(choose(request->replaces ? none : m->all, FIELDS_OTHERS, change, arena, &m->all));
+    TRY(documents_merge(m->all, values, arena, &m->all));
+    TRY(documents_merge(m->file, m->all, arena, &m->all));
+    return m->all.len > DOCUMENT_METADATA_MAX + m->file.len ? SHOAL_ETOOBIG : SHOAL_OK;
+}

@@ -1,0 +1,39 @@
+/* Documents metadata: a document's metadata are the fields that clients have given, over those that
+ * its file says of itself. Each chunk has the result, as "metadata".
+ *
+ * The head keeps the two apart, so that a new version of the file changes only its own fields:
+ * "given_fields" is {"NAME": true, ..}, and "file_metadata" has the file's fields. Releases up to
+ * 0.5.0 wrote neither. The fields that they stored stay until a client or the file replaces them.
+ *
+ * Private to documents*.c. Threads: pure functions. The errors are SHOAL_ENOMEM and SHOAL_ETOOBIG.
+ */
+#ifndef SHOAL_RAG_INGEST_DOCUMENTS_METADATA_H
+#define SHOAL_RAG_INGEST_DOCUMENTS_METADATA_H
+
+#include "rag/ingest/documents_prepare.h"
+
+#define DOCUMENT_METADATA_MAX (1U << 20) /* bytes that a client may give */
+#define DOCUMENT_GIVEN_FIELDS "given_fields"
+#define DOCUMENT_FILE_METADATA "file_metadata"
+
+/* Each is a JSON object, or empty. */
+struct document_metadata {
+    struct slice all, given_fields, file;
+};
+
+/* The members of both JSON objects, either of which may be empty; those of `over` win. */
+SHOAL_MUST_CHECK enum shoal_err documents_merge(struct slice under, struct slice over,
+                                                struct arena *arena, struct slice *out);
+/* Notes which fields were given with a document that is cut, and adds those of its file. */
+SHOAL_MUST_CHECK enum shoal_err documents_metadata_join(struct document_in *d, struct arena *arena);
+/* Gives the metadata that the version `d` has in the place of the stored ones. */
+SHOAL_MUST_CHECK enum shoal_err documents_metadata_next(const struct document_in *d,
+                                                        const struct document_metadata *stored,
+                                                        struct arena *arena,
+                                                        struct document_metadata *out);
+/* Gives the fields of the request's `metadata`, and takes back those that are null there. */
+SHOAL_MUST_CHECK enum shoal_err documents_metadata_change(const struct documents_request *request,
+                                                          struct arena *arena,
+                                                          struct document_metadata *m);
+
+#endif
