@@ -17,7 +17,9 @@
 #define BODY_MAX (64u << 20)
 /* So many documents refused before one is stored: it is not their fault. */
 #define REFUSED_MAX 5
-#define AWAIT_STEP_NS UINT64_C(200000000)
+/* Looks at the backlog count against a caller's limits, so they get rarer. */
+#define AWAIT_FIRST_NS (100 * NS_PER_MS)
+#define AWAIT_LONGEST_NS (2 * NS_PER_S)
 /* So many bytes that are only stored weigh as much in a batch as one that is embedded. */
 #define STORED_BYTES_WEIGHT 4
 
@@ -264,10 +266,10 @@ static void tell_wait(struct sender *s, struct patience *patience, char told[ERR
 }
 
 /* Counts the chunks of the texts that lack their vectors. Strict mode may refuse that filter, and
- * the whole backlog then stands for them. *problem gets why the backlog does not advance. */
+ * the whole backlog then stands for them. After a success, why->text has the backlog's problem, if
+ * any. */
 static enum shoal_err count_pending(struct sender *s, const struct send_text *const *texts,
-                                    size_t len, uint64_t *out, struct errbuf *problem,
-                                    struct errbuf *why)
+                                    size_t len, uint64_t *out, struct errbuf *why)
 {
     SCOPED(buf_release) struct buf body = buf_make(BODY_MAX);
     SCOPED(json_free) struct json_doc *backlog = NULL;
@@ -276,8 +278,11 @@ static enum shoal_err count_pending(struct sender *s, const struct send_text *co
     const char *ids[SEND_TEXTS_MAX];
     TRY(s->to->call(s->to, STORE_BACKLOG, &body, &backlog, &reply, why));
     const struct slice text = json_string_or(reply, "problem", "");
-    (void)slice_put(problem->text, sizeof(problem->text), 0, text);
-    *out = json_u64_or(reply, "pending", 0);
+    const uint64_t all = json_u64_or(reply, "pending", 0);
+    if (all == 0 && text.len == 0) {
+        *out = 0;
+        return SHOAL_OK;
+    }
     for (size_t i = 0; i < len; i++) {
         ids[i] = texts[i]->file->id;
     }
@@ -289,8 +294,10 @@ static enum shoal_err count_pending(struct sender *s, const struct send_text *co
                       KV_OBJECT("match", KV_LIST("any", (const void *)ids, len, json_str_type))),
             KV_OBJECT("must_not", KV_OBJECT("is_empty", KV("key", BACKLOG_MEMBER)))));
     const enum shoal_err rc = s->to->call(s->to, STORE_COUNT, &body, &count, &reply, why);
-    *out = rc == SHOAL_OK ? json_u64_or(reply, "count", 0) : *out;
-    return rc == SHOAL_EINVAL ? SHOAL_OK : rc;
+    TRY(rc == SHOAL_EINVAL ? SHOAL_OK : rc);
+    *out = rc == SHOAL_OK ? json_u64_or(reply, "count", 0) : all;
+    (void)slice_put(why->text, sizeof(why->text), 0, text);
+    return SHOAL_OK;
 }
 
 /* Waits while the backlog embeds the `pending` chunks of the texts, and shows how far it is. */
@@ -299,6 +306,7 @@ static enum shoal_err await_vectors(struct sender *s, const struct send_text *co
 {
     const struct clock *clock = s->to->clock;
     uint64_t advanced_ms = clock_mono_ms(clock);
+    uint64_t pause_ns = AWAIT_FIRST_NS;
     uint64_t bytes = 0;
     for (size_t i = 0; i < len; i++) {
         bytes += texts[i]->text.len;
@@ -313,8 +321,12 @@ static enum shoal_err await_vectors(struct sender *s, const struct send_text *co
         if (report_is_canceled(s->report)) {
             return SHOAL_ECANCELED;
         }
-        clock_pause_until(clock, clock_mono_ns(clock) + AWAIT_STEP_NS);
-        TRY(count_pending(s, texts, len, &left, &problem, why));
+        clock_pause_until(clock, clock_mono_ns(clock) + pause_ns);
+        pause_ns += pause_ns < AWAIT_LONGEST_NS ? pause_ns / 4 : 0;
+        const enum shoal_err rc = count_pending(s, texts, len, &left, &problem);
+        if (rc != SHOAL_OK && !patience_helps((int)rc)) {
+            return err_repeat(why, rc, &problem);
+        }
         if (left < least ||
             err_cause_of_text(slice_from_str(problem.text)) == ERR_CAUSE_MODEL_COMING) {
             advanced_ms = clock_mono_ms(clock);

@@ -110,7 +110,17 @@ static enum shoal_err add_one(struct document_adding *a, const struct shoal_docu
     const bool goes_on = rc == SHOAL_OK && read_and_send(&a->sender, file, options);
     (void)close(file->fd);
     TRY(rc);
-    return goes_on && file->problem == SHOAL_OK ? SHOAL_OK : SHOAL_ECANCELED;
+    TRY(file->problem);
+    return goes_on ? SHOAL_OK : SHOAL_ECANCELED;
+}
+
+static enum shoal_err add_each(struct document_adding *a, struct ingest_file *files,
+                               struct errbuf *why)
+{
+    for (size_t i = 0; i < a->what->len; i++) {
+        TRY(add_one(a, &a->what->documents[i], &files[i], why));
+    }
+    return SHOAL_OK;
 }
 
 static enum shoal_err describe(const struct shoal_document *d, struct ingest_file *out,
@@ -140,25 +150,20 @@ static enum shoal_err add_all(struct document_adding *a, const struct document_s
 {
     const size_t len = a->what->len;
     SCOPED(mem_free) struct ingest_file *files = mem_calloc(len + 1, sizeof(*files));
-    enum shoal_err rc = SHOAL_OK;
-    size_t i = 0;
     TRY_ALLOC(files);
     for (size_t k = 0; k < len; k++) {
         TRY(describe(&a->what->documents[k], &files[k], why));
     }
     TRY(sender_start(&a->sender, to, &a->report, files, len, why));
-    for (; i < len && rc == SHOAL_OK; i++) {
-        rc = add_one(a, &a->what->documents[i], &files[i], why);
-    }
+    const enum shoal_err added = add_each(a, files, why);
     TRY(sender_end(&a->sender, why));
     if (a->failure.code == SHOAL_OK) {
-        return rc == SHOAL_OK && report_is_canceled(&a->report) ? SHOAL_ECANCELED : rc;
+        return report_is_canceled(&a->report) ? SHOAL_ECANCELED : added;
     }
     /* The codes by which a file is refused would look like a wrong key or a missing feature. */
-    rc = files[i - 1].problem == SHOAL_OK ? SHOAL_ENOMEM : files[i - 1].problem;
-    const bool is_unreadable = rc == SHOAL_EUNSUPPORTED || rc == SHOAL_EDENIED ||
-                               rc == SHOAL_EPARSE;
-    return err_set(why, is_unreadable ? SHOAL_EVALIDATION : rc, "%s", a->failure.text);
+    const bool is_unreadable = added == SHOAL_EUNSUPPORTED || added == SHOAL_EDENIED ||
+                               added == SHOAL_EPARSE;
+    return err_set(why, is_unreadable ? SHOAL_EVALIDATION : added, "%s", a->failure.text);
 }
 
 int shoal_add(struct shoal *db, const char *collection, const struct shoal_add *what,

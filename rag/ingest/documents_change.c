@@ -101,7 +101,9 @@ enum shoal_err documents_change(struct gateway *g, struct strict_request r,
         return err_set(r.why, SHOAL_EINVAL, "shard_key: %s are set under one key at a time",
                        request->metadata.len > 0 ? "metadata" : "readers");
     }
-    TRY(documents_prepare_delete(request, r.ctx->arena, &b.in));
+    if (documents_prepare_delete(request, r.ctx->arena, &b.in) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
     const struct op cost = { .kind = OP_SET_PAYLOAD, .points_len = (uint32_t)b.in.len };
     enum shoal_err rc = strict_hold_updates(r, &cost, 1);
     documents_writer_init(&w, &b, r.collection, op_id);

@@ -110,6 +110,14 @@ def test_a_text_that_outlasts_its_request_is_stored(rig: Rig, docs: Any) -> None
     assert [bool(p.vector) for p in docs.points(with_vector=True)] == [True]
 
 
+def test_a_user_and_a_tenant_at_its_limit_wait_for_a_book(rig: Rig, docs: Any) -> None:
+    rig.db.acting_for(tenant="ada", user="ada")[docs.name].upload(BOOK, readers=["user:ada"])
+    rig.db.call("PUT", "/v1/tenants/slow", {"limits": "api=requests:2/s,burst=1"})
+    key = rig.db.call("POST", "/v1/tenants/slow/keys", {"collections": [docs.name]})["key"]
+    rig.open_as(key, docs).upload(BOOK)
+    assert docs._call("GET", "/backlog")["pending"] == 0 and len(docs.documents()) == 2
+
+
 def test_a_failing_embedder_ends_the_wait_and_defer_does_not_wait(rig: Rig, docs: Any) -> None:
     rig.model.plan("embeddings", *[whole(400, {"error": {"message": "it is out"}})] * 5000)
     docs.upload(FERRY.encode(), defer=True)

@@ -23,6 +23,7 @@
 static void put_tuning(struct json_writer *w, const void *arg)
 {
     const struct cli *cli = arg;
+    /* These are a list with commas, as zones are. */
     const char *fields = config_string(cli->options, "show-metadata");
     JSON_ADD(w, cli_option(cli, "rerank_depth", "rerank-depth"),
              cli_option(cli, "per_document", "per-document"),
