@@ -115,7 +115,7 @@ static void test_a_growing_map_keeps_the_order_of_equal_hashes(void **state)
     const size_t live = test_heap_live();
     struct arena arena = arena_make(SIZE_MAX);
     uint64_t series = test_seed();
-    uint64_t hashes[ITEMS];
+    uint64_t hashes[ITEMS] = { 0 };
     (void)state;
     for (uint64_t distinct = 1; distinct <= 40; distinct++) {
         SCOPED(hash_map_release) struct hash_map m = { .arena = distinct % 2 ? &arena : NULL };
@@ -135,7 +135,7 @@ static void test_a_growing_map_keeps_the_order_of_equal_hashes(void **state)
 
 static void test_a_map_has_the_room_that_was_reserved_also_after_a_failure(void **state)
 {
-    uint64_t hashes[40];
+    uint64_t hashes[40] = { 0 };
     (void)state;
     for (size_t room = 1; room <= 40; room++) {
         SCOPED(hash_map_release) struct hash_map m = { .len = 0 };
