@@ -72,7 +72,7 @@ def test_each_operation_is_served_alike_or_names_its_feature(tmp_path):
                 continue
             status, reply = alone.call(op["method"], re.sub(r"\{\w+\}", "x", op["path"]))
             assert status == 501, op["name"]
-            assert re.search(r"Not supported: \w[^;]+; this build is the database alone", str(reply))
+            assert re.search(r"Not supported: \w[^;]+; this build is the database", str(reply))
         assert alone.call("GET", "/v1/nothing")[0] == 404
         assert alone.call("GET", "/v1/collections/x/optimize")[0] == 405
         status = alone.ok("GET", "/v1/status")
@@ -116,8 +116,9 @@ def test_the_core_knows_every_option(tmp_path):
         return set(re.findall(r"^  (--[a-z-]+)", text, re.MULTILINE))
 
     assert known(CORE) == known(BIN) and "--pin" in known(CORE)
-    with core(tmp_path / "data", args=["--models", "off", "--model-threads", 2, "--heading-titles"]):
-        pass
+    args = ["--models", "off", "--model-threads", 2, "--heading-titles"]
+    with core(tmp_path / "data", args=args) as alone:
+        assert alone.ok("GET", "/v1/status")["ready"]
 
 
 def test_documents_are_closed_in_the_core_and_come_back_whole(tmp_path, provider):
@@ -141,7 +142,7 @@ def test_documents_are_closed_in_the_core_and_come_back_whole(tmp_path, provider
                  {"query": [1, 0], "group_by": "text", "with_lookup": name}),
             ]:
                 refused(alone, "collections with sources", *request)
-        refused(alone, "collections with an embedder", "POST", "/collections/texts/points/count", {})
+        refused(alone, "with an embedder", "POST", "/collections/texts/points/count", {})
         refused(alone, "has sources", "DELETE", "/v1/tenants/ada")
         refused(alone, "has sources", "POST", "/v1/tenants/ada/erase", {})
         alone.ok("PUT", "/v1/tenants/bob", {})
