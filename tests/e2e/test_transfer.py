@@ -314,3 +314,16 @@ def test_what_comes_before_a_wrong_value_is_stored(server, tmp_path, write, wher
     _, said = shoal(server, "import", "written", tmp_path / "x.jsonl", code=1)
     assert f"{where}: NaN" in said and "--skip 2" in said
     assert server.ok("POST", "/collections/written/points/count", {"exact": True})["count"] == 2
+
+
+def test_fields_beside_id_and_vector_become_the_payload(server):
+    server.call("DELETE", "/collections/flat")
+    fields = {"body": 'Fähre "Tern"', "metadata": {"year": 2024}, "n": 2**64 - 1, "none": None}
+    lines = [{"id": 1, "vector": [0.5, 0.25], **fields},
+             {"id": 2, "vector": [1, 0], "payload": {"a": 1}, "lost": 1, "too": 2},
+             {"id": 3, "vector": [0, 1], "payload": {"a": 2}, "lost": 1}]
+    _, said = shoal(server, "import", "flat", stdin="\n".join(map(json.dumps, lines)).encode())
+    stored = server.ok("POST", "/collections/flat/points/scroll", {"limit": 9})["points"]
+    assert [p["payload"] for p in stored] == [fields, {"a": 1}, {"a": 2}]
+    assert said.count('"lost"') == said.count('"too"') == 1 and "line 2" in said
+    assert "body" not in said

@@ -5,7 +5,9 @@
  * by which --skip it goes on where it ended. */
 #include "client/cli/transfer/import.h"
 
+#include "base/json/json_body.h"
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "client/cli/core/command.h"
 #include "client/cli/core/terminal.h"
 #include "client/cli/transfer/import_list.h"
@@ -15,6 +17,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+
+#define UNUSED_NAME_MAX 64
 
 void import_show(struct import *in, bool last)
 {
@@ -96,6 +100,73 @@ static int fail_behind(struct import *in, const struct errbuf *why, enum shoal_e
     return code == CLI_OK ? cli_report(rc, why) : code;
 }
 
+static bool is_point_member(struct slice key)
+{
+    return line_is_one_of(key, "id vector payload");
+}
+
+/* Warns once of each name. Behind so many that the list is full, it says so once. */
+static void warn_of_unused(struct import *in, struct slice key, uint64_t number)
+{
+    char entry[UNUSED_NAME_MAX + 3];
+    char text[sizeof(entry) + 128];
+    (void)snprintf(entry, sizeof(entry), "\"%.*s\"", (int)utf8_cut(key, UNUSED_NAME_MAX), key.data);
+    const size_t len = strlen(in->unused);
+    const bool is_full = len + 2 * sizeof(entry) > sizeof(in->unused);
+    const char *name = is_full ? "further fields" : entry;
+    if (strstr(in->unused, entry) == NULL && strstr(in->unused, name) == NULL) {
+        (void)slice_put(in->unused, sizeof(in->unused), len, slice_from_str(name));
+        (void)snprintf(text, sizeof(text),
+                       "%s %" PRIu64 ": not stored beside \"payload\", here and below: %s",
+                       in->batch.what, number, name);
+        cli_warn(text);
+    }
+}
+
+/* A point without "payload" gets its other fields as that. The server says what is wrong with a
+ * text that is no point, so that is passed on as it is. */
+static enum shoal_err put_point(struct import *in, struct slice text, uint64_t number)
+{
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    struct slice key;
+    struct json_value v;
+    const enum shoal_err rc = json_parse(text, &doc, NULL);
+    if (rc != SHOAL_OK || json_kind(json_root(doc)) != JSON_OBJECT) {
+        return rc == SHOAL_ENOMEM ? rc : buf_append_slice(&in->batch.text, text);
+    }
+    const struct json_value point = json_root(doc);
+    const bool has_payload = json_get(point, "payload", &v);
+    bool has_others = false;
+    for (struct json_iter it = json_iter(point); json_next(&it, &key, &v);) {
+        has_others |= !is_point_member(key);
+        if (has_payload && !is_point_member(key)) {
+            warn_of_unused(in, key, number);
+        }
+    }
+    if (has_payload || !has_others) {
+        return buf_append_slice(&in->batch.text, text);
+    }
+    struct json_writer w;
+    json_writer_init(&w, &in->batch.text);
+    json_begin_object(&w);
+    for (struct json_iter it = json_iter(point); json_next(&it, &key, &v);) {
+        if (is_point_member(key)) {
+            json_key_slice(&w, key);
+            json_put_value(&w, v);
+        }
+    }
+    json_open_object(&w, "payload");
+    for (struct json_iter it = json_iter(point); json_next(&it, &key, &v);) {
+        if (!is_point_member(key)) {
+            json_key_slice(&w, key);
+            json_put_value(&w, v);
+        }
+    }
+    json_end_object(&w);
+    json_end_object(&w);
+    return in->batch.text.failed;
+}
+
 static int add_point(struct import *in, struct slice point, uint64_t number)
 {
     struct errbuf why = { 0 };
@@ -107,7 +178,7 @@ static int add_point(struct import *in, struct slice point, uint64_t number)
                                    in->batch.what, number, word));
     }
     CLI_TRY(in->exists ? CLI_OK : look_at_first(in, point));
-    CLI_TRY(cli_report(buf_append_slice(&in->batch.text, point), NULL));
+    CLI_TRY(cli_report(put_point(in, point, number), NULL));
     const int code = batch_add(&in->batch, number);
     import_show(in, false);
     return code;

@@ -20,6 +20,7 @@ struct import {
     uint64_t total; /* rows, where the file says so */
     struct point_batch batch;
     struct progress progress;
+    char unused[1024]; /* the names of the fields that it has warned of */
 };
 
 /* Tells how far it is. */
