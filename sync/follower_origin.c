@@ -8,6 +8,8 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/scan.h"
+#include "base/scope.h"
+#include "sync/ignore_text.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -146,19 +148,18 @@ static bool holds(void *listing, const char *name)
     return find(listing, name) != NULL;
 }
 
-/* Gives a text for mem_free(). A NUL ends a pattern, as it does in a local file. */
+/* Gives the decoded lines, for mem_free(). */
 static enum shoal_err read_text(int fd, char **out, struct errbuf *why)
 {
     const off_t len = lseek(fd, 0, SEEK_END);
-    char *text = len < 0 ? NULL : mem_calloc(1, (size_t)len + 1);
-    if (text == NULL || pread(fd, text, (size_t)len, 0) != len) {
-        mem_free(text);
+    SCOPED(mem_free) char *bytes = len < 0 ? NULL : mem_calloc(1, (size_t)len + 1);
+    SCOPED(buf_release) struct buf text = buf_make(IGNORE_TEXT_BYTES_MAX);
+    if (bytes == NULL || pread(fd, bytes, (size_t)len, 0) != len) {
         return err_set(why, SHOAL_EIO, "cannot read its copy");
     }
-    for (char *at = text + strlen(text); at < text + len; at += strlen(at)) {
-        *at = '\n';
-    }
-    *out = text;
+    TRY(ignore_text_decode(slice_make(bytes, (size_t)len), &text, why));
+    const char *lines = buf_cstr(&text);
+    TRY_ALLOC(*out = lines == NULL ? NULL : mem_strdup(lines));
     return SHOAL_OK;
 }
 

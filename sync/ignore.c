@@ -2,6 +2,8 @@
 
 #include "base/glob.h"
 #include "base/scan.h"
+#include "base/scope.h"
+#include "sync/ignore_text.h"
 #include "sync/regular_file.h"
 
 void ignore_init(struct ignore_list *list)
@@ -28,15 +30,18 @@ enum shoal_err ignore_add(struct ignore_list *list, struct slice lines)
     return list->patterns.failed;
 }
 
+static enum shoal_err add_file(struct ignore_list *list, const char *path, struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf bytes = buf_make(IGNORE_BYTES_MAX);
+    SCOPED(buf_release) struct buf text = buf_make(IGNORE_TEXT_BYTES_MAX);
+    TRY(regular_file_read(path, &bytes, why));
+    TRY(ignore_text_decode(buf_slice(&bytes), &text, why));
+    return text.len > 0 ? ignore_add(list, buf_slice(&text)) : SHOAL_OK;
+}
+
 enum shoal_err ignore_add_file(struct ignore_list *list, const char *path, struct errbuf *why)
 {
-    struct buf text;
-    buf_init(&text, IGNORE_BYTES_MAX);
-    enum shoal_err rc = regular_file_read(path, &text, why);
-    if (rc == SHOAL_OK && text.len > 0) {
-        rc = ignore_add(list, buf_slice(&text));
-    }
-    buf_release(&text);
+    const enum shoal_err rc = add_file(list, path, why);
     return rc == SHOAL_ETOOBIG
                ? err_set(why, rc, "it has more than %u MiB of patterns", IGNORE_BYTES_MAX >> 20)
                : rc;

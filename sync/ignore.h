@@ -31,7 +31,7 @@ void ignore_release(struct ignore_list *list);
 /* Adds a pattern for each line that has one. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err ignore_add(struct ignore_list *list, struct slice lines);
 /* Adds the lines of a file. A file that is missing or not regular has none. Blocks. The errors of
- * ignore_add(), and those of reading. */
+ * ignore_add() and ignore_text_decode(), and those of reading. */
 SHOAL_MUST_CHECK enum shoal_err ignore_add_file(struct ignore_list *list, const char *path,
                                                 struct errbuf *why);
 

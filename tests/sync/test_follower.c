@@ -286,7 +286,7 @@ static void test_changes_hold_at_the_next_call(void **state)
     sh("echo Apricot >n/a.txt; mkdir -p n/x/y; echo Corn >n/x/y/c.txt; echo Near >far.txt");
     assert_true(has("n/a.txt", "Apricot") && has("n/x/y/c.txt", "Corn") &&
                 has("n/far.txt", "Near"));
-    sh("echo y/ >n/.shoalignore");
+    sh("echo y/ | iconv -t UTF-16 >n/.shoalignore");
     assert_true(!has("n/x/y/c.txt", "") && has_told("left out by .shoalignore"));
     sh("echo a.txt >.gitignore");
     assert_false(has("n/a.txt", ""));

@@ -2,6 +2,7 @@
 #include "base/disk.h"
 #include "sync/follower_private.h"
 #include "sync/ignore.h"
+#include "sync/ignore_text.h"
 #include "tests/support/dir.h"
 
 #include <setjmp.h>
@@ -52,6 +53,50 @@ static void test_patterns_match_as_in_git(void **state)
             fail_msg("%s on %s", rows[i].lines, rows[i].path);
         }
         ignore_release(&list);
+    }
+}
+
+static void test_ignore_files_are_read_as_windows_writes_them(void **state)
+{
+    (void)state;
+#define BYTES(text)            \
+    {                          \
+        text, sizeof(text) - 1 \
+    }
+    static const struct {
+        struct slice bytes;
+        const char *path; /* NULL: the file is refused */
+    } rows[] = {
+        { BYTES("\xFF\xFE*\0.\0o\0\r\0\n\0"), "a.o" },
+        { BYTES("\xFE\xFF\0x\0\r\0\n\0\xE4"), "ä" },
+        { BYTES("\xFF\xFE\0\0x\0\0\0\n\0\0\0"), "x" },
+        { BYTES("\0\0\xFE\xFF\0\0\0x"), "x" },
+        { BYTES("x\0\r\0\n\0"), "x" },
+        { BYTES("\xFF\xFEx\0\r\0\n\0\x0A\x4E\x77\x6D\r\0\n\0"), "上海" },
+        { BYTES("xy\nz\0\r\0\n\0"), "z" }, /* PowerShell has appended to UTF-8. */
+        { BYTES("xy\nz\0\r\0\n\0w\n"), "w" },
+        { BYTES("\xEF\xBB\xBFx\r\n"), "x" },
+        { BYTES("L\xF6hne.*\r\n"), "Löhne.md" },
+        { BYTES("L\x94hne.*\r\n"), "Löhne.md" },
+        { BYTES("\xE4\xE0\r\n"), "да" },
+        { BYTES("\x95\x5C\r\n"), "表" },
+        { BYTES("\xFF\xFEx\0\0\xD8\r\0\n\0"), NULL },
+        { BYTES("\x0A\x4E\x77\x6D\r\0\n\0"), NULL },
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct ignore_list list;
+        struct buf text = buf_make(IGNORE_TEXT_BYTES_MAX);
+        const enum shoal_err rc = ignore_text_decode(rows[i].bytes, &text, NULL);
+        ignore_init(&list);
+        assert_int_equal(ignore_add(&list, buf_slice(&text)), SHOAL_OK);
+        if (rows[i].path == NULL
+                ? rc != SHOAL_EPARSE
+                : rc != SHOAL_OK || ignore_match(&list, rows[i].path, false) != IGNORE_MATCHED ||
+                      ignore_match(&list, "other", false) != IGNORE_UNMATCHED) {
+            fail_msg("row %zu", i);
+        }
+        ignore_release(&list);
+        buf_release(&text);
     }
 }
 
@@ -150,6 +195,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_patterns_match_as_in_git),
+        cmocka_unit_test(test_ignore_files_are_read_as_windows_writes_them),
         cmocka_unit_test(test_rules_decide_in_their_order),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
