@@ -15,7 +15,7 @@
 
 #define ANSWER_SENTENCES_MAX 256
 #define ANSWER_SOURCES_MAX 3
-#define ANSWER_NOTES_MAX 19
+#define ANSWER_NOTES_MAX 20
 #define ANSWER_TRACE_MAX 64
 
 /* The steps of an answer, in their order. Those from "files" to "write" can give one. */

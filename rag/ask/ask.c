@@ -1,4 +1,5 @@
 #include "rag/ask/ask.h"
+#include "rag/tables/unit_column.h"
 
 #include "rag/answer/quote.h"
 #include "rag/answer/verify.h"
@@ -184,6 +185,31 @@ static enum shoal_err doubt_unconfirmed(struct answer_run *a)
     return is_doubted && out->step != ANSWER_STEP_COMPUTE /* That step says so itself. */
                ? note(a, "(Not verified: " TABLE_UNCONFIRMED_TEXT ".)")
                : SHOAL_OK;
+}
+
+/* The sum that a language model writes or queries is checked as numbers, without their units. */
+static enum shoal_err doubt_units(struct answer_run *a)
+{
+    struct answer *out = a->out;
+    bool is_doubted = a->sources != NULL && a->sources->has_mixed_units;
+    bool adds = false;
+    for (size_t i = 0; i < out->sentences_len; i++) {
+        const struct slice formula = out->sentences[i].calculation;
+        adds |= formula.len > 0 && memchr(formula.data, '+', formula.len) != NULL;
+    }
+    for (size_t k = 0; adds && k < a->draft.cited_len; k++) {
+        const struct passage *p = &a->draft.passages->list[k];
+        struct document d;
+        if (!p->is_uncited) {
+            TRY(passage_blocks(p, a->ctx->arena, &d));
+            is_doubted |= unit_column_is_in(&d, a->ctx->arena);
+        }
+    }
+    if (!is_doubted || !out->is_generated) {
+        return SHOAL_OK;
+    }
+    out->confidence = fminf(out->confidence, calibration_unverified_max());
+    return note(a, "(Not verified: " UNIT_COLUMN_DOUBT ".)");
 }
 
 /* An answer is worse while a model that would have read the passages is still on its way. */
@@ -481,6 +507,7 @@ static enum shoal_err answer_question(struct answer_run *a, bool *begun, struct 
     rc = show_passages(a);
     rc = rc == SHOAL_OK ? say_answer(a, why) : rc;
     rc = rc == SHOAL_OK ? doubt_unconfirmed(a) : rc;
+    rc = rc == SHOAL_OK ? doubt_units(a) : rc;
     rc = rc == SHOAL_OK ? add_notes(a) : rc;
     rc = rc == SHOAL_OK ? note_doubts(a) : rc;
     return rc == SHOAL_OK ? finish(a) : rc;

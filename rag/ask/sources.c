@@ -177,6 +177,7 @@ static enum shoal_err add_rows(struct sources *s, const struct tool_result *resu
         put_remark(s, "Warnings", r->warnings);
     }
     s->has_unconfirmed |= r->is_unconfirmed;
+    s->has_mixed_units |= r->has_mixed_units;
     if (r->is_truncated) {
         put_remark(s, "Warning", SLICE_LIT("The query has more rows than these."));
     }

@@ -14,6 +14,7 @@ struct sources {
     struct context_text context;
     bool is_doubtful[PASSAGES_MAX]; /* It is the result of a query that nothing has checked. */
     bool has_unconfirmed;           /* The model was given a result from an unconfirmed table. */
+    bool has_mixed_units;           /* It was given one that may add up different units. */
 };
 
 /* *s must be zeroed. */

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "base/scan.h"
+#include "rag/tables/unit_column.h"
 #include "text/date.h"
 #include "text/decimal.h"
 
@@ -83,6 +84,8 @@ struct cell_group {
     size_t cells, numbers;
     uint32_t unit;
     bool has_mixed_units;
+    uint32_t row_unit; /* as unit_column_at() */
+    bool has_mixed_row_units;
 };
 
 struct table_scan {
@@ -186,8 +189,11 @@ static bool is_selected(struct table_scan *s, const struct table_selection *sele
     return meets_all;
 }
 
-static void add_to_group(struct cell_group *g, struct selected_item item, uint32_t unit)
+static void add_to_group(struct cell_group *g, struct selected_item item, uint32_t unit,
+                         uint32_t row_unit)
 {
+    g->has_mixed_row_units |= row_unit != 0 && g->row_unit != 0 && row_unit != g->row_unit;
+    g->row_unit = row_unit != 0 ? row_unit : g->row_unit;
     g->first = g->cells++ == 0 ? item : g->first;
     g->has_mixed_units |= unit != 0 && g->unit != 0 && unit != g->unit;
     g->unit = unit != 0 ? unit : g->unit;
@@ -227,6 +233,7 @@ static bool add_cell(struct table_scan *s, const struct table_selection *selecti
     struct selected_item item = { s->row, column, is_row ? 1 : read_number(s, column), 0 };
     const size_t group = find_group(s, &item.date);
     const uint32_t unit = is_row ? 0 : table_cell(s->table, s->row, column)->unit;
+    const uint32_t row_unit = is_row ? 0 : unit_column_at(s->table, s->row, column);
     /* A cell that is only shown need not be understood. */
     if (s->out->unsure == NULL && table_query_calculates(s->query)) {
         s->out->unsure = s->unsure;
@@ -234,8 +241,8 @@ static bool add_cell(struct table_scan *s, const struct table_selection *selecti
     s->out->unsure = filled_or(s, column, filled_or(s, s->query->group_by, s->out->unsure));
     if (group > 0) {
         s->items[s->all.cells] = item;
-        add_to_group(&s->all, item, unit);
-        add_to_group(&s->groups[group], item, unit);
+        add_to_group(&s->all, item, unit, row_unit);
+        add_to_group(&s->groups[group], item, unit, row_unit);
     }
     return group > 0;
 }
@@ -287,7 +294,10 @@ static void scan(struct table_scan *s, const struct table_selection *selection, 
     out->unit = s->all.unit;
     out->value = aggregate_of(&s->all, q->aggregate);
     out->has_mixed_units = s->all.has_mixed_units && q->order != ORDER_AS_WRITTEN;
+    out->row_unit = s->all.row_unit;
+    out->has_mixed_row_units = s->all.has_mixed_row_units && q->order != ORDER_AS_WRITTEN;
     for (const struct cell_group *g = s->groups; g < s->groups + groups_len; g++) {
+        out->has_mixed_row_units |= g->has_mixed_row_units;
         out->has_mixed_units |= g->has_mixed_units;
         if (g->cells > 0 && q->group_by != TABLE_NONE) {
             s->items[out->groups] = g->first;

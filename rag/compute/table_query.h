@@ -89,6 +89,9 @@ struct selected {
     double value;         /* the aggregate, or else the sum */
     uint32_t unit;        /* of the numbers, as in struct table_value */
     bool has_mixed_units; /* Numbers that are added or ranked differ in their unit. */
+    /* These two are about the units that another column names (tables/unit_column.h). */
+    uint32_t row_unit;
+    bool has_mixed_row_units;
     /* The result depends on this cell, which is unread, guessed or too coarse a date. May be NULL.
      */
     const struct table_value *unsure;

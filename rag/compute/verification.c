@@ -1,5 +1,7 @@
 #include "rag/compute/verification.h"
 
+#include "rag/tables/unit_column.h"
+
 #include <math.h>
 
 #define UNUSED_WORD "the query leaves out a word of the question"
@@ -73,6 +75,18 @@ static void check_cells(const struct verifier *v, const struct selected *s)
                      slice_is(table_unit(table_cell(t, i->row, i->column)), "%"),
                  "it adds rates or other numbers that are no amounts");
     }
+}
+
+static void check_units(const struct verifier *v)
+{
+    const struct table_query *q = &v->answer->query;
+    const struct selected *a = &v->answer->result.first;
+    const struct selected *b = &v->answer->result.second;
+    guess_if(v,
+             table_query_calculates(q) && q->aggregate != AGGREGATE_COUNT &&
+                 (a->has_mixed_row_units || b->has_mixed_row_units ||
+                  (a->row_unit != 0 && b->row_unit != 0 && a->row_unit != b->row_unit)),
+             UNIT_COLUMN_DOUBT);
 }
 
 /* A slight doubt is about what the table implies, such as its only column of money. */
@@ -213,6 +227,7 @@ enum shoal_err verification_check(const struct planner_input *in, const struct p
     struct verifier v = { in->table, in->question, NULL, plan, a, SHOAL_OK };
     v.subject = plan->subject == SIZE_MAX ? NULL : &in->links->list[plan->subject];
     const struct table_query *q = &a->query;
+    check_units(&v);
     check_doubts(&v);
     check_words(&v);
     check_cells(&v, &a->result.first);

@@ -80,6 +80,24 @@ static void warn_of_column(const struct sql_table *s, size_t column, struct json
     }
 }
 
+/* Returns whether the query may add up amounts whose units stand in another column. */
+static bool warn_of_units(const struct sql_query *q, const struct sql_table *s,
+                          struct json_writer *w)
+{
+    const struct table *t = &s->loaded->table;
+    bool is_mixed = false;
+    for (size_t c = 0; c < t->columns_len; c++) {
+        const char *units = t->columns[c].unit_column == 0 ? NULL
+                                                           : s->names[t->columns[c].unit_column];
+        if (s->is_read[c] && units != NULL && !sql_query_separates(q, units)) {
+            sql_warn(w, "%s.%s: the rows have different units; group or convert by %s",
+                     s->series.name, s->names[c], units);
+            is_mixed = true;
+        }
+    }
+    return is_mixed;
+}
+
 static void warn_of_query(const struct sql_query *q, bool has_facets, struct json_writer *w)
 {
     const char *name = q->written != NULL && !has_facets ? q->written : q->joined;
@@ -236,6 +254,7 @@ static enum shoal_err put_result(struct sql_tables *all, sqlite3_stmt *asked,
     struct slice kept;
     struct provenance read = { .len = 0 };
     bool is_unconfirmed = false;
+    bool has_mixed_units = false;
     struct arena *arena = all->scope->ctx->arena;
     buf_init(&text, RESULT_BYTES_MAX);
     json_writer_init(&w, &text);
@@ -260,6 +279,7 @@ static enum shoal_err put_result(struct sql_tables *all, sqlite3_stmt *asked,
     for (const struct sql_table *s = all->used; s != NULL; s = s->next) {
         const struct stored_table *other = table_list_left_out(&all->list, &s->series);
         warn_of_table(s, other, &w);
+        has_mixed_units |= warn_of_units(&all->query, s, &w);
         is_unconfirmed |= s->loaded->table.is_unconfirmed;
         table_list_add_provenance(s->series.tables, s->series.len, arena, &read);
         table_list_add_provenance(other, other != NULL, arena, &read);
@@ -282,6 +302,7 @@ static enum shoal_err put_result(struct sql_tables *all, sqlite3_stmt *asked,
                                 .warnings = line_from(kept, warnings_at),
                                 .is_truncated = code == SQLITE_ROW,
                                 .is_unconfirmed = is_unconfirmed,
+                                .has_mixed_units = has_mixed_units,
                                 .source = all->used == NULL ? NULL : all->used->series.tables,
                                 .provenance = read };
     return rc;

@@ -13,6 +13,7 @@
 struct sql_result {
     struct slice columns, rows, warnings;
     bool is_truncated, is_unconfirmed; /* the latter of a table that it has read */
+    bool has_mixed_units;              /* It has been warned of a column of units. */
     const struct stored_table *source; /* one of the tables that it has read; NULL: none */
     struct provenance provenance;      /* of all those, and of the tables that warnings name */
 };

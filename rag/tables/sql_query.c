@@ -174,6 +174,18 @@ struct sql_uses sql_query_uses(struct sql_query *q, const char *name, const stru
     return uses;
 }
 
+bool sql_query_separates(const struct sql_query *q, const char *name)
+{
+    bool is_grouping = false;
+    for (const struct sql_token *t = q->tokens; t < q->end; t++) {
+        is_grouping = is(t, "group partition") || (is_grouping && !is(t, "having order select"));
+        if (is_use(t, slice_from_str(name)) && (is_grouping || is(t + 1, "= == when"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* An alias has no text, so SQLite will refuse its marked use. */
 void sql_query_mark_written(struct sql_query *q, const char *name, bool texts, bool literals)
 {

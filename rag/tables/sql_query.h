@@ -37,6 +37,8 @@ struct sql_query {
 bool sql_query_read(struct slice text, struct arena *arena, struct sql_query *out);
 /* Finds the uses of the column and of its aliases, and marks its sums if its units differ. */
 struct sql_uses sql_query_uses(struct sql_query *q, const char *name, const struct typed_column *c);
+/* Returns whether the query groups by the column, or tests it for single values. */
+bool sql_query_separates(const struct sql_query *q, const char *name);
 /* For a column that the query gets as values: marks its uses in LIKE and in functions of texts, and
  * those where it equals a string, as far as each kind is asked for. It borrows the name. */
 void sql_query_mark_written(struct sql_query *q, const char *name, bool texts, bool literals);

@@ -3,6 +3,7 @@
 #include "base/hash_map.h"
 #include "base/mem.h"
 #include "base/scan.h"
+#include "rag/tables/unit_column.h"
 #include "text/date.h"
 
 #include <ctype.h>
@@ -466,6 +467,7 @@ enum shoal_err table_builder_finish(struct table_builder *b, struct table *out)
             return SHOAL_ENOMEM;
         }
     }
+    unit_column_find(out);
     return b->columns.failed != SHOAL_OK ? b->columns.failed : fill_down(out, b->arena);
 }
 

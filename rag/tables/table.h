@@ -50,6 +50,7 @@ struct typed_column {
     enum column_kind kind;
     bool has_dates;
     bool has_mixed_units;
+    size_t unit_column;     /* names the unit of each row (unit_column.h); 0: none does */
     bool is_lossy;          /* Its values do not say what its cells do: 09:30, $1.2M, 03/04/2025. */
     bool has_only_integers; /* of up to 18 digits, beside unread cells and dashes */
     /* compute/table_types.h sets these. */

@@ -487,6 +487,17 @@ def test_a_reply_with_more_sentences_than_are_checked_is_whole(trusted, ask, mod
     assert answer["sentences"][-1]["text"].endswith("299 times.")
 
 
+@pytest.mark.parametrize("unit", ["m", "mm"])
+def test_a_written_sum_over_a_column_of_units_is_not_verified(ask_of, model_says, unit):
+    files = {"cables.md": "| Cable | Length | Unit |\n|---|---|---|\n| Red | 120 | m |\n"
+                          f"| Blue | 9000 | {unit} |\n"}
+    model_says("The cables reach 120 + 9000 = 9120 [1].")
+    answer = ask_of(files, "Why do the red and blue cables reach so far?", effort="thorough")
+    assert answer["sentences"][0]["mark"] == "calculated"
+    assert any("different units" in note for note in answer["notes"]) == (unit == "mm")
+    assert unit == "m" or answer["verdict"] != "verified"
+
+
 @pytest.mark.parametrize("is_trusted", [False, True])
 def test_a_number_may_be_calculated_in_a_later_sentence(request, ask_of, model_says, is_trusted):
     if is_trusted:

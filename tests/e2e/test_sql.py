@@ -144,6 +144,24 @@ def test_unread_cells_and_unlike_units_are_told(c):
     assert c.sql("SELECT boat FROM fees")["warnings"] == []
 
 
+@pytest.mark.parametrize("head, units, is_mixed", [
+    ("Cable,Length,Unit", "m mm m cm", True), ("Cable,Length,Kind", "kg g kg lb", True),
+    ("Cable,Length,UoM", "roll box roll box", True), ("Cable,Length,Einheit", "KG T KG G", True),
+    ("Cable,Length,Unit", "m m m m", False), ("Cable,Length,Size", "S M L M", False),
+    ("Cable,Length,Unit", "1A 2B 3A 4C", False), ("Cable,Length,Land", "CA MA GA CA", False)])
+def test_a_column_of_units(c, head, units, is_mixed):
+    rows = zip(("Red,120", "Blue,9000", "Green,45", "Black,60"), units.split())
+    c.put({"cables": head + "\n" + "".join(f"{row},{unit}\n" for row, unit in rows)})
+    result = c.sql("SELECT sum(length) FROM cables")
+    assert result["rows"] == [[9225]]
+    assert any("different units" in text for text in result["warnings"]) == is_mixed
+    last = head.split(",")[-1]
+    assert not any("units" in text for text in
+                   c.sql(f'SELECT sum(length) FROM cables GROUP BY "{last}"')["warnings"])
+    verdict, answer = c.ask("What is the total length?")
+    assert (verdict != "verified") == ("different units" in answer) == is_mixed, answer
+
+
 def test_lookups_and_joins_compare_as_sqlite_does(c):
     c.put({"fees": FEES, "boats": "Boat,Seats\nPike,2\nTern,6\nSwan,6\n"})
     assert c.one("SELECT sum(fee) FROM fees JOIN boats USING (boat) WHERE seats = '6'") == 10.1
