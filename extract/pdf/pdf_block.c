@@ -43,6 +43,26 @@ struct pdf_drawn *pdf_blocks__order(const struct pdf_row *rows, size_t len, stru
     return list;
 }
 
+static bool share_column(const struct pdf_piece *a, const struct pdf_piece *b)
+{
+    return a->x0 < b->x1 && b->x0 < a->x1;
+}
+
+/* Tells whether another line stands between the piece and the one before it. Browsers draw links,
+ * and so the lines that begin with one, after the text around them. */
+static bool skips_line(const struct pdf_drawn *d)
+{
+    for (const struct pdf_row *row = d[-1].row + 1; row < d->row; row++) {
+        for (const struct pdf_piece *p = row->pieces; p < row->pieces + row->len; p++) {
+            if (share_column(p, d->piece) && share_column(p, d[-1].piece) &&
+                p->text.len > PDF_MARKER_BYTES) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* Returns where the lines end that begin with `first`. *prose is their number if they wrap. */
 static const struct pdf_drawn *find_end(const struct pdf_drawn *first, const struct pdf_drawn *end,
                                         size_t *prose)
@@ -59,7 +79,7 @@ static const struct pdf_drawn *find_end(const struct pdf_drawn *first, const str
         }
         if (d->row <= d[-1].row || p->y - last->y > WIDER * pitch || p->x0 > last->x1 ||
             p->x1 < line->x0 - PDF_MARKER_GAP * p->size ||
-            fabsf(p->size - last->size) > 0.15f * p->size) {
+            fabsf(p->size - last->size) > 0.15f * p->size || skips_line(d)) {
             break;
         }
         pitch = pdf_max(p->y - last->y, p->size);
@@ -70,11 +90,6 @@ static const struct pdf_drawn *find_end(const struct pdf_drawn *first, const str
     *prose = 4 * wrapped >= lines && bytes >= PDF_PROSE_BYTES * (lines - 1) && gaps < lines ? lines
                                                                                             : 0;
     return d;
-}
-
-static bool share_column(const struct pdf_piece *a, const struct pdf_piece *b)
-{
-    return a->x0 < b->x1 && b->x0 < a->x1;
 }
 
 /* A table is drawn row by row. So the text before or behind a cell stands beside it, and the file

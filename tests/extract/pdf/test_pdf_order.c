@@ -50,6 +50,12 @@ static void test_prose_flows_around_a_figure(void **state)
     check_whole((struct drawn_page){ .content = L1 L2 L3 L4 WIDE LABELS }, ">" LEFT, "Fall");
 }
 
+static void test_a_line_that_is_drawn_late_stays_in_its_place(void **state)
+{
+    (void)state;
+    check_whole((struct drawn_page){ .content = L1 L3 L4 L2 }, LEFT, "quay");
+}
+
 #define MARKED(id, text) "/P <</MCID " #id ">> BDC " text "EMC\n"
 
 static void test_tags_outrank_the_drawing(void **state)
@@ -89,6 +95,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_line_may_nearly_touch_the_next_column),
         cmocka_unit_test(test_prose_flows_around_a_figure),
+        cmocka_unit_test(test_a_line_that_is_drawn_late_stays_in_its_place),
         cmocka_unit_test(test_tags_outrank_the_drawing),
         cmocka_unit_test(test_cells_that_wrap_stay_in_their_rows),
     };
