@@ -64,7 +64,8 @@ void block_parts__cut(struct parted_blocks *p, bool is_last)
         document_encode(&d, &p->out->text);
         part_writer__cut(p->out, is_last);
     }
-    for (uint32_t i = 0; i < d.blocks_len && !is_last; i++) { /* Clauses have become headings. */
+    block_parts__set_heading(p, 1, SLICE_LIT("")); /* The outline has added and refused some. */
+    for (uint32_t i = 0; i < d.blocks_len && !is_last; i++) {
         if (d.blocks[i].kind == BLOCK_HEADING) {
             block_parts__set_heading(p, d.blocks[i].number, block_text(&d, &d.blocks[i]));
         }

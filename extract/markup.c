@@ -340,9 +340,12 @@ void markup_heading(struct markup *m, unsigned level, struct slice text)
     markup_paragraph(m, text);
 }
 
-void markup_guessed(struct markup *m, bool is_guessed)
+void markup_style(struct markup *m, uint32_t style, bool is_guessed)
 {
-    block_writer_guessed(&m->blocks.writer, is_guessed);
+    if (is_guessed) {
+        block_writer_guessed(&m->blocks.writer, true);
+    }
+    block_writer_style(&m->blocks.writer, style);
 }
 
 void markup_heading_resume(struct markup *m, unsigned level, struct slice text)

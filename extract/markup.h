@@ -78,8 +78,9 @@ void markup_box(struct markup *m, struct markup_box box);
 /* --- blocks ----------------------------------------------------------------------------------- */
 
 void markup_heading(struct markup *m, unsigned level, struct slice text); /* level: 1..6 */
-/* Says whether the last heading is known only by its looks. By default it is declared. */
-void markup_guessed(struct markup *m, bool is_guessed);
+/* Gives the last block its style (block_writer_style()). A heading is declared unless it
+ * `is_guessed` from that. */
+void markup_style(struct markup *m, uint32_t style, bool is_guessed);
 /* Goes back under an earlier heading. It is written again, but only if a block comes before the
  * next heading. */
 void markup_heading_resume(struct markup *m, unsigned level, struct slice text);

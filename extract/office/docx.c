@@ -271,7 +271,7 @@ static void begin_paragraph(struct docx *d, struct xml *xml)
     struct docx_paragraph *p = &d->paragraphs[d->depth++];
     buf_reset(&p->content.text);
     p->content.style = docx_styles__find(&d->styles, NULL);
-    p->content.bold = 0;
+    p->content.bold = p->content.look = p->content.half_points = 0;
     p->content.counts_if_empty = true;
     p->link_begin = 0;
     p->stands_out = false;
@@ -358,7 +358,8 @@ static void open_in_run(struct docx *d, struct docx_paragraph *p, struct xml *xm
     } else if (strcmp(name, "w:endnoteReference") == 0) {
         say_note(d, p, &d->endnotes, id);
     } else if (strcmp(name, "w:sz") == 0 && xml__get(xml, "w:val") != NULL) {
-        p->stands_out |= strtol(xml__get(xml, "w:val"), NULL, 10) >= TITLE_HALF_POINTS_MIN;
+        p->content.half_points = (uint8_t)strtol(xml__get(xml, "w:val"), NULL, 10);
+        p->stands_out |= p->content.half_points >= TITLE_HALF_POINTS_MIN;
     } else if (strcmp(name, "w:lastRenderedPageBreak") == 0 && d->page > 0) {
         d->page++;
         d->is_page_due = true;
@@ -378,6 +379,7 @@ static void open_in_paragraph(struct docx *d, struct docx_paragraph *p, struct x
         p->content.style.heading = value[0] >= '0' && value[0] < '9' ? value[0] - '0' + 1 : 0;
     } else if (strcmp(name, "w:jc") == 0 && value != NULL) {
         p->stands_out = strcmp(value, "center") == 0;
+        p->content.look |= p->stands_out;
     } else if (strcmp(name, "w:numId") == 0 && value != NULL) {
         p->content.style.list = strtol(value, NULL, 10);
     } else if (strcmp(name, "w:ilvl") == 0 && value != NULL) {
@@ -536,7 +538,8 @@ static void read_text(void *arg, struct slice text)
         struct word_paragraph *p = &d->paragraphs[d->depth - 1].content;
         const size_t before = p->text.len;
         docx_run__text(&d->run, text, &p->text);
-        p->bold += (d->run.format & RUN_BOLD) != 0 ? p->text.len - before : 0;
+        p->bold += (d->run.format & RUN_EMPHASIS) != 0 ? p->text.len - before : 0;
+        p->look |= d->run.format & RUN_EMPHASIS;
     }
 }
 

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Only bold that was set by hand makes a heading, so that of styles does not count. */
+/* Only emphasis that was set by hand makes a heading, so that of styles does not count. */
 static void apply_style(struct docx_run *run, struct run_style style)
 {
-    run->format = run_style__apply(style, run->format) & ~RUN_BOLD;
+    run->format = run_style__apply(style, run->format) & ~RUN_EMPHASIS;
 }
 
 void docx_run__begin(struct docx_run *run, struct run_style inherited)

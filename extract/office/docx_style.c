@@ -27,6 +27,7 @@ void docx_style__read_name(struct docx_style *style, const char *name)
         style->role = DOCX_TITLE;
     } else if (strncasecmp(name, "toc ", 4) == 0) {
         style->role = DOCX_CONTENTS;
+        style->entry_level = name[4];
     }
     for (size_t i = 0; i < sizeof(code) / sizeof(code[0]); i++) {
         if (strcasestr(name, code[i]) != NULL) {
@@ -37,8 +38,8 @@ void docx_style__read_name(struct docx_style *style, const char *name)
 
 bool docx_style__is_on(const char *value)
 {
-    return value == NULL ||
-           !(strcmp(value, "0") == 0 || strcmp(value, "false") == 0 || strcmp(value, "off") == 0);
+    return value == NULL || !(strcmp(value, "0") == 0 || strcmp(value, "false") == 0 ||
+                              strcmp(value, "off") == 0 || strcmp(value, "none") == 0);
 }
 
 bool docx_style__read_run(struct run_style *style, struct xml *xml, const char *name)
@@ -47,6 +48,7 @@ bool docx_style__read_run(struct run_style *style, struct xml *xml, const char *
         const char *name;
         unsigned bit;
     } switches[] = { { "w:b", RUN_BOLD },
+                     { "w:u", RUN_UNDERLINED },
                      { "w:vanish", RUN_HIDDEN },
                      { "w:strike", STYLED_STRUCK },
                      { "w:dstrike", RUN_STRUCK_TWICE } };
@@ -137,6 +139,7 @@ enum shoal_err docx_styles__read(struct zip *zip, const char *part, struct arena
 void docx_style__inherit(struct docx_style *style, const struct docx_style *parent)
 {
     style->role = style->role == DOCX_TEXT ? parent->role : style->role;
+    style->entry_level = style->entry_level == '\0' ? parent->entry_level : style->entry_level;
     style->heading = style->heading < 0 ? parent->heading : style->heading;
     style->list = style->list < 0 ? parent->list : style->list;
     style->level = style->level < 0 ? parent->level : style->level;

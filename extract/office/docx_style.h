@@ -23,9 +23,10 @@ struct docx_style {
     const char *id;
     const char *parent; /* NULL: none */
     enum docx_role role;
-    int heading; /* level from 1; 0: none; -1: as the parent */
-    long list;   /* 0: none; -1: as the parent */
-    int level;   /* in the list, from 0; -1: as the parent */
+    int heading;      /* level from 1; 0: none; -1: as the parent */
+    long list;        /* 0: none; -1: as the parent */
+    int level;        /* in the list, from 0; -1: as the parent */
+    char entry_level; /* in a table of contents, as a digit */
     struct run_style run;
 };
 

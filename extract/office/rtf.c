@@ -212,7 +212,7 @@ static void end_paragraph(struct rtf *r)
     if (text.len > 0 && (r->heading > 0 || is_bold)) {
         unsigned level = r->heading > 0 ? r->heading : BOLD_HEADING_LEVEL;
         markup_heading(r->out, level < 6 ? level : 6, text);
-        markup_guessed(r->out, r->heading == 0);
+        markup_style(r->out, STYLE(0, r->heading), r->heading == 0);
     } else if (text.len > 0 && marker.len > 0) {
         bool is_bullet = letter__last(marker) >= 0x80 || marker.len == 1;
         markup_item(r->out, r->level + 1, is_bullet ? SLICE_LIT("") : marker, text);

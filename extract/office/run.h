@@ -20,6 +20,8 @@
 #define RUN_HIDDEN 0x10u
 #define RUN_DELETED 0x20u /* but kept for review */
 #define RUN_BOLD 0x40u
+#define RUN_UNDERLINED 0x80u
+#define RUN_EMPHASIS (RUN_BOLD | RUN_UNDERLINED)
 #define RUN_FONT 0x700u /* what run__font() gives */
 
 #define RUN_TICKED "☒"

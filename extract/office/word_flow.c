@@ -4,10 +4,12 @@
 #include "text/styled.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <string.h>
 
 #define BOLD_HEADING_BYTES_MAX 100
 #define BOLD_HEADING_LEVEL 6
+#define ENTRIES_BYTES_MAX (64u << 10) /* Further entries declare no headings. */
 
 void word_flow__init(struct word_flow *f, struct markup *out)
 {
@@ -15,6 +17,7 @@ void word_flow__init(struct word_flow *f, struct markup *out)
     buf_init(&f->code, WORD_TEXT_BYTES_MAX);
     buf_init(&f->notes, WORD_TEXT_BYTES_MAX);
     buf_init(&f->cell, WORD_TEXT_BYTES_MAX);
+    buf_init(&f->entries, ENTRIES_BYTES_MAX);
     grid__init(&f->grid);
 }
 
@@ -23,6 +26,7 @@ void word_flow__release(struct word_flow *f)
     buf_release(&f->code);
     buf_release(&f->notes);
     buf_release(&f->cell);
+    buf_release(&f->entries);
     grid__release(&f->grid);
 }
 
@@ -52,12 +56,27 @@ void word_flow__end_code(struct word_flow *f)
     }
 }
 
-/* People who know no styles write their headings in bold. */
+/* People who know no styles write their headings in bold, or underline them. */
 static bool is_bold_heading(const struct word_paragraph *p)
 {
     return p->bold == p->text.len && p->text.len <= BOLD_HEADING_BYTES_MAX && p->style.list == 0 &&
            strchr(".,;:!?", p->text.data[p->text.len - 1]) == NULL &&
            memchr(p->text.data, '\n', p->text.len) == NULL;
+}
+
+/* Returns the level that the table of contents gives this text, once; 0: none. */
+static int take_entry(struct word_flow *f, struct slice text)
+{
+    char wanted[BOLD_HEADING_BYTES_MAX + 3];
+    const int len = snprintf(wanted, sizeof(wanted), "\t%.*s\n", (int)text.len, text.data);
+    char *at = f->entries.len == 0 || text.len > BOLD_HEADING_BYTES_MAX
+                   ? NULL
+                   : memmem(f->entries.data, f->entries.len - 1, wanted, (size_t)len);
+    if (at == NULL) {
+        return 0;
+    }
+    *at = '\n';
+    return at[len] >= '1' && at[len] <= '9' ? at[len] - '0' : 1;
 }
 
 static void write_outside(struct word_flow *f, struct word_paragraph *p, const char *marker,
@@ -70,6 +89,8 @@ static void write_outside(struct word_flow *f, struct word_paragraph *p, const c
         return;
     }
     word_flow__end_code(f);
+    const int listed = take_entry(f, line_trim(text));
+    p->style.heading = p->style.heading == 0 ? listed : p->style.heading;
     const bool is_guessed = p->style.heading == 0 && is_bold_heading(p);
     /* Contracts number whole paragraphs by the styles of headings. */
     const bool is_text = text.len > BOLD_HEADING_BYTES_MAX || memchr(text.data, ';', text.len) ||
@@ -83,11 +104,17 @@ static void write_outside(struct word_flow *f, struct word_paragraph *p, const c
         markup_heading(f->out, p->style.heading < 6 ? (unsigned)p->style.heading : 6,
                        buf_slice(&heading));
         buf_release(&heading);
-        markup_guessed(f->out, is_guessed);
     } else if (is_item) {
         markup_item(f->out, (unsigned)p->style.level + 1, slice_from_str(marker), text);
     } else {
         markup_paragraph(f->out, text);
+    }
+    if (p->style.heading > 0 || (p->bold > 0 && !is_item)) {
+        const bool is_declared = p->style.heading > 0 && !is_guessed;
+        markup_style(f->out,
+                     is_declared ? STYLE(UINT8_MAX, p->style.heading)
+                                 : STYLE(p->half_points, p->look),
+                     is_guessed);
     }
 }
 
@@ -103,15 +130,21 @@ static void write_in_cell(struct word_flow *f, const struct word_paragraph *p, c
 }
 
 /* People use the styles of a table of contents for other text too, which has no page number. */
-static bool is_contents_entry(const struct word_paragraph *p)
+static bool keep_entry(struct word_flow *f, const struct word_paragraph *p)
 {
     struct slice text = line_trim(buf_slice(&p->text));
     const size_t len = text.len;
     while (text.len > 0 && strchr("0123456789ivx", text.data[text.len - 1]) != NULL) {
         text.len--;
     }
-    return p->style.role == DOCX_CONTENTS && text.len > 0 && text.len < len &&
-           strchr("\t .-", text.data[text.len - 1]) != NULL;
+    const bool is_entry = p->style.role == DOCX_CONTENTS && text.len > 0 && text.len < len &&
+                          strchr("\t .-", text.data[text.len - 1]) != NULL;
+    if (is_entry && f->entries.len + len + strlen("\t\n1") < ENTRIES_BYTES_MAX) {
+        text = line_trim(text);
+        buf_printf(&f->entries, "\t%.*s\n%c", (int)text.len, text.data, p->style.entry_level);
+        f->rc = f->rc == SHOAL_OK ? f->entries.failed : f->rc;
+    }
+    return is_entry;
 }
 
 bool word_flow__paragraph(struct word_flow *f, struct word_paragraph *p)
@@ -122,7 +155,7 @@ bool word_flow__paragraph(struct word_flow *f, struct word_paragraph *p)
     p->bold = is_bold ? p->text.len : 0;
     f->rc = f->rc == SHOAL_OK ? p->text.failed : f->rc;
     const bool is_empty = line_is_blank(buf_slice(&p->text)) && p->style.role != DOCX_CODE;
-    if (is_contents_entry(p) || (is_empty && !p->counts_if_empty)) {
+    if (keep_entry(f, p) || (is_empty && !p->counts_if_empty)) {
         return false;
     }
     const unsigned level = p->style.level < 0 ? 0 : (unsigned)p->style.level;

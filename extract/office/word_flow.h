@@ -18,15 +18,18 @@
 struct word_paragraph {
     struct buf text; /* not yet resolved (styled.h) */
     struct docx_style style;
-    size_t bold;          /* bytes of the text */
+    size_t bold;          /* bytes of the text that are bold or underlined */
+    unsigned look;        /* its emphasis, and 1 if it is centred */
+    uint8_t half_points;  /* 0: as its style says */
     bool counts_if_empty; /* in its list. A deleted or hidden one does not, nor a section break. */
 };
 
 struct word_flow {
     struct markup *out;
     struct docx_lists lists;
-    struct buf code;  /* paragraphs of code that came one after the other */
-    struct buf notes; /* that are not written yet, each a line */
+    struct buf code;    /* paragraphs of code that came one after the other */
+    struct buf notes;   /* that are not written yet, each a line */
+    struct buf entries; /* of the table of contents: each "\ttitle\n" and its level */
     unsigned notes_len;
     size_t tables;    /* depth; the reader counts it */
     struct grid grid; /* the reader fills it... */

@@ -8,9 +8,9 @@
  *     table/         finds tables and their cells
  *     pdf_margin.c   tells headers and footers from the text
  *     pdf_layout.c   finds the order of reading, with pdf_column.c, pdf_segment.c, pdf_contents.c
+ *     pdf_heading.c  finds the headings that the file declares, with pdf_outline.c
  *     pdf_flow.c     makes paragraphs, headings and lists of the lines, with the sizes of the fonts
- *                    (pdf_font.c), the outline (pdf_outline.c) and the file's words
- *                    (pdf_vocabulary.c)
+ *                    (pdf_font.c) and the file's words (pdf_vocabulary.c)
  * At most 25 pages are in memory at a time, whatever the file's length. */
 #include "base/mem.h"
 #include "extract/about.h"

@@ -22,7 +22,8 @@ struct line_edge {
 /* The pieces that stand next to the gutter on one side. */
 struct column_side {
     size_t lines;
-    size_t wholes; /* tables, and lines of blocks */
+    size_t wholes;   /* tables, and lines of blocks */
+    size_t headings; /* declared ones */
     size_t bytes;
     size_t filled;
     size_t with_digits;
@@ -67,7 +68,8 @@ static struct column_side measure(const struct pdf_row *rows, size_t len, float 
         }
         s.x0 = pdf_min(s.x0, p->x0);
         s.x1 = pdf_max(s.x1, p->x1);
-        s.wholes += p->table != NULL || p->block > 0;
+        s.wholes += p->table != NULL || (p->block > 0 && p->heading == 0);
+        s.headings += p->heading > 0;
         s.lines++;
         s.bytes += p->table == NULL ? p->text.len : 0;
         s.lower += pdf_piece__runs_on(p);
@@ -175,8 +177,8 @@ static bool are_columns(const struct pdf_row *rows, size_t len, struct pdf_colum
     const float gutter = c->gutter;
     const struct column_side left = measure(rows, len, gutter, false);
     const struct column_side right = measure(rows, len, gutter, true);
-    if (left.lines == 0 || right.lines == 0) {
-        return false;
+    if (left.lines == left.headings || right.lines == 0) {
+        return false; /* Headings in the margin are read with the text beside them. */
     }
     c->has_subheadings = has_subheadings(rows, len, gutter);
     c->is_right_to_left = 2 * (left.right_to_left + right.right_to_left) > left.lines + right.lines;

@@ -1,11 +1,12 @@
 #include "extract/pdf/pdf_contents.h"
 
+#include "base/scope.h"
 #include "extract/letter.h"
+#include "extract/pdf/table/draft.h"
 
 #define ENTRIES_MIN 4
 #define UNDOTTED_ENTRIES_MIN 8
 #define PAGES_MIN 5
-#define FRONT_PAGES_MAX 40 /* before the page that has the number 1 */
 
 /* Returns the number at the end of an entry, or 0 if the row is no entry. */
 static uint32_t page_of(const struct pdf_row *row)
@@ -29,16 +30,32 @@ static uint32_t page_of(const struct pdf_row *row)
 static bool is_in_outline(const struct pdf_outline *outline, const struct pdf_row *row,
                           uint32_t page)
 {
-    for (uint32_t front = 0; front <= FRONT_PAGES_MAX; front++) {
-        if (pdf_outline__level(outline, page + front, row->pieces[row->len - 2].text) > 0) {
+    for (uint32_t front = 0; front <= PDF_FRONT_PAGES_MAX; front++) {
+        if (pdf_outline__has(outline, page + front, row->pieces[row->len - 2].text)) {
             return true;
         }
     }
     return false;
 }
 
-size_t pdf_contents__drop(const struct pdf_flow *flow, struct pdf_row *rows, size_t len)
+/* An entry lies in the last one that is indented less. */
+static enum shoal_err add_entry(struct pdf_contents *c, const struct pdf_row *row, float right)
 {
+    const float x = row->pieces->x0 - right; /* Left and right pages have other margins. */
+    while (c->depth > 0 && c->indents[c->depth - 1] > x - 0.7f * row->pieces->size) {
+        c->depth--;
+    }
+    c->depth -= c->depth == PDF_OUTLINE_LEVELS;
+    c->indents[c->depth++] = x;
+    return table_row__is_caption(row) ? SHOAL_OK
+                                      : pdf_outline__add(&c->outline, page_of(row), c->depth,
+                                                         row->pieces[row->len - 2].text, &c->arena);
+}
+
+enum shoal_err pdf_contents__take(struct pdf_contents *c, const struct pdf_flow *flow,
+                                  struct pdf_row *rows, size_t *count)
+{
+    const size_t len = *count;
     const uint32_t pages = flow->file->pages;
     size_t numbered = 0;
     size_t entries = 0;
@@ -61,17 +78,20 @@ size_t pdf_contents__drop(const struct pdf_flow *flow, struct pdf_row *rows, siz
                           (entries >= UNDOTTED_ENTRIES_MIN && 4 * entries >= 3 * len);
     if (entries < ENTRIES_MIN || 10 * entries < 9 * numbered ||
         !(is_known || (looks_so && pages >= PAGES_MIN && last > flow->page->number))) {
-        return len;
+        return SHOAL_OK;
     }
     if (!is_known) {
         markup_warn_page(flow->out, flow->page->number,
                          "what looks like a table of contents is left out");
     }
-    size_t kept = 0;
+    const float right = pdf_rows__box(rows, len).x1;
+    *count = 0;
     for (size_t i = 0; i < len; i++) {
         if (page_of(&rows[i]) == 0) {
-            rows[kept++] = rows[i];
+            rows[(*count)++] = rows[i];
+        } else if (!is_known) {
+            TRY(add_entry(c, &rows[i], right));
         }
     }
-    return kept;
+    return SHOAL_OK;
 }

@@ -7,8 +7,17 @@
 
 #include "extract/pdf/pdf_flow.h"
 
-/* Takes the entries of a table of contents out of the rows of the flow's page, and returns how many
- * rows are left. It warns unless the file's outline has the same entries. */
-size_t pdf_contents__drop(const struct pdf_flow *flow, struct pdf_row *rows, size_t len);
+struct pdf_contents {
+    struct pdf_outline outline; /* with the printed numbers of pages */
+    struct arena arena;
+    float indents[PDF_OUTLINE_LEVELS];
+    unsigned depth;
+};
+
+/* Takes the entries of a table of contents out of the *count rows of the flow's page. Unless the
+ * bookmarks have the same entries, it keeps them and warns. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err pdf_contents__take(struct pdf_contents *contents,
+                                                   const struct pdf_flow *flow,
+                                                   struct pdf_row *rows, size_t *count);
 
 #endif

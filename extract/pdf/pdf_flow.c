@@ -10,12 +10,11 @@
 #include <math.h>
 
 #define TEXT_BYTES_MAX (64u << 20)
-#define SAME_SIZE 0.08f       /* of the size: fonts that differ less are one */
-#define NEXT_LINE 1.35f       /* usual distances between lines: a paragraph ends at more */
-#define INDENT 0.9f           /* sizes */
-#define NARROW 15.0f          /* sizes: too little for a column of prose */
-#define LINE_BOXES_MAX 1000   /* further lines of a block share one box in each column */
-#define HEADING_BYTES_MAX 250 /* in a larger font */
+#define SAME_SIZE 0.08f     /* of the size: fonts that differ less are one */
+#define NEXT_LINE 1.35f     /* usual distances between lines: a paragraph ends at more */
+#define INDENT 0.9f         /* sizes */
+#define NARROW 15.0f        /* sizes: too little for a column of prose */
+#define LINE_BOXES_MAX 1000 /* further lines of a block share one box in each column */
 #define TERM_BYTES_MAX 80
 #define TERM_WORDS_MAX 6
 #define TERMS_MAX 12                 /* that share a definition */
@@ -156,23 +155,19 @@ static bool is_body_text(const struct pdf_flow *f, struct slice text)
     const bool is_long = shown_text_count_words(text) > 2 * LABEL_WORDS_MAX;
     return (pdf_text__find_marker(text, &is_number) > 0 && !is_number) ||
            pdf_text__is_choice(text) || f->last.is_sum || f->last.is_pasted || is_field ||
-           pdf_text__is_remark(text) || is_sentence_end || (f->last.is_tabular && !f->is_larger) ||
+           pdf_text__is_remark(text) || is_sentence_end ||
+           ((f->last.is_tabular || f->is_caption) && !f->is_larger) ||
            (pdf_text__is_prose(text) &&
             (is_sentence(text) || (is_long && line_ends_with_any(text, ",;:")))) ||
            ((is_value || is_address || f->is_attached) &&
             f->last.size < TITLE_SIZE_MIN * f->text_size);
 }
 
-static unsigned heading_level(struct pdf_flow *f, struct slice text)
+/* Returns the level of a block that may be a heading. The others of its style decide that. */
+static unsigned guess_level(const struct pdf_flow *f, struct slice text)
 {
-    if (text.len > HEADING_BYTES_MAX || f->lines > 4 || f->has_no_headings) {
+    if (text.len > PDF_HEADING_BYTES_MAX || f->lines > 4 || f->has_no_headings) {
         return 0;
-    }
-    unsigned level = pdf_outline__next_level(&f->file->outline, f->text_page, text,
-                                             &f->outline_next);
-    f->is_outlined = level > 0;
-    if (level > 0) {
-        return level;
     }
     bool says_something = false;
     for (size_t i = 0; i < text.len && !says_something; i++) {
@@ -186,7 +181,7 @@ static unsigned heading_level(struct pdf_flow *f, struct slice text)
     if (is_body_text(f, text)) {
         return 0;
     }
-    level = f->is_larger ? pdf_fonts__level(&f->file->fonts, f->last.size) : 0;
+    const unsigned level = f->is_larger ? pdf_fonts__level(&f->file->fonts, f->last.size) : 0;
     if (!says_something || level > 0) {
         return says_something ? level : 0;
     }
@@ -342,6 +337,17 @@ static bool has_value(const struct pdf_flow *f)
            strchr(" \n", f->text.data[f->label_len]) != NULL;
 }
 
+static uint32_t style_of(const struct pdf_flow *f, struct slice text)
+{
+    bool has_lower = false;
+    while (text.len > 0 && !has_lower) {
+        has_lower = letter__is_lower(letter__take(&text));
+    }
+    /* The sizes that OCR tells vary from line to line. */
+    const float size = f->page->is_ocr ? f->file->fonts.size : pdf_min(f->last.size, 1000);
+    return STYLE(2 * size + 0.5f, f->last.font + has_lower);
+}
+
 static void write_block(struct pdf_flow *f)
 {
     struct markup_box *boxes = (void *)f->boxes.data;
@@ -351,7 +357,8 @@ static void write_block(struct pdf_flow *f)
     }
     pdf_flow__end_text(&f->text, 0);
     struct slice text = buf_slice(&f->text);
-    unsigned level = f->last.advance > 0 || boxes_len == 0 ? 0 : heading_level(f, text);
+    const bool may_guess = f->last.heading == 0 && f->last.advance == 0 && boxes_len > 0;
+    const unsigned level = may_guess ? guess_level(f, text) : f->last.heading;
     f->follows_heading = level > 0;
     if (level == 0 && f->may_define) {
         write_definition(f);
@@ -364,7 +371,7 @@ static void write_block(struct pdf_flow *f)
     if (level > 0) {
         write_place(f, f->text_page, &f->boxes);
         markup_heading(f->out, level < 6 ? level : 6, text);
-        markup_guessed(f->out, !f->is_outlined);
+        markup_style(f->out, style_of(f, text), may_guess);
         f->depths_len = 0;
         return;
     }
@@ -387,6 +394,11 @@ static void write_block(struct pdf_flow *f)
                         line_strip(line_from(text, f->label_len), " \n"));
     } else {
         markup_paragraph(f->out, text);
+        if (f->last.size < (1 - SAME_SIZE) * f->file->fonts.size) {
+            markup_style(f->out, STYLE_SMALL, false);
+        } else if ((f->is_bold || f->is_larger) && !f->is_caption && !f->last.is_tabular) {
+            markup_style(f->out, style_of(f, text), false);
+        }
     }
 }
 
@@ -507,6 +519,11 @@ static bool belongs_to_block(const struct pdf_flow *f, const struct pdf_line *li
         pdf_text__find_marker(line->text, &is_number) == 0) {
         return true; /* The value stands under its label. */
     }
+    /* A subheading may follow its heading without a gap. */
+    if (line->is_bold && f->is_bold && is_broken &&
+        (line->font != last->font || line->size < last->size - 0.4f)) {
+        return false;
+    }
     if (line->is_bold != last->is_bold && (is_broken || pdf_text__ends_sentence(before))) {
         return false;
     }
@@ -603,8 +620,11 @@ void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
     }
     const bool ends_address = is_within_address(f) && line.y > f->last.y &&
                               line.y - f->last.y < PDF_PITCH_MAX * line.size;
-    const bool is_bound = ends_address || is_next_term(f, &line);
-    line.advance = is_bound ? f->last.advance : code_advance(f, &line);
+    if (line.heading != f->last.heading) {
+        close_block(f);
+    }
+    const bool is_bound = ends_address || is_next_term(f, &line) || line.heading > 0;
+    line.advance = line.heading > 0 ? 0 : is_bound ? f->last.advance : code_advance(f, &line);
     const bool is_attached = is_under_label(f, &line);
     if (f->lines > 0 && !is_bound && (!belongs_to_block(f, &line) || parts_definition(f, &line))) {
         close_block(f);
@@ -615,6 +635,7 @@ void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
         f->text_page = f->page->number;
         f->marker_len = line.advance > 0 ? 0 : pdf_text__find_marker(line.text, &is_number);
         f->item_x = line.x0;
+        f->is_caption = line.is_caption;
         f->is_attached = is_attached && !f->follows_heading;
         f->label_len = is_labelled(&line) ? line.label_len : 0;
         const bool is_value = f->last.label_len > 0 && line.size == f->last.size &&

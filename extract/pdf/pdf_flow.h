@@ -21,6 +21,7 @@
 #include <stdint.h>
 
 #define PDF_FLOW_DEPTH 6 /* of lists */
+#define PDF_HEADING_BYTES_MAX 250
 
 struct pdf_line {
     struct slice text;
@@ -32,9 +33,12 @@ struct pdf_line {
     float column_left;  /* where the lines around it begin */
     float column_right; /* and end at most */
     size_t label_len;   /* bytes of a label at its beginning, with the colon; 0: it has none */
-    bool is_sum;        /* It is a label and an amount. */
-    bool is_pasted;     /* see struct pdf_word */
-    bool is_tabular;    /* It stands like the head of a table. */
+    unsigned heading;   /* see struct pdf_piece */
+    uint32_t font;
+    bool is_caption;
+    bool is_sum;     /* It is a label and an amount. */
+    bool is_pasted;  /* see struct pdf_word */
+    bool is_tabular; /* It stands like the head of a table. */
     bool is_bold;
     bool is_right_to_left;
 };
@@ -62,7 +66,6 @@ struct pdf_flow {
     unsigned turn;               /* and their frame */
     float text_size;             /* and the size of most of them */
     bool has_no_headings;
-    size_t outline_next; /* see pdf_outline__next_level() */
     /* The block under way. */
     struct buf text;
     struct buf boxes;   /* struct markup_box: one for each of its lines */
@@ -70,10 +73,11 @@ struct pdf_flow {
     size_t lines;       /* 0: there is none */
     bool is_bold;       /* all of them */
     bool is_larger;     /* than the text of its page */
-    bool is_attached;   /* It stands right under a label, as an address does. */
-    size_t label_len;   /* of its first line, if that is a labelled value */
-    bool may_be_terms;  /* Its lines are short, and begin below one another. */
-    bool may_define;    /* Its lines are indented below `term`. */
+    bool is_caption;
+    bool is_attached;  /* It stands right under a label, as an address does. */
+    size_t label_len;  /* of its first line, if that is a labelled value */
+    bool may_be_terms; /* Its lines are short, and begin below one another. */
+    bool may_define;   /* Its lines are indented below `term`. */
     struct pdf_line last;
     size_t marker_len; /* of an item: "1." and the blank behind it */
     float item_x;
@@ -81,7 +85,6 @@ struct pdf_flow {
     size_t depths_len;
     struct pdf_term term;
     float definition_x; /* where the lines of the definition under way begin; INFINITY: none is */
-    bool is_outlined;   /* The file's outline has the block under way. */
     bool follows_heading;
 };
 

@@ -1,5 +1,6 @@
 #include "extract/pdf/pdf_glyph.h"
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "extract/letter.h"
 #include "extract/office/run.h"
@@ -20,6 +21,7 @@ struct text_object {
     bool has_dingbats;
     unsigned turn;
     float size;
+    uint32_t font;
     struct pdf_tag tag;
     bool is_bold;
     bool is_hidden;
@@ -64,8 +66,6 @@ static unsigned symbol_font(const char *name)
         { "Wingdings", "Wingdings" },    { "Webdings", "Webdings" },
         { "Symbol", "Symbol" },
     };
-    const char *plus = strchr(name, '+');
-    name = plus == NULL ? name : plus + 1;
     for (size_t i = 0; i < sizeof(fonts) / sizeof(fonts[0]); i++) {
         if (strncmp(name, fonts[i][0], strlen(fonts[i][0])) == 0) {
             return run__font(slice_from_str(fonts[i][1]));
@@ -88,7 +88,9 @@ static void enter_object(struct glyph_reader *r, int index)
     (void)FPDFText_GetMatrix(r->text, index, &m);
     (void)FPDFText_GetFontInfo(r->text, index, font, sizeof(font), &flags);
     o->handle = handle;
-    o->symbol_font = symbol_font(font);
+    const char *name = strchr(font, '+') == NULL ? font : strchr(font, '+') + 1;
+    o->font = (uint32_t)hash64(name, strlen(name));
+    o->symbol_font = symbol_font(name);
     o->has_dingbats = strstr(font, "dings") != NULL;
     o->turn = size < 0 ? find_turn(-m.a, -m.b) : find_turn(m.a, m.b);
     o->size = fabsf(size) * hypotf(m.c, m.d);
@@ -181,6 +183,7 @@ static void add_glyph(struct glyph_reader *r, int index, uint32_t unicode)
                            .x1 = box.x1,
                            .y = pdf_box__turn(pdf_box__of(origin), 0, o->turn).y0,
                            .size = o->size,
+                           .font = o->font,
                            .tag = o->tag,
                            .follows_blank = r->follows_blank,
                            .begins_object = r->is_new_object,

@@ -23,6 +23,7 @@ struct pdf_glyph {
     float x1;
     float y; /* of the baseline */
     float size;
+    uint32_t font; /* a hash of its name */
     struct pdf_tag tag;
     bool follows_blank;
     bool begins_object; /* it is the first of a text object */

@@ -2,8 +2,9 @@
 
 #include "base/scope.h"
 #include "extract/letter.h"
-#include "extract/pdf/pdf_contents.h"
+#include "extract/pdf/pdf_heading.h"
 #include "extract/pdf/pdf_segment.h"
+#include "extract/pdf/table/draft.h"
 
 #include <assert.h>
 
@@ -132,6 +133,9 @@ static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row
     line.is_sum = pdf_segment__is_sum(row) && !line.is_right_to_left;
     line.label_len = line.is_sum ? first->text.len : line.label_len;
     line.is_tabular = is_like_cell;
+    line.is_caption = table_row__is_caption(row);
+    line.heading = first->heading;
+    line.font = row->pieces[row->len - 1].words[row->pieces[row->len - 1].words_len / 2].font;
     line.is_pasted = first->words->is_pasted;
     line.is_bold = 4 * bold > 3 * text.len; /* the number before a heading may not be */
     pdf_table_writer__line(&l->tables, l->flow, &line, l->is_aside);
@@ -253,7 +257,8 @@ static enum shoal_err read_block(struct pdf_layout *l, uint32_t block)
     const struct pdf_row *lines = (const void *)rows.data;
     const size_t len = rows.len / sizeof(*lines);
     assert(len > 0);
-    if (l->flow->last.x0 > pdf_rows__box(lines, 1).x1 && !pdf_flow__may_go_on(l->flow)) {
+    if (lines->pieces->heading > 0 ||
+        (l->flow->last.x0 > pdf_rows__box(lines, 1).x1 && !pdf_flow__may_go_on(l->flow))) {
         pdf_flow__end_block(l->flow);
     }
     l->is_in_block = true;
@@ -320,7 +325,7 @@ static size_t find_notes(const struct pdf_row *rows, size_t len, float text_size
         const struct pdf_row *row = &rows[begin - 1];
         for (size_t i = 0; i < row->len; i++) {
             if (row->pieces[i].size > SMALL * text_size || row->pieces[i].table != NULL ||
-                row->len > NOTE_PIECES_MAX) {
+                row->pieces[i].heading > 0 || row->len > NOTE_PIECES_MAX) {
                 goto out;
             }
         }
@@ -407,11 +412,13 @@ void pdf_layout__init(struct pdf_layout *l, struct pdf_flow *flow)
 {
     *l = (struct pdf_layout){ .flow = flow };
     pdf_table_writer__init(&l->tables, flow->out);
+    arena_init(&l->contents.arena, 64u << 20);
 }
 
 void pdf_layout__release(struct pdf_layout *l)
 {
     pdf_table_writer__release(&l->tables);
+    arena_release(&l->contents.arena);
 }
 
 enum shoal_err pdf_layout__read(struct pdf_layout *l, struct pdf_page *page)
@@ -428,24 +435,19 @@ enum shoal_err pdf_layout__read(struct pdf_layout *l, struct pdf_page *page)
     }
     /* The pages nearby still compare their margins with the page's own rows. */
     struct pdf_row *body = arena_array(&page->arena, len, sizeof(*body));
-    if (body == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(body);
     memcpy(body, all->list + page->body_begin, len * sizeof(*body));
-    if (pdf_margin__drop_line_numbers(body, &len, &page->arena) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
-    len = pdf_contents__drop(l->flow, body, len);
+    TRY(pdf_margin__drop_line_numbers(body, &len, &page->arena));
+    TRY(pdf_contents__take(&l->contents, l->flow, body, &len));
+    TRY(pdf_headings__mark(l->flow, &l->contents.outline, body, len, &page->arena));
     const size_t text_len = find_notes(body, len, l->flow->file->fonts.size);
-    enum shoal_err rc = read_margin(l, page->turn, all->list, page->body_begin);
-    rc = rc == SHOAL_OK ? read_rows(l, body, text_len, 0) : rc;
-    rc = rc == SHOAL_OK ? read_aside(l, page->turn, body + text_len, len - text_len) : rc;
-    rc = rc == SHOAL_OK
-             ? read_margin(l, page->turn, all->list + page->body_end, all->len - page->body_end)
-             : rc;
-    rc = rc == SHOAL_OK ? read_turned(l) : rc;
+    TRY(read_margin(l, page->turn, all->list, page->body_begin));
+    TRY(read_rows(l, body, text_len, 0));
+    TRY(read_aside(l, page->turn, body + text_len, len - text_len));
+    TRY(read_margin(l, page->turn, all->list + page->body_end, all->len - page->body_end));
+    TRY(read_turned(l));
     pdf_table_writer__prove(&l->tables);
-    return rc;
+    return SHOAL_OK;
 }
 
 void pdf_layout__end(struct pdf_layout *l)

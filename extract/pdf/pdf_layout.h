@@ -9,7 +9,7 @@
 #ifndef SHOAL_EXTRACT_PDF_PDF_LAYOUT_H
 #define SHOAL_EXTRACT_PDF_PDF_LAYOUT_H
 
-#include "extract/pdf/pdf_flow.h"
+#include "extract/pdf/pdf_contents.h"
 #include "extract/pdf/pdf_margin.h"
 #include "extract/pdf/table/writer.h"
 
@@ -23,6 +23,7 @@ struct pdf_layout {
     bool has_whole_lines; /* in the present column */
     struct pdf_table_writer tables;
     struct pdf_margin_texts margins;
+    struct pdf_contents contents;
 };
 
 void pdf_layout__init(struct pdf_layout *layout, struct pdf_flow *flow);

@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/scan.h"
+#include "base/scope.h"
 #include "extract/letter.h"
 
 #include <assert.h>
@@ -10,9 +11,7 @@
 
 #define TITLE_BYTES_MAX 512
 
-/* Letters and digits: blanks, dots, hyphens and quotes differ between an outline and its page.
- * Returns the length, or `size` when there are more. */
-static size_t squeeze(struct slice text, char *out, size_t size)
+size_t pdf_outline__squeeze(struct slice text, char *out, size_t size)
 {
     size_t len = 0;
     for (size_t i = 0; i < text.len; i++) {
@@ -32,35 +31,38 @@ static size_t squeeze(struct slice text, char *out, size_t size)
     return len;
 }
 
+enum shoal_err pdf_outline__add(struct pdf_outline *o, uint32_t page, unsigned level,
+                                struct slice text, struct arena *arena)
+{
+    char title[TITLE_BYTES_MAX];
+    const size_t len = pdf_outline__squeeze(text, title, sizeof(title));
+    if (len == 0 || len == sizeof(title) || o->len == PDF_OUTLINE_MAX) {
+        return SHOAL_OK;
+    }
+    o->entries = o->len > 0 ? o->entries : arena_array(arena, PDF_OUTLINE_MAX, sizeof(*o->entries));
+    const char *copy = arena_strndup(arena, title, len);
+    if (copy == NULL || o->entries == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    o->entries[o->len] = (struct pdf_outline_entry){ page, (uint32_t)o->len, level,
+                                                     slice_make(copy, len) };
+    o->len++;
+    return SHOAL_OK;
+}
+
 static enum shoal_err add_entry(FPDF_DOCUMENT document, FPDF_BOOKMARK bookmark, unsigned level,
                                 struct arena *arena, struct pdf_outline *out)
 {
     char utf16[2 * TITLE_BYTES_MAX] = { 0 };
-    char title[TITLE_BYTES_MAX];
     FPDF_DEST place = FPDFBookmark_GetDest(document, bookmark);
     int page = place == NULL ? -1 : FPDFDest_GetDestPageIndex(document, place);
     unsigned long need = FPDFBookmark_GetTitle(bookmark, utf16, sizeof(utf16));
     if (page < 0 || need > sizeof(utf16)) {
         return SHOAL_OK;
     }
-    struct buf text;
-    buf_init(&text, 2 * sizeof(utf16));
+    SCOPED(buf_release) struct buf text = buf_make(2 * sizeof(utf16));
     letter__append_utf16(&text, slice_make(utf16, sizeof(utf16)));
-    size_t len = squeeze(buf_slice(&text), title, sizeof(title));
-    buf_release(&text);
-    if (len == 0 || len == sizeof(title)) {
-        return SHOAL_OK;
-    }
-    const char *copy = arena_strndup(arena, title, len);
-    if (copy == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    assert(out->len < PDF_OUTLINE_MAX);
-    const uint32_t order = (uint32_t)out->len;
-    out->entries[out->len++] = (struct pdf_outline_entry){
-        .page = (uint32_t)page + 1, .order = order, .level = level, .title = slice_make(copy, len)
-    };
-    return SHOAL_OK;
+    return pdf_outline__add(out, (uint32_t)page + 1, level, buf_slice(&text), arena);
 }
 
 static int compare_pages(const void *a, const void *b)
@@ -113,11 +115,6 @@ enum shoal_err pdf_outline__read(FPDF_DOCUMENT document, struct arena *arena,
 {
     FPDF_BOOKMARK parents[PDF_OUTLINE_LEVELS];
     size_t depth = 0;
-    out->len = 0;
-    out->entries = arena_array(arena, PDF_OUTLINE_MAX, sizeof(*out->entries));
-    if (out->entries == NULL) {
-        return SHOAL_ENOMEM;
-    }
     FPDF_BOOKMARK at = FPDFBookmark_GetFirstChild(document, NULL);
     for (size_t steps = 0; at != NULL && steps < PDF_OUTLINE_MAX; steps++) {
         enum shoal_err rc = add_entry(document, at, (unsigned)depth + 1, arena, out);
@@ -138,12 +135,14 @@ enum shoal_err pdf_outline__read(FPDF_DOCUMENT document, struct arena *arena,
             at = FPDFBookmark_GetNextSibling(document, parents[--depth]);
         }
     }
-    mend_levels(out);
-    qsort(out->entries, out->len, sizeof(*out->entries), compare_pages);
+    if (out->len > 0) {
+        mend_levels(out);
+        qsort(out->entries, out->len, sizeof(*out->entries), compare_pages);
+    }
     return SHOAL_OK;
 }
 
-static size_t first_of_page(const struct pdf_outline *outline, uint32_t page)
+size_t pdf_outline__first(const struct pdf_outline *outline, uint32_t page)
 {
     size_t begin = 0;
     size_t end = outline->len;
@@ -162,32 +161,20 @@ static size_t first_of_page(const struct pdf_outline *outline, uint32_t page)
 static bool is_title_of(struct slice title, struct slice squeezed)
 {
     const size_t before = squeezed.len - title.len;
-    return title.len <= squeezed.len && before <= 12 && (before == 0 || title.len > 2) &&
+    return title.len <= squeezed.len && before <= PDF_OUTLINE_NUMBER_BYTES &&
+           (before == 0 || title.len > 2) &&
            memcmp(squeezed.data + before, title.data, title.len) == 0;
 }
 
-unsigned pdf_outline__next_level(const struct pdf_outline *outline, uint32_t page,
-                                 struct slice text, size_t *next)
+bool pdf_outline__has(const struct pdf_outline *outline, uint32_t page, struct slice text)
 {
     char room[TITLE_BYTES_MAX];
-    const struct slice squeezed = slice_make(room, squeeze(text, room, sizeof(room)));
-    unsigned level = 0; /* of an entry that was passed, as the orders may differ */
-    for (size_t i = first_of_page(outline, page);
+    const struct slice squeezed = slice_make(room, pdf_outline__squeeze(text, room, sizeof(room)));
+    for (size_t i = pdf_outline__first(outline, page);
          i < outline->len && outline->entries[i].page == page; i++) {
-        if (!is_title_of(outline->entries[i].title, squeezed)) {
-            continue;
+        if (is_title_of(outline->entries[i].title, squeezed)) {
+            return true;
         }
-        if (i >= *next) {
-            *next = i + 1;
-            return outline->entries[i].level;
-        }
-        level = level == 0 ? outline->entries[i].level : level;
     }
-    return level;
-}
-
-unsigned pdf_outline__level(const struct pdf_outline *outline, uint32_t page, struct slice text)
-{
-    size_t next = 0;
-    return pdf_outline__next_level(outline, page, text, &next);
+    return false;
 }

@@ -1,7 +1,6 @@
-/* The outline of a PDF file: the headings that viewers show beside the pages. It tells which short
- * line of a page is a heading, and of which level.
+/* The outline of a PDF file: its bookmarks, or the entries of its printed table of contents.
  *
- * Private to kind_pdf*.c. */
+ * Private to extract/pdf. */
 #ifndef SHOAL_EXTRACT_PDF_PDF_OUTLINE_H
 #define SHOAL_EXTRACT_PDF_PDF_OUTLINE_H
 
@@ -10,11 +9,14 @@
 #include "base/slice.h"
 #include "extract/pdf/pdfium.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #define PDF_OUTLINE_MAX 20000 /* entries beyond are not looked at */
 #define PDF_OUTLINE_LEVELS 6
+#define PDF_OUTLINE_NUMBER_BYTES 12 /* that a page may have before a title: "Chapter 3." */
+#define PDF_FRONT_PAGES_MAX 40      /* before the page that has the number 1 */
 
 struct pdf_outline_entry {
     uint32_t page;
@@ -24,17 +26,21 @@ struct pdf_outline_entry {
 };
 
 struct pdf_outline {
-    struct pdf_outline_entry *entries; /* by page, and then by order */
+    struct pdf_outline_entry *entries; /* bookmarks by page, and then by order */
     size_t len;
 };
 
 SHOAL_MUST_CHECK enum shoal_err pdf_outline__read(FPDF_DOCUMENT document, struct arena *arena,
                                                   struct pdf_outline *out);
-/* The level of the heading on this page with this text; 0 when the outline has none such. */
-unsigned pdf_outline__level(const struct pdf_outline *outline, uint32_t page, struct slice text);
-/* The same for headings that come in the order of reading, so that equal titles on a page get their
- * own levels. *next is the index behind the entry that was found last, and begins as 0. */
-unsigned pdf_outline__next_level(const struct pdf_outline *outline, uint32_t page,
-                                 struct slice text, size_t *next);
+/* Begins zeroed. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err pdf_outline__add(struct pdf_outline *outline, uint32_t page,
+                                                 unsigned level, struct slice title,
+                                                 struct arena *arena);
+/* Returns the index of the first bookmark on this page or a later one. */
+size_t pdf_outline__first(const struct pdf_outline *outline, uint32_t page);
+bool pdf_outline__has(const struct pdf_outline *outline, uint32_t page, struct slice text);
+/* Writes letters and digits alone: blanks, dots, hyphens and quotes differ between an outline and
+ * its page. Returns the length, or `size` when there are more. */
+size_t pdf_outline__squeeze(struct slice text, char *out, size_t size);
 
 #endif

@@ -20,10 +20,12 @@ struct pdf_piece {
     size_t words_len;
     float x0;
     float x1;
-    float y;         /* of the baseline */
-    float size;      /* of the font */
-    float advance;   /* from letter to letter when all are equally wide, as in code; else 0 */
-    uint32_t block;  /* see pdf_block.h; 0: none */
+    float y;          /* of the baseline */
+    float size;       /* of the font */
+    float advance;    /* from letter to letter when all are equally wide, as in code; else 0 */
+    uint32_t block;   /* see pdf_block.h; 0: none */
+    unsigned heading; /* its declared level (pdf_heading.h); 0: none */
+    size_t heading_words;
     bool is_stacked; /* The piece that is drawn before or behind it begins above or below it. */
     bool is_bold;
     bool is_right_to_left;

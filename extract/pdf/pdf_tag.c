@@ -35,6 +35,11 @@ static struct pdf_tag tag_within(FPDF_STRUCTELEMENT element, struct pdf_tag tag,
     if (strcmp(type, "Table") == 0) {
         return (struct pdf_tag){ .table = number };
     }
+    const bool has_level = type[1] >= '1' && type[1] <= '6' && type[2] == '\0';
+    if ((type[0] == 'H' && (has_level || type[1] == '\0')) || strcmp(type, "Title") == 0) {
+        tag.heading = number;
+        tag.level = has_level ? (uint32_t)(type[1] - '0') : 1;
+    }
     const bool is_head_cell = strcmp(type, "TH") == 0;
     tag.row = strcmp(type, "TR") == 0 ? number : tag.row;
     tag.cell = is_head_cell || strcmp(type, "TD") == 0 ? number : tag.cell;
@@ -59,7 +64,7 @@ static void read_element(struct tag_walk *w, FPDF_STRUCTELEMENT element, struct 
             continue;
         }
         if (tag.table == 0 || tag.row == 0 || tag.cell == 0) {
-            content.tag = (struct pdf_tag){ 0 };
+            content.tag = (struct pdf_tag){ .heading = tag.heading, .level = tag.level };
         }
         content.tag.order = ++w->elements;
         buf_append(&w->out->contents, &content, sizeof(content));

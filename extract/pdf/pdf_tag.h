@@ -1,4 +1,4 @@
-/* The tags of a PDF file's page, as far as they give the order of its text and the cells of tables.
+/* The tags of a PDF file's page, as far as they give its order, its headings and its tables.
  *
  * Private to extract/pdf. */
 #ifndef SHOAL_EXTRACT_PDF_PDF_TAG_H
@@ -14,6 +14,8 @@
 /* Each number counts through the page from 1. It is 0 where the tags say nothing. */
 struct pdf_tag {
     uint32_t order;
+    uint32_t heading;
+    uint32_t level; /* of the heading */
     uint32_t table;
     uint32_t row;
     uint32_t cell;

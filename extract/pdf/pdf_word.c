@@ -115,6 +115,7 @@ static size_t measure_word(const struct pdf_glyph *g, size_t len, const struct p
                             .turn = g->turn,
                             .x0 = g->x0,
                             .x1 = g->x1,
+                            .font = g->font,
                             .tag = g->tag,
                             .is_bold = g->is_bold,
                             .is_picture = g->is_picture };

@@ -34,6 +34,7 @@ struct pdf_word {
     float size;
     struct pdf_vote advance; /* sizes from letter to letter */
     const char *link;        /* the address that it leads to; NULL: none */
+    uint32_t font;           /* see struct pdf_glyph */
     struct pdf_tag tag;
     bool is_bold;
     bool is_picture; /* see struct pdf_glyph */

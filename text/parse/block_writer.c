@@ -33,6 +33,7 @@ void block_writer_init(struct block_writer *w, size_t text_max)
     buf_init(&w->cells, ARRAY_BYTES_MAX);
     buf_init(&w->marks, ARRAY_BYTES_MAX);
     buf_init(&w->boxes, ARRAY_BYTES_MAX);
+    buf_init(&w->styles, ARRAY_BYTES_MAX);
     buf_init(&w->coming, ARRAY_BYTES_MAX);
     arena_init(&w->strings, ARRAY_BYTES_MAX);
     metadata__init(&w->metadata);
@@ -48,6 +49,7 @@ void block_writer_release(struct block_writer *w)
     buf_release(&w->cells);
     buf_release(&w->marks);
     buf_release(&w->boxes);
+    buf_release(&w->styles);
     buf_release(&w->coming);
     arena_release(&w->strings);
     metadata__release(&w->metadata);
@@ -279,6 +281,16 @@ void block_writer_guessed(struct block_writer *w, bool is_guessed)
 {
     if (w->placed > 0 && block_at(w, w->placed - 1)->kind == BLOCK_HEADING) {
         block_at(w, w->placed - 1)->is_guessed = is_guessed;
+    }
+}
+
+void block_writer_style(struct block_writer *w, uint32_t style)
+{
+    const struct styled_block *all = (const void *)w->styles.data;
+    const struct styled_block last = { .index = w->placed - 1, .style = style };
+    const size_t len = w->styles.len / sizeof(last);
+    if (w->placed > 0 && (len == 0 || all[len - 1].index < last.index)) {
+        keep_error(w, buf_append(&w->styles, &last, sizeof(last)));
     }
 }
 
@@ -631,7 +643,10 @@ enum shoal_err block_writer_finish(struct block_writer *w, struct arena *arena,
     while (w->open != BLOCK_NONE && w->failed == SHOAL_OK) {
         block_writer_close(w);
     }
-    w->failed = w->failed == SHOAL_OK ? outline__find_clauses(w) : w->failed;
+    if (w->failed == SHOAL_OK) {
+        heading_styles__judge(w);
+        w->failed = outline__find_clauses(w);
+    }
     if (w->failed == SHOAL_OK) {
         copy_all(w, arena, &made);
     }

@@ -112,6 +112,31 @@ static void test_numbers_are_counted_as_word_does(void **state)
                   "<li>(V) five</li>\n<ul><ul><li>(a) anew</li>\n</ul>\n</ul>\n</ul>\n"
                   "<p>Annex F</p>\n<ul><li>(VII) seven</li>\n</ul>\n");
 }
+
+#define SET(format, text) "<w:p><w:r><w:rPr>" format "</w:rPr><w:t>" text "</w:t></w:r></w:p>"
+#define WORDS "The harbour is open all year, and its office answers every day."
+#define ENTRY(text) \
+    "<w:p><w:pPr><w:pStyle w:val='V2'/></w:pPr><w:r><w:t>" text "</w:t>" \
+    "<w:tab/><w:t>2</w:t></w:r></w:p>"
+
+static void test_headings_without_styles_are_judged_together(void **state)
+{
+    (void)state;
+    static const struct zip_file files[] = {
+        MAIN,
+        { "word/_rels/document.xml.rels", LINKS(LINK("s", "styles", "styles.xml")) },
+        { "word/styles.xml", "<w:styles " WORD "><w:style w:styleId='V2'><w:name w:val='toc 2'/>"
+                             "</w:style></w:styles>" },
+        { "word/document.xml",
+          "<w:document " WORD "><w:body>" ENTRY("Mooring") SET("", "Mooring") SET("", WORDS)
+          SET("<w:u w:val='single'/>", "Fees") SET("<w:u w:val='none'/>", "None") SET("", WORDS)
+          SET("<w:b/>", "Ann Lee") SET("<w:b/>", "Press Office") "</w:body></w:document>" },
+        END
+    };
+    check_archive("test.docx", files,
+                  "<h2>Mooring</h2>\n<p>" WORDS "</p>\n<h6>Fees</h6>\n<p>None</p>\n<p>" WORDS
+                  "</p>\n<p>Ann Lee</p>\n<p>Press Office</p>\n");
+}
 /* clang-format on */
 
 static void test_only_what_stands_there_is_read(void **state)
@@ -347,6 +372,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_styles_and_lists_are_told),
         cmocka_unit_test(test_numbers_are_counted_as_word_does),
+        cmocka_unit_test(test_headings_without_styles_are_judged_together),
         cmocka_unit_test(test_only_what_stands_there_is_read),
         cmocka_unit_test(test_notes_and_links_stand_with_their_text),
         cmocka_unit_test(test_merged_cells_are_filled),

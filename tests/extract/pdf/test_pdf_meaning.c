@@ -297,7 +297,7 @@ static void test_a_sentence_is_no_first_line_of_a_heading(void **state)
     check_content(TEXT_IN(B, 13, 50, 700, "(Chapter 3.)") CHAPTER,
                   "<h1>Chapter 3. Trees</h1>\n" ITS_TEXT);
     check_content(TEXT_IN(B, 13, 50, 700, "(Copyright 2016 The Forest Team.)") CHAPTER,
-                  "<h2>Copyright 2016 The Forest Team.</h2>\n<h1>Trees</h1>\n" ITS_TEXT);
+                  "<p>Copyright 2016 The Forest Team.</p>\n<h1>Trees</h1>\n" ITS_TEXT);
 }
 
 #define FULL "The time in milliseconds after which a folder opens under the mouse"
