@@ -86,7 +86,8 @@ static void test_tags_declare_headings_in_any_font(void **state)
 }
 
 #define ENTRY(x, y, title, page) { 1, x, y, 10, title " . . . . . . . ." }, { 1, 400, y, 10, page }
-#define SECTION(page, y, title, words) { page, 72, y, -10, title }, { page, 72, y - 20, 10, words }
+#define SECTION(page, y, title, words) \
+    { page, 72, y, -10, title }, { page, 72, (y) - 20, 10, words }
 
 static void test_a_printed_table_of_contents_gives_levels(void **state)
 {
