@@ -285,13 +285,13 @@ static enum shoal_err take_vectors(struct json_reader *r, struct json_value v, v
     return SHOAL_OK;
 }
 
-/* Earlier versions have kept any value under this name. */
+/* Earlier versions have kept any value under this name. An odd one reads as the default. */
 static enum shoal_err take_chunk_words(struct json_reader *r, struct json_value v, void *u64_out)
 {
     uint64_t *out = u64_out;
     (void)r;
     if (!json_u64(v, out) || *out < SETTINGS_CHUNK_WORDS_MIN || *out > SETTINGS_CHUNK_WORDS_MAX) {
-        *out = 0;
+        *out = 150;
     }
     return SHOAL_OK;
 }

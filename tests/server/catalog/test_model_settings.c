@@ -65,6 +65,20 @@ static void test_new_members_are_stored_with_the_mark(void **state)
     arena_release(&arena);
 }
 
+static void test_any_chunk_words_that_an_earlier_version_kept_opens(void **state)
+{
+    const char *const texts[] = { STORED("\"?chunk_words\":60"), STORED("\"?chunk_words\":\"x\""),
+                                  STORED("\"?chunk_words\":3") };
+    (void)state;
+    for (size_t i = 0; i < 3; i++) {
+        struct arena arena;
+        struct collection_settings s;
+        parse(texts[i], &arena, &s);
+        assert_int_equal(s.chunk_words, i == 0 ? 60 : 150);
+        arena_release(&arena);
+    }
+}
+
 static void test_any_local_only_that_an_earlier_version_kept_opens(void **state)
 {
     struct json_doc *doc = NULL;
@@ -87,6 +101,7 @@ int main(void)
         cmocka_unit_test(test_settings_of_earlier_versions_stay_as_they_are),
         cmocka_unit_test(test_new_members_are_stored_with_the_mark),
         cmocka_unit_test(test_any_local_only_that_an_earlier_version_kept_opens),
+        cmocka_unit_test(test_any_chunk_words_that_an_earlier_version_kept_opens),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
