@@ -144,6 +144,13 @@ static void copy_block(struct parted_blocks *p, const struct document *d, const 
     }
 }
 
+static void tell_of_table(struct parted_blocks *p, const struct document *d, uint32_t block)
+{
+    if (p->on_table != NULL && d->blocks[block].kind == BLOCK_TABLE) {
+        p->on_table(p, d, &d->blocks[block]);
+    }
+}
+
 /* Opens a block again with those that it lies in, and a table with its head. */
 static void reopen(struct parted_blocks *p, const struct document *d, uint32_t block)
 {
@@ -152,6 +159,7 @@ static void reopen(struct parted_blocks *p, const struct document *d, uint32_t b
     }
     reopen(p, d, d->blocks[block].parent);
     copy_block(p, d, &d->blocks[block]);
+    tell_of_table(p, d, block);
     for (uint32_t i = block + 1; i < d->blocks_len && d->blocks[i].parent == block; i++) {
         const struct block *b = &d->blocks[i];
         if (b->kind != BLOCK_CAPTION && (b->kind != BLOCK_ROW || b->number != ROW_HEAD)) {
@@ -183,6 +191,7 @@ void block_parts__copy(struct parted_blocks *p, const struct document *d, unsign
         }
         if (!goes_on) {
             copy_block(p, d, &b);
+            tell_of_table(p, d, i);
         }
         may_cut = !block_is_container(&b) && b.begin < b.end && b.kind != BLOCK_CAPTION;
         open = block_is_container(&b) ? i : open;

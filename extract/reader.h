@@ -5,6 +5,7 @@
  *     4 ocr=auto               the file has scans, and this was the setting of OCR
  *     4 ocr=auto lacks=deu     they are in languages that were not installed
  *     4 ocr=off lacks=any      they were not read at all
+ *     4 converter=0123abcd     a converter has read it (rag/ingest/converter.h)
  *
  * A document without this text is of version 1. Threads: any. */
 #ifndef SHOAL_EXTRACT_READER_H
@@ -18,6 +19,7 @@
 #define READER_VERSION 5
 #define READER_BYTES_MAX 160
 #define READER_LACKS_ANY "any"
+#define READER_CONVERTER " converter="
 
 /* `ocr` is NULL for a file without scans. `lacks` may be empty. */
 void reader_print(const char *ocr, const char *lacks, char out[READER_BYTES_MAX]);

@@ -17,6 +17,7 @@ struct rag_parts {
     struct source_registry *sources;
     const char *source_roots; /* as in rag/source/source_roots.h */
     struct retention *retention;
+    const struct converters *converters;
     bool titles_by_heading; /* A file without a title gets its first heading, and not its name. */
 };
 

@@ -50,10 +50,11 @@ static const struct absent_path absent[] = {
     }
 #define SWITCH(name) ABSENT(name, CONFIG_STRING, "Must be \"off\".")
 #define UNUSED(name) ABSENT(name, CONFIG_STRING, "Has no effect.")
-#define SWITCHES_LEN 4
+#define SWITCHES_LEN 5
 /* clang-format off */
 static const struct config_option rows[] = {
     SWITCH("models"), SWITCH("model"), SWITCH("provider"), SWITCH("source-roots"),
+    SWITCH("converter"),
     UNUSED("gpu"), UNUSED("model-keys"), UNUSED("model-threads"), UNUSED("model-idle"),
     UNUSED("model-memory"), UNUSED("model-context"), UNUSED("model-slots"), UNUSED("model-draft"),
     UNUSED("prompt-cache"), UNUSED("labels"), UNUSED("scheduler"), UNUSED("pin"),

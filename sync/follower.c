@@ -546,6 +546,7 @@ void follower_free(struct follower *f)
     work_trees_release(&f->work_trees);
     report_release(&f->report);
     buf_release(&f->languages);
+    conversions_release(&f->conversions);
     buf_release(&f->unlisted);
     file_watch_release(&f->watch);
     tree_release(&f->tree);

@@ -83,8 +83,9 @@ struct follower {
 
     /* the scheduler's */
     struct ingest_report report;
-    struct buf languages; /* of OCR */
-    bool knows_languages; /* This load has asked for them. */
+    struct buf languages;           /* of OCR */
+    struct conversions conversions; /* for the thread of the turns */
+    bool knows_languages;           /* This load has asked for them. */
     bool has_collection;
     bool sets_readers;     /* The next turn gives the stored documents the pass's labels. */
     uint64_t looks;        /* that have begun */

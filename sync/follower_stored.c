@@ -61,7 +61,11 @@ bool follower__is_read_better(struct follower *f, struct json_value document)
     char reader[READER_BYTES_MAX];
     const char *ocr = extract_ocr(f->config.ocr);
     (void)slice_put(reader, sizeof(reader), 0, json_string_or(document, "reader", ""));
-    if (reader_is_outdated(reader, ocr)) {
+    const struct slice id = json_string_or(document, "id", "");
+    const struct slice mark = conversions_find(&f->conversions, f->config.store, id, id,
+                                               json_u64_or(document, "size", 0));
+    if (reader_is_outdated(reader, ocr) ||
+        memmem(reader, strlen(reader), mark.data, mark.len) == NULL) {
         return true;
     }
     if (!reader_lacks_language(reader) || strcmp(ocr, EXTRACT_OCR_OFF) == 0) {
@@ -119,6 +123,7 @@ enum shoal_err follower__load(struct follower *f, struct errbuf *why)
         return rc;
     }
     f->knows_languages = false;
+    conversions_release(&f->conversions);
     rc = stored_list(store, "filter", SLICE_LIT("{}"), take_document, f, why);
     mutex_lock(&f->mutex);
     struct tree_entry *top = tree_find(&f->tree, SLICE_LIT(""));

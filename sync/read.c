@@ -49,6 +49,7 @@ struct file_reading {
     size_t chunks; /* of those that are stored */
     bool has_sent; /* some of the file */
     bool is_stopped;
+    const char *name; /* as in struct send_text */
 };
 
 static bool has_changed(const struct file_reading *r)
@@ -102,6 +103,8 @@ static enum shoal_err on_part(void *arg, const struct extract_part *part, struct
                               .kind = r->options.kind,
                               .ocr = extract_ocr(r->options.ocr),
                               .type = part->type,
+                              .name = r->name,
+                              .keeps_text = r->options.keep_originals,
                               .line = part->line,
                               .pages = part->pages,
                               .is_part = part->number > 0 || !part->is_last,
@@ -109,7 +112,7 @@ static enum shoal_err on_part(void *arg, const struct extract_part *part, struct
                               .is_last = part->is_last };
     text.file_follows = r->file->needs_original && r->file->bytes <= STORE_ORIGINAL_BYTES_MAX;
     buf_init(&text.original, STORE_ORIGINAL_BYTES_MAX + 1);
-    const enum shoal_err rc = part->is_last && r->options.keep_originals
+    const enum shoal_err rc = part->is_last && r->options.keep_originals && r->name == NULL
                                   ? read_original(r, &text.original, why)
                                   : SHOAL_OK;
     if (rc != SHOAL_OK) {
@@ -140,6 +143,18 @@ static bool is_canceled(void *arg)
     return r->file->is_withdrawn || report_is_canceled(r->sender->report);
 }
 
+static enum shoal_err send_unread(struct file_reading *r, const struct extract_source *source,
+                                  struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf bytes = buf_make(STORE_ORIGINAL_BYTES_MAX + 1);
+    TRY(read_original(r, &bytes, why));
+    const struct extract_part whole = { .type = source->type != NULL ? source->type : "",
+                                        .text = buf_slice(&bytes),
+                                        .is_last = true };
+    r->name = source->name;
+    return on_part(r, &whole, why);
+}
+
 static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
 {
     const struct clock *clock = r->sender->to->clock;
@@ -163,6 +178,12 @@ static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
     const struct extract_part nothing = { .type = "text/plain", .line = 1, .is_last = true };
     if (r->options.kind == SEND_COPY || r->options.kind == SEND_ORIGINAL) {
         return on_part(r, &nothing, why);
+    }
+    if (r->options.kind == SEND_TEXT &&
+        conversions_find(&r->sender->conversions, r->sender->to, slice_from_str(r->file->id),
+                         slice_from_str(source.name), (uint64_t)r->before->st_size)
+                .len > 0) {
+        return send_unread(r, &source, why);
     }
     struct extract_session *session = r->options.session;
     session->has_stopped = false;

@@ -1,20 +1,18 @@
 #include "sync/send.h"
 
-#include "base/base64.h"
 #include "base/err_cause.h"
 #include "base/json/json_literal.h"
 #include "base/patience.h"
 #include "base/point/backlog_member.h"
 #include "base/scope.h"
 #include "base/shard_key.h"
-#include "text/render_html.h"
+#include "text/document.h"
 
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#define BODY_MAX (64u << 20)
 /* So many documents refused before one is stored: it is not their fault. */
 #define REFUSED_MAX 5
 /* Looks at the backlog count against a caller's limits, so they get rarer. */
@@ -82,54 +80,6 @@ void sender_skip(struct sender *s, struct ingest_file *file)
 
 /* --- one request ---------------------------------------------------------------------------- */
 
-static void put_original(struct json_writer *w, const void *bytes)
-{
-    SCOPED(buf_release) struct buf text = buf_make(BODY_MAX);
-    base64_encode(buf_slice(bytes), &text);
-    json_put_string(w, buf_slice(&text));
-    w->out->failed = w->out->failed != SHOAL_OK ? w->out->failed : text.failed;
-}
-
-static void put_html(struct json_writer *w, const void *blocks)
-{
-    SCOPED(buf_release) struct buf html = buf_make(BODY_MAX);
-    const enum shoal_err rc = render_html(buf_slice(blocks), &html, NULL);
-    json_put_string(w, buf_slice(&html));
-    w->out->failed = w->out->failed != SHOAL_OK ? w->out->failed : rc;
-}
-
-static void put_warnings(struct json_writer *w, const void *lines)
-{
-    extract_put_warnings(w, buf_slice(lines));
-}
-
-static void put_document(const struct sender *s, struct json_writer *w, const struct send_text *t)
-{
-    const struct ingest_file *f = t->file;
-    const bool is_html = s->wants_html && strcmp(t->type, DOCUMENT_BLOCKS_TYPE) == 0;
-    const bool is_new_server = !s->is_old_server;
-    const bool has_reader = t->reader.len > 0 && is_new_server;
-    const bool has_readers = f->readers != NULL && t->kind != SEND_ORIGINAL;
-    const bool is_copy = t->kind == SEND_COPY;
-    JSON_PUT(
-        w, KV("id", f->id), KV_IF(f->address != NULL, KV("source", f->address)),
-        KV("type", is_html ? "text/html" : t->type), KV("hash", f->hash), KV("size", f->bytes),
-        KV_IF(has_readers, KV_RAW("readers", slice_from_str(f->readers))),
-        KV_IF(f->metadata != NULL, KV_RAW("metadata", slice_from_str(f->metadata))),
-        KV_IF(f->original != NULL && !t->is_part, KV_RAW("original", slice_from_str(f->original))),
-        KV_IF(f->modified_s > 0, KV("modified", f->modified_s)),
-        KV_IF(t->line > 0, KV("line", t->line)), KV_IF(t->is_part, KV("part", t->part)),
-        KV_IF(t->is_part, KV("last", t->is_last)),
-        KV_IF(has_reader, KV("reader", buf_slice(&t->reader))),
-        KV_IF(has_reader, KV("pages", t->pages)),
-        KV_IF(t->original.len > 0 && is_new_server, KV_BY("file", put_original, &t->original)),
-        KV_IF(t->file_follows, KV_BOOL("file_follows", true)),
-        KV_IF(t->warnings.len > 0 && is_new_server, KV_BY("warnings", put_warnings, &t->warnings)),
-        KV_IF(is_copy, KV_BOOL("reuse_ocr", true)), KV_IF(is_copy, KV("ocr", t->ocr)),
-        KV_IF(!is_copy && is_html, KV_BY("text", put_html, &t->text)),
-        KV_IF(!is_copy && !is_html && t->kind != SEND_ORIGINAL, KV("text", buf_slice(&t->text))));
-}
-
 static struct buf print_body(struct sender *s, const struct send_text *const *texts, size_t len,
                              bool defers)
 {
@@ -137,10 +87,10 @@ static struct buf print_body(struct sender *s, const struct send_text *const *te
     struct buf body;
     struct json_writer w;
     uint64_t files = 0;
-    json_begin_body(&w, &body, BODY_MAX);
+    json_begin_body(&w, &body, SEND_BODY_MAX);
     json_open_array(&w, "documents");
     for (size_t i = 0; i < len; i++) {
-        put_document(s, &w, texts[i]);
+        sender__put_document(s, &w, texts[i]);
         files += texts[i]->is_last && texts[i]->kind == SEND_TEXT;
     }
     json_end_array(&w);
@@ -196,11 +146,13 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
     }
     struct json_value list, one;
     struct slice line;
-    if (t->warnings.len == 0 && strcmp(t->type, "text/html") == 0 &&
-        json_get(v, "warnings", &list)) {
+    if (json_get(v, "warnings", &list)) { /* The server adds its own to those that were sent. */
         for (struct json_iter it = json_iter(list);
              json_next(&it, NULL, &one) && json_string(one, &line);) {
-            report_warnings(s->report, file->path, line); /* The server has parsed the page. */
+            if (t->warnings.len == 0 ||
+                memmem(t->warnings.data, t->warnings.len, line.data, line.len) == NULL) {
+                report_warnings(s->report, file->path, line);
+            }
         }
     }
     if (t->is_last && !file->is_refused) {
@@ -271,7 +223,7 @@ static void tell_wait(struct sender *s, struct patience *patience, char told[ERR
 static enum shoal_err count_pending(struct sender *s, const struct send_text *const *texts,
                                     size_t len, uint64_t *out, struct errbuf *why)
 {
-    SCOPED(buf_release) struct buf body = buf_make(BODY_MAX);
+    SCOPED(buf_release) struct buf body = buf_make(SEND_BODY_MAX);
     SCOPED(json_free) struct json_doc *backlog = NULL;
     SCOPED(json_free) struct json_doc *count = NULL;
     struct json_value reply;
@@ -660,7 +612,7 @@ bool sender_add(struct sender *s, const struct send_text *text, const struct ext
     const bool is_quick = s->to->defers && t->original.len == 0;
     const bool has_room = is_quick ? b->len < SEND_TEXTS_MAX && b->bytes < SEND_DEFERRED_BYTES_MAX
                                    : b->len < SEND_TEXTS && b->bytes < SEND_BYTES_MAX;
-    return has_room || hand_over(s);
+    return (has_room && t->name == NULL) || hand_over(s); /* Conversions share no deadline. */
 }
 
 bool sender_scan(struct sender *s, const struct ingest_file *file, uint32_t page, uint32_t pages)
@@ -693,6 +645,7 @@ enum shoal_err sender_end(struct sender *s, struct errbuf *why)
     for (size_t i = 0; i <= SEND_THREADS; i++) {
         clear(&s->batches[i]);
     }
+    conversions_release(&s->conversions);
     cond_release(&s->changed);
     mutex_release(&s->mutex);
     return rc == SHOAL_OK ? SHOAL_OK : err_pass(why, &s->why);

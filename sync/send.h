@@ -12,6 +12,7 @@
 #define SHOAL_SYNC_SEND_H
 
 #include "extract/extract.h"
+#include "sync/conversion.h"
 #include "sync/estimate.h"
 #include "sync/files.h"
 #include "sync/report.h"
@@ -29,6 +30,7 @@
 #define SEND_DEFERRED_BYTES_MAX (2u << 20)
 #define SEND_TEXTS_MAX 512
 #define SEND_THREADS 2
+#define SEND_BODY_MAX (64u << 20)
 
 /* All but the first kind are steps on a file's way, of which nobody is told. */
 enum send_kind {
@@ -50,6 +52,8 @@ struct send_text {
     struct buf original; /* the file's bytes, in its last part; empty: they are not to be kept */
     uint32_t pages;      /* as in struct extract_part */
     uint32_t line;       /* of the file, with which it begins; 0: not known */
+    const char *name;    /* If it is set, `text` is the file of this name, for a converter. */
+    bool keeps_text;     /* That file is its original. */
     bool is_part;
     bool file_follows; /* Its original is sent later. */
     uint32_t part;
@@ -71,7 +75,8 @@ struct sender {
     uint64_t files_total; /* 0: the store hears of no progress. It may change after a flush. */
 
     struct send_batch batches[SEND_THREADS + 1];
-    struct send_batch *filling; /* the caller's */
+    struct send_batch *filling;     /* the caller's */
+    struct conversions conversions; /* likewise */
     struct thread threads[SEND_THREADS];
     struct mutex mutex;
     struct cond changed;
@@ -112,5 +117,8 @@ void sender_skip(struct sender *s, struct ingest_file *file);
 /* Flushes and ends it. Not SHOAL_OK: something could not be stored for a reason that is no file's.
  * SHOAL_ECANCELED: the report's listener wanted it. */
 SHOAL_MUST_CHECK enum shoal_err sender_end(struct sender *s, struct errbuf *why);
+
+/* For send.c. Errors stay in the writer's buffer. */
+void sender__put_document(const struct sender *s, struct json_writer *w, const struct send_text *t);
 
 #endif

@@ -25,6 +25,7 @@ enum store_operation {
     STORE_DELETE,
     STORE_SET_READERS,
     STORE_SET_METADATA,
+    STORE_CONVERTERS,
     STORE_BACKLOG,
     STORE_COUNT
 };
@@ -49,6 +50,7 @@ struct document_store {
      * backlog that has a problem and stands still for so long is an error. 0: nothing is awaited.
      */
     uint32_t wait_ms;
+    bool may_convert; /* It also has list_converters. */
     bool is_strict; /* The first refusal ends the sending. Only a model's download is waited for. */
 };
 

@@ -32,15 +32,16 @@ static enum shoal_err call(const struct document_store *s, enum store_operation 
                                          [STORE_SET_READERS] = "/documents/readers",
                                          [STORE_SET_METADATA] = "/documents/metadata",
                                          [STORE_BACKLOG] = "/backlog",
+                                         [STORE_CONVERTERS] = "/converters",
                                          [STORE_DELETE] = "/documents/delete" };
     if (operation == STORE_COUNT) {
         return handle__call(whole_of(s)->db, "POST", s->collection, "/points/count", request, doc,
                             reply, why);
     }
     return call_v1(s, whole_of(s)->db,
-                   operation == STORE_PUT       ? "PUT"
-                   : operation == STORE_BACKLOG ? "GET"
-                                                : "POST",
+                   operation == STORE_PUT                                        ? "PUT"
+                   : operation == STORE_BACKLOG || operation == STORE_CONVERTERS ? "GET"
+                                                                                 : "POST",
                    paths[operation], request, doc, reply, why);
 }
 
@@ -114,7 +115,7 @@ struct collection_store collection_store_of(struct shoal *db, const char *collec
                                             const char *shard_key, uint32_t shards)
 {
     return (struct collection_store){ { collection, shard_key, db->clock, find, create, call,
-                                        .wait_ms = db->timeout_ms },
+                                        .wait_ms = db->timeout_ms, .may_convert = true },
                                       db,
                                       shards };
 }

@@ -140,6 +140,7 @@ static enum shoal_err put(struct gateway *g, struct document_progress *progress,
         b.sources[i + 1] = documents_reuse_source(g, request->others[i], b.ctx);
     }
     struct documents_request titled = *request;
+    titled.converters = rag_parts(g)->converters;
     titled.titles_by_heading = rag_parts(g)->titles_by_heading;
     rc = documents_prepare(&titled, rag_parts(g)->parsers, b.collection, b.sources, b.ctx, &b.in,
                            r.why);

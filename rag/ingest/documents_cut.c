@@ -3,6 +3,7 @@
 #include "base/json/json_body.h"
 #include "extract/extract.h"
 #include "query/own.h"
+#include "rag/ingest/converter.h"
 #include "rag/ingest/documents_head.h"
 #include "rag/ingest/documents_named.h"
 #include "rag/ingest/documents_scan.h"
@@ -151,6 +152,8 @@ static enum shoal_err cut_file(const struct documents_cutter *cutter, struct doc
     const struct query_context *ctx = cutter->ctx;
     struct arena *arena = ctx->arena;
     struct file_cutting c = { .cutter = cutter, .document = d };
+    const struct converter_job job = { cutter->converters, d->converter, cutter->collection, ctx,
+                                       d->data };
     int fd = -1;
     enum shoal_err rc = extract_open_bytes(d->data, &fd, why);
     if (rc != SHOAL_OK) {
@@ -162,7 +165,7 @@ static enum shoal_err cut_file(const struct documents_cutter *cutter, struct doc
     const struct extract_source source = { .fd = fd, .name = name, .type = type, .ocr = ocr };
     rc = name == NULL || (d->type.len > 0 && type == NULL) || (d->ocr.len > 0 && ocr == NULL)
              ? SHOAL_ENOMEM
-             : extract_file(&source, ctx->clock, ctx->deadline_ns, on_part, &c, why);
+             : converter_extract(&job, &source, on_part, &c, why);
     (void)close(fd);
     return rc;
 }
@@ -217,13 +220,31 @@ static enum shoal_err cut_text(const struct documents_cutter *c, struct document
     return rc == SHOAL_OK ? add_text(d, &c->jobs[d->place], 0, d->line, c->ctx->arena, why) : rc;
 }
 
-/* A file is read only if its owner has no scan with the same bytes. */
+/* A client that is old, or has a file too large for a request, reads it itself. */
+static enum shoal_err warn_of_converter(const struct documents_cutter *c, struct document_in *d)
+{
+    const struct converter *v = converters_find(c->converters, d->id, d->name);
+    if (v == NULL || d->reader.len == 0 || !converter_is_allowed(v, c->collection, c->ctx) ||
+        documents_is_converted(d) ||
+        (d->warnings.len > 0 && memmem(d->warnings.data, d->warnings.len, CONVERTER_UNUSED,
+                                       strlen(CONVERTER_UNUSED)) != NULL)) {
+        return SHOAL_OK;
+    }
+    return documents_add_warning(
+        &d->warnings,
+        SLICE_LIT(CONVERTER_UNUSED "the client sent its text, as it does for files over 16 MiB"),
+        c->ctx->arena);
+}
+
+/* A file is read only if its owner has no scan or conversion with the same bytes. */
 static enum shoal_err copy_or_cut(const struct documents_cutter *c, struct document_in *d,
                                   struct errbuf *why)
 {
     if (d->data.data == NULL && !d->reuses_ocr) {
-        return cut_text(c, d, why);
+        const enum shoal_err rc = warn_of_converter(c, d);
+        return rc == SHOAL_OK ? cut_text(c, d, why) : rc;
     }
+    d->converter = d->reuses_ocr ? d->converter : converters_find(c->converters, d->id, d->name);
     for (size_t i = 0; i <= DOCUMENTS_OTHERS_MAX && d->chunking.words_max == 0; i++) {
         const enum shoal_err rc = c->sources[i] == NULL
                                       ? SHOAL_ENOTFOUND

@@ -22,6 +22,7 @@ struct documents_cutter {
     bool titles_by_heading;                  /* as in struct documents_request */
     struct parser_job *jobs;                 /* by the place of the document */
     const struct collection *const *sources; /* as documents_prepare() has them */
+    const struct converters *converters;
 };
 
 /* Parses the texts of all documents at once; list[i].place is i, and a document that is all zeros

@@ -2,8 +2,10 @@
  * needs does not grow with its text, and a request that is repeated skips the parts that are there.
  */
 #include "base/hash.h"
+#include "rag/ingest/converter.h"
 #include "rag/ingest/documents.h"
 #include "rag/ingest/documents_cut.h"
+#include "rag/parts.h"
 #include "rag/retrieve/passages.h"
 
 #include <inttypes.h>
@@ -111,10 +113,14 @@ enum shoal_err documents_put_file(struct gateway *g, struct strict_request r, st
         return rc;
     }
     (void)snprintf(u.hash, sizeof(u.hash), "%016" PRIx64, hash64(bytes.data, bytes.len));
+    const struct converters *all = rag_parts(g)->converters;
+    const struct converter_job job = { all, converters_find(all, id, id), r.collection, r.ctx,
+                                       bytes };
     const struct document_in copy = { .id = id,
                                       .hash = slice_from_str(u.hash),
                                       .file = bytes,
                                       .size = bytes.len,
+                                      .converter = job.converter,
                                       .reuses_ocr = true };
     rc = put(&u, &copy, r);
     if (rc != SHOAL_ENOTFOUND) {
@@ -131,7 +137,7 @@ enum shoal_err documents_put_file(struct gateway *g, struct strict_request r, st
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = extract_file(&source, r.ctx->clock, r.ctx->deadline_ns, on_part, &u, r.why);
+    rc = converter_extract(&job, &source, on_part, &u, r.why);
     (void)close(source.fd);
     return u.is_unstorable ? rc : documents_refuse_file(rc, r.why);
 }

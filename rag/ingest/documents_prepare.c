@@ -72,7 +72,7 @@ static enum shoal_err complete(struct document_in *d, struct arena *arena, struc
     if (d->file.len > 0 && (d->data.data != NULL || (d->is_part && !d->is_last))) {
         return err_set(why, SHOAL_EINVAL, "file: it comes with a text, or with the last part");
     }
-    d->file = d->data.data != NULL ? d->data : d->file;
+    d->file = d->data.data != NULL && !d->drops_original ? d->data : d->file;
     const enum shoal_err rc = document_check_lengths(d, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -175,6 +175,7 @@ enum shoal_err documents_prepare(const struct documents_request *request,
         return rc;
     }
     cutter.sources = sources;
+    cutter.converters = request->converters;
     cutter.titles_by_heading = request->titles_by_heading;
     for (size_t place = 0; place < request->len; place++) {
         struct errbuf *own = &problems[place];

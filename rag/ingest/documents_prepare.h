@@ -54,6 +54,8 @@ struct document_in {
     uint32_t line;         /* the line of the file with which the text begins; 0: not known */
     bool file_follows;     /* Its sender will add the original later. */
     bool reuses_ocr;       /* It gets the text of a stored scan with the same hash. */
+    bool drops_original;   /* `data` is not kept. */
+    const struct converter *converter; /* A copy must be by this one; NULL: it is a scan. */
     bool is_part;
     uint32_t part; /* from 0 */
     bool is_last;  /* No further part follows. It becomes true for a document in one piece. */
@@ -106,8 +108,9 @@ struct documents_request {
     const struct filter *filter;      /* It selects the documents to delete, instead of `list`. */
     /* The service sets these. */
     const struct caller *caller;
-    bool titles_by_heading;     /* as in struct earlier_ways; documents_put sets it */
-    struct vector_cache *cache; /* keeps and lends replaced vectors; NULL: none are kept */
+    bool titles_by_heading;              /* as in struct earlier_ways; documents_put sets it */
+    const struct converters *converters; /* likewise; may be NULL */
+    struct vector_cache *cache;          /* keeps and lends replaced vectors; NULL: none are kept */
     const struct collection *others[DOCUMENTS_OTHERS_MAX]; /* of `reuse_from`; NULL: none */
 };
 

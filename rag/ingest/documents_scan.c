@@ -5,6 +5,7 @@
 #include "extract/extract.h"
 #include "extract/reader.h"
 #include "query/own.h"
+#include "rag/ingest/converter.h"
 #include "rag/ingest/documents_excerpt.h"
 #include "rag/ingest/documents_named.h"
 #include "rag/ingest/documents_reuse.h"
@@ -14,12 +15,19 @@
 /* So many copies of a file are tried. Each may be unfinished, or read with other settings. */
 #define COPIES_MAX 16
 
+bool documents_is_converted(const struct document_in *d)
+{
+    return d->reader.len > 0 && memmem(d->reader.data, d->reader.len, READER_CONVERTER,
+                                       strlen(READER_CONVERTER)) != NULL;
+}
+
 bool documents_is_scan(const struct document_in *d)
 {
     char reader[READER_BYTES_MAX + 1];
     (void)slice_put(reader, sizeof(reader), 0, d->reader);
     return d->part == 0 && d->file_hash.len > 0 &&
-           (d->is_part || reader_has_all_scans(reader, EXTRACT_OCR_AUTO));
+           (d->is_part || documents_is_converted(d) ||
+            reader_has_all_scans(reader, EXTRACT_OCR_AUTO));
 }
 
 void documents_scan_put(struct json_writer *w, const struct document_in *d)
@@ -59,7 +67,10 @@ static enum shoal_err read_head(const struct collection *c, struct json_value he
     if (!json_get(head, "scan", &scan) ||
         !slice_equal(json_string_or(scan, "hash", ""), d->file_hash) ||
         !json_copy_string(head, "reader", reader, sizeof(reader)) ||
-        !reader_has_all_scans(reader, extract_ocr(d->ocr.len > 0 ? ocr : NULL)) ||
+        (d->converter != NULL
+             ? strstr(reader, d->converter->mark) == NULL ||
+                   reader_is_outdated(reader, EXTRACT_OCR_AUTO)
+             : !reader_has_all_scans(reader, extract_ocr(d->ocr.len > 0 ? ocr : NULL))) ||
         (collection_owner(c).len == 0 && p->tenant.len > 0)) {
         return SHOAL_ENOTFOUND;
     }

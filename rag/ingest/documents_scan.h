@@ -1,4 +1,5 @@
-/* Documents scan: a file that OCR has read for the owner before gets a copy of those chunks.
+/* Documents scan: a file that OCR or a converter has read for the owner before gets a copy of
+ * those chunks.
  *
  * The head of such a document has the member "scan": {"hash", "title", "metadata"}. That is the
  * file's hash and what the file says of itself, without what its sender has added.
@@ -15,6 +16,7 @@
 SHOAL_MUST_CHECK enum shoal_err documents_scan_copy(const struct collection *c,
                                                     const struct query_context *ctx,
                                                     struct document_in *d, struct errbuf *why);
+bool documents_is_converted(const struct document_in *d);
 /* Returns whether the head of the document gets the member. A later part may have the scans. */
 bool documents_is_scan(const struct document_in *d);
 void documents_scan_put(struct json_writer *w, const struct document_in *d);

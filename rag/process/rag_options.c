@@ -16,6 +16,14 @@ static const struct config_option sources[] = {
       .in_lines = true,
       .help = "Allows sources within /FOLDER, s3://BUCKET/PREFIX or rclone:REMOTE:PATH. May be "
               "given several times. Without it no source can be added." },
+    { .key = "converter",
+      .kind = CONFIG_STRING,
+      .value = "'PATTERNS TARGET'",
+      .section = "Sources",
+      .repeats = true,
+      .in_lines = true,
+      .help = "A command or a server's URL that turns the matching files into Markdown, as in "
+              "'*.pdf,*.docx /opt/bin/convert'. May be given several times." },
 };
 
 static const struct config_option models[] = {

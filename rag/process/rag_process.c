@@ -87,6 +87,9 @@ static enum shoal_err open_documents(struct process *p, struct rag_process *r, s
     r->retention.keep_s[RETAINED_FILE] = config_u64(o->config, "keep-uploads") / 1000;
     r->retention.keep_s[RETAINED_RESPONSE] = config_u64(o->config, "keep-responses") / 1000;
     r->retention.bytes_max = config_u64(o->config, "keep-bytes");
+    parts->converters = &r->converters;
+    TRY_PREFIX(converters_init(&r->converters, config_string(o->config, "converter"), o->data, why),
+               why, "--converter");
     TRY(source_roots_check(parts->source_roots, why));
     return sources_new(o->data, o->erase_within_ms, &parts->sources);
 }
@@ -130,6 +133,7 @@ bool rag_process_is_busy(struct process *p)
 void rag_process_stop(struct process *p)
 {
     struct rag_process *r = p->module;
+    r->converters.is_stopping = true;
     sql_sandbox_stop_all(clock_mono_ns(p->clock) + SQL_GRACE_NS);
     sources_stop(r->engine.parts.sources);
     rag_engine_stop(&r->engine);

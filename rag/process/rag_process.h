@@ -5,6 +5,7 @@
 #include "models/workers/model_fit.h"
 #include "models/workers/models.h"
 #include "rag/background/retention.h"
+#include "rag/ingest/converter.h"
 #include "rag/process/rag_engine.h"
 #include "rag/process/rag_options.h"
 #include "server/process/process_private.h"
@@ -14,6 +15,7 @@ struct rag_process {
     struct rag_engine engine; /* It comes first. A model worker leaves it zeroed. */
     struct model_discovery *finder;
     struct retention retention;
+    struct converters converters;
     struct model_worker *worker;
     struct trusted_keys model_keys;
     struct models models;

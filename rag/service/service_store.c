@@ -3,6 +3,8 @@
 #include "base/err_cause.h"
 #include "base/json/json_codec.h"
 #include "base/scope.h"
+#include "rag/ingest/converter.h"
+#include "rag/parts.h"
 #include "server/auth/auth_method.h"
 #include "server/service/request.h"
 
@@ -115,11 +117,13 @@ static enum shoal_err call(const struct document_store *s, enum store_operation 
 {
     static const char *const names[] = { [STORE_LIST] = "list_documents",
                                          [STORE_PUT] = "put_documents",
+                                         [STORE_CONVERTERS] = "list_converters",
                                          [STORE_DELETE] = "delete_documents",
                                          [STORE_SET_READERS] = "set_readers" };
     *doc = NULL;
     TRY(request->failed);
-    TRY(run(s, names[operation], buf_slice(request), doc, why));
+    TRY(run(s, names[operation], request->len > 0 ? buf_slice(request) : SLICE_LIT("{}"), doc,
+            why));
     *reply = json_root(*doc);
     return SHOAL_OK;
 }
@@ -128,8 +132,9 @@ struct service_store service_store_of(struct service *service, const char *colle
                                       const char *credential)
 {
     const struct clock *clock = gateway_clock(service->config.gateway);
+    const struct converters *all = rag_parts(service->config.gateway)->converters;
     return (struct service_store){ .store = { collection, NULL, clock, find, create, call,
-                                              .defers = false },
+                                              .may_convert = all != NULL && all->len > 0 },
                                    .service = service,
                                    .credential = credential };
 }

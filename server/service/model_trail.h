@@ -15,7 +15,7 @@
 #define MODEL_TRAIL_NAME_MAX 127
 
 struct model_place {
-    const char *kind; /* "worker", "gateway", "provider" or "replica"; a constant */
+    const char *kind; /* "worker", "gateway", "provider", "converter" or "replica" */
     char name[MODEL_TRAIL_NAME_MAX + 1];
     char zone[ZONE_NAME_MAX + 1];
 };

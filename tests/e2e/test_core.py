@@ -103,7 +103,8 @@ def test_requests_on_points_that_need_a_model_are_refused(tmp_path):
 
 
 @pytest.mark.parametrize("option", ["--model=x", "--models=/tmp", "--provider=http://localhost:1",
-                                    "--source-roots=/tmp", "--roles=generator"])
+                                    "--source-roots=/tmp", "--converter=*.pdf /bin/cat",
+                                    "--roles=generator"])
 def test_an_option_of_the_whole_product_is_refused(tmp_path, option):
     run = subprocess.run([CORE / "shoald", "--data", tmp_path / "data", option],
                          capture_output=True, text=True, timeout=60, check=False)

@@ -59,7 +59,8 @@ static bool is_provider_key(char *const *environment, const char *variable)
 
 static bool may_name_providers(const char *variable)
 {
-    return begins(variable, "SHOALD_PROVIDER=") || begins(variable, "SHOALD_CONFIG=");
+    return begins(variable, "SHOALD_PROVIDER=") || begins(variable, "SHOALD_CONVERTER=") ||
+           begins(variable, "SHOALD_CONFIG=");
 }
 
 /* Returns the letter of the variable's entry, or NUL if it is no setting. */

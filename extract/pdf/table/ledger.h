@@ -3,7 +3,7 @@
  * Totals must account for all rows, or a running balance for all amounts. The sums of the columns
  * may also be printed elsewhere in the file, as in the summary of a statement.
  *
- * Private to extract/pdf/table. Pure. */
+ * Private to extract/. Pure. */
 #ifndef SHOAL_EXTRACT_PDF_TABLE_LEDGER_H
 #define SHOAL_EXTRACT_PDF_TABLE_LEDGER_H
 
