@@ -1,5 +1,5 @@
 shoal_room(base FIRST TESTED_HOT
-    LINKS Shoal::simdjson Shoal::xxhash Shoal::hogweed Shoal::nettle Shoal::utf8proc
+    LINKS Shoal::simdjson Shoal::xxhash Shoal::gnutls Shoal::utf8proc
         Threads::Threads m ${CMAKE_DL_LIBS}
     EXCLUDE "${CMAKE_CURRENT_SOURCE_DIR}/http_transfer.c")
 

@@ -7,6 +7,10 @@
 #include "base/err.h"
 #include "base/slice.h"
 
+#define BASE64_LEN(bytes) (((size_t)(bytes) + 2) / 3 * 4)
+
+/* Writes BASE64_LEN(bytes.len) characters, and no terminator. */
+void base64_encode_to(struct slice bytes, char *out);
 /* Appends the bytes in base64, with padding. A failure is kept in out->failed. */
 void base64_encode(struct slice bytes, struct buf *out);
 

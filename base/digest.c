@@ -4,34 +4,46 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <nettle/hmac.h>
-#include <nettle/sha2.h>
+#include <gnutls/crypto.h>
+#include <stdlib.h>
 
 #define BLOCK_BYTES (256u << 10)
 
-_Static_assert(sizeof(struct sha256_ctx) <= sizeof(struct digest), "the context fits");
-_Static_assert(_Alignof(struct sha256_ctx) <= _Alignof(struct digest), "and is aligned");
-
-static struct sha256_ctx *context(struct digest *d)
+/* Digests are keys of caches and proofs of identity, so no caller may go on with a wrong one. */
+static void must_succeed(int rv)
 {
-    return (struct sha256_ctx *)(void *)d->state;
+    if (rv < 0) {
+        (void)fprintf(stderr, "GnuTLS cannot compute SHA-256: %s\n", gnutls_strerror(rv));
+        abort();
+    }
 }
 
 void digest_init(struct digest *d)
 {
-    sha256_init(context(d));
+    gnutls_hash_hd_t hash = NULL;
+    must_succeed(gnutls_hash_init(&hash, GNUTLS_DIG_SHA256));
+    d->hash = hash;
+}
+
+void digest_release(struct digest *d)
+{
+    if (d->hash != NULL) {
+        gnutls_hash_deinit(d->hash, NULL);
+        d->hash = NULL;
+    }
 }
 
 void digest_update(struct digest *d, const void *data, size_t len)
 {
-    sha256_update(context(d), len, data);
+    must_succeed(gnutls_hash(d->hash, data, len));
 }
 
 void digest_end(struct digest *d, char out[DIGEST_HEX_LEN + 1])
 {
     static const char digits[] = "0123456789abcdef";
-    uint8_t sum[SHA256_DIGEST_SIZE];
-    sha256_digest(context(d), sizeof(sum), sum);
+    uint8_t sum[DIGEST_LEN];
+    gnutls_hash_deinit(d->hash, sum);
+    d->hash = NULL;
     for (size_t i = 0; i < sizeof(sum); i++) {
         out[2 * i] = digits[sum[i] >> 4];
         out[2 * i + 1] = digits[sum[i] & 15];
@@ -47,12 +59,15 @@ void digest_of(const void *data, size_t len, char out[DIGEST_HEX_LEN + 1])
     digest_end(&d, out);
 }
 
+void digest_raw(struct slice data, uint8_t out[DIGEST_LEN])
+{
+    must_succeed(gnutls_hash_fast(GNUTLS_DIG_SHA256, data.data, data.len, out));
+}
+
 void digest_keyed(struct slice key, struct slice data, uint8_t out[DIGEST_LEN])
 {
-    struct hmac_sha256_ctx ctx;
-    hmac_sha256_set_key(&ctx, key.len, (const uint8_t *)key.data);
-    hmac_sha256_update(&ctx, data.len, (const uint8_t *)data.data);
-    hmac_sha256_digest(&ctx, DIGEST_LEN, out);
+    must_succeed(gnutls_hmac_fast(GNUTLS_MAC_SHA256, key.len > 0 ? key.data : "", key.len,
+                                  data.len > 0 ? data.data : "", data.len, out));
 }
 
 enum shoal_err digest_file(FILE *file, char out[DIGEST_HEX_LEN + 1], struct errbuf *why)
@@ -70,7 +85,9 @@ enum shoal_err digest_file(FILE *file, char out[DIGEST_HEX_LEN + 1], struct errb
     }
     mem_free(block);
     if (ferror(file)) {
-        return err_errno(why, errno, "reading to check the SHA-256");
+        const int error = errno;
+        digest_release(&d);
+        return err_errno(why, error, "reading to check the SHA-256");
     }
     digest_end(&d, out);
     return SHOAL_OK;

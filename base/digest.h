@@ -4,6 +4,7 @@
 #define SHOAL_BASE_DIGEST_H
 
 #include "base/err.h"
+#include "base/scope.h"
 #include "base/slice.h"
 
 #include <stdbool.h>
@@ -13,18 +14,23 @@
 #define DIGEST_LEN 32
 #define DIGEST_HEX_LEN 64
 
-/* A digest of bytes that come in pieces. Embedded; needs no release. */
+/* A digest of bytes that come in pieces. digest_end or digest_release frees its state. */
 struct digest {
-    uint64_t state[16]; /* private to nettle */
+    void *hash; /* GnuTLS's */
 };
 
+/* Ends the process if GnuTLS cannot allocate its few bytes of state. */
 void digest_init(struct digest *d);
+/* Gives it up. One that has ended, or is all zeros, is fine. */
+void digest_release(struct digest *d);
+SCOPE_VALUE(struct digest, digest_release);
 void digest_update(struct digest *d, const void *data, size_t len);
 /* Writes the digest as lower-case hex with a terminator. Call digest_init before the next one. */
 void digest_end(struct digest *d, char out[DIGEST_HEX_LEN + 1]);
 
 /* The same for bytes that are all there. */
 void digest_of(const void *data, size_t len, char out[DIGEST_HEX_LEN + 1]);
+void digest_raw(struct slice data, uint8_t out[DIGEST_LEN]);
 /* HMAC (RFC 2104): a digest that only who has the key can make. */
 void digest_keyed(struct slice key, struct slice data, uint8_t out[DIGEST_LEN]);
 /* Hashes from the file's present position to its end. Blocks. SHOAL_EIO. */

@@ -9,10 +9,10 @@
 #include "base/ssh_signature.h"
 
 #include "base/base64.h"
+#include "base/digest.h"
 
-#include <nettle/base64.h>
-#include <nettle/eddsa.h>
-#include <nettle/sha2.h>
+#include <gnutls/abstract.h>
+#include <gnutls/crypto.h>
 
 #define KEY_TYPE "ssh-ed25519"
 #define HASH "sha512"
@@ -22,6 +22,8 @@
 #define SIGNATURE_HEAD "\0\0\0\13" KEY_TYPE "\0\0\0\100"
 #define PRIVATE_MAGIC "openssh-key-v1\0"
 #define PRIVATE_BEGIN "-----BEGIN OPENSSH PRIVATE KEY-----"
+#define SIGNATURE_BYTES 64
+#define SHA512_BYTES 64
 #define DECODED_MAX (64U << 10)
 
 /* --- fields ----------------------------------------------------------------------------------- */
@@ -67,6 +69,54 @@ static void put_field(struct buf *out, struct slice field)
     put_parts(out, field, SLICE_LIT(""));
 }
 
+/* --- Ed25519 ---------------------------------------------------------------------------------- */
+
+static gnutls_datum_t datum(const void *bytes, size_t len)
+{
+    return (gnutls_datum_t){ .data = (unsigned char *)bytes, .size = (unsigned)len };
+}
+
+/* Signatures that are made with a public key other than the seed's give the seed away, so the two
+ * are compared first. */
+static bool sign(const struct ssh_public_key *key, const uint8_t seed[SSH_KEY_BYTES],
+                 struct slice message, uint8_t out[SIGNATURE_BYTES])
+{
+    const gnutls_datum_t x = datum(key->bytes, SSH_KEY_BYTES);
+    const gnutls_datum_t k = datum(seed, SSH_KEY_BYTES);
+    const gnutls_datum_t data = datum(message.data, message.len);
+    gnutls_datum_t made = { 0 };
+    gnutls_privkey_t pair = NULL;
+    if (gnutls_privkey_init(&pair) != 0) {
+        return false;
+    }
+    const bool is_made =
+        gnutls_privkey_import_ecc_raw(pair, GNUTLS_ECC_CURVE_ED25519, &x, NULL, &k) == 0 &&
+        gnutls_privkey_verify_params(pair) == 0 &&
+        gnutls_privkey_sign_data2(pair, GNUTLS_SIGN_EDDSA_ED25519, 0, &data, &made) == 0;
+    if (is_made) {
+        memcpy(out, made.data, SIGNATURE_BYTES);
+    }
+    gnutls_free(made.data);
+    gnutls_privkey_deinit(pair);
+    return is_made;
+}
+
+static bool is_signed(const struct ssh_public_key *key, struct slice message, struct slice by)
+{
+    const gnutls_datum_t x = datum(key->bytes, SSH_KEY_BYTES);
+    const gnutls_datum_t data = datum(message.data, message.len);
+    const gnutls_datum_t signature = datum(by.data, by.len);
+    gnutls_pubkey_t signer = NULL;
+    if (gnutls_pubkey_init(&signer) != 0) {
+        return false;
+    }
+    const bool fits =
+        gnutls_pubkey_import_ecc_raw(signer, GNUTLS_ECC_CURVE_ED25519, &x, NULL) == 0 &&
+        gnutls_pubkey_verify_data2(signer, GNUTLS_SIGN_EDDSA_ED25519, 0, &data, &signature) >= 0;
+    gnutls_pubkey_deinit(signer);
+    return fits;
+}
+
 /* --- keys ------------------------------------------------------------------------------------- */
 
 static bool decode_public(struct slice bytes, struct ssh_public_key *out)
@@ -99,15 +149,14 @@ enum shoal_err ssh_public_key_parse(struct slice line, struct ssh_public_key *ou
 
 void ssh_public_key_fingerprint(const struct ssh_public_key *key, char out[SSH_FINGERPRINT_LEN + 1])
 {
-    struct sha256_ctx hash;
-    uint8_t digest[SHA256_DIGEST_SIZE];
-    sha256_init(&hash);
-    sha256_update(&hash, sizeof(PUBLIC_MAGIC) - 1, (const uint8_t *)PUBLIC_MAGIC);
-    sha256_update(&hash, SSH_KEY_BYTES, key->bytes);
-    sha256_digest(&hash, sizeof(digest), digest);
+    uint8_t blob[sizeof(PUBLIC_MAGIC) - 1 + SSH_KEY_BYTES] = PUBLIC_MAGIC;
+    uint8_t digest[DIGEST_LEN];
+    char text[BASE64_LEN(DIGEST_LEN)];
+    memcpy(blob + sizeof(PUBLIC_MAGIC) - 1, key->bytes, SSH_KEY_BYTES);
+    digest_raw(slice_make(blob, sizeof(blob)), digest);
+    base64_encode_to(slice_make(digest, sizeof(digest)), text);
     const size_t len = slice_put(out, SSH_FINGERPRINT_LEN + 1, 0, SLICE_LIT("SHA256:"));
-    base64_encode_raw(out + len, sizeof(digest), digest);
-    out[SSH_FINGERPRINT_LEN] = '\0'; /* in the place of the padding */
+    (void)slice_put(out, SSH_FINGERPRINT_LEN + 1, len, slice_make(text, sizeof(text) - 1));
 }
 
 static enum shoal_err decode_private(struct slice bytes, uint8_t seed[SSH_KEY_BYTES],
@@ -133,16 +182,11 @@ static enum shoal_err decode_private(struct slice bytes, uint8_t seed[SSH_KEY_BY
     (void)take_field(&secret);
     (void)take_field(&secret);
     const struct slice pair = take_field(&secret);
-    uint8_t derived[SSH_KEY_BYTES];
     if (pair.len != 2 * SSH_KEY_BYTES) {
         return err_set(why, SHOAL_EPARSE, "the private key is damaged");
     }
     memcpy(seed, pair.data, SSH_KEY_BYTES);
-    /* Signatures that are made with a public key other than the seed's give the seed away. */
-    ed25519_sha512_public_key(derived, seed);
-    return memcmp(derived, key->bytes, SSH_KEY_BYTES) == 0
-               ? SHOAL_OK
-               : err_set(why, SHOAL_EPARSE, "the private key is damaged");
+    return SHOAL_OK;
 }
 
 static enum shoal_err parse_private(struct slice text, uint8_t seed[SSH_KEY_BYTES],
@@ -180,11 +224,10 @@ static void put_terms(struct buf *out, const char *purpose)
 
 static enum shoal_err put_signed(struct buf *out, const char *purpose, struct slice message)
 {
-    struct sha512_ctx hash;
-    uint8_t digest[SHA512_DIGEST_SIZE];
-    sha512_init(&hash);
-    sha512_update(&hash, message.len, (const uint8_t *)message.data);
-    sha512_digest(&hash, sizeof(digest), digest);
+    uint8_t digest[SHA512_BYTES];
+    if (gnutls_hash_fast(GNUTLS_DIG_SHA512, message.data, message.len, digest) != 0) {
+        return SHOAL_EUNSUPPORTED;
+    }
     (void)buf_append_str(out, SIGNED_MAGIC);
     put_terms(out, purpose);
     put_field(out, slice_make(digest, sizeof(digest)));
@@ -195,7 +238,7 @@ enum shoal_err ssh_signature_make(struct slice private_key, const char *purpose,
                                   struct slice message, struct buf *out, struct errbuf *why)
 {
     uint8_t seed[SSH_KEY_BYTES];
-    uint8_t signature[ED25519_SIGNATURE_SIZE];
+    uint8_t signature[SIGNATURE_BYTES];
     struct ssh_public_key key;
     struct buf bytes;
     buf_init(&bytes, DECODED_MAX);
@@ -207,7 +250,10 @@ enum shoal_err ssh_signature_make(struct slice private_key, const char *purpose,
     if (rc != SHOAL_OK) {
         goto done;
     }
-    ed25519_sha512_sign(key.bytes, seed, bytes.len, (const uint8_t *)bytes.data, signature);
+    if (!sign(&key, seed, buf_slice(&bytes), signature)) {
+        rc = err_set(why, SHOAL_EPARSE, "the private key is damaged");
+        goto done;
+    }
     buf_reset(&bytes);
     (void)buf_append_slice(&bytes, SLICE_LIT(SIGNATURE_MAGIC));
     put_parts(&bytes, SLICE_LIT(PUBLIC_MAGIC), slice_make(key.bytes, SSH_KEY_BYTES));
@@ -232,17 +278,14 @@ static enum shoal_err verify_decoded(struct slice bytes, const char *purpose, st
     const struct slice hash = take_field(&bytes);
     struct slice signature = take_field(&bytes);
     if (reserved.len > 0 || !slice_is(hash, HASH) || bytes.len > 0 ||
-        !take_literal(&signature, SLICE_LIT(SIGNATURE_HEAD)) ||
-        signature.len != ED25519_SIGNATURE_SIZE) {
+        !take_literal(&signature, SLICE_LIT(SIGNATURE_HEAD)) || signature.len != SIGNATURE_BYTES) {
         return SHOAL_EPARSE;
     }
     struct buf data;
     buf_init(&data, DECODED_MAX);
     enum shoal_err rc = put_signed(&data, purpose, message);
     if (rc == SHOAL_OK &&
-        (!slice_is(stated_purpose, purpose) ||
-         ed25519_sha512_verify(signer->bytes, data.len, (const uint8_t *)data.data,
-                               (const uint8_t *)signature.data) != 1)) {
+        (!slice_is(stated_purpose, purpose) || !is_signed(signer, buf_slice(&data), signature))) {
         rc = SHOAL_ECORRUPT;
     }
     buf_release(&data);

@@ -1,3 +1,3 @@
-# GnuTLS, for the certificate of HTTPS under server/front/http: apt libgnutls28-dev.
+# GnuTLS, for digests and signatures in base/, and for HTTPS: apt libgnutls28-dev.
 include(ShoalFindLibrary)
 shoal_find_library(ShoalGnutls TARGET Shoal::gnutls HEADER gnutls/gnutls.h LIBRARIES gnutls)

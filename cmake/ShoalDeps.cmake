@@ -16,7 +16,7 @@ execute_process(
     COMMAND "${PROJECT_SOURCE_DIR}/deps/install.sh" paths
     OUTPUT_VARIABLE _paths OUTPUT_STRIP_TRAILING_WHITESPACE
     COMMAND_ERROR_IS_FATAL ANY)
-foreach(name native llama llama_extras pdfium qdrant models cache)
+foreach(name native lmdb llama llama_extras pdfium qdrant models cache)
     string(REGEX MATCH "(^|\n)${name}=([^\n]*)" _ "${_paths}")
     string(TOUPPER ${name} upper)
     set(SHOAL_${upper}_DIR "${CMAKE_MATCH_2}")
@@ -40,7 +40,7 @@ foreach(variable ShoalFaiss_INCLUDE_DIR ShoalFaiss_LIBRARY ShoalFaiss_C_LIBRARY 
 endforeach()
 foreach(file native/Cargo.lock native/CMakeLists.txt native/no_fused.cpp native.sh llama.txt
         llama/CMakeLists.txt llama/core.cmake llama/chat.cmake llama/levels.cmake llama/cpu.c
-        llama/cpu_arm.c llama.sh pdfium.txt pdfium.sh
+        llama/cpu_arm.c llama.sh pdfium.txt pdfium.sh lmdb/Cargo.lock lmdb.sh
         qdrant.txt qdrant.sh models.txt models.sh lib.sh install.sh)
     set_property(DIRECTORY APPEND PROPERTY
         CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/deps/${file}")
@@ -75,8 +75,17 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     set_target_properties(Shoal::gomp PROPERTIES
         INTERFACE_INCLUDE_DIRECTORIES "${PROJECT_SOURCE_DIR}/cmake/omp")
 endif()
-set(_libraries Lmdb OpenBlas Microhttpd Gnutls Deflate Zstd Simdjson Xxhash Utf8proc
-    Stemmer Nettle Curl Hiredis Faiss Nng Nghttp2 Hogweed)
+# LMDB's files are Shoal's format, so no other build may take the place of this one.
+if(NOT EXISTS "${SHOAL_LMDB_DIR}")
+    message(FATAL_ERROR "The pinned LMDB is not built yet: run deps/install.sh (or `make deps`).")
+endif()
+add_library(Shoal::lmdb STATIC IMPORTED)
+set_target_properties(Shoal::lmdb PROPERTIES
+    IMPORTED_LOCATION "${SHOAL_LMDB_DIR}/lib/liblmdb.a"
+    INTERFACE_INCLUDE_DIRECTORIES "${SHOAL_LMDB_DIR}/include"
+    INTERFACE_LINK_LIBRARIES Threads::Threads)
+set(_libraries OpenBlas Microhttpd Gnutls Deflate Zstd Simdjson Xxhash Utf8proc
+    Stemmer Curl Hiredis Faiss Nng Nghttp2)
 if(NOT SHOAL_CORE)
     list(APPEND _libraries Sqlite CmarkExtensions Cmark Gumbo Expat Minizip Pdfium Llama Edit)
 endif()

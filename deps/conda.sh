@@ -37,7 +37,7 @@ create() {
 }
 
 if [ "${1:?usage: conda.sh all | PROGRAM...}" = all ]; then
-    mapfile -t PACKAGES < <(awk '!/^#/ { for (i = 3; i <= NF && $i != "#"; i++) print $i }' \
+    mapfile -t PACKAGES < <(awk '!/^#/ { for (i = 4; i <= NF && $i != "#"; i++) print $i }' \
         "$DEPS_DIR/packages.txt")
     PACKAGES=("${PACKAGES[@]/TARGET/${HOSTTYPE#x86_}}" "$RUST")
 else

@@ -15,13 +15,13 @@
 
 # A step is missing when the directory that it fills is. Those that take longest begin first.
 missing() {
-    local step steps=("llama core" "face raft" native)
+    local step steps=("llama core" "face raft" native lmdb)
     if [ "$SHOAL_QUICK" = OFF ]; then
         steps+=("llama extras")
         [ "${SHOAL_PARQUET:-ON}" = OFF ] || steps+=("face parquet")
     fi
     steps+=("face encoding" "face compound" "face regex" pdfium qdrant)
-    [ "$SHOAL_CORE" = OFF ] || steps=(native "face raft" qdrant)
+    [ "$SHOAL_CORE" = OFF ] || steps=(native "face raft" lmdb qdrant)
     for step in "${steps[@]}"; do
         # shellcheck disable=SC2086 # a script and its word
         set -- $step
@@ -48,6 +48,7 @@ case ${1:-all} in
 missing) missing ;;
 paths)
     echo "native=$("$DEPS_DIR/native.sh" path)"
+    echo "lmdb=$("$DEPS_DIR/lmdb.sh" path)"
     echo "llama=$("$DEPS_DIR/llama.sh" core path)"
     echo "llama_extras=$("$DEPS_DIR/llama.sh" extras path)"
     echo "pdfium=$("$DEPS_DIR/pdfium.sh" path)"

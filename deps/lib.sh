@@ -170,6 +170,12 @@ cmake_build() {
     cmake --install "$build"
 }
 
+# crate_source <directory of a Cargo.toml> <crate>: fetches the crate, and prints where it is.
+crate_source() {
+    cargo metadata --locked --format-version 1 --manifest-path "$DEPS_DIR/$1/Cargo.toml" |
+        grep -oE "\"manifest_path\":\"[^\"]*/$2-[0-9][^\"/]*" | cut -d'"' -f4
+}
+
 # publish <partial> <final>: the rename that makes an entry complete.
 publish() {
     rm -rf "$2"

@@ -5,21 +5,10 @@
 #   native.sh build    makes it when it is not there
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-# source_of <crate>: where cargo has unpacked it; METADATA is what cargo tells of them all.
-source_of() {
-    local manifest
-    manifest=$(grep -oE "\"manifest_path\":\"[^\"]*/$1-[0-9][^\"/]*/Cargo.toml\"" <<<"$METADATA")
-    manifest=${manifest#*:\"}
-    dirname "${manifest%\"}"
-}
-
 compile() {
     local work=$1 faiss nng
-    cargo fetch --locked --manifest-path "$DEPS_DIR/native/Cargo.toml"
-    METADATA=$(cargo metadata --locked --offline --format-version 1 \
-        --manifest-path "$DEPS_DIR/native/Cargo.toml")
-    faiss=$(source_of faiss-sys)
-    nng=$(source_of nng-c-sys)
+    faiss=$(crate_source native faiss-sys)
+    nng=$(crate_source native nng-c-sys)
     cmake_build "$DEPS_DIR/native" "$work" "$FINAL.partial" "$LOWEST_LEVEL" \
         "-DFAISS_SOURCE=$faiss/faiss" "-DNNG_SOURCE=$nng/nng" \
         "-DMBEDTLS_SOURCE=$(echo "$nng"/mbedtls-*)"

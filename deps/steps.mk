@@ -1,9 +1,9 @@
 # The slow steps of install.sh side by side. They share one job server, so that every core has work
 # and none has too much.
-.PHONY: llama_core llama_extras native pdfium qdrant raft parquet encoding compound regex
+.PHONY: llama_core llama_extras native lmdb pdfium qdrant raft parquet encoding compound regex
 llama_core llama_extras:
 	+@deps/llama.sh $(@:llama_%=%) build
-native pdfium qdrant:
+native lmdb pdfium qdrant:
 	+@deps/$@.sh build
 raft parquet encoding compound regex:
 	+@deps/face.sh $@ build

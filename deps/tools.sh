@@ -28,23 +28,13 @@ lacking_program() {
     fi
 }
 
-# Asks the preprocessor for all headers at once. Fedora keeps OpenBLAS's in a directory.
-lacking_headers() {
-    local headers
-    headers=$(needed_packages "$DEPS_DIR/packages.txt" | awk '$2 ~ /\.h$/ { print $2 }')
-    awk '{ print "#if !__has_include(<" $1 ">) && !__has_include(<openblas/" $1 ">)"
-           print $1 "\n#endif" }' <<<"$headers" |
-        "$SHOAL_CXX" ${SHOAL_CROSS:+"--sysroot=$SHOAL_SYSROOT"} -E -P -x c++ - 2>/dev/null ||
-        echo "$headers"
-}
-
-# One line for each program or header.
+# One line for each program or library.
 lacking() {
     local program
     for program in "${!OLDEST[@]}"; do
         lacking_program "$program"
     done | sort
-    lacking_headers | grep . || true
+    "$DEPS_DIR/probe.sh"
 }
 
 # may_use_apt <what is lacking>: sudo asks for a password only if the build depends on it.
@@ -81,8 +71,9 @@ install_by_apt() {
 refuse() {
     say "error: Shoal cannot be built without:"
     awk 'NR == FNR { package[$2] = $1; next }
-        { print "    " $0 ($1 ~ /\.h$/ ? " (Debian: " package[$1] ")" : "") }' \
+        { print "    " $0 ($2 == "with" ? " (Debian: " package[$1] ")" : "") }' \
         "$DEPS_DIR/packages.txt" - <<<"$1" >&2
+    [[ $1 != *" with -"* ]] || say "The compiler's messages are in $SHOAL_CACHE/logs/probe.log."
     say "Install micromamba or conda, and the build takes these from conda-forge, without root."
     say "Or install them yourself: a current cargo comes from rustup, and CMake from pip."
     exit 1

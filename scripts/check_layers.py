@@ -76,7 +76,7 @@ THIRD_PARTY = {
     "curl/": ("base", "limit", "server", "models"),
     "histedit.h": "client",
     "microhttpd.h": "server",
-    "gnutls/": "server",
+    "gnutls/": ("base", "server"),
     "nghttp2/": "server",
     "libdeflate.h": ("server", "extract"),
     "zstd.h": "server",
@@ -85,7 +85,6 @@ THIRD_PARTY = {
     "gumbo": "text",
     "expat.h": "extract",
     "unzip.h": "extract",
-    "nettle/": "base",
     "cmocka.h": "tests",
 }
 HTTP_CLIENT = "base/http_transfer.c"

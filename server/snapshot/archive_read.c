@@ -438,7 +438,7 @@ const struct archive_collection *archive_collections(const struct archive *a, si
 struct verifying {
     const struct archive *a;
     const atomic_bool *cancel;
-    struct digest digest;
+    struct digest *digest;
     uint8_t *piece;
     uint64_t at;
 };
@@ -453,7 +453,7 @@ static enum shoal_err pass(struct verifying *v, uint64_t to, struct hash64_strea
             return err_set(why, SHOAL_ECANCELED, "the recovery was cancelled");
         }
         TRY(archive_read(v->a, v->at, v->piece, n, why));
-        digest_update(&v->digest, v->piece, n);
+        digest_update(v->digest, v->piece, n);
         if (checksum != NULL) {
             hash64_update(checksum, v->piece, n);
         }
@@ -481,11 +481,12 @@ enum shoal_err archive_verify(const struct archive *a, const atomic_bool *cancel
                               char sha256[DIGEST_HEX_LEN + 1], struct errbuf *why)
 {
     SCOPED(mem_free) uint8_t *piece = mem_alloc(READ_BYTES);
-    struct verifying v = { .a = a, .cancel = cancel, .piece = piece };
+    SCOPED(digest_release) struct digest digest = { 0 };
+    struct verifying v = { .a = a, .cancel = cancel, .piece = piece, .digest = &digest };
     if (piece == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory to check a snapshot");
     }
-    digest_init(&v.digest);
+    digest_init(&digest);
     for (size_t i = 0; i < a->collections_len; i++) {
         const struct archive_collection *c = &a->collections[i];
         for (size_t s = 0; s < c->shards_len; s++) {
@@ -493,6 +494,6 @@ enum shoal_err archive_verify(const struct archive *a, const atomic_bool *cancel
         }
     }
     TRY(pass(&v, a->bytes, NULL, why));
-    digest_end(&v.digest, sha256);
+    digest_end(&digest, sha256);
     return SHOAL_OK;
 }

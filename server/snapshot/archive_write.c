@@ -243,6 +243,7 @@ void archive_writer_free(struct archive_writer *w)
             (void)unlink(w->path);
         }
     }
+    digest_release(&w->digest);
     buf_release(&w->manifest);
     mem_free(w->path);
     mem_free(w);

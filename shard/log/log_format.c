@@ -107,6 +107,11 @@ void log__group_encode(char *room, uint64_t group, const struct log_group *g)
     seal(room, LOG_GROUP_HEAD + g->members.len, group, 0);
 }
 
+bool log__group_is_later(struct slice value, uint64_t group)
+{
+    return is_whole(value, 12, group, 0) && bytes_get_le32(value.data + 8) > LOG_FORMAT_VERSION;
+}
+
 enum shoal_err log__group_decode(struct slice value, uint64_t group, struct log_group *g,
                                  struct errbuf *why)
 {

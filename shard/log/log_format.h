@@ -64,4 +64,7 @@ void log__group_encode(char *room, uint64_t group, const struct log_group *g);
 enum shoal_err log__group_decode(struct slice value, uint64_t group, struct log_group *g,
                                  struct errbuf *why);
 
+/* Whether it is an undamaged record of a later format. */
+bool log__group_is_later(struct slice value, uint64_t group);
+
 #endif

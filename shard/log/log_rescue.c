@@ -77,6 +77,9 @@ static enum shoal_err find_group(struct rescue *r, uint64_t id, struct slice val
                                  struct errbuf *why)
 {
     struct log_group g;
+    if (log__group_is_later(value, id)) {
+        return err_set(why, SHOAL_EUNSUPPORTED, "a later version of Shoal wrote it");
+    }
     if (value.len > LOG_GROUP_HEAD + LOG_MEMBERS_MAX ||
         log__group_decode(value, id, &g, NULL) != SHOAL_OK) {
         return SHOAL_OK;

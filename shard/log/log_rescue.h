@@ -8,8 +8,8 @@
 #include "base/err.h"
 
 /* Nobody has the file open. The damaged one is kept under another name. SHOAL_ECORRUPT: there is
- * nothing to rescue, and the file is as it was; SHOAL_EBUSY, SHOAL_EFULL, SHOAL_EIO, SHOAL_ENOMEM.
- */
+ * nothing to rescue, and the file is as it was; SHOAL_EUNSUPPORTED: its version is unknown, and it
+ * is as it was too; SHOAL_EBUSY, SHOAL_EFULL, SHOAL_EIO, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err log_rescue(const char *path, struct errbuf *why);
 
 #endif

@@ -152,6 +152,10 @@ static enum shoal_err open_all(struct store *s, const struct store_config *confi
     }
     bool passed = false;
     if (!s->disk.is_new) {
+        rc = store_check_version(s->disk.fd, s->disk.path, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
         const struct store_check pages = { .fd = s->disk.fd,
                                            .path = s->disk.path,
                                            .passed = &passed };

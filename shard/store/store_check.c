@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 /* Room for pages that were free when their commit was written, and so never were. */
 #define UNWRITTEN_BYTES_MAX ((uint64_t)64 << 30)
@@ -40,6 +41,36 @@ static enum shoal_err read_meta(struct store_checking *c, uint64_t number, uint6
                        c->of->path, number);
     }
     return SHOAL_OK;
+}
+
+/* Every version of LMDB has its magic and its version near the start of both metas. The size of
+ * pages is not known yet, so each is tried. One meta of our version proves that the file is ours.
+ */
+enum shoal_err store_check_version(int fd, const char *path, struct errbuf *why)
+{
+    uint32_t other = 0;
+    bool has_other = false;
+    for (size_t at = 0; at <= PAGE_BYTES_MAX; at = at == 0 ? PAGE_BYTES_MIN : 2 * at) {
+        uint8_t head[4 * PAGE_HEAD] = { 0 };
+        if (pread(fd, head, sizeof(head), (off_t)at) < 0) {
+            continue; /* Whoever reads the pages next reports that. */
+        }
+        for (size_t i = 0; page_number(head) == (at > 0) && i + 8 <= sizeof(head); i += 4) {
+            if (bytes_get_le32(head + i) == META_MAGIC) {
+                other = bytes_get_le32(head + i + 4);
+                has_other = true;
+                if (i == PAGE_HEAD && other == META_VERSION) {
+                    return SHOAL_OK;
+                }
+            }
+        }
+    }
+    return has_other
+               ? err_set(why, SHOAL_EUNSUPPORTED,
+                         "%s has LMDB's format %" PRIu32 ", and Shoal reads only format 1, of "
+                         "LMDB 0.9. The file is left as it is",
+                         path, other)
+               : SHOAL_OK;
 }
 
 /* The later one is where LMDB begins, the first of equals. The other is of the commit before: or of

@@ -73,4 +73,7 @@ struct store_way {
 SHOAL_MUST_CHECK enum shoal_err store_check_way(const struct store_way *way,
                                                 struct store_span *span, struct errbuf *why);
 
+/* SHOAL_EUNSUPPORTED if another version of LMDB wrote the file. That is no damage to repair. */
+SHOAL_MUST_CHECK enum shoal_err store_check_version(int fd, const char *path, struct errbuf *why);
+
 #endif

@@ -2,6 +2,7 @@
 
 #include "base/array.h"
 #include "base/mem.h"
+#include "shard/store/store_check.h"
 #include "shard/store/store_disk.h"
 #include "shard/store/store_page.h"
 
@@ -55,6 +56,10 @@ enum shoal_err store_rescue_open(const char *path, struct store_rescue **out, st
         return err_set(why, SHOAL_ENOMEM, "out of memory for the rescue of %s", path);
     }
     enum shoal_err rc = store_disk__open(&r->disk, path, false, NULL, why);
+    if (rc != SHOAL_OK) {
+        goto fail;
+    }
+    rc = store_check_version(r->disk.fd, path, why);
     if (rc != SHOAL_OK) {
         goto fail;
     }

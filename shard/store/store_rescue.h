@@ -14,7 +14,7 @@
 struct store_rescue;
 
 /* Locks the file as an open store does. SHOAL_EBUSY (somebody has it, or has replaced it just now),
- * SHOAL_EIO, SHOAL_ENOMEM. */
+ * SHOAL_EUNSUPPORTED (another version of LMDB wrote it), SHOAL_EIO, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err store_rescue_open(const char *path, struct store_rescue **out,
                                                   struct errbuf *why);
 void store_rescue_close(struct store_rescue *r); /* NULL is fine */

@@ -49,6 +49,7 @@ static enum shoal_err copy(const struct bundle_config *config, const struct list
         enum shoal_err rc = get(from, piece, len, why);
         rc = rc == SHOAL_OK ? put(to, piece, len, why) : rc;
         if (rc != SHOAL_OK) {
+            digest_release(&digest);
             return rc;
         }
         digest_update(&digest, piece, len);

@@ -23,7 +23,7 @@ def usr(tmp_path_factory):
     """What the Debian package installs."""
     root = tmp_path_factory.mktemp("deb")
     (package,) = BUILD.glob("packages/shoal_*_arm64.deb")
-    assert re.search(r"libc6 \(>= .*liblmdb0", run("dpkg-deb", "-f", package, "Depends"))
+    assert re.search(r"libc6 \(>= .*libzstd1", run("dpkg-deb", "-f", package, "Depends"))
     run("dpkg-deb", "-x", package, root)
     check_alignment(root)
     return root / "usr"
@@ -147,7 +147,7 @@ def test_the_wheel_needs_no_library_of_debian(tmp_path):
         print(open("/proc/self/maps").read())"""
     told = run(SYSROOT / "usr/bin/python3", "-c", script, cwd=tmp_path,
                env={"HOME": str(tmp_path), "SHOALD_MODELS": "off"})
-    assert f"{tmp_path}/shoal.libs/liblmdb" in told
+    assert f"{tmp_path}/shoal.libs/libzstd" in told
     loader = SYSROOT / "usr/lib/aarch64-linux-gnu/ld-linux-aarch64.so.1"
     for program in "bin/shoal", "bin/shoald", "libexec/shoal/shoal-extract":
         needed = re.findall(r"\t(lib\S+)\.so\S* => (\S+)",

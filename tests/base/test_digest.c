@@ -8,6 +8,7 @@
 
 #include "base/base64.h"
 #include "base/digest.h"
+#include "base/scope.h"
 
 static void test_a_keyed_digest_is_that_of_the_standard(void **state)
 {
@@ -42,10 +43,36 @@ static void test_base64url_has_its_own_alphabet(void **state)
     }
 }
 
+static void test_base64_is_that_of_the_standard(void **state)
+{
+    static const char *const texts[] = { "", "Zg==", "Zm8=", "Zm9v", "Zm9vYg==", "Zm9vYmE=" };
+    static const char *const refused[] = { "Zg", "Zg=", "Zh==", "Zg===", "Zg==Zg==", "=", "Zm9_" };
+    SCOPED(buf_release) struct buf text = buf_make(64);
+    struct arena arena;
+    struct slice out;
+    (void)state;
+    arena_init(&arena, 1u << 16);
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        buf_reset(&text);
+        base64_encode(slice_make("fooba", i), &text);
+        assert_true(slice_is(buf_slice(&text), texts[i]));
+        assert_int_equal(base64_decode(buf_slice(&text), &arena, &out, NULL), SHOAL_OK);
+        assert_true(slice_equal(out, slice_make("fooba", i)));
+    }
+    for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
+        assert_int_equal(base64_decode(slice_from_str(refused[i]), &arena, &out, NULL),
+                         SHOAL_EPARSE);
+    }
+    assert_int_equal(base64_decode(SLICE_LIT(" /+\r\n8\t=\n"), &arena, &out, NULL), SHOAL_OK);
+    assert_true(slice_is(out, "\xff\xef"));
+    arena_release(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_keyed_digest_is_that_of_the_standard),
+        cmocka_unit_test(test_base64_is_that_of_the_standard),
         cmocka_unit_test(test_base64url_has_its_own_alphabet),
     };
     return cmocka_run_group_tests_name("digest", tests, NULL, NULL);

@@ -1,5 +1,6 @@
 """Signatures and bundles of models. OpenSSH makes the keys, and is the peer for the format."""
 
+import base64
 import json
 import os
 import pathlib
@@ -96,9 +97,14 @@ def test_the_list_shows_signers_and_says_when_there_are_no_models(made, store, t
 def test_signing_refuses_bad_keys_and_changed_files(made, store, tmp_path):
     keygen("-t", "ed25519", "-N", "secret", "-a", "1", "-f", tmp_path / "locked")
     keygen("-t", "ecdsa", "-N", "", "-f", tmp_path / "ecdsa")
+    begin, *lines, end = (made / "ours").read_text().splitlines()
+    fields = bytearray(base64.b64decode("".join(lines)))
+    fields[fields.index(b"\0\0\0\x40") + 10] ^= 1  # The seed no longer fits the public key.
+    (tmp_path / "unfit").write_text(f"{begin}\n{base64.b64encode(fields).decode()}\n{end}\n")
     flip(store / "second.gguf", -1)
     before = listed(store)
     for key, cause in [(tmp_path / "locked", "passphrase"), (tmp_path / "ecdsa", "type ed25519"),
+                       (tmp_path / "unfit", "private key is damaged"),
                        (made / "ours.pub", "no private key"), (made / "ours", "was altered")]:
         out = shoal(store, "sign", "--signing-key", key)
         assert out.returncode == 1 and cause in out.stderr, out.stderr

@@ -1,6 +1,7 @@
 """Where deps/tools.sh takes the tools and libraries from, on systems made of stand-ins. The real
 package managers run in tests/packages/test_first_command.py."""
 
+import os
 import shutil
 import subprocess
 from pathlib import Path
@@ -16,8 +17,10 @@ GOOD = {
     "ninja": "echo 1.10.1",
     "pkg-config": "echo 0.29.2",
     "python3": "echo Python 3.9.2",
-    # As the preprocessor, it prints the headers that are missing.
-    "c++": '[ "$1" = --version ] && echo "c++ 10.2.1" || { cat >/dev/null; echo "$HEADERS"; }',
+    # It cannot compile a program that includes one of $HEADERS.
+    "c++": """[ "$1" != --version ] || { echo "c++ 10.2.1"; exit; }
+        program=$(cat)
+        for header in $HEADERS; do case $program in *"<$header>"*) exit 1 ;; esac; done""",
 }
 MICROMAMBA = """echo "$@" >"$HOME/micromamba.log"; mkdir -p "$4/bin"; cp "$HOME"/new/* "$4/bin" """
 UBUNTU = {
@@ -59,20 +62,20 @@ def test_a_system_that_has_everything_needs_no_package_manager(tmp_path, program
 
 def test_one_message_names_all_that_is_missing_or_old(tmp_path):
     programs = {"cargo": "echo cargo 1.9.0", "cmake": None, "python3": "echo Python 3.6.8"}
-    done = provide(tmp_path, programs, "lmdb.h\ngumbo.h")
+    done = provide(tmp_path, programs, "zstd.h gumbo.h")
     assert done.returncode == 1 and "micromamba or conda" in done.stderr
     assert [line.strip() for line in done.stderr.splitlines() if line.startswith(" ")] == [
         "cargo 1.85 or later (this is 1.9)",
         "cmake 3.22 or later",
         "python3 3.9 or later (this is 3.6)",
-        "lmdb.h (Debian: liblmdb-dev)",
-        "gumbo.h (Debian: libgumbo-dev)",
+        "gumbo.h with -lgumbo (Debian: libgumbo-dev)",
+        "zstd.h with -lzstd (Debian: libzstd-dev)",
     ]
 
 
 def test_a_user_whom_sudo_refuses_gets_the_message_too(tmp_path):
-    done = provide(tmp_path, UBUNTU | {"id": "echo 1000", "sudo": "exit 1"}, "lmdb.h")
-    assert done.returncode == 1 and "lmdb.h (Debian: liblmdb-dev)" in done.stderr
+    done = provide(tmp_path, UBUNTU | {"id": "echo 1000", "sudo": "exit 1"}, "zstd.h")
+    assert done.returncode == 1 and "(Debian: libzstd-dev)" in done.stderr
     assert not (tmp_path / "apt.log").exists()
 
 
@@ -90,3 +93,23 @@ def test_ubuntu_gets_the_oldest_cargo_that_is_new_enough(tmp_path):
     assert [name for name in installed if name.startswith("cargo")] == ["cargo-1.89"]
     link = tmp_path / ".cache/shoal/tools/bin/cargo"
     assert link.readlink() == Path("/usr/lib/rust-1.89/bin/cargo")
+
+
+def test_the_probe_finds_what_does_not_compile_or_link_and_forgets_a_success(tmp_path):
+    """This is the real compiler, with a list of libraries of the test's own."""
+    for name in "probe.sh", "lib.sh", "plan.sh":
+        shutil.copy(ROOT / "deps" / name, tmp_path)
+    env = os.environ | {"SHOAL_CACHE": str(tmp_path / "cache"), "CPATH": str(tmp_path)}
+    header = tmp_path / "own.h"
+    header.write_text('extern "C" double cbrt(double); extern "C" void too_new();')
+
+    def probe(*rows):
+        (tmp_path / "packages.txt").write_text("".join(f"package {row}\n" for row in rows))
+        return subprocess.check_output([tmp_path / "probe.sh"], env=env, text=True).splitlines()
+
+    good = "own.h -lm:cbrt"
+    assert probe(good, "absent.h -lm:cbrt", "own.h -labsent:cbrt", "own.h -lc:too_new") == [
+        "absent.h with -lm", "own.h with -labsent", "own.h with -lc"]
+    assert probe(good) == []
+    header.write_text("#error another API")
+    assert probe(good) == ["own.h with -lm"]

@@ -47,4 +47,4 @@ def test_the_command_answers_from_a_folder(home):
 def test_python_answers_with_the_libraries_of_the_wheel(home):
     answer = home.run(home.python, "-c", ASK)
     assert "six" in answer and "notes/harbour.txt, line 1" in answer
-    assert f"{home.packages}/shoal.libs/liblmdb" in answer
+    assert f"{home.packages}/shoal.libs/libzstd" in answer

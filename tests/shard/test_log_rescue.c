@@ -4,7 +4,9 @@
 #include "tests/shard/test_log_support.h"
 
 #include "base/bytes.h"
+#include "base/hash.h"
 #include "base/rand.h"
+#include "shard/log/log_format.h"
 #include "shard/log/log_rescue.h"
 #include "shard/store/store_check.h"
 #include "shard/store/store_doubt.h"
@@ -120,6 +122,69 @@ static void test_what_is_no_log_stays_as_it_is(void **state)
     read_file(f->dir.file, &bytes, &len);
     assert_int_equal(len, sizeof(junk));
     assert_memory_equal(bytes, junk, len);
+    free(bytes);
+}
+
+static void assert_file_is(const char *path, const char *bytes, size_t len)
+{
+    char *now = NULL;
+    size_t now_len = 0;
+    read_file(path, &now, &now_len);
+    assert_int_equal(now_len, len);
+    assert_memory_equal(now, bytes, len);
+    free(now);
+}
+
+/* The magic is at byte 16 of a meta in LMDB 0.9, and at byte 24 in 1.0. */
+static void test_a_file_of_another_lmdb_stays_as_it_is(void **state)
+{
+    static const char heads[][16] = { "\xde\xc0\xef\xbe\3", "\0\0\0\0\0\0\0\0\xde\xc0\xef\xbe\3" };
+    struct log_fixture *f = *state;
+    uint64_t terms[LAST + 1] = { 0 };
+    char *bytes = NULL;
+    size_t len = 0;
+    fill_terms(terms, 1, LAST, 1);
+    fill_log(f, terms);
+    read_file(f->dir.file, &bytes, &len);
+    bytes[20] = 3; /* In one meta alone that is damage. */
+    write_file(f->dir.file, bytes, len);
+    assert_int_equal(log_rescue(f->dir.file, NULL), SHOAL_OK);
+    for (size_t i = 0; i < 2; i++) {
+        struct errbuf why = { 0 };
+        memcpy(bytes + 16, heads[i], sizeof(heads[i]));
+        memcpy(bytes + sysconf(_SC_PAGESIZE) + 16, heads[i], sizeof(heads[i]));
+        write_file(f->dir.file, bytes, len);
+        assert_int_equal(log_store_open(&f->config, &f->log, &why), SHOAL_EUNSUPPORTED);
+        assert_non_null(strstr(why.text, "LMDB's format 3"));
+        assert_int_equal(log_rescue(f->dir.file, NULL), SHOAL_EUNSUPPORTED);
+        assert_file_is(f->dir.file, bytes, len);
+    }
+    free(bytes);
+}
+
+static void test_a_log_of_a_later_format_stays_as_it_is(void **state)
+{
+    struct log_fixture *f = *state;
+    const struct slice members = SLICE_LIT("others");
+    uint64_t terms[LAST + 1] = { 0 };
+    char key[LOG_KEY_LEN] = { 0 };
+    char *bytes = NULL;
+    size_t len = 0;
+    fill_terms(terms, 1, LAST, 1);
+    fill_log(f, terms);
+    read_file(f->dir.file, &bytes, &len);
+    bytes_put_be64(key, OTHER);
+    for (size_t at = LOG_GROUP_HEAD; at + members.len <= len; at++) {
+        if (memcmp(bytes + at, members.data, members.len) == 0) {
+            char *record = bytes + at - LOG_GROUP_HEAD;
+            bytes_put_le32(record + 8, LOG_FORMAT_VERSION + 1);
+            bytes_put_le64(record, hash64_seeded(record + 8, LOG_GROUP_HEAD + members.len - 8,
+                                                 hash64(key, sizeof(key))));
+        }
+    }
+    write_file(f->dir.file, bytes, len);
+    assert_int_equal(log_rescue(f->dir.file, NULL), SHOAL_EUNSUPPORTED);
+    assert_file_is(f->dir.file, bytes, len);
     free(bytes);
 }
 
@@ -307,6 +372,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_any_page_may_be_lost, log_setup, log_teardown),
         cmocka_unit_test_setup_teardown(test_what_is_no_log_stays_as_it_is, log_setup,
+                                        log_teardown),
+        cmocka_unit_test_setup_teardown(test_a_file_of_another_lmdb_stays_as_it_is, log_setup,
+                                        log_teardown),
+        cmocka_unit_test_setup_teardown(test_a_log_of_a_later_format_stays_as_it_is, log_setup,
                                         log_teardown),
         cmocka_unit_test_setup_teardown(test_a_file_may_be_a_hole_for_the_most_part, log_setup,
                                         log_teardown),

@@ -1,0 +1,37 @@
+#!/usr/bin/env bash
+# LMDB 0.9.24, from the crate that lmdb/Cargo.lock pins. Its files are Shoal's stored format, and
+# shard/store/ reads their pages, so the system's version must not decide it.
+#
+#   lmdb.sh path     prints its directory: lib/liblmdb.a and include/
+#   lmdb.sh build    makes it when it is not there
+# shellcheck source=deps/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
+
+FLAGS=(-std=gnu17 -O2 -g1 -w -fPIC -fno-strict-aliasing -fstack-protector-strong
+    -fvisibility=hidden)
+
+compile() {
+    local source
+    source=$(crate_source lmdb lmdb-rkv-sys)/lmdb/libraries/liblmdb
+    mkdir -p "$FINAL.partial"/{lib,include}
+    cd "$FINAL.partial"
+    "$SHOAL_CC" ${SHOAL_CROSS:+"--sysroot=$SHOAL_SYSROOT"} "${FLAGS[@]}" -c "$source"/{mdb,midl}.c
+    ar rcs lib/liblmdb.a mdb.o midl.o
+    rm mdb.o midl.o
+    cp "$source/lmdb.h" include
+}
+
+build_lmdb() {
+    [ ! -d "$FINAL" ] || return 0
+    rm -rf "$FINAL.partial"
+    run_logged LMDB "$SHOAL_CACHE/logs/lmdb-$KEY.log" compile
+    publish "$FINAL.partial" "$FINAL"
+}
+
+KEY=$(key_of 1 "$(compiler_version)" "${FLAGS[@]}" "$(cat "$DEPS_DIR/lmdb/Cargo.lock")")
+FINAL="$SHOAL_CACHE/lmdb-$KEY"
+case ${1:-} in
+path) echo "$FINAL" ;;
+build) [ -d "$FINAL" ] || with_lock "lmdb-$KEY" build_lmdb ;;
+*) die "usage: lmdb.sh path | build" ;;
+esac
