@@ -4,8 +4,9 @@
 #   shoal          the programs, the C libraries with their header, and the server as a service
 #   shoal-models   the default models
 #   shoal-dbgsym   what debuggers need of the first
+#   shoal-core     takes the place of the first: the database alone, from `make core`
 #
-#   deb.sh BUILD [PACKAGE]...    all three unless some are named
+#   deb.sh BUILD [PACKAGE]...    the first three unless some are named
 #
 # Below deps/arm.sh they are for ARM, and lie in BUILD/packages.
 #
@@ -68,17 +69,17 @@ carry_libraries() {
         "$PATCHELF" --set-rpath "\$ORIGIN" "$private/$name" # One may need another.
         package=$(dpkg-query -S "$(realpath "$LIBRARIES/$name")" | cut -d: -f1)
         install -D -m 644 "${SHOAL_SYSROOT:-}/usr/share/doc/$package/copyright" \
-            "$ROOT/usr/share/doc/shoal/carried/$package"
+            "$ROOT/usr/share/doc/${ROOT##*/}/carried/$package"
     done
     path=$("$PATCHELF" --print-rpath "$1")
     path="${path:+$path:}\$ORIGIN/$(realpath --relative-to "${1%/*}" "$private")"
     "$PATCHELF" --set-rpath "$path" "$1"
 }
 
-stage_shoal() {
+# stage_programs PACKAGE COMPONENT
+stage_programs() {
     local file
-    cmake --install "$BUILD" --prefix "$ROOT/usr" --component Unspecified >/dev/null
-    "$STRIP" --strip-unneeded "$ROOT/usr/libexec/shoal/libpdfium.so"
+    cmake --install "$BUILD" --prefix "$ROOT/usr" --component "$2" >/dev/null
     find "$ROOT/usr" -type f \( -name 'libshoal*.so.*' -o -name 'shoal*' -executable \) |
         sort | while read -r file; do
         carry_libraries "$file"
@@ -90,8 +91,21 @@ stage_shoal() {
     mkdir -p "$ROOT/usr/share/zsh/vendor-completions"
     mv "$ROOT"/usr/share/zsh/site-functions/_shoal "$ROOT/usr/share/zsh/vendor-completions"
     rmdir "$ROOT/usr/share/zsh/site-functions"
-    put_documentation shoal "$FILES/copyright"
+    put_documentation "$1" "$FILES/copyright"
+}
+
+stage_shoal() {
+    stage_programs shoal Unspecified
+    "$STRIP" --strip-unneeded "$ROOT/usr/libexec/shoal/libpdfium.so"
     install -D -m 644 "$FILES/lintian-overrides" "$ROOT/usr/share/lintian/overrides/shoal"
+}
+
+stage_shoal-core() {
+    stage_programs shoal-core core
+    sed -i 's,doc/shoal/carried,doc/shoal-core/carried,' "$ROOT/usr/share/doc/shoal-core/copyright"
+    mkdir -p "$ROOT/usr/share/lintian/overrides"
+    sed -n '/national-encoding/d; s/^shoal:/shoal-core:/p' "$FILES/lintian-overrides" \
+        >"$ROOT/usr/share/lintian/overrides/shoal-core"
 }
 
 stage_shoal-models() {

@@ -19,6 +19,8 @@ if(DEFINED ENV{DEB_HOST_ARCH})
 endif()
 
 if("$ENV{SHOAL_PACKAGE}" STREQUAL "shoal")
+    set(other shoal-core)
+    set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "shoal-models, tesseract-ocr (>= 5.1)")
     set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "vector database that answers questions from documents")
     set(CPACK_PACKAGE_DESCRIPTION
         "Shoal splits, embeds and indexes documents, finds passages by meaning and by
@@ -27,6 +29,21 @@ OpenAI's HTTP APIs.
 
 The package has the server as a service of systemd, the command line, and the
 C library with the engine.")
+elseif("$ENV{SHOAL_PACKAGE}" STREQUAL "shoal-core")
+    set(other shoal)
+    set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA "${files}/core/preinst")
+    set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "distributed vector database")
+    set(CPACK_PACKAGE_DESCRIPTION
+        "Shoal stores vectors with their payloads and finds the nearest ones, with
+clusters, tenants, limits and backups. It speaks Qdrant's HTTP and gRPC APIs.
+
+The package has the server as a service of systemd, the command line, and the
+C library with the engine. The package shoal adds documents and models.")
+endif()
+
+if(DEFINED other)
+    set(CPACK_DEBIAN_PACKAGE_CONFLICTS ${other})
+    set(CPACK_DEBIAN_PACKAGE_REPLACES ${other})
     set(CPACK_DEBIAN_PACKAGE_SECTION database)
     set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
     set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS "$ENV{SHOAL_ROOT}/usr/libexec/shoal"
@@ -38,12 +55,11 @@ C library with the engine.")
     # CPack's own list would offer the carried libraries to other packages, too.
     set(shlibs "$ENV{SHOAL_ROOT}.control/shlibs")
     string(REGEX MATCH "^[0-9]+" major "$ENV{SHOAL_VERSION}")
-    file(WRITE "${shlibs}" "libshoal ${major} shoal (= $ENV{SHOAL_VERSION})\n"
-        "libshoal-embedded ${major} shoal (= $ENV{SHOAL_VERSION})\n")
+    set(package "$ENV{SHOAL_PACKAGE} (= $ENV{SHOAL_VERSION})")
+    file(WRITE "${shlibs}" "libshoal ${major} ${package}\nlibshoal-embedded ${major} ${package}\n")
     set(CPACK_DEBIAN_PACKAGE_DEPENDS adduser)
-    set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "shoal-models, tesseract-ocr (>= 5.1)")
-    set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA "${files}/postinst" "${files}/prerm" "${files}/postrm"
-        "${files}/conffiles" "${files}/triggers" "${shlibs}")
+    list(APPEND CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA "${files}/postinst" "${files}/prerm"
+        "${files}/postrm" "${files}/conffiles" "${files}/triggers" "${shlibs}")
 elseif("$ENV{SHOAL_PACKAGE}" STREQUAL "shoal-models")
     set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "language models for the Shoal vector database")
     set(CPACK_PACKAGE_DESCRIPTION

@@ -50,7 +50,9 @@ def run(*command, check=True, **more):
 def packages(build):
     """By name."""
     run("deps/apt.sh", "apt_packages.txt", cwd=ROOT)
+    run("cmake", "--build", build, "--target", "core")
     run("packaging/deb.sh", build, cwd=ROOT)
+    run("packaging/deb.sh", build, "shoal-core", cwd=ROOT)
     return {deb.name.split("_")[0]: deb for deb in PACKAGES.glob("*.deb")}
 
 
@@ -184,3 +186,31 @@ def test_a_service_is_installed_upgraded_removed_and_purged(packages, debian, tm
     debian.run("apt-get", "purge", "-y", "shoal")
     assert not data.exists() and not config.parent.exists()
     assert debian.run("find", "/etc", "/var/lib/systemd", "-name", "*shoal*") == ""
+
+
+def test_the_core_and_the_whole_take_over_each_others_data(packages, tmp_path):
+    root = tmp_path / "root"
+    run("cp", "-a", roots.debian("bookworm", "dbus", "systemd"), root)
+    debian = Debian(root)
+    debian.prepare(packages["shoal-core"])
+    debian.prepare(packages["shoal"])
+    with debian:
+        debian.install(packages["shoal-core"])
+        assert "the database alone" in debian.run("shoal", "--help")
+        debian.run("shoal", "collection", "create", "books", "--dim", "2")
+        with (root / CONFIG).open("a") as config:
+            config.write("log-level = warn\n")
+        for old, new in ("shoal-core", "shoal"), ("shoal", "shoal-core"):
+            debian.install(packages[new])
+            debian.run("apt-get", "purge", "-y", old)
+            assert debian.run("systemctl", "is-enabled", "shoald").strip() == "enabled"
+            assert "books" in debian.run("shoal", "collection", "list")
+            assert "log-level = warn" in (root / CONFIG).read_text()
+        debian.run("apt-get", "purge", "-y", "shoal-core")
+        assert not (root / "var/lib/shoal").exists()
+
+        # An earlier package would delete the data when it is purged.
+        debian.install(packages["shoal"])
+        (root / "var/lib/dpkg/info/shoal.postrm").write_text("#!/bin/sh\n")
+        with pytest.raises(AssertionError, match="upgrade the package shoal first"):
+            debian.install(packages["shoal-core"])
