@@ -2,13 +2,14 @@
 #
 # Cold code, in which searches and models spend no time, has -O1. That halves the compiler's time,
 # and the same objects serve the quick build and the whole one. Hot code has -O3, and is the only
-# code that the quick build leaves unoptimised.
+# code that the quick build leaves unoptimised, unless `make core` has compiled it already.
 function(shoal_optimise target temperature)
     if(CMAKE_BUILD_TYPE STREQUAL "Debug")
         return()
     elseif(temperature STREQUAL "COLD")
         target_compile_options(${target} PRIVATE -O1)
-    elseif(SHOAL_QUICK)
+    elseif(SHOAL_QUICK AND
+            (target STREQUAL "shoal_slm" OR NOT EXISTS "${SHOAL_OUTPUT_DIR}/core/bin/shoald"))
         target_compile_options(${target} PRIVATE -O0 -g0 -w)
     endif()
     # A fifth of the time goes into reading these.

@@ -20,6 +20,9 @@ bool arguments_is_one_of(const char *word, const char *const *list)
 static int check_flag(const struct config_option *option, const char *const *words, size_t len)
 {
     const struct cli_command *command = cli_find_command(words[0]);
+    if (command != NULL && command->lacks != NULL) {
+        return cli_lack(command->lacks);
+    }
     const bool takes_folder = command != NULL && command->takes_folder;
     const bool is_on_folder = IS_ONE_OF(words[0], "folders", "forget") ||
                               (takes_folder && len > 1 && folder_is_path(words[1]));
