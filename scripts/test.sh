@@ -4,6 +4,8 @@
 #
 #   test.sh                       the checks, and the tests with the optimised build and its wheel
 #   test.sh long                  the same in the tests' long form, and it builds the benchmarks
+#   test.sh core                  the database's unit tests, and the end-to-end tests of
+#                                 tests/core.txt against the core's programs
 #   test.sh sanitized             those that run in one process, but for the longest, under
 #                                 ASan + UBSan
 #   test.sh asan                  every test under ASan + UBSan
@@ -186,6 +188,14 @@ long)
     must "wheel" pack_wheel
     run_tests release '.*'
     ;;
+core)
+    must "Python packages" deps/venv.sh build tests/requirements.txt
+    python=$(deps/venv.sh path tests/requirements.txt)/bin/python
+    must "build" env SHOAL_TESTS=ON scripts/build.sh core
+    must "build: tests" cmake --build --preset release -j "$JOBS" --target programs_core
+    JOBS=$((JOBS + 2))
+    run_tests release '^core$' -C core
+    ;;
 sanitized)
     must "build: asan" compile asan programs_unit
     run_tests asan "$IN_ONE_PROCESS" -LE "$PLAIN"
@@ -213,7 +223,7 @@ clients)
     run_tests release '^clients$' -C clients
     ;;
 *)
-    echo "usage: test.sh [long | sanitized | asan | ubsan | tsan | clients]" >&2
+    echo "usage: test.sh [long | core | sanitized | asan | ubsan | tsan | clients]" >&2
     exit 2
     ;;
 esac

@@ -4,9 +4,12 @@
 # tests/e2e/test_<subject>.py or .sh   real processes, label e2e
 # tests/fuzz/fuzz_<subject>.c          a libFuzzer target; outside the preset fuzz the program test_fuzz replays its
 #                                      corpus, label fuzz-smoke
+# tests/core.txt                       the end-to-end tests that also run against the core, as core_<subject>, with
+#                                      `ctest -C core`; they and the database's unit tests have the label core
 # tests/support/*.c is linked into all of them.
 
 set(SHOAL_ROOMS client rag models server sync slm text extract_kinds extract query shard limit wire index base)
+set(core_directories base index wire limit shard query server sim)
 
 # The tests' own code is hardly optimised in any build: compiling it would take longer than running it.
 add_compile_options(-Og)
@@ -50,7 +53,10 @@ set(SHOAL_TEST_ENVIRONMENT
 # A run builds only what it needs. `make test` takes both of these, and `make test-sanitized` the first.
 add_custom_target(programs_unit)
 add_custom_target(programs_e2e)
-add_dependencies(programs_e2e product models)
+# `make test-core` takes this one.
+add_custom_target(programs_core)
+add_custom_target(e2e_tools)
+add_dependencies(programs_core core e2e_tools)
 
 # `make test-sanitized` leaves out the tests with the label plain, which `make asan` has. A sanitizer is in the way
 # of the first ones, or they need the models, which that run does not fetch. The others repeat, over many rows and
@@ -79,6 +85,8 @@ function(shoal_test_program target rooms)
     endif()
     if(rooms MATCHES "extract|sync|rag|client")
         add_dependencies(${target} shoal-extract)
+    elseif(NOT rooms MATCHES "text|slm|models")
+        add_dependencies(programs_core ${target})
     endif()
     add_dependencies(programs_unit ${target})
 endfunction()
@@ -127,25 +135,19 @@ function(shoal_tests directory label)
         endif()
         set_tests_properties(${name} PROPERTIES
             LABELS ${label} TIMEOUT ${unit_timeout} ENVIRONMENT "${environment}")
+        if(directory IN_LIST core_directories)
+            set_property(TEST ${name} APPEND PROPERTY LABELS core)
+        endif()
     endforeach()
     shoal_joint_program(test_${directory} "${ARGN}" main.c main ${sources})
 endfunction()
 
-foreach(room base index wire limit shard query slm sync rag client)
+foreach(room base index wire limit shard query)
     shoal_tests(${room} unit ${room})
 endforeach()
 shoal_tests(server unit no_module)
-shoal_tests(models unit models no_module)
-shoal_tests(text unit text text_parse)
-shoal_tests(extract unit extract extract_kinds)
-shoal_tests(sim sim ${SHOAL_ROOMS})
-foreach(program test_slm test_slm_pull) # The room's private headers have libllama's types.
-    target_link_libraries(${program} PRIVATE Shoal::llama)
-endforeach()
+shoal_tests(sim sim no_module)
 target_link_libraries(test_base PRIVATE shoal_http)
-target_link_libraries(test_rag PRIVATE Shoal::sqlite shoal_text_parse)
-# This test has vectors that are wider than the registers, and passes none to another file.
-set_property(SOURCE slm/test_tile.c APPEND PROPERTY COMPILE_OPTIONS -Wno-psabi)
 
 # A sanitizer gets the first seeds; more are run where they take a fifth of the time.
 if(NOT SHOAL_SANITIZE)
@@ -168,7 +170,7 @@ if(TARGET shoal_shard)
     list(FILTER sources EXCLUDE REGEX "/record\\.c$")
     shoal_program(test_durability SOURCES ${sources} ROOMS shard LINKS test_support Shoal::cmocka)
     set_target_properties(test_durability PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/tests")
-    add_dependencies(programs_e2e test_recorder test_durability)
+    add_dependencies(e2e_tools test_recorder test_durability)
 endif()
 
 # A wrong clock and a bad disk, to preload.
@@ -176,7 +178,7 @@ add_library(test_machine_faults MODULE e2e/machine_faults.c)
 target_compile_definitions(test_machine_faults PRIVATE _GNU_SOURCE)
 target_link_libraries(test_machine_faults PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(test_machine_faults PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/tests")
-add_dependencies(programs_e2e test_machine_faults)
+add_dependencies(e2e_tools test_machine_faults)
 
 # End to end: the programs and, for Python, the pinned environment that `make test` fills.
 execute_process(
@@ -184,23 +186,64 @@ execute_process(
     OUTPUT_VARIABLE SHOAL_TEST_VENV OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 # Those that measure time run when no other test does.
 set(e2e_alone e2e_cluster e2e_hostile e2e_http e2e_start_stop)
-file(GLOB tests CONFIGURE_DEPENDS e2e/test_*.py e2e/test_*.sh)
-foreach(source IN LISTS tests)
-    get_filename_component(name "${source}" NAME_WE)
-    string(REGEX REPLACE "^test_" "e2e_" name "${name}")
+
+# shoal_e2e_test(<label> <file> <environment> [<option of add_test>...])
+function(shoal_e2e_test label source environment)
+    shoal_subject(subject "${source}")
+    set(name ${label}_${subject})
     if(source MATCHES "\\.py$")
-        add_test(NAME ${name} COMMAND "${SHOAL_TEST_VENV}/bin/python" -m pytest -q -rs
+        add_test(NAME ${name} ${ARGN} COMMAND "${SHOAL_TEST_VENV}/bin/python" -m pytest -q -rs
             -p no:cacheprovider "${source}")
     else()
-        add_test(NAME ${name} COMMAND bash "${source}")
+        add_test(NAME ${name} ${ARGN} COMMAND bash "${source}")
     endif()
     set_tests_properties(${name} PROPERTIES
-        LABELS e2e TIMEOUT ${e2e_timeout} COST 100
-        ENVIRONMENT "${SHOAL_TEST_ENVIRONMENT};PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
-    if(name IN_LIST e2e_alone)
+        LABELS ${label} TIMEOUT ${e2e_timeout} COST 100
+        ENVIRONMENT "${environment};PYTEST_DISABLE_PLUGIN_AUTOLOAD=1")
+    if(e2e_${subject} IN_LIST e2e_alone)
         set_tests_properties(${name} PROPERTIES RUN_SERIAL TRUE)
     endif()
+endfunction()
+
+set(core_environment ${SHOAL_TEST_ENVIRONMENT})
+list(FILTER core_environment EXCLUDE REGEX "^SHOAL_(BIN_DIR|LIB_DIR|MODELS)=")
+list(APPEND core_environment "SHOAL_BIN_DIR=${SHOAL_OUTPUT_DIR}/core/bin" "SHOAL_LIB_DIR=${SHOAL_OUTPUT_DIR}/core/lib")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS core.txt)
+file(STRINGS core.txt lines REGEX "^[a-z]")
+foreach(words IN LISTS lines)
+    separate_arguments(words)
+    list(POP_FRONT words subject)
+    file(GLOB source e2e/test_${subject}.py e2e/test_${subject}.sh)
+    if(NOT source)
+        message(FATAL_ERROR "tests/core.txt names ${subject}, which is no end-to-end test")
+    endif()
+    list(TRANSFORM words PREPEND "not ")
+    list(JOIN words " and " selection)
+    shoal_e2e_test(core "${source}" "${core_environment};PYTEST_ADDOPTS=-k '${selection}'" CONFIGURATIONS core)
 endforeach()
+
+if(SHOAL_CORE)
+    return()
+endif()
+
+add_dependencies(programs_e2e product models core e2e_tools)
+file(GLOB tests CONFIGURE_DEPENDS e2e/test_*.py e2e/test_*.sh)
+foreach(source IN LISTS tests)
+    shoal_e2e_test(e2e "${source}" "${SHOAL_TEST_ENVIRONMENT}")
+endforeach()
+
+foreach(room slm sync rag client)
+    shoal_tests(${room} unit ${room})
+endforeach()
+shoal_tests(models unit models no_module)
+shoal_tests(text unit text text_parse)
+shoal_tests(extract unit extract extract_kinds)
+foreach(program test_slm test_slm_pull) # The room's private headers have libllama's types.
+    target_link_libraries(${program} PRIVATE Shoal::llama)
+endforeach()
+target_link_libraries(test_rag PRIVATE Shoal::sqlite shoal_text_parse)
+# This test has vectors that are wider than the registers, and passes none to another file.
+set_property(SOURCE slm/test_tile.c APPEND PROPERTY COMPILE_OPTIONS -Wno-psabi)
 
 foreach(name IN LISTS plain_tests)
     set_property(TEST ${name} APPEND PROPERTY LABELS plain)

@@ -43,13 +43,13 @@ def write_programs(folder, programs):
             (folder / name).chmod(0o755)
 
 
-def provide(home, programs, missing_headers=""):
+def provide(home, programs, missing_headers="", **variables):
     """Runs the script on a system with these programs, of which None is missing."""
     write_programs(home / "bin", GOOD | programs)
     write_programs(home / "new", {name: GOOD[name] for name in ("cargo", "cmake")})
     for name in BASICS.split():
         (home / "bin" / name).symlink_to(shutil.which(name))
-    env = {"PATH": home / "bin", "HOME": home, "HEADERS": missing_headers}
+    env = {"PATH": home / "bin", "HOME": home, "HEADERS": missing_headers, **variables}
     command = [ROOT / "deps/tools.sh"]
     return subprocess.run(command, env=env, capture_output=True, text=True, check=False)
 
@@ -113,3 +113,12 @@ def test_the_probe_finds_what_does_not_compile_or_link_and_forgets_a_success(tmp
     assert probe(good) == []
     header.write_text("#error another API")
     assert probe(good) == ["own.h with -lm"]
+
+
+@pytest.mark.parametrize("core", ["ON", "OFF"])
+def test_only_the_whole_product_installs_the_packages_for_documents(tmp_path, core):
+    provide(tmp_path, UBUNTU, SHOAL_CORE=core)
+    installed = set((tmp_path / "apt.log").read_text().split())
+    for_documents = {"libgumbo-dev", "libsqlite3-dev", "libexpat1-dev", "tesseract-ocr"}
+    assert "libzstd-dev" in installed
+    assert installed & for_documents == (set() if core == "ON" else for_documents)
