@@ -34,6 +34,7 @@ sys.path.append(str(Path(__file__).parents[1] / "tests" / "e2e"))
 from provider import Provider, chunk, stream  # type: ignore[import-not-found]
 
 NUMBER = re.compile(r"(?<![\w.,])(?!(?:19|20)\d\d\b(?!\.\d))\d+(?:,\d{3})*(?:\.\d+)?(?![\dA-Z])")
+EMBEDDER = "granite-embedding-97m-multilingual-r2"
 COLUMNS = ("replies", "reach", "recalculated", "borne out", "verified", "contradicted")
 
 
@@ -143,15 +144,15 @@ def replay(
             said = stream(chunk(content=reply), chunk("stop"), b"data: [DONE]\n\n")
             provider.plan("chat/completions", said, said, said)
             body = {"question": case.question, "effort": "thorough", "limit": 32}
-            answer = server.call("POST", f"{path}/ask", body)
+            answer = server.call("POST", f"{path}/ask?trace=true", body)
             yield {"set": name, "form": form, "reply": reply, "answer": answer}
     server.call("DELETE", "/collections/c")
 
 
 def link_models(store: Path, folder: Path) -> None:
-    """The check needs neither the reader nor a local embedder."""
+    """The check needs no reader, and its embedder only for telling claims."""
     listed = json.loads((store / "models.json").read_text())
-    listed = [model for model in listed if model["kind"] in ("entailment", "reranker")]
+    listed = [m for m in listed if m["kind"] in ("entailment", "reranker") or m["name"] == EMBEDDER]
     folder.mkdir()
     (folder / "models.json").write_text(json.dumps(listed))
     for model in listed:

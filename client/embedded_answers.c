@@ -31,7 +31,7 @@ static enum shoal_err put_prompt(const struct embedded_example *example, struct 
                                    .line = json_u64_or(v, "line", 0) };
         prompt_put_source(&p, ++number, json_string_or(v, "text", ""), out);
     }
-    prompt_put_question(example->question, false, out);
+    prompt_put_question(example->question, PROMPT_ONE, out);
     return out->failed;
 }
 

@@ -1,10 +1,12 @@
 #include "rag/answer/answer.h"
 #include "limit/money.h"
+#include "rag/answer/annotation.h"
 #include "text/hit_text.h"
 
 bool answer_source_adds(const struct answer *a, const struct passage *source)
 {
-    if (memmem(a->text.data, a->text.len, source->quote.data, source->quote.len) != NULL) {
+    if ((a->is_generated && a->sentences_len == 0) ||
+        memmem(a->text.data, a->text.len, source->quote.data, source->quote.len) != NULL) {
         return false;
     }
     for (const struct passage *p = a->citations; p < a->citations + a->citations_len; p++) {
@@ -82,7 +84,10 @@ static const struct json_key citations_keys[] = {
     { JSON_FIELD_LIST("citations", struct answer, citations, citations_len, passage_citation_type),
       .description = "The passages that the answer is based on." },
     { JSON_FIELD_ARRAY("sentences", struct answer, sentences, sentences_len, sentence_type),
-      .description = "The sentences of the answer, each with its source." },
+      .description =
+          "The sentences that state something about the documents, each with its source." },
+    { JSON_FIELD_LIST("annotations", struct answer, annotations, annotations_len, annotation_type),
+      .description = "Their citations and marks, as offsets into `answer`." },
     { JSON_FIELD("supported", struct answer, supported),
       .description = "How many sentences are supported." },
     { JSON_FIELD("unsupported", struct answer, unsupported), .description = "How many are not." },
@@ -189,8 +194,8 @@ static const struct json_key done_keys[] = {
     { JSON_FIELD("abstained", struct answer, abstained),
       .description = "Whether no answer was found in the documents." },
     { JSON_FIELD("answer", struct answer, text),
-      .description =
-          "The text, with a mark behind each doubtful sentence and the other notes at its end." },
+      .description = "The text. Unless it is bare, it has a mark behind each doubtful sentence, "
+                     "and the other notes at its end." },
     { JSON_FIELD_AS("verdict", struct answer, verdict, verdict_type),
       .description = "`verified`: passages support each sentence, and the confidence is high. "
                      "`unverified`: read the citations. `conflicting`: documents disagree." },

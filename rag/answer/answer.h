@@ -70,6 +70,7 @@ struct answer_sentence {
     struct slice text; /* is set when the answer is complete */
     size_t begin, end; /* in the answer's text */
     size_t citation;   /* index in the answer's citations */
+    uint64_t cited;    /* Bit i is set if it refers the reader to citation i. */
     bool supported;    /* A passage bears it out, and it answers the question. */
     float support;     /* 0..1 */
     struct slice quote;
@@ -91,7 +92,10 @@ struct answer {
     size_t citations_len;
     bool has_new_passages; /* `passages` have become what a language model has read. */
     struct answer_sentence sentences[ANSWER_SENTENCES_MAX];
-    size_t sentences_len;
+    size_t sentences_len; /* A written text that states nothing about the documents has none. */
+    const struct annotation *annotations;
+    size_t annotations_len;
+    bool is_bare;                    /* The text has no citations, marks or notes in it. */
     uint64_t supported, unsupported; /* counts of sentences */
     bool abstained;
     bool is_unsure; /* Its text tells no more than the best passages do. */
@@ -102,10 +106,11 @@ struct answer {
     struct slice understood;       /* the question as it was answered; empty: as it was asked */
     const struct passage *nearest; /* It came nearest, if there is no answer; may be NULL. */
     bool is_generated; /* A language model has written it. Otherwise it is taken from passages. */
-    /* A note says why the answer may be incomplete. The text ends with the notes as well, but for
-     * the last one if that names the marked sentences. */
+    /* A note says why the answer may be incomplete. Unless it is bare, the text ends with the notes
+     * as well, but for the last one if that names the marked sentences. */
     struct slice notes[ANSWER_NOTES_MAX];
     size_t notes_len;
+    const char *cause;   /* what notes for end users have left out; may be NULL */
     const char *hint;    /* The service sets it; may be NULL. */
     const char *warning; /* the call's, which a stream has no envelope for; may be NULL */
     struct evidence evidence;

@@ -34,11 +34,14 @@ bool prompt_has_refusal(struct slice reply)
 }
 
 /* A small model heeds a form better behind the question than in the instruction. */
-void prompt_put_question(struct slice question, bool has_several, struct buf *out)
+void prompt_put_question(struct slice question, enum prompt_form form, struct buf *out)
 {
     (void)buf_append_str(out, "Question: ");
     (void)buf_append_slice(out, question);
-    if (has_several) {
+    if (form == PROMPT_FREE) {
+        (void)buf_append_str(out, "\nIf this is small talk, or asks you to write or to format a "
+                                  "text, just do that. Take any facts from the passages.");
+    } else if (form == PROMPT_SEVERAL) {
         (void)buf_append_str(out, "\n" PROMPT_FORM_SEVERAL);
     } else {
         (void)buf_append_str(out, "\nTell me the answer itself, in a few sentences or steps");

@@ -88,15 +88,19 @@ static size_t code_len(struct slice text)
     return end == NULL ? ticks : (size_t)(end - text.data) + ticks;
 }
 
-uint64_t verify_read_marks(struct slice text, size_t passages_len, struct buf *plain)
+static uint64_t read_marks(struct slice text, size_t passages_len, bool drops_bold,
+                           struct buf *plain)
 {
     uint64_t cited = 0;
     for (size_t len = 0; text.len > 0; text = line_from(text, len)) {
         const size_t mark = read_mark(text, passages_len, &cited);
-        const size_t left_out = line_begins(text, "**") ? 2 : mark;
+        const size_t left_out = drops_bold && line_begins(text, "**") ? 2 : mark;
         const size_t kept = text.data[0] == '`' ? code_len(text) : left_out == 0;
         if (plain != NULL) {
-            plain->len -= mark > 0 && line_ends_with_any(buf_slice(plain), " ");
+            const bool ends_line = mark == text.len || text.data[mark] == '\n';
+            while (mark > 0 && line_ends_with_any(buf_slice(plain), ends_line ? " \n" : " ")) {
+                plain->len--;
+            }
             (void)buf_append(plain, text.data, kept);
         }
         len = kept + left_out;
@@ -104,12 +108,17 @@ uint64_t verify_read_marks(struct slice text, size_t passages_len, struct buf *p
     return cited;
 }
 
+uint64_t verify_read_marks(struct slice text, size_t passages_len, struct buf *plain)
+{
+    return read_marks(text, passages_len, false, plain);
+}
+
 static enum shoal_err take_marks(const struct verify_request *r, struct slice *claim,
                                  uint64_t *cited)
 {
     struct buf text;
     buf_init(&text, r->sentence.len + 1);
-    *cited = verify_read_marks(r->sentence, r->passages_len, &text);
+    *cited = read_marks(r->sentence, r->passages_len, true, &text);
     return buf_keep(&text, r->ctx->arena, claim);
 }
 

@@ -75,7 +75,7 @@ SHOAL_MUST_CHECK enum shoal_err verify_entails(struct model_router *models,
                                                struct entailment_verdict *out, struct errbuf *why);
 
 /* Returns a bit for each passage that the text cites; brackets in code cite nothing. `plain` gets
- * the text without its citations and marks of bold type, and may be NULL. */
+ * the text without its citations, and may be NULL. */
 uint64_t verify_read_marks(struct slice text, size_t passages_len, struct buf *plain);
 
 #endif

@@ -1,6 +1,8 @@
 #include "rag/ask/answer_run.h"
 
+#include "base/scope.h"
 #include "base/utf8.h"
+#include "rag/answer/verify.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -28,6 +30,18 @@ enum shoal_err answer__say(struct answer_run *a, struct slice text)
         hand_out(a, text);
     }
     return rc;
+}
+
+enum shoal_err answer__say_between(struct answer_run *a, struct slice text, size_t passages_len)
+{
+    SCOPED(buf_release) struct buf bare = buf_make(ANSWER_BYTES_MAX);
+    const uint64_t cited = verify_read_marks(text, a->is_json ? 0 : passages_len, &bare);
+    TRY(bare.failed);
+    if (a->out->sentences_len > 0) {
+        a->out->sentences[a->out->sentences_len - 1].cited |= cited;
+    }
+    text = a->out->is_bare ? buf_slice(&bare) : text;
+    return text.len > 0 ? answer__say(a, text) : SHOAL_OK;
 }
 
 void answer__let_go(struct answer_run *a)

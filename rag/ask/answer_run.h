@@ -21,6 +21,13 @@ enum writer_class {
     WRITER_TRUSTED, /* It also has tools and a long prompt, and can outdo the draft's confidence. */
 };
 
+/* What the user's message wants (claim.h). */
+struct message_intent {
+    bool is_read, has_embedder;
+    float logit;  /* that it asks for facts */
+    bool is_free; /* It surely asks for none. */
+};
+
 struct answer_run {
     struct gateway *gateway;
     struct model_router *models; /* the view for the collection */
@@ -35,12 +42,14 @@ struct answer_run {
     struct slice question;     /* as it was understood */
     struct answer_draft draft; /* the best so far; its passages are set once ask_steps.c is done */
     const struct passages *hits; /* of the search for that draft, in their own order */
-    bool has_several;            /* The message has more than one question. */
-    bool needs_calculation;      /* The question asks a table for one, and none is verified. */
-    bool lacks_some;             /* What a language model has written may not answer them all. */
-    bool has_left_out;           /* Some of its sentences have not been said. */
-    bool has_writer;             /* The effort allows a language model, and there is one. */
-    struct slice check_note;     /* tells what the check has calculated; may be empty */
+    struct message_intent message;
+    bool is_json;            /* A language model has written nothing but JSON. */
+    bool has_several;        /* The message has more than one question. */
+    bool needs_calculation;  /* The question asks a table for one, and none is verified. */
+    bool lacks_some;         /* What a language model has written may not answer them all. */
+    bool has_left_out;       /* Some of its sentences have not been said. */
+    bool has_writer;         /* The effort allows a language model, and there is one. */
+    struct slice check_note; /* tells what the check has calculated; may be empty */
     struct served_model writer;
     struct alias_plan *plan;     /* the models that may write; see escalate.c */
     float draft_min;             /* A draft needs this confidence. A model's refusal raises it. */
@@ -68,6 +77,10 @@ static inline uint64_t answer__now_ns(const struct answer_run *a)
 void answer__emit(struct answer_run *a, struct answer_event event);
 /* Adds to the answer, and hands it out unless the answer is held. */
 SHOAL_MUST_CHECK enum shoal_err answer__say(struct answer_run *a, struct slice text);
+/* Does that for text between sentences. Its citations become those of the last sentence, and a bare
+ * answer goes without them. */
+SHOAL_MUST_CHECK enum shoal_err answer__say_between(struct answer_run *a, struct slice text,
+                                                    size_t passages_len);
 /* Hands out all that was held. */
 void answer__let_go(struct answer_run *a);
 /* Ends a step. If a trace is wanted it gets an entry, which is returned; otherwise NULL is. A

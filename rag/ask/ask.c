@@ -1,8 +1,13 @@
 #include "rag/ask/ask.h"
 #include "rag/tables/unit_column.h"
 
+#include "base/scan.h"
+#include "base/scope.h"
+#include "base/utf8.h"
+#include "rag/answer/annotation.h"
 #include "rag/answer/quote.h"
 #include "rag/answer/verify.h"
+#include "rag/ask/claim.h"
 #include "rag/ask/marking.h"
 #include "rag/ask/sources.h"
 #include "rag/calibration.h"
@@ -18,12 +23,54 @@
 #include <stdio.h>
 #include <string.h>
 
+#define SEARCHED_END_BYTES 400
+
+enum shoal_err ask_search_text(struct slice message, struct arena *arena, struct slice *out)
+{
+    *out = message;
+    if (message.len <= ASK_QUESTION_MAX) {
+        return SHOAL_OK;
+    }
+    struct buf text = buf_make(ASK_QUESTION_MAX);
+    const size_t last = utf8_cut(message, message.len - SEARCHED_END_BYTES);
+    (void)buf_append(&text, message.data, utf8_cut(message, SEARCHED_END_BYTES));
+    (void)buf_append_char(&text, '\n');
+    (void)buf_append_slice(&text, line_from(message, last));
+    return buf_keep(&text, arena, out);
+}
+
 /* --- the answer ----------------------------------------------------------------------------- */
+
+/* Brackets within a quoted sentence are the document's own. The pieces are handed out as one. */
+static enum shoal_err say_quotes(struct answer_run *a)
+{
+    const struct answer_draft *d = &a->draft;
+    size_t at = 0;
+    a->is_held = true;
+    for (const struct answer_sentence *s = d->sentences; s < d->sentences + d->sentences_len; s++) {
+        TRY(answer__say_between(a, slice_make(d->text.data + at, s->begin - at), d->cited_len));
+        struct answer_sentence *said = &a->out->sentences[a->out->sentences_len++];
+        *said = *s;
+        said->supported = true;
+        said->support = d->confidence;
+        said->cited = UINT64_C(1) << s->citation;
+        said->begin = a->text.len;
+        TRY(answer__say(a, slice_make(d->text.data + s->begin, s->end - s->begin)));
+        said->end = a->text.len;
+        at = s->end;
+    }
+    TRY(answer__say_between(a, line_from(d->text, at), d->cited_len));
+    answer__let_go(a);
+    return SHOAL_OK;
+}
 
 static enum shoal_err say_draft(struct answer_run *a)
 {
     const struct answer_draft *d = &a->draft;
     struct answer *out = a->out;
+    const char *uncalculated = a->request->is_for_users ? ASK_UNCALCULATED_TEXT "."
+                                                        : ASK_UNCALCULATED_TEXT
+                                   ", or use `shoal sql`.";
     out->confidence = d->confidence;
     out->step = d->step;
     if (d->text.len == 0 || d->confidence < a->draft_min) {
@@ -41,17 +88,11 @@ static enum shoal_err say_draft(struct answer_run *a)
             return answer__say(a, SLICE_LIT(ASK_BY_WORDS_TEXT));
         }
         out->is_unsure = !a->needs_calculation && out->sources_len > 0;
-        return answer__say(a, slice_from_str(a->needs_calculation ? ASK_UNCALCULATED_TEXT
+        return answer__say(a, slice_from_str(a->needs_calculation ? uncalculated
                                              : out->is_unsure     ? ASK_UNSURE_TEXT
                                                                   : ASK_ABSTAIN_TEXT));
     }
-    for (size_t i = 0; i < d->sentences_len; i++) {
-        out->sentences[i] = d->sentences[i];
-        out->sentences[i].supported = true;
-        out->sentences[i].support = d->confidence;
-    }
-    out->sentences_len = d->sentences_len;
-    return answer__say(a, d->text);
+    return say_quotes(a);
 }
 
 static bool is_short_fact(const struct answer_run *a)
@@ -77,8 +118,9 @@ static bool has_relevant_hit(const struct answer_run *a)
 /* A verified short fact or calculation spares a model the call. But a rule is as sure of a question
  * that it has misread. So a model with tools, which can do better, is spared only a fact whose
  * quote has the question's words: an income is no margin. Only such a model is asked without a
- * relevant hit, since it can search further. */
-static enum shoal_err decide_on_writing(struct answer_run *a)
+ * relevant hit, since it can search further. A message that is long or asks for no fact needs none.
+ */
+static enum shoal_err decide_on_writing(struct answer_run *a, struct errbuf *why)
 {
     const struct answer_draft *d = &a->draft;
     const struct ask_request *r = a->request;
@@ -86,13 +128,17 @@ static enum shoal_err decide_on_writing(struct answer_run *a)
     if (!a->has_writer || (d->passages->len == 0 && !answer_draft_answers(d))) {
         return SHOAL_OK;
     }
-    const bool is_enough = d->confidence >= calibration.fitted.verified_min &&
+    const bool is_long = r->question.len > ASK_QUESTION_MAX;
+    const bool is_enough = d->confidence >= calibration.fitted.verified_min && !is_long &&
                            r->effort != ASK_EFFORT_THOROUGH && r->instructions.len == 0;
     const bool is_fact = is_enough && is_short_fact(a);
     const enum writer_class writer = answer__class_of(&a->writer);
-    const enum shoal_err rc = verify_has_words(d->text, a->question, a->ctx->arena, &is_literal);
+    TRY(verify_has_words(d->text, a->question, a->ctx->arena, &is_literal));
+    TRY(writer == WRITER_SMALL ? SHOAL_OK : claim_read_message(a, why));
     a->out->is_writing = true;
-    if (r->effort == ASK_EFFORT_AUTO && !has_relevant_hit(a)) {
+    if (writer != WRITER_SMALL && !has_relevant_hit(a) && (is_long || a->message.is_free)) {
+        a->way_min = MODEL_WAY_PASSAGES;
+    } else if (r->effort == ASK_EFFORT_AUTO && !has_relevant_hit(a)) {
         a->way_min = MODEL_WAY_TOOLS;
         a->out->is_writing = answer__has_trusted_writer(a);
         (void)answer__trace(a, ANSWER_STEP_RETRIEVE,
@@ -107,7 +153,7 @@ static enum shoal_err decide_on_writing(struct answer_run *a)
         a->way_min = MODEL_WAY_PASSAGES;
         a->out->is_writing = writer != WRITER_SMALL;
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
@@ -156,8 +202,34 @@ static enum shoal_err note(struct answer_run *a, const char *text)
     }
     assert(a->out->notes_len < ANSWER_NOTES_MAX);
     a->out->notes[a->out->notes_len++] = slice_make(copy, strlen(text));
-    const enum shoal_err rc = answer__say(a, SLICE_LIT("\n\n"));
-    return rc == SHOAL_OK ? answer__say(a, a->out->notes[a->out->notes_len - 1]) : rc;
+    if (a->out->is_bare) {
+        return SHOAL_OK;
+    }
+    TRY(answer__say(a, SLICE_LIT("\n\n")));
+    return answer__say(a, a->out->notes[a->out->notes_len - 1]);
+}
+
+/* A cause may name a provider's address or an option, so end users get `plain`, which may be NULL.
+ * The answer keeps the first such cause for the application. */
+static enum shoal_err note_cause(struct answer_run *a, const char *plain, const char *cause)
+{
+    if (!a->request->is_for_users) {
+        return note(a, cause);
+    }
+    if (a->out->cause == NULL) {
+        a->out->cause = arena_strndup(a->ctx->arena, cause + 1, strlen(cause) - 2);
+        TRY_ALLOC(a->out->cause);
+    }
+    return plain == NULL ? SHOAL_OK : note(a, plain);
+}
+
+static enum shoal_err note_error(struct answer_run *a, const char *what, const struct errbuf *error)
+{
+    char plain[128];
+    char cause[ERRBUF_TEXT_MAX + 64];
+    (void)snprintf(plain, sizeof(plain), "(%s: %s.)", what, err_word(error->code));
+    (void)snprintf(cause, sizeof(cause), "(%s: %s.)", what, error->text);
+    return error->code == SHOAL_OK ? SHOAL_OK : note_cause(a, plain, cause);
 }
 
 /* What rests on an unconfirmed table is not verified. This comes last, so that no worse draft wins
@@ -230,7 +302,7 @@ static enum shoal_err note_download(struct answer_run *a)
                            "(This answer was made without the model %s, which would make it "
                            "better. Its download: %s.)",
                            m->name, m->is_on_demand ? "it begins now" : m->fetch);
-            return note(a, text);
+            return note_cause(a, NULL, text);
         }
     }
     return SHOAL_OK;
@@ -261,14 +333,10 @@ static enum shoal_err note_doubts(struct answer_run *a)
 /* Tells what has kept a language model from its work. One cause is enough. */
 static enum shoal_err note_trouble(struct answer_run *a)
 {
-    char text[ERRBUF_TEXT_MAX + 64];
-    const struct errbuf *trouble = a->model_trouble.code != SHOAL_OK ? &a->model_trouble
-                                                                     : &a->text_trouble;
-    (void)snprintf(text, sizeof(text), "(%s: %s.)",
-                   a->out->is_generated ? "The language model's text is incomplete"
-                                        : "No language model has written this",
-                   trouble->text);
-    return trouble->code == SHOAL_OK ? SHOAL_OK : note(a, text);
+    return note_error(a,
+                      a->out->is_generated ? "The language model's text is incomplete"
+                                           : "No language model has written this",
+                      a->model_trouble.code != SHOAL_OK ? &a->model_trouble : &a->text_trouble);
 }
 
 /* Tells what a language model has not been given. */
@@ -276,25 +344,26 @@ static enum shoal_err note_unread(struct answer_run *a)
 {
     const struct answer *out = a->out;
     char hits[128];
-    char tools[ERRBUF_TEXT_MAX + 64];
     (void)snprintf(hits, sizeof(hits),
                    "(The language model's context or budget had no room for %zu of the passages.)",
                    a->unread);
-    (void)snprintf(tools, sizeof(tools), "(The language model could not look further: %s.)",
-                   a->tool_trouble.text);
     const bool is_quoted = out->step != ANSWER_STEP_WRITE && !out->abstained;
     const bool is_unsure = out->confidence < calibration.fitted.verified_min;
     const char *const texts[] = {
         a->unread > 0 ? hits : NULL,
         a->lacks_turns ? "(The language model has read only a part of the conversation.)" : NULL,
-        a->tool_trouble.code != SHOAL_OK && is_unsure ? tools : NULL,
+        a->request->question.len > ASK_QUESTION_MAX && !out->is_generated
+            ? "(Only the beginning and the end of the message were read.)"
+            : NULL,
         a->request->has_own_instructions && is_quoted ? ASK_UNINSTRUCTED_TEXT : NULL,
     };
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; i < sizeof(texts) / sizeof(*texts) && rc == SHOAL_OK; i++) {
         rc = texts[i] == NULL ? SHOAL_OK : note(a, texts[i]);
     }
-    return rc;
+    return rc == SHOAL_OK && is_unsure
+               ? note_error(a, "The language model could not look further", &a->tool_trouble)
+               : rc;
 }
 
 static enum shoal_err note_backlog(struct answer_run *a)
@@ -305,7 +374,9 @@ static enum shoal_err note_backlog(struct answer_run *a)
         return SHOAL_OK;
     }
     (void)snprintf(text, sizeof(text), "(%s)", status);
-    return note(a, text);
+    return a->out->passages.backlog.problem.len == 0
+               ? note(a, text)
+               : note_cause(a, "(Some passages may have been missed.)", text);
 }
 
 static enum shoal_err add_notes(struct answer_run *a)
@@ -328,7 +399,7 @@ static enum shoal_err add_notes(struct answer_run *a)
     const bool lacks_embedder = passages_are_by_words(&a->out->passages);
     if (rc == SHOAL_OK && a->out->passages.rerank_problem.len > 0 && !lacks_embedder) {
         (void)snprintf(text, sizeof(text), "(%s)", a->out->passages.rerank_problem.data);
-        rc = note(a, text);
+        rc = note_cause(a, "(The passages were not reranked.)", text);
     }
     if (rc == SHOAL_OK && a->out->passages.truncated) {
         rc = note(a, "(The question is too long for the embedder, which has read its beginning.)");
@@ -415,12 +486,10 @@ static enum shoal_err finish(struct answer_run *a)
 {
     struct answer *out = a->out;
     const struct generate_stats *g = &out->generation;
-    enum shoal_err rc = list_citations(a);
-    rc = rc == SHOAL_OK ? add_excerpts(a) : rc; /* A model has read other passages. */
-    rc = rc == SHOAL_OK ? buf_keep(&a->text, a->ctx->arena, &out->text) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(list_citations(a));
+    TRY(add_excerpts(a)); /* A model has read other passages. */
+    TRY(buf_keep(&a->text, a->ctx->arena, &out->text));
+    TRY(annotations_make(out, a->ctx->arena));
     for (size_t i = 0; i < out->sentences_len; i++) {
         struct answer_sentence *s = &out->sentences[i];
         s->text = slice_make(out->text.data + s->begin, s->end - s->begin);
@@ -499,7 +568,7 @@ static enum shoal_err answer_question(struct answer_run *a, bool *begun, struct 
 {
     a->has_writer = answer__choose_writer(a);
     enum shoal_err rc = answer__draft_each(a, why);
-    rc = rc == SHOAL_OK ? decide_on_writing(a) : rc;
+    rc = rc == SHOAL_OK ? decide_on_writing(a, why) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -534,6 +603,7 @@ enum shoal_err ask_run(struct gateway *g, struct document_progress *ingests,
                               .out = out,
                               .question = request->question,
                               .draft_min = calibration.fitted.answer_min };
+    out->is_bare = request->text == ASK_TEXT_BARE;
     a->start_ns = a->step_ns = answer__now_ns(a);
     buf_init(&a->text, ANSWER_BYTES_MAX);
     const enum shoal_err rc = answer_question(a, &begun, why);

@@ -23,14 +23,14 @@
 #include "rag/ask/toolbox.h"
 #include "rag/ingest/document_progress.h"
 
-#define ASK_QUESTION_MAX 8192
+#define ASK_QUESTION_MAX 8192 /* Of a longer message only a part is searched for. */
+#define ASK_MESSAGE_MAX (256 << 10)
 /* These are the texts of an answer that abstains. It denies nothing while it has a source. */
 #define ASK_UNSURE_TEXT "I am not sure of an answer. The sources may have it."
 #define ASK_ABSTAIN_TEXT "The documents do not say."
 #define ASK_BY_WORDS_TEXT "There is no answer, since only a keyword search was possible."
-#define ASK_UNCALCULATED_TEXT                                                                \
-    "I cannot calculate this from the table. Ask with the names of its columns and values, " \
-    "or use `shoal sql`."
+#define ASK_UNCALCULATED_TEXT \
+    "I cannot calculate this from the table. Ask with the names of its columns and values"
 #define ASK_UNINSTRUCTED_TEXT \
     "(The instructions were not followed, since this is taken from the documents.)"
 
@@ -40,8 +40,11 @@ enum ask_effort {
     ASK_EFFORT_THOROUGH, /* The largest generator writes every answer that is prose. */
 };
 
+/* A marked text has its citations, marks and notes in it. The service resolves the default. */
+enum ask_text { ASK_TEXT_DEFAULT, ASK_TEXT_MARKED, ASK_TEXT_BARE };
+
 struct ask_request {
-    struct slice question;              /* 1..ASK_QUESTION_MAX bytes */
+    struct slice question;              /* 1..ASK_MESSAGE_MAX bytes */
     const struct chat_message *history; /* the messages before it, oldest first */
     size_t history_len;
     size_t messages_len;        /* at `history`, with the question and any that follow it */
@@ -49,6 +52,8 @@ struct ask_request {
     struct slice show_metadata; /* a JSON array of the fields that it reads; may be empty */
     struct slice model; /* a generator or an alias in place of the default one; may be empty */
     enum ask_effort effort;
+    enum ask_text text;
+    bool is_for_users; /* Its notes name no provider, and give no advice to an operator. */
     bool wants_trace;
     bool highlights;             /* The passages that are shown get their excerpts. */
     bool has_limit;              /* `limit` is not the default. */
@@ -74,6 +79,10 @@ struct ask_listener {
     void *arg;
 };
 
+/* Gives the text that is searched for: the message, or the beginning and the end of a long one.
+ * That is where people put their request around what they paste. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err ask_search_text(struct slice message, struct arena *arena,
+                                                struct slice *out);
 /* Hands each event to the listener and fills *out, whose texts lie in ctx->arena. A failure before
  * the first event is only returned; a later one is also told as an event. out->generation counts
  * the generated tokens after a failure too. */

@@ -206,9 +206,12 @@ enum shoal_err answer__draft_each(struct answer_run *a, struct errbuf *why)
 {
     const struct ask_request *r = a->request;
     struct subquestions all;
-    enum shoal_err rc = subquestions_of(r->question, a->ctx->arena, &all);
+    all.len = 1;
+    enum shoal_err rc = r->question.len > ASK_QUESTION_MAX
+                            ? ask_search_text(r->question, a->ctx->arena, &a->question)
+                            : subquestions_of(r->question, a->ctx->arena, &all);
     if (rc != SHOAL_OK || all.len == 1) {
-        return rc == SHOAL_OK ? answer__draft(a, r->question, r->history, r->history_len, why) : rc;
+        return rc == SHOAL_OK ? answer__draft(a, a->question, r->history, r->history_len, why) : rc;
     }
     struct joined_draft *j = arena_array(a->ctx->arena, 1, sizeof(*j));
     if (j == NULL) {

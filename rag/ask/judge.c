@@ -1,7 +1,10 @@
 #include "rag/ask/judge.h"
 
+#include "base/json/json.h"
 #include "base/scan.h"
+#include "base/scope.h"
 #include "rag/answer/prompt.h"
+#include "rag/ask/claim.h"
 #include "text/sentence.h"
 
 #include <strings.h>
@@ -63,6 +66,22 @@ static bool ends_with_refusal(struct slice text)
     return text.len >= len && strncasecmp(text.data + text.len - len, PROMPT_REFUSAL, len) == 0;
 }
 
+/* Only an answer to a question is taken for a refusal in the model's own words. */
+static enum shoal_err check_sentence(struct judge *c, const struct verify_request *r,
+                                     struct verification *v, bool *is_claim, bool *is_refusal)
+{
+    struct answer_run *a = c->run;
+    TRY(marking_check(&c->above, r, v, c->why));
+    if (c->writer != WRITER_SMALL) {
+        TRY(claim_decide(a, r, v, is_claim, c->why));
+    }
+    const bool may_be = prompt_has_refusal(r->sentence) || ((a->text.len == 0 || a->has_several) &&
+                                                            (*is_claim || a->message.logit > 0));
+    return may_be && !a->is_json && v->support <= calibration.support.entailed_min
+               ? verify_refusal(r, is_refusal, c->why)
+               : SHOAL_OK;
+}
+
 /* `spaced` is the sentence with the blanks before it. */
 static enum shoal_err judge_sentence(struct judge *c, struct slice spaced, struct slice behind,
                                      bool at_end)
@@ -77,30 +96,31 @@ static enum shoal_err judge_sentence(struct judge *c, struct slice spaced, struc
     spaced = a->text.len == 0 ? r.sentence : spaced;
     enum shoal_err rc = is_strict ? SHOAL_OK : marking_advance(&c->above, &r, behind, &is_claim);
     if (rc != SHOAL_OK || !is_claim) {
-        return rc == SHOAL_OK ? answer__say(a, spaced) : rc;
+        return rc == SHOAL_OK ? answer__say_between(a, spaced, c->passages_len) : rc;
     }
     if (!a->stopped && a->out->sentences_len + 1 < ANSWER_SENTENCES_MAX) {
-        rc = marking_check(&c->above, &r, &v, c->why);
-        if (rc == SHOAL_OK && (is_first || a->has_several || prompt_has_refusal(r.sentence)) &&
-            v.support <= calibration.support.entailed_min) {
-            rc = verify_refusal(&r, &is_refusal, c->why);
-        }
+        rc = check_sentence(c, &r, &v, &is_claim, &is_refusal);
     }
     /* Models explain a refusal at length, before or behind it. So a reply that begins without
      * support waits for its end. */
     const bool may_refuse = is_first && !a->has_several && c->writer == WRITER_LARGE &&
-                            (is_refusal || (v.finding != FINDING_ENTAILED && !v.is_unchecked));
+                            (is_refusal || (v.finding != FINDING_ENTAILED && !v.is_unchecked &&
+                                            (is_claim || a->message.logit > 0)));
     if ((is_refusal && is_first && (is_strict || behind.len == 0)) ||
         (may_refuse && (ends_with_refusal(r.sentence) || (at_end && ends_with_refusal(behind))))) {
         return take_refusal(c, at_end && !is_strict ? line_trim(unjudged(c)) : r.sentence);
     }
     a->lacks_some |= is_refusal && a->has_several;
     v = is_refusal ? (struct verification){ .is_unchecked = true } : v;
-    c->is_waiting = (v.lacks_number || may_refuse) && !at_end;
+    c->is_waiting = ((is_claim && v.lacks_number) || may_refuse) && !at_end;
     if (rc != SHOAL_OK || c->is_waiting) {
         return rc;
     }
-    if (a->is_held && v.finding == FINDING_CONTRADICTED) {
+    if (!is_claim && !is_refusal) {
+        c->has_talk = true;
+        return answer__say(a, spaced);
+    }
+    if (a->is_held && v.finding == FINDING_CONTRADICTED && !a->is_json) {
         a->text.len = a->out->sentences_len = 0;
         c->is_over = a->has_left_out = true;
         return SHOAL_OK;
@@ -115,11 +135,25 @@ static enum shoal_err judge_sentence(struct judge *c, struct slice spaced, struc
     return marking_say(a, &r, slice_make(spaced.data, (size_t)(r.sentence.data - spaced.data)), &v);
 }
 
-/* Takes the sentences that are complete. */
+static bool may_be_json(const struct judge *c, struct slice text)
+{
+    const bool cites = line_begins(text, "[") && line_has_only(line_from(text, 1), "0123456789]");
+    return c->judged == 0 && c->writer != WRITER_SMALL && !cites &&
+           (line_begins(text, "{") || line_begins(text, "["));
+}
+
+/* Takes the sentences that are complete. JSON is judged as a whole. */
 static enum shoal_err judge_written(struct judge *c, bool at_end)
 {
-    enum shoal_err rc = SHOAL_OK;
-    while (rc == SHOAL_OK && !c->is_over && !c->is_waiting) {
+    struct slice all = line_trim(unjudged(c));
+    all = line_begins(all, "{") ? line_strip(all, "[]0123456789,. \n") : all; /* It may be cited. */
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    if (may_be_json(c, all) && (!at_end || json_parse(all, &doc, NULL) == SHOAL_OK)) {
+        c->run->is_json = at_end;
+        c->run->out->is_bare |= at_end;
+        return at_end ? judge_sentence(c, all, SLICE_LIT(""), true) : SHOAL_OK;
+    }
+    while (!c->is_over && !c->is_waiting) {
         const struct slice rest = unjudged(c);
         const struct slice sentence = marking_first(rest);
         if (sentence.len == 0) {
@@ -130,10 +164,10 @@ static enum shoal_err judge_written(struct judge *c, bool at_end)
         if (!at_end && !marking_is_complete(sentence, behind)) {
             break;
         }
-        rc = judge_sentence(c, spaced, behind, at_end);
+        TRY(judge_sentence(c, spaced, behind, at_end));
         c->judged += c->is_waiting ? 0 : spaced.len;
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 void judge_init(struct judge *c, struct answer_run *run, struct errbuf *why)
@@ -203,7 +237,7 @@ enum shoal_err judge_conclude(struct judge *c, bool *passes)
 {
     struct answer_run *a = c->run;
     const struct slice written = line_trim(buf_slice(&c->written));
-    const bool is_all_layout = a->text.len > 0 && a->out->sentences_len == 0;
+    const bool is_all_layout = a->text.len > 0 && a->out->sentences_len == 0 && !c->has_talk;
     enum shoal_err rc = is_all_layout ? marking_add(a, 0, a->text.len,
                                                     &(struct verification){ .is_unchecked = true })
                                       : SHOAL_OK;
@@ -211,10 +245,10 @@ enum shoal_err judge_conclude(struct judge *c, bool *passes)
         a, ANSWER_STEP_WRITE, "%s read %zu passages, and wrote: %.*s", a->writer.name,
         c->passages_len, (int)written.len, written.data);
     *passes = false;
+    a->out->is_generated = rc == SHOAL_OK && a->text.len > 0;
     if (rc != SHOAL_OK || a->out->sentences_len == 0) {
         return rc;
     }
-    a->out->is_generated = true;
     a->draft.cited_len = c->passages_len;
     a->lacks_some |= a->has_several && a->has_left_out;
     rc = marking_note(a);

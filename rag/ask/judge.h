@@ -1,7 +1,8 @@
 /* Judge: checks what a language model writes while it is streamed, and adds it to the answer.
  *
  * Each sentence is said as it was written, with its citation or mark (marking.h). Only a small
- * model is stopped at the first sentence that fails.
+ * model is stopped at the first sentence that fails. What any other writes gets neither unless it
+ * is a claim (claim.h), and a reply that is JSON stays bare.
  *
  * A reply that is contradicted before any of it is confirmed loses to a draft that answers. So
  * beside such a draft, the reply is held back until a sentence is confirmed or cannot be checked.
@@ -23,6 +24,7 @@ struct judge {
     /* The rest is private. */
     enum writer_class writer; /* of the model that has sent the first piece */
     bool is_yes_no;
+    bool has_talk;   /* It has a sentence that is no claim. */
     bool is_waiting; /* Later text may calculate a number, or confirm a refusal. */
     struct marking_context above;
     struct arena arena;

@@ -1,6 +1,7 @@
 #include "rag/ask/marking.h"
 
 #include "base/scan.h"
+#include "base/scope.h"
 #include "base/utf8.h"
 #include "text/sentence.h"
 
@@ -253,13 +254,16 @@ enum shoal_err marking_add(struct answer_run *a, size_t begin, size_t end,
     struct answer *out = a->out;
     const size_t len = v->calculation.len;
     const char *calculation = arena_strndup(a->ctx->arena, len > 0 ? v->calculation.data : "", len);
+    uint64_t cited = 0;
     if (out->sentences_len == ANSWER_SENTENCES_MAX) {
         begin = out->sentences[--out->sentences_len].begin;
+        cited = out->sentences[out->sentences_len].cited;
     }
     out->sentences[out->sentences_len++] =
         (struct answer_sentence){ .begin = begin,
                                   .end = end,
                                   .citation = v->passage,
+                                  .cited = cited,
                                   .supported = v->finding == FINDING_ENTAILED,
                                   .support = v->support,
                                   .quote = v->quote,
@@ -269,13 +273,20 @@ enum shoal_err marking_add(struct answer_run *a, size_t begin, size_t end,
     return calculation == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
-static void put_marks(const struct verify_request *r, const struct verification *v, struct buf *out)
+/* Returns the passage that the check cites for a sentence, beside those that it cites itself. */
+static uint64_t added_citation(const struct verification *v, uint64_t cited)
+{
+    const bool adds = mark_of(v) < MARK_UNSUPPORTED ||
+                      (cited == 0 && v->finding != FINDING_INVENTED);
+    return adds ? (UINT64_C(1) << v->passage) & ~cited : 0;
+}
+
+static void put_marks(const struct verify_request *r, const struct verification *v, uint64_t cited,
+                      struct buf *out)
 {
     const enum sentence_mark mark = mark_of(v);
-    const uint64_t cited = verify_read_marks(r->sentence, r->passages_len, NULL);
     const char *gap = line_begins(r->sentence, FENCE) ? "\n" : " ";
-    if (mark < MARK_UNSUPPORTED ? (cited >> v->passage & 1) == 0
-                                : cited == 0 && v->finding != FINDING_INVENTED) {
+    if (added_citation(v, cited) != 0) {
         (void)buf_printf(out, "%s[%zu]", gap, v->passage + 1);
     }
     if (mark >= MARK_UNSUPPORTED) {
@@ -295,17 +306,23 @@ enum shoal_err marking_say(struct answer_run *a, const struct verify_request *r,
     const struct slice before = is_row ? lines_between(sentence, line_strip(sentence, "| "))
                                        : sentence;
     const size_t begin = a->text.len + blanks.len;
-    struct buf text;
-    buf_init(&text, ANSWER_BYTES_MAX);
+    const size_t citable = a->is_json ? 0 : r->passages_len;
+    const uint64_t cited = verify_read_marks(sentence, citable, NULL);
+    SCOPED(buf_release) struct buf text = buf_make(ANSWER_BYTES_MAX);
     (void)buf_append_slice(&text, blanks);
-    (void)buf_append_slice(&text, before);
-    put_marks(r, v, &text);
-    (void)buf_append_slice(&text, line_from(sentence, before.len));
-    const enum shoal_err rc = text.failed == SHOAL_OK ? answer__say(a, buf_slice(&text))
-                                                      : text.failed;
-    buf_release(&text);
-    return rc == SHOAL_OK ? marking_add(a, begin, is_row ? a->text.len : begin + sentence.len, v)
-                          : rc;
+    if (a->out->is_bare) {
+        (void)verify_read_marks(sentence, citable, &text);
+    } else {
+        (void)buf_append_slice(&text, before);
+        put_marks(r, v, cited, &text);
+        (void)buf_append_slice(&text, line_from(sentence, before.len));
+    }
+    TRY(text.failed);
+    TRY(answer__say(a, buf_slice(&text)));
+    const size_t end = is_row || a->out->is_bare ? a->text.len : begin + sentence.len;
+    TRY(marking_add(a, begin < end ? begin : end, end, v));
+    a->out->sentences[a->out->sentences_len - 1].cited |= cited | added_citation(v, cited);
+    return SHOAL_OK;
 }
 
 enum shoal_err marking_note(struct answer_run *a)

@@ -30,7 +30,8 @@ SHOAL_MUST_CHECK enum shoal_err marking_advance(struct marking_context *c,
 SHOAL_MUST_CHECK enum shoal_err marking_check(const struct marking_context *c,
                                               const struct verify_request *r,
                                               struct verification *out, struct errbuf *why);
-/* Adds r->sentence to the answer, with the blanks before it and its citation or mark. */
+/* Adds r->sentence to the answer, with the blanks before it. Unless the answer is bare, its
+ * citation or mark follows. */
 SHOAL_MUST_CHECK enum shoal_err marking_say(struct answer_run *a, const struct verify_request *r,
                                             struct slice blanks, const struct verification *v);
 /* Records bytes [begin, end) of the answer's text as a sentence. The last place takes all that have

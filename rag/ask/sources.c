@@ -224,7 +224,10 @@ size_t sources_mark_cited(struct sources *s)
     const struct slice text = buf_slice(&s->run->text);
     struct passage *list = s->context.passages.list;
     size_t len = s->context.passages.len;
-    const uint64_t cited = verify_read_marks(text, len, NULL);
+    uint64_t cited = verify_read_marks(text, s->run->is_json ? 0 : len, NULL);
+    for (size_t i = 0; i < out->sentences_len; i++) {
+        cited |= out->sentences[i].cited;
+    }
     for (size_t i = 0; i < len; i++) {
         list[i].is_uncited = (cited >> i & 1) == 0;
     }

@@ -230,7 +230,9 @@ static enum shoal_err append_question(struct tool_loop *l, uint64_t room)
     if (s->passages.len == 0) {
         return err_set(s->why, SHOAL_EUNAVAILABLE, "there is no passage for it to read");
     }
-    prompt_put_question(r->question, a->has_several, s->out);
+    const enum prompt_form form = a->has_several ? PROMPT_SEVERAL : PROMPT_ONE;
+    const bool is_free = l->writer != WRITER_SMALL && a->message.is_free;
+    prompt_put_question(r->question, is_free ? PROMPT_FREE : form, s->out);
     rc = append_text(l, (struct chat_message){ .role = SLICE_LIT("user") }, s->out);
     (void)answer__trace(
         a, ANSWER_STEP_RETRIEVE,

@@ -184,11 +184,18 @@ def test_a_collection_goes_without_tools_and_refuses_other_forms(client, harbour
     asked = dict(model=harbour, messages=[{"role": "user", "content": "Who was Nero?"}],
                  tools=[{"type": "function", "function": {"name": "weather"}}])
     assert client.chat.completions.create(**asked).ignored == "tools"
-    for name, argument in {"tool_choice": {"tool_choice": "required"}, "n other": {"n": 2},
-                           "JSON": {"response_format": {"type": "json_object"}},
-                           "logprobs": {"logprobs": True}}.items():
+    for name, argument in {"n other": {"n": 2}, "logprobs": {"logprobs": True}}.items():
         with pytest.raises(openai.InternalServerError, match=f"{name}.* name a language model"):
             client.chat.completions.create(**asked, **argument)
+
+
+def test_a_collection_writes_json_by_its_grammar(client, harbour):
+    schema = {"type": "object", "properties": {"open": {"type": "boolean"}}, "required": ["open"],
+              "additionalProperties": False}
+    reply = client.chat.completions.create(
+        model=harbour, messages=[{"role": "user", "content": "Is the harbour open at seven?"}],
+        response_format={"type": "json_schema", "json_schema": {"name": "a", "schema": schema}})
+    assert list(json.loads(reply.choices[0].message.content)) == ["open"] and reply.citations
 
 
 def test_a_chat_is_not_answered_from_documents_that_do_not_say_it(client, harbour):

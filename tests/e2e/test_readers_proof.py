@@ -115,6 +115,7 @@ def document_requests(draw, names, question):
     texts += [" ".join(draw.sample(HIDDEN_WORDS, 2)), "zeppelni"]
     chat = {"model": "docs", "messages": [{"role": "user", "content": question}], "stream": False}
     wide = {"filter": {"should": [{"key": "document", "match": {"any": names}}]}}
+    forced = {"tools": [{"type": "function", "function": {"name": "f"}}], "tool_choice": "required"}
     return [
         *(("POST", f"{DOCS}/search", {"text": t, "rerank": draw.random() < 0.5}) for t in texts),
         *(("POST", "/collections/docs/points/query", {"query": {"text": t}, "using": "text"})
@@ -127,6 +128,9 @@ def document_requests(draw, names, question):
                                  "show_metadata": ["topic"]}),
         ("POST", "/v1/chat/completions", chat), ("POST", "/api/chat", chat),
         ("POST", "/v1/chat/completions", {**chat, **wide}),
+        ("POST", "/api/chat", {**chat, **wide, "answer_text": "bare"}),
+        ("POST", "/v1/chat/completions", {**chat, **wide, **forced}),
+        ("POST", f"{DOCS}/ask", {"question": f"{question} " * 400, "answer_text": "bare"}),
         ("POST", "/v1/vector_stores/docs/search", {"query": question}),
         ("POST", f"{DOCS}/grep", {"pattern": draw.choice(WORDS)}),
         ("POST", f"{DOCS}/tables", {}), ("POST", f"{DOCS}/browse", {"order": "name"}),

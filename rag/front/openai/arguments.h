@@ -12,6 +12,7 @@
 #define SHOAL_RAG_FRONT_OPENAI_ARGUMENTS_H
 
 #include "rag/service/inference/chat.h"
+#include "rag/service/inference/questions.h"
 #include "server/service/request.h"
 
 /* Reads the body by the type's keys. The last key only tells the schema which member is required.
@@ -145,7 +146,9 @@ extern const struct json_type openai_unused_type, openai_empty_type, openai_fals
 /* Only a collection reads these keys, from the body as it was sent (chat.h). */
 #define OPENAI_COLLECTION_KEYS                                                                     \
     { JSON_BY("filter", json_take_seen), .type = &request_filter_type,                             \
-      .description = "A collection answers only from the documents that match it." }
+      .description = "A collection answers only from the documents that match it." },             \
+    { JSON_BY("answer_text", json_take_seen), .type = &ask_text_type,                              \
+      .description = ASK_TEXT_DESCRIPTION }
 
 /* These keys are about billing. They change nothing in an answer, and are accepted in silence. */
 #define OPENAI_BILLING_KEYS                                                                        \

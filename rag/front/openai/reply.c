@@ -50,6 +50,15 @@ static const struct json_key citations_keys[] = {
                       passage_citation_type),
       .if_empty = JSON_LEFT_OUT,
       .description = "The collection's three best hits, each with an excerpt as its `quote`." },
+    { JSON_FIELD_LIST("annotations", struct chat_completion, annotations, annotations_len,
+                      annotation_type),
+      .if_empty = JSON_LEFT_OUT,
+      .description =
+          "The citations and marks of a collection's answer, as offsets into its text." },
+    { JSON_FIELD_LIST("notes", struct chat_completion, notes, notes_len, json_slice_type),
+      .if_empty = JSON_LEFT_OUT, .description = "Why that answer may be incomplete." },
+    { JSON_FIELD("cause", struct chat_completion, cause), .if_empty = JSON_LEFT_OUT,
+      .description = "The technical cause of a note. It is not meant for end users." },
 };
 const struct json_type openai_citations_type = { JSON_OBJECT_TYPE(struct chat_completion,
                                                                   citations_keys) };

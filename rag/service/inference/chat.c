@@ -4,6 +4,7 @@
 #include "base/scope.h"
 #include "models/routing/alias_chat.h"
 #include "models/tool_calls.h"
+#include "rag/parts.h"
 #include "rag/service/inference/chat_relay.h"
 #include "rag/service/inference/chat_target.h"
 #include "rag/service/inference/models.h"
@@ -314,7 +315,7 @@ static enum shoal_err write_answers(struct chat_run *run, struct alias_plan *pla
 
 /* The tokens of all answers are reserved at once, so that no limit refuses the second answer after
  * the first was paid. A budget that has fewer is shared evenly. */
-static enum shoal_err answer_by_model(struct chat_run *run)
+static enum shoal_err answer_by_model(struct chat_run *run, const char **model)
 {
     struct call *call = run->call;
     const struct chat_request *r = run->request;
@@ -325,8 +326,7 @@ static enum shoal_err answer_by_model(struct chat_run *run)
     uint32_t granted = 0;
     struct alias_plan plan;
     TRY_ALLOC(stats);
-    TRY(alias_plan_make(run->models, MODEL_GENERATOR, slice_from_str(run->out->model), &plan,
-                        &call->why));
+    TRY(alias_plan_make(run->models, MODEL_GENERATOR, slice_from_str(*model), &plan, &call->why));
     if (run->terms.worker_refusal != NULL && plan.len == 1 &&
         !model_router_provider_may_have(run->models, MODEL_GENERATOR,
                                         slice_from_str(plan.targets[0].model))) {
@@ -337,8 +337,8 @@ static enum shoal_err answer_by_model(struct chat_run *run)
     chat.max_tokens = granted >= len ? granted / len : 1;
     chat.terms = &run->terms;
     run->out->place = stats->place;
-    if (plan.alias[0] != '\0' || plan.len > 1) {
-        run->out->model = stats->model;
+    if (plan.alias[0] != '\0' || plan.len > 1 || (*model)[0] == '\0') {
+        *model = stats->model;
     }
     const enum shoal_err rc = write_answers(run, &plan, &chat, stats);
     call_settle_tokens(call, run->out->usage.completion_tokens);
@@ -347,6 +347,8 @@ static enum shoal_err answer_by_model(struct chat_run *run)
 
 /* --- from documents --------------------------------------------------------------------------- */
 
+#define GROUND_TOKENS_MAX 4000
+#define NOT_CHECKED "(This was not checked against the documents.)"
 #define SOURCES_HEADING "\n\nSources:\n\n"
 
 static void put_place(const struct passage *p, struct buf *out)
@@ -404,7 +406,7 @@ static struct chat_message *without_sources(const struct chat_request *r, struct
 static bool on_answer_event(void *run, const struct answer_event *event)
 {
     if (event->kind == ANSWER_CITATIONS) {
-        return add_places(run, event->answer);
+        return event->answer->is_bare || add_places(run, event->answer);
     }
     return event->kind != ANSWER_TOKEN || add_text(run, event->token);
 }
@@ -412,12 +414,10 @@ static bool on_answer_event(void *run, const struct answer_event *event)
 /* Returns the argument that asks for an answer of another form than documents give, or NULL. */
 static const char *beyond_documents(const struct chat_request *r)
 {
-    return r->prompts_len > 0                   ? "a prompt without a chat"
-           : r->tools.choice > TOOL_CHOICE_NONE ? "tool_choice"
-           : r->format != OUTPUT_TEXT           ? "a JSON format"
-           : r->wants_logprobs                  ? "logprobs"
-           : r->n > 1                           ? "n other than 1"
-                                                : NULL;
+    return r->prompts_len > 0  ? "a prompt without a chat"
+           : r->wants_logprobs ? "logprobs"
+           : r->n > 1          ? "n other than 1"
+                               : NULL;
 }
 
 /* Returns an argument that an answer from documents may go without, or NULL. Chat programs offer
@@ -436,6 +436,7 @@ static const char *unused_by_documents(const struct chat_request *r)
 
 static const struct json_key collection_keys[] = {
     { REQUEST_FILTER("filter", struct ask_request, filter) },
+    { ASK_TEXT_KEY(struct ask_request, text) },
 };
 
 static enum shoal_err read_collection_keys(const struct chat_run *run, struct ask_request *out)
@@ -457,13 +458,56 @@ static void ignore_collection_keys(const struct chat_request *r, struct slice *i
     }
 }
 
+/* JSON and calls of tools are for a program, and have no sentences to check. So the collection's
+ * language model gets the request itself, with passages before the question. */
+static enum shoal_err answer_in_form(struct chat_run *run, const struct ask_request *question,
+                                     struct chat_message *messages)
+{
+    static const struct slice unchecked = { NOT_CHECKED, sizeof(NOT_CHECKED) - 1 };
+    struct call *call = run->call;
+    struct chat_completion *out = run->out;
+    struct chat_request *r = arena_alloc(call->arena, sizeof(*r));
+    struct provenance *provenance = arena_array(call->arena, 1, sizeof(*provenance));
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    const struct passages *read = NULL;
+    struct served_model model;
+    TRY_ALLOC(r);
+    TRY_ALLOC(provenance);
+    run->models = model_router_for(gateway_model_router(call->gateway), &call->ctx,
+                                   call->collection);
+    TRY(alias_plan_find(run->models, SLICE_LIT(""), &model, &call->why));
+    const bool is_short = model.context > 0 && model.context / 4 < GROUND_TOKENS_MAX;
+    TRY(service_ground(call, question, is_short ? model.context / 4 : GROUND_TOKENS_MAX,
+                       &messages[question->history_len].content, &read));
+    provenance_add_passages(provenance, read->list, read->len, call->arena);
+    *r = *run->request;
+    r->messages = messages;
+    r->is_verbatim = false;
+    run->request = r;
+    out->provenance = provenance;
+    out->citations = read->list;
+    out->citations_len = read->len;
+    out->notes = &unchecked;
+    out->notes_len = 1;
+    out->cause = call->warning;
+    out->generator = "";
+    TRY(answer_by_model(run, &out->generator));
+    const bool is_broken = run->rc == SHOAL_OK && r->format != OUTPUT_TEXT &&
+                           out->choices->finish == CHAT_STOPPED && out->choices->calls_len == 0 &&
+                           json_parse(out->choices->text, &doc, NULL) == SHOAL_EPARSE;
+    return is_broken ? err_set(&call->why, SHOAL_EPROTO, "the language model has written no JSON")
+                     : SHOAL_OK;
+}
+
 /* The user's last message is the question. */
 static enum shoal_err answer_from_documents(struct chat_run *run)
 {
     const struct chat_request *r = run->request;
     struct chat_completion *out = run->out;
+    struct chat_message *messages = without_sources(r, run->call->arena);
     struct ask_request question = {
-        .history = without_sources(r, run->call->arena),
+        .history = messages,
+        .is_for_users = true,
         .messages_len = r->messages_len,
         .limit = PASSAGES_DEFAULT,
         .max_tokens = r->max_tokens,
@@ -479,19 +523,22 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
                        beyond_documents(r), out->model);
     }
     TRY(read_collection_keys(run, &question));
-    if (out->ignored.data == NULL && unused_by_documents(r) != NULL) {
-        out->ignored = slice_from_str(unused_by_documents(r));
-    }
+    TRY_ALLOC(messages);
     for (size_t i = 0; i < r->messages_len; i++) {
         if (slice_is(r->messages[i].role, "user")) {
             question.history_len = i;
             question.question = r->messages[i].content;
         }
     }
+    if (r->format != OUTPUT_TEXT || r->tools.choice > TOOL_CHOICE_NONE) {
+        return answer_in_form(run, &question, messages);
+    }
+    if (out->ignored.data == NULL && unused_by_documents(r) != NULL) {
+        out->ignored = slice_from_str(unused_by_documents(r));
+    }
     struct answer *a = arena_alloc(run->call->arena, sizeof(*a));
     begin_choice(run);
     TRY_ALLOC(a);
-    TRY_ALLOC(question.history);
     TRY(service_ask(run->call, &question, on_answer_event, run, a));
     count(run, &a->generation);
     out->usage.cost = a->cost;
@@ -506,6 +553,11 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
     out->citations_len = a->citations_len;
     out->sources = a->sources;
     out->sources_len = a->sources_len;
+    out->annotations = a->annotations;
+    out->annotations_len = a->annotations_len;
+    out->notes = a->notes;
+    out->notes_len = a->notes_len;
+    out->cause = a->cause;
     (void)end_choice(run, strcmp(a->finish, "length") == 0 ? CHAT_CUT : CHAT_STOPPED);
     return SHOAL_OK;
 }
@@ -598,7 +650,8 @@ enum shoal_err chat_complete(struct call *call, const struct chat_request *reque
     if (call->collection == NULL) {
         ignore_collection_keys(request, &out->ignored);
     }
-    TRY(call->collection != NULL ? answer_from_documents(&run) : answer_by_model(&run));
+    TRY(call->collection != NULL ? answer_from_documents(&run)
+                                 : answer_by_model(&run, &out->model));
     end_chat(&run);
     return run.is_unheard ? SHOAL_OK : run.rc;
 }

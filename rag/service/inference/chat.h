@@ -10,7 +10,7 @@
 #define SHOAL_RAG_SERVICE_INFERENCE_CHAT_H
 
 #include "models/provider_terms.h"
-#include "rag/retrieve/provenance.h"
+#include "rag/answer/annotation.h"
 #include "server/service/call.h"
 #include "slm/generator.h"
 
@@ -100,6 +100,11 @@ struct chat_completion {
     size_t citations_len;
     const struct passage *sources;
     size_t sources_len;
+    const struct annotation *annotations;
+    size_t annotations_len;
+    const struct slice *notes;
+    size_t notes_len;
+    const char *cause;                   /* of a note, for the application; may be NULL */
     const struct provenance *provenance; /* of a collection's answer; NULL: a model was asked */
     struct slice ignored; /* the request's, or else one that a collection has no use for */
     struct slice relayed; /* A provider's whole reply stands for the rest; empty: there is none. */

@@ -318,6 +318,9 @@ static bool relay_event(void *arg, const struct answer_event *event)
     if (event->kind == ANSWER_DONE && event->answer->abstained) {
         r->rc = source_left_out_warn(r->call, LEFT_OUT_ALL);
     }
+    if (event->kind == ANSWER_DONE && event->answer->cause != NULL && r->rc == SHOAL_OK) {
+        r->rc = call_warn(r->call, "%s", event->answer->cause);
+    }
     return r->on_event == NULL || r->on_event(r->arg, event);
 }
 
@@ -328,17 +331,21 @@ static bool relay_is_gone(void *arg)
     return r->is_gone;
 }
 
+/* Appends a member of the collection's metadata, if that is a text. */
+static enum shoal_err put_stored(struct call *call, const char *member, struct buf *out)
+{
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    struct json_value v;
+    struct slice text;
+    TRY(find_stored(call, member, &doc, &v));
+    return doc != NULL && json_string(v, &text) ? buf_append_slice(out, text) : SHOAL_OK;
+}
+
 /* Joins the collection's instructions, the system's messages and the request's own. */
 static enum shoal_err join_instructions(struct call *call, struct ask_request *r)
 {
     SCOPED(buf_release) struct buf text = buf_make(call->arena->max);
-    SCOPED(json_free) struct json_doc *doc = NULL;
-    struct json_value v;
-    struct slice stored;
-    TRY(find_stored(call, "instructions", &doc, &v));
-    if (doc != NULL && json_string(v, &stored)) {
-        (void)buf_append_slice(&text, stored);
-    }
+    TRY(put_stored(call, "instructions", &text));
     for (size_t i = 0; i < r->messages_len; i++) {
         if (slice_is(r->history[i].role, "system") || slice_is(r->history[i].role, "developer")) {
             (void)buf_append(&text, "\n", text.len > 0);
@@ -365,16 +372,66 @@ static enum shoal_err check_model(struct call *call, struct ask_request *r)
     return models_choose(call, MODEL_GENERATOR, r->model, &model);
 }
 
+static const char *const text_words[] = { "default", "marked", "bare", NULL };
+const struct json_type ask_text_type = { JSON_WORD_TYPE(text_words) };
+const struct json_words ask_texts = { "\"bare\", \"marked\" or \"default\"", text_words, 3 };
+
+static enum shoal_err choose_text(struct call *call, struct ask_request *r)
+{
+    SCOPED(buf_release) struct buf stored = buf_make(call->arena->max);
+    if (r->text == ASK_TEXT_DEFAULT) {
+        TRY(put_stored(call, "answer_text", &stored));
+        r->text = slice_is(buf_slice(&stored), "bare") ? ASK_TEXT_BARE : ASK_TEXT_MARKED;
+    }
+    r->is_for_users |= r->text == ASK_TEXT_BARE;
+    return SHOAL_OK;
+}
+
+/* Clients know the refusal of an empty question to the letter. */
+static enum shoal_err check_question(struct call *call, struct slice question)
+{
+    return question.len > 0 && question.len <= ASK_MESSAGE_MAX
+               ? SHOAL_OK
+               : err_set(&call->why, SHOAL_EVALIDATION, "question: must have 1 to %d bytes",
+                         question.len == 0 ? ASK_QUESTION_MAX : ASK_MESSAGE_MAX);
+}
+
+enum shoal_err service_ground(struct call *call, const struct ask_request *request, uint32_t tokens,
+                              struct slice *message, const struct passages **read)
+{
+    struct context_request wanted = { .search = { .filter = request->filter, .skips_parts = true },
+                                      .max_tokens = tokens };
+    struct context_reply *found = arena_array(call->arena, 1, sizeof(*found));
+    SCOPED(buf_release) struct buf text = buf_make(call->arena->max);
+    TRY_ALLOC(found);
+    TRY(check_question(call, request->question));
+    TRY(ask_search_text(request->question, call->arena, &wanted.search.text));
+    for (const struct chat_message *m = request->history;
+         m < request->history + request->history_len; m++) {
+        if (slice_is(m->role, "user")) {
+            TRY(ask_search_text(m->content, call->arena, &wanted.search.topic));
+        }
+    }
+    wanted.search.words = wanted.search.topic;
+    call->part = call_strict(call).collection;
+    TRY(get_context(call, &wanted, found));
+    *read = &found->context.passages;
+    (void)buf_append_slice(&text, found->text);
+    (void)buf_append_str(&text, (*read)->len > 0 ? PROMPT_GROUND : PROMPT_NOTHING_FOUND "\n");
+    TRY(put_stored(call, "instructions", &text));
+    (void)buf_append_str(&text, "\n\n");
+    (void)buf_append_slice(&text, request->question);
+    return buf_keep(&text, call->arena, message);
+}
+
 enum shoal_err service_ask(struct call *call, const struct ask_request *request,
                            service_answer_fn *on_event, void *arg, struct answer *out)
 {
-    if (request->question.len == 0 || request->question.len > ASK_QUESTION_MAX) {
-        return err_set(&call->why, SHOAL_EVALIDATION, "question: must have 1 to %d bytes",
-                       ASK_QUESTION_MAX);
-    }
+    TRY(check_question(call, request->question));
     TRY(hold_to_strict_mode(call, request->limit, request->filter));
     struct ask_request granted = *request;
     TRY(check_model(call, &granted));
+    TRY(choose_text(call, &granted));
     struct tool_run pattern = { .request = call, .question = &granted };
     granted.wants_trace = call->options.trace;
     granted.toolbox = tool_run_toolbox(&pattern);
@@ -491,7 +548,8 @@ static enum shoal_err take_given_limit(struct json_reader *r, struct json_value 
 
 static const struct json_key ask_keys[] = {
     { JSON_FIELD("question", struct ask_body, ask.question), .take = take_question,
-      .description = "Up to 8,192 bytes. Either this or `messages` must be given." },
+      .description = "Up to 256 KiB. Either this or `messages` must be given." },
+    { ASK_TEXT_KEY(struct ask_body, ask.text) },
     { JSON_BY("messages", take_messages), .type = &message_type, .form = JSON_LIST,
       .description = "A conversation that ends with the question." },
     { JSON_FIELD_AS("effort", struct ask_body, ask.effort, effort_type), .take = json_take_word,

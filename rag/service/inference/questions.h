@@ -4,6 +4,7 @@
 #ifndef SHOAL_RAG_SERVICE_INFERENCE_QUESTIONS_H
 #define SHOAL_RAG_SERVICE_INFERENCE_QUESTIONS_H
 
+#include "base/json/json_record.h"
 #include "rag/ask/ask.h"
 #include "server/service/call.h"
 
@@ -17,5 +18,19 @@ typedef bool service_answer_fn(void *arg, const struct answer_event *event);
 SHOAL_MUST_CHECK enum shoal_err service_ask(struct call *call, const struct ask_request *request,
                                             service_answer_fn *on_event, void *arg,
                                             struct answer *out);
+/* Gives the question as a message that has `tokens` of passages and the collection's instructions
+ * before it, and those passages. Both live as long as the call. Errors as a search's. */
+SHOAL_MUST_CHECK enum shoal_err service_ground(struct call *call, const struct ask_request *request,
+                                               uint32_t tokens, struct slice *message,
+                                               const struct passages **read);
+
+extern const struct json_type ask_text_type;
+extern const struct json_words ask_texts;
+#define ASK_TEXT_DESCRIPTION                                                                  \
+    "With `bare`, a collection's text has no citations, marks, notes or sources in it. With " \
+    "`marked` it has. The default is the `answer_text` in its metadata, or else `marked`."
+#define ASK_TEXT_KEY(s, member)                             \
+    JSON_FIELD_AS("answer_text", s, member, ask_text_type), \
+        .take = json_take_word, .of = &ask_texts, .description = ASK_TEXT_DESCRIPTION
 
 #endif

@@ -199,6 +199,9 @@ void tool_text_answer(const struct tool_text *t)
     const struct answer *a = t->reply;
     const struct slice verdict = json_string_or(t->json, "verdict", "");
     buf_append_slice(t->out, a->text);
+    for (size_t i = 0; a->is_bare && i < a->notes_len; i++) {
+        buf_printf(t->out, "\n%.*s", (int)a->notes[i].len, a->notes[i].data);
+    }
     buf_printf(t->out, "\n[%.*s, confidence %.2f", (int)verdict.len, verdict.data,
                (double)a->confidence);
     for (size_t i = 0; i < a->sentences_len && a->supported > 0; i++) {
