@@ -373,7 +373,7 @@ static void test_what_cannot_be_done_is_refused_by_name(void **state)
         { RESPOND, "{}", 400, "input: missing" },
         { RESPOND, "{'input':'q','store':true}", 501, "store; no response is stored" },
         { RESPOND, "{'input':'q','previous_response_id':'r'}", 501, "previous_response_id; no" },
-        { RESPOND, "{'input':[{'type':'item_reference'}]}", 501, "input[0]: items of type item_r" },
+        { RESPOND, "{'input':[{'type':'item_reference'}]}", 501, "item_reference; no response" },
         { RESPOND, "{'input':[{'type':'function_call'}]}", 400, "call_id" },
         { RESPOND, "{'input':'q','tools':[{'type':'web_search'}]}", 501, "the type web_search" },
         { "POST /api/chat", "{'model':'x'," QUESTION "}", 404, "{'error':'The model `x` does not" },

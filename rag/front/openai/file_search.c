@@ -283,6 +283,21 @@ enum shoal_err file_search_advance(struct file_search *s, const struct chat_choi
 
 /* --- citations -------------------------------------------------------------------------------- */
 
+enum shoal_err file_citations_of(const struct chat_completion *c, struct arena *arena,
+                                 struct file_citation **out, size_t *len)
+{
+    *out = arena_array(arena, c->annotations_len, sizeof(**out));
+    TRY_ALLOC(*out);
+    for (const struct annotation *a = c->annotations; a < c->annotations + c->annotations_len;
+         a++) {
+        if (a->number > 0 && c->citations[a->number - 1].document.len > 0) {
+            (*out)[(*len)++] = (struct file_citation){ c->citations[a->number - 1].document,
+                                                       a->end };
+        }
+    }
+    return SHOAL_OK;
+}
+
 enum shoal_err file_search_cite(struct file_search *s, struct slice text,
                                 struct file_citation **out, size_t *len)
 {

@@ -49,5 +49,9 @@ SHOAL_MUST_CHECK enum shoal_err file_search_advance(struct file_search *s,
                                                     bool *goes_on);
 SHOAL_MUST_CHECK enum shoal_err file_search_cite(struct file_search *s, struct slice text,
                                                  struct file_citation **out, size_t *len);
+/* Gives those of a collection's answer. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err file_citations_of(const struct chat_completion *c,
+                                                  struct arena *arena, struct file_citation **out,
+                                                  size_t *len);
 
 #endif

@@ -26,7 +26,7 @@ struct response_text {
 struct response_item {
     enum response_item_kind kind;
     enum response_status status;
-    uint64_t id;
+    struct slice id;
     struct response_text part;
     size_t parts_len;
     struct tool_call call;
@@ -86,9 +86,6 @@ CONSTANT_TYPE(const_output_text, "\"output_text\"");
 CONSTANT_TYPE(const_response, "\"response\"");
 CONSTANT_TYPE(const_disabled, "\"disabled\"");
 CONSTANT_TYPE(const_server_error, "\"server_error\"");
-ID_TYPE(search_id_type, "fs_");
-ID_TYPE(message_id_type, "msg_");
-ID_TYPE(call_id_type, "fc_");
 
 static const char *const status_words[] = { "in_progress", "completed", "incomplete", "failed",
                                             NULL };
@@ -110,7 +107,7 @@ static const struct json_key part_keys[] = {
 static const struct json_type part_type = { JSON_OBJECT_TYPE(struct response_text, part_keys) };
 
 static const struct json_key message_keys[] = {
-    { JSON_FIELD_AS("id", struct response_item, id, message_id_type) },
+    { JSON_FIELD("id", struct response_item, id), .description = "An id that begins with `msg_`." },
     { JSON_FIELD_AS("status", struct response_item, status, status_type) },
     { JSON_FIELD_BY("role", const_assistant) },
     { JSON_FIELD_ARRAY("content", struct response_item, part, parts_len, part_type),
@@ -120,7 +117,7 @@ static const struct json_type message_type = { JSON_OBJECT_TYPE(struct response_
                                                                 message_keys) };
 
 static const struct json_key call_keys[] = {
-    { JSON_FIELD_AS("id", struct response_item, id, call_id_type) },
+    { JSON_FIELD("id", struct response_item, id), .description = "An id that begins with `fc_`." },
     { JSON_FIELD_AS("status", struct response_item, status, status_type) },
     { JSON_FIELD("call_id", struct response_item, call.id),
       .description = "The id that the tool's result must name." },
@@ -137,7 +134,7 @@ static bool has_results(const void *value)
 }
 
 static const struct json_key search_keys[] = {
-    { JSON_FIELD_AS("id", struct response_item, id, search_id_type) },
+    { JSON_FIELD("id", struct response_item, id), .description = "An id that begins with `fs_`." },
     { JSON_FIELD_AS("status", struct response_item, status, status_type) },
     { JSON_FIELD_LIST("queries", struct response_item, search.texts.list, search.texts.len,
                       json_slice_type),
@@ -285,8 +282,8 @@ const struct json_type responses_reply_type = { .name = "ModelResponse",
         MEMBER("sequence_number", sequence, "The event's number, from 0."), __VA_ARGS__ }; \
     static const struct json_type name = { JSON_OBJECT_TYPE(struct response_event, name##_keys) }
 #define INDEX MEMBER("output_index", index, "The item's position in `output`, from 0.")
-#define OF_ITEM(id_type) INDEX, MEMBER_AS("item_id", item.id, id_type, "The item's id.")
-#define OF_PART OF_ITEM(message_id_type), { JSON_FIELD_BY("content_index", const_zero) }
+#define OF_ITEM INDEX, MEMBER("item_id", item.id, "The item's id.")
+#define OF_PART OF_ITEM, { JSON_FIELD_BY("content_index", const_zero) }
 
 EVENT_TYPE(of_response,
            { JSON_FIELD_POINTER("response", struct response_event, response, responses_reply_type),
@@ -297,12 +294,12 @@ EVENT_TYPE(of_text_delta, OF_PART, MEMBER("delta", delta.text, "The next fragmen
            LOGPROBS(delta.logprobs, delta.logprobs_len));
 EVENT_TYPE(of_text, OF_PART, MEMBER("text", item.part.text, "The whole text."),
            LOGPROBS(item.part.logprobs, item.part.logprobs_len));
-EVENT_TYPE(of_arguments_delta, OF_ITEM(call_id_type),
+EVENT_TYPE(of_arguments_delta, OF_ITEM,
            MEMBER("delta", delta.text, "The next fragment of the arguments."));
-EVENT_TYPE(of_arguments, OF_ITEM(call_id_type),
+EVENT_TYPE(of_arguments, OF_ITEM,
            MEMBER("name", item.call.name, "The function's name."),
            MEMBER("arguments", item.call.arguments, "Its arguments, as JSON text."));
-EVENT_TYPE(of_search, OF_ITEM(search_id_type));
+EVENT_TYPE(of_search, OF_ITEM);
 EVENT_TYPE(of_citation, OF_PART, MEMBER("annotation_index", citation, "Its position, from 0."),
            { JSON_FIELD_POINTER("annotation", struct response_event, delta.citations,
                               file_citation_type), .description = "The citation." });
@@ -398,6 +395,16 @@ static struct slice keep(struct response_run *run, const void *bytes, size_t fro
     return slice_make(copy, copy == NULL ? 0 : to - from);
 }
 
+/* Makes the id of the last item. */
+static struct slice new_id(struct response_run *run, const char *prefix)
+{
+    struct slice id = SLICE_LIT("");
+    const enum shoal_err rc = stored_responses_item_id(run->call, prefix, run->response->id,
+                                                       run->response->items_len, &id);
+    run->rc = run->rc == SHOAL_OK ? rc : run->rc;
+    return id;
+}
+
 static void close_message(struct response_run *run, const struct chat_event *event)
 {
     const struct chat_choice *choice = event->choice;
@@ -414,6 +421,9 @@ static void close_message(struct response_run *run, const struct chat_event *eve
     struct response_text *part = &run->open->part;
     if (run->search != NULL && run->rc == SHOAL_OK) {
         run->rc = file_search_cite(run->search, part->text, &part->citations, &part->citations_len);
+    } else if (event->completion->annotations_len > 0 && run->rc == SHOAL_OK) {
+        run->rc = file_citations_of(event->completion, run->call->arena, &part->citations,
+                                    &part->citations_len);
     }
     for (size_t i = 0; i < part->citations_len; i++) {
         send_event(run, EVENT_CITATION, (struct response_text){ .citations = &part->citations[i] });
@@ -450,7 +460,7 @@ static void open_item(struct response_run *run, const struct chat_event *event)
     struct response *response = run->response;
     close_item(run, event);
     run->open = &response->items[response->items_len++];
-    run->open->id = response->completion.id + response->items_len;
+    run->open->id = new_id(run, event->kind == CHAT_CALL ? "fc_" : "msg_");
     if (event->kind == CHAT_CALL) {
         const struct tool_call *call = &event->choice->calls[event->call->index];
         run->open->kind = ITEM_CALL;
@@ -469,7 +479,7 @@ static void add_searches(struct response_run *run)
     while (run->search != NULL && run->searches_len < run->search->searches_len) {
         run->open = &response->items[response->items_len++];
         *run->open = (struct response_item){ .kind = ITEM_SEARCH,
-                                             .id = response->completion.id + response->items_len,
+                                             .id = new_id(run, "fs_"),
                                              .search = run->search->searches[run->searches_len++],
                                              .shows_results = &response->shows_results };
         announce(run, EVENT_ITEM_ADDED);

@@ -7,7 +7,6 @@
 
 /* Several calls are one message, so there may be more items than a model is given messages. */
 #define INPUT_ITEMS_MAX 1024
-#define USE_PREVIOUS "; use previous_response_id, or send the whole conversation as input"
 
 /* --- the input -------------------------------------------------------------------------------- */
 
@@ -102,9 +101,8 @@ static enum shoal_err take_item(struct json_reader *r, struct json_value v, stru
         openai_ignore(r, "reasoning");
         return SHOAL_OK;
     }
-    return err_set(r->why, SHOAL_EUNSUPPORTED, "items of type %.*s%s",
-                   (int)(type.len < JSON_QUOTE_MAX ? type.len : JSON_QUOTE_MAX), type.data,
-                   slice_is(type, "item_reference") ? USE_PREVIOUS : "");
+    return err_set(r->why, SHOAL_EUNSUPPORTED, "items of type %.*s",
+                   (int)(type.len < JSON_QUOTE_MAX ? type.len : JSON_QUOTE_MAX), type.data);
 }
 
 /* The instructions are the first message. */
@@ -296,9 +294,10 @@ static const struct json_type input_type = {
         "\"additionalProperties\":true,\"properties\":{"
         JSON_PROPERTY("type",
             "\"enum\":[\"message\",\"function_call\",\"function_call_output\","
-            "\"file_search_call\",\"reasoning\"]",
+            "\"file_search_call\",\"item_reference\",\"reasoning\"]",
             "A `message`, the default, has `role` and `content`. A call has `call_id`, `name` and "
-            "`arguments`, and its result `call_id` and `output`. Reasoning is skipped.") "}}}"
+            "`arguments`, and its result `call_id` and `output`. A reference has the `id` of a "
+            "stored response's item. Reasoning is skipped.") "}}}"
     /* clang-format on */
 };
 
@@ -393,6 +392,19 @@ static enum shoal_err take_arguments(struct json_reader *r, struct json_value bo
     return keep_repeated(r, body, request);
 }
 
+static bool has_references(struct json_value body)
+{
+    struct json_value v;
+    bool has = false;
+    if (json_given(body, "input", &v) && json_kind(v) == JSON_ARRAY &&
+        json_len(v) <= PROVIDER_MESSAGES_MAX) {
+        for (struct json_iter it = json_iter(v); !has && json_next(&it, NULL, &v);) {
+            has = stored_responses_is_reference(v);
+        }
+    }
+    return has;
+}
+
 /* This comes before the arguments, which may be read twice. */
 static enum shoal_err read_stored(struct call *call, struct json_value body,
                                   struct responses_request *out)
@@ -403,9 +415,10 @@ static enum shoal_err read_stored(struct call *call, struct json_value body,
     enum shoal_err rc = stored_responses_check(call, &why);
     out->stores = rc == SHOAL_OK;
     out->must_store = json_is_true(body, "store");
-    if (rc != SHOAL_OK && (out->must_store || previous.len > 0)) {
+    if (rc != SHOAL_OK && (out->must_store || previous.len > 0 || has_references(body))) {
+        const char *reading = previous.len > 0 ? "previous_response_id" : "item_reference";
         return err_set(&call->why, rc, "%s; %s, so send the whole conversation as input",
-                       out->must_store ? "store" : "previous_response_id", why.text);
+                       out->must_store ? "store" : reading, why.text);
     }
     out->sources = arena_array(call->arena, 1, sizeof(*out->sources));
     call->ctx.zones = call->caller->zones; /* An earlier run of the call may have narrowed them. */
@@ -426,7 +439,12 @@ static enum shoal_err take_request(struct json_reader *r, struct json_value body
     struct responses_request *request = out;
     struct call *call = (struct call *)r->context;
     TRY(call == NULL ? SHOAL_OK : read_stored(call, body, request));
-    request->inputs_len += json_given(body, "input", &request->inputs[request->inputs_len]);
+    struct json_value *input = &request->inputs[request->inputs_len];
+    request->inputs_len += json_given(body, "input", input);
+    if (call != NULL && has_references(body)) {
+        TRY(stored_responses_resolve(call, request->sources, input, &request->chat.takes_default));
+        request->chat.is_local_only = request->sources->is_local_only;
+    }
     return openai_read_translated(r, body, take_arguments, out);
 }
 

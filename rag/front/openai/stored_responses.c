@@ -2,6 +2,8 @@
 
 #include "base/json/json_codec.h"
 #include "base/json/json_literal.h"
+#include "base/json/json_members.h"
+#include "base/scan.h"
 #include "rag/front/openai/resource.h"
 #include "rag/front/openai/responses_request.h"
 #include "rag/front/openai/subcall.h"
@@ -13,6 +15,7 @@
 #include "server/service/service.h"
 #include "shard/filter/filter_term.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* Answers need no node. If none answers in this time, they stop waiting for it for a while. */
@@ -178,7 +181,7 @@ static enum shoal_err check_documents(struct call *sub, void *documents)
     return SHOAL_OK;
 }
 
-/* Adds the sources of a stored response, and checks that the caller can still read them. */
+/* Adds the sources of a stored response. Another response may have had other points. */
 static enum shoal_err read_sources(struct call *call, struct json_value stored,
                                    struct response_sources *s)
 {
@@ -195,9 +198,35 @@ static enum shoal_err read_sources(struct call *call, struct json_value stored,
         if (source.document.data != NULL) {
             TRY(add_source(call, s, source, &d));
         }
+        if (d != NULL && source.points_len > 0 && d->points != source.points) {
+            struct shard_record *more = arena_array(call->arena, source.points_len, sizeof(*more));
+            TRY_ALLOC(more);
+            for (size_t i = 0; i < source.points_len; i++) {
+                more[i].id = source.points[i];
+            }
+            TRY(add_points(call, d, more, source.points_len));
+        }
     }
+    return SHOAL_OK;
+}
+
+/* The error does not tell which source it is about. */
+static enum shoal_err hide_source(struct call *call, enum shoal_err rc)
+{
+    if (rc == SHOAL_ENOTFOUND || rc == SHOAL_EDENIED) {
+        return err_set_about(&call->why, ERR_ABOUT_REQUEST, SHOAL_ENOTFOUND,
+                             "the stored response rests on a document that is gone, or that you "
+                             "may no longer read; begin a new conversation");
+    }
+    return rc;
+}
+
+/* Checks that the caller can still read all sources. */
+static enum shoal_err check_sources(struct call *call, struct response_sources *s)
+{
     for (const struct retained_link *c = s->collections; c != NULL; c = c->next) {
-        TRY(subcall_run(call, "show_document", c->name, check_documents, s->documents));
+        TRY(hide_source(
+            call, subcall_run(call, "show_document", c->name, check_documents, s->documents)));
     }
     return SHOAL_OK;
 }
@@ -246,21 +275,81 @@ enum shoal_err stored_responses_put(struct call *call, struct slice id,
     return rc;
 }
 
-enum shoal_err stored_responses_get(struct call *call, struct slice id,
-                                    struct response_sources *sources, struct json_value *out)
+static enum shoal_err load(struct call *call, struct slice id, struct json_value *out)
 {
     struct retained object;
     struct slice content;
     TRY(retention_get(call, RETAINED_RESPONSE, id, &object));
     TRY(retention_read(call, &object, &content));
-    TRY(request_parse(call, content, out));
-    const enum shoal_err rc = read_sources(call, *out, sources);
-    if (rc == SHOAL_ENOTFOUND || rc == SHOAL_EDENIED) {
-        return err_set_about(&call->why, ERR_ABOUT_REQUEST, SHOAL_ENOTFOUND,
-                             "the stored response rests on a document that is gone, or that you "
-                             "may no longer read; begin a new conversation");
+    return request_parse(call, content, out);
+}
+
+enum shoal_err stored_responses_get(struct call *call, struct slice id,
+                                    struct response_sources *sources, struct json_value *out)
+{
+    TRY(load(call, id, out));
+    TRY(hide_source(call, read_sources(call, *out, sources)));
+    return check_sources(call, sources);
+}
+
+/* --- items ------------------------------------------------------------------------------------ */
+
+enum shoal_err stored_responses_item_id(struct call *call, const char *prefix,
+                                        struct slice response, size_t number, struct slice *out)
+{
+    struct buf id = buf_make(CATALOG_NAME_MAX);
+    (void)buf_printf(&id, "%s%04zx%.*s", prefix, number, RETAINED_ID_DIGITS,
+                     response.data + response.len - RETAINED_ID_DIGITS);
+    return buf_keep(&id, call->arena, out);
+}
+
+bool stored_responses_is_reference(struct json_value item)
+{
+    struct json_value v;
+    return json_given(item, "type", &v)
+               ? json_has_string(item, "type", "item_reference")
+               : json_given(item, "id", &v) && !json_given(item, "role", &v);
+}
+
+/* Gives the item, and the stored response that has it. */
+static enum shoal_err find_item(struct call *call, struct slice id, struct json_value *stored,
+                                struct json_value *out)
+{
+    char response[sizeof("resp_") + RETAINED_ID_DIGITS];
+    const struct slice digits = line_from(id, id.len - RETAINED_ID_DIGITS);
+    (void)snprintf(response, sizeof(response), "resp_%.*s", (int)digits.len, digits.data);
+    const enum shoal_err rc = load(call, slice_from_str(response), stored);
+    if (rc == SHOAL_OK && json_get(*stored, "response", out) && json_get(*out, "output", out)) {
+        for (struct json_iter it = json_iter(*out); json_next(&it, NULL, out);) {
+            if (slice_equal(json_string_or(*out, "id", ""), id)) {
+                return SHOAL_OK;
+            }
+        }
     }
-    return rc;
+    return rc == SHOAL_OK || rc == SHOAL_ENOTFOUND ? request_not_found(call, "stored item", id)
+                                                   : rc;
+}
+
+enum shoal_err stored_responses_resolve(struct call *call, struct response_sources *sources,
+                                        struct json_value *items, bool *takes_default)
+{
+    SCOPED(buf_release) struct buf text = buf_make(call->arena->max);
+    struct json_value item;
+    struct json_value stored;
+    struct slice resolved;
+    for (struct json_iter it = json_iter(*items); json_next(&it, NULL, &item);) {
+        if (stored_responses_is_reference(item)) {
+            TRY(find_item(call, json_string_or(item, "id", ""), &stored, &item));
+            *takes_default |= json_is_true(stored, "takes_default");
+            TRY(hide_source(call, read_sources(call, stored, sources)));
+        }
+        (void)buf_append_char(&text, text.len == 0 ? '[' : ',');
+        (void)json_print(item, &text);
+    }
+    (void)buf_append_char(&text, ']');
+    TRY(check_sources(call, sources));
+    TRY(buf_keep(&text, call->arena, &resolved));
+    return request_parse(call, resolved, items);
 }
 
 /* --- operations ------------------------------------------------------------------------------- */

@@ -45,4 +45,17 @@ SHOAL_MUST_CHECK enum shoal_err stored_responses_get(struct call *call, struct s
                                                      struct response_sources *sources,
                                                      struct json_value *out);
 
+/* Makes the id of a response's item, which has the digits of the response's id. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err stored_responses_item_id(struct call *call, const char *prefix,
+                                                         struct slice response, size_t number,
+                                                         struct slice *out);
+/* Replaces each item_reference of a list by the item of the caller's stored response, and adds the
+ * sources of those. *takes_default is set if one of them has it. Errors as stored_responses_get. */
+SHOAL_MUST_CHECK enum shoal_err stored_responses_resolve(struct call *call,
+                                                         struct response_sources *sources,
+                                                         struct json_value *items,
+                                                         bool *takes_default);
+/* Tells whether an item only names another. Its type may be left out. */
+bool stored_responses_is_reference(struct json_value item);
+
 #endif
