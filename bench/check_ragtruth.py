@@ -48,6 +48,12 @@ def outcomes(reply: str, marked: list[bool], answer: dict[str, Any]) -> Iterator
         yield f"{kind} sentences"
         if sentence["mark"] in ("supported", "calculated"):
             yield f"{kind} sentences confirmed"
+    for step in answer["trace"]:
+        if step["detail"].startswith("no claim: "):  # It is neither confirmed nor caught.
+            said = step["detail"].split(": ", 2)[2]
+            begin = reply.index(said)
+            kind = "hallucinated" if any(marked[begin : begin + len(said)]) else "true"
+            yield from (f"{kind} sentences", f"{kind} sentences taken for no claim")
     kind = "hallucinating" if any(marked) else "faithful"
     yield f"{kind} replies"
     if answer["generated"] and answer["verdict"] == "verified":
