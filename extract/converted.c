@@ -5,6 +5,8 @@
 #include "extract/inner_text.h"
 #include "extract/pdf/table/ledger.h"
 
+#include <stdio.h>
+
 #define HTML_PAGE "<div class=\"page\"" /* Tika begins each page so. */
 
 struct converted_file {

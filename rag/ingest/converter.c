@@ -102,7 +102,7 @@ const struct converter *converters_find(const struct converters *all, struct sli
                                         struct slice name)
 {
     for (size_t i = 0; all != NULL && i < 2 * all->len; i++) {
-        const struct converter *v = &all->list[i % all->len];
+        const struct converter *v = &all->list[i < all->len ? i : i - all->len];
         const struct slice path = i < all->len ? id : name;
         if (path.len > 0 && glob_selects(slice_from_str(v->patterns), path)) {
             return v;

@@ -9,7 +9,7 @@ import sys
 import threading
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, ClassVar
 
 import pytest
 from provider import Provider, whole
@@ -38,7 +38,7 @@ def file(**order: Any) -> bytes:
 
 
 class Service(http.server.BaseHTTPRequestHandler):
-    requests: list[tuple[str, Any, bytes]] = []
+    requests: ClassVar[list[tuple[str, Any, bytes]]] = []
 
     def log_message(self, *_: Any) -> None:
         pass
@@ -239,5 +239,5 @@ def test_a_source_uses_the_converter(rig: Rig) -> None:
 @pytest.mark.parametrize("value", ["*.pdf", "*.pdf cat", "*.pdf timeout=0 /bin/cat", "*.pdf /none"])
 def test_a_wrong_setting_stops_the_start(tmp_path: Path, value: str) -> None:
     command = Shoald(tmp_path, args=["--models", "off", "--converter", value]).command
-    done = subprocess.run(command, capture_output=True, text=True, timeout=60)
+    done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
     assert done.returncode != 0 and "--converter" in done.stderr
