@@ -40,6 +40,7 @@ struct ingest_file {
     /* of the sender */
     uint64_t bytes_sent; /* as far as they count for the progress */
     size_t chunks;       /* so far */
+    uint64_t tail_rows;  /* likewise: rows of large tables that are not embedded */
     bool is_refused;
     /* Another thread may withdraw it. Once `requests` is 0 after that, nothing more is stored. */
     atomic_bool is_withdrawn;

@@ -116,6 +116,16 @@ static void check_original(struct sender *s, const struct send_text *t, struct j
     }
 }
 
+static void warn_of_tail(struct sender *s, const struct ingest_file *file)
+{
+    char text[160];
+    const int len = snprintf(text, sizeof(text),
+                             "%" PRIu64 " rows of a large table are not embedded, except for their "
+                             "cells of prose; keywords and SQL find them",
+                             file->tail_rows);
+    report_warnings(s->report, file->path, slice_make(text, file->tail_rows > 0 ? (size_t)len : 0));
+}
+
 static void take_result(struct sender *s, const struct send_text *t, struct json_value v)
 {
     struct ingest_file *file = t->file;
@@ -141,6 +151,7 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
         report_note(s->report, file->path, text);
     }
     file->chunks += chunks;
+    file->tail_rows += json_u64_or(v, "rows_not_embedded", 0);
     if (t->kind == SEND_DRAFT && !file->is_refused) {
         return;
     }
@@ -158,6 +169,7 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
     if (t->is_last && !file->is_refused) {
         report_warnings(s->report, file->path, buf_slice(&t->warnings));
         check_original(s, t, v);
+        warn_of_tail(s, file);
         if (file->chunks == 0 && file->was_stored) {
             report_note(s->report, file->path,
                         "it has no text any more, so its document was removed");

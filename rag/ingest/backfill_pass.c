@@ -64,6 +64,8 @@ static enum shoal_err add_point(struct backfill_pass *p, struct backfill_batch *
                                .digests = f->digests[at] != 0 ? &f->digests[at] : NULL };
     chunk->heading = stored.section;
     chunk->text = stored.text;
+    chunk->is_tail = json_is_true(json_root(doc), "table_tail");
+    chunk->blocks = chunk->is_tail ? stored.blocks : SLICE_LIT("");
     chunk->begin = stored.begin <= UINT32_MAX ? stored.begin : 0;
     const uint64_t own = stored.end - chunk->begin;
     if (chunk->text.len == 0) {

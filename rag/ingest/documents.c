@@ -109,6 +109,7 @@ static enum shoal_err list_outcomes(const struct documents_batch *b, struct docu
         out->list[d->place] = (struct document_outcome){ .id = d->id,
                                                          .chunks = d->chunks_len,
                                                          .truncated = d->chunks_truncated,
+                                                         .tail_rows = d->tail_rows,
                                                          .file = d->kept_file };
         for (size_t k = 0; k < d->chunks_len; k++) {
             out->pending += documents_is_pending(d, k);

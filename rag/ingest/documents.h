@@ -2,7 +2,8 @@
  * listed, shown and deleted.
  *
  * A payload has the members of server/documents/payload.h, "text_digest" (documents_reuse.h), and
- * where they apply "boxes", "metadata", "pending_vector" (rag/backlog.h) and "_readers"
+ * where they apply "boxes", "metadata", "table_tail" (text/chunk/condense.h),
+ * "pending_vector" (rag/backlog.h) and "_readers"
  * (query/readers.h). A head also has those of documents_head.h.
  *
  * Threads: any; each call blocks. Results lie in the request's arena, or point into the request. */
@@ -27,6 +28,7 @@ struct document_outcome {
     struct slice id; /* empty: a skipped document had none */
     uint64_t chunks;
     uint64_t truncated;       /* chunks whose end the embedder has not read */
+    uint64_t tail_rows;       /* as in struct document_in */
     struct slice warnings;    /* a JSON array; empty: none */
     struct slice file;        /* a JSON object; empty: the original is not kept */
     const char *error, *code; /* why it was skipped; NULL: it is stored */

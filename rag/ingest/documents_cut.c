@@ -8,6 +8,7 @@
 #include "rag/ingest/documents_named.h"
 #include "rag/ingest/documents_scan.h"
 #include "shard/state/op.h"
+#include "text/chunk/condense.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -289,7 +290,8 @@ enum shoal_err documents_cut(const struct documents_cutter *c, struct document_i
         return rc;
     }
     d->points = arena_array(arena, d->chunks_len, sizeof(*d->points));
-    if (d->points == NULL) {
+    if (d->points == NULL ||
+        chunk_mark_tails(d->chunks, d->chunks_len, d->part > 0, &d->tail_rows) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < d->chunks_len; i++) {

@@ -18,6 +18,7 @@
 #define EMBED_TEXT_MAX (1u << 20)
 /* Rows behind so much of a document, or behind its first part, are condensed to be embedded. */
 #define WHOLE_BYTES_MAX (256u << 10)
+#define TAILS_KEPT 16
 
 /* --- what is there -------------------------------------------------------------------------- */
 
@@ -95,10 +96,27 @@ static enum shoal_err find_vectors(struct documents_batch *b, struct errbuf *why
 
 /* --- what is not ---------------------------------------------------------------------------- */
 
-/* Lists the chunks that have no vector yet. */
-static enum shoal_err list_new(struct documents_batch *b, struct chunk_part **out)
+/* Looks among the last few chunks of tails for one that has become the same text. */
+static const struct chunk_part *find_equal(const struct chunk_part *const tails[TAILS_KEPT],
+                                           const struct chunk_part *p)
 {
-    *out = NULL;
+    for (size_t i = 0; p->chunk.is_tail && i < TAILS_KEPT && tails[i] != NULL; i++) {
+        if (slice_equal(tails[i]->chunk.text, p->chunk.text) &&
+            slice_equal(tails[i]->chunk.heading, p->chunk.heading) &&
+            slice_equal(tails[i]->document->title, p->document->title)) {
+            return tails[i];
+        }
+    }
+    return NULL;
+}
+
+/* Lists the chunks that have no vector yet. Those that get the vector of another are `sharing`. */
+static enum shoal_err list_new(struct documents_batch *b, struct chunk_part **out,
+                               struct chunk_part **sharing)
+{
+    const struct chunk_part *tails[TAILS_KEPT] = { NULL };
+    size_t tails_len = 0;
+    *out = *sharing = NULL;
     for (struct document_in *d = b->in.list; d < b->in.list + b->in.len; d++) {
         for (size_t k = 0; !d->is_stored && d->problem == NULL && k < d->chunks_len; k++) {
             if (d->vectors[k] != NULL || d->chunks[k].text.len == 0) {
@@ -109,11 +127,23 @@ static enum shoal_err list_new(struct documents_batch *b, struct chunk_part **ou
                 return SHOAL_ENOMEM;
             }
             **out = (struct chunk_part){ .chunk = d->chunks[k], .document = d, .whole = k };
-            const bool is_late = d->part > 0 || d->chunks[k].begin >= WHOLE_BYTES_MAX;
+            const bool is_late = d->part > 0 || d->chunks[k].is_tail ||
+                                 d->chunks[k].begin >= WHOLE_BYTES_MAX;
             if (is_late && chunk_condense(&(*out)->chunk, b->ctx->arena) != SHOAL_OK) {
                 return SHOAL_ENOMEM;
             }
-            out = &(*out)->next;
+            struct chunk_part *p = *out;
+            p->equal = find_equal(tails, p);
+            if (p->equal != NULL) {
+                *out = NULL;
+                p->next = *sharing;
+                *sharing = p;
+                continue;
+            }
+            if (p->chunk.is_tail) {
+                tails[tails_len++ % TAILS_KEPT] = p;
+            }
+            out = &p->next;
         }
     }
     return SHOAL_OK;
@@ -243,7 +273,8 @@ static enum shoal_err embed_new(struct documents_batch *b, const struct served_m
     const bool is_background = b->ctx->flow == EMBED_FLOW_BACKGROUND;
     const size_t limit = is_background ? EMBED_BATCH_BACKGROUND : EMBED_BATCH;
     struct embedding_run run = { .len_max = limit, .limit = limit };
-    enum shoal_err rc = list_new(b, &run.next);
+    struct chunk_part *sharing = NULL;
+    enum shoal_err rc = list_new(b, &run.next, &sharing);
     rc = rc == SHOAL_OK ? documents_split(b, model, run.next, why) : rc;
     while (rc == SHOAL_OK && run.next != NULL) {
         struct embed_result got = { .tokens = 0 };
@@ -252,6 +283,13 @@ static enum shoal_err embed_new(struct documents_batch *b, const struct served_m
             rc = take_vectors(b, &run, &got, why);
         } else if (embed_is_refusal(rc) && model->provider[0] != '\0') {
             rc = meet_refusal(b, &run, rc, why);
+        }
+    }
+    for (const struct chunk_part *p = sharing; p != NULL; p = p->next) {
+        const struct document_in *from = p->equal->document;
+        p->document->vectors[p->whole] = from->vectors[p->equal->whole];
+        if (p->document->vectors[p->whole] == NULL && from->problem != NULL) {
+            p->document->problem = from->problem;
         }
     }
     return rc;

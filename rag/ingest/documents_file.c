@@ -41,6 +41,7 @@ static enum shoal_err put(struct file_upload *u, const struct document_in *d,
     struct arena *lasting = u->request.ctx->arena;
     u->part += stored.chunks > 0;
     u->out->chunks += stored.chunks;
+    u->out->tail_rows += stored.list[0].tail_rows;
     u->out->truncated += stored.list[0].truncated;
     rc = keep_text(stored.list[0].warnings, lasting, &u->out->warnings);
     return rc == SHOAL_OK ? keep_text(stored.list[0].file, lasting, &u->out->file) : rc;

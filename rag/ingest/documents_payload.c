@@ -201,7 +201,7 @@ enum shoal_err documents_payload(const struct documents_batch *b, const struct d
     const bool has_tables = chunk == 0 && documents_put_tables(&w, d);
     put_digests(&w, b, d, chunk, has_tables);
     JSON_ADD(&w, KV_IF(documents_is_pending(d, chunk), KV(BACKLOG_MEMBER, b->ticket)),
-             KV_IF(c->is_ocr, KV_BOOL("ocr", true)),
+             KV_IF(c->is_ocr, KV_BOOL("ocr", true)), KV_IF(c->is_tail, KV_BOOL("table_tail", true)),
              KV_IF(d->source.len > 0, KV(PAYLOAD_SOURCE, d->source)),
              KV_IF(metadata->all.len > 0, KV_RAW("metadata", metadata->all)),
              KV_IF(readers.len > 0, KV_RAW(READERS_MEMBER, readers)));

@@ -20,6 +20,7 @@ struct chunk_part {
     size_t whole;    /* the chunk's place in its document */
     bool is_settled; /* It fits, or halving would not help. */
     bool is_bare;    /* It is embedded without its title, its headings and repeated lines. */
+    const struct chunk_part *equal; /* has the same text, and is embedded in its place */
     struct chunk_part *next;
 };
 

@@ -52,6 +52,7 @@ struct text_chunk {
     size_t end;
     uint32_t words; /* by the budget's measure */
     bool is_ocr;    /* OCR has read some of its own text. */
+    bool is_tail;   /* It has only late rows of a large table (condense.h). */
     uint32_t page;  /* of the source, from 1, where its own text begins; 0: unknown */
     uint32_t line;
     const struct page_box *spans; /* of its own text; see document_spans() */

@@ -497,6 +497,10 @@ static const struct json_key outcome_keys[] = {
       .is_there = is_stored, .description = "How many chunks it has, if it was stored." },
     { JSON_FIELD("truncated", struct document_outcome, truncated), .if_empty = JSON_LEFT_OUT,
       .description = "How many of them were too long to be embedded whole." },
+    { JSON_FIELD("rows_not_embedded", struct document_outcome, tail_rows),
+      .if_empty = JSON_LEFT_OUT,
+      .description = "How many late rows of large tables were embedded only by their column names "
+                     "and their cells of prose. Keywords and SQL find them." },
     { JSON_FIELD_AS("warnings", struct document_outcome, warnings, reply_texts_type),
       .if_empty = JSON_LEFT_OUT, .description = "The parts of the file that could not be read." },
     { JSON_FIELD_AS("file", struct document_outcome, file, kept_file), .if_empty = JSON_LEFT_OUT },
