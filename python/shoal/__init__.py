@@ -28,6 +28,7 @@ from .errors import (
 )
 from .folder import Folder, open_folder
 from .results import (
+    Annotation,
     Answer,
     Context,
     Document,
@@ -53,6 +54,7 @@ __version__: str = _lib.shoal_version().decode().split()[-1]
 
 __all__ = [
     "AlreadyExists",
+    "Annotation",
     "Answer",
     "AnswerStream",
     "Canceled",

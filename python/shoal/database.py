@@ -56,6 +56,7 @@ Filter = Mapping[str, Any]
 ShardKey = Union[int, str]
 Question = Union[str, Sequence[Mapping[str, str]]]
 Effort = Literal["quick", "auto", "thorough"]
+AnswerText = Literal["bare", "marked"]
 
 DEFAULT_COLLECTION = "documents"
 DEFAULT_PORT = 6334
@@ -179,6 +180,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         filter: Filter | None = None,
         shard_key: ShardKey | None = None,
         model: str | None = None,
+        answer_text: AnswerText | None = None,
         effort: Effort | None = None,
         instructions: str | None = None,
         trace: bool = False,
@@ -195,6 +197,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         request = _request(filter, weights, rerank_depth, limit=limit, effort=effort, model=model)
         request.update(asked, **_key(shard_key), **_shown(show_metadata))
         request.update({"instructions": instructions} if instructions else {})
+        request.update({"answer_text": answer_text} if answer_text else {})
         return AnswerStream(lambda: (self._connected(), self.name), request, trace)
 
     def ask(
@@ -205,6 +208,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         filter: Filter | None = None,
         shard_key: ShardKey | None = None,
         model: str | None = None,
+        answer_text: AnswerText | None = None,
         effort: Effort | None = None,
         instructions: str | None = None,
         trace: bool = False,
@@ -219,6 +223,8 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         :param limit: how many passages it may stand on; by default 5, or more for a capable model.
         :param instructions: how a language model is to write.
         :param model: a language model or an alias, instead of the default one.
+        :param answer_text: "bare" leaves citations, marks and notes out of the text, for end users;
+            see the answer's ``annotations``. By default the collection decides, or it is "marked".
         :param effort: how much work it may take; "auto" if not given.
         :param trace: whether the answer's ``trace`` lists the steps that were taken.
         :param weights: as for ``search``, and so is ``rerank_depth``.
@@ -230,6 +236,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
             filter=filter,
             shard_key=shard_key,
             model=model,
+            answer_text=answer_text,
             effort=effort,
             instructions=instructions,
             trace=trace,

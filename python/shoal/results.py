@@ -251,6 +251,20 @@ class Sentence:
     cells: Sequence[Mapping[str, Any]] = field(default=(), hash=False)
 
 
+@dataclass(frozen=True)
+class Annotation:
+    """A citation or a doubt about ``answer.text[start_index:end_index]``."""
+
+    #: "citation" or "mark".
+    type: str
+    start_index: int
+    end_index: int
+    #: Of a citation: the ``number`` of its passage.
+    number: int | None = None
+    #: Of a mark: "unsupported", "contradicted" or "not_checked".
+    mark: str | None = None
+
+
 @dataclass(frozen=True, repr=False)
 class Answer:
     """An answer from documents. ``print()`` shows it with its citations and sources."""
@@ -289,6 +303,8 @@ class Answer:
     tokens: int = 0
     #: The total cost of the models, if they have prices.
     cost: float | None = None
+    #: The citations and marks, by their places in the text.
+    annotations: tuple[Annotation, ...] = ()
 
     @classmethod
     def of(cls, question: str, events: Iterable[Mapping[str, Any]]) -> Answer:
@@ -315,6 +331,7 @@ class Answer:
             prompt_tokens=told.get("timings", {}).get("prompt_tokens", 0),
             tokens=told.get("timings", {}).get("tokens", 0),
             cost=told.get("cost"),
+            annotations=tuple(_known(Annotation, a) for a in told.get("annotations", ())),
         )
 
     def to_dict(self) -> dict[str, Any]:
@@ -325,11 +342,17 @@ class Answer:
         """All fields, as a JSON object."""
         return json.dumps(asdict(self))
 
+    def _is_small_talk(self) -> bool:
+        """A model's reply that states nothing about the documents has no use for sources."""
+        return self.generated and not (self.sentences or self.citations or self.abstained)
+
     def _warnings(self) -> list[str]:
         said = {"unverified": "(not verified)", "conflicting": "(the documents disagree)"}
         return [said[self.verdict]] if self.verdict in said else []
 
     def __str__(self) -> str:
+        if self._is_small_talk():
+            return self.text
         used = (c for c in self.citations if not c.uncited)
         cited = (f'[{c.number}] {c.place}\n    "{c.quote or ""}"' for c in used)
         lines = [self.text, *self._warnings(), *(["", *cited] if self.citations else [])]
@@ -339,6 +362,8 @@ class Answer:
     __repr__ = __str__
 
     def _repr_html_(self) -> str:
+        if self._is_small_talk():
+            return "<p>" + html.escape(self.text).replace("\n", "<br>") + "</p>"
         shown = html.escape("\n".join([self.text, *self._warnings()])).replace("\n", "<br>")
         hits = "<p>Sources:</p>" + _quotes_html("ul", self.sources) if self.sources else ""
         return f"<p>{shown}</p>" + _quotes_html("ol", self.citations) + hits

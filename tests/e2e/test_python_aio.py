@@ -221,3 +221,27 @@ def test_cancelled_storing_embeds_no_more(run, provider, tmp_path, monkeypatch, 
 
     run(cancel)  # Closing the database waits for the call's end.
     assert len(run(lambda db: db[method].documents())) < len(texts) / 2
+
+
+def test_progress_is_told_on_the_loop_and_its_error_ends_the_call(run):
+    told = []
+
+    async def note(progress):
+        await asyncio.sleep(0)
+        told.append((threading.current_thread(), progress.fraction))
+
+    def fail(_):
+        raise KeyError("of the application")
+
+    async def body(db):
+        ada = db.acting_for(tenant="ada")["uploads"]
+        await ada.upload(FACT.encode(), id="a.txt", progress=note)
+        assert await ada.set_metadata("a.txt", metadata={"kind": "tools"}) == 1
+        assert len(await ada.documents(filter={"kind": "tools"})) == 1
+        assert not await db.acting_for(tenant="bob")["uploads"].documents()
+        assert await ada.remove(filter={"kind": "tools"}) == 1
+        with pytest.raises(KeyError, match="of the application"):
+            await ada.upload(FACT, progress=fail)
+
+    run(body)
+    assert {thread for thread, _ in told} == {threading.current_thread()} and told[-1][1] == 1

@@ -120,6 +120,22 @@ def test_an_answer_has_its_model_sentences_tokens_and_cost_also_as_json(db):
     assert plain["citations"][0]["document"] == "ada" and plain["sentences"][0]["passage"] == 1
 
 
+def test_a_bare_answer_has_its_citations_as_annotations(db):
+    answer = db.ask(QUESTION, filter={"user": "ada"}, effort="thorough", answer_text="bare")
+    [note] = answer.annotations
+    assert answer.text == answer.text[note.start_index:note.end_index] == FACT
+    assert answer.citations[note.number - 1].document == "ada"
+
+
+def test_small_talk_is_printed_without_sources(shoal):  # noqa: F811
+    hit = {"document": "a.txt", "quote": FACT}
+    told = {"answer": "Hello!", "generated": True, "verdict": "unverified", "sources": [hit]}
+    talk = shoal.Answer.of("Hi!", [told])
+    assert (str(talk), talk._repr_html_()) == ("Hello!", "<p>Hello!</p>")
+    claim = str(shoal.Answer.of("Hi!", [told, {"sentences": [{"text": "Hello!"}]}]))
+    assert "(not verified)" in claim and "a.txt" in claim
+
+
 def test_a_stream_gives_its_sources_first_and_loses_no_text(db):
     with db.stream(QUESTION, filter={"user": "ada"}, effort="thorough") as stream:
         assert stream.sources[0].document == stream.passages[0].document == "ada"
