@@ -14,10 +14,10 @@
 #define PROBED_BYTES_MAX 400
 #define PASTED_BYTES_MIN 1024 /* A longer message brings material of its own. */
 #define OWN_SHARE_MIN 0.75F
-/* These weights of the logit were chosen on bench/turns/tuning.txt and RAGTruth's tuning third. */
+/* These weights of the logit were chosen by bench/check_turns.py and check_ragtruth.py. */
 #define ASKS_WEIGHT 0.5F
-#define TOPICAL_WEIGHT 2.0F
-#define TOPICAL_WEIGHT_IF_ASKED 6.0F
+#define TOPICAL_WEIGHT 6.0F
+#define TOPICAL_WEIGHT_IF_FREE 2.0F
 #define NUMBER_WEIGHT 6.0F
 #define FREE_LOGIT_MAX (-3.0F)
 /* bench/fit_claims.py has these too, and the same features. */
@@ -158,7 +158,8 @@ enum shoal_err claim_decide(struct answer_run *a, const struct verify_request *r
         return SHOAL_OK;
     }
     TRY(probe(a, claim_probes_of_sentences, text, &logit, why));
-    const float evidence = ((asks ? TOPICAL_WEIGHT_IF_ASKED : TOPICAL_WEIGHT) * e.topical) +
+    const float evidence = ((a->message.is_free ? TOPICAL_WEIGHT_IF_FREE : TOPICAL_WEIGHT) *
+                            e.topical) +
                            (e.has_new_number ? NUMBER_WEIGHT : 0);
     *is_claim = !is_own && logit + (ASKS_WEIGHT * a->message.logit) + evidence > 0;
     (void)answer__trace(a, ANSWER_STEP_VERIFY,
