@@ -60,8 +60,12 @@ cache) echo "$SHOAL_CACHE" ;;
 all) build_all ;;
 test)
     build_all
-    "$DEPS_DIR/apt.sh" apt_test.txt
-    [ "$SHOAL_CORE" = ON ] || "$DEPS_DIR/apt.sh" apt_browser.txt
+    if grep -qsx ID=debian /etc/os-release; then
+        "$DEPS_DIR/apt.sh" apt_test.txt
+        [ "$SHOAL_CORE" = ON ] || "$DEPS_DIR/apt.sh" apt_browser.txt
+    elif ! command -v apt-get >/dev/null || ! "$DEPS_DIR/apt.sh" apt_test.txt; then
+        say "Tests skip what needs a missing package of deps/apt_test.txt."
+    fi # Ubuntu's chromium would install a snap, so only Debian gets a browser.
     ;;
 *) die "usage: install.sh [all | test | missing | paths | cache]" ;;
 esac

@@ -8,7 +8,7 @@ SCRATCH=$(mktemp -d)
 trap 'rm -rf "$SCRATCH"' EXIT
 "$SHOAL_PYTHON" -m venv "$SCRATCH/venv"
 run_logged "pip-tools" "$SCRATCH/install.log" \
-    "$SCRATCH/venv/bin/pip" install --disable-pip-version-check --no-input pip-tools
+    "$SCRATCH/venv/bin/pip" install --disable-pip-version-check --no-input pip-tools uv
 CLIENTS=tests/e2e/clients
 for name in deps/tools python/wheel scripts/linters tests/{requirements,e2e/hub_client} \
     bench/{requirements,optional,publishers,vectordbbench} \
@@ -20,6 +20,11 @@ for name in deps/tools python/wheel scripts/linters tests/{requirements,e2e/hub_
             --no-emit-find-links --no-emit-trusted-host --strip-extras --allow-unsafe \
             -o "$(basename "$name").txt" "$(basename "$name").in"
     )
+done
+# Ubuntu 22.04 has Python 3.10. uv resolves for it without that interpreter.
+for name in tests/{requirements,e2e/hub_client} $CLIENTS/browser; do
+    "$SCRATCH/venv/bin/uv" --directory "$ROOT/${name%/*}" pip compile -q --python-version 3.10 \
+        --generate-hashes --no-header "${name##*/}.in" -o "${name##*/}_py310.txt"
 done
 NODE=$("$DEPS_DIR/venv.sh" build "$ROOT/$CLIENTS/js/node.txt")
 for name in $CLIENTS/{js,mcp_js} console; do

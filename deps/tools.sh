@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Provides the tools and libraries of packages.txt, before anything is compiled. They come from apt
-# if this user may install packages. What is still missing or too old then comes from conda-forge
-# (conda.sh). If neither can help, one message names all that is missing.
+# Provides the tools and libraries of packages.txt, before anything is compiled. Those that are
+# lacking come from apt if this user may install packages. What is still missing or too old then
+# comes from conda-forge (conda.sh). If neither can help, one message names all that is missing.
 # shellcheck source=deps/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
@@ -28,13 +28,31 @@ lacking_program() {
     fi
 }
 
-# One line for each program or library.
-lacking() {
+lacking_programs() {
     local program
     for program in "${!OLDEST[@]}"; do
         lacking_program "$program"
     done | sort
+}
+
+# One line for each program or library.
+lacking() {
+    lacking_programs
     "$DEPS_DIR/probe.sh"
+}
+
+lacking_optional() {
+    local proof
+    while read -r _ proof _; do
+        [[ $proof != '?'* || -f ${proof#?} ]] || command -v "${proof#?}" >/dev/null || echo "$proof"
+    done < <(needed_packages "$DEPS_DIR/packages.txt")
+}
+
+# install_for <what is lacking> [<package>]: what apt refuses is reported with the rest, at the end.
+install_for() {
+    needed_packages "$DEPS_DIR/packages.txt" |
+        awk 'NR == FNR { lacks[$1]; next } $2 in lacks { print $1 }' <(echo "$1") - |
+        xargs "$DEPS_DIR/apt.sh" install ${2:+"$2"} || true
 }
 
 # may_use_apt <what is lacking>: sudo asks for a password only if the build depends on it.
@@ -58,14 +76,14 @@ cargo_package() {
     done
 }
 
+# Programs come first, since only a compiler can tell which libraries are there.
 install_by_apt() {
     local cargo=
-    if [ -n "$(lacking_program cargo)" ]; then
-        "$DEPS_DIR/apt.sh" update
-        cargo=$(cargo_package)
-    fi
-    "$DEPS_DIR/apt.sh" packages.txt ${cargo:+"$cargo"}
+    "$DEPS_DIR/apt.sh" update
+    [ -z "$(lacking_program cargo)" ] || cargo=$(cargo_package)
+    install_for "$(lacking_programs)" "$cargo"
     [[ $cargo != cargo-1.* ]] || link_tools "/usr/lib/rust-${cargo#cargo-}/bin" cargo rustc
+    install_for "$("$DEPS_DIR/probe.sh" && lacking_optional)"
 }
 
 refuse() {
@@ -82,8 +100,7 @@ refuse() {
 # An environment that was made for another list of packages is made again.
 [ ! -L "$TOOLS_DIR" ] || "$DEPS_DIR/conda.sh" all
 lacks=$(lacking)
-if may_use_apt "$lacks" && [ ! -L "$TOOLS_DIR" ] &&
-    [ -n "$lacks$("$DEPS_DIR/apt.sh" missing)" ]; then
+if may_use_apt "$lacks" && [ ! -L "$TOOLS_DIR" ] && [ -n "$lacks$(lacking_optional)" ]; then
     install_by_apt
     lacks=$(lacking)
 fi

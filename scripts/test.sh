@@ -109,7 +109,8 @@ finish() {
 python_packages() {
     local file
     for file in tests/requirements.txt tests/e2e/clients/{client_1_21,browser}.txt "$@"; do
-        deps/venv.sh build "$file" >/dev/null || return 1
+        [[ $file == *client_1_21* && $(deps/venv.sh version) == 3.10 ]] ||
+            deps/venv.sh build "$file" >/dev/null || return 1
     done
     python=$(deps/venv.sh path tests/requirements.txt)/bin/python
 }
@@ -136,6 +137,10 @@ compile_release() {
 }
 
 pack_wheel() {
+    if ! command -v dpkg-query >/dev/null; then
+        echo "skipped: the wheel takes the licences of its libraries from dpkg"
+        return
+    fi
     scripts/wheel.sh && SHOAL_WHEEL=$(echo "$PWD"/build/dist/shoal-*.whl) && export SHOAL_WHEEL
 }
 

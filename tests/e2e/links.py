@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from needs import need_program
 from shoald import Shoald
 
 OWN = "/proc/thread-self/ns/net"
@@ -59,7 +60,8 @@ class Namespace:
 
     def ip(self, *commands: str) -> None:
         with self.entered():
-            subprocess.run(["ip", "-batch", "-"], input="\n".join(commands), text=True, check=True)
+            subprocess.run([need_program("ip"), "-batch", "-"], input="\n".join(commands),
+                           text=True, check=True)
 
 
 def may_link() -> bool:

@@ -7,6 +7,7 @@ import re
 import subprocess
 import sys
 
+from needs import need_program
 from shoald import BIN, Shoald
 
 ROOT = pathlib.Path(__file__).parents[2]
@@ -53,5 +54,5 @@ def test_clang_tidy_judges_a_header_in_a_subdirectory(tmp_path):
     header.parent.mkdir(parents=True)
     header.write_text("#define TWICE(x) x * 2\n")
     (tmp_path / "new.c").write_text('#include "server/rag/new.h"\nint four = TWICE(2);\n')
-    done = run("clang-tidy", "--config-file=.clang-tidy", tmp_path / "new.c", "--")
+    done = run(need_program("clang-tidy"), "--config-file=.clang-tidy", tmp_path / "new.c", "--")
     assert done.returncode != 0 and f"{header}:1:" in done.stdout

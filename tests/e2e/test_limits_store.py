@@ -1,7 +1,6 @@
 """Limits that a Redis server keeps for processes that know nothing of each other."""
 
 import pathlib
-import shutil
 import signal
 import socket
 import subprocess
@@ -10,18 +9,18 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
+from needs import need_program
 from shoald import Shoald, scaled, until
 
 BURST = 20
 LEASE_ASK_SECONDS = 0.2  # A server waits this long for the store (limit/lease.h).
 # Debian's redis-tools have the program under the second name. It does what it is called for.
-PROGRAM = shutil.which("redis-server") or shutil.which("redis-check-rdb")
 
 
 class Redis:
     def __init__(self, folder: pathlib.Path) -> None:
         self.program = folder / "redis-server"
-        self.program.symlink_to(str(PROGRAM))
+        self.program.symlink_to(need_program("redis-server", "redis-check-rdb"))
         with socket.create_server(("127.0.0.1", 0)) as free:
             self.port = free.getsockname()[1]
         self.url = f"redis://:secret@127.0.0.1:{self.port}/3"

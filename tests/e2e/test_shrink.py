@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from hub import safetensors, tiny_bert, tiny_llama
+from needs import need_program
 from provider import Provider, stream
 from shoald import ALL_ROLES, BIN, Shoald, scaled
 from tiny_gguf import Gguf, write
@@ -131,7 +132,8 @@ def test_the_layer_that_does_nothing_is_pruned(store, name, idle):
 
 def test_a_shrunk_model_is_signed_if_a_key_is_given(store):
     key = store.root / "key"
-    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
+    keygen = need_program("ssh-keygen")
+    subprocess.run([keygen, "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
     store.shrink("bert", "--static", "--as", "signed", "--signing-key", key)
     signers = {m["name"]: m["signer"] for m in json.loads(store.ok("--json", "model", "list"))}
     assert signers["signed"].startswith("SHA256:") and not signers["bert"]

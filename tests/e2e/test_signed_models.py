@@ -11,6 +11,7 @@ import textwrap
 
 import pytest
 from hub import tiny_bert, tiny_llama
+from needs import need_program
 from shoald import ALL_ROLES, BIN, Shoald, scaled, until
 
 NAMES = ["first", "second", "writer"]
@@ -23,8 +24,8 @@ def shoal(store, *words):
 
 
 def keygen(*words, text=None):
-    return subprocess.run(["ssh-keygen", "-q", *words], input=text, capture_output=True, text=True,
-                          check=True).stdout
+    return subprocess.run([need_program("ssh-keygen"), "-q", *words], input=text,
+                          capture_output=True, text=True, check=True).stdout
 
 
 def listed(store):

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
+import needs
 import pytest
 
 ROOT = Path(__file__).parents[2]
@@ -95,6 +96,45 @@ def test_ubuntu_gets_the_oldest_cargo_that_is_new_enough(tmp_path):
     assert link.readlink() == Path("/usr/lib/rust-1.89/bin/cargo")
 
 
+def installs(home):
+    lines = [line.split() for line in (home / "apt.log").read_text().splitlines()]
+    assert all("--no-remove" in line for line in lines if "install" in line)
+    return [line[line.index("--no-install-recommends") + 1:] for line in lines if "install" in line]
+
+
+USED = UBUNTU | {"curl": "", "tesseract": ""}
+
+
+def test_a_library_of_another_package_is_not_installed_again(tmp_path):
+    """dpkg knows none of the packages, but the compiler finds all libraries except one."""
+    provide(tmp_path, USED, "zstd.h")
+    assert [set(named) - {"ca-certificates"} for named in installs(tmp_path)] == [{"libzstd-dev"}]
+
+
+def test_a_dead_source_and_a_conflict_hold_up_no_other_package(tmp_path):
+    apt = """echo "$@" >>"$HOME/apt.log"
+        case $* in *update*|*libcurl4*) exit 100 ;; *libzstd*) touch "$HOME/zstd.h" ;; esac"""
+    cxx = f'[ ! -e "$HOME/zstd.h" ] || HEADERS=curl/curl.h\n{GOOD["c++"]}'
+    done = provide(tmp_path, USED | {"apt-get": apt, "c++": cxx}, "curl/curl.h zstd.h")
+    assert ["libzstd-dev"] in installs(tmp_path)
+    refusal = done.stderr.partition("cannot be built without")[2]
+    assert done.returncode == 1 and "libcurl4-openssl-dev" in refusal and "zstd" not in refusal
+
+
+def test_an_optional_package_that_cannot_be_had_stops_nothing(tmp_path):
+    done = provide(tmp_path, USED | {"apt-get": "exit 100", "tesseract": None})
+    assert done.returncode == 0 and "tesseract-ocr" in done.stderr.splitlines()[-1]
+
+
+@pytest.mark.parametrize("system, outcome", [("debian", pytest.fail), ("ubuntu", pytest.skip)])
+def test_only_debian_must_have_the_tools_of_the_tests(tmp_path, monkeypatch, system, outcome):
+    (tmp_path / "os-release").write_text(f"ID={system}\nID_LIKE=debian\n")
+    monkeypatch.setattr(needs, "OS_RELEASE", tmp_path / "os-release")
+    with pytest.raises(BaseException, match="is not installed") as raised:
+        needs.need_program("no-such-program")
+    assert raised.type is outcome.Exception
+
+
 def test_the_probe_finds_what_does_not_compile_or_link_and_forgets_a_success(tmp_path):
     """This is the real compiler, with a list of libraries of the test's own."""
     for name in "probe.sh", "lib.sh", "plan.sh":
@@ -117,7 +157,7 @@ def test_the_probe_finds_what_does_not_compile_or_link_and_forgets_a_success(tmp
 
 @pytest.mark.parametrize("core", ["ON", "OFF"])
 def test_only_the_whole_product_installs_the_packages_for_documents(tmp_path, core):
-    provide(tmp_path, UBUNTU, SHOAL_CORE=core)
+    provide(tmp_path, UBUNTU, "zstd.h gumbo.h sqlite3.h expat.h", SHOAL_CORE=core)
     installed = set((tmp_path / "apt.log").read_text().split())
     for_documents = {"libgumbo-dev", "libsqlite3-dev", "libexpat1-dev", "tesseract-ocr"}
     assert "libzstd-dev" in installed

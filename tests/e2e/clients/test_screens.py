@@ -7,7 +7,6 @@ import json
 import pathlib
 import random
 import re
-import shutil
 import subprocess
 import zipfile
 from collections.abc import Callable, Iterator
@@ -26,6 +25,7 @@ from console_steps import (
     tab_to,
     walk,
 )
+from needs import need_program
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 from shoald import ALL_ROLES, Shoald, processes, scaled, until
 from test_folder import User
@@ -83,8 +83,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shoald]:
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
     with sync_playwright() as playwright:
-        program = shutil.which("chromium") or shutil.which("google-chrome")
-        assert program, "install the package chromium"
+        program = need_program("chromium", "google-chrome")
         launched = playwright.chromium.launch(executable_path=program)
         yield launched
         launched.close()

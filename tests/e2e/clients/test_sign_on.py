@@ -7,7 +7,6 @@ import contextlib
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import time
 from collections.abc import Iterator
@@ -15,6 +14,7 @@ from collections.abc import Iterator
 import pytest
 from console_steps import button, settle
 from issuer import Issuer
+from needs import need_program
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 from shoald import Shoald, scaled, until
 
@@ -31,8 +31,7 @@ expect.set_options(timeout=scaled(30_000))
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
     with sync_playwright() as playwright:
-        program = shutil.which("chromium") or shutil.which("google-chrome")
-        assert program, "install the package chromium"
+        program = need_program("chromium", "google-chrome")
         launched = playwright.chromium.launch(executable_path=program, args=OFFLINE)
         yield launched
         launched.close()

@@ -367,8 +367,33 @@ static void test_an_amount_is_joined_and_a_lost_one_warns(void **state)
 
 #define OCR_TEST(name) cmocka_unit_test_teardown(name, unload)
 
+static bool is_debian(void)
+{
+    char line[256];
+    bool found = false;
+    FILE *file = fopen("/etc/os-release", "re");
+    while (file != NULL && !found && fgets(line, sizeof(line), file) != NULL) {
+        found = strcmp(line, "ID=debian\n") == 0;
+    }
+    if (file != NULL) {
+        fclose(file);
+    }
+    return found;
+}
+
+static void test_scans_are_skipped(void **state)
+{
+    (void)state;
+    print_message("this system has no " INSTALLED " with German\n");
+    skip();
+}
+
 int main(void)
 {
+    if (access(INSTALLED "/deu.traineddata", R_OK) != 0 && !is_debian()) {
+        const struct CMUnitTest skipped[] = { cmocka_unit_test(test_scans_are_skipped) };
+        return cmocka_run_group_tests_name("ocr", skipped, NULL, NULL);
+    }
     const struct CMUnitTest tests[] = {
         OCR_TEST(test_scanned_pages_among_typed_ones_are_read_and_marked),
         OCR_TEST(test_scanned_pages_that_are_not_read_warn),
