@@ -1,6 +1,7 @@
 #include "client/http_port.h"
 
-#include <netdb.h>
+#include "base/resolver.h"
+
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -30,7 +31,6 @@ static bool answers(const struct addrinfo *at)
 bool http_port_is(const char *address)
 {
     char host[256];
-    const struct addrinfo wanted = { .ai_socktype = SOCK_STREAM };
     struct addrinfo *found = NULL;
     bool is_http = false;
     const char *colon = strrchr(address, ':');
@@ -40,7 +40,7 @@ bool http_port_is(const char *address)
     const bool has_brackets = address[0] == '[' && colon[-1] == ']'; /* of IPv6 */
     (void)snprintf(host, sizeof(host), "%.*s", (int)(colon - address) - 2 * has_brackets,
                    address + has_brackets);
-    if (getaddrinfo(host, colon + 1, &wanted, &found) != 0) {
+    if (resolver_lookup(host, colon + 1, &found) != 0) {
         return false;
     }
     for (const struct addrinfo *at = found; at != NULL && !is_http; at = at->ai_next) {

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/resolver.h"
 #include "limit/leased.h"
 #include "limit/redis_windows.h"
 #include "limit/store.h"
@@ -138,6 +139,7 @@ struct lease_redis {
     bool is_announced;     /* the log has said that the server is there */
     redisContext *probe;   /* asks whether it is back; NULL: none is under way */
     uint64_t again_ns;     /* of the next probe */
+    size_t turn;           /* which of the host's addresses is tried, in a circle */
     char failure[128];
 };
 
@@ -262,6 +264,40 @@ static bool enter(struct lease_redis *r)
            load(r, redis__log, r->log_sum) && load(r, redis__holds, r->holds_sum);
 }
 
+/* hiredis ignores the IPv6 addresses of a name that has one of IPv4, so it gets them one by one.
+ * Returns how many there are. If there is none, it gets the name, and reports why. */
+static size_t print_address(const struct lease_redis *r, char out[NI_MAXHOST])
+{
+    SCOPED(freeaddrinfo) struct addrinfo *all = NULL;
+    size_t len = 0;
+    (void)snprintf(out, NI_MAXHOST, "%s", r->host);
+    (void)resolver_lookup(r->host, "0", &all);
+    for (const struct addrinfo *at = all; at != NULL; at = at->ai_next) {
+        len++;
+    }
+    size_t i = 0;
+    for (const struct addrinfo *at = all; at != NULL; at = at->ai_next) {
+        if (i++ == r->turn % len) {
+            (void)getnameinfo(at->ai_addr, at->ai_addrlen, out, NI_MAXHOST, NULL, 0,
+                              NI_NUMERICHOST);
+        }
+    }
+    return len;
+}
+
+static redisContext *connect_in_turn(struct lease_redis *r, struct timeval patience)
+{
+    char host[NI_MAXHOST];
+    for (size_t tried = 1;; tried++, r->turn++) {
+        const size_t len = print_address(r, host);
+        redisContext *context = redisConnectWithTimeout(host, r->port, patience);
+        if (context == NULL || context->err == 0 || tried >= len) {
+            return context;
+        }
+        redisFree(context);
+    }
+}
+
 /* Whether a server that failed answers again, found out without waiting: requests of new names wait
  * for this thread. Once a second a connection is begun; later calls send a PING over it and look
  * for an answer. Any will do, also one that wants the password. */
@@ -273,7 +309,10 @@ static bool is_back(struct lease_redis *r)
     if (now_ns >= r->again_ns) {
         redisFree(r->probe);
         r->again_ns = now_ns + RETRY_NS;
-        r->probe = redisConnectNonBlock(r->host, r->port);
+        char host[NI_MAXHOST];
+        r->turn++;
+        (void)print_address(r, host);
+        r->probe = redisConnectNonBlock(host, r->port);
         if (r->probe != NULL && r->probe->err == 0) {
             (void)redisAppendCommand(r->probe, "PING"); /* a failure stays in `err` */
         }
@@ -307,7 +346,7 @@ static bool is_connected(struct lease_redis *r)
     if (r->is_away) {
         return false;
     }
-    r->context = redisConnectWithTimeout(r->host, r->port, patience);
+    r->context = connect_in_turn(r, patience);
     if (r->context == NULL) {
         return false; /* no memory */
     }

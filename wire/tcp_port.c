@@ -11,6 +11,7 @@
 #include "wire/tcp_port.h"
 
 #include "base/mem.h"
+#include "base/resolver.h"
 #include "base/thread.h"
 #include "wire/activation.h"
 #include "wire/first_bytes.h"
@@ -18,14 +19,12 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <nng/nng.h>
 #include <poll.h>
 #include <stdatomic.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -62,10 +61,9 @@ struct tcp_arrival {
 
 struct tcp_port {
     struct tcp_port_config config; /* without the URL */
-    unsigned number;
-    int fd;
-    int bytes_fd, room_fd; /* the epolls */
-    int end_fd;            /* an eventfd in both, readable when the threads are to end */
+    struct listening listening;    /* without sockets if one is lent, whose copy `fd` then is */
+    int bytes_fd, room_fd;         /* the epolls */
+    int end_fd;                    /* an eventfd in both, readable when the threads are to end */
     atomic_bool stopped;
     struct mutex mutex;
     struct tcp_conn *conns;                    /* guarded by mutex */
@@ -309,9 +307,8 @@ static void set_options(int fd)
  * connection closed. */
 static bool accept_one(struct tcp_port *port)
 {
-    const int fd = port->config.lent != NULL
-                       ? activation_accept(port->config.lent, NULL, NULL)
-                       : accept4(port->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    const int fd = port->config.lent != NULL ? activation_accept(port->config.lent, NULL, NULL)
+                                             : listening_accept(&port->listening, NULL, NULL);
     if (fd < 0 && errno == ESHUTDOWN) {
         atomic_store(&port->stopped, true);
         return true;
@@ -362,7 +359,7 @@ static void keep(void *arg)
     do {
         const bool accepts = !rests && !atomic_load(&port->stopped);
         struct pollfd fds[2 + ARRIVALS_MAX] = { { .fd = port->room_fd, .events = POLLIN },
-                                                { .fd = accepts ? port->fd : -1,
+                                                { .fd = accepts ? port->listening.fd : -1,
                                                   .events = POLLIN } };
         for (size_t i = 0; i < port->arrivals_len; i++) {
             fds[2 + i] = (struct pollfd){ .fd = port->arrivals[i].fd, .events = POLLIN };
@@ -383,14 +380,7 @@ static int resolve(const char *url, struct addrinfo **out)
     if (rv != 0) {
         return rv;
     }
-    const char *host = parts->u_hostname;
-    const bool all = host[0] == '\0' || strcmp(host, "*") == 0;
-    const struct addrinfo hints = { .ai_socktype = SOCK_STREAM,
-                                    .ai_flags = AI_PASSIVE | AI_ADDRCONFIG };
-    /* getaddrinfo() cuts off what is over the greatest port. */
-    const int failed = strtoul(parts->u_port, NULL, 10) > UINT16_MAX
-                           ? EAI_SERVICE
-                           : getaddrinfo(all ? NULL : host, parts->u_port, &hints, out);
+    const int failed = resolver_lookup(parts->u_hostname, parts->u_port, out);
     const int error = errno;
     nng_url_free(parts);
     switch (failed) {
@@ -402,52 +392,24 @@ static int resolve(const char *url, struct addrinfo **out)
     }
 }
 
-static int connect_to(struct tcp_port *port, const struct addrinfo *at, struct tcp_conn **out)
+int tcp_port_connect(struct tcp_port *port, const char *url, struct tcp_conn **out)
 {
-    const int fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    SCOPED(freeaddrinfo) struct addrinfo *addresses = NULL;
+    *out = NULL;
+    const int rv = resolve(url, &addresses);
+    if (rv != 0) {
+        return rv;
+    }
+    const int fd = resolver_connect(addresses, NULL);
     if (fd < 0) {
         return from_errno(errno);
     }
     set_options(fd);
-    int rv = from_errno(ENOMEM);
-    if (connect(fd, at->ai_addr, at->ai_addrlen) != 0 && errno != EINPROGRESS) {
-        rv = from_errno(errno);
-    } else if ((*out = tcp_port_adopt(port, fd)) != NULL) {
-        return 0;
+    *out = tcp_port_adopt(port, fd);
+    if (*out == NULL) {
+        (void)close(fd);
     }
-    (void)close(fd);
-    return rv;
-}
-
-int tcp_port_connect(struct tcp_port *port, const char *url, struct tcp_conn **out)
-{
-    struct addrinfo *addresses = NULL;
-    *out = NULL;
-    int rv = resolve(url, &addresses);
-    if (rv == 0) {
-        rv = connect_to(port, addresses, out);
-        freeaddrinfo(addresses);
-    }
-    return rv;
-}
-
-static int listen_at(struct tcp_port *port, const struct addrinfo *at)
-{
-    const int on = 1;
-    union {
-        struct sockaddr any;
-        struct sockaddr_in v4;
-        struct sockaddr_in6 v6;
-    } name = { .v6 = { 0 } };
-    socklen_t len = sizeof(name);
-    port->fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (port->fd < 0 || setsockopt(port->fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
-        bind(port->fd, at->ai_addr, at->ai_addrlen) != 0 || listen(port->fd, BACKLOG) != 0 ||
-        getsockname(port->fd, &name.any, &len) != 0) {
-        return from_errno(errno);
-    }
-    port->number = ntohs(at->ai_family == AF_INET6 ? name.v6.sin6_port : name.v4.sin_port);
-    return 0;
+    return *out == NULL ? NNG_ENOMEM : 0;
 }
 
 /* False with errno. */
@@ -460,19 +422,18 @@ static bool open_epoll(const struct tcp_port *port, int *fd)
 
 static int listen_on(struct tcp_port *port, const char *url)
 {
-    struct addrinfo *addresses = NULL;
+    SCOPED(freeaddrinfo) struct addrinfo *addresses = NULL;
     if (port->config.lent != NULL) {
-        port->number = port->config.lent->port;
-        port->fd = fcntl(port->config.lent->fd, F_DUPFD_CLOEXEC, 0);
-        return port->fd < 0 ? from_errno(errno) : 0;
+        port->listening.port = port->config.lent->port;
+        port->listening.fd = fcntl(port->config.lent->fd, F_DUPFD_CLOEXEC, 0);
+        return port->listening.fd < 0 ? from_errno(errno) : 0;
     }
-    int rv = resolve(url, &addresses);
+    const int rv = resolve(url, &addresses);
     if (rv != 0) {
         return rv;
     }
-    rv = listen_at(port, addresses);
-    freeaddrinfo(addresses);
-    return rv;
+    const int error = listening_open(&port->listening, addresses, BACKLOG);
+    return error == 0 ? 0 : from_errno(error);
 }
 
 /* The keeper is the last, so that nothing is accepted by a port that then fails. */
@@ -505,7 +466,7 @@ int tcp_port_open(const struct tcp_port_config *config, struct tcp_port **out)
     }
     port->config = *config;
     port->config.url = NULL;
-    port->fd = port->bytes_fd = port->room_fd = port->end_fd = -1;
+    port->listening.fd = port->bytes_fd = port->room_fd = port->end_fd = -1;
     mutex_init(&port->mutex);
     const int rv = start(port, config->url);
     if (rv != 0) {
@@ -518,15 +479,13 @@ int tcp_port_open(const struct tcp_port_config *config, struct tcp_port **out)
 
 unsigned tcp_port_number(const struct tcp_port *port)
 {
-    return port->number;
+    return port->listening.port;
 }
 
 void tcp_port_stop(struct tcp_port *port)
 {
     atomic_store(&port->stopped, true);
-    if (port->config.lent == NULL) {
-        (void)shutdown(port->fd, SHUT_RDWR); /* fails only when it does not listen */
-    }
+    listening_stop(&port->listening);
 }
 
 void tcp_port_free(struct tcp_port *port)
@@ -545,7 +504,9 @@ void tcp_port_free(struct tcp_port *port)
     for (size_t i = 0; i < port->arrivals_len; i++) {
         (void)close(port->arrivals[i].fd);
     }
-    const int fds[] = { port->fd, port->bytes_fd, port->room_fd, port->end_fd };
+    const int lent_fd = port->config.lent != NULL ? port->listening.fd : -1;
+    listening_close(&port->listening);
+    const int fds[] = { lent_fd, port->bytes_fd, port->room_fd, port->end_fd };
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++) {
         if (fds[i] >= 0) {
             (void)close(fds[i]);

@@ -47,7 +47,7 @@ unsigned tcp_port_number(const struct tcp_port *port);
 /* Makes a connection of a socket that does not block. NULL without memory; the socket then stays
  * the caller's. */
 struct tcp_conn *tcp_port_adopt(struct tcp_port *port, int fd);
-/* Looks up tcp://HOST:PORT, which may block, and begins to connect to its first address. Sending
+/* Looks up tcp://HOST:PORT, which may block, and connects as resolver_connect does. Sending
  * and reading wait for the connection, and fail if it is refused. */
 int tcp_port_connect(struct tcp_port *port, const char *url, struct tcp_conn **out);
 /* Refuses connections from now on; one that was just accepted may still be handed over. */

@@ -26,7 +26,7 @@ struct listener {
     const char *scheme; /* all of the URL that pipes want; its port may still change */
     transport_on_request *on_request;
     void *arg;
-    struct tcp_port *port; /* for tcp:// and shared ports; the next four: ipc:// and TLS */
+    struct tcp_port *port; /* for tcp:// and TLS; the next four: ipc:// and TLS */
     nng_stream_listener *stream;
     nng_aio *accept;
     bool resting;           /* `accept` only waits: memory or descriptors ran out */
@@ -244,7 +244,7 @@ static bool divert(void *arg, int fd, struct slice first)
     const struct nng_transport *t = (const struct nng_transport *)l->base.transport;
     const enum first_bytes protocol = first_bytes_judge(first);
     nng_stream *stream = NULL;
-    if (protocol != FIRST_BYTES_OTHER) {
+    if (protocol != FIRST_BYTES_OTHER && t->on_http2 != NULL) {
         t->on_http2(t->http2_arg, fd, protocol == FIRST_BYTES_HTTP2_TLS);
         return true;
     }
@@ -258,14 +258,6 @@ static bool divert(void *arg, int fd, struct slice first)
     return true;
 }
 
-/* New files that don't serve were refused before: the last ones stay. */
-static void accept_next(struct listener *l)
-{
-    const struct nng_transport *t = (const struct nng_transport *)l->base.transport;
-    (void)transport_nng__secure_listener(t, l->stream, &l->tls);
-    nng_stream_listener_accept(l->stream, l->accept);
-}
-
 static void on_accept(void *arg)
 {
     struct listener *l = arg;
@@ -277,7 +269,7 @@ static void on_accept(void *arg)
     if (l->resting) {
         nng_sleep_aio(REST_MS, l->accept);
     } else if (rv != NNG_ECLOSED && rv != NNG_ECANCELED) {
-        accept_next(l);
+        nng_stream_listener_accept(l->stream, l->accept);
     }
 }
 
@@ -340,31 +332,12 @@ static int start_tcp(struct listener *l)
         .readers = tls ? 1 : t->base.lent + 1,
         .clock = t->clock,
         .accepted = on_conn,
-        .divert = t->on_http2 == NULL ? NULL : divert,
+        .divert = t->on_http2 == NULL && !tls ? NULL : divert,
         .silence_ms = tls ? SHARING_SILENCE_TLS_MS : SHARING_SILENCE_MS,
         .arg = l,
     };
     const int rv = tcp_port_open(&config, &l->port);
     return rv == 0 ? name_port(l, tcp_port_number(l->port)) : rv;
-}
-
-static int start_tls(struct listener *l)
-{
-    int port = 0;
-    int rv = nng_stream_listener_set_bool(l->stream, NNG_OPT_TCP_NODELAY, true);
-    if (rv != 0) {
-        return rv;
-    }
-    rv = nng_stream_listener_set_bool(l->stream, NNG_OPT_TCP_KEEPALIVE, true);
-    if (rv != 0) {
-        return rv;
-    }
-    rv = nng_stream_listener_listen(l->stream);
-    if (rv != 0) {
-        return rv;
-    }
-    rv = nng_stream_listener_get_int(l->stream, NNG_OPT_TCP_BOUND_PORT, &port);
-    return rv == 0 ? name_port(l, (unsigned)port) : rv;
 }
 
 static int start_ipc(struct listener *l)
@@ -381,7 +354,7 @@ static int start(struct listener *l)
     }
     const bool ipc = transport_nng__has_scheme(l->url, "ipc://");
     l->scheme = ipc ? "ipc://" : "tls+tcp://";
-    if (!ipc && ((const struct nng_transport *)l->base.transport)->on_http2 != NULL) {
+    if (!ipc) {
         const int rv = transport_nng__socket_listener(l->url, &l->stream);
         return rv == 0 ? start_tcp(l) : rv;
     }
@@ -389,7 +362,7 @@ static int start(struct listener *l)
     if (rv != 0) {
         return rv;
     }
-    rv = ipc ? start_ipc(l) : start_tls(l);
+    rv = start_ipc(l);
     if (rv != 0) {
         return rv;
     }
@@ -397,7 +370,7 @@ static int start(struct listener *l)
     if (rv != 0) {
         return rv;
     }
-    accept_next(l);
+    nng_stream_listener_accept(l->stream, l->accept);
     return 0;
 }
 

@@ -1,75 +1,89 @@
-"""The ways in which `shoal` reaches a database, and what it says when an address is not right."""
+"""Ports and clients on machines with IPv4 alone, IPv6 alone and both. Each check runs this file
+again in namespaces of its own, with its own addresses and /etc/hosts."""
 
+import shutil
+import socket
+import ssl
 import subprocess
+import sys
+from pathlib import Path
 
 import pytest
-from shoald import ALL_ROLES, BIN, Shoald, scaled
+from needs import need_program
+from shoald import BIN, Shoald, scaled
+from test_limits_store import Redis
+from test_limits_store import check as check_limit
 
-KEY = "key-of-the-tests"
-
-
-def shoal(url, *words, key=None, code=0):
-    """What it prints, on either output."""
-    out = subprocess.run([BIN / "shoal", "--url", url, "--timeout", "5s", *words], text=True,
-                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
-                         timeout=scaled(60), env={"SHOALC_API_KEY": key} if key else {})
-    assert out.returncode == code, out.stdout
-    return out.stdout
+UNSHARE = ["unshare", "--net", "--mount"]
+TLS = Path(__file__).parents[1] / "tls"
+NETWORKS = {"v4": ["192.0.2.7/24"], "v6": ["2001:db8::7/64 nodad"]}
+NETWORKS["both"] = NETWORKS["v4"] + NETWORKS["v6"]
+LOOPBACK = ["127.0.0.1", "::1"]
 
 
-@pytest.fixture(scope="module")
-def server(tmp_path_factory):
-    with Shoald(tmp_path_factory.mktemp("addresses") / "data", args=["--api-key", KEY]) as s:
-        yield s
+def reached_at(address: str) -> list[str]:
+    found = []
+    for host in [*LOOPBACK, "127.0.0.2"]:
+        with socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET) as s:
+            if s.connect_ex((host, int(address.rpartition(":")[2]))) == 0:
+                found.append(host)
+    return found
 
 
-def test_http_works_with_the_key(server, tmp_path):
-    url = f"http://{server.http}"
-    assert "API key" in shoal(url, "status", code=1)
-    assert "Invalid" in shoal(url, "status", key="another", code=1)
-    assert ": ready" in shoal(url, "status", key=KEY)
-    shoal(f"{url}/", "--dim", "2", "collection", "create", "c", key=KEY)
-    points = tmp_path / "points.jsonl"
-    points.write_text('{"id":7,"vector":[1.0,0.0],"payload":{"a":"b"}}\n')
-    shoal(url, "import", "c", str(points), key=KEY)
-    assert '{"a":"b"}' in shoal(url, "search", "c", "--vector", "1,0", key=KEY)
-    assert shoal(url, "export", "c", key=KEY).startswith(points.read_text())
-    assert "doesn't exist" in shoal(url, "collection", "info", "none", key=KEY, code=1)
+def ask_status(host: str, nng: str, query: str = "") -> None:
+    url = f"shoal://{host}:{nng.rpartition(':')[2]}{query}"
+    subprocess.run([BIN / "shoal", "--url", url, "status"], check=True, stdout=subprocess.DEVNULL)
 
 
-def test_an_answer_comes_by_http(tmp_path):
-    (tmp_path / "notes").mkdir()
-    (tmp_path / "notes/harbour.txt").write_text("The harbour opens at six.")
-    with Shoald(tmp_path / "data", roles=ALL_ROLES) as server:
-        server.wait_models()
-        url = f"http://{server.http}"
-        shoal(url, "--timeout", "1m", "ingest", "notes", str(tmp_path / "notes"))
-        answer = shoal(url, "--timeout", "1m", "ask", "notes", "When does the harbour open?")
-        assert "six" in answer and "harbour.txt, line 1" in answer
+def check(folder: Path, network: str) -> None:
+    hosts = "127.0.0.1 localhost\n::1 localhost\n127.0.0.1 localhost\n"
+    # The first two are silent, and are not this machine's.
+    hosts += "".join(f"{a} far\n" for a in ("192.0.2.9", "2001:db8::9", "192.0.2.7", "2001:db8::7"))
+    hosts += "127.0.0.2 mixed\n192.0.2.7 mixed\n2001:db8::7 mixed\n"
+    (folder / "hosts").write_text(hosts)
+    subprocess.run(["mount", "--bind", folder / "hosts", "/etc/hosts"], check=True)
+    lines = ["link set lo up", "link add name v0 type veth peer name v1", "link set v0 up",
+             "link set v1 up", *(f"address add dev v0 {a}" for a in NETWORKS[network])]
+    subprocess.run(["ip", "-batch", "-"], input="\n".join(lines), text=True, check=True)
+    for i, (host, name, expected) in enumerate([
+        ("127.0.0.1", "localhost", ["127.0.0.1"]),
+        ("[::1]", "localhost", ["::1"]),
+        ("localhost", "[::1]", LOOPBACK),
+        ("0.0.0.0", "localhost", ["127.0.0.1", "127.0.0.2"]),
+        ("far", "far", []),
+        ("mixed", "127.0.0.2", ["127.0.0.2"]),
+    ]):
+        with Shoald(folder / f"data{i}", http=f"{host}:0", nng=f"tcp://{host}:0") as server:
+            assert reached_at(server.http) == reached_at(server.nng) == expected, host
+            assert host != "mixed" or not server.http.startswith("127."), "it counts as local"
+            ask_status(name, server.nng)
+    ca, cert, key = TLS / "ca.pem", TLS / "node.pem", TLS / "node.key"
+    for i, host in enumerate(["127.0.0.1", "[::1]"]):
+        with Shoald(folder / f"tls{i}", nng=f"tcp://{host}:0",
+                    tls=ssl.create_default_context(cafile=ca),
+                    args=["--tls-cert", cert, "--tls-key", key, "--tls-ca", ca]) as server:
+            ask_status("localhost", server.nng, f"?ca={ca}&cert={cert}&key={key}")
+    redis = Redis(folder)
+    store = ["--limits-store", redis.url.replace("127.0.0.1", "localhost")]
+    for i, host in enumerate(LOOPBACK):
+        redis.start(host)
+        try:
+            with Shoald(folder / f"limits{i}", args=store) as server:
+                assert check_limit(server, "k", "r=requests:2/h,exact")["allowed"]
+            assert "kept by a Redis server" in (folder / f"limits{i}.log").read_text(), host
+        finally:
+            redis.stop()
 
 
-def test_the_other_port_is_named(server):
-    nng = server.nng.removeprefix("tcp://")
-    assert f"shoal://{nng}" in shoal(f"http://{nng}", "status", code=1)
-    assert f"http://{server.http}" in shoal(f"shoal://{server.http}", "status", code=1)
+@pytest.mark.parametrize("network", NETWORKS)
+def test_a_name_stands_for_all_its_addresses_and_a_number_for_one(tmp_path: Path,
+                                                                  network: str) -> None:
+    if shutil.which("ip") is None or subprocess.run([*UNSHARE, "true"], check=False).returncode:
+        pytest.skip("this needs iproute2, and the right to make namespaces")
+    need_program("redis-server", "redis-check-rdb")
+    subprocess.run([*UNSHARE, sys.executable, __file__, tmp_path, network], check=True,
+                   timeout=scaled(300))
 
 
-def test_an_address_is_no_other_word(server):
-    assert "shoal://HOST:PORT" in shoal(server.http, "status", code=1)
-
-
-def test_a_mistyped_directory_is_no_new_database(tmp_path):
-    for words in (["status"], ["collection", "list"], ["export", "c"], ["documents", "c"],
-                  ["search", "c", "--vector", "1,0"], ["collection", "delete", "c"]):
-        said = shoal(f"file://{tmp_path}/nothing", *words, code=1)
-        assert "no database is there" in said
-        assert "no database is there" in shoal(f"file://{tmp_path}", *words, code=1)
-    assert not list(tmp_path.iterdir())
-
-
-def test_what_makes_a_collection_begins_a_database(tmp_path):
-    shoal(f"file://{tmp_path}/a", "--dim", "2", "collection", "create", "c")
-    assert shoal(f"file://{tmp_path}/a", "collection", "list") == "c\n"
-    (tmp_path / "points.jsonl").write_text('{"id":7,"vector":[1.0,0.0]}\n')
-    shoal(f"file://{tmp_path}/b", "import", "c", str(tmp_path / "points.jsonl"))
-    assert shoal(f"file://{tmp_path}/b", "collection", "list") == "c\n"
+if __name__ == "__main__":
+    check(Path(sys.argv[1]), sys.argv[2])

@@ -25,9 +25,9 @@ class Redis:
             self.port = free.getsockname()[1]
         self.url = f"redis://:secret@127.0.0.1:{self.port}/3"
 
-    def start(self) -> None:
+    def start(self, host: str = "127.0.0.1") -> None:
         self.process = subprocess.Popen(
-            [self.program, "--bind", "127.0.0.1", "--port", str(self.port), "--requirepass",
+            [self.program, "--bind", host, "--port", str(self.port), "--requirepass",
              "secret", "--save", ""], stdout=subprocess.PIPE, text=True)
         assert self.process.stdout is not None
         assert any("Ready to accept" in line for line in self.process.stdout), "it ended"

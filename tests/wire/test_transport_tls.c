@@ -67,9 +67,6 @@ static void test_new_files_serve_those_who_come_next(void **state)
 
     assert_int_equal(secure(there, "elsewhere", &f->why), SHOAL_OK);
     assert_int_equal(transport_dial(f->secure, url, &after, &f->why), SHOAL_OK);
-    assert_true(echoes(after, SLICE_LIT("the last one with the old files"), PATIENCE_MS));
-    transport_peer_free(after);
-    assert_int_equal(transport_dial(f->secure, url, &after, &f->why), SHOAL_OK);
     assert_false(echoes(after, SLICE_LIT("refused"), REFUSED_MS));
     assert_true(echoes(before, SLICE_LIT("its connection stays"), PATIENCE_MS));
 

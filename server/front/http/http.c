@@ -179,9 +179,9 @@ static enum shoal_err start_listening(struct http_server *s, const char *address
                                       struct errbuf *why)
 {
     if (s->config.lent == NULL) {
-        return http__listen(address, &s->listen_fd, s->address, sizeof(s->address), why);
+        return http__listen(address, &s->listening, s->address, sizeof(s->address), why);
     }
-    s->listen_fd = s->config.lent->fd;
+    s->listening.fd = s->config.lent->fd;
     (void)snprintf(s->address, sizeof(s->address), "%s", s->config.lent->address);
     return SHOAL_OK;
 }
@@ -261,7 +261,7 @@ enum shoal_err http_server_new(const struct http_config *config, struct http_ser
     TRY_ALLOC(s);
     s->config = filled;
     s->config.address = NULL; /* not kept: the caller's */
-    s->listen_fd = -1;
+    s->listening.fd = -1;
     s->trace_seed = rand_u64(config->rand);
     shares_init(&s->body_shares, share_of(filled.body_bytes_total_max, filled.body_bytes_max));
     shares_init(&s->answer_shares,
@@ -333,7 +333,7 @@ void http_server_stop(struct http_server *s, uint64_t deadline_ns)
         in_time = clock_wait_until(s->config.clock, &s->all_answered, &s->conns_mutex, deadline_ns);
     }
     mutex_unlock(&s->conns_mutex);
-    if (s->listen_fd < 0) {
+    if (s->listening.fd < 0) {
         return;
     }
     abandon_streams(s);

@@ -209,15 +209,14 @@ static bool accept_one(struct http_server *s)
     struct sockaddr_storage name;
     socklen_t len = sizeof(name);
     const struct activation_socket *lent = s->config.lent;
-    struct pollfd polled[2] = { { .fd = s->listen_fd, .events = POLLIN },
+    struct pollfd polled[2] = { { .fd = s->listening.fd, .events = POLLIN },
                                 { .fd = lent == NULL ? -1 : activation_stop_fd(lent),
                                   .events = POLLIN } };
     if (poll(polled, 2, -1) < 0) {
         return errno == EINTR;
     }
     const int fd = lent != NULL ? activation_accept(lent, (struct sockaddr *)&name, &len)
-                                : accept4(s->listen_fd, (struct sockaddr *)&name, &len,
-                                          SOCK_CLOEXEC | SOCK_NONBLOCK);
+                                : listening_accept(&s->listening, (struct sockaddr *)&name, &len);
     if (fd < 0) {
         return errno != EMFILE && errno != ENFILE && errno != ENOMEM && errno != ENOBUFS &&
                errno != ESHUTDOWN;
@@ -252,15 +251,9 @@ void http__accept_stop(struct http_server *s)
     s->acceptor_ends = true;
     cond_signal(&s->conn_left);
     mutex_unlock(&s->conns_mutex);
-    if (s->config.lent == NULL) {
-        (void)shutdown(s->listen_fd,
-                       SHUT_RDWR); /* ends its poll; fails only when it does not listen */
-    }
+    listening_stop(&s->listening); /* That ends its poll. A lent socket is not among them. */
     thread_join(&s->acceptor);
-    if (s->config.lent == NULL) {
-        (void)close(s->listen_fd);
-    }
-    s->listen_fd = -1;
+    listening_close(&s->listening);
     for (unsigned i = 0; i < s->config.io_threads + s->config.lone_threads; i++) {
         if (s->threads[i].daemon != NULL) {
             MHD_stop_daemon(s->threads[i].daemon);

@@ -13,6 +13,7 @@
 #include "base/job.h"
 #include "base/memory_budget.h"
 #include "base/pool.h"
+#include "base/resolver.h"
 #include "base/shares.h"
 #include "base/thread.h"
 #include "server/front/http/http.h"
@@ -106,7 +107,7 @@ struct http_server {
     char address[80];
     struct http_origin_guard origins;
     uint64_t trace_seed;
-    int listen_fd;                         /* -1 before it listens, and when it has stopped */
+    struct listening listening;            /* fd is -1 before it listens, and when it has stopped */
     struct pool *pools[HTTP_LANE_REFUSED]; /* by lane, from HTTP_LANE_FAST on */
     struct job sweeper;
     struct thread acceptor;
@@ -131,9 +132,9 @@ struct http_server {
     struct http_socket_thread threads[]; /* io_threads, then lone_threads */
 };
 
-/* http_listen.c: a bound, listening socket and its printed address. */
-enum shoal_err http__listen(const char *address, int *fd_out, char *printed, size_t printed_len,
-                            struct errbuf *why);
+/* http_listen.c: the listening sockets, and the printed address of one. */
+enum shoal_err http__listen(const char *address, struct listening *out, char *printed,
+                            size_t printed_len, struct errbuf *why);
 
 /* http.c: a socket thread; NULL without memory, a thread or descriptors. */
 struct MHD_Daemon *http__daemon_start(struct http_server *s);

@@ -46,40 +46,24 @@ static enum shoal_err resolve(const char *address, struct addrinfo **out, struct
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const struct addrinfo hints = { .ai_family = AF_UNSPEC,
-                                    .ai_socktype = SOCK_STREAM,
-                                    .ai_flags = AI_PASSIVE | AI_NUMERICSERV };
-    int failed = getaddrinfo(host, port, &hints, out);
+    int failed = port[strspn(port, "0123456789")] != '\0' ? EAI_NONAME
+                                                          : resolver_lookup(host, port, out);
     if (failed != 0) {
         return err_set(why, SHOAL_EINVAL, "%s: %s", address, gai_strerror(failed));
     }
     return SHOAL_OK;
 }
 
-static enum shoal_err open_one(const struct addrinfo *at, const char *address, int *fd_out,
-                               struct errbuf *why)
+static enum shoal_err refuse(int error, const char *address, struct errbuf *why)
 {
-    int fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd < 0) {
-        return err_errno(why, errno, "%s", address);
+    if (error == EADDRINUSE) {
+        return err_set(why, SHOAL_EBUSY,
+                       "%s is in use by another process; stop it, or choose another port", address);
     }
-    int on = 1;
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    if (bind(fd, at->ai_addr, at->ai_addrlen) != 0 || listen(fd, BACKLOG) != 0) {
-        int error = errno;
-        (void)close(fd);
-        if (error == EADDRINUSE) {
-            return err_set(why, SHOAL_EBUSY,
-                           "%s is in use by another process; stop it, or choose another port",
-                           address);
-        }
-        if (error == EACCES) {
-            return err_set(why, SHOAL_EDENIED, "%s: this user may not listen there", address);
-        }
-        return err_errno(why, error, "%s", address);
+    if (error == EACCES) {
+        return err_set(why, SHOAL_EDENIED, "%s: this user may not listen there", address);
     }
-    *fd_out = fd;
-    return SHOAL_OK;
+    return err_errno(why, error, "%s", address);
 }
 
 static enum shoal_err print_name(int fd, char *out, size_t out_len, struct errbuf *why)
@@ -100,29 +84,24 @@ static enum shoal_err print_name(int fd, char *out, size_t out_len, struct errbu
     return SHOAL_OK;
 }
 
-enum shoal_err http__listen(const char *address, int *fd_out, char *printed, size_t printed_len,
-                            struct errbuf *why)
+enum shoal_err http__listen(const char *address, struct listening *out, char *printed,
+                            size_t printed_len, struct errbuf *why)
 {
-    *fd_out = -1;
-    struct addrinfo *all = NULL;
-    enum shoal_err rc = resolve(address, &all, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    SCOPED(freeaddrinfo) struct addrinfo *all = NULL;
+    TRY(resolve(address, &all, why));
+    const int error = listening_open(out, all, BACKLOG);
+    if (error != 0) {
+        return refuse(error, address, why);
     }
-    int fd = -1;
-    rc = SHOAL_EINVAL;
-    for (const struct addrinfo *at = all; at != NULL && fd < 0; at = at->ai_next) {
-        rc = open_one(at, address, &fd, why);
+    /* The printed address decides whether the port counts as local, so an outer one goes first. */
+    for (size_t i = out->len; i-- > 0;) {
+        if (print_name(out->sockets[i], printed, printed_len, why) != SHOAL_OK) {
+            listening_close(out);
+            return SHOAL_EIO;
+        }
+        if (strncmp(printed, "127.", 4) != 0 && strncmp(printed, "[::1]", 5) != 0) {
+            break;
+        }
     }
-    freeaddrinfo(all);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = print_name(fd, printed, printed_len, why);
-    if (rc != SHOAL_OK) {
-        (void)close(fd);
-        return rc;
-    }
-    *fd_out = fd;
     return SHOAL_OK;
 }
