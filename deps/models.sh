@@ -11,7 +11,8 @@
 # programs run after a failed download too, and fetch the model when they need it.
 #
 # SHOAL_QUICK=ON leaves out the language model, and SHOAL_ENGLISH=ON the second reranker, which is
-# for other languages. The next build without these adds them.
+# for other languages. SHOAL_LEAVE_OUT names further marks of models.txt. The next build without
+# these adds the models.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 listed() {
@@ -24,6 +25,7 @@ missing() {
     while read -r model sha256 mark; do
         [[ $mark != chat || $SHOAL_QUICK != ON ]] || continue
         [[ $mark != second || ${SHOAL_ENGLISH:-} != ON ]] || continue
+        [[ -z $mark || " ${SHOAL_LEAVE_OUT:-} " != *" $mark "* ]] || continue
         name=${model%@*}
         grep -qsiF "\"${name#*/}.gguf\"" "$FINAL/models.json" || echo "$model $sha256"
     done < <(listed)
@@ -43,6 +45,27 @@ pull_all() {
     return "$failed"
 }
 
+# show_download <name> <file> <process>: shows bytes and rate while it runs. curl writes the heads
+# of its replies beside the file, and the last one has the length of what is to come.
+show_download() {
+    local start=$SECONDS had has=0 whole rate left text
+    had=$(stat -c %s "$2")
+    while [ -z "${text:-}" ] || kill -0 "$3" 2>/dev/null; do
+        sleep 1
+        has=$(stat -c %s "$2")
+        whole=$(awk -v had="$had" 'tolower($1) == "content-length:" { n = $2 }
+            END { printf "%.0f", had + n }' "$2.heads")
+        rate=$(((has - had) / (SECONDS - start) + 1))
+        left=$(((whole - has) / rate))
+        text="$1 $((has / 1000000)) of $((whole / 1000000)) MB"
+        text+=" at $((rate / 1000000)).$((rate / 100000 % 10)) MB/s"
+        [ -n "${SHOAL_PLAN:-}" ] || continue
+        plan_note models $((has > had && left > 0 ? left * $(nproc) : 1)) "$text"
+        plan_tell
+    done
+    wait "$3" && say "$text"
+}
+
 # The weights are nearly all that is fetched. The program checks them and goes on from there; what
 # is missing here it fetches itself, or reports why it cannot.
 fetch_ahead() {
@@ -53,11 +76,14 @@ fetch_ahead() {
         model=${model%@*}
         fetched="$FINAL/fetched-${model/\//_}"
         mkdir -p "$fetched"
-        if [ ! -f "$fetched/model.safetensors" ] &&
-            curl -fsL -C - --connect-timeout 30 --speed-time 60 -o "$fetched/ahead" \
-                "${hub%/}/$model/resolve/$revision/model.safetensors"; then
+        [ ! -f "$fetched/model.safetensors" ] || continue
+        touch "$fetched"/ahead{,.heads}
+        curl -fsL -C - --connect-timeout 30 --speed-time 60 -o "$fetched/ahead" \
+            -D "$fetched/ahead.heads" "${hub%/}/$model/resolve/$revision/model.safetensors" &
+        if show_download "${model#*/}" "$fetched/ahead" $!; then
             mv "$fetched/ahead" "$fetched/model.safetensors"
         fi
+        rm "$fetched/ahead.heads"
     done < <(missing)
 }
 
@@ -70,7 +96,7 @@ build_models() {
 }
 
 # The number changes when the converter writes something else (slm/hub/).
-KEY=$(key_of 4 "$(listed)")
+KEY=$(key_of 4 "$(listed | sed 's/ later$//')")
 FINAL="$SHOAL_CACHE/models-$KEY"
 case ${1:-} in
 path) echo "$FINAL" ;;

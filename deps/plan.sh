@@ -50,7 +50,12 @@ plan_go_on() {
         percent=$((100 * $4 / (cost + 1)))
         percent=$((percent < 90 ? percent : 90))
     fi
-    echo "$((cost * (100 - percent) / 100)) $2 $percent%" >"$SHOAL_PLAN/.$1"
+    plan_note "$1" $((cost * (100 - percent) / 100)) "$2 $percent%"
+}
+
+# plan_note <step> <seconds of one core that are left> <how far it is>
+plan_note() {
+    echo "$2 $3" >"$SHOAL_PLAN/.$1"
     mv "$SHOAL_PLAN/.$1" "$SHOAL_PLAN/$1" # Another step may be reading it.
 }
 

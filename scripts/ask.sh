@@ -17,8 +17,9 @@ elif [ ! -e "$folder" ]; then
     exit 2
 fi
 [[ $folder == /* || $folder == ./* ]] || folder=./$folder # A bare word would name a collection.
-"$root/scripts/build.sh" >&2
+# The programs fetch the other encoders themselves, in the background or when a question needs them.
+SHOAL_LEAVE_OUT="later second chat" "$root/scripts/build.sh" >&2
 status=0
 "$root/build/bin/shoal" ask "$folder" -- "$2" || status=$?
-"$root/scripts/build.sh" rest >&2
+SHOAL_LEAVE_OUT="later second" "$root/scripts/build.sh" rest >&2
 exit "$status"

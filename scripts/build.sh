@@ -18,7 +18,7 @@ export SHOAL_CORE=OFF
 . deps/lib.sh
 
 if [ "${1:-}" = rest ]; then
-    [ "$SHOAL_QUICK" = ON ] || exit 0
+    [ "$SHOAL_QUICK" = ON ] || [ -n "$(deps/models.sh missing)" ] || exit 0
     echo >&2
     say "Now building the rest: the language model and the optimised search engine."
     say "build/bin/shoal works meanwhile. After Ctrl-C, the next make goes on from there."

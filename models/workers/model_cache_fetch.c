@@ -9,7 +9,6 @@
 #include "models/workers/model_cache_private.h"
 #include "models/workers/model_transfer.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -63,16 +62,16 @@ static void load_for_searches(void *cache, size_t i)
 struct fetching {
     struct model_cache *cache;
     struct model_cache_slot *model;
+    struct pull_meter meter;
 };
 
 static bool on_progress(void *arg, const char *step, uint64_t done, uint64_t total)
 {
-    const struct fetching *f = arg;
+    struct fetching *f = arg;
     char state[PULL_STATE_MAX];
-    (void)snprintf(state, sizeof(state), "%.72s, %" PRIu64 " of %" PRIu64 " MB", step,
-                   done / 1000000, total / 1000000);
+    pull_meter_print(&f->meter, clock_mono_ns(f->cache->clock), step, done, total, state);
     mutex_lock(&f->cache->lock);
-    model_cache__set_fetch_state(f->model, total == 0 ? step : state);
+    model_cache__set_fetch_state(f->model, state);
     const bool going = !f->cache->stopped;
     mutex_unlock(&f->cache->lock);
     return going;
@@ -184,9 +183,12 @@ static int step_of(const struct listed_model *file)
                                  [MODEL_RERANKER] = 2,
                                  [MODEL_READER] = 3,
                                  [MODEL_ENTAILMENT] = 4,
-                                 [MODEL_GENERATOR] = 5 };
+                                 [MODEL_GENERATOR] = 6 };
     if (best_embedder_of_name(file->name) != NULL) {
         return -1; /* It is missing only if new documents are to get it. */
+    }
+    if (strcmp(file->name, SMALL_EMBEDDER) == 0) {
+        return 5; /* No question needs it. A request for it moves it to the front. */
     }
     return strcmp(file->name, DOCUMENT_EMBEDDER) == 0 ? 0 : steps[file->kind];
 }

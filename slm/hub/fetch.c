@@ -32,6 +32,9 @@
 /* The hub counts requests in windows of five minutes. If it asks for more patience, it gets none.
  */
 #define PAUSE_MAX_S 330
+/* Without an encoding, sizes are those of files. */
+#define PLAIN_FIELDS "Accept-Encoding: identity\n"
+#define REASON_MAX 160
 #define LISTING_BYTES_MAX (16u << 20)
 
 /* What the hub says of a file in any response on the way to it. */
@@ -45,8 +48,9 @@ struct fetch_link {
 struct fetch_head {
     char etag[128];
     uint64_t size;
-    uint64_t whole_size; /* of which a part came */
-    uint64_t reset_s;    /* until the hub's rate limit ends */
+    uint64_t whole_size;     /* of which a part came */
+    uint64_t reset_s;        /* until the hub's rate limit ends */
+    char reason[REASON_MAX]; /* of a refusal, with a colon before it */
 };
 
 struct fetch {
@@ -56,6 +60,9 @@ struct fetch {
     char endpoint[URL_MAX / 2];
     char revision[3 * REVISION_MAX]; /* as a URL has it; the commit, as soon as that is known */
     bool has_commit;
+    bool sends_token;
+    char token_origin[DISK_PATH_MAX]; /* empty without a token */
+    char token_refusal[REASON_MAX];   /* the hub's reason, once the token is left out */
 
     /* of the request under way */
     struct http_transfer http;
@@ -86,6 +93,9 @@ static void take_field(void *arg, struct slice name, struct slice value)
         told->reset_s = strtoull(strstr(text, ";t=") + strlen(";t="), NULL, 10);
     } else if (http_name_is(name, "x-repo-commit")) {
         (void)slice_put(link->commit, sizeof(link->commit), 0, value);
+    } else if (http_name_is(name, "x-error-message")) {
+        (void)slice_put(told->reason, REASON_MAX,
+                        slice_put(told->reason, REASON_MAX, 0, SLICE_LIT(": ")), value);
     } else if (http_name_is(name, "etag")) {
         (void)slice_put(told->etag, sizeof(told->etag), 0, value);
     } else if (http_name_is(name, "x-linked-etag")) {
@@ -144,7 +154,14 @@ static enum shoal_err perform(struct fetch *f, const char *url, struct errbuf *w
     f->told = (struct fetch_head){ .size = 0 };
     f->got = 0;
     f->http.url = url;
-    const enum http_outcome outcome = http_transfer_run(&f->http);
+    enum http_outcome outcome = http_transfer_run(&f->http);
+    /* The hub refuses a stale token for public files too. */
+    if (f->http.status == 401 && f->sends_token) {
+        memcpy(f->token_refusal, f->told.reason, REASON_MAX);
+        f->sends_token = false;
+        f->http.fields = PLAIN_FIELDS;
+        outcome = http_transfer_run(&f->http);
+    }
     f->http.url = NULL;
     switch (outcome) {
     case HTTP_REPLIED: return SHOAL_OK;
@@ -206,11 +223,17 @@ static enum shoal_err judge_status(const struct fetch *f, const char *what, stru
     if (status == 404) {
         return err_set(why, SHOAL_ENOTFOUND, "%s has no %s of %s", f->endpoint, what, repository);
     }
+    if (status == 401 && f->token_origin[0] != '\0') {
+        return err_set(why, SHOAL_EDENIED,
+                       "%s does not hand out %s (401%s) with the token from %s, nor without it: "
+                       "check the name, and renew the token",
+                       f->endpoint, repository, f->token_refusal, f->token_origin);
+    }
     if (status == 401 || status == 403) {
         return err_set(why, SHOAL_EDENIED,
-                       "%s does not hand out %s (%ld): check the name; some models want you to "
+                       "%s does not hand out %s (%ld%s): check the name; some models want you to "
                        "accept their terms there, and HF_TOKEN here",
-                       f->endpoint, repository, status);
+                       f->endpoint, repository, status, f->told.reason);
     }
     return err_set(why, SHOAL_EUNAVAILABLE, "%s answers %ld for %s of %s", f->endpoint, status,
                    what, repository);
@@ -441,10 +464,13 @@ static void set_up(struct fetch *f)
         f->endpoint[len - 1] = '\0';
     }
     const long silence_s = silence == NULL ? 0 : strtol(silence, NULL, 10);
-    hub_environment_token(token);
-    /* Without an encoding, sizes are those of files. */
-    (void)snprintf(f->fields, sizeof(f->fields), "Accept-Encoding: identity\n%s%s",
-                   token[0] != '\0' ? "Authorization: Bearer " : "", token);
+    hub_environment_token(token, f->token_origin);
+    f->sends_token = token[0] != '\0';
+    if (!f->sends_token) {
+        f->token_origin[0] = '\0';
+    }
+    (void)snprintf(f->fields, sizeof(f->fields), PLAIN_FIELDS "%s%s",
+                   f->sends_token ? "Authorization: Bearer " : "", token);
     http_pool_init(&f->pool, 1);
     f->http = (struct http_transfer){ .fields = f->fields,
                                       .agent = "shoal",

@@ -9,6 +9,7 @@
  * there. Weights are checked against the SHA-256 that the hub tells.
  *
  * A request that gets 408, 429 or 5xx is repeated, after as long as Retry-After or RateLimit say.
+ * After a 401 it is repeated without the token, which then stays out.
  *
  * Threads: one at a time for each. Blocks as long as the network takes. */
 #ifndef SHOAL_SLM_HUB_FETCH_H

@@ -1,7 +1,5 @@
 #include "slm/hub/hub_environment.h"
 
-#include "base/disk.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,17 +36,18 @@ static void token_path(char *out, size_t out_len)
     }
 }
 
-void hub_environment_token(char out[HUB_TOKEN_MAX])
+void hub_environment_token(char out[HUB_TOKEN_MAX], char origin[DISK_PATH_MAX])
 {
-    const char *token = hub_environment_get("HF_TOKEN");
-    token = token == NULL ? hub_environment_get("HUGGING_FACE_HUB_TOKEN") : token;
+    const char *name = hub_environment_get("HF_TOKEN") != NULL ? "HF_TOKEN"
+                                                               : "HUGGING_FACE_HUB_TOKEN";
+    const char *token = hub_environment_get(name);
+    (void)snprintf(origin, DISK_PATH_MAX, "%s", name);
     out[0] = '\0';
     if (token != NULL) {
         (void)snprintf(out, HUB_TOKEN_MAX, "%s", token);
     } else if (!hub_environment_is_on("HF_HUB_DISABLE_IMPLICIT_TOKEN")) {
-        char path[DISK_PATH_MAX];
-        token_path(path, sizeof(path));
-        FILE *file = fopen(path, "re");
+        token_path(origin, DISK_PATH_MAX);
+        FILE *file = fopen(origin, "re");
         if (file != NULL) {
             if (fgets(out, HUB_TOKEN_MAX, file) == NULL) {
                 out[0] = '\0';

@@ -563,3 +563,25 @@ enum shoal_err pull_model(const struct pull_config *config, struct listed_model 
     }
     return rc == SHOAL_OK ? rc : err_prefix(why, rc, "%s", config->reference);
 }
+
+void pull_meter_print(struct pull_meter *m, uint64_t now_ns, const char *step, uint64_t done,
+                      uint64_t total, char out[PULL_STATE_MAX])
+{
+    char rate[32] = "";
+    if (total != m->total || done < m->done) {
+        *m = (struct pull_meter){ done, done, total, now_ns, now_ns };
+    } else if (done > m->done) {
+        m->done = done;
+        m->done_ns = now_ns;
+    }
+    if (m->done_ns > m->first_ns) {
+        (void)snprintf(rate, sizeof(rate), " at %.1f MB/s",
+                       1e3 * (double)(done - m->first) / (double)(m->done_ns - m->first_ns));
+    }
+    if (total == 0) {
+        (void)snprintf(out, PULL_STATE_MAX, "%s", step);
+    } else {
+        (void)snprintf(out, PULL_STATE_MAX, "%.64s, %u of %u MB%s", step,
+                       (unsigned)(done / 1000000), (unsigned)(total / 1000000), rate);
+    }
+}

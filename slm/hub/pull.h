@@ -40,6 +40,17 @@ static inline bool pull_awaits_hub(const char *fetch)
             strstr(fetch, "safetensors") == NULL);
 }
 
+/* Measures the rate of the step that is under way. It begins as zeros. */
+struct pull_meter {
+    uint64_t first, done, total; /* in bytes */
+    uint64_t first_ns, done_ns;
+};
+
+/* Words what `progress` was given: "fetching model.safetensors, 12 of 91 MB at 5.2 MB/s". The text
+ * changes only when bytes have come, so that a reader can tell a stalled download. */
+void pull_meter_print(struct pull_meter *m, uint64_t now_ns, const char *step, uint64_t done,
+                      uint64_t total, char out[PULL_STATE_MAX]);
+
 struct pull_config {
     const char *reference;
     const char *dir;    /* the store; made when it is not there */

@@ -22,6 +22,7 @@ class Hub:
     def __init__(self, files, token=None):
         self.files = files
         self.token = token
+        self.stale_token = None  # It is refused, also for public files.
         self.redirects = True  # False: a mirror that has all files itself
         self.knows_head = True  # False: a mirror that answers GET alone
         self.knows_ranges = True
@@ -68,6 +69,8 @@ class Hub:
         if self.refusals and request.path.endswith(self.refusals[0][0]):
             _, status, fields = self.refusals.pop(0)
             return self.send(request, status, b"not now", fields)
+        if request.headers.get("Authorization") == f"Bearer {self.stale_token}":
+            return self.send(request, 401, b"", {"X-Error-Message": "The token has expired"})
         if self.token and request.headers.get("Authorization") != f"Bearer {self.token}":
             return self.refuse(request, 401, "GatedRepo")
         if request.command == "HEAD" and not self.knows_head:

@@ -72,7 +72,7 @@ def test_words_are_found_on_a_machine_that_can_fetch_nothing(tmp_path):
 
 def test_models_come_as_a_question_needs_them_and_not_for_other_languages(tmp_path):
     with Hub(tiny_models()) as hub, new_machine(tmp_path, hub) as server:
-        assert fetched_in_the_end(server, hub) == [DOCUMENTS, SMALL, RERANKER, READER, "chat"]
+        assert fetched_in_the_end(server, hub) == [DOCUMENTS, RERANKER, READER, SMALL, "chat"]
         assert models(server)[MULTILINGUAL]["on_demand"]
         request = {"model": MULTILINGUAL, "query": "a", "documents": ["b"]}
         until(lambda: server.call("POST", "/v1/rerank", request)[0] == 200, [server])

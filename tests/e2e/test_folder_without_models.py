@@ -78,6 +78,28 @@ def test_a_question_waits_for_no_other_model_once_the_embedder_has_failed(tmp_pa
             hub.weights_given.set()
 
 
+@pytest.mark.skipif(not MODELS.is_dir(), reason="no models")
+def test_a_question_is_answered_while_the_later_models_are_held_back(tmp_path, program):
+    fetched = {model["name"]: model for model in json.loads((MODELS / "models.json").read_text())}
+    small, *needed, judge, other_languages = json.loads(LISTED.read_text())
+    listed = [fetched[model["name"]] for model in needed]
+    (tmp_path / "models").mkdir()
+    for model in listed:
+        (tmp_path / "models" / model["file"]).symlink_to(MODELS / model["file"])
+    listed = [small, *listed, judge, other_languages]
+    (tmp_path / "models/models.json").write_text(json.dumps(listed))
+    late = {model["source"].partition("@")[0]: tiny_bert() for model in (small, judge)}
+    with Hub(late) as hub, shell_of(tmp_path, program, SHOALD_MODELS=str(tmp_path / "models"),
+                                    HF_ENDPOINT=hub.url, HF_HUB_DOWNLOAD_TIMEOUT="3600") as shell:
+        hub.weights_given.clear()
+        try:
+            got = shell.piped("ask", "./notes", "Where is a pilot booked?")
+        finally:
+            hub.weights_given.set()
+    told = " ".join((got.text + got.notes).split())
+    assert "at the office" in got.text and "fees.txt" in got.text and "no vector yet" not in told
+
+
 def test_the_first_question_has_vectors_if_the_embedder_comes_last(tmp_path, program):
     listed = [{"name": "late", "kind": "embedder", "source": "someone/Late", "dims": 256}]
     (tmp_path / "models").mkdir()

@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -160,3 +161,37 @@ def test_a_failed_download_does_not_fail_the_build(home, models, small_tree):
         said, entries = build()
     assert [entry["file"] for entry in entries] == ["first.gguf", "tiny-bert.gguf"]
     assert "by keywords" not in said
+
+
+def test_a_stale_token_blocks_only_a_private_model_and_its_file_is_named(home, models, tmp_path):
+    (tmp_path / "token").write_text("hf_stale\n")
+    env = home | {"HF_TOKEN_PATH": str(tmp_path / "token"), "HF_HUB_DISABLE_IMPLICIT_TOKEN": "0"}
+    with Hub(models) as hub:
+        hub.stale_token = "hf_stale"
+        public = shoal(env, "model", "pull", BERT, hub=hub)
+        private = shoal(env, "model", "pull", "someone/Private", hub=hub)
+    assert public.returncode == 0, public.stderr
+    assert private.returncode == 1 and "hf_stale" not in private.stderr
+    assert "The token has expired" in private.stderr and f"{tmp_path}/token" in private.stderr
+
+
+def test_the_build_shows_bytes_and_rate_of_the_models_that_it_wants(home, models, small_tree):
+    listing = small_tree / "deps/models.txt"
+    listing.write_text(listing.read_text().replace("\n", " later\n", 1))
+    with Hub(models) as hub:
+        env = home | {"HF_ENDPOINT": hub.url, "SHOAL_CACHE": str(small_tree / "cache"),
+                      "SHOAL_LEAVE_OUT": "later chat"}
+        done = subprocess.run([small_tree / "deps/models.sh", "fetch"], env=env, text=True,
+                              capture_output=True, check=True)
+    assert re.search(r"\d+ of \d+ MB at \d+\.\d MB/s", done.stderr)
+    assert [path for _, path, _ in hub.asked] == [f"/{BERT}/resolve/{COMMIT}/model.safetensors"]
+
+
+def test_make_ask_waits_only_for_the_three_models_of_an_english_answer(tmp_path):
+    left_out = re.search(r'SHOAL_LEAVE_OUT="(.*?)"', (ROOT / "scripts/ask.sh").read_text())[1]
+    env = {"PATH": "/usr/bin:/bin", "SHOAL_CACHE": str(tmp_path), "SHOAL_LEAVE_OUT": left_out}
+    wanted = subprocess.check_output([ROOT / "deps/models.sh", "missing"], env=env, text=True)
+    sizes = dict(re.findall(r"^\| (\S+) \|.* (\d+) MB \|$", (ROOT / "docs/models.md").read_text(),
+                            re.MULTILINE))
+    assert len(wanted.split()) == 3
+    assert sum(int(sizes[name.partition("/")[2]]) for name in wanted.split()) < 700

@@ -14,16 +14,38 @@
 
 enum fetch_state {
     FETCH_OVER,     /* No model is being fetched, and none waits for its turn. */
+    FETCH_BEHIND,   /* Only models that an answer can do without are missing. */
     FETCH_UNLISTED, /* The server lists no model yet. */
     FETCH_TRYING,   /* No hub has answered yet, and perhaps none will. */
     FETCH_UNDER_WAY
 };
 
+enum awaited {
+    AWAIT_ANSWER,   /* the embedder of documents, the reranker and the reader */
+    AWAIT_ENCODERS, /* all but the language models */
+    AWAIT_ALL
+};
+
+/* The embedder of documents comes before the model of entailment, so one behind it is another. */
+static bool may_follow_answer(struct json_value worker, struct json_value model)
+{
+    const char *judge = model_kind_word(MODEL_ENTAILMENT);
+    bool is_behind = false;
+    CLI_EACH (v, worker, "models") {
+        is_behind |= json_has_string(v, "kind", judge) && cli_text(v, "fetch", "").len > 0 &&
+                     !json_has_string(v, "fetch", PULL_WAITING);
+    }
+    return json_has_string(model, "kind", judge) ||
+           (is_behind && json_has_string(model, "kind", model_kind_word(MODEL_EMBEDDER)) &&
+            json_has_string(model, "fetch", PULL_WAITING));
+}
+
 /* Shows the model that is being fetched. The status would open the index of every folder, so their
  * server is asked for its one worker. */
-static enum fetch_state show_fetch(const struct cli *cli, bool with_generators,
+static enum fetch_state show_fetch(const struct cli *cli, enum awaited awaited,
                                    struct progress *progress)
 {
+    const bool with_generators = awaited == AWAIT_ALL;
     const bool is_folder = cli->folder != NULL;
     SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
     if (cli_fetch(CLI_ON(is_folder ? cli->session->admin : cli->db, NULL),
@@ -46,7 +68,10 @@ static enum fetch_state show_fetch(const struct cli *cli, bool with_generators,
         if (state.len == 0 || slice_is(state, PULL_GIVEN_UP)) {
             continue;
         }
-        if (with_generators || !json_has_string(v, "kind", model_kind_word(MODEL_GENERATOR))) {
+        if (awaited == AWAIT_ANSWER && may_follow_answer(worker, v)) {
+            found = found == FETCH_OVER ? FETCH_BEHIND : found;
+        } else if (with_generators ||
+                   !json_has_string(v, "kind", model_kind_word(MODEL_GENERATOR))) {
             found = FETCH_TRYING;
         }
         char text[PULL_STATE_MAX];
@@ -68,7 +93,7 @@ void cli_finish_fetch(const struct cli *cli)
     bool waited = false;
     (void)fflush(stdout);
     progress_begin(&progress, cli->clock);
-    while (show_fetch(cli, true, &progress) >= FETCH_TRYING) {
+    while (show_fetch(cli, AWAIT_ALL, &progress) >= FETCH_TRYING) {
         waited = true;
         clock_pause_until(cli->clock, clock_mono_ns(cli->clock) + FETCH_LOOK_NS);
     }
@@ -84,14 +109,18 @@ int cli_await_models(const struct cli *cli, const char *question, bool (*is_canc
     const bool with_generators = strcmp(config_string(cli->options, "effort"), "thorough") == 0 ||
                                  config_is_set(cli->options, "model") ||
                                  config_bool(cli->options, "folders");
+    const enum awaited awaited = with_generators    ? AWAIT_ALL
+                                 : question == NULL ? AWAIT_ENCODERS
+                                                    : AWAIT_ANSWER;
     progress_begin(&progress, cli->clock);
     /* A server that has just begun lists its models a moment after it is ready. */
     const uint64_t listed_by_ns = clock_mono_ns(cli->clock) + LISTED_WAIT_NS;
     bool has_told = false;
     for (*has_waited = false;;) {
-        const enum fetch_state state = show_fetch(cli, with_generators, &progress);
+        const enum fetch_state state = show_fetch(cli, awaited, &progress);
         const uint64_t now_ns = clock_mono_ns(cli->clock);
-        if (state == FETCH_OVER || (state == FETCH_UNLISTED && now_ns >= listed_by_ns)) {
+        if (state == FETCH_OVER || (state == FETCH_BEHIND && *has_waited) ||
+            (state == FETCH_UNLISTED && now_ns >= listed_by_ns)) {
             break;
         }
         if (is_canceled != NULL && is_canceled(NULL)) {
@@ -102,7 +131,7 @@ int cli_await_models(const struct cli *cli, const char *question, bool (*is_canc
             progress_erase();
             cli_note("the question waits for the models that answer it, which are fetched once");
         }
-        if (state >= FETCH_TRYING && !*has_waited) {
+        if (state != FETCH_UNLISTED && !*has_waited) {
             *has_waited = true;
             /* A model for other languages is fetched only when a request has needed it. This one
              * may well fail. */

@@ -105,14 +105,17 @@ static int list(struct cli *cli)
 
 /* --- pull and remove -------------------------------------------------------------------------- */
 
+struct pull_display {
+    struct progress line;
+    struct pull_meter meter;
+};
+
 static bool on_progress(void *arg, const char *step, uint64_t done, uint64_t total)
 {
-    if (total == 0) {
-        progress_show(arg, 0, 0, false, "%s", step);
-    } else {
-        progress_show(arg, done, total, false, "%s, %" PRIu64 " of %" PRIu64 " MB", step,
-                      done / 1000000, total / 1000000);
-    }
+    struct pull_display *shown = arg;
+    char text[PULL_STATE_MAX];
+    pull_meter_print(&shown->meter, clock_mono_ns(shown->line.clock), step, done, total, text);
+    progress_show(&shown->line, done, total, false, "%s", text);
     return true;
 }
 
@@ -120,21 +123,21 @@ static int pull(struct cli *cli)
 {
     char dir[DISK_PATH_MAX];
     struct errbuf why = { 0 };
-    struct progress progress;
+    struct pull_display shown = { .meter = { 0 } };
     char kept[MODEL_NAME_MAX + 1] = "";
     const struct pull_config config = { .reference = cli->words[1],
                                         .dir = dir,
                                         .sha256 = config_string(cli->options, "sha256"),
                                         .progress = on_progress,
-                                        .arg = &progress,
+                                        .arg = &shown,
                                         .clock = cli->clock,
                                         .kept = kept };
     struct listed_model model;
-    progress_begin(&progress, cli->clock);
+    progress_begin(&shown.line, cli->clock);
     CLI_TRY(cli_report(model_store_dir(cli, dir, &why), &why));
     CLI_TRY(cli_report(pull_model(&config, &model, &why), &why));
     model_await_server(cli);
-    progress_show(&progress, 1, 1, true, "%s", "done");
+    progress_show(&shown.line, 1, 1, true, "%s", "done");
     printf("%s: %s, %" PRIu64 " MB\n", model.name, model_kind_word(model.kind),
            megabytes(model.path));
     if (kept[0] != '\0') {
