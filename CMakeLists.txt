@@ -23,7 +23,7 @@ if(NOT SHOAL_CORE)
 endif()
 add_subdirectory(server)
 if(NOT SHOAL_CORE)
-    add_subdirectory(models)
+    add_subdirectory(models models_room) # In a build tree, models/ is a link to the model files.
     add_subdirectory(rag)
 endif()
 add_subdirectory(client)

@@ -9,8 +9,10 @@
 #include "server/auth/internal_collection.h"
 #include "server/catalog/settings.h"
 #include "server/catalog/source_records.h"
+#include "server/front/nng/front_calls.h"
 #include "server/module.h"
 #include "server/process/options.h"
+#include "server/service/admin/erasure.h"
 #include "server/service/call.h"
 
 #include <string.h>
@@ -76,7 +78,7 @@ static enum shoal_err check_options(struct options *o, struct errbuf *why)
                            rows[i].key);
         }
     }
-    if ((o->roles & MODEL_WORKER) != 0 && config_is_set(o->config, "roles")) {
+    if (o->roles == MODEL_WORKER) {
         return err_set(
             why, SHOAL_EINVAL,
             "--roles: generator needs the whole product; this build is the database alone");
@@ -134,8 +136,9 @@ static enum shoal_err before_work(struct call *call)
                    ? module_refuse(&call->why, "the deletion of a tenant that has sources")
                    : SHOAL_OK;
     }
+    const bool only_wakes = strcmp(op->name, "wake_collection") == 0;
     const bool only_describes = (op->flags & OPERATION_READS) != 0 && !operation_reads_points(op);
-    return only_describes || op->right == NEEDS_OPERATOR
+    return only_describes || only_wakes || op->right == NEEDS_OPERATOR
                ? SHOAL_OK
                : check_collection(call, name, SLICE_LIT(""), &call->why);
 }
@@ -144,10 +147,45 @@ static enum shoal_err before_work(struct call *call)
 static enum shoal_err erase(struct call *call, struct slice collection)
 {
     return collection.len == 0 && has_source(call, SLICE_LIT(""))
-               ? module_refuse(&call->why,
-                               "`from_disks` where there are sources (the points are deleted)")
+               ? module_refuse(&call->why, "`from_disks` where there are sources")
                : SHOAL_OK;
 }
+
+struct erase_request {
+    struct slice *documents;
+    size_t len;
+};
+
+static const struct json_key erase_keys[] = {
+    { JSON_FIELD_LIST("documents", struct erase_request, documents, len, json_slice_type),
+      .description = "Must be empty in this build." },
+};
+
+/* The whole product's route, without documents, gives a receipt for deleted points. */
+static enum shoal_err erase_points(struct call *call, const void *request, void *reply)
+{
+    const struct slice name = slice_from_str(call->part->name);
+    TRY(((const struct erase_request *)request)->len > 0
+            ? module_refuse(&call->why, "documents")
+            : check_collection(call, name, SLICE_LIT(""), &call->why));
+    return erasure_run(call, name, &((struct documents_erased *)reply)->receipt);
+}
+
+static const struct handler erase_handler = {
+    .summary = "Erases deleted points from the disks of all nodes, and returns a receipt.",
+    .request = &(const struct json_type){ JSON_OBJECT_TYPE(struct erase_request, erase_keys),
+                                          .manner = JSON_OF_SETTINGS },
+    .reply = &documents_erased_type,
+    .in_collection = true,
+    .run = erase_points,
+    .example = "{\"documents\": []}",
+};
+static const struct operation erase_rows[] = {
+    { "erase_documents", "POST", "/v1/collections/{c}/documents/erase", NEEDS_OPERATOR,
+      OPTION_TIMEOUT, OPERATION_SLOW, .handler = &erase_handler },
+};
+static const struct module_rows operations[] = { { "wake_collection", MODULE_ROWS(erase_rows) },
+                                                 { .rows = NULL } };
 
 /* --- models ----------------------------------------------------------------------------------- */
 
@@ -164,6 +202,17 @@ static enum shoal_err rerank(struct call *call, const struct rerank *by, struct 
     return module_refuse(&call->why, "reranking");
 }
 
+static enum shoal_err refuse_worker(void *owner, struct rpc_call *call, struct errbuf *why)
+{
+    (void)owner;
+    (void)call;
+    return module_refuse(why, "model workers");
+}
+
+static const struct rpc register_rpc = { .name = "generator.register", .handler = refuse_worker };
+static const struct front_call calls[] = { { &register_rpc, OWNER_DIRECTORY, QUEUE_QUICK, NULL },
+                                           { .rpc = NULL } };
+
 struct no_models {
     const char **list;
     size_t len;
@@ -177,7 +226,9 @@ static const struct json_key status_keys[] = {
 };
 
 const struct server_module server_module = {
+    .operations = operations,
     .absent = absent,
+    .calls = calls,
     .options = options,
     .check_options = check_options,
     .before_work = before_work,

@@ -25,18 +25,24 @@ static const struct cli_command search = {
 
 static int run_erase(struct cli *cli)
 {
-    if (cli->words_len > 0) {
+    const bool has_tenant = config_is_set(cli->options, "tenant");
+    if (cli->words_len > 1) {
         return cli_lack("documents");
     }
-    return config_is_set(cli->options, "tenant") ? erasure_of_tenant(cli)
-                                                 : cli_usage("erase --tenant TENANT");
+    if (has_tenant == (cli->words_len == 1)) {
+        return cli_usage("erase NAME, or shoal erase --tenant TENANT");
+    }
+    return has_tenant ? erasure_of_tenant(cli)
+                      : erasure_request(cli, CLI_POST("/documents/erase"),
+                                        JSON_KVS(KV_RAW("documents", SLICE_LIT("[]"))));
 }
 
 static const struct cli_command erase = {
     .name = "erase",
     .run = run_erase,
-    .forms = { (const struct cli_form[]){ { ERASURE_FORM }, { 0 } } },
+    .forms = { (const struct cli_form[]){ { ERASURE_AGAIN_FORM }, { ERASURE_FORM }, { 0 } } },
     .timeout_ms = ERASURE_TIMEOUT_MS,
+    .name_at = 1,
 };
 
 #define ABSENT(word, feature) (&(const struct cli_command){ .name = (word), .lacks = (feature) })

@@ -162,6 +162,10 @@ async function onAddress() {
     content = await loadScreen(screen, { caller, params: params(), signal });
   } catch (error) {
     if (error instanceof ApiError && error.status === 401) return;
+    if (error instanceof ApiError && error.status === 501 && asked === "") {
+      remember({ screen: "search" }); // The database alone has no documents.
+      return refresh();
+    }
     content = failedScreen(error);
   }
   if (signal.aborted) return;

@@ -10,9 +10,10 @@ import subprocess
 
 import pytest
 import test_earlier_features as features
+from disk import holders
 from followed import Followed, fill, options
 from provider import Provider
-from shoald import BIN, Shoald, until, wait_for_copies
+from shoald import ALL_ROLES, BIN, Shoald, until, wait_for_copies
 from test_earlier import ARCHIVES, UNERASED, check_answers
 from test_earlier_cluster import CAN_SET_CLOCK, clock_at
 
@@ -68,7 +69,7 @@ def test_each_operation_is_served_alike_or_names_its_feature(tmp_path):
         assert 100 < len(own) < len(every)
         for op in every:
             if op["name"] in own:
-                assert own[op["name"]] == op or op["name"] == "get_status"
+                assert own[op["name"]] == op or op["name"] in ("get_status", "erase_documents")
                 continue
             status, reply = alone.call(op["method"], re.sub(r"\{\w+\}", "x", op["path"]))
             assert status == 501, op["name"]
@@ -100,6 +101,27 @@ def test_requests_on_points_that_need_a_model_are_refused(tmp_path):
         refused(alone, "reranking", "POST", "/collections/c/points/query",
                 {"query": [1, 0], "rerank": {"question": "soup", "field": "text"}})
         assert count(alone, "c") == 0
+
+
+def test_a_deleted_point_is_erased_on_request(tmp_path):
+    with core(tmp_path / "core") as alone:
+        alone.ok("PUT", "/collections/c", PLAIN)
+        alone.ok("PUT", "/collections/c/points?wait=true",
+                 {"points": [{"id": 1, "vector": [1, 0], "payload": {"text": "confidential"}}]})
+        alone.ok("POST", "/collections/c/points/delete?wait=true", {"points": [1]})
+        assert holders(alone.data, b"confidential")
+        receipt = subprocess.check_output(
+            [CORE / "shoal", "--url", f"http://{alone.http}", "erase", "c"], text=True)
+        assert ": clean" in receipt and not holders(alone.data, b"confidential")
+        refused(alone, "documents",
+                "POST", "/v1/collections/c/documents/erase", {"documents": ["a.md"]})
+
+
+def test_a_model_worker_is_told_why_it_cannot_join(tmp_path):
+    with core(tmp_path / "core", roles=ALL_ROLES) as alone, Shoald(
+            tmp_path / "worker", roles="generator", join=alone.nng, kinds=["embedder"]) as worker:
+        assert alone.ok("GET", "/v1/status")["roles"] == "gateway,node,catalog"
+        until(lambda: worker.times_logged("this build is the database alone"), [worker])
 
 
 @pytest.mark.parametrize("option", ["--model=x", "--models=/tmp", "--provider=http://localhost:1",
@@ -147,8 +169,12 @@ def test_documents_are_closed_in_the_core_and_come_back_whole(tmp_path, provider
         refused(alone, "has sources", "DELETE", "/v1/tenants/ada")
         refused(alone, "has sources", "POST", "/v1/tenants/ada/erase", {})
         alone.ok("PUT", "/v1/tenants/bob", {})
-        refused(alone, "(the points are deleted)",
-                "POST", "/v1/tenants/bob/erase", {"from_disks": True})
+        refused(alone, "there are sources", "POST", "/v1/tenants/bob/erase", {"from_disks": True})
+        alone.ok("GET", "/v1/tenants/bob")
+        refused(alone, "with sources", "POST", "/v1/collections/docs/documents/erase",
+                {"documents": []})
+        for verb in "sleep", "wake":
+            alone.ok("POST", f"/v1/collections/texts/{verb}")
         assert alone.ok("GET", "/collections/docs")["points_count"] == len(TEXTS)
         alone.ok("PUT", "/collections/plain/points?wait=true",
                  {"points": [{"id": 2, "vector": [0, 1]}]})

@@ -5,6 +5,7 @@
 #include "client/cli/core/command.h"
 
 #define ERASURE_TIMEOUT_MS 3600000U
+#define ERASURE_AGAIN_FORM "erase NAME", .help = "erases what was deleted before, for a new receipt"
 #define ERASURE_FORM \
     "erase --tenant TENANT", .help = "deletes a tenant with all its data from all disks"
 

@@ -49,7 +49,7 @@ static int run_erase(struct cli *cli)
 
 static const struct cli_form forms[] = {
     { "erase NAME ID...", .help = "deletes documents from all disks, and prints a receipt" },
-    { "erase NAME", .help = "erases what was deleted before, for a new receipt" },
+    { ERASURE_AGAIN_FORM },
     { ERASURE_FORM },
     { 0 },
 };

@@ -6,20 +6,6 @@
 #include "server/auth/internal_collection.h"
 #include "server/service/admin/erasure.h"
 
-struct documents_erased {
-    uint64_t deleted;
-    const struct erasure_receipt *receipt;
-};
-
-static const struct json_key erased_keys[] = {
-    { JSON_FIELD("deleted", struct documents_erased, deleted),
-      .description = "How many of the documents existed." },
-    { JSON_FIELD_POINTER("receipt", struct documents_erased, receipt, erasure_receipt_type),
-      .description = "It covers all that was deleted from the collection until now." },
-};
-static const struct json_type erased_type = { JSON_OBJECT_TYPE(struct documents_erased,
-                                                               erased_keys) };
-
 /* Uploads and stored responses may repeat the documents. */
 static enum shoal_err erase_retained(struct call *call, const struct documents_request *request,
                                      const struct erasure_receipt **receipt)
@@ -63,7 +49,7 @@ static enum shoal_err erase_documents(struct call *call, const void *request, vo
 const struct handler erase_documents_handler = {
     .summary = "Deletes documents, erases them from the disks of all nodes, and returns a receipt.",
     .request = &documents_delete_type,
-    .reply = &erased_type,
+    .reply = &documents_erased_type,
     .in_collection = true,
     .run = erase_documents,
     .example = "{\"documents\": [\"old.md\"]}",

@@ -88,6 +88,15 @@ const struct json_type erasure_receipt_type = {
     .name = "ErasureReceipt", JSON_OBJECT_TYPE(struct erasure_receipt, receipt_keys)
 };
 
+static const struct json_key erased_keys[] = {
+    { JSON_FIELD("deleted", struct documents_erased, deleted),
+      .description = "How many of the documents existed." },
+    { JSON_FIELD_POINTER("receipt", struct documents_erased, receipt, erasure_receipt_type),
+      .description = "It covers all that was deleted from the collection until now." },
+};
+const struct json_type documents_erased_type = { JSON_OBJECT_TYPE(struct documents_erased,
+                                                                  erased_keys) };
+
 /* --- nodes ------------------------------------------------------------------------------------ */
 
 static void ask_node(void *nodes, size_t i)

@@ -10,6 +10,13 @@
 struct erasure_receipt;
 extern const struct json_type erasure_receipt_type;
 
+/* The reply of the operation erase_documents. */
+struct documents_erased {
+    uint64_t deleted;
+    const struct erasure_receipt *receipt;
+};
+extern const struct json_type documents_erased_type;
+
 /* Call it after the deletion. An empty collection means all, and the catalog. A node or a store
  * that fails is told of in the receipt. SHOAL_ENOMEM, SHOAL_ETOOBIG, and the errors of the
  * module's hook `erase`. */

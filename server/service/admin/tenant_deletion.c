@@ -174,6 +174,9 @@ static enum shoal_err erase_tenant(struct call *call, const void *request, void 
     const struct tenant_erasure_request *r = request;
     struct tenant_tombstone tombstone;
     TRY(find_latest(call, name, &t));
+    if (r->from_disks) { /* What would fail after the deletion fails before it. */
+        TRY(MODULE_HOOK(erase, call, SLICE_LIT("")));
+    }
     out->had_tenant = t != NULL;
     if (t != NULL) {
         TRY(drop(call, t, true));
