@@ -314,11 +314,12 @@ static enum shoal_err add_hit(struct filling *f, const struct passage *hits, siz
     if (is_there) {
         return SHOAL_OK;
     }
-    /* Once the budget is short, a hit of twice the room is neither joined nor printed on trial. */
-    const uint64_t tokens = prompt_count_tokens(line_from(hit->text, hit->context.len));
-    const bool may_fit = !f->is_full && (c->left_out == 0 || f->len == 0 ||
-                                         f->tokens + (tokens / 2) <= c->tokens_max);
+    /* Once the budget is short, a hit of twice the room is not printed on trial. But one of an open
+     * document may join two entries, and save a header. */
     struct open_document *d = find_document(f, hit);
+    const uint64_t tokens = prompt_count_tokens(line_from(hit->text, hit->context.len));
+    const bool may_fit = !f->is_full && (c->left_out == 0 || f->len == 0 || d != NULL ||
+                                         f->tokens + (tokens / 2) <= c->tokens_max);
     for (const struct context_entry *e = f->entries; d == NULL && e < f->entries + f->len; e++) {
         if (may_fit && passages_share_document(e->hit, hit) &&
             slice_equal(e->hit->section, hit->section)) {
