@@ -1,5 +1,6 @@
 #include "rag/retrieve/signals.h"
 
+#include "base/scan.h"
 #include "base/scope.h"
 #include "rag/calibration.h"
 #include "rag/retrieve/code_match.h"
@@ -19,6 +20,10 @@
 #define WORDS_RIVAL_RANK 8
 /* The words count by this power of the share of the question that the best passage has. */
 #define WORDS_POWER 3
+/* No passage has all of a long question, and so many of its keywords hardly meet by chance. */
+#define KEYWORDS_ENOUGH 8
+/* This part of the words' signal is the overlap, and the rest is BM25. */
+#define OVERLAP_PART (2.0f / 3)
 /* A defined name decides if it is the whole query, and hardly counts if it is half of it. */
 #define DEFINITION_POWER 4
 #define WEIGHT_MAX 100
@@ -29,6 +34,7 @@ struct signal_scoring {
     const struct passages_query *query;
     struct passage *list;
     size_t len;
+    struct slice keywords;
 };
 
 /* Adds the candidates' BM25 scores to a signal. A field without a fitting index adds nothing. */
@@ -64,17 +70,13 @@ static enum shoal_err add_bm25(const struct signal_scoring *s, struct query_node
 
 static enum shoal_err score_words(const struct signal_scoring *s, struct errbuf *why)
 {
-    struct slice keywords;
     struct slice names;
-    if (keywords_text(s->query->text, s->ctx->arena, &keywords) != SHOAL_OK ||
-        keywords_in_names(keywords, s->list, s->len, s->ctx->arena, &names) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
+    TRY(keywords_in_names(s->keywords, s->list, s->len, s->ctx->arena, &names));
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; rc == SHOAL_OK && i < WORD_INDEX_FIELDS; i++) {
         const struct slice field = word_index_fields[i];
         const bool is_name = slice_is(field, "title") || slice_is(field, WORD_INDEX_PATH);
-        struct query_node node = word_index_query(field, is_name ? names : keywords,
+        struct query_node node = word_index_query(field, is_name ? names : s->keywords,
                                                   (uint32_t)s->len);
         if (is_name) {
             node.text.k = 0; /* Only the rarity of a word counts, and not the name's length. */
@@ -140,6 +142,16 @@ static void scale_vectors(const struct signal_scoring *s)
     }
 }
 
+/* Returns the share of the question that an overlap stands for. */
+static float share_of_question(struct slice keywords, float overlap)
+{
+    float len = 0;
+    for (size_t i = 0; i < keywords.len; i++) {
+        len += (float)(!line_has_blank(keywords, i) && (i == 0 || line_has_blank(keywords, i - 1)));
+    }
+    return fminf(1, overlap * fmaxf(1, len / KEYWORDS_ENOUGH));
+}
+
 /* BM25 knows how rare a word is in the collection. The overlap forgives typing errors, and prefers
  * a passage with all of the words to one that repeats a few. To a model, one version or part number
  * is like another, so those of the question count on their own. */
@@ -158,12 +170,15 @@ static void scale_words(const struct signal_scoring *s, float weight)
     qsort(scores, s->len, sizeof(*scores), compare_falling);
     const float best = scores[0] > 0 ? scores[0] : 1;
     if (has_vectors) {
-        weight *= (1 - scores[WORDS_RIVAL_RANK - 1] / best) * powf(best_overlap, WORDS_POWER);
+        weight *= sqrtf(1 - scores[WORDS_RIVAL_RANK - 1] / best) *
+                  powf(share_of_question(s->keywords, best_overlap), WORDS_POWER);
     }
     for (struct passage *p = s->list; p < s->list + s->len; p++) {
         const bool has_code = code_is_in(s->query->text, p->text) ||
                               code_is_in(s->query->text, p->section);
-        p->signals[SIGNAL_WORDS] = weight * (p->signals[SIGNAL_WORDS] / best + p->overlap) / 2 +
+        const float match = (1 - OVERLAP_PART) * p->signals[SIGNAL_WORDS] / best +
+                            OVERLAP_PART * p->overlap;
+        p->signals[SIGNAL_WORDS] = weight * match +
                                    (has_code ? calibration.ranking.code_weight : 0);
         p->signals[SIGNAL_NAME] *= calibration.ranking.name_weight / best_name;
     }
@@ -192,13 +207,14 @@ enum shoal_err signals_measure(const struct collection *c, const struct query_co
                                const struct passages_query *q, struct signals_list *found,
                                struct errbuf *why)
 {
-    const struct signal_scoring s = { c, ctx, q, found->list, found->len };
+    struct signal_scoring s = { c, ctx, q, found->list, .len = found->len };
     const struct embedder_calibration *embedder = calibration_of_embedder(c->embedder);
     struct code_match matches[PASSAGES_CANDIDATES_MAX];
     float code_share = 0;
     if (s.len == 0) {
         return SHOAL_OK;
     }
+    TRY(keywords_text(q->text, ctx->arena, &s.keywords));
     TRY(measure_overlap(&s));
     TRY(score_words(&s, why));
     scale_vectors(&s);

@@ -151,6 +151,19 @@ def test_words_that_many_passages_have_alike_do_not_count(server):
     assert all(p["signals"]["words"] == 0 for p in found), found
 
 
+def test_the_same_share_of_a_longer_question_counts_more(server):
+    had = "licensed brokers report client money balances monthly online"
+    lacked = "clarify precisely regarding expectations whereby firms comply alongside"
+    store(server, "long", "embed-wide", {"near": "A nonpunctureproof tube.", "rule": had})
+
+    def words(count):
+        text = " ".join(["punctures", *lacked.split()[1:count], *had.split()[:count]])
+        found = search(server, "long", text=text, rerank=False)
+        return next(p["signals"]["words"] for p in found if p["document"] == "rule")
+
+    assert words(2) == pytest.approx(words(4)) and words(8) > 4 * words(4)
+
+
 def test_a_version_counts_in_a_question_in_other_words(server):
     texts = {v: f"Firmware {v} is out." for v in ("2.4.1", "2.4.7", "2.41")}
     store(server, "versions", "embed-wide", texts | {"other": "A nonpunctureproof tube."})
