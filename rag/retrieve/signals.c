@@ -72,8 +72,7 @@ static enum shoal_err score_words(const struct signal_scoring *s, struct errbuf 
 {
     struct slice names;
     TRY(keywords_in_names(s->keywords, s->list, s->len, s->ctx->arena, &names));
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; rc == SHOAL_OK && i < WORD_INDEX_FIELDS; i++) {
+    for (size_t i = 0; i < WORD_INDEX_FIELDS; i++) {
         const struct slice field = word_index_fields[i];
         const bool is_name = slice_is(field, "title") || slice_is(field, WORD_INDEX_PATH);
         struct query_node node = word_index_query(field, is_name ? names : s->keywords,
@@ -81,10 +80,10 @@ static enum shoal_err score_words(const struct signal_scoring *s, struct errbuf 
         if (is_name) {
             node.text.k = 0; /* Only the rarity of a word counts, and not the name's length. */
         }
-        rc = add_bm25(s, node, is_name ? SIGNAL_NAME : SIGNAL_WORDS,
-                      slice_is(field, "section") ? SECTION_WEIGHT : 1, why);
+        TRY(add_bm25(s, node, is_name ? SIGNAL_NAME : SIGNAL_WORDS,
+                     slice_is(field, "section") ? SECTION_WEIGHT : 1, why));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static enum shoal_err measure_overlap(const struct signal_scoring *s)
