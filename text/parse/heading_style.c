@@ -91,6 +91,30 @@ static int compare_places(const void *a, const void *b)
     return (x->index > y->index) - (x->index < y->index);
 }
 
+static bool counts_on(struct clause_number a, struct clause_number b)
+{
+    return a.depth > 0 && a.depth == b.depth && slice_equal(a.label, b.label) &&
+           memcmp(a.parts, b.parts, (a.depth - 1) * sizeof(*a.parts)) == 0 &&
+           a.parts[a.depth - 1] + 1 == b.parts[a.depth - 1];
+}
+
+/* Consecutive numbers stand or fall together: if "3." stayed alone, it would label the text of
+ * "4.". So all get the best sequel among them. */
+static void join_series(struct styled_block *first, const struct styled_block *end)
+{
+    qsort(first, (size_t)(end - first), sizeof(*first), compare_places);
+    while (first < end) {
+        enum styled_sequel best = first->sequel;
+        const struct styled_block *e = first + 1;
+        for (; e < end && counts_on(clause_number(e[-1].text), clause_number(e->text)); e++) {
+            best = e->sequel > best ? e->sequel : best;
+        }
+        while (first < e) {
+            first++->sequel = best;
+        }
+    }
+}
+
 /* Judges the blocks [first, end) of one style, which are sorted by their texts. */
 static void judge(struct document *d, struct styled_block *first, const struct styled_block *end,
                   size_t guesses)
@@ -111,6 +135,7 @@ static void judge(struct document *d, struct styled_block *first, const struct s
         votes += is_declared || (is_guess(b) && e->sequel != SEQUEL_NONE && !e->is_refused);
         level = is_declared && b->number > level ? b->number : level;
     }
+    join_series(first, end);
     const size_t len = (size_t)(end - first);
     const bool is_rare = len <= RARE_MAX && guesses >= GUESSES_MIN && level == 0;
     for (struct styled_block *e = first; e < end; e++) {
