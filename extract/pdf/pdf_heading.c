@@ -45,10 +45,12 @@ static void declare(struct page_text *t, const struct page_word *first, const st
 }
 
 /* Returns the first word of a heading whose title begins with `w`, or NULL if the title stands
- * within a line. A number that the title lacks may precede it: "3.1", "A", "Chapter 3". */
+ * within a line. A number that the title lacks may precede it: "3.1", "A", "Chapter 3". A title
+ * that has its number may lack the word before that. */
 static const struct page_word *find_first(const struct page_text *t, const struct page_word *w)
 {
     const struct page_word *first = begins_piece(t, w) ? w : NULL;
+    const bool has_number = w->end - w->begin == 1 || pdf_segment__has_digit(w->word->text);
     for (const struct page_word *at = w; at > t->words && at[-1].in->row == w->in->row;) {
         at--;
         const struct slice number = slice_make(t->letters.data + at->begin, w->begin - at->begin);
@@ -56,6 +58,7 @@ static const struct page_word *find_first(const struct page_text *t, const struc
             break;
         }
         const bool is_number = pdf_segment__has_digit(number) || number.len == 1 ||
+                               (has_number && at + 1 == w) ||
                                line_ends_with_any(w[-1].word->text, ".:)");
         first = begins_piece(t, at) && is_number ? at : first;
     }

@@ -140,6 +140,27 @@ static void test_items_and_captions_are_no_headings(void **state)
                       BOLD(50, 620, "Figure 2 The Valve") PROSE(600) },
                   "1Care|");
 }
+
+static void test_consecutive_numbers_stay_together(void **state)
+{
+    (void)state;
+    check_outline((struct drawn_page){ .content =
+                      LARGE(760, "Agenda") PROSE(740) BOLD(50, 710, "1. Welcome")
+                      BOLD(50, 680, "2. Pumps") PROSE(660) BOLD(50, 630, "3. Seals") PROSE(610)
+                      BOLD(50, 580, "4. Report") BOLD(50, 550, "5. Close")
+                      BOLD(50, 520, "9 Harbour Road") },
+                  "1Agenda|21. Welcome|22. Pumps|23. Seals|24. Report|25. Close|");
+}
+
+static void test_a_word_may_precede_the_number_of_a_bookmark(void **state)
+{
+    (void)state;
+    check_outline((struct drawn_page){
+                      .content = BOLD(50, 760, "Operation") PROSE(740)
+                                 T(50, 700, "Appendix A Seals") PROSE(670),
+                      BOOKMARKS("Operation", "A Seals") },
+                  "1Operation|2Appendix A Seals|");
+}
 /* clang-format on */
 
 int main(void)
@@ -153,6 +174,8 @@ int main(void)
         cmocka_unit_test(test_a_style_must_begin_text),
         cmocka_unit_test(test_a_style_of_repeated_lines_has_no_headings),
         cmocka_unit_test(test_items_and_captions_are_no_headings),
+        cmocka_unit_test(test_consecutive_numbers_stay_together),
+        cmocka_unit_test(test_a_word_may_precede_the_number_of_a_bookmark),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
