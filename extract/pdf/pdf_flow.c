@@ -541,7 +541,9 @@ static bool belongs_to_block(const struct pdf_flow *f, const struct pdf_line *li
     if (distance > NEXT_LINE * f->file->fonts.pitch) {
         return false;
     }
-    bool is_centered = fabsf(line->x0 + line->x1 - last->x0 - last->x1) < line->size;
+    /* A line with the indent of the block's first one is centred only by chance. */
+    const bool is_centered = fabsf(line->x0 + line->x1 - last->x0 - last->x1) < line->size &&
+                             !(fabsf(line->x0 - f->item_x) < 1 && pdf_text__ends_sentence(before));
     const float indent = line->is_right_to_left ? last->x1 - line->x1 : line->x0 - last->x0;
     if (f->lines > 1 && indent > INDENT * line->size && !is_centered) {
         return false;

@@ -2,8 +2,10 @@
 
 #include "base/scope.h"
 #include "extract/letter.h"
+#include "extract/pdf/pdf_block.h"
 #include "extract/pdf/pdf_heading.h"
 #include "extract/pdf/pdf_segment.h"
+#include "extract/pdf/pdf_text.h"
 #include "extract/pdf/table/draft.h"
 
 #include <assert.h>
@@ -316,6 +318,15 @@ static enum shoal_err read_rows(struct pdf_layout *l, const struct pdf_row *rows
 
 /* --- asides ----------------------------------------------------------------------------------- */
 
+/* Tells whether a sentence that stands beside the row's first piece goes on from the row above. */
+static bool cuts_sentence(const struct pdf_row *row)
+{
+    const struct pdf_piece *above = &row[-1].pieces[row[-1].len - 1];
+    return above->x0 > row->pieces->x1 && above->text.len >= PDF_PROSE_BYTES &&
+           row->y - above->y < BLOCK_DISTANCE * above->size &&
+           !pdf_text__ends_sentence(above->text);
+}
+
 /* Where the footnotes begin: small rows at the bottom, of which the first has a number or a sign.
  */
 static size_t find_notes(const struct pdf_row *rows, size_t len, float text_size)
@@ -332,13 +343,13 @@ static size_t find_notes(const struct pdf_row *rows, size_t len, float text_size
         begin--;
     }
 out:
-    while (begin < len) {
+    for (const size_t top = begin; begin < len; begin++) {
         struct slice text = rows[begin].pieces[0].text;
         uint32_t first = letter__take(&text);
-        if (letter__is_digit(first) || first == '^' || first == '*' || first == 0x2020) {
+        if ((letter__is_digit(first) || first == '^' || first == '*' || first == 0x2020) &&
+            (begin == top || 2 * begin <= len || !cuts_sentence(&rows[begin]))) {
             return 2 * begin > len ? begin : len;
         }
-        begin++;
     }
     return len;
 }

@@ -88,6 +88,32 @@ static void test_cells_that_wrap_stay_in_their_rows(void **state)
                 "<td>A-2<td>Cleaning of the boats that stay in the harbour over the winter<td>148",
                 "<td>A-3");
 }
+
+#define SMALL(size, x, y, text) TEXT_IN(F, size, x, y, "(" text ")")
+#define GRANT "This survey of the harbour was paid for in part by a grant from the Ministry of"
+
+static void test_a_number_in_the_margin_cuts_no_sentence(void **state)
+{
+    (void)state;
+    check_whole((struct drawn_page){ .content =
+                    L1 L2 L3 L4 WIDE T(72, 635, "Ask at the office for the list of the fees.")
+                    SMALL(9, 72, 620, GRANT) SMALL(9, 72, 610, "Transport.")
+                    SMALL(6, 10, 638, "Harbour Review") SMALL(6, 10, 631, "Volume Twelve")
+                    SMALL(6, 10, 624, "The Quay Press") SMALL(6, 10, 617, "0142-5455")
+                    SMALL(6, 10, 610, "Spring Edition") },
+                GRANT " Transport.", "Transport.");
+}
+
+static void test_an_indented_line_is_not_centred_by_chance(void **state)
+{
+    (void)state;
+    check_whole((struct drawn_page){ .content =
+                    T(84, 700, "The harbour office opens at six in the")
+                    T(72, 688, "morning and closes when the last ferry")
+                    T(72, 676, "has left the outer quay for the islands.")
+                    T(84, 664, "Latecomers report to the master") T(72, 652, "of the harbour.") },
+                "islands.</p>", "<p>Latecomers");
+}
 /* clang-format on */
 
 int main(void)
@@ -98,6 +124,8 @@ int main(void)
         cmocka_unit_test(test_a_line_that_is_drawn_late_stays_in_its_place),
         cmocka_unit_test(test_tags_outrank_the_drawing),
         cmocka_unit_test(test_cells_that_wrap_stay_in_their_rows),
+        cmocka_unit_test(test_a_number_in_the_margin_cuts_no_sentence),
+        cmocka_unit_test(test_an_indented_line_is_not_centred_by_chance),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
