@@ -77,11 +77,26 @@ static void check_cells(const struct verifier *v, const struct selected *s)
     }
 }
 
+/* The unit of "over 100 m" may have been taken for a condition, so the result proves nothing. */
+static void check_comparisons(const struct verifier *v, const struct table_selection *s)
+{
+    for (size_t k = 0; k < s->conditions_len; k++) {
+        const struct table_condition *c = &s->conditions[k];
+        for (size_t i = 0; c->test >= TEST_EQUAL && i < v->table->columns_len; i++) {
+            const bool is_compared = c->column == i || c->other_column == i ||
+                                     (c->column == TABLE_EACH_CELL && table_selection_has(s, i));
+            guess_if(v, is_compared && v->table->columns[i].unit_column != 0, UNIT_COLUMN_DOUBT);
+        }
+    }
+}
+
 static void check_units(const struct verifier *v)
 {
     const struct table_query *q = &v->answer->query;
     const struct selected *a = &v->answer->result.first;
     const struct selected *b = &v->answer->result.second;
+    check_comparisons(v, &q->first);
+    check_comparisons(v, &q->second);
     guess_if(v,
              table_query_calculates(q) && q->aggregate != AGGREGATE_COUNT &&
                  (a->has_mixed_row_units || b->has_mixed_row_units ||

@@ -174,12 +174,44 @@ struct sql_uses sql_query_uses(struct sql_query *q, const char *name, const stru
     return uses;
 }
 
+/* Returns whether the digit or alias `key` stands for the column in the nearest SELECT. */
+static bool stands_for(const struct sql_query *q, const struct sql_token *key, struct slice name)
+{
+    const struct sql_token *t = key;
+    while (t > q->tokens && !(is(t, "select") && t->open == key->open)) {
+        t--;
+    }
+    for (int place = 1; t < key && !(is(t, "from") && t->open == key->open); t++) {
+        place += is(t, ",") && t->open == key->open;
+        if (is_use(t, name) && t->open == key->open && is(qualified(t) - 1, "select distinct ,") &&
+            is(t + 1, ", from as") &&
+            ((place < 10 && key->source.len == 1 && key->source.data[0] == '0' + place) ||
+             (is(t + 1, "as") && is_use(key, t[2].text)))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether rows that fail the test at `test` may be selected all the same. */
+static bool has_alternative(const struct sql_query *q, const struct sql_token *test)
+{
+    bool has = is(qualified(test) - 1, "not");
+    for (const struct sql_token *t = q->tokens; t < q->end && !has; t++) {
+        has = is(t, "or") && (t->open == NULL || (t->open < test && test < t->open->close));
+    }
+    return has;
+}
+
 bool sql_query_separates(const struct sql_query *q, const char *name)
 {
     bool is_grouping = false;
     for (const struct sql_token *t = q->tokens; t < q->end; t++) {
-        is_grouping = is(t, "group partition") || (is_grouping && !is(t, "having order select"));
-        if (is_use(t, slice_from_str(name)) && (is_grouping || is(t + 1, "= == when"))) {
+        is_grouping = is(t, "group partition") ||
+                      (is_grouping && !is(t, "having order select limit"));
+        if (is_use(t, slice_from_str(name))
+                ? is_grouping || is(t + 1, "when") || (is(t + 1, "= ==") && !has_alternative(q, t))
+                : is_grouping && is(t - 1, "by ,") && stands_for(q, t, slice_from_str(name))) {
             return true;
         }
     }

@@ -162,6 +162,48 @@ def test_a_column_of_units(c, head, units, is_mixed):
     assert (verdict != "verified") == ("different units" in answer) == is_mixed, answer
 
 
+@pytest.mark.parametrize("head, row, units, column, is_mixed", [
+    ("Employee,Salary,Unit", "{0},{1},{2}", "Sales Finance Sales", "salary", False),
+    ("Employee,Unit,Wages", "{0},{2},{1}", "Sales Finance Sales", "wages", False),
+    ("Worker,Salary,Unit", "{0},{1},{2}", "month year year", "salary", True),
+    ("Item,Quantity,Unit", "{0},{1},{2}", "Bags Pallets Boxes", "quantity", True),
+    ("Item,Weight,Note,Unit", "{0},{1},dry,{2}", "kilograms grams grams", "weight", True),
+    ("Item,UoM,Quantity", "{0},{2},{1}", "bags pallets boxes", "quantity", True)])
+def test_units_in_words_and_departments(c, head, row, units, column, is_mixed):
+    rows = map(row.format, ("Ann", "Bob", "Cy"), (900, 1100, 700), units.split())
+    c.put({"list": "\n".join([head, *rows]) + "\n"})
+    assert bool(c.sql(f"SELECT sum({column}) FROM list")["warnings"]) == is_mixed
+    verdict, answer = c.ask(f"What is the total {column}?")
+    assert (verdict != "verified") == ("different units" in answer) == is_mixed, answer
+
+
+CABLES = "Cable,Length,Unit,Cores\nAlpha,2,km,3\nBeta,500,m,5\nGamma,30,m,2\n"
+
+
+def test_a_comparison_across_units_is_not_verified(c):
+    c.put({"a": CABLES})
+    for question in "Which cables have a length over 100 m?", "How many have a length over 100?":
+        verdict, answer = c.ask(question)
+        assert verdict != "verified" and "different units" in answer, answer
+    assert c.ask("Which cables have more than 2 cores?")[0] == "verified"
+
+
+def test_sql_warns_unless_the_units_are_kept_apart(c):
+    c.put({"a": CABLES})
+    for query, warns in {
+        "unit, sum(length) from a group by 1": False,
+        "round(sum(length), 1), a.unit from a group by 2": False,
+        "unit as u, sum(length) from a group by u": False,
+        "cores, unit, sum(length) from a group by 1": True,
+        "sum(length) from a where unit = 'm' and (cores = 2 or cores = 5)": False,
+        "sum(length) from a where unit='m' or unit='km'": True,
+        "sum(length) from a where (unit = 'm') or cores = 3": True,
+        "sum(length) from a where not unit = 'cm'": True,
+        "sum(length * case when unit = 'km' then 1000 else 1 end) from a": False,
+    }.items():
+        assert ("different units" in str(c.sql("select " + query)["warnings"])) == warns, query
+
+
 def test_lookups_and_joins_compare_as_sqlite_does(c):
     c.put({"fees": FEES, "boats": "Boat,Seats\nPike,2\nTern,6\nSwan,6\n"})
     assert c.one("SELECT sum(fee) FROM fees JOIN boats USING (boat) WHERE seats = '6'") == 10.1
