@@ -6,6 +6,7 @@
 #include "models/best_embedder.h"
 #include "models/providers/provider_check.h"
 #include "models/workers/models.h"
+#include "rag/ingest/converter.h"
 
 struct finding_receiver {
     const char *provider;
@@ -54,6 +55,11 @@ enum shoal_err embedded_check_specs(const char *specs, struct errbuf *why)
     SCOPED(mem_free) struct provider_spec *list = mem_calloc(PROVIDER_SPECS_MAX, sizeof(*list));
     TRY_ALLOC(list);
     return provider_specs_parse(specs, list, &len, why);
+}
+
+enum shoal_err embedded_check_converter(const char *value, struct errbuf *why)
+{
+    return converters_init(&(struct converters){ .len = 0 }, value, NULL, why);
 }
 
 /* Only a worker knows which model is the best. Until one has been pulled, it counts as missing. */

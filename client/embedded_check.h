@@ -31,6 +31,8 @@ SHOAL_MUST_CHECK enum shoal_err embedded_check_providers(const char *specs,
 
 /* Checks only the form of that text, and contacts nobody. SHOAL_EINVAL, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err embedded_check_specs(const char *specs, struct errbuf *why);
+/* The same for a value of --converter, whose program must exist. */
+SHOAL_MUST_CHECK enum shoal_err embedded_check_converter(const char *value, struct errbuf *why);
 
 struct embedded_models_count {
     size_t listed;

@@ -118,6 +118,10 @@ enum shoal_err converted__read(struct slice text, const char *type, markup_take 
                           inner_text__put(&c.blocks, buf_slice(&copy),
                                           is_html ? DOCUMENT_HTML : DOCUMENT_MARKDOWN, 0, why));
     }
+    if (out.failed == SHOAL_OK && out.number == 0 &&
+        line_strip(buf_slice(&c.blocks.writer.text), " \t\r\n").len == 0) {
+        part_writer__fail(&out, err_set(why, SHOAL_EPARSE, "it returned no text"));
+    }
     block_parts__cut(&c.blocks, true);
     const enum shoal_err rc = out.failed;
     block_parts__release(&c.blocks);

@@ -154,10 +154,10 @@ static enum shoal_err convert(const struct converter_job *job, const char *name,
     SCOPED(buf_release) struct buf text = buf_make(DOCUMENT_BYTES_MAX);
     struct extract_source source = { .name = name };
     if (!converter_is_allowed(job->converter, job->collection, job->ctx)) {
-        return err_set(why, SHOAL_EDENIED, "local_only or the zones do not allow it");
+        return err_set(why, SHOAL_EDENIED, CONVERTER_FORBIDDEN);
     }
     TRY(converter__call(job, name, &text, &source.type, why));
-    if (line_strip(buf_slice(&text), " \t\r\n\f").len == 0 || !json_is_utf8(buf_slice(&text))) {
+    if (text.len == 0 || !json_is_utf8(buf_slice(&text))) {
         return err_set(why, SHOAL_EPARSE, "it returned no text in UTF-8");
     }
     TRY(extract_open_bytes(buf_slice(&text), &source.fd, why));

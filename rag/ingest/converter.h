@@ -12,6 +12,7 @@
 #include <stdatomic.h>
 
 #define CONVERTER_UNUSED "read without its converter: " /* begins a warning */
+#define CONVERTER_FORBIDDEN "local_only or the zones do not allow it"
 #define CONVERTERS_MAX 16
 #define CONVERTER_WORDS_MAX 64
 

@@ -32,6 +32,7 @@ struct converter_call {
     char name[32]; /* "document.pdf": of the sender's name only a plain ending is passed on. */
     uint64_t deadline_ns;
     struct buf *out;
+    bool wants_html, has_other_type; /* of a server's reply */
 };
 
 static bool goes_on(void *arg, const struct http_progress *so_far)
@@ -177,6 +178,19 @@ static enum shoal_err read_docling(struct buf *reply, struct errbuf *why)
     return buf_append_slice(reply, json_string_or(document, "md_content", ""));
 }
 
+/* An error in JSON or a page for signing in may come with the status 200. */
+static void on_field(void *arg, struct slice name, struct slice value)
+{
+    struct converter_call *c = arg;
+    if (http_name_is(name, "Content-Type")) {
+        const char *end = memchr(value.data, ';', value.len);
+        value = line_trim(end == NULL ? value : slice_make(value.data, (size_t)(end - value.data)));
+        c->has_other_type = c->wants_html ? !http_name_is(value, "text/html")
+                                          : !http_name_is(value, "text/markdown") &&
+                                                !http_name_is(value, "text/plain");
+    }
+}
+
 /* No redirect is followed and no proxy is used, since either could lead out of the zone. */
 static enum shoal_err ask_server(struct converter_call *c, const char **type, struct errbuf *why)
 {
@@ -185,6 +199,7 @@ static enum shoal_err ask_server(struct converter_call *c, const char **type, st
     const bool is_tika = strcmp(strrchr(v->words[0], '/'), "/tika") == 0;
     SCOPED(buf_release) struct buf body = buf_make(REQUEST_BYTES_MAX);
     SCOPED(buf_release) struct buf fields = buf_make(REQUEST_BYTES_MAX);
+    c->wants_html = is_tika;
     *type = is_tika ? EXTRACT_CONVERTED_HTML : *type;
     TRY(is_docling ? print_docling(c, &body) : SHOAL_OK);
     (void)(is_docling ? buf_append_str(&fields, "Content-Type: application/json\n")
@@ -202,6 +217,7 @@ static enum shoal_err ask_server(struct converter_call *c, const char **type, st
                                .body = is_docling ? buf_slice(&body) : c->job->bytes,
                                .is_direct = true,
                                .reply = c->out,
+                               .field = on_field,
                                .progress = goes_on,
                                .arg = c };
     TRY_ALLOC(t.fields);
@@ -210,8 +226,12 @@ static enum shoal_err ask_server(struct converter_call *c, const char **type, st
         return outcome == HTTP_ABANDONED ? refuse_late(why)
                                          : err_set(why, SHOAL_EIO, "%s", t.reason);
     }
-    if (!http_status_is_success(t.status)) {
+    if (t.status != 200) {
         return err_set(why, SHOAL_EIO, "it answered with status %ld", t.status);
+    }
+    if (!is_docling && c->has_other_type) {
+        return err_set(why, SHOAL_EPROTO, "the type of its reply is not text/%s",
+                       is_tika ? "html" : "markdown or text/plain");
     }
     return is_docling ? read_docling(c->out, why) : SHOAL_OK;
 }

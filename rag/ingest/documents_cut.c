@@ -221,19 +221,21 @@ static enum shoal_err cut_text(const struct documents_cutter *c, struct document
     return rc == SHOAL_OK ? add_text(d, &c->jobs[d->place], 0, d->line, c->ctx->arena, why) : rc;
 }
 
-/* A client that is old, or has a file too large for a request, reads it itself. */
+/* A client reads a file itself if it is old, the file is too large, or the converter forbidden. */
 static enum shoal_err warn_of_converter(const struct documents_cutter *c, struct document_in *d)
 {
     const struct converter *v = converters_find(c->converters, d->id, d->name);
-    if (v == NULL || d->reader.len == 0 || !converter_is_allowed(v, c->collection, c->ctx) ||
-        documents_is_converted(d) ||
+    if (v == NULL || d->reader.len == 0 || documents_is_converted(d) ||
         (d->warnings.len > 0 && memmem(d->warnings.data, d->warnings.len, CONVERTER_UNUSED,
                                        strlen(CONVERTER_UNUSED)) != NULL)) {
         return SHOAL_OK;
     }
     return documents_add_warning(
         &d->warnings,
-        SLICE_LIT(CONVERTER_UNUSED "the client sent its text, as it does for files over 16 MiB"),
+        slice_from_str(converter_is_allowed(v, c->collection, c->ctx)
+                           ? CONVERTER_UNUSED
+                           "the client sent its text, as it does for files over 16 MiB"
+                           : CONVERTER_UNUSED CONVERTER_FORBIDDEN),
         c->ctx->arena);
 }
 

@@ -10,6 +10,7 @@
 void model_trail_init(struct model_trail *trail)
 {
     atomic_init(&trail->len, 0);
+    atomic_init(&trail->has_converter, false);
     for (size_t i = 0; i < MODEL_TRAIL_PLACES_MAX; i++) {
         atomic_init(&trail->list[i].is_set, false);
     }
@@ -33,6 +34,9 @@ void model_trail_add(struct model_trail *trail, const char *kind, const char *na
 {
     if (trail == NULL) {
         return;
+    }
+    if (strcmp(kind, "converter") == 0) {
+        atomic_store(&trail->has_converter, true);
     }
     struct model_place place = { .kind = kind };
     (void)snprintf(place.name, sizeof(place.name), "%s", name);

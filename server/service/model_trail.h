@@ -20,9 +20,10 @@ struct model_place {
     char zone[ZONE_NAME_MAX + 1];
 };
 
-/* The members are private to model_trail.c. A trail needs no release. */
+/* Only model_trail.c writes the members. A trail needs no release. */
 struct model_trail {
-    atomic_size_t len; /* It goes on counting when the list is full. */
+    atomic_size_t len;         /* It goes on counting when the list is full. */
+    atomic_bool has_converter; /* The request is then audited even without zones. */
     struct {
         atomic_bool is_set;
         struct model_place place;

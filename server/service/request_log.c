@@ -110,11 +110,18 @@ static struct slice escape_path(struct slice target, char out[3 * PATH_BYTES_MAX
     return slice_make(out, len);
 }
 
+static bool has_places(const struct request_note *n)
+{
+    return n->zones != NULL || (n->trail != NULL && n->trail->has_converter);
+}
+
 static void put_places(struct json_writer *w, const void *note)
 {
     const struct request_note *n = note;
-    json_key(w, "zones");
-    zones_json_print(w, slice_from_str(n->zones->list));
+    if (n->zones != NULL) {
+        json_key(w, "zones");
+        zones_json_print(w, slice_from_str(n->zones->list));
+    }
     if (n->trail != NULL) {
         model_trail_print(n->trail, w);
     }
@@ -141,7 +148,7 @@ static void add_line(struct request_file *f, const struct request_note *n, uint6
         unless_zero("prompt_tokens", used->amount[LIMIT_PROMPT_TOKENS]),
         unless_zero("generated_tokens", used->amount[LIMIT_GENERATED_TOKENS]),
         KV_IF(used->money > 0, KV_AS("cost", &used->money, money_type)),
-        KV_IF(n->zones != NULL, KV_BY(NULL, put_places, n)), unless_zero("left_out", left_out));
+        KV_IF(has_places(n), KV_BY(NULL, put_places, n)), unless_zero("left_out", left_out));
     (void)buf_append_char(&line, '\n');
     file_add(f, buf_slice(&line));
 }
@@ -181,7 +188,7 @@ void request_log_add(struct request_log *l, const struct request_note *note)
     const uint64_t now_s = clock_wall_ns(l->config.clock) / 1000000000u;
     const bool refused = note->status == 401 || note->status == 403 || note->status == 429;
     uint64_t left_out = 0;
-    const bool audited = l->audit.path != NULL && (note->rules || refused || note->zones != NULL) &&
+    const bool audited = l->audit.path != NULL && (note->rules || refused || has_places(note)) &&
                          (!refused || take_room(l, now_s, &left_out));
     const bool sampled = l->requests.path != NULL && !note->is_probe &&
                          (l->config.every == 1 || rand_u64(l->config.rand) % l->config.every == 0);

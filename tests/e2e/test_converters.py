@@ -53,8 +53,12 @@ class Service(http.server.BaseHTTPRequestHandler):
             mark = json.loads(body)["options"]["md_page_break_placeholder"]
             whole(200, {"status": "success",
                         "document": {"md_content": PAGES.replace("\f", mark)}})(self)
+        elif self.path == "/echo":
+            order = json.loads(body.splitlines()[-1])
+            whole(order["status"], b"Please wait.", Content_Type=order["type"])(self)
         else:
-            whole(200 if self.path == "/plain" else 307, PAGES.encode(), Location="/plain")(self)
+            whole(200 if self.path == "/plain" else 307, PAGES.encode(), Location="/plain",
+                  Content_Type="text/Markdown; charset=utf-8")(self)
 
     do_POST = do_PUT
 
@@ -106,10 +110,10 @@ def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Rig]:
     converters = [f"slow* timeout=3 {command}", f"cloud* zone=us {command}",
                   f"tika* {url}/tika", f"docling* key-env=SECRET {url}/v1/convert/source",
                   f"plain* zone=eu key-env=SECRET {url}/plain", f"moved* {url}/moved",
-                  f"*.pdf,*.odd {command}"]
+                  f"echo* {url}/echo", f"*.pdf,*.odd {command}"]
     with Provider() as provider, Shoald(folder / "data", env={"SECRET": "hush"}, args=[
             "--api-key", KEY["api-key"], "--models", "off", "--zone", "eu",
-            "--source-roots", folder / "source",
+            "--source-roots", folder / "source", "--audit-log", folder / "audit",
             "--provider", f"{provider.url},zone=eu,embedder=word-embed",
             *(f"--converter={c}" for c in converters)]) as server:
         until(lambda: server.ok("GET", "/v1/status", headers=KEY)["providers"][0]["up"], [server])
@@ -147,7 +151,12 @@ def test_a_server_gets_the_file(rig: Rig, name: str) -> None:
 
 @pytest.mark.parametrize("name, order, reason", [
     ("a.pdf", {"say": PAGES, "exit": 3}, "exit code 3"), ("a.pdf", {"say": "\f\n"}, "no text"),
-    ("slow.pdf", {"hang": True}, "in time"), ("moved.pdf", {}, "status 307")])
+    ("slow.pdf", {"hang": True}, "in time"), ("moved.pdf", {}, "status 307"),
+    ("a.pdf", {"say": "<!-- image -->\n"}, "no text"), ("a.pdf", {"say": ""}, "no text"),
+    ("a.pdf", {"say": "<!-- image -->\n<!-- page break -->\n![](a.png)\n\n---\n"}, "no text"),
+    ("echo.pdf", {"status": 202, "type": "text/plain"}, "status 202"),
+    ("echo.pdf", {"status": 200, "type": "application/json"}, "type of its reply"),
+    ("echo.pdf", {"status": 200, "type": "text/html; charset=utf-8"}, "type of its reply")])
 def test_the_own_reader_takes_over(rig: Rig, name: str, order: Any, reason: str) -> None:
     warning = rig.put(name, file(**order))
     assert warning.count("without its converter") == 1 and reason in warning
@@ -172,6 +181,28 @@ def test_zones_and_local_only_are_obeyed(rig: Rig) -> None:
     assert Service.requests == [] and len(rig.calls()) == 1
     assert [c["patterns"] for c in rig.ok("GET", "/converters")["converters"]] == [
         "slow*", "*.pdf\n*.odd"]
+
+
+def test_the_audit_log_names_a_converter_without_zones(rig: Rig) -> None:
+    rig.put("own.bin", file())
+    rig.put("plain.pdf", file())
+    mark = rig.ok("GET", "/documents/plain.pdf")["reader"].split("converter=")[1]
+    [line] = until(lambda: [line for line in (rig.folder / "audit").read_text().splitlines()
+                            if f"/c{rig.count}/files/" in line])
+    assert {"converter": mark, "zone": "eu"} in json.loads(line)["sent_to"]
+
+
+def test_ingest_and_a_source_tell_of_a_forbidden_converter(rig: Rig) -> None:
+    rig.new(zones=["eu"])
+    folder = rig.folder / "source" / "forbidden"
+    folder.mkdir()
+    (folder / "tika.pdf").write_bytes(file())
+    assert rig.ingest(str(folder)).count("do not allow it") == 1
+    rig.new()
+    rig.server.ok("PATCH", f"/collections/c{rig.count}", {"local_only": True}, headers=KEY)
+    rig.ok("PUT", "/sources/s", {"address": str(folder)})
+    [document] = until(lambda: rig.ok("POST", "/documents/list", {})["documents"], [rig.server])
+    assert "local_only" in str(document["warnings"]) and Service.requests == []
 
 
 def test_a_result_is_reused_within_its_tenant_while_a_document_has_it(rig: Rig) -> None:
@@ -230,8 +261,10 @@ def test_ingest_sends_the_file_and_tries_a_failed_one_again(rig: Rig) -> None:
 
 
 def test_a_source_uses_the_converter(rig: Rig) -> None:
-    (rig.folder / "source" / "a.pdf").write_bytes(file(say=PAGES))
-    rig.ok("PUT", "/sources/s", {"address": str(rig.folder / "source")})
+    folder = rig.folder / "source" / "allowed"
+    folder.mkdir()
+    (folder / "a.pdf").write_bytes(file(say=PAGES))
+    rig.ok("PUT", "/sources/s", {"address": str(folder)})
     [document] = until(lambda: rig.ok("POST", "/documents/list", {})["documents"], [rig.server])
     assert "converter=" in document["reader"] and document["pages"] == 3
 
@@ -241,3 +274,14 @@ def test_a_wrong_setting_stops_the_start(tmp_path: Path, value: str) -> None:
     command = Shoald(tmp_path, args=["--models", "off", "--converter", value]).command
     done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
     assert done.returncode != 0 and "--converter" in done.stderr
+
+
+@pytest.mark.parametrize("value, is_valid", [
+    ("*.pdf relative", False), ("*.pdf /none", False), ("*.pdf /bin/cat", True)])
+def test_config_refuses_a_wrong_setting(rig: Rig, tmp_path: Path, value: str,
+                                        is_valid: bool) -> None:
+    env = {"HOME": str(tmp_path), "SHOALC_URL": f"http://{rig.server.http}"}
+    done = subprocess.run([BIN / "shoal", "config", "set", "converter", value], env=env,
+                          capture_output=True, text=True, timeout=60, check=False)
+    assert (done.returncode == 0) == (tmp_path / ".config/shoal/settings").exists() == is_valid
+    assert is_valid or "converter: " in done.stderr

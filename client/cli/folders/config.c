@@ -252,6 +252,9 @@ static enum shoal_err check_value(const char *name, const char *value, struct er
         TRY(settings_file_export("SHOALD_MODELS", why));
         return embedded_check_models(getenv("SHOALD_MODELS"), value, &count, why);
     }
+    if (strcmp(name, "converter") == 0) {
+        TRY_PREFIX(embedded_check_converter(value, why), why, "converter");
+    }
     if (strcmp(name, "embedder") == 0) {
         warn_of_embedder(value);
     }
@@ -388,8 +391,8 @@ static int run_config(struct cli *cli)
 static const struct cli_form forms[] = {
     { "config", "shows your settings, which all commands on folders share", .run = run_config },
     { "config set SETTING VALUE",
-      "sets model, larger-model, provider, threads, embedder, models, hf-token or data-home; the "
-      "value - is read from standard input",
+      "sets model, larger-model, provider, converter, threads, embedder, models, hf-token or "
+      "data-home; the value - is read from standard input",
       .run = run_config },
     { "config unset SETTING", "resets a setting to its default", .run = run_config },
     { 0 },
