@@ -1,5 +1,4 @@
 #include "rag/compute/lexicon.h"
-#include "rag/tables/unit_column.h"
 
 /* Phrases are parted by commas, and are written as token.h folds them. A star stands for any
  * ending. Of two phrases of one length, that of the later role counts. */
@@ -290,7 +289,12 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
         "nuestr*,la,los,esta,todos,de,en",
     },
     [LIST_MODALS] = { "can,could,would,will,need,allow,allows,allowed", "darf", "", "" },
-    [LIST_MONEY_NAMES] = { MONEY_NAMES },
+    [LIST_MONEY_NAMES] = {
+        "fee,fees,salary,wage*,revenue,sales,budget",
+        "umsatz,gehalt,lohn,gebuhr*",
+        "salaire,tarif",
+        "salario,sueldo,tarifa",
+    },
     [LIST_ANY_AMOUNT] = {
         "amount*,value*,money,dollar*,spend,spent,earn,earns,earned,worth",
         "betrag,wert,ausgegeben",

@@ -42,42 +42,21 @@ static bool is_symbol(struct slice text)
                            line_is_one_of(line_from(word, prefix), prefixed));
 }
 
-static bool is_money(const struct typed_column *c)
-{
-    static const char *const lists[] = { MONEY_NAMES };
-    char room[UNIT_BYTES_MAX];
-    const struct slice word = last_word(c->name, room);
-    bool is_listed = false;
-    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
-        for (const char *at = lists[i]; *at != '\0'; at += strspn(at, "*,")) {
-            const size_t len = strcspn(at, "*,");
-            is_listed |= (word.len == len || (word.len > len && at[len] == '*')) &&
-                         memcmp(word.data, at, len) == 0;
-            at += len;
-        }
-    }
-    return is_listed;
-}
-
-/* The values must show it, or else the name. "Unit" may also head flats, as 1A. Words with capitals
- * may be departments, which *may_be_names tells. */
-static bool has_units(const struct typed_column *c, bool is_behind_amount, bool *may_be_names)
+/* The values must show it, or else the name. "Unit" may also head flats, as 1A. */
+static bool has_units(const struct typed_column *c, bool is_behind_amount)
 {
     char room[UNIT_BYTES_MAX];
     const size_t len = c->values_len - 1;
     size_t symbols = 0;
     size_t words = 0;
-    size_t capitals = 0;
     for (size_t i = 1; c->kind == COLUMN_TEXT && i <= len; i++) {
         const struct slice text = c->values[i].text;
         const bool is_short = text.len > 0 && text.len <= UNIT_BYTES_MAX;
         symbols += is_short && is_symbol(text);
-        capitals += is_short && isupper((unsigned char)text.data[0]);
         words += is_short && !isdigit((unsigned char)text.data[0]) &&
                  !isdigit((unsigned char)text.data[text.len - 1]);
     }
     const bool is_named = line_is_one_of(last_word(c->name, room), names);
-    *may_be_names = symbols == 0 && capitals == len;
     return len > 1 &&
            (is_named ? symbols > 0 || words == len : is_behind_amount && 2 * symbols > len);
 }
@@ -91,12 +70,11 @@ static bool is_bare_amount(const struct typed_column *c)
 void unit_column_find(struct table *t)
 {
     for (size_t u = TABLE_LABEL; u < t->columns_len; u++) {
-        bool may_be_names;
-        bool is_open = has_units(&t->columns[u], is_bare_amount(&t->columns[u - 1]), &may_be_names);
+        bool is_open = has_units(&t->columns[u], is_bare_amount(&t->columns[u - 1]));
         for (size_t step = 2; is_open && step < 2 * t->columns_len; step++) {
             const size_t at = step % 2 == 0 ? u - step / 2 : u + step / 2;
             if (at < t->columns_len && is_bare_amount(&t->columns[at]) &&
-                t->columns[at].unit_column == 0 && !(may_be_names && is_money(&t->columns[at]))) {
+                t->columns[at].unit_column == 0) {
                 t->columns[at].unit_column = u;
                 is_open = false;
             }

@@ -12,10 +12,6 @@
 #include "rag/tables/table.h"
 
 #define UNIT_COLUMN_DOUBT "the amounts may be in different units"
-/* Words that name a column of money, by language. They are also a list of compute/lexicon.c. */
-#define MONEY_NAMES                                                                              \
-    "fee,fees,salary,wage*,revenue,sales,budget", "umsatz,gehalt,lohn,gebuhr*", "salaire,tarif", \
-        "salario,sueldo,tarifa"
 
 /* Sets `unit_column` in the columns of amounts whose rows differ in their unit. */
 void unit_column_find(struct table *t);

@@ -163,13 +163,13 @@ def test_a_column_of_units(c, head, units, is_mixed):
 
 
 @pytest.mark.parametrize("head, row, units, column, is_mixed", [
-    ("Employee,Salary,Unit", "{0},{1},{2}", "Sales Finance Sales", "salary", False),
-    ("Employee,Unit,Wages", "{0},{2},{1}", "Sales Finance Sales", "wages", False),
+    ("Employee,Salary,Team", "{0},{1},{2}", "Sales Finance Sales", "salary", False),
+    ("Worker,Salary,Unit", "{0},{1},{2}", "Month Year Year", "salary", True),
     ("Worker,Salary,Unit", "{0},{1},{2}", "month year year", "salary", True),
     ("Item,Quantity,Unit", "{0},{1},{2}", "Bags Pallets Boxes", "quantity", True),
     ("Item,Weight,Note,Unit", "{0},{1},dry,{2}", "kilograms grams grams", "weight", True),
     ("Item,UoM,Quantity", "{0},{2},{1}", "bags pallets boxes", "quantity", True)])
-def test_units_in_words_and_departments(c, head, row, units, column, is_mixed):
+def test_units_in_words(c, head, row, units, column, is_mixed):
     rows = map(row.format, ("Ann", "Bob", "Cy"), (900, 1100, 700), units.split())
     c.put({"list": "\n".join([head, *rows]) + "\n"})
     assert bool(c.sql(f"SELECT sum({column}) FROM list")["warnings"]) == is_mixed
