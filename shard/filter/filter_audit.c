@@ -73,6 +73,42 @@ bool filter_requires_value(const struct filter *f, struct slice path)
     return f != NULL && clause_requires_value(&f->root, path);
 }
 
+/* --- form ------------------------------------------------------------------------------------- */
+
+static bool is_empty_list(const struct filter_condition *c)
+{
+    const struct filter_list *l = filter__wanted_values(c);
+    return l != NULL ? !l->is_bool && l->ints_len + l->texts_len == 0
+                     : c->kind == &filter_condition_has_id && c->kind->values_len(c) == 0;
+}
+
+/* Returns whether the clause holds if its conditions all turn out for it, or all against it. */
+static bool clause_holds(const struct filter_clause *clause, bool at_best, struct filter_keys *keys)
+{
+    const struct filter_conditions *const lists[LISTS_LEN] = LISTS_OF(clause);
+    size_t holding[LISTS_LEN] = { 0 };
+    for (size_t l = 0; l < LISTS_LEN; l++) {
+        const bool may_hold = at_best != (lists[l] == &clause->must_not);
+        for (size_t i = 0; i < lists[l]->len; i++) {
+            const struct filter_condition *c = &lists[l]->items[i];
+            bool is_known = c->path.len == 0;
+            for (const char *const *name = keys->known; !is_known && *name != NULL; name++) {
+                is_known = slice_is(c->path.steps[0].key, *name);
+            }
+            keys->unknown = is_known ? keys->unknown : c->name;
+            holding[l] += c->kind == &filter_condition_clause ? clause_holds(c->of, may_hold, keys)
+                                                              : may_hold && !is_empty_list(c);
+        }
+    }
+    return holding[0] == clause->must.len && (clause->should.len == 0 || holding[1] > 0) &&
+           holding[2] == 0 && (!clause->has_min_should || holding[3] >= clause->min_count);
+}
+
+bool filter_always_holds(const struct filter *f, struct filter_keys *keys)
+{
+    return f == NULL || clause_holds(&f->root, false, keys);
+}
+
 /* --- indexes ---------------------------------------------------------------------------------- */
 
 static const struct {

@@ -21,6 +21,13 @@ void filter_measure(const struct filter *f, struct filter_size *out);
  * The path is spelled as by field_name. */
 bool filter_requires_value(const struct filter *f, struct slice path);
 
+struct filter_keys {
+    const char *const *known; /* members of the payload; the list ends with NULL */
+    struct slice unknown;     /* is set to a condition's path that begins with none of them */
+};
+/* Returns whether every point matches by the form alone, as with {"should": [{}, ..]}. */
+bool filter_always_holds(const struct filter *f, struct filter_keys *keys);
+
 /* A condition on payloads that no index answers. */
 struct filter_lack {
     struct slice path; /* in the arena; empty: every condition has its index */

@@ -3,12 +3,14 @@
 #include "rag/service/documents/documents.h"
 
 #include "base/scope.h"
+#include "query/own.h"
 #include "rag/background/source_marks.h"
 #include "rag/backlog.h"
 #include "rag/ingest/documents_change.h"
 #include "rag/parts.h"
 #include "rag/service/documents/plain_id.h"
 #include "rag/service/service_store.h"
+#include "shard/filter/filter_term.h"
 
 #include <inttypes.h>
 
@@ -134,14 +136,42 @@ static enum shoal_err delete_matching(struct call *call, struct documents_reques
                                     foreign);
 }
 
+/* An id names no tenant's document for a caller who sees all points. The write has succeeded, so a
+ * lookup that fails costs only the warning. */
+static enum shoal_err warn_of_tenants(struct call *call, const struct documents_request *r,
+                                      const uint64_t *found)
+{
+    struct strict_request strict = call_strict(call);
+    struct documents_query q = { .limit = 1 };
+    struct documents_page page;
+    if (*found >= r->len || collection_owner(strict.collection).len > 0) {
+        return SHOAL_OK;
+    }
+    struct scalar *ids = arena_array(call->arena, r->len, sizeof(*ids));
+    TRY_ALLOC(ids);
+    for (size_t i = 0; i < r->len; i++) {
+        ids[i] = (struct scalar){ .kind = SCALAR_TEXT, .text = r->list[i].id };
+    }
+    TRY(filter_build(
+        WHERE_ALL(WHERE_IN("document", ids, r->len), WHERE_NONE(WHERE_EMPTY(TENANT_MEMBER))),
+        call->arena, &q.filter));
+    strict.why = &(struct errbuf){ 0 };
+    return documents_list(strict, &q, &page) != SHOAL_OK || page.len == 0 || !page.list->tenant.len
+               ? SHOAL_OK
+               : call_warn(call, "a tenant's document with such an id was left; name the tenant");
+}
+
 static enum shoal_err delete_documents(struct call *call, const void *request, void *reply)
 {
     uint8_t op_id[OP_ID_LEN];
     struct documents_request r = *(const struct documents_request *)request;
     r.cache = service_store_cache(call);
     call_write_id(call, op_id);
-    return r.filter != NULL ? delete_matching(call, &r, op_id, reply)
-                            : documents_delete(call->gateway, call_strict(call), &r, op_id, reply);
+    if (r.filter != NULL) {
+        return delete_matching(call, &r, op_id, reply);
+    }
+    TRY(documents_delete(call->gateway, call_strict(call), &r, op_id, reply));
+    return warn_of_tenants(call, &r, reply);
 }
 
 const struct handler delete_documents_handler = {
@@ -155,9 +185,9 @@ const struct handler delete_documents_handler = {
 
 static enum shoal_err set_readers(struct call *call, const void *request, void *reply)
 {
-    const enum shoal_err rc = documents_change(call->gateway, call_strict(call), request,
-                                               call->drawn_id, reply);
-    return rc == SHOAL_OK ? source_marks_hide(call, request) : rc;
+    TRY(documents_change(call->gateway, call_strict(call), request, call->drawn_id, reply));
+    TRY(source_marks_hide(call, request));
+    return warn_of_tenants(call, request, reply);
 }
 
 const struct handler set_readers_handler = {
@@ -171,7 +201,8 @@ const struct handler set_readers_handler = {
 
 static enum shoal_err set_metadata(struct call *call, const void *request, void *reply)
 {
-    return documents_change(call->gateway, call_strict(call), request, call->drawn_id, reply);
+    TRY(documents_change(call->gateway, call_strict(call), request, call->drawn_id, reply));
+    return warn_of_tenants(call, request, reply);
 }
 
 const struct handler set_metadata_handler = {

@@ -8,6 +8,7 @@
 #include "rag/service/documents/documents.h"
 #include "server/service/reply.h"
 #include "server/service/request.h"
+#include "shard/filter/filter_audit.h"
 
 /* With the metadata and the ids of the chunks, an original fits into one payload. */
 #define ORIGINAL_MAX (6u << 20)
@@ -356,22 +357,19 @@ const struct json_type documents_check_type = { JSON_OBJECT_TYPE(struct document
                                                                  check_keys),
                                                 .manner = JSON_OF_SETTINGS, .take = take_check };
 
-/* Clauses that only hold other empty ones let all documents through. */
-static bool has_condition(struct json_value v)
-{
-    bool has = json_kind(v) != JSON_OBJECT && json_kind(v) != JSON_ARRAY &&
-               json_kind(v) != JSON_NULL;
-    for (struct json_iter it = json_iter(v); !has && json_next(&it, NULL, &v);) {
-        has = has_condition(v);
-    }
-    return has;
-}
+/* What a head's payload says of its document (documents_head.h), without the bookkeeping. */
+static const char *const head_members[] = {
+    "metadata", "document", "path_words", "title",       "section",      "text",     "chunk",
+    "chunks",   "begin",    "end",        "page",        "pages",        "line",     "source",
+    "hash",     "stored",   "size",       "modified",    "reader",       "warnings", "embedder",
+    "original", "file",     "ocr",        TENANT_MEMBER, READERS_MEMBER, NULL
+};
 
 static const struct json_key delete_keys[] = {
     { JSON_BY("documents", json_take_seen), .type = &json_slice_type, .form = JSON_LIST,
       .description = "The ids of up to 1,000 documents. Either this or `filter` is given." },
     { REQUEST_FILTER("filter", struct documents_request, filter),
-      .description = "All documents whose first chunk matches. It must have a condition." },
+      .description = "Deletes all documents whose first chunk matches. It must have a condition." },
     { REQUEST_SHARD_KEY }
 };
 
@@ -384,8 +382,15 @@ static enum shoal_err take_delete(struct json_reader *r, struct json_value body,
     if (!json_get(body, "filter", &filter)) {
         return take_list(r, body, take_id, out);
     }
-    return has_condition(filter) ? JSON_READ_CLOSED(r, body, delete_keys, out)
-                                 : err_set(r->why, SHOAL_EINVAL, "filter: must have a condition");
+    TRY(JSON_READ_CLOSED(r, body, delete_keys, out));
+    struct filter_keys keys = { .known = head_members };
+    if (filter_always_holds(((struct documents_request *)out)->filter, &keys)) {
+        return err_refuse(r->why, "filter: must have a condition; this one matches everything");
+    }
+    const struct slice key = keys.unknown; /* Under `must_not` it would match all documents. */
+    return key.len == 0 ? SHOAL_OK
+                        : err_refuse(r->why, "filter: no passage has `%.*s`; write `metadata.%.*s`",
+                                     (int)key.len, key.data, (int)key.len, key.data);
 }
 
 const struct json_type documents_delete_type = { JSON_OBJECT_TYPE(struct documents_request,

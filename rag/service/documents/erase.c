@@ -35,6 +35,9 @@ static enum shoal_err erase_documents(struct call *call, const void *request, vo
     const struct documents_request *documents = request;
     struct documents_erased *out = reply;
     uint8_t op_id[OP_ID_LEN];
+    if (documents->filter != NULL) {
+        return err_refuse(&call->why, "filter: documents are erased by their ids");
+    }
     call_write_id(call, op_id);
     TRY(source_marks_erase(call, documents));
     TRY(documents_delete(call->gateway, call_strict(call), documents, op_id, &out->deleted));
