@@ -412,7 +412,8 @@ int shoal_ingest_labeled(struct shoal *db, const char *collection, const struct 
                          bool (*event)(void *arg, const struct shoal_ingest_event *event),
                          void *arg, struct shoal_ingested *out, char *why);
 
-/* It has exactly one of `text`, `bytes`, `path` and `stream`. */
+/* It has exactly one of `text`, `bytes`, `path` and `stream`. Only a text may be empty; one that is
+ * blank and has no `original` deletes the document. */
 struct shoal_document {
     const char *id;    /* Its extension helps to tell the format. A text "a.md" is Markdown. */
     const char *type;  /* a media type; NULL: not known */

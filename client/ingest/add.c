@@ -79,6 +79,10 @@ static enum shoal_err open_file(const struct shoal_document *d, struct ingest_fi
         return err_errno(why, errno, "cannot read %s", d->path != NULL ? d->path : d->id);
     }
     file->bytes = (uint64_t)st.st_size;
+    if (S_ISREG(st.st_mode) && file->bytes == 0) {
+        return err_set(why, SHOAL_EINVAL, "%s: %s", d->id,
+                       d->stream != NULL ? "the stream is empty or at its end" : "it has no bytes");
+    }
     return S_ISREG(st.st_mode) ? SHOAL_OK
                                : err_set(why, SHOAL_EINVAL, "%s is no regular file", d->path);
 }
@@ -106,6 +110,8 @@ static enum shoal_err add_one(struct document_adding *a, const struct shoal_docu
                                           .session = &a->session };
     file->metadata = file->metadata != NULL ? file->metadata
                                             : "{}"; /* The stored ones do not stay. */
+    /* With an original, a file without text keeps its document, and so the readers. */
+    file->original = d->original == NULL && d->text == NULL ? "{}" : d->original;
     const enum shoal_err rc = open_file(d, file, why);
     const bool goes_on = rc == SHOAL_OK && read_and_send(&a->sender, file, options);
     (void)close(file->fd);

@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from typing import Any, Protocol, Union
 
 from . import _ingest, _library
-from ._arrays import to_document_id, to_json
+from ._arrays import inexact_integer, to_document_id, to_json
 from ._connection import Connection
 from ._ingest import OnProgress
 from .errors import InvalidRequest, NotFound
@@ -114,6 +114,8 @@ def _set_stream(
 ) -> None:
     """Bytes go through a file, so that a large stream is never in memory."""
     block = stream.read(BLOCK_BYTES)
+    if block in ("", b""):
+        raise InvalidRequest(f"{document.id}: the stream is empty or at its end; try `seek(0)`")
     if isinstance(block, str):
         _set_text(out, document, block + "".join(iter(lambda: stream.read(BLOCK_BYTES), "")))
         return
@@ -132,6 +134,8 @@ def _convert(document: NewDocument, options: Options, files: ExitStack) -> _libr
     content = document.content
     if "\0" in document.id:
         raise InvalidRequest(f"the id {document.id!r} has a NUL character")
+    if problem := inexact_integer(document.metadata):  # `add` has always taken it.
+        warnings.warn(f"{document.id}: {problem}", stacklevel=2)
     out = _library.Document(
         id=_encode(document.id, document.id),
         type=_library.text(options.type),

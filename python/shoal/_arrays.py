@@ -125,6 +125,16 @@ def to_plain(value: object) -> Any:
     return json.loads(to_json(value))
 
 
+def inexact_integer(metadata: object) -> str | None:
+    """Describes the first integer that the server cannot keep as one."""
+    found: list[str] = []
+    json.loads(to_json(metadata), parse_int=found.append)
+    for digits in found:
+        if not -(1 << 63) <= int(digits) < 1 << 64:
+            return f"metadata: {digits} needs over 64 bits and would be a float; give it as a text"
+    return None
+
+
 def to_document_id(value: object) -> str:
     plain = value if type(value) is str else to_plain(value)
     if type(plain) not in (str, int):

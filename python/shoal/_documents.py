@@ -9,7 +9,7 @@ from typing import Any, Union
 
 from . import _adding, _ingest
 from ._adding import Content
-from ._arrays import to_document_id
+from ._arrays import inexact_integer, to_document_id
 from ._connection import Connection
 from ._ingest import OnProgress
 from .errors import InvalidRequest
@@ -30,6 +30,12 @@ def _parts(items: list[Any], len_max: int) -> Iterable[list[Any]]:
 
 def _key(shard_key: ShardKey | None) -> dict[str, Any]:
     return {} if shard_key is None else {"shard_key": shard_key}
+
+
+def _exact(metadata: Metadata | None) -> Metadata | None:
+    if problem := inexact_integer(metadata):
+        raise InvalidRequest(problem)
+    return metadata
 
 
 class DocumentWriting(ABC):
@@ -91,7 +97,7 @@ class DocumentWriting(ABC):
             exclude,
             keep_originals=keep_originals,
             defer=defer,
-            labels=_ingest.labels_of(metadata, readers),
+            labels=_ingest.labels_of(_exact(metadata), readers),
         )
 
     def add(
@@ -131,6 +137,9 @@ class DocumentWriting(ABC):
     ) -> Uploaded:
         """Stores one document of any size, in the place of one with the same id.
 
+        Content without bytes is refused, as is a stream at its end. Content without text gets a
+        warning, and leaves a document without passages.
+
         :param content: a text, the bytes of a file of any format, a stream, or a ``pathlib.Path``.
         :param id: by default the path or the stream's name, or else a new UUID. Its extension helps
             to tell the format: a text ``fees.md`` is Markdown.
@@ -140,7 +149,10 @@ class DocumentWriting(ABC):
         :param progress: True for a bar, or a function that is called with each :class:`Progress`.
         :param keep_original: the collection also keeps a file of up to 16 MiB.
         """
-        documents = _adding.documents_of([content], None if id is None else [id], [metadata])
+        if isinstance(content, str) and not content.strip():  # `add` stores it without a warning.
+            content = content.encode()
+        ids = None if id is None else [id]
+        documents = _adding.documents_of([content], ids, [_exact(metadata)])
         options = _adding.Options(type, readers, shard_key, defer, keep_original, progress)
         result = _adding.add(self._connected(), self.name, documents, options)
         id = documents[0].id
@@ -159,7 +171,8 @@ class DocumentWriting(ABC):
     ) -> int:
         """Removes documents by their ids, or those that match, and gives how many there were.
 
-        :param filter: as for ``search``. An empty one is refused.
+        :param filter: as for ``search``. One that matches everything by its form is refused, and so
+            is a key that no passage has.
         """
         if filter is None:
             return self._change("delete", documents, "deleted", **_key(shard_key))
@@ -188,5 +201,5 @@ class DocumentWriting(ABC):
         :param metadata: a value of None takes a field back; that of the front matter returns.
         :param replace: takes back all other fields.
         """
-        body = {"metadata": metadata, "replace": replace, **_key(shard_key)}
+        body = {"metadata": _exact(metadata), "replace": replace, **_key(shard_key)}
         return self._change("metadata", documents, "changed", **body)

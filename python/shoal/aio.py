@@ -182,6 +182,7 @@ class AsyncCollection:
     get = _awaited(Collection.get)
     delete = _awaited(Collection.delete)
     count = _awaited(Collection.count)
+    create_index = _awaited(Collection.create_index)
     info = _awaited(Collection.info)
     change_embedder = _awaited(Collection.change_embedder)
     embedder_status = _awaited(Collection.embedder_status)

@@ -68,6 +68,7 @@ PASSAGES_MAX = 64
 #: Points of a page.
 PAGE = 1000
 QUERY_CUT = "the query is too long for the embedder, which has cut it"
+_ALL_TENANTS: Any = ...
 
 
 class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWriting):
@@ -427,6 +428,17 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         body = {"exact": True, **({"filter": filter} if filter else {})}
         return int(self._call("POST", "/points/count", body)["count"])
 
+    def create_index(self, key: str, type: str = "keyword", *, is_tenant: bool = False) -> None:
+        """Indexes a field of the payload, which makes filters on it faster. It may be repeated.
+
+        :param key: such as ``tenant``, or ``metadata.status`` for a field of documents' metadata.
+        :param type: keyword, integer, float, bool, datetime, uuid, geo or text.
+        :param is_tenant: the field names the tenant, and most searches are for one tenant.
+        """
+        schema = {"type": type, **({"is_tenant": True} if is_tenant else {})}
+        path = f"/collections/{quote(self.name, safe='')}/index?wait=true"
+        self._connected().call("PUT", path, {"field_name": key, "field_schema": schema})
+
     def info(self) -> dict[str, Any]:
         """Settings and state, as the HTTP API gives them."""
         return dict(self._call("GET", ""))
@@ -453,7 +465,7 @@ class Database(Collection, Rollouts, TenantErasure):
         return Collection(self._connection, name)
 
     def acting_for(
-        self, *, tenant: str | None = None, user: str | None = None, groups: Iterable[str] = ()
+        self, *, tenant: str = _ALL_TENANTS, user: str | None = None, groups: Iterable[str] = ()
     ) -> Database:
         """This database for one of your users: it may do what both your key and the user may.
 
@@ -462,10 +474,14 @@ class Database(Collection, Rollouts, TenantErasure):
         and need not be closed, so make one for each request.
 
         :param tenant: confines it to this tenant's points and documents, also when it writes.
+            Without it the handle reaches all tenants, so None is refused.
         :param user: a name as in ``readers``, without ``user:``.
-        :param groups: names as in ``readers``, without ``group:``.
+        :param groups: names as in ``readers``, without ``group:``. Like users, they span tenants.
         """
-        return Database(ActingConnection(self._connection, tenant, user, groups), self.url)
+        if tenant is None:
+            raise InvalidRequest("tenant is None; to reach all tenants, leave the argument out")
+        named = None if tenant is _ALL_TENANTS else tenant
+        return Database(ActingConnection(self._connection, named, user, groups), self.url)
 
     def collections(self) -> list[str]:
         """The names of all collections."""

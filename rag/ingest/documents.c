@@ -106,8 +106,12 @@ static enum shoal_err list_outcomes(const struct documents_batch *b, struct docu
         return SHOAL_ENOMEM;
     }
     for (const struct document_in *d = in->list; d < in->list + in->len; d++) {
+        /* An empty original only holds the place of a document without text. */
+        const bool is_blank = slice_is(d->original, "{}") && d->chunks_len == 1 &&
+                              d->chunks->text.len == 0;
+        out->chunks -= is_blank;
         out->list[d->place] = (struct document_outcome){ .id = d->id,
-                                                         .chunks = d->chunks_len,
+                                                         .chunks = d->chunks_len - is_blank,
                                                          .truncated = d->chunks_truncated,
                                                          .tail_rows = d->tail_rows,
                                                          .file = d->kept_file };

@@ -3,6 +3,7 @@
 import asyncio
 import concurrent.futures
 import inspect
+import io
 import threading
 
 import pytest
@@ -221,6 +222,28 @@ def test_cancelled_storing_embeds_no_more(run, provider, tmp_path, monkeypatch, 
 
     run(cancel)  # Closing the database waits for the call's end.
     assert len(run(lambda db: db[method].documents())) < len(texts) / 2
+
+
+def test_mistakes_that_would_lose_or_open_documents_are_refused(run):
+    async def body(db):
+        desk = await db.create("desk")
+        await desk.create_index("tenant", is_tenant=True)
+        assert (await desk.info())["payload_schema"]["tenant"]["params"]["is_tenant"]
+        ada, stream = db.acting_for(tenant="ada")["desk"], io.BytesIO(FACT.encode())
+        await ada.upload(stream, id="a.txt")
+        with pytest.raises(Exception, match="tenant is None"):
+            db.acting_for(tenant=None)
+        for call, cause in ((ada.upload(stream, id="a.txt"), "at its end"),
+                            (ada.remove(filter={"$or": [{}, {"n": 1}]}), "matches everything"),
+                            (ada.set_metadata("a.txt", metadata={"n": 2**70}), "64 bits")):
+            with pytest.raises(Exception, match=cause):
+                await call
+        with pytest.warns(UserWarning, match="name the tenant"):
+            assert await desk.remove("a.txt") == 0
+        assert await ada.remove(filter={"n": {"$in": []}}) == 0
+        assert len(await ada.documents()) == 1
+
+    run(body)
 
 
 def test_progress_is_told_on_the_loop_and_its_error_ends_the_call(run):

@@ -93,6 +93,8 @@ def test_users_read_what_lists_them(shoal: Any, db: Any) -> None:
             db.acting_for(user=wrong)
     with pytest.raises(shoal.Denied, match="tenant name"):
         found(tenant="a/b")
+    with pytest.raises(shoal.InvalidRequest, match="tenant is None"):
+        db.acting_for(tenant=None, user="ada")
     first, second = db.acting_for(), db.acting_for()
     first.close()
     assert second.count() == 1 and db.count() == 3

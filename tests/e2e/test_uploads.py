@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 import test_metadata
 from provider import silence, whole
+from scans import PICTURE
 from shoald import scaled, until
 from test_metadata import FERRY, KEY, Rig, metadata_of
 
@@ -72,6 +73,48 @@ def test_what_cannot_be_stored_raises(rig: Rig, docs: Any, tmp_path: Path) -> No
             docs.upload(content, **more)
     with pytest.warns(UserWarning, match="it has no text"):
         assert docs.upload(b" ", id="blank.txt").chunks == 0
+
+
+def test_an_upload_without_bytes_is_refused(rig: Rig, docs: Any, tmp_path: Path) -> None:
+    (tmp_path / "empty").touch()
+    for stream in io.BytesIO(FERRY.encode()), io.StringIO(FERRY):
+        docs.upload(stream, id="a.txt", readers=["user:ada"])
+        with pytest.raises(rig.package.InvalidRequest, match=r"a\.txt: .* at its end"):
+            docs.upload(stream, id="a.txt")
+    for empty in b"", "", tmp_path / "empty":
+        with pytest.raises(rig.package.InvalidRequest, match=r"a\.txt: it has no bytes"):
+            docs.upload(empty, id="a.txt")
+    assert [p.text for p in docs.search(FERRY)] == [FERRY]
+    assert [d.readers for d in docs.documents()] == [["user:ada"]]
+
+
+@pytest.mark.parametrize("keeps", [False, True])
+@pytest.mark.parametrize("name, blank", [
+    ("a.txt", b" \n"), ("a.txt", " "), ("a.html", b"<p></p>"), ("a.txt", b" \n" * 300_000),
+], ids=["bytes", "text", "page", "long"])
+def test_an_upload_without_text_opens_no_document(
+    rig: Rig, docs: Any, name: str, blank: Any, keeps: bool
+) -> None:
+    docs.upload(FERRY, id=name, readers=["user:ada"])
+    with pytest.warns(UserWarning, match="it has no text"):
+        assert docs.upload(blank, id=name, keep_original=keeps).chunks == 0
+    assert not docs.search(FERRY)
+    docs.upload(FERRY, id=name)
+    assert [len(rig.db.acting_for(user=user)[docs.name].search(FERRY))
+            for user in ("ada", "bob")] == [1, 0]
+
+
+def test_a_file_that_begins_without_text_keeps_its_readers(docs: Any) -> None:
+    docs.upload(FERRY, id="a.txt", readers=["user:ada"])
+    docs.upload(b" \n" * 300_000 + BOOK.encode(), id="a.txt")
+    assert [d.readers for d in docs.documents()] == [["user:ada"]]
+
+
+def test_a_scan_keeps_its_readers(docs: Any) -> None:
+    docs.upload(FERRY, id="a.png", readers=["user:ada"])
+    for keeps in False, True:
+        assert docs.upload(PICTURE, id="a.png", keep_original=keeps).chunks == 1
+        assert [d.readers for d in docs.documents()] == [["user:ada"]]
 
 
 def test_a_book_is_embedded_once_and_shows_its_progress(rig: Rig, docs: Any) -> None:
