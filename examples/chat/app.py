@@ -132,10 +132,13 @@ parser.add_argument("--provider", help="as for shoald, in the place of the local
 parser.add_argument("--accounts", default="chat-accounts.sqlite")
 parser.add_argument("--port", type=int, default=8000)
 options = parser.parse_args()
+try:
+    server = ThreadingHTTPServer(("127.0.0.1", options.port), Handler)
+except (OSError, OverflowError) as error:
+    parser.exit(1, f"Cannot listen on port {options.port}: {error}. Choose another --port.\n")
 with shoal.open(options.where, providers=options.provider, local_models=not options.provider) as db:
     if "chat" not in db:
-        db.create("chat")
-    with ThreadingHTTPServer(("127.0.0.1", options.port), Handler) as server:
-        print(f"http://127.0.0.1:{server.server_port}/", flush=True)
-        with contextlib.suppress(KeyboardInterrupt):
-            server.serve_forever()
+        db.create("chat").create_index("tenant", is_tenant=True)
+    print(f"http://127.0.0.1:{server.server_port}/", flush=True)
+    with server, contextlib.suppress(KeyboardInterrupt):
+        server.serve_forever()

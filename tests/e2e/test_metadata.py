@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 from followed import Followed, fill
+from openai import OpenAI
 from provider import Provider
 from python_package import ROOT
 from shoald import BIN, SLOWDOWN, Shoald, until
@@ -242,11 +243,23 @@ def test_documents_are_deleted_by_a_filter_that_is_not_empty(rig: Rig) -> None:
     docs = rig.new(shards=2)
     docs.add([sections(2, f"n{i}") for i in range(230)], type="text/markdown",
              metadatas=[{"keep": i < 9} for i in range(230)])
-    for empty in {}, {"must": []}, {"must": [{"should": []}], "must_not": None}:
+    for empty in ({}, {"must": []}, {"must": [{"should": []}], "must_not": None},
+                  {"$or": [{}, {"keep": False}]}, {"keep": {"$nin": []}},
+                  {"must_not": [{"has_id": []}, {"key": "title", "match": {"any": []}}]},
+                  {"min_should": {"conditions": [{}, where("keep", False)], "min_count": 1}}):
         with pytest.raises(rig.package.InvalidRequest, match="must have a condition"):
             docs.remove(filter=empty)
     with pytest.raises(rig.package.InvalidRequest):
         docs._call("POST", "/documents/delete", {"documents": [], "filter": where("keep", True)})
+    bare = {"key": "keep", "match": {"value": True}}
+    for mistyped in {"must_not": [bare]}, {"should": [{"must": [{"is_empty": {"key": "keep"}}]}]}:
+        with pytest.raises(rig.package.InvalidRequest, match=r"write `metadata\.keep`"):
+            docs.remove(filter=mistyped)
+    with pytest.raises(rig.package.InvalidRequest, match="erased by their ids"):
+        docs._call("POST", "/documents/erase", {"filter": where("keep", True)})
+    for nothing in ({"keep": {"$in": []}}, {"$or": []}, {"$and": [{}, {"keep": 7}]},
+                    {"must": [{"key": "document", "match": {"value": "absent"}}]}):
+        assert docs.remove(filter=nothing) == 0
     assert docs.remove(filter=where("keep", False)) == 221
     assert (len(docs.documents()), docs.count()) == (9, 18)
 
@@ -277,6 +290,57 @@ def test_a_collection_sets_its_chunk_size(rig: Rig) -> None:
     assert rig.db["copy"].info()["config"]["chunk_words"] == 2000
     with pytest.raises(rig.package.InvalidRequest, match="chunk_words"):
         rig.new(chunk_words=15)
+
+
+@pytest.mark.filterwarnings("error")
+def test_the_operator_is_warned_of_a_tenants_id(rig: Rig) -> None:
+    docs = rig.new()
+    ada, bob = (rig.db.acting_for(tenant=name)[docs.name] for name in ("ada", "bob"))
+    ada.upload(FERRY, id="T-1", metadata={"n": 1})
+    for change in (lambda of, name: of.remove(name),
+                   lambda of, name: of.set_metadata(name, metadata={"n": 2}),
+                   lambda of, name: of.set_readers(name, readers="everybody")):
+        with pytest.warns(UserWarning, match="name the tenant"):
+            assert change(docs, "T-1") == 0
+        assert change(docs, "T-2") == change(bob, "T-1") == 0
+    assert metadata_of(ada) == {"T-1": {"n": 1}}
+
+
+def test_no_integer_becomes_a_float_in_silence(rig: Rig, tmp_path: Path) -> None:
+    docs, widest, wider = rig.new(), {"n": [2**64 - 1, -(2**63)]}, {"n": [{"m": 2**70}]}
+    docs.upload(FERRY, id="a", metadata=widest)
+    for store in (lambda: docs.upload(FERRY, id="a", metadata=wider),
+                  lambda: docs.set_metadata("a", metadata={"n": -(2**63) - 1}),
+                  lambda: docs.ingest(tmp_path, metadata={"n": 2**64})):
+        with pytest.raises(rig.package.InvalidRequest, match="64 bits"):
+            store()
+    assert repr(metadata_of(docs)) == repr({"a": widest})
+    with pytest.warns(UserWarning, match="64 bits"):
+        docs.add([FERRY], metadatas=[wider])
+
+
+def test_a_collection_gets_a_tenant_index(rig: Rig) -> None:
+    docs = rig.new()
+    for _ in range(2):
+        docs.create_index("tenant", is_tenant=True)
+    docs.create_index("metadata.year", "integer")
+    indexes = docs.info()["payload_schema"]
+    assert indexes["tenant"]["params"]["is_tenant"]
+    assert indexes["metadata.year"]["data_type"] == "integer"
+
+
+def test_the_guide_gets_json_through_openais_client(rig: Rig, capsys: Any) -> None:
+    lines = (ROOT / "docs/application.md").read_text().partition("\n    ai = ")[2].split("\n\n")[0]
+    program = "ai = " + lines.replace("\n    ", "\n").replace("localhost:6333", rig.server.http)
+    rig.db.create("chat", embedder="word-embed")
+    for tenant, hour, day in ("ada", "six", 4), ("ada", "eleven", 5), ("bob", "twelve", 4):
+        rig.db.acting_for(tenant=tenant)["chat"].upload(
+            f"The harbour opens at {hour}.", metadata={"uploaded": f"2026-05-0{day}"})
+    rig.model.plan(CHAT, says('{"opens": "six"}'))
+    exec(program, {"OpenAI": OpenAI, "json": json, "KEY": KEY})  # noqa: S102
+    assert capsys.readouterr().out == "{'opens': 'six'}\n"
+    told = [f"opens at {hour}" in rig.prompts() for hour in ("six", "eleven", "twelve")]
+    assert told == [True, False, False]
 
 
 def test_tenants_change_and_delete_only_their_own(rig: Rig) -> None:

@@ -5,6 +5,7 @@ import contextlib
 import os
 import pathlib
 import re
+import socket
 import subprocess
 import sys
 import threading
@@ -229,6 +230,15 @@ def test_it_runs_on_the_default_models(tmp_path, sign_in):
         user.page.emulate_media(color_scheme="dark")
         assert user.page.evaluate("document.documentElement.scrollWidth") <= 360
         user.picture("phone")
+
+
+def test_a_taken_port_ends_it_first_with_one_line(tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        ended = subprocess.run([sys.executable, APP, "--port", str(taken.getsockname()[1])],
+                               cwd=tmp_path, env=environment(tmp_path), text=True,
+                               capture_output=True, timeout=scaled(60), check=False)
+    assert ended.returncode == 1 and re.fullmatch(r"Cannot listen on port .*\n", ended.stderr)
+    assert not list(tmp_path.iterdir())
 
 
 def test_it_is_short_and_uses_only_the_public_package():
