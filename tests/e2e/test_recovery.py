@@ -83,10 +83,12 @@ def test_a_shard_whose_only_copy_was_on_the_replaced_disk_is_red(site):
 
     def trouble():
         found = next(c for c in a.ok("GET", "/v1/status")["collections"] if c["name"] == "single")
-        return found["shards_answered"] == 3 and found
+        # While nodes start, the trouble of another shard may come first.
+        is_named = "no copy but on lost nodes" in found.get("trouble", "")
+        return found["shards_answered"] == 3 and is_named and found
 
-    found = until(trouble, site.nodes, 15)  # A new replica answers, and waits to be filled.
-    assert found["status"] == "red" and "no copy but on lost nodes" in found["trouble"]
+    found = until(trouble, site.nodes, 30)  # A new replica answers, and waits to be filled.
+    assert found["status"] == "red"
 
 
 def test_removing_the_only_replica_of_a_shard_is_reported(site):

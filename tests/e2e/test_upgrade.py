@@ -40,9 +40,13 @@ VECTORS = {"vectors": {"size": 2, "distance": "Euclid"}, "shard_number": 3}
 needs_earlier = pytest.mark.skipif(IS_SHORT, reason="scripts/test_upgrade.sh runs it")
 
 
+def earlier_version() -> str:
+    return subprocess.check_output([EARLIER, "--version"], text=True).split()[-1]
+
+
 def is_before_0_4() -> bool:
     """Those releases print 0.1.0. They compare no replicas, erase nothing and tune no lists."""
-    return subprocess.check_output([EARLIER, "--version"], text=True).split()[-1] == "0.1.0"
+    return earlier_version() == "0.1.0"
 
 
 def wait(condition: Callable[[], Any], nodes: list[Shoald]) -> None:
@@ -253,7 +257,9 @@ def upgrade(cluster: Cluster, order: str, end: Callable[[Shoald], None]) -> None
     if not IS_SHORT:
         status, answer = first.call("POST", f"/v1/collections/{cluster.collections[-1]}/verify")
         is_old = is_before_0_4()
-        assert first.ok("GET", "/v1/cluster")["version"] != first.ok("GET", "/v1/status")["version"]
+        # Between two releases this build has the number of the last one.
+        own = first.ok("GET", "/v1/status")["version"]
+        assert (first.ok("GET", "/v1/cluster")["version"] == own) == (earlier_version() == own)
         assert status == 200 and ("not all compared" in answer.get("warning", "")) == is_old, answer
         erased = first.ok("POST", "/v1/collections/docs/documents/erase", {"documents": ["none"]})
         assert {node["name"]: node["state"] for node in erased["receipt"]["nodes"]} == {
