@@ -32,7 +32,7 @@ MAP_WORDS_MAX = 2500
 # The examples of these pages ask no questions.
 WITHOUT_ANSWERS = ("docs/reference/collections.md", "docs/reference/filters.md",
                    "docs/reference/libshoal.md", "docs/backups.md")
-README_WORDS_MAX = 1000
+README_WORDS_MAX = 1300
 OLLAMA = "http://localhost:11434"
 # A page of the manual that a message, a comment or a package names.
 NAMED_PAGE = re.compile(r"(?<![\w/.-])docs/[\w/-]+\.md\b")

@@ -52,11 +52,11 @@ def test_the_examples_of_the_manual_print_what_it_says(home):
     assert len(wanted) > 3
 
 
-def test_the_readme_finds_the_nearest_vector(home, tmp_path):
-    [program] = [text for language, text in FENCE.findall((ROOT / "README.md").read_text())
-                 if language == "python"]
+def test_the_readme_makes_a_context(home, tmp_path):
+    use = (ROOT / "README.md").read_text().partition("# Context for your own model\n")[2]
+    (_, program), (_, wanted), *_ = FENCE.findall(use)
     printed = home.run(home.python, "-c", program.replace("./data", str(tmp_path / "data")))
-    assert printed.strip() == program.rsplit("# ", 1)[1].strip() == "{'title': 'Dune'}"
+    assert re.fullmatch(pattern(wanted), printed, re.DOTALL), printed
 
 
 def test_a_directory_needs_no_model_of_its_own_beside_a_provider(shoal, tmp_path):
