@@ -12,6 +12,7 @@
     threads     two threads beside one
     build       building a graph beside hnswlib, in turns
     filters     filtered search beside Qdrant Edge, random filters and correlated ones
+    kinds       every kind of query beside Qdrant Edge, in process and at equal recall, with a plot
     words       BM25 over a million passages beside tantivy, and hybrid searches
     text        bytes written, CPU time and disk of a load of text, beside tantivy and FTS5
     tenants     what a tenant's search costs while the others grow
@@ -84,6 +85,7 @@ PARTS = {
     "threads": ("part_search", "run_threads"),
     "build": ("part_build", "run"),
     "filters": ("part_filters", "run"),
+    "kinds": ("part_kinds", "run"),
     "words": ("part_words", "run"),
     "text": ("part_text", "run"),
     "tenants": ("part_tenants", "run"),
@@ -242,6 +244,9 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--filter-sets", default="glove,sentences")
     parser.add_argument("--filter-keep", type=Path, metavar="DIR",
                         help="of filters: where the loaded engines stay for later runs")
+    parser.add_argument("--kinds-sizes", default="20000,200000", help="of kinds: points")
+    parser.add_argument("--kinds-keep", type=Path, metavar="DIR",
+                        help="of kinds: keeps the collections and exact answers, for the next run")
     parser.add_argument("--growth-rows", type=int, default=1000000, help="of growth")
     parser.add_argument("--growth-searches", type=int, default=200, metavar="N",
                         help="of growth: searches a second during the load; 0: none")
