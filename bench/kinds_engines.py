@@ -11,6 +11,7 @@ from __future__ import annotations
 import ctypes
 import importlib
 import json
+import mmap
 import os
 import shutil
 import sys
@@ -21,6 +22,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Union
 
+import numpy as np
 from common import ROOT, say
 from kinds_points import DIM, INDEXES, TOKEN_DIM, Json, Points, row_of
 
@@ -45,6 +47,19 @@ def with_params(request: Json, params: Json) -> Json:
     return {**request, "params": params} if "using" in request else request
 
 
+def touch_pages(folder: Path) -> None:
+    """Reads a byte of each page that this process has mapped from the folder's files. Otherwise the
+    first rows would pay for the page faults of all."""
+    for line in Path("/proc/self/maps").read_text().splitlines():
+        span, rights, offset, _, _, *name = line.split(maxsplit=5)
+        path = Path(*name)
+        if rights.startswith("r") and path.is_relative_to(folder.resolve()) and path.is_file():
+            start, end = (int(address, 16) for address in span.split("-"))
+            size = max(0, min(end - start, path.stat().st_size - int(offset, 16)))
+            mapped = (ctypes.c_char * size).from_address(start)
+            np.frombuffer(memoryview(mapped), np.uint8)[::mmap.PAGESIZE].sum()
+
+
 class Engine(ABC):
     name: str
     #: Ascending.
@@ -64,6 +79,7 @@ class Engine(ABC):
         if not is_loaded:
             done.touch()
             say(f"loaded {self.name} in {time.process_time() - start:.0f} CPU s")
+        touch_pages(folder)
 
     @abstractmethod
     def open(self, folder: Path, points: Points | None) -> None:

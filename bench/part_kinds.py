@@ -37,7 +37,6 @@ from kinds_rows import ROWS, Question, Row
 TITLE = "Shoal's CPU time to Qdrant Edge's, at equal recall"
 LEAST_RECALL, EQUAL_RECALL = 0.95, 0.01
 LEAST_QUESTIONS, LEAST_TURNS = 4, 2
-SLOW_S = 0.5  # a question that takes longer is not asked LEAST_QUESTIONS times
 # Figures that compare two of Shoal's rows.
 PAIRS = (("filter 95 %, no index", "filter 95 %, indexed"),
          ("filter 10 %, no index", "filter 10 %, indexed"),
@@ -98,15 +97,14 @@ class Side:
 def fitting(sides: list[Side], seconds: float, least: int) -> int:
     """How many questions the slower side answers in that time."""
     slowest = max(side.seconds for side in sides)
-    count = max(int(seconds / slowest), least if slowest < SLOW_S else 1)
-    return min(count, len(sides[0].questions))
+    return min(max(int(seconds / slowest), least), len(sides[0].questions))
 
 
 def equalise(sides: list[Side], seconds: float) -> tuple[int, float]:
     """Sets the efforts. Returns how many questions were used, and which difference is equal."""
     for side in sides:
-        side.ask(-1, 1)  # reads the files' pages
-        if side.seconds < SLOW_S:
+        side.ask(-1, 1)
+        if side.seconds < seconds:  # the first question may have filled a cache
             side.ask(-2, 1)
     count = fitting(sides, seconds, LEAST_QUESTIONS)
     for side in sides:
