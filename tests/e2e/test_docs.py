@@ -33,6 +33,8 @@ MAP_WORDS_MAX = 2500
 WITHOUT_ANSWERS = ("docs/reference/collections.md", "docs/reference/filters.md",
                    "docs/reference/libshoal.md", "docs/backups.md")
 README_WORDS_MAX = 1300
+MANUAL_WORDS_LIMIT = 78_000
+GENERATED = ROOT / "docs/reference/api-reference.md"
 OLLAMA = "http://localhost:11434"
 # A page of the manual that a message, a comment or a package names.
 NAMED_PAGE = re.compile(r"(?<![\w/.-])docs/[\w/-]+\.md\b")
@@ -299,3 +301,9 @@ def test_pages_that_the_code_names_exist():
 def test_the_readme_and_the_map_are_short():
     assert len((ROOT / "README.md").read_text().split()) <= README_WORDS_MAX
     assert len((ROOT / "docs/ARCHITECTURE.md").read_text().split()) <= MAP_WORDS_MAX
+
+
+def test_the_manual_is_short():
+    """Words are counted as by `wc -w`, so code and the bars of tables count too."""
+    pages = set((ROOT / "docs").rglob("*.md")) - {GENERATED}
+    assert sum(len(page.read_text().split()) for page in pages) < MANUAL_WORDS_LIMIT
