@@ -30,8 +30,10 @@ math(EXPR e2e_timeout "900 * ${SHOAL_TEST_SLOWDOWN}")
 # What every test finds in its environment. A sanitizer's finding ends the process that made it, with an exit
 # code that no program of ours has; tests/e2e/conftest.py says how it fails the test that started the process.
 # UBSan beside ASan aborts, and ASan reports that: GCC's runtime of UBSan reports to stderr alone then.
+# ASan guesses the bounds of a loaded library's thread-local block from its address. With glibc 2.25 and later
+# the guess is wrong for some addresses, and the leak check then crashes.
 set(asan_options detect_stack_use_after_return=1 strict_string_checks=1 check_initialization_order=1
-    handle_abort=1 exitcode=99)
+    handle_abort=1 exitcode=99 intercept_tls_get_addr=0)
 list(JOIN asan_options ":" asan_options)
 set(SHOAL_TEST_ENVIRONMENT
     "SHOAL_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}"
