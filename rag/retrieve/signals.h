@@ -3,7 +3,7 @@
  * The vectors and the words each count the more, the better their best candidate matches. So the
  * words decide if few passages have all of them. They hardly count if many have them alike, or in a
  * question that is asked in other words, where they match by chance.
- * docs/text-search.md has the formulas.
+ * docs/reference/text-search.md has the formulas.
  *
  * Threads: any. */
 #ifndef SHOAL_RAG_RETRIEVE_SIGNALS_H
