@@ -7,10 +7,14 @@
  * `limit` rows, and the others little more than the rows that they add. Rows with equal values are
  * all read, since their ids decide.
  *
+ * If a filter leaves so few rows that the postings would be read for long, their payloads give the
+ * codes instead.
+ *
  * Integers from 2^53 on may share a code. For rows with such a code the payload is read, and a row
  * is listed once for each of its integers. */
 #include "base/heap.h"
 #include "base/json/json.h"
+#include "base/order.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/filter_rows.h"
 #include "shard/shard_view.h"
@@ -23,6 +27,8 @@
 
 /* Pairs between two looks at the clock. */
 #define DEADLINE_PAIRS 4096
+/* So many pairs are read in the time of one payload. */
+#define PAIRS_PER_PAYLOAD 256
 /* Integers below have a double of their own. */
 #define EXACT_MAX 9007199254740992.0
 
@@ -207,6 +213,63 @@ static enum shoal_err see_pair(void *arg, uint64_t code, uint64_t row, bool *eno
     return SHOAL_OK;
 }
 
+/* --- few rows --------------------------------------------------------------------------------- */
+
+struct payload_codes {
+    struct point_order *o;
+    struct buf codes; /* of one row */
+    enum shoal_err rc;
+    struct errbuf *why;
+};
+
+static enum shoal_err add_code(void *codes, enum posting_kind kind, struct slice value,
+                               uint64_t code)
+{
+    (void)value;
+    return kind == POSTING_CODE ? buf_append(codes, &code, sizeof(code)) : SHOAL_OK;
+}
+
+static bool see_payload(void *arg, struct json_value payload)
+{
+    struct payload_codes *f = arg;
+    return field_keys_each(&f->o->field, payload, add_code, &f->codes) == SHOAL_OK;
+}
+
+static void see_row(void *arg, uint64_t row)
+{
+    struct payload_codes *f = arg;
+    const struct shard_view *v = &f->o->reading.view;
+    struct row_place place;
+    struct point_id id;
+    bool enough;
+    if (f->rc != SHOAL_OK || !generation_find(v->g, row, &place)) {
+        return;
+    }
+    f->codes.len = 0;
+    f->rc = generation_id(v->g, &place, &id) != SHOAL_OK
+                ? err_set(f->why, SHOAL_ECORRUPT, "an id of a segment is damaged")
+                : shard__view_values(v, &id, NULL, see_payload, f, f->why);
+    f->rc = f->codes.failed != SHOAL_OK ? no_memory(f->why) : f->rc;
+    uint64_t *codes = (void *)f->codes.data;
+    const size_t len = f->codes.len / sizeof(*codes);
+    if (len > 1) {
+        qsort(codes, len, sizeof(*codes), order_u64);
+    }
+    for (size_t i = 0; i < len && f->rc == SHOAL_OK; i++) {
+        if (i == 0 || codes[i] != codes[i - 1]) {
+            f->rc = see_pair(f->o, codes[i], row, &enough, f->why);
+        }
+    }
+}
+
+/* The postings have a wanted row in every points / rows pairs. */
+static bool has_few_rows(const struct point_order *o)
+{
+    const double rows = (double)rows_count(&o->rows);
+    return rows * PAIRS_PER_PAYLOAD <
+           (double)o->reading.view.g->points * fmin(o->q->limit / rows, 1);
+}
+
 /* --- order ------------------------------------------------------------------------------------ */
 
 static enum shoal_err find_field(struct point_order *o, struct errbuf *why)
@@ -251,7 +314,15 @@ static enum shoal_err gather(struct point_order *o, struct errbuf *why)
     struct postings p = { .state = o->reading.view.state,
                           .txn = o->reading.view.txn,
                           .arena = &o->scratch };
-    rc = postings_ordered(&p, &order, see_pair, o, why);
+    if (has_few_rows(o)) {
+        struct payload_codes few = { .o = o, .why = why };
+        buf_init(&few.codes, FILTER_LOOKUP_BYTES_MAX);
+        rows_each_between(&o->rows, 0, o->reading.view.g->next_row, see_row, &few);
+        buf_release(&few.codes);
+        rc = few.rc;
+    } else {
+        rc = postings_ordered(&p, &order, see_pair, o, why);
+    }
     postings_end(&p);
     if (rc != SHOAL_OK || o->len == 0) {
         return rc;

@@ -7,12 +7,16 @@
  * searches for that one vector.
  *
  * A scorer with negative examples only has its best rows far from all of them, where no index
- * leads. Then every row is compared. */
+ * leads. Then every row is compared.
+ *
+ * A random sample is the k rows with the highest random scores. Once it has k, it jumps to the next
+ * row whose score would beat the last of them (Li's algorithm L for reservoirs, 1994). */
 #include "base/mem.h"
 #include "base/page_faults.h"
 #include "shard/shard_search.h"
 
 #include <assert.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -37,6 +41,26 @@ struct scoring {
     uint32_t until_clock;
 };
 
+/* No random score up to this one gets into the sample. Listed points are all scored. */
+static double random_floor(const struct scoring *c)
+{
+    const struct topk *top = &c->s->top;
+    return c->scorer->kind == SCORER_RANDOM && top->len == top->k && c->s->q->ids == NULL
+               ? (double)top->hits[0].score
+               : 0;
+}
+
+/* The first of the rows from `at` to `end` that needs a score; `end` if none does. */
+static uint32_t next_row(struct scoring *c, uint32_t at, uint32_t end)
+{
+    const double least = random_floor(c);
+    if (least == 0) {
+        return at;
+    }
+    return least >= 1 ? end
+                      : (uint32_t)fmin(at + log(1 - rand_unit(&c->rand.source)) / log(least), end);
+}
+
 /* `len` as in struct vectors. */
 static float score_row(struct scoring *c, const void *row, uint32_t len)
 {
@@ -44,7 +68,7 @@ static float score_row(struct scoring *c, const void *row, uint32_t len)
     const struct space *space = &c->s->space;
     const float *example = c->s->vector;
     if (scorer->kind == SCORER_RANDOM) {
-        return (float)rand_unit(&c->rand.source);
+        return (float)(1 - (1 - random_floor(c)) * (1 - rand_unit(&c->rand.source)));
     }
     if (space->kind == VECTOR_DENSE) {
         const float *floats = row;
@@ -110,7 +134,7 @@ static enum shoal_err scan_segment(struct scoring *c, size_t i, const struct ind
     const struct segment *segment = c->s->g->segments[i].segment;
     const uint32_t rows = segment_info(segment)->rows;
     uint32_t len = 0;
-    for (uint32_t at = 0; at < rows; at++) {
+    for (uint32_t at = next_row(c, 0, rows); at < rows; at = next_row(c, at + 1, rows)) {
         if (!allows(f, at)) {
             continue;
         }
@@ -234,7 +258,7 @@ static enum shoal_err score_chunk(struct scoring *c, size_t i, struct errbuf *wh
     if (v->chunk == NULL || filter.allowed_len == 0) {
         return SHOAL_OK;
     }
-    for (uint32_t at = 0; at < v->rows; at++) {
+    for (uint32_t at = next_row(c, 0, v->rows); at < v->rows; at = next_row(c, at + 1, v->rows)) {
         if (!allows(&filter, at)) {
             continue;
         }

@@ -226,14 +226,15 @@ enum shoal_err shard__view_values(const struct shard_view *v, const struct point
     struct slice payload;
     struct json_doc *doc = NULL;
     enum shoal_err rc = state_payload_get(v->state, v->txn, id, &payload, why);
-    if (rc != SHOAL_OK) {
+    if (rc != SHOAL_OK || payload.len == 0) {
         return rc;
     }
     rc = json_parse(payload, &doc, why);
     if (rc != SHOAL_OK) { /* what is stored was parsed before */
         return rc == SHOAL_ENOMEM ? rc : SHOAL_ECORRUPT;
     }
-    (void)json_path_walk(path, json_root(doc), found, arg);
+    (void)(path == NULL ? found(arg, json_root(doc))
+                        : json_path_walk(path, json_root(doc), found, arg));
     json_free(doc);
     return SHOAL_OK;
 }
