@@ -144,7 +144,7 @@ def filtered(make: MakeFilter, p: Points, number: int) -> Question:
 
 def count(make: MakeFilter, p: Points, number: int, exact: bool = True) -> Question:
     conditions, passing = make(p, number)
-    return {"filter": conditions, "exact": exact}, int(passing.sum())
+    return {"filter": conditions, "exact": exact, "estimate": not exact}, int(passing.sum())
 
 
 def groups(key: str, p: Points, number: int) -> Question:

@@ -169,6 +169,12 @@ SHOAL_MUST_CHECK enum shoal_err query_count(const struct collection *c,
                                             const struct query_context *ctx,
                                             const struct filter *filter, uint64_t *out,
                                             struct errbuf *why);
+/* Without `exact` the shards may estimate (shard_estimate_count), but not in a confined collection,
+ * where a sample would tell about the points of others. */
+SHOAL_MUST_CHECK enum shoal_err query_count_or_estimate(const struct collection *c,
+                                                        const struct query_context *ctx,
+                                                        const struct filter *filter, bool exact,
+                                                        uint64_t *out, struct errbuf *why);
 
 struct query_shard_info {
     uint64_t id;

@@ -483,6 +483,13 @@ enum shoal_err query_scroll(const struct collection *c, const struct query_conte
 enum shoal_err query_count(const struct collection *c, const struct query_context *ctx,
                            const struct filter *filter, uint64_t *out, struct errbuf *why)
 {
+    return query_count_or_estimate(c, ctx, filter, true, out, why);
+}
+
+enum shoal_err query_count_or_estimate(const struct collection *c, const struct query_context *ctx,
+                                       const struct filter *filter, bool exact, uint64_t *out,
+                                       struct errbuf *why)
+{
     *out = 0;
     struct fanout f;
     enum shoal_err rc = fanout_init(&f, c, ctx);
@@ -493,7 +500,7 @@ enum shoal_err query_count(const struct collection *c, const struct query_contex
         .kind = SHARD_COUNT,
         .deadline_ns = ctx->deadline_ns,
         .trace_id = ctx->trace_id,
-        .count.filter = filter,
+        .count = { .filter = filter, .may_estimate = !exact && c->own == NULL },
     };
     rc = query__run_same(&f, &request, why);
     if (rc != SHOAL_OK) {

@@ -1,6 +1,7 @@
 #include "shard/filter_rows.h"
 
 #include "base/json/json.h"
+#include "base/rand.h"
 #include "base/work.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/shard_view.h"
@@ -9,6 +10,10 @@
 #define DEADLINE_POINTS 512
 /* One point by its id costs as much as so many in a walk. */
 #define WALK_COST 4
+/* A sample ends at one in so many of the rows that it may spare. */
+#define SAMPLE_SHARE 32
+
+static const struct filter_forms bitmaps;
 
 struct evaluation {
     struct shard *shard;
@@ -21,6 +26,10 @@ struct evaluation {
     struct filter_trace *trace;
     uint64_t deadline_ns;
     uint32_t until_look;
+    uint64_t matches;        /* among the payloads that were read */
+    uint64_t step;           /* mean distance between the rows of a sample; 0: all are asked */
+    uint64_t skip;           /* rows before the next one of the sample */
+    struct rand_seeded rand; /* of the sample */
 };
 
 static enum shoal_err look_at_clock(struct evaluation *e, struct errbuf *why)
@@ -112,6 +121,7 @@ static enum shoal_err ask_point(struct evaluation *e, const struct row_place *pl
     }
     if (matches) {
         row_set_add(e->out, place);
+        e->matches++;
     }
     return look_at_clock(e, why);
 }
@@ -134,13 +144,29 @@ static enum shoal_err ask_place(struct evaluation *e, const struct row_place *pl
     return ask_point(e, place, &point, payload, why);
 }
 
+/* Random steps, since equal ones may keep time with the payloads. */
+static uint64_t next_skip(struct evaluation *e)
+{
+    return e->step == 0 ? 0 : rand_below(&e->rand.source, 2 * e->step - 1);
+}
+
 /* The rows of one part of a set. */
 static enum shoal_err ask_part(struct evaluation *e, const struct row_set_part *part,
                                struct row_place place, struct errbuf *why)
 {
     const uint64_t *words = (const uint64_t *)(const void *)part->bits;
     for (uint32_t left = part->len, i = 0; left > 0; i++) {
-        for (uint64_t w = words[i]; w != 0; w &= w - 1, left--) {
+        const uint32_t len = (uint32_t)__builtin_popcountll(words[i]);
+        left -= len;
+        if (len <= e->skip) {
+            e->skip -= len;
+            continue;
+        }
+        for (uint64_t w = words[i]; w != 0; w &= w - 1) {
+            if (e->skip-- > 0) {
+                continue;
+            }
+            e->skip = next_skip(e);
             place.at = i * 64 + (uint32_t)__builtin_ctzll(w);
             enum shoal_err rc = ask_place(e, &place, why);
             if (rc != SHOAL_OK) {
@@ -199,6 +225,42 @@ static enum shoal_err ask_many(struct evaluation *e, const struct row_set *open,
     return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
 }
 
+/* Enlarges a sample of the rows that may match, until it has enough matches or costs too much. */
+static enum shoal_err ask_sample(struct evaluation *e, const struct rows *maybe, uint64_t open,
+                                 struct errbuf *why)
+{
+    const uint64_t wanted = e->forms->sample_matches;
+    const uint64_t most = open / SAMPLE_SHARE < e->forms->sample_max ? open / SAMPLE_SHARE
+                                                                     : e->forms->sample_max;
+    struct row_set rows;
+    if (wanted == 0 || wanted > most) {
+        return SHOAL_OK;
+    }
+    enum shoal_err rc = row_set_init(&rows, e->g, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    row_set_fill(&rows, e->g, maybe);
+    rand_seeded_init(&e->rand, 1);
+    for (uint64_t len = 0; rc == SHOAL_OK && e->matches < wanted && len < most;) {
+        const uint64_t more = wanted + len / 4;
+        len += more;
+        e->step = rows.len / more;
+        e->skip = next_skip(e) / 2;
+        rc = ask_few(e, &rows, why);
+    }
+    e->step = e->skip = 0;
+    if (e->matches < wanted) {
+        e->trace->asked = 0; /* They are all read again. */
+        row_set_release(&rows);
+        return rc;
+    }
+    e->trace->share = (float)e->matches / (float)e->trace->asked;
+    row_set_release(e->out);
+    *e->out = rows;
+    return rc;
+}
+
 /* Rows that may match and are not sure to. */
 static enum shoal_err ask_open(struct evaluation *e, struct arena *arena,
                                const struct filter_found *found, struct errbuf *why)
@@ -213,7 +275,8 @@ static enum shoal_err ask_open(struct evaluation *e, struct arena *arena,
         return rc;
     }
     row_set_fill(&open, e->g, &between);
-    if (open.len > 0) {
+    rc = ask_sample(e, &found->maybe, open.len, why);
+    if (rc == SHOAL_OK && open.len > 0 && e->trace->share == 0) {
         rc = open.len > e->g->points / WALK_COST ? ask_many(e, &open, why) : ask_few(e, &open, why);
     }
     row_set_release(&open);
@@ -286,7 +349,6 @@ enum shoal_err filter_rows(struct shard *s, const struct filter *f,
                            struct generation **g, struct row_set *out, struct filter_trace *trace,
                            struct errbuf *why)
 {
-    static const struct filter_forms bitmaps;
     *out = (struct row_set){ .parts = NULL };
     *trace = (struct filter_trace){ .asked = 0 };
     struct evaluation e = {
@@ -326,8 +388,10 @@ static enum shoal_err ask_numbers(struct evaluation *e, const struct shard_view 
     if (rc != SHOAL_OK) {
         goto done;
     }
-    if (row_set_numbers(&asked, v->g, arena, &matching) != SHOAL_OK ||
-        rows_or(arena, &found->sure, &matching, out) != SHOAL_OK) {
+    if (e->trace->share > 0) {
+        *out = found->maybe;
+    } else if (row_set_numbers(&asked, v->g, arena, &matching) != SHOAL_OK ||
+               rows_or(arena, &found->sure, &matching, out) != SHOAL_OK) {
         rc = err_set(why, SHOAL_ENOMEM, "out of memory for the rows of a filter");
     }
 done:
@@ -340,13 +404,23 @@ enum shoal_err filter_row_numbers(struct shard *s, const struct shard_view *v,
                                   const struct filter *f, uint64_t deadline_ns, struct arena *arena,
                                   struct rows *out, struct errbuf *why)
 {
-    struct filter_trace trace = { .asked = 0 };
+    struct filter_trace trace;
+    return filter_row_numbers_lazy(s, v, f, &bitmaps, deadline_ns, arena, out, &trace, why);
+}
+
+enum shoal_err filter_row_numbers_lazy(struct shard *s, const struct shard_view *v,
+                                       const struct filter *f, const struct filter_forms *forms,
+                                       uint64_t deadline_ns, struct arena *arena, struct rows *out,
+                                       struct filter_trace *trace, struct errbuf *why)
+{
+    *trace = (struct filter_trace){ .asked = 0 };
     struct evaluation e = {
         .shard = s,
         .filter = f,
         .view = v,
         .g = v->g,
-        .trace = &trace,
+        .forms = forms,
+        .trace = trace,
         .deadline_ns = deadline_ns,
         .until_look = DEADLINE_POINTS,
     };

@@ -4,6 +4,10 @@
  * the payloads are read: one by one, or, if they are many, in one walk over all points. A filter
  * that needs neither payloads nor a list of ids is evaluated over the ids in memory.
  *
+ * A caller that needs only a few matches, or an estimate, allows a sample. If enough of it matches,
+ * the filter stays lazy: the result has all rows that may match, and the caller tests those that it
+ * uses. The sample is the same for the same rows, so results do not change by chance.
+ *
  * Threads: any. */
 #ifndef SHOAL_SHARD_FILTER_ROWS_H
 #define SHOAL_SHARD_FILTER_ROWS_H
@@ -19,11 +23,14 @@ struct filter_forms {
     bool by_tenant;      /* a tenant's graph for a search in `space` by `distance` */
     uint32_t space;
     enum distance distance;
+    /* The filter stays lazy if a sample of up to sample_max rows has so many matches. 0: never. */
+    uint32_t sample_matches, sample_max;
 };
 
 /* How a filter was evaluated. */
 struct filter_trace {
     uint64_t asked;     /* payloads that were read */
+    float share;        /* of the rows, how many match, if the filter is lazy; else 0 */
     uint32_t unindexed; /* conditions without an index */
     char key[64];       /* field of the first of them, possibly cut */
     /* The tenant to whom all rows belong, as in struct filter_found. */
@@ -47,5 +54,10 @@ SHOAL_MUST_CHECK enum shoal_err filter_row_numbers(struct shard *s, const struct
                                                    const struct filter *f, uint64_t deadline_ns,
                                                    struct arena *arena, struct rows *out,
                                                    struct errbuf *why);
+/* The same, but the filter may stay lazy. Of `forms` only the sample counts. */
+SHOAL_MUST_CHECK enum shoal_err filter_row_numbers_lazy(
+    struct shard *s, const struct shard_view *v, const struct filter *f,
+    const struct filter_forms *forms, uint64_t deadline_ns, struct arena *arena, struct rows *out,
+    struct filter_trace *trace, struct errbuf *why);
 
 #endif

@@ -227,6 +227,9 @@ SHOAL_MUST_CHECK enum shoal_err shard_scroll(struct shard *s, const struct shard
 /* Exact. */
 SHOAL_MUST_CHECK enum shoal_err shard_count(struct shard *s, const struct filter *filter,
                                             uint64_t *out, struct errbuf *why);
+/* From a sample, with a standard error of 5 % at most, if many payloads would have to be read. */
+SHOAL_MUST_CHECK enum shoal_err shard_estimate_count(struct shard *s, const struct filter *filter,
+                                                     uint64_t *out, struct errbuf *why);
 
 /* Lists points in the order of a payload field; `records` and `values` have room for q->limit. A
  * point with several values is listed once for each, one without any not at all. Equal values go by

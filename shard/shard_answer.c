@@ -86,7 +86,8 @@ static enum shoal_err answer_order(struct answering a)
 
 static enum shoal_err answer_facet(struct answering a)
 {
-    struct shard_facet_value *values = arena_array(a.arena, a.q->facet.limit, sizeof(*values));
+    /* Not zeroed: most fields have far fewer values than a page. */
+    struct shard_facet_value *values = arena_alloc(a.arena, a.q->facet.limit * sizeof(*values));
     a.out->facets = values;
     return values == NULL ? SHOAL_ENOMEM
                           : shard_facet(a.shard, &a.q->facet, a.arena, values, &a.out->len,
@@ -146,7 +147,9 @@ static enum shoal_err execute(struct answering a)
     case SHARD_WORDS:
         q->words.deadline_ns = deadline_ns;
         return shard_words(a.shard, &q->words, a.arena, &a.out->words, why);
-    case SHARD_COUNT: return shard_count(a.shard, q->count.filter, &a.out->count, why);
+    case SHARD_COUNT:
+        return (q->count.may_estimate ? shard_estimate_count
+                                      : shard_count)(a.shard, q->count.filter, &a.out->count, why);
     case SHARD_WRITE: return shard__write(a.shard, q, a.out);
     case SHARD_INFO: return answer_info(a);
     case SHARD_SEGMENTS: return answer_segments(a);

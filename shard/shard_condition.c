@@ -22,8 +22,8 @@ enum shoal_err shard__is_met(struct shard_test *t, const struct point_id *id,
             return rc;
         }
     }
-    struct slice payload = slice_make(NULL, 0);
-    if (filter_needs_payload(t->filter)) {
+    struct slice payload = t->payload;
+    if (payload.len == 0 && filter_needs_payload(t->filter)) {
         enum shoal_err rc = state_payload_get(t->state, t->txn, id, &payload, why);
         if (rc != SHOAL_OK) {
             return rc;

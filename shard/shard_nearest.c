@@ -260,7 +260,7 @@ bool search__names_effort(const struct search *s)
 static bool is_plain(const struct search *s)
 {
     const struct search_params *p = &s->q->params;
-    return !search__names_effort(s) && !s->filtered && s->q->k <= EFFORT_K_MAX &&
+    return !search__names_effort(s) && filter_is_empty(s->q->filter) && s->q->k <= EFFORT_K_MAX &&
            !s->q->has_threshold && !p->ignore_codes && !p->no_rescore && p->oversampling == 0 &&
            !p->indexed_only;
 }
@@ -383,6 +383,10 @@ static void ask_segment(struct search *s, size_t i, const struct index_filter *f
                  !search__may_ask(s, i),
         .codes_suffice = s->is_sample && !few && !segment_is_spoilt(s->g->segments[i].segment),
     };
+    iq->nprobe = search__widen_effort(s, iq->nprobe, INDEX_NLIST_MAX);
+    if (kind_of(s, s->g->segments[i].segment) == INDEX_HNSW) { /* Lists take ef for a recall. */
+        iq->ef = search__widen_effort(s, iq->ef, INDEX_EF_MAX);
+    }
     const float wanted = s->space.kind == VECTOR_SPARSE ? 0 : search__wanted_recall(q, options);
     if (wanted > 0 && !iq->exact) {
         choose_effort(s, s->g->segments[i].segment, wanted, iq);

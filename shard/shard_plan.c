@@ -20,7 +20,7 @@ static void put_number(struct shard_plan *p, const char *before, uint64_t n, con
 /* Payloads that were read because no index says what they hold. */
 static void write_asked(const struct search *s)
 {
-    if (!s->filtered || s->trace.asked == 0) {
+    if (s->trace.asked == 0) {
         return;
     }
     put_number(s->plan, "; ", s->trace.asked, " payloads read");
@@ -47,8 +47,11 @@ void search__write_plan(const struct search *s)
 {
     struct shard_plan *p = s->plan;
     p->text[0] = '\0';
-    if (s->filtered) {
-        put_number(p, "filter ", p->matched, " of ");
+    if (search_is_lazy(s)) {
+        p->matched = (uint64_t)((double)s->trace.share * (double)p->matched);
+    }
+    if (s->filtered || search_is_lazy(s)) {
+        put_number(p, search_is_lazy(s) ? "filter about " : "filter ", p->matched, " of ");
         put_number(p, "", s->g->points, " -> ");
     }
     if (p->segments > 0) {

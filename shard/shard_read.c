@@ -170,6 +170,7 @@ static enum shoal_err fetch_batch(const struct shard_reading *r, struct fetch_li
         /* A hit that did not change matches: so it was found. Another may not match any more. */
         if (met && test->filter != NULL &&
             (w->ids != NULL || w->hits[first + i].version != seen->point.version)) {
+            test->payload = seen->payload;
             rc = shard__is_met(test, &seen->id, &seen->point, &met, why);
         }
         if (rc == SHOAL_OK && met) {
@@ -285,6 +286,7 @@ static enum shoal_err scroll(struct shard_reading *r, const struct shard_scroll 
                              const struct point_id **next, uint64_t *applied, struct errbuf *why)
 {
     struct filter_walk walk;
+    const struct point_id first = point_id_num(0); /* A walk from an id expects to end early. */
     enum shoal_err rc = shard__view_begin_filtered(r->s, q->filter, &r->view, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -292,7 +294,7 @@ static enum shoal_err scroll(struct shard_reading *r, const struct shard_scroll 
     *applied = r->view.g->applied;
     const struct generation *whole = shard__has_all_rows(r->s) ? r->view.g : NULL;
     rc = filter_walk_begin(&walk, r->view.state, r->view.txn, r->view.ranges, whole, q->filter,
-                           q->offset, q->what.with_payload, why);
+                           q->offset != NULL ? q->offset : &first, q->what.with_payload, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -329,6 +331,9 @@ enum shoal_err shard_copy_page(struct shard *s, const struct shard_scroll *q, st
 
 /* --- count ------------------------------------------------------------------------------------ */
 
+/* The matches of a sample that gives a standard error of 5 %. */
+#define ESTIMATE_MATCHES 400
+
 /* Point by point, for a shard that lacks the rows of some. */
 static enum shoal_err count_points(struct shard *s, const struct filter *filter, uint64_t *out,
                                    struct errbuf *why)
@@ -355,12 +360,14 @@ static enum shoal_err count_points(struct shard *s, const struct filter *filter,
     return SHOAL_OK;
 }
 
-static enum shoal_err count(struct shard *s, const struct filter *filter, uint64_t *out,
-                            struct errbuf *why)
+static enum shoal_err count(struct shard *s, const struct filter *filter, uint32_t sample_matches,
+                            uint64_t *out, struct errbuf *why)
 {
     struct row_set rows;
     struct filter_trace trace;
-    const struct filter_forms forms = { .listed_max = UINT32_MAX };
+    const struct filter_forms forms = { .listed_max = UINT32_MAX,
+                                        .sample_matches = sample_matches,
+                                        .sample_max = UINT32_MAX };
     if (!shard__has_all_rows(s)) {
         return count_points(s, filter, out, why);
     }
@@ -370,7 +377,7 @@ static enum shoal_err count(struct shard *s, const struct filter *filter, uint64
     if (rc != SHOAL_OK) {
         return rc;
     }
-    *out = rows.len;
+    *out = trace.share > 0 ? (uint64_t)((double)trace.share * (double)rows.len) : rows.len;
     row_set_release(&rows);
     return SHOAL_OK;
 }
@@ -380,7 +387,7 @@ enum shoal_err shard__count(struct shard *s, const struct generation *g,
 {
     *out = 0;
     if (!filter_is_empty(filter)) {
-        return count(s, filter, out, why);
+        return count(s, filter, 0, out, why);
     }
     *out = shard__points(s, g);
     return SHOAL_OK;
@@ -391,6 +398,17 @@ enum shoal_err shard_count(struct shard *s, const struct filter *filter, uint64_
 {
     struct generation *g = shard__enter(s);
     enum shoal_err rc = shard__count(s, g, filter, out, why);
+    shard__leave(s, g);
+    return shard__note_damage(s, rc, why);
+}
+
+enum shoal_err shard_estimate_count(struct shard *s, const struct filter *filter, uint64_t *out,
+                                    struct errbuf *why)
+{
+    struct generation *g = shard__enter(s);
+    *out = shard__points(s, g);
+    enum shoal_err rc = filter_is_empty(filter) ? SHOAL_OK
+                                                : count(s, filter, ESTIMATE_MATCHES, out, why);
     shard__leave(s, g);
     return shard__note_damage(s, rc, why);
 }

@@ -59,7 +59,7 @@ void search__offer_sample(const struct search *s, const struct shard_hit *hits, 
         .distance = s->q->distance != 0 ? s->q->distance : space->distance,
         .hits = hits,
         .len = len,
-        .depth_max = (uint32_t)lroundf(s->depth),
+        .depth_max = (uint32_t)lroundf(fminf(s->depth, (float)s->wanted)),
         .applied = s->g->applied,
         .gives_feedback = search__gives_feedback(s),
     };

@@ -4,7 +4,7 @@
  *     filter -> a bitmap for each segment and chunk (filter_rows.h)
  *     each segment: by its index, among its living (or matching) rows    \  one heap of the
  *     each growing chunk: an exact scan of the same                      /  k best
- *     k winners -> ids, versions
+ *     k winners -> ids, versions; a lazy filter is tested only here (shard_lazy.c)
  *
  * Nothing here waits for a writer: a generation is pinned by a counter, and state.mdb is read in a
  * transaction. (With a filter it may, when a writer leaves no gap: shard__view_begin.) Without a
@@ -122,14 +122,14 @@ static enum shoal_err apply_filter(struct search *s, struct errbuf *why)
 {
     const bool dense = s->space.kind == VECTOR_DENSE && s->q->scorer.kind == SCORER_NEAREST;
     /* A graph of a tenant's alone cannot promise that it finds all. */
-    const struct filter_forms forms = {
+    struct filter_forms forms = {
         .listed_max = dense ? ROWS_LISTED_MAX : 0,
         .by_tenant = dense && !s->q->params.exact && !s->q->params.ignore_codes &&
                      search__wanted_recall(s->q, &s->options) == 0,
         .space = s->q->space,
         .distance = s->space.distance,
     };
-    s->filtered = true;
+    search__allow_lazy(s, &forms);
     enum shoal_err rc = filter_rows_cached(s->shard, s->q->filter, &forms, s->q->deadline_ns, &s->g,
                                            &s->matched, &s->trace, why);
     if (rc != SHOAL_OK) {
@@ -141,6 +141,8 @@ static enum shoal_err apply_filter(struct search *s, struct errbuf *why)
         return rc;
     }
     take_space(s);
+    search__widen(s);
+    s->filtered = !search_is_lazy(s) || s->matched.len < s->g->points;
     return SHOAL_OK;
 }
 
@@ -172,17 +174,16 @@ static enum shoal_err search_generation(struct search *s, struct shard_hit *hits
     }
     const size_t len = search__finish(s);
     s->plan->has_more = s->k < s->q->k && len == s->k;
-    search__write_plan(s);
     rc = search__winners(s, len, hits, n_out, why);
     assert(*n_out <= len);
-    s->lost += len - *n_out;
+    search__write_plan(s);
     return rc;
 }
 
 /* *lost: so many gaps are among the best. */
 static enum shoal_err search_once(struct shard *shard, const struct shard_query *q, bool is_sample,
-                                  struct shard_hit *hits, size_t *n_out, struct shard_plan *plan,
-                                  size_t *lost, struct errbuf *why)
+                                  uint32_t tries, struct shard_hit *hits, size_t *n_out,
+                                  struct shard_plan *plan, size_t *lost, struct errbuf *why)
 {
     *plan = (struct shard_plan){ .segments = 0 };
     struct generation *g = shard__enter(shard);
@@ -193,6 +194,8 @@ static enum shoal_err search_once(struct shard *shard, const struct shard_query 
     }
     struct search s = { .shard = shard,
                         .q = q,
+                        .wanted = q->k,
+                        .tries = tries,
                         .k = q->k,
                         .depth = (float)q->k,
                         .plan = plan,
@@ -211,7 +214,9 @@ static enum shoal_err search_once(struct shard *shard, const struct shard_query 
     if (plan->segments > 0) {
         shard__note_search(shard);
     }
-    if (plan->segments > 0 && q->scorer.kind == SCORER_NEAREST && s.space.kind == VECTOR_DENSE) {
+    if (plan->segments > 0 && q->scorer.kind == SCORER_NEAREST && s.space.kind == VECTOR_DENSE &&
+        s.lost == 0) {
+        s.q = q;
         search__offer_sample(&s, hits, *n_out);
     }
 done:
@@ -232,19 +237,19 @@ static enum shoal_err let_publish(struct shard *shard, struct errbuf *why)
     return rc;
 }
 
-enum shoal_err shard_search(struct shard *shard, const struct shard_query *q,
-                            struct shard_hit *hits, size_t *n_out, struct shard_plan *plan,
-                            struct errbuf *why)
+static enum shoal_err search_until_whole(struct shard *shard, const struct shard_query *q,
+                                         bool is_sample, struct shard_hit *hits, size_t *n_out,
+                                         struct shard_plan *plan, struct errbuf *why)
 {
     *n_out = 0;
     *plan = (struct shard_plan){ .segments = 0 };
     size_t lost = 0;
-    for (int i = 0; i < TRIES_MAX && (i == 0 || lost > 0); i++) {
+    for (uint32_t i = 0; i < TRIES_MAX && (i == 0 || lost > 0); i++) {
         enum shoal_err rc = i == 0 ? SHOAL_OK : let_publish(shard, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
-        rc = search_once(shard, q, false, hits, n_out, plan, &lost, why);
+        rc = search_once(shard, q, is_sample, i, hits, n_out, plan, &lost, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -252,11 +257,16 @@ enum shoal_err shard_search(struct shard *shard, const struct shard_query *q,
     return SHOAL_OK;
 }
 
+enum shoal_err shard_search(struct shard *shard, const struct shard_query *q,
+                            struct shard_hit *hits, size_t *n_out, struct shard_plan *plan,
+                            struct errbuf *why)
+{
+    return search_until_whole(shard, q, false, hits, n_out, plan, why);
+}
+
 enum shoal_err search__sample(struct shard *shard, const struct shard_query *q,
                               struct shard_hit *hits, size_t *n_out)
 {
     struct shard_plan plan;
-    size_t lost = 0; /* A gap comes with a write, after which the sample is dropped anyway. */
-    *n_out = 0;
-    return search_once(shard, q, true, hits, n_out, &plan, &lost, NULL);
+    return search_until_whole(shard, q, true, hits, n_out, &plan, NULL);
 }

@@ -3,6 +3,7 @@
  *     shard_search.c   checks a query, evaluates its filter, and has it answered by one of these:
  *     shard_nearest.c  nearness to one vector, by the indexes
  *     shard_share.c    the hits and the effort of a shard that has a share of the points
+ *     shard_lazy.c     how many rows are ranked if the filter is tested afterwards
  *     shard_rescore.c  the vectors of all segments' best rows, read from the disk together
  *     shard_score.c    scorers over many examples, and the scoring of points that are listed
  *     shard_formula.c  the scores of listed points by a formula
@@ -30,6 +31,9 @@
 struct search {
     struct shard *shard;
     const struct shard_query *q;
+    struct shard_query wide; /* what `q` points to under a lazy filter: it has a larger k */
+    uint32_t wanted;         /* the k that the caller has asked for */
+    uint32_t tries;          /* before this one */
     struct space space; /* the distance is the query's, and the element that of the rows which are
                            compared one by one */
     struct space_options options; /* as they were when it began */
@@ -58,6 +62,11 @@ static inline uint64_t search_code(size_t segment, uint32_t ordinal)
 static inline uint64_t search_growing_code(size_t chunk, uint32_t at)
 {
     return (uint64_t)SEARCH_GROWING << 32 | (chunk * CHUNK_ROWS + at);
+}
+
+static inline bool search_is_lazy(const struct search *s)
+{
+    return s->trace.share > 0;
 }
 
 /* --- shard_search.c --------------------------------------------------------------------------- */
@@ -100,6 +109,15 @@ SHOAL_MUST_CHECK enum shoal_err search__nearest(struct search *s, struct errbuf 
 void search__take_share(struct search *s);
 /* Of the effort that finds all hits of the query, the part that this search needs. */
 float search__share_of_effort(const struct search *s);
+
+/* --- shard_lazy.c ----------------------------------------------------------------------------- */
+
+/* Sets the sample that lets the filter stay lazy. */
+void search__allow_lazy(const struct search *s, struct filter_forms *forms);
+/* If the filter has stayed lazy, the search asks for more rows from now on. */
+void search__widen(struct search *s);
+/* An effort that a caller names is meant for the rows that match. */
+uint32_t search__widen_effort(const struct search *s, uint32_t effort, uint32_t most);
 
 /* --- shard_rescore.c -------------------------------------------------------------------------- */
 
@@ -159,8 +177,9 @@ SHOAL_MUST_CHECK enum shoal_err search__text(struct search *s, struct shard_hit 
 
 /* Sorts what the topk holds and drops what is beyond the threshold. */
 size_t search__finish(struct search *s);
-/* The points of the first `len` rows, with their versions; those deleted meanwhile are left out. */
-SHOAL_MUST_CHECK enum shoal_err search__winners(const struct search *s, size_t len,
+/* The points of the first `len` rows, with their versions, as many as are wanted. Those that were
+ * deleted meanwhile or fail a lazy filter are left out; s->lost tells if that leaves a gap. */
+SHOAL_MUST_CHECK enum shoal_err search__winners(struct search *s, size_t len,
                                                 struct shard_hit *hits, size_t *n_out,
                                                 struct errbuf *why);
 /* Puts hits of equal scores in the order of their ids. */

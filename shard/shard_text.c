@@ -181,15 +181,25 @@ static enum shoal_err listed_rows(struct texts *t, struct rows *out, struct errb
 
 static enum shoal_err rank(struct texts *t, struct errbuf *why)
 {
-    const struct shard_query *q = t->s->q;
+    struct search *s = t->s;
+    const struct shard_query *q = s->q;
     struct rows allowed;
+    struct filter_forms forms = { .listed_max = 0 };
+    search__allow_lazy(s, &forms);
     enum shoal_err rc = q->ids != NULL
                             ? listed_rows(t, &allowed, why)
-                            : filter_row_numbers(t->s->shard, &t->view, t->filter, q->deadline_ns,
-                                                 &t->scratch, &allowed, why);
+                            : filter_row_numbers_lazy(s->shard, &t->view, t->filter, &forms,
+                                                      q->deadline_ns, &t->scratch, &allowed,
+                                                      &s->trace, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
+    search__widen(s);
+    s->scratch = mem_calloc(s->k, sizeof(struct scan_hit));
+    if (s->scratch == NULL) {
+        return no_memory(why);
+    }
+    topk_init(&s->top, DISTANCE_DOT, s->scratch, s->k);
     const struct word_index x = { t->view.state, t->view.txn, t->view.g,
                                   &(struct fields){ &t->field, 1 } };
     struct shard_work work;
@@ -198,27 +208,21 @@ static enum shoal_err rank(struct texts *t, struct errbuf *why)
     return work_end(&work.meter, rc, why);
 }
 
-static enum shoal_err name_best(struct texts *t, struct shard_hit *hits, size_t len,
-                                struct errbuf *why)
+/* From row numbers to places in the view's generation, which becomes that of the search. */
+static enum shoal_err place_best(struct texts *t, size_t len, struct errbuf *why)
 {
-    const struct generation *g = t->view.g;
+    generation_unref(t->s->g);
+    t->s->g = generation_ref(t->view.g);
     for (size_t i = 0; i < len; i++) {
-        const struct scan_hit *hit = &t->s->top.hits[i];
+        struct scan_hit *hit = &t->s->top.hits[i];
         struct row_place place;
-        struct state_point p;
-        if (!generation_find(g, hit->row, &place) ||
-            generation_id(g, &place, &hits[i].id) != SHOAL_OK) {
+        if (!generation_find(t->s->g, hit->row, &place)) {
             return err_set(why, SHOAL_ECORRUPT,
                            "state.mdb: an index names row %" PRIu64 ", which is nowhere", hit->row);
         }
-        enum shoal_err rc = state_point_get(t->view.state, t->view.txn, &hits[i].id, &p, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        hits[i].version = p.version;
-        hits[i].score = hit->score;
+        hit->row = place.segment == SIZE_MAX ? search_growing_code(place.chunk, place.at)
+                                             : search_code(place.segment, place.at);
     }
-    search__sort_ties(hits, len);
     return SHOAL_OK;
 }
 
@@ -227,11 +231,7 @@ enum shoal_err search__text(struct search *s, struct shard_hit *hits, size_t *n_
 {
     const struct shard_query *q = s->q;
     struct texts t = { .s = s };
-    s->scratch = mem_calloc(q->k, sizeof(struct scan_hit));
-    if (s->scratch == NULL) {
-        return no_memory(why);
-    }
-    topk_init(&s->top, DISTANCE_DOT, s->scratch, q->k);
+    size_t len = 0;
     arena_init(&t.scratch, BYTES_MAX);
     t.filter = q->ids == NULL ? q->filter : NULL;
     enum shoal_err rc = shard__view_begin_filtered(s->shard, t.filter, &t.view, why);
@@ -246,12 +246,11 @@ enum shoal_err search__text(struct search *s, struct shard_hit *hits, size_t *n_
     if (rc != SHOAL_OK) {
         goto done;
     }
-    const size_t len = search__finish(s);
-    rc = name_best(&t, hits, len, why);
-    *n_out = rc == SHOAL_OK ? len : 0;
+    len = search__finish(s);
+    rc = place_best(&t, len, why);
 done:
     shard__view_end(&t.view);
     arena_release(&t.scratch);
     (void)snprintf(s->plan->text, sizeof(s->plan->text), "texts by %zu words", q->text.len);
-    return rc;
+    return rc == SHOAL_OK ? search__winners(s, len, hits, n_out, why) : rc;
 }

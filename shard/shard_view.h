@@ -106,6 +106,7 @@ struct shard_test {
     const struct schema *schema;
     struct store_txn *txn;
     const struct filter *filter; /* NULL: all match */
+    struct slice payload;        /* of the point that is asked, if the caller has it; else empty */
     /* Set when the first point is asked. */
     struct arena arena;
     struct filter_bound bound;
@@ -144,7 +145,8 @@ enum shoal_err shard__fetch_one(const struct shard_reading *r, const struct poin
 enum shoal_err shard__count(struct shard *s, const struct generation *g,
                             const struct filter *filter, uint64_t *out, struct errbuf *why);
 
-/* Calls `found` with the values that a point's stored payload has at the path. */
+/* Calls `found` with the values that a point's stored payload has at the path; NULL: with all of
+ * it. */
 enum shoal_err shard__view_values(const struct shard_view *v, const struct point_id *id,
                                   const struct json_path *path, json_path_found *found, void *arg,
                                   struct errbuf *why);

@@ -62,25 +62,30 @@ static enum shoal_err check_gone(const struct search *s, struct store_txn *txn,
     return err_set(why, SHOAL_ECORRUPT, "state.mdb: point %s has a row and is not there", text);
 }
 
-/* Those of the first hits, as many as a batch takes. */
-static enum shoal_err get_points(const struct state *state, struct store_txn *txn,
-                                 const struct shard_hit *hits, size_t len, struct state_batch *b,
-                                 struct errbuf *why)
+/* The points of the best rows from `first` on, as many as a batch takes. */
+static enum shoal_err get_points(const struct search *s, struct store_txn *txn, size_t first,
+                                 size_t len, struct state_batch *b, struct errbuf *why)
 {
-    for (b->len = 0; b->len < len && b->len < STATE_BATCH_MAX; b->len++) {
-        b->seen[b->len].id = hits[b->len].id;
+    for (b->len = 0; first + b->len < len && b->len < STATE_BATCH_MAX; b->len++) {
+        const struct row_place place = place_of(s->top.hits[first + b->len].row);
+        enum shoal_err rc = generation_id(s->g, &place, &b->seen[b->len].id);
+        if (rc != SHOAL_OK) {
+            const struct segment *segment = s->g->segments[place.segment].segment;
+            return err_set(why, rc, "segment %" PRIu64 ": the id of row %" PRIu32 " is damaged",
+                           segment_info(segment)->id, place.at);
+        }
     }
-    return state_batch_get(state, txn, b, false, why);
+    return state_batch_get(shard__state(s->shard), txn, b, search_is_lazy(s), why);
 }
 
 /* The points as they are by now: some may be gone, or changed so that they do not match any more.
  */
-static enum shoal_err add_versions(const struct search *s, struct shard_hit *hits, size_t *len,
-                                   struct errbuf *why)
+static enum shoal_err take_points(struct search *s, size_t len, struct shard_hit *hits,
+                                  size_t *n_out, struct errbuf *why)
 {
     struct state *state = shard__state(s->shard);
     struct store_txn *txn = NULL;
-    if (*len == 0) {
+    if (len == 0) {
         return SHOAL_OK;
     }
     enum shoal_err rc = store_read_begin(state_store(state), &txn, why);
@@ -90,31 +95,34 @@ static enum shoal_err add_versions(const struct search *s, struct shard_hit *hit
     struct shard_test test = { .state = state,
                                .schema = &s->g->schema,
                                .txn = txn,
-                               .filter = s->filtered ? s->q->filter : NULL };
+                               .filter = s->q->ids == NULL ? s->q->filter : NULL };
     size_t kept = 0;
     struct state_batch batch;
-    for (size_t i = 0; i < *len; i++) {
+    for (size_t i = 0; i < len && kept < s->wanted; i++) {
         const size_t at = i % STATE_BATCH_MAX;
-        rc = at == 0 ? get_points(state, txn, hits + i, *len - i, &batch, why) : SHOAL_OK;
+        rc = at == 0 ? get_points(s, txn, i, len, &batch, why) : SHOAL_OK;
         if (rc != SHOAL_OK) {
             goto done;
         }
-        const struct state_point *p = &batch.seen[at].point;
+        const struct state_seen *seen = &batch.seen[at];
         bool met = batch.found[at];
         if (!met) {
-            rc = check_gone(s, txn, &hits[i].id, why);
-        } else if (p->version > s->g->applied) {
-            rc = shard__is_met(&test, &hits[i].id, p, &met, why);
+            rc = check_gone(s, txn, &seen->id, why);
+        } else if (search_is_lazy(s) || seen->point.version > s->g->applied) {
+            test.payload = seen->payload;
+            rc = shard__is_met(&test, &seen->id, &seen->point, &met, why);
+            s->trace.asked += search_is_lazy(s);
         }
         if (rc != SHOAL_OK) {
             goto done;
         }
         if (met) {
-            hits[kept] = hits[i];
-            hits[kept++].version = p->version;
+            hits[kept].id = seen->id;
+            hits[kept].score = s->top.hits[i].score;
+            hits[kept++].version = seen->point.version;
         }
     }
-    *len = kept;
+    *n_out = kept;
 done:
     shard__test_end(&test);
     store_read_end(txn);
@@ -140,27 +148,18 @@ static void read_winners_ahead(const struct search *s, size_t len)
     store_expect_disk(state_store(shard__state(s->shard)), on_disk);
 }
 
-enum shoal_err search__winners(const struct search *s, size_t len, struct shard_hit *hits,
-                               size_t *n_out, struct errbuf *why)
+enum shoal_err search__winners(struct search *s, size_t len, struct shard_hit *hits, size_t *n_out,
+                               struct errbuf *why)
 {
     *n_out = 0;
     assert(len <= s->top.len);
     read_winners_ahead(s, len);
-    for (size_t i = 0; i < len; i++) {
-        const struct row_place place = place_of(s->top.hits[i].row);
-        enum shoal_err rc = generation_id(s->g, &place, &hits[i].id);
-        if (rc != SHOAL_OK) {
-            const struct segment *segment = s->g->segments[place.segment].segment;
-            return err_set(why, rc, "segment %" PRIu64 ": the id of row %" PRIu32 " is damaged",
-                           segment_info(segment)->id, place.at);
-        }
-        hits[i].score = s->top.hits[i].score;
+    const enum shoal_err rc = take_points(s, len, hits, n_out, why);
+    search__sort_ties(hits, *n_out);
+    if (search_is_lazy(s)) { /* Unless the ranking has run out of rows, it has more matches. */
+        s->lost += *n_out < s->wanted && len == s->k;
+    } else {
+        s->lost += len - *n_out;
     }
-    search__sort_ties(hits, len);
-    enum shoal_err rc = add_versions(s, hits, &len, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    *n_out = len;
-    return SHOAL_OK;
+    return rc;
 }

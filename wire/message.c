@@ -320,7 +320,7 @@ static const struct message_table words = { TABLE(words_rows, 3) };
 static const struct message_row count_rows[] = {
     FIELD(shard, UINT64_MAX), FIELD(filter_json, WIRE_PAYLOAD_MAX),
     FIELD(fresh.latest, 0),   FIELD(fresh.since, UINT64_MAX),
-    FIELD(flow, UINT64_MAX),
+    FIELD(flow, UINT64_MAX),  FIELD(count.may_estimate, 0),
 };
 static const struct message_table count = { TABLE(count_rows, 2) };
 

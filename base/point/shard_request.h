@@ -355,6 +355,7 @@ struct shard_request {
         struct shard_ask_words words;
         struct {
             const struct filter *filter; /* NULL: all points */
+            bool may_estimate;           /* Versions up to 0.5.0 ignore it. */
         } count;
         struct {
             struct slice op;             /* as shard/state/op.h encodes it */

@@ -77,6 +77,8 @@ static void test_searches_are_measured_beside_a_scan(void **state)
     recall_sampler_wait(&w->shard->sampler);
     assert_int_equal(sampled(w), 20 * K);
     static const char half[] = "{\"must\":[{\"key\":\"half\",\"match\":{\"value\":1}}]}";
+    const struct slice index = SLICE_LIT("{\"field_name\":\"half\",\"field_schema\":\"integer\"}");
+    world_write(w, &(struct op){ .kind = OP_CREATE_INDEX, .payloads = &index });
     hurry(w);
     search(w, 1, 0, "", true);
     search(w, 1, 0, half, false); /* few match: a scan */

@@ -196,12 +196,13 @@ static void test_fields_of_a_later_version_are_skipped(void **state)
     struct mp_writer w;
     buf_init(&head, 4096);
     mp_writer_init(&w, &head);
-    mp_put_array(&w, 7);
+    mp_put_array(&w, 8);
     mp_put_u64(&w, 16);
     mp_put_str(&w, SLICE_LIT("{}"));
     mp_put_bool(&w, true);
     mp_put_u64(&w, 7);
     mp_put_u64(&w, 0);
+    mp_put_bool(&w, true);
     (void)buf_append_str(&head, "\x81"); /* a map of one pair */
     mp_put_cstr(&w, "new");
     mp_put_array(&w, 2);
@@ -216,6 +217,7 @@ static void test_fields_of_a_later_version_are_skipped(void **state)
     assert_int_equal(msg.shard, 16);
     assert_true(slice_is(msg.filter_json, "{}"));
     assert_int_equal(msg.fresh.since, 7);
+    assert_true(msg.count.may_estimate);
     arena_release(&arena);
     buf_release(&head);
 }

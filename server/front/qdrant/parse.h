@@ -145,7 +145,8 @@ SHOAL_MUST_CHECK enum shoal_err rest_parse_scroll(struct json_reader *r, struct 
 
 struct rest_count {
     const struct filter *filter; /* NULL: none */
-    bool exact;                  /* asked for; it always is */
+    bool exact;                  /* asked for; only strict mode cares */
+    bool estimate;               /* A sample may serve. */
 };
 SHOAL_MUST_CHECK enum shoal_err rest_parse_count(struct json_reader *r, struct json_value body,
                                                  struct rest_count *out);

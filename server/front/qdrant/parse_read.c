@@ -69,7 +69,9 @@ enum shoal_err rest_parse_scroll(struct json_reader *r, struct json_value body,
 static const struct json_key count_keys[] = {
     { REQUEST_FILTER("filter", struct rest_count, filter) },
     { JSON_FIELD_OPT("exact", struct rest_count, exact),
-      .description = "Counts are always exact. Strict mode may refuse `true`, the default." },
+      .description = "Counts are exact either way. Strict mode may refuse `true`, the default." },
+    { JSON_FIELD_OPT("estimate", struct rest_count, estimate),
+      .description = "Allows an estimate from a sample, where no index decides the filter." },
     { REQUEST_SHARD_KEY },
 };
 const struct json_type qdrant_count_type = { JSON_KEYS(count_keys) };

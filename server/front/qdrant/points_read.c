@@ -74,6 +74,7 @@ enum shoal_err rest_count_points(struct rest_call *call)
     TRY(rest_parse_count(&points.reader, points.body, &c));
     const struct strict_read read = { .exact = c.exact, .filter = c.filter, .cost = 1 };
     TRY(strict_hold_read(call_strict(&call->base), &read));
-    TRY(query_count(points.collection, &call->base.ctx, c.filter, &count, &call->base.why));
+    TRY(query_count_or_estimate(points.collection, &call->base.ctx, c.filter, !c.estimate, &count,
+                                &call->base.why));
     return rest_answer(call, &qdrant_counted_type, &count);
 }
