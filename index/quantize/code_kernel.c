@@ -6,7 +6,6 @@
 
 #include <assert.h>
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* Rows that a centre is the median of: odd, so that it is one of them. */
@@ -43,11 +42,31 @@ size_t code__levels(void)
     return levels;
 }
 
-static int compare_floats(const void *a, const void *b)
+/* What a sort would put at len / 2 (Hoare's selection). It moves the values. */
+static float median_of(float *values, int len)
 {
-    float x = *(const float *)a;
-    float y = *(const float *)b;
-    return (x > y) - (x < y);
+    const int middle = len / 2;
+    for (int low = 0, high = len - 1; low < high;) {
+        const float pivot = values[middle];
+        int i = low;
+        int j = high;
+        while (i <= j) {
+            while (values[i] < pivot) {
+                i++;
+            }
+            while (pivot < values[j]) {
+                j--;
+            }
+            if (i <= j) {
+                const float moved = values[i];
+                values[i++] = values[j];
+                values[j--] = moved;
+            }
+        }
+        low = j < middle ? i : low;
+        high = middle < i ? j : high;
+    }
+    return values[middle];
 }
 
 void code__centre(const float *vectors, size_t rows, const uint32_t *order, size_t dim,
@@ -61,8 +80,7 @@ void code__centre(const float *vectors, size_t rows, const uint32_t *order, size
             size_t at = i * rows / len;
             sample[i] = vectors[(order == NULL ? at : order[at]) * dim + j];
         }
-        qsort(sample, len, sizeof(*sample), compare_floats);
-        centre[j] = sample[len / 2];
+        centre[j] = median_of(sample, (int)len);
     }
 }
 
