@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +14,12 @@ import released_list
 STATEMENT_CHARS = 80
 # The wording of each exception, from the phase of a test that raised it to that phase's report.
 raised: dict[str, str] = {}
+
+
+def pytest_configure() -> None:
+    """A release that tests its own released_list.py must not get today's."""
+    del sys.modules["released_list"]
+    sys.path.remove(str(Path(__file__).parent))
 
 
 def pytest_collection_modifyitems(items: list[Any]) -> None:
